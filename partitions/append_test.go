@@ -8,10 +8,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// Batches that come between two Outboxes are one write, and what is proposed behind them knows its place in the log.
+// Batches proposed between two Outboxes become one write, and a later proposal gets the right
+// index.
 func TestBatchesOfATurnAreOneWrite(t *testing.T) {
 	r, err := partitions.New(partitions.Options{
-		Replica: 7, Node: 1, Log: &discardLog{*bear(7)}, Settings: partitions.Settings{MaxBatchBytes: 1 << 20},
+		Replica: 7, Node: 1, Log: &discardLog{*newFounderLog(7)}, Settings: partitions.Settings{MaxBatchBytes: 1 << 20},
 	}, partitions.Moment{})
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +33,7 @@ func TestBatchesOfATurnAreOneWrite(t *testing.T) {
 	if len(o.Writes) != 1 || len(o.Writes[0].Entries) != 3 {
 		t.Fatalf("two batches of one turn, the first since the election: %d writes, want one of 3 entries", len(o.Writes))
 	}
-	for i, e := range o.Writes[0].Entries[1:] { // raft was given both in the same memory, behind the empty entry of the term
+	for i, e := range o.Writes[0].Entries[1:] { // both were proposed from the same buffer, after the term's empty entry
 		h, err := batch.Validate(e.Payload, batch.Limits{Bytes: 1 << 20, Decompressed: 1 << 20, Records: 1})
 		if value := e.Payload[len(e.Payload)-2]; err != nil || h.BaseOffset != id.Offset(i) || value != byte(i+1) {
 			t.Errorf("entry %d holds the value %d at offset %d (%v)", i, value, h.BaseOffset, err)

@@ -6,8 +6,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestLeadershipComesToWhoHasTheBase: two of three have lost the checkpoint that their logs begin with, the preferred leader and
-// the next one wanted. Leadership comes to the third, which brings the new replica up to date.
+// Two of three replicas, the preferred leader and the next in line, have lost their base
+// checkpoint. Leadership must reach the third, which brings the new replica up to date.
 func TestLeadershipComesToWhoHasTheBase(t *testing.T) {
 	g := newGroup(t, 7, 3)
 	g.produce(g.lead())

@@ -14,7 +14,8 @@ type discardLog struct{ memoryLog }
 
 func (l *discardLog) Append([]partitions.Write) error { return nil }
 
-// BenchmarkReplica shows what the core adds to a batch on its way from Produce to its answer, and to a fetch at the end.
+// BenchmarkReplica measures the replica's overhead for a produce, up to its response, and for a
+// fetch at the end of the log.
 func BenchmarkReplica(b *testing.B) {
 	for _, records := range []int{1, 160} {
 		b.Run(fmt.Sprintf("produce/records=%d", records), func(b *testing.B) {
@@ -41,7 +42,7 @@ func BenchmarkReplica(b *testing.B) {
 }
 
 func leader(b *testing.B, records int) (*partitions.Replica, []byte) {
-	log := &discardLog{*bear(7)}
+	log := &discardLog{*newFounderLog(7)}
 	r, err := partitions.New(partitions.Options{
 		Replica: 7, Node: 1, Log: log, Settings: partitions.Settings{MaxBatchBytes: 1 << 20},
 		Limits: partitions.Limits{CheckpointBytes: 1 << 50},
@@ -63,7 +64,7 @@ func leader(b *testing.B, records int) (*partitions.Replica, []byte) {
 	return r, data
 }
 
-// pump plays a disk that is done at once.
+// pump simulates a disk that completes every write at once.
 func pump(r *partitions.Replica) {
 	for {
 		o := r.Outbox()

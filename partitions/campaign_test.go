@@ -7,11 +7,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// A disk that takes long for a vote is asked for that one, however often a campaign would be due meanwhile.
+// While its vote waits for a slow disk, a candidate starts no further campaign.
 func TestCampaignsWaitForTheirVote(t *testing.T) {
 	g := newGroup(t, 1, 1)
 	g.crash(1)
-	g.members[1].log.checkpoint.Assignment = 1 // there were others
+	g.members[1].log.checkpoint.Assignment = 1 // it has had peers
 	g.start(1)
 	r := g.members[1].replica
 	begun := r.Status().Term
@@ -29,7 +29,8 @@ func TestCampaignsWaitForTheirVote(t *testing.T) {
 	}
 }
 
-// Who was always alone leads without the disk, and tells it of the election with what is written first.
+// A replica that never had peers leads without a write, and stores the election with its first
+// write.
 func TestElectionsOfALoneReplicaTravelWithItsFirstWrite(t *testing.T) {
 	g := newGroup(t, 1, 1)
 	g.plain = true
@@ -49,9 +50,9 @@ func TestElectionsOfALoneReplicaTravelWithItsFirstWrite(t *testing.T) {
 	}
 	g.crash(1)
 	g.start(1)
-	led(2) // again: nobody was told anything in it that is lost
+	led(2) // the same term again: nothing that was reported in it is lost
 
-	g.assign(1, 1, 2) // another replica is to hear of this term, so it has to be on the disk first
+	g.assign(1, 1, 2) // another replica will learn this term, so it must be durable first
 	g.members[1].replica.Tick(moment(g.now).Elapsed)
 	g.collect(1)
 	if w := g.members[1].unsaved; len(g.wires) > 0 || len(w) != 1 || len(w[0].Entries) != 2 || w[0].Entries[0].Type != partitions.EntryEmpty || w[0].HardState.Vote != 1 {

@@ -9,12 +9,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// ration is a pace that the test gives out.
-type ration struct{ left, spent, urgent int }
+// testQuota is a CatchUpQuota that the test controls.
+type testQuota struct{ left, spent, urgent int }
 
-func (r *ration) Allowance() int { return max(r.left, 0) }
+func (r *testQuota) Allowance() int { return max(r.left, 0) }
 
-func (r *ration) Spend(bytes int, urgent bool) {
+func (r *testQuota) Spend(bytes int, urgent bool) {
 	if urgent {
 		r.urgent += bytes
 		return
@@ -23,12 +23,12 @@ func (r *ration) Spend(bytes int, urgent bool) {
 	r.spent += bytes
 }
 
-// newLaggard makes a group of three with a pace, one follower of which missed so many records that most of them are in memory
-// no more; it is up again.
-func newLaggard(t *testing.T, missed int) (g *group, leader, laggard id.Replica, pace *ration) {
-	pace = &ration{}
+// newLaggard returns a group of three with a quota. One follower is back up after missing so many
+// records that most are no longer in memory.
+func newLaggard(t *testing.T, missed int) (g *group, leader, laggard id.Replica, quota *testQuota) {
+	quota = &testQuota{}
 	g = newGroup(t, 41, 0)
-	g.limits, g.pace = partitions.Limits{TailBytes: 500}, pace
+	g.limits, g.quota = partitions.Limits{TailBytes: 500}, quota
 	for r := id.Replica(1); r <= 3; r++ {
 		g.add(r, founder(r, placed(1, 2, 3)))
 	}
@@ -40,55 +40,55 @@ func newLaggard(t *testing.T, missed int) (g *group, leader, laggard id.Replica,
 		g.settle()
 	}
 	g.start(laggard)
-	return g, leader, laggard, pace
+	return g, leader, laggard, quota
 }
 
 func (g *group) last(r id.Replica) id.Index { return g.members[r].replica.Status().Last }
 
-// A follower that is behind gets what the pace allows and one entry at most beyond it, and nobody waits for it.
+// A lagging follower gets what the quota allows, plus at most one entry, and delays no write.
 func TestFollowersCatchUpAtThePace(t *testing.T) {
-	g, leader, laggard, pace := newLaggard(t, 200)
+	g, leader, laggard, quota := newLaggard(t, 200)
 	began := g.last(laggard)
 	g.tick(4 * partitions.ElectionTicks)
-	if got := g.last(laggard); got != began || pace.spent+pace.urgent != 0 {
-		t.Fatalf("it came from entry %d to %d, %d bytes were read though none were allowed", began, got, pace.spent+pace.urgent)
+	if got := g.last(laggard); got != began || quota.spent+quota.urgent != 0 {
+		t.Fatalf("it came from entry %d to %d, %d bytes were read though none were allowed", began, got, quota.spent+quota.urgent)
 	}
 	size := len(g.members[leader].log.entries[3].Payload)
 	for round := range 20 {
-		spent := pace.spent
-		pace.left = 5 * size
+		spent := quota.spent
+		quota.left = 5 * size
 		g.produce(leader)
 		g.tick(2 * partitions.HeartbeatTicks)
-		if len(g.asked) > 0 {
+		if len(g.pending) > 0 {
 			t.Fatalf("round %d: who wrote waits: %s", round, g.describe())
 		}
-		if read := pace.spent - spent; read < 5*size || read >= 6*size {
+		if read := quota.spent - spent; read < 5*size || read >= 6*size {
 			t.Fatalf("round %d: %d bytes were read, %d allowed", round, read, 5*size)
 		}
 	}
-	pace.left = 1 << 30
+	quota.left = 1 << 30
 	g.tick(2 * partitions.HeartbeatTicks)
-	if got, want := g.last(laggard), g.last(leader); got != want || pace.urgent != 0 {
-		t.Errorf("it is at entry %d of %d in the end, %d bytes were urgent", got, want, pace.urgent)
+	if got, want := g.last(laggard), g.last(leader); got != want || quota.urgent != 0 {
+		t.Errorf("it is at entry %d of %d in the end, %d bytes were urgent", got, want, quota.urgent)
 	}
 	g.compare()
 }
 
-// Where there is no quorum without the follower that is behind, nothing holds it back.
+// The quota does not apply if the quorum needs the lagging follower.
 func TestNoPaceForWhomAQuorumWaits(t *testing.T) {
-	g, leader, laggard, pace := newLaggard(t, 200)
+	g, leader, laggard, quota := newLaggard(t, 200)
 	g.crash(6 - leader - laggard)
 	g.produce(leader)
 	g.tick(partitions.ElectionTicks)
-	if len(g.asked) > 0 || pace.urgent == 0 || pace.spent > 0 {
-		t.Errorf("%d requests wait; %d bytes were read as urgent, %d at the pace: %s", len(g.asked), pace.urgent, pace.spent, g.describe())
+	if len(g.pending) > 0 || quota.urgent == 0 || quota.spent > 0 {
+		t.Errorf("%d requests wait; %d bytes were read as urgent, %d at the pace: %s", len(g.pending), quota.urgent, quota.spent, g.describe())
 	}
 	g.compare()
 }
 
-// A leader tells who is behind, by how much, and that it gets closer.
+// A leader reports which follower lags, by how much, and its progress.
 func TestALeaderTellsWhoIsBehind(t *testing.T) {
-	g, leader, laggard, pace := newLaggard(t, 200)
+	g, leader, laggard, quota := newLaggard(t, 200)
 	follower := func(r id.Replica) partitions.PeerStatus {
 		for _, p := range g.members[leader].replica.Describe().Peers {
 			if p.Replica == r {
@@ -109,29 +109,30 @@ func TestALeaderTellsWhoIsBehind(t *testing.T) {
 	g.tick(4 * partitions.ElectionTicks)
 	before, level := follower(laggard), follower(6-leader-laggard)
 	if !before.Active || before.State != partitions.StateBehind || before.Match != g.last(laggard) || before.Next != holds(laggard) {
-		t.Errorf("of one that has %d of %d entries it is told: %+v", g.last(laggard), g.last(leader), before)
+		t.Errorf("status of a follower that has %d of %d entries: %+v", g.last(laggard), g.last(leader), before)
 	}
 	if level.State != "replicate" || level.Match != g.last(leader) || level.Next != 200 {
-		t.Errorf("of one that has all %d entries it is told: %+v", g.last(leader), level)
+		t.Errorf("status of a follower that has all %d entries: %+v", g.last(leader), level)
 	}
-	pace.left = 50 * len(g.members[leader].log.entries[3].Payload)
+	quota.left = 50 * len(g.members[leader].log.entries[3].Payload)
 	g.tick(2 * partitions.HeartbeatTicks)
 	if closer := follower(laggard); closer.State != partitions.StateBehind || closer.Match <= before.Match || closer.Next != holds(laggard) || closer.Next < 50 {
-		t.Errorf("50 entries later it is told: %+v, before: %+v", closer, before)
+		t.Errorf("status 50 entries later: %+v, before: %+v", closer, before)
 	}
-	pace.left = 1 << 30
+	quota.left = 1 << 30
 	g.tick(2 * partitions.HeartbeatTicks)
 	if now := follower(laggard); now.State != "replicate" || now.Match != g.last(leader) || now.Next != 200 {
-		t.Errorf("of one that has caught up to entry %d it is told: %+v", g.last(leader), now)
+		t.Errorf("status of a follower that has caught up to entry %d: %+v", g.last(leader), now)
 	}
 	if got := g.members[laggard].replica.Followers(); got != nil {
 		t.Errorf("a follower has followers: %+v", got)
 	}
 }
 
-// A follower whose last entry is still on its way is not called behind because the leader has dropped its cache just then. It gets the entry from the log.
+// A follower whose last entry is in flight is not StateBehind just because the leader has dropped
+// its cache. It gets the entry from the log.
 func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
-	g, leader, laggard, pace := newLaggard(t, 1)
+	g, leader, laggard, quota := newLaggard(t, 1)
 	r := g.members[leader].replica
 	for drops, want := range []bool{false, false, true} {
 		behind := slices.ContainsFunc(r.Followers(), func(f partitions.PeerStatus) bool { return f.State == partitions.StateBehind })
@@ -140,7 +141,7 @@ func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
 		}
 		r.DropCache()
 	}
-	pace.left = 1 << 30
+	quota.left = 1 << 30
 	g.tick(2 * partitions.HeartbeatTicks)
 	if got, want := g.last(laggard), g.last(leader); got != want {
 		t.Errorf("it is at entry %d of %d in the end", got, want)
@@ -148,7 +149,7 @@ func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
 	g.compare()
 }
 
-type throttledRation struct{ ration }
+type throttledRation struct{ testQuota }
 
 func (*throttledRation) Throttled() bool { return true }
 
@@ -156,7 +157,7 @@ func (*throttledRation) Throttled() bool { return true }
 func TestThrottledLearnerReadsItsBacklogFirst(t *testing.T) {
 	quota := &throttledRation{}
 	g := newGroup(t, 41, 0)
-	g.limits, g.pace = partitions.Limits{TailBytes: 100}, quota
+	g.limits, g.quota = partitions.Limits{TailBytes: 100}, quota
 	g.add(1, founder(1, placed(1)))
 	for range 20 {
 		g.produce(g.lead())

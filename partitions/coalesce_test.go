@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// newPlainGroup returns a group of three replicas without a fold, at rest, and its leader.
+// newPlainGroup returns an idle group of three replicas without a state machine, and its leader.
 func newPlainGroup(t *testing.T, seed uint64) (*group, id.Replica) {
 	g := newGroup(t, seed, 3)
 	g.plain = true
@@ -46,7 +46,7 @@ func (g *group) produceTogether(leader id.Replica, n, size int) {
 		if err != nil {
 			g.t.Fatal(err)
 		}
-		g.asked[g.requests] = string(value)
+		g.pending[g.requests] = string(value)
 		g.members[leader].replica.Produce(partitions.Produce{
 			Request: g.requests, Batch: data, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 		}, moment(g.now))

@@ -66,7 +66,7 @@ type compactionProposal struct {
 type followerEnd struct {
 	replica id.Replica
 	end     id.Offset
-	asked   bool // a poll is under way
+	polling bool // a poll is under way
 }
 
 // CompactAnswer answers Replica.Compact.
@@ -197,8 +197,8 @@ func (c *compactor) pollFollowers() (settled id.Offset) {
 		}
 		f := &l.followers[i]
 		settled = min(settled, f.end)
-		if f.end < wanted && !f.asked {
-			f.asked = true
+		if f.end < wanted && !f.polling {
+			f.polling = true
 			c.outbox.Polls = append(c.outbox.Polls, p)
 		}
 	}
@@ -208,7 +208,7 @@ func (c *compactor) pollFollowers() (settled id.Offset) {
 func (c *compactor) polled(replica id.Replica, end id.Offset) {
 	for i := range c.leader.followers {
 		if f := &c.leader.followers[i]; f.replica == replica {
-			f.end, f.asked = max(f.end, end), false
+			f.end, f.polling = max(f.end, end), false
 		}
 	}
 }

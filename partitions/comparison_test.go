@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Every field of an entry counts, and their order.
+// The digest depends on every field of an entry, and on the order of entries.
 func TestDigestTellsEntriesApart(t *testing.T) {
 	sum := func(all ...Entry) uint64 {
 		d := Digest{Offset: -1}
@@ -36,7 +36,7 @@ func TestDigestTellsEntriesApart(t *testing.T) {
 	}
 }
 
-// Most are right; where there are no most, nobody is known to be.
+// The majority is right. Without a majority, every replica differs.
 func TestMajorityIsRight(t *testing.T) {
 	for _, w := range []struct {
 		sums    []uint64
@@ -60,7 +60,7 @@ func TestMajorityIsRight(t *testing.T) {
 	}
 }
 
-// What replicas have in common begins with the latest start and ends with what the slowest has applied.
+// The common range begins at the highest start, and ends at the lowest applied index.
 func TestCommonRange(t *testing.T) {
 	first, applied, start, watermark := Common([]Status{
 		{First: 5, Applied: 90, LogStart: 10, HighWatermark: 80}, {First: 7, Applied: 70, LogStart: 8, HighWatermark: 60}, {First: 6, Applied: 80, LogStart: 9, HighWatermark: 70},

@@ -7,8 +7,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// fills tells a group's replicas which of their brokers have full disks from now on. All hear of the others, and each of its own.
-func (g *group) fills(full ...id.Replica) {
+// setFullDisks sets which replicas have full disks, and informs all replicas.
+func (g *group) setFullDisks(full ...id.Replica) {
 	g.full = map[id.Node]bool{}
 	for _, r := range full {
 		g.full[nodeOf(r)] = true
@@ -27,8 +27,8 @@ func (g *group) fills(full ...id.Replica) {
 // elected returns how many terms have had a leader.
 func (g *group) elected() int { return len(g.leaders) }
 
-// TestLeadershipLeavesAFullDisk: writers wait for nothing while another replica has room. It leads from then on, and only when there has been room
-// for a while does the preferred leader lead again.
+// Writes continue while another replica has free space. That one leads until the preferred leader
+// has had free space for a while.
 func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	g := newGroup(t, 11, 3)
 	g.assign(1, 1, 2, 3)
@@ -38,7 +38,7 @@ func TestLeadershipLeavesAFullDisk(t *testing.T) {
 		t.Fatalf("replica %d leads, and 1 is preferred", l)
 	}
 	before := g.elected()
-	g.fills(1)
+	g.setFullDisks(1)
 	g.tick(5)
 	l := g.leader()
 	if l != 2 {
@@ -49,17 +49,17 @@ func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	if g.leader() != 2 || g.elected() != before+1 {
 		t.Errorf("%d elections while the disk is full: %s", g.elected()-before, g.describe())
 	}
-	g.fills(1, 2)
+	g.setFullDisks(1, 2)
 	g.tick(1000)
 	if g.leader() != 3 || g.elected() != before+2 {
 		t.Errorf("two disks are full; %d elections: %s", g.elected()-before, g.describe())
 	}
-	g.fills(1, 2, 3)
+	g.setFullDisks(1, 2, 3)
 	g.tick(1000)
 	if g.leader() != 3 || g.elected() != before+2 {
 		t.Errorf("no broker has room; %d elections: %s", g.elected()-before, g.describe())
 	}
-	g.fills()
+	g.setFullDisks()
 	g.tick(220)
 	if g.leader() != 1 || g.elected() != before+3 {
 		t.Errorf("all have room again; %d elections: %s", g.elected()-before, g.describe())
@@ -67,13 +67,14 @@ func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	g.compare()
 }
 
-// TestElectedOnAFullDisk: a replica whose broker has no room may win an election, and one that stops hands over even to such a one.
+// A replica with a full disk may win an election, and a stopping leader transfers even to such a
+// replica.
 func TestElectedOnAFullDisk(t *testing.T) {
 	g := newGroup(t, 12, 3)
 	g.assign(1, 1, 2, 3)
 	g.settle()
 	g.tick(220)
-	g.fills(2, 3)
+	g.setFullDisks(2, 3)
 	g.members[1].replica.Transfer()
 	g.collect(1)
 	g.tick(3)

@@ -36,8 +36,8 @@ func TestThreeReplicasElectAndReplicate(t *testing.T) {
 	g.compare()
 }
 
-// TestPreferredFounderLeadsAtOnce has the others begin a little later, as their brokers hear of a new topic. Nobody waits for an
-// election timeout.
+// The other replicas start a little later, as their brokers learn of a new topic. No election
+// timeout is needed.
 func TestPreferredFounderLeadsAtOnce(t *testing.T) {
 	for preferred := range id.Replica(3) {
 		g := newGroup(t, uint64(preferred), 3)
@@ -59,7 +59,7 @@ func TestNothingAcknowledgedIsLostWithTheLeader(t *testing.T) {
 		g.produce(leader)
 	}
 	g.settle()
-	g.produce(leader) // proposed, and known to nobody else
+	g.produce(leader) // proposed, but not replicated
 	g.crash(leader)
 	if next := g.lead(); next == leader {
 		t.Fatal("the dead lead")
@@ -82,8 +82,8 @@ func TestMinorityLeaderAcknowledgesNothing(t *testing.T) {
 	if s := g.members[old].replica.Status(); s.Role == partitions.RoleLeader {
 		t.Error("a leader that hears nobody still leads after 3 s")
 	}
-	if len(g.asked) != 0 || len(g.acknowledged) != 0 {
-		t.Errorf("%d unanswered, %d acknowledged", len(g.asked), len(g.acknowledged))
+	if len(g.pending) != 0 || len(g.acknowledged) != 0 {
+		t.Errorf("%d unanswered, %d acknowledged", len(g.pending), len(g.acknowledged))
 	}
 	g.produce(g.lead())
 	g.settle()
@@ -130,7 +130,7 @@ func TestLostSnapshotIsSentAgain(t *testing.T) {
 	g.add(3, empty(3))
 	lost := 0
 	g.cut = func(from, to id.Replica) bool {
-		m, _ := partitions.ParseMessage(g.inHand)
+		m, _ := partitions.ParseMessage(g.currentMessage)
 		if m.Kind() == partitions.KindSnapshot && lost < 2 {
 			lost++
 			return true
@@ -146,7 +146,7 @@ func TestLostSnapshotIsSentAgain(t *testing.T) {
 	g.compare()
 }
 
-// TestTransferIsNotPutOff: a leader that has just begun lets its partition rest, but not when another one is preferred from now on.
+// A new leader delays leadership transfers, unless the preferred leader changes.
 func TestTransferIsNotPutOff(t *testing.T) {
 	g := newGroup(t, 9, 3)
 	g.assign(1, 1, 2, 3)
@@ -191,9 +191,9 @@ func TestOneReplicaGrowsMovesAndShrinks(t *testing.T) {
 	}
 }
 
-// TestReachedVotersNeedNoOldOnes: once a leader tells that an assignment is reached, those who are no voters any more may be
-// deleted. Then everybody else restarts with the log that is on the disk and without the commit index, which was not, and one
-// of the new voters is lost, too.
+// Once a leader reports an assignment as reached, the old voters may be deleted. The others then
+// restart with their logs but without the commit index, which was not durable, and one new voter is
+// lost too.
 func TestReachedVotersNeedNoOldOnes(t *testing.T) {
 	for seed := range uint64(10) {
 		for _, lost := range []id.Replica{2, 3, 4} {
@@ -282,8 +282,8 @@ func TestStrangersAreDropped(t *testing.T) {
 	}
 	to := g.members[heartbeat.To].replica
 	before := to.Status()
-	to.Step(nodeOf(99), heartbeat)                               // from another node than its sender lives on
-	g.members[heartbeat.From].replica.Step(nodeOf(1), heartbeat) // for somebody else
+	to.Step(nodeOf(99), heartbeat)                               // from a node other than the sender's
+	g.members[heartbeat.From].replica.Step(nodeOf(1), heartbeat) // for another replica
 	after := to.Status()
 	if after.Counts.Strays != before.Counts.Strays+1 || len(to.Outbox().Messages) > 0 {
 		t.Errorf("a message from a wrong node was taken: %+v, before %+v", after.Counts, s.Counts)
@@ -294,8 +294,9 @@ func TestStrangersAreDropped(t *testing.T) {
 	}
 }
 
-// TestRandomTroubleLosesNothing draws crashes, lost, late and repeated messages, cuts, moves and trims, and demands of every
-// step what Check and collect demand, and in the end that everybody agrees and nothing acknowledged is gone.
+// TestRandomTroubleLosesNothing injects crashes, lost, delayed and duplicated messages, network
+// partitions, moves and trims. Check and collect verify every step. In the end all replicas must
+// agree, and have every acknowledged record.
 func TestRandomTroubleLosesNothing(t *testing.T) {
 	seeds := uint64(300)
 	if testing.Short() {
@@ -304,16 +305,16 @@ func TestRandomTroubleLosesNothing(t *testing.T) {
 	for seed := range seeds {
 		g := newGroup(t, seed+100, 3)
 		g.limits = partitions.Limits{CheckpointBytes: 300, TailBytes: 200, UncommittedBytes: 4000}
-		pace := &ration{}
+		quota := &testQuota{}
 		if seed%2 == 1 {
-			g.pace = pace
+			g.quota = quota
 		}
 		for _, r := range []id.Replica{4, 5} {
 			g.add(r, empty(r))
 		}
 		g.trouble(4000)
 		g.wires, g.cut = nil, func(id.Replica, id.Replica) bool { return false }
-		pace.left = 1 << 30
+		quota.left = 1 << 30
 		for _, r := range g.order {
 			if g.members[r].replica == nil {
 				g.start(r)
@@ -352,7 +353,7 @@ func (g *group) trouble(steps int) {
 			g.persist(g.order[g.random.IntN(len(g.order))])
 		case draw < 88:
 			g.now += partitions.TickMillis
-			if r, ok := g.pace.(*ration); ok && g.random.IntN(3) == 0 {
+			if r, ok := g.quota.(*testQuota); ok && g.random.IntN(3) == 0 {
 				r.left = g.random.IntN(300)
 			}
 			for _, r := range g.order {
@@ -390,7 +391,7 @@ func (g *group) trouble(steps int) {
 	}
 }
 
-// Whoever looks at a leader at any moment is told who is there, and who is not.
+// A leader's status shows at any moment which followers are active.
 func TestWhoIsThere(t *testing.T) {
 	g := newGroup(t, 12, 3)
 	leader := g.lead()
@@ -405,7 +406,7 @@ func TestWhoIsThere(t *testing.T) {
 	}
 	for tick := range 4 * partitions.ElectionTicks {
 		g.members[leader].replica.Tick(moment(g.now).Elapsed)
-		if there() != 2 { // before anybody can have answered
+		if there() != 2 { // before any follower can have responded
 			t.Fatalf("%d followers are there at tick %d", there(), tick)
 		}
 		g.tick(1)

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// unreadable is a fold that cannot restore, for a reason.
+// unreadable is a state machine whose Restore fails with reason.
 type unreadable struct{ reason error }
 
 func (u unreadable) Apply(id.Offset, []byte) any { return nil }
@@ -21,7 +21,7 @@ func (u unreadable) Snapshot() []byte { return nil }
 
 func (u unreadable) Restore([]byte) error { return u.reason }
 
-// summing is a fold that depends on every batch there ever was, and on their order.
+// summing is a state machine that depends on every batch and on their order.
 type summing struct {
 	next id.Offset
 	sum  uint64
@@ -46,8 +46,8 @@ func (s *summing) Restore(b []byte) error {
 	return nil
 }
 
-// TestFoldOfATrimmedLog drops the front of a log step by step, and has new members begin with what it continues from: a snapshot of a fold
-// that nobody but the trim has ever applied.
+// TestFoldOfATrimmedLog trims a log step by step, and starts new members from its base: a snapshot
+// of a state machine that only the trim has run.
 func TestFoldOfATrimmedLog(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	newcomer := id.Replica(4)
@@ -78,15 +78,15 @@ func TestFoldOfATrimmedLog(t *testing.T) {
 	}
 }
 
-// TestUnreadableFold opens a replica whose checkpoint holds a state that cannot be read: it is damaged, unless a newer program wrote
-// it. That must be left alone, and never be repaired.
+// TestUnreadableFold opens a replica whose checkpoint has an unreadable state. That is damage,
+// unless a newer release wrote it, in which case it must never be repaired.
 func TestUnreadableFold(t *testing.T) {
 	garbage := errors.New("garbage")
 	for _, c := range []struct {
 		reason  error
 		damaged bool
 	}{{garbage, true}, {partitions.ErrNewer, false}} {
-		log := bear(1)
+		log := newFounderLog(1)
 		checkpoint := *log.checkpoint
 		checkpoint.Fold = []byte("state")
 		log.checkpoint = &checkpoint

@@ -16,35 +16,35 @@ import (
 	"troupe/partitions/id"
 )
 
-// group is several replicas of one partition with everything between them in the test's hand: messages, disks, time. Replica
-// n lives on node 100 + n.
+// group is several replicas of one partition. The test controls their messages, disks and time.
+// Replica n is on node 100 + n.
 type group struct {
-	t        *testing.T
-	random   *rand.Rand
-	members  map[id.Replica]*member
-	order    []id.Replica // of members
-	wires    []sent
-	now      id.Timestamp
-	limits   partitions.Limits
-	pace     partitions.CatchUpQuota
-	plain    bool             // replicas that start have no fold
-	full     map[id.Node]bool // brokers whose disks are full
-	want     partitions.Assignment
-	cut      func(from, to id.Replica) bool // messages that are lost
-	inHand   []byte                         // the message that cut is asked about
-	requests partitions.Request
-	// acknowledged holds, by offset, the value of every record that somebody was told is durable.
+	t              *testing.T
+	random         *rand.Rand
+	members        map[id.Replica]*member
+	order          []id.Replica // of members
+	wires          []sent
+	now            id.Timestamp
+	limits         partitions.Limits
+	quota          partitions.CatchUpQuota
+	plain          bool             // replicas start without a state machine
+	full           map[id.Node]bool // brokers whose disks are full
+	want           partitions.Assignment
+	cut            func(from, to id.Replica) bool // messages that are lost
+	currentMessage []byte                         // the message that cut is deciding on
+	requests       partitions.Request
+	// acknowledged holds, by offset, the value of every record that was acknowledged as durable.
 	acknowledged map[id.Offset]string
-	asked        map[partitions.Request]string // values of unanswered produces
+	pending      map[partitions.Request]string // values of unanswered produces
 	unknown      int
-	// applied holds the bytes first applied at each index, whoever applied them.
+	// applied holds the bytes that any replica first applied at each index.
 	applied map[id.Index]string
 	leaders map[id.Term]id.Replica
 	// congested is what replicas learn about every link.
 	congested bool
 	// extended reports that the cluster is at feature level 10.
 	extended bool
-	// sums holds what the fold of the first replica that came to an offset was there.
+	// sums holds, by offset, the state machine's sum on the first replica that reached it.
 	sums map[id.Offset]uint64
 	// observe, if set, sees every Outbox first, and removes the answers to its own requests.
 	observe func(id.Replica, *partitions.Outbox)
@@ -58,7 +58,7 @@ type member struct {
 	unsaved []partitions.Write
 	saving  *partitions.Checkpoint
 	trim    *partitions.Trim
-	voters  int // when it was last looked at
+	voters  int // at the last check
 }
 
 type sent struct {
@@ -76,13 +76,13 @@ func placed(replicas ...id.Replica) []partitions.Placed {
 	return all
 }
 
-// newGroup makes a group whose founders are 1 to n.
+// newGroup creates a group whose founders are 1 to n.
 func newGroup(t *testing.T, seed uint64, n int) *group {
 	source := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)})
 	raftRandomness(t, source)
 	g := &group{
 		t: t, random: rand.New(source), members: map[id.Replica]*member{}, acknowledged: map[id.Offset]string{},
-		asked: map[partitions.Request]string{}, applied: map[id.Index]string{}, leaders: map[id.Term]id.Replica{}, sums: map[id.Offset]uint64{},
+		pending: map[partitions.Request]string{}, applied: map[id.Index]string{}, leaders: map[id.Term]id.Replica{}, sums: map[id.Offset]uint64{},
 		cut: func(id.Replica, id.Replica) bool { return false },
 	}
 	var all []id.Replica
@@ -109,7 +109,7 @@ func (g *group) start(r id.Replica) {
 	}
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
-		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.pace, Full: func(n id.Node) bool { return g.full[n] },
+		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
 		Fold: stateMachine, Congested: func(id.Node) bool { return g.congested },
 		ExtendCheckpoints: func() bool { return g.extended },
 	}, moment(g.now))
@@ -138,7 +138,7 @@ func (g *group) assign(version id.Offset, replicas ...id.Replica) {
 	}
 }
 
-// collect takes what a replica wants done, and checks it.
+// collect takes a replica's Outbox, and checks it.
 func (g *group) collect(r id.Replica) {
 	m := g.members[r]
 	m.replica.Check()
@@ -182,8 +182,8 @@ func (g *group) collect(r id.Replica) {
 }
 
 func (g *group) respond(leader id.Replica, a partitions.ProduceAnswer) {
-	value := g.asked[a.Request]
-	delete(g.asked, a.Request)
+	value := g.pending[a.Request]
+	delete(g.pending, a.Request)
 	if a.Err != nil {
 		g.unknown++
 		return
@@ -206,7 +206,7 @@ func (g *group) respond(leader id.Replica, a partitions.ProduceAnswer) {
 	}
 }
 
-// holdsDurably tells whether a synced entry of the log is the batch of one record at an offset.
+// holdsDurably reports whether the log has a synced batch with this one record at an offset.
 func (l *memoryLog) holdsDurably(at id.Offset, value string) bool {
 	return slices.ContainsFunc(l.entries[:l.synced], func(e partitions.Entry) bool {
 		return e.Type == partitions.EntryBatch && valueAt(e.Payload, at) == value
@@ -224,7 +224,7 @@ func valueAt(b []byte, at id.Offset) string {
 	return string(records[0].Value)
 }
 
-// persist syncs everything a replica has handed over, then carries out its other orders.
+// persist syncs a replica's submitted writes, and then does its other pending work.
 func (g *group) persist(r id.Replica) {
 	m := g.members[r]
 	if m.replica == nil {
@@ -262,10 +262,10 @@ func (g *group) persist(r id.Replica) {
 	}
 }
 
-// deliver brings message i to its recipient, through its encoding, unless it is lost.
+// deliver encodes, decodes and delivers message i, unless it is lost.
 func (g *group) deliver(i int) {
 	s := g.wires[i]
-	g.inHand = s.bytes
+	g.currentMessage = s.bytes
 	g.wires = slices.Delete(g.wires, i, i+1)
 	to := g.members[s.to]
 	if to == nil || to.replica == nil || g.cut(s.from, s.to) {
@@ -279,7 +279,7 @@ func (g *group) deliver(i int) {
 	g.collect(s.to)
 }
 
-// settle runs everything that is under way to its end.
+// settle runs all pending work to completion.
 func (g *group) settle() {
 	for busy := true; busy; {
 		busy = false
@@ -296,12 +296,12 @@ func (g *group) settle() {
 	}
 }
 
-// moment is one in which both clocks show the same.
+// moment returns a Moment in which both clocks show t.
 func moment(t id.Timestamp) partitions.Moment {
 	return partitions.Moment{Time: t, Elapsed: time.Duration(t) * time.Millisecond}
 }
 
-// tick lets time pass for everybody, and settles after each tick.
+// tick ticks all replicas n times, and settles after each tick.
 func (g *group) tick(n int) {
 	for range n {
 		g.now += partitions.TickMillis
@@ -315,7 +315,7 @@ func (g *group) tick(n int) {
 	}
 }
 
-// lead ticks until somebody leads and answers.
+// lead ticks until a leader is ready.
 func (g *group) lead() id.Replica {
 	for range 200 {
 		if l := g.leader(); l != 0 {
@@ -349,14 +349,15 @@ func (g *group) produce(to id.Replica) {
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	g.asked[g.requests] = value
+	g.pending[g.requests] = value
 	g.members[to].replica.Produce(partitions.Produce{
 		Request: g.requests, Batch: slices.Clone(data), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 	}, moment(g.now))
 	g.collect(to)
 }
 
-// compare demands that all living members hold the same log, up to what each has applied, with all that was acknowledged.
+// compare checks that all live members have the same log, up to what each has applied, with every
+// acknowledged record.
 func (g *group) compare() {
 	g.t.Helper()
 	for _, r := range g.order {

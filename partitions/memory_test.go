@@ -6,7 +6,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// memoryLog is a Log in memory that forgets at a crash what was not synced, and can hold a bad entry.
+// memoryLog is an in-memory Log that loses unsynced writes in a crash, and can hold a corrupt
+// entry.
 type memoryLog struct {
 	replica    id.Replica
 	entries    []partitions.Entry // from base.Index + 1; each counts as a segment
@@ -19,7 +20,7 @@ type memoryLog struct {
 	baseless   bool // base does not verify
 }
 
-func bear(replica id.Replica) *memoryLog {
+func newFounderLog(replica id.Replica) *memoryLog {
 	return founder(replica, []partitions.Placed{{Replica: replica, Node: 1}})
 }
 
@@ -45,7 +46,7 @@ func (l *memoryLog) first() id.Index {
 
 func (l *memoryLog) last() id.Index { return l.first() + id.Index(len(l.entries)) - 1 }
 
-// lose puts a gap in the place of an entry, or behind the last one.
+// lose replaces an entry with a gap, or appends a gap after the last one.
 func (l *memoryLog) lose(at id.Index, g partitions.Gap) {
 	if at > l.last() {
 		l.entries = append(l.entries, partitions.Entry{})
@@ -119,7 +120,7 @@ func (l *memoryLog) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, 
 	return out, nil
 }
 
-// forgetCommit loses everything that tells how far the log is committed.
+// forgetCommit drops everything that records the commit index.
 func (l *memoryLog) forgetCommit() { l.checkpoint, l.state.Commit, l.durable.Commit = l.base, 0, 0 }
 
 func (l *memoryLog) FrontEnd(start id.Offset, below id.Index) (end id.Index, err error) {

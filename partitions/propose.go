@@ -62,8 +62,9 @@ func (r *Replica) appendMarker(m Marker, w waiter, now Moment) (*inFlight, error
 	return r.addInFlight(m.Producer), nil
 }
 
-// nextIndex is the index of the entry that raft is given next. Batches are in the log only once raft is drained, which Outbox does: all
-// that the owner hands over before it takes the Outbox become one write.
+// nextIndex returns the index that the latest proposal gets, if it is not recorded yet. Proposals
+// reach the log only when Raft is drained, which Outbox does, so all proposals between two Outboxes
+// become one write.
 func (r *Replica) nextIndex() id.Index {
 	next := max(r.log.last, r.leading.lastQueued) + 1
 	if n := len(r.leading.proposals); n > 0 {
@@ -72,7 +73,7 @@ func (r *Replica) nextIndex() id.Index {
 	return next
 }
 
-// dropped tells why raft took no proposal. None of it is done.
+// dropped converts Raft's error for a rejected proposal. The proposal had no effect.
 func (r *Replica) dropped(err error) error {
 	switch {
 	case !errors.Is(err, raft.ErrProposalDropped):

@@ -79,7 +79,7 @@ func (q *Quarantine) Compacted() bool {
 	return ManifestOf(q.log).Through > 0 || newest != nil && newest.Compaction.Through > 0
 }
 
-// String returns the reason for an operator, who sees the partition's name beside it.
+// String returns the reason for an operator. It omits the partition, whose name is shown beside it.
 func (q *Quarantine) String() string {
 	if q.log != nil && q.log.Recovered().Damage != nil {
 		return q.log.Recovered().Damage.Reason

@@ -33,7 +33,7 @@ func PlanRecovery(members, replaced []Status, from id.Node) (RecoveryPlan, error
 		return RecoveryPlan{}, err
 	}
 	all := slices.Concat(members, replaced)
-	best := mostComplete(all, 0)
+	best := fullestReplica(all, 0)
 	plan := func(s Status) RecoveryPlan {
 		if best.exceeds(&s) && best.Node != s.Node {
 			return RecoveryPlan{Survivor: s, Fuller: best.Node}
@@ -62,7 +62,7 @@ func PlanRecovery(members, replaced []Status, from id.Node) (RecoveryPlan, error
 			return RecoveryPlan{}, err
 		}
 	}
-	switch chosen := mostComplete(all, from); {
+	switch chosen := fullestReplica(all, from); {
 	case chosen.Last > 0:
 		return plan(chosen), nil
 	case from != 0:
@@ -73,9 +73,9 @@ func PlanRecovery(members, replaced []Status, from id.Node) (RecoveryPlan, error
 		"delete the topic and restore it from a backup: %w", ErrNotRecoverable)
 }
 
-// mostComplete returns the replica with the highest last term and index on a broker, or on any if
+// fullestReplica returns the replica with the highest last term and index on a broker, or on any if
 // that is 0. A tie goes to the oldest replica. The result is zero if all logs are empty.
-func mostComplete(all []Status, on id.Node) (best Status) {
+func fullestReplica(all []Status, on id.Node) (best Status) {
 	byID := func(a, b Status) int { return cmp.Compare(a.Replica, b.Replica) }
 	for _, s := range slices.SortedFunc(slices.Values(all), byID) {
 		if (on == 0 || s.Node == on) && s.Last > 0 && s.exceeds(&best) {

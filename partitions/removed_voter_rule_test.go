@@ -47,7 +47,8 @@ func TestVoteAfterRemoval(t *testing.T) {
 	}
 }
 
-// A log knows behind which entry no change of the configuration lies; where it was cut it may believe that there is one.
+// A log tracks an index that no configuration change follows. After a truncation that index may be
+// too high.
 func TestChanged(t *testing.T) {
 	entries := func(first uint64, types ...pb.EntryType) (all []*pb.Entry) {
 		for i, kind := range types {

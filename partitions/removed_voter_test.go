@@ -7,11 +7,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// until lets everything go on, one thing at a time, until something is so. The disk of one replica hangs while it leads.
-func (g *group) until(hangs id.Replica, so func() bool) {
+// until runs the group one step at a time until a condition holds. The disk of one replica hangs
+// while it leads.
+func (g *group) until(hangs id.Replica, done func() bool) {
 	g.t.Helper()
 	for range 100_000 {
-		if so() {
+		if done() {
 			return
 		}
 		busy := false
@@ -38,8 +39,9 @@ func (g *group) until(hangs id.Replica, so func() bool) {
 	g.t.Fatalf("it never comes to that: %s", g.describe())
 }
 
-// TestThoseThatLeftLetOthersLead: three voters become one. It loses power before it knows that the change is over, leads the
-// three again, and loses power once more before its own first entry is on its disk; the others, who vote no more, have it.
+// Three voters become one. It loses power before it knows that the change is complete, leads the
+// three again, and loses power once more before its own first entry is durable. The removed voters
+// have that entry.
 func TestThoseThatLeftLetOthersLead(t *testing.T) {
 	for seed := range uint64(10) {
 		g := newGroup(t, 300+seed, 3)

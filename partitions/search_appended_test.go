@@ -46,8 +46,8 @@ func TestSearchByAppendTime(t *testing.T) {
 		end := compactedEnd + len(times)
 		from, until := id.Offset(random.IntN(2)*random.IntN(end)), id.Offset(end)
 		until -= id.Offset(random.IntN(2) * random.IntN(int(until-from)))
-		asked, older := id.Timestamp(random.IntN(2)*random.IntN(int(seed/2+2))), 0
-		for older < len(times) && times[older] < asked {
+		target, older := id.Timestamp(random.IntN(2)*random.IntN(int(seed/2+2))), 0
+		for older < len(times) && times[older] < target {
 			older++
 		}
 		want, searched := max(from, min(until, id.Offset(compactedEnd+older))), [2]id.Offset{}
@@ -55,7 +55,7 @@ func TestSearchByAppendTime(t *testing.T) {
 			searched = [2]id.Offset{from, want}
 		}
 		s := Search{
-			Time: asked, From: from, Until: until, Answer: OffsetAnswer{Offset: until},
+			Time: target, From: from, Until: until, Answer: OffsetAnswer{Offset: until},
 			appended: appendedSearch{lo: 1, hi: id.Index(len(log.entries) + 1), stride: 1},
 		}
 		err := ErrIndexing

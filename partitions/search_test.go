@@ -12,7 +12,7 @@ import (
 // logOf is a log with one batch for each row of records' times.
 func logOf(t *testing.T, codec batch.Codec, rows ...[]id.Timestamp) *memoryLog {
 	t.Helper()
-	l, next := bear(7), id.Offset(0)
+	l, next := newFounderLog(7), id.Offset(0)
 	for i, times := range rows {
 		b := batch.NewBuilder(codec)
 		for _, at := range times {
@@ -31,7 +31,8 @@ func logOf(t *testing.T, codec batch.Codec, rows ...[]id.Timestamp) *memoryLog {
 
 func lend(f func(*batch.Decompressor)) { f(new(batch.Decompressor)) }
 
-// TestFindRecord asks for every time from every log start, and compares with a look at all records.
+// TestFindRecord searches for every time from every log start, and compares with a scan of all
+// records.
 func TestFindRecord(t *testing.T) {
 	rows := [][]id.Timestamp{{50, 10, 20}, {5}, {30, 90, 40, 60}, {0, 7}, {70, 95, 80}}
 	var all []id.Timestamp
@@ -41,15 +42,15 @@ func TestFindRecord(t *testing.T) {
 	for _, codec := range []batch.Codec{batch.None, batch.Zstd} {
 		log := logOf(t, codec, rows...)
 		for from := range id.Offset(len(all)) {
-			for asked := range id.Timestamp(100) {
+			for target := range id.Timestamp(100) {
 				want := from
-				for want < id.Offset(len(all)) && all[want] < asked {
+				for want < id.Offset(len(all)) && all[want] < target {
 					want++
 				}
-				s := partitions.Search{Time: asked, From: from, Until: id.Offset(len(all))}
+				s := partitions.Search{Time: target, From: from, Until: id.Offset(len(all))}
 				at, stamp, found, err := s.Find(log, lend)
 				if err != nil || found != (want < id.Offset(len(all))) || found && (at != want || stamp != all[want]) {
-					t.Fatalf("%v, time %d from %d: offset %d of time %d, %v, %v; want %d", codec, asked, from, at, stamp, found, err, want)
+					t.Fatalf("%v, time %d from %d: offset %d of time %d, %v, %v; want %d", codec, target, from, at, stamp, found, err, want)
 				}
 			}
 		}
@@ -66,7 +67,7 @@ func TestFindRecordOfAppendTime(t *testing.T) {
 	}
 }
 
-// trimmedLog drops its front between the two looks of a search.
+// trimmedLog drops its front between the two reads of a search.
 type trimmedLog struct {
 	*memoryLog
 	left int
@@ -81,7 +82,7 @@ func (l *trimmedLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte,
 	return l.memoryLog.ReadBatches(from, until, maxBytes)
 }
 
-// TestFindRecordWhileTrimmed goes on with what is left.
+// TestFindRecordWhileTrimmed checks that the search continues in the remaining log.
 func TestFindRecordWhileTrimmed(t *testing.T) {
 	log := &trimmedLog{logOf(t, batch.None, []id.Timestamp{10}, []id.Timestamp{20}, []id.Timestamp{5, 30}), 2}
 	s := partitions.Search{Time: 10, Until: 4}
@@ -90,7 +91,7 @@ func TestFindRecordWhileTrimmed(t *testing.T) {
 	}
 }
 
-// TestFindRecordInDamage: what cannot be read is neither passed over nor taken for the answer.
+// An unreadable batch is neither skipped nor returned as the result.
 func TestFindRecordInDamage(t *testing.T) {
 	log := logOf(t, batch.None, []id.Timestamp{10, 20})
 	log.entries[0].Payload[batch.HeaderSize+3] ^= 1

@@ -15,8 +15,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestStories runs the text stories: each command is one call into a replica, and what is expected is everything it then
-// wants done. Rewrite them with -rewrite, and read the difference before committing it.
+// TestStories runs the text scripts: each command is one call into a replica, and the expected
+// output is its Outbox. Regenerate them with -rewrite, and review the diff before committing it.
 func TestStories(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &story{}
@@ -51,7 +51,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	d.MaybeScanArgs(t, "offset", &offset)
 	switch d.Cmd {
 	case "born":
-		s.log, s.set = bear(7), partitions.Settings{MaxBatchBytes: 1 << 20}
+		s.log, s.set = newFounderLog(7), partitions.Settings{MaxBatchBytes: 1 << 20}
 		s.limits = partitions.Limits{}
 		d.MaybeScanArgs(t, "tail", &s.limits.TailBytes)
 		d.MaybeScanArgs(t, "uncommitted", &s.limits.UncommittedBytes)
@@ -155,7 +155,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		d.ScanArgs(t, "index", &n)
 		s.log.bad = id.Index(n)
 		return ""
-	case "gap": // what a repair puts in the place of an entry, or behind the last
+	case "gap": // a repair's gap, which replaces an entry or follows the last
 		var first, next int
 		d.ScanArgs(t, "index", &n)
 		d.ScanArgs(t, "first", &first)
@@ -175,7 +175,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	return s.outbox()
 }
 
-// pass lets time go on by both clocks.
+// pass advances both clocks.
 func (s *story) pass(d time.Duration) {
 	s.now.Time += id.Timestamp(d.Milliseconds())
 	s.now.Elapsed += d
@@ -234,7 +234,7 @@ func (s *story) produce(t *testing.T, d *datadriven.TestData, q int) partitions.
 	}
 }
 
-// outbox prints what the replica wants done, and keeps the writes for persist.
+// outbox prints the replica's Outbox, and keeps the writes for persist.
 func (s *story) outbox() string {
 	o := s.replica.Outbox()
 	var b strings.Builder

@@ -9,7 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// witness is a follower on node 100 + r of these voters, with entries up to last of a term.
+// witness returns the status of follower r, on node 100 + r, with these voters and a log that ends
+// at last in term.
 func witness(r id.Replica, term id.Term, last id.Index, voters ...id.Replica) partitions.Status {
 	return partitions.Status{Replica: r, Node: nodeOf(r), Role: partitions.RoleFollower, LastTerm: term, Last: last, Voters: placed(voters...)}
 }
@@ -42,7 +43,7 @@ func TestSurvivor(t *testing.T) {
 		{"nobody", 0, nil, 0, "no voter"},
 		{"another is named", nodeOf(2), []partitions.Status{witness(1, 2, 7, three...)}, 0, "is down or has no replica"},
 		{"two of three", 0, []partitions.Status{witness(1, 2, 7, three...), witness(3, 2, 7, three...)}, 0, "a majority"},
-		{"the other is being mended", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 1, 1), quarantined)}, 0, "a majority"},
+		{"the other is being repaired", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 1, 1), quarantined)}, 0, "a majority"},
 		{"the other has forgotten", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 3, 9), forgotten)}, 1, ""},
 		{"the one named has forgotten", nodeOf(3), []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 3, 9), forgotten)}, 0, "damaged"},
 		{"one made anew is empty", 0, []partitions.Status{witness(1, 2, 7, three...), empty}, 1, ""},
@@ -70,7 +71,7 @@ func TestSurvivor(t *testing.T) {
 	}
 }
 
-// What an inheritance has skipped is no record.
+// Offsets that a recovery skipped do not count as records.
 func TestRecordsBetweenOffsets(t *testing.T) {
 	const skipped = partitions.InheritedOffsets
 	for _, c := range []struct {

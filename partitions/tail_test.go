@@ -7,7 +7,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestGapInTheTail: a replica that was sent a gap by its leader holds it in memory, and answers as one that reads it.
+// A replica that holds a gap in its tail responds like one that reads the gap from disk.
 func TestGapInTheTail(t *testing.T) {
 	one := func(base id.Offset) []byte {
 		b := batch.NewBuilder(batch.None)

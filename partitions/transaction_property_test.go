@@ -93,7 +93,7 @@ func (w *txnWorkload) take(r id.Replica, o *partitions.Outbox) {
 	o.Produced = slices.DeleteFunc(o.Produced, func(a partitions.ProduceAnswer) bool {
 		done := w.onSuccess[a.Request]
 		if done != nil && a.Err == nil {
-			if value, ok := w.asked[a.Request]; ok {
+			if value, ok := w.pending[a.Request]; ok {
 				w.acked[value] = a.Base
 			}
 			done()
@@ -190,7 +190,7 @@ func (w *txnWorkload) advance(leader id.Replica, p *modelProducer) {
 func (w *txnWorkload) send(leader id.Replica, x *modelTransaction, i int) {
 	w.requests++
 	q := x.batches[i]
-	q.Request, w.asked[w.requests] = w.requests, valueAt(q.Batch, 0)
+	q.Request, w.pending[w.requests] = w.requests, valueAt(q.Batch, 0)
 	w.onSuccess[q.Request] = func() { x.unacked = slices.DeleteFunc(x.unacked, func(u int) bool { return u == i }) }
 	w.members[leader].replica.Produce(q, moment(w.now))
 	w.collect(leader)

@@ -7,7 +7,7 @@ import (
 
 const fuzzLimit = 64 << 10
 
-// within returns limits on bytes, and none that a batch of so many bytes could reach on anything else.
+// within returns Limits that restrict only the two sizes.
 func within(bytes, decompressed int) Limits {
 	return Limits{Bytes: bytes, Decompressed: decompressed, Records: 1 << 31, Headers: 1 << 31, RecordHeaders: 1 << 31}
 }

@@ -7,7 +7,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestHole reads batches without records: each is whole, and leads to where the hole ends, or as far as a batch can.
+// TestHole checks that a batch without records is valid, and extends to the end of the hole or as
+// far as a batch can.
 func TestHole(t *testing.T) {
 	for _, c := range []struct{ from, until, next id.Offset }{{5, 6, 6}, {5, 9, 9}, {0, 1 << 40, math.MaxInt32 + 1}} {
 		h, err := Verify(Hole(c.from, c.until))

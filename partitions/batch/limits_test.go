@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each limit lets its number pass and refuses one more.
+// Each limit accepts its value and rejects one more.
 func TestLimitsOfABatch(t *testing.T) {
 	headers := make([]RecordHeader, 3)
 	b := NewBuilder(None)

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Walk sees what Decode returns, whatever the codec, and stops when told.
+// Walk visits what Decode returns, for every codec, and stops when visit returns false.
 func TestWalkSeesWhatDecodeReturns(t *testing.T) {
 	var d Decompressor
 	for codec := None; codec.Known(); codec++ {

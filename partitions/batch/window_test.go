@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// streamed builds a batch of values as an encoder writes it that streams with a window.
+// streamed builds a batch of values as a streaming encoder with the given window would.
 func streamed(t *testing.T, window int, values ...[]byte) []byte {
 	t.Helper()
 	b := NewBuilder(None)
@@ -57,7 +57,7 @@ func TestAdmitTellsTheNewestTimeOfNarrowedBatches(t *testing.T) {
 	}
 }
 
-// A window above what every reader takes is narrowed where the records allow it.
+// A window above the limit is narrowed if the records allow it.
 func TestAdmitNarrowsWindows(t *testing.T) {
 	limits := Limits{Bytes: 32 << 20, Decompressed: 32 << 20, Records: 10, Headers: 10, RecordHeaders: 10}
 	far := make([]byte, 9<<20) // nothing in it repeats

@@ -13,7 +13,7 @@ import (
 
 type settings = map[string]string
 
-// restored returns the state that a snapshot of the fold restores.
+// restored returns the state after a round trip through a snapshot.
 func restored(t *testing.T, f *StateMachine) *State {
 	t.Helper()
 	again := NewStateMachine()
@@ -40,7 +40,7 @@ func TestOnlyNewKafkaTopicsInheritRetention(t *testing.T) {
 	s.want(inheriting, nil)
 	check := func(name id.Topic, millis int64, batchBytes int) {
 		t.Helper()
-		for _, state := range []*State{s.fold.State(), restored(t, s.fold)} {
+		for _, state := range []*State{s.machine.State(), restored(t, s.machine)} {
 			got := state.Topic(name).Effective()
 			if want := (partitions.Retention{ByAge: millis > 0, Millis: millis}); got.Retention != want || got.MaxBatchBytes != batchBytes {
 				t.Errorf("%s: %+v, want %+v and batches of %d bytes", name, got, want, batchBytes)
@@ -60,7 +60,7 @@ func TestOnlyNewKafkaTopicsInheritRetention(t *testing.T) {
 	check("later", 3_600_000, 5000)
 	check(Name, 0, 1048576)
 
-	s.want(AlterTopic{Topic: s.fold.State().Topic("later").ID, Set: settings{RetentionMillis: "-1"}}, nil)
+	s.want(AlterTopic{Topic: s.machine.State().Topic("later").ID, Set: settings{RetentionMillis: "-1"}}, nil)
 	s.want(AlterSettings{Scope: ScopeCluster, Unset: []string{"log.retention.ms", "message.max.bytes"}}, nil)
 	check("kafka", 604_800_000, 1048588)
 	check("later", 0, 1048588)
@@ -88,7 +88,7 @@ func TestUpgradeKeepsTheSentinel(t *testing.T) {
 		create := topic("old", 1)
 		create.Settings = settings{RetentionBytes: sentinel}
 		c.alter.Topic = s.want(create, nil).Topic.ID
-		if !restored(t, s.fold).Topic("old").LegacyPolicy {
+		if !restored(t, s.machine).Topic("old").LegacyPolicy {
 			t.Fatal("a released snapshot loses the policy")
 		}
 		s.want(Raise{Level: KafkaParity}, nil)
@@ -97,7 +97,7 @@ func TestUpgradeKeepsTheSentinel(t *testing.T) {
 			t.Fatalf("a new topic with that number is shown as %v", got)
 		}
 		s.want(c.alter, nil)
-		got := restored(t, s.fold).Topic("old")
+		got := restored(t, s.machine).Topic("old")
 		if c.shown == nil {
 			c.shown = c.stored
 		}
@@ -131,7 +131,7 @@ func TestSettingsOfBrokersAndGroups(t *testing.T) {
 	} {
 		s.want(c, ErrInvalidSetting)
 	}
-	state := restored(t, s.fold)
+	state := restored(t, s.machine)
 	one, _ := state.BrokerNumber(1, LeaderThrottledRate)
 	two, _ := state.BrokerNumber(2, LeaderThrottledRate)
 	session, _ := state.GroupNumber("g", GroupSessionTimeout)

@@ -13,7 +13,7 @@ func TestAlterTopic(t *testing.T) {
 	c := topic("orders", 1)
 	c.Settings = map[string]string{"max.message.bytes": "2MiB", "replicas": "1"}
 	first := s.want(c, nil).Topic
-	before := s.fold.State()
+	before := s.machine.State()
 	altered := s.want(AlterTopic{Topic: 16, Set: map[string]string{"max.message.bytes": "4MiB", "message.timestamp.type": "logappendtime"},
 		Unset: []string{"replicas"}}, nil).Topic
 	want := *first
@@ -21,7 +21,7 @@ func TestAlterTopic(t *testing.T) {
 	if d := cmp.Diff(&want, altered); d != "" {
 		t.Fatalf("altered (-want +got):\n%s", d)
 	}
-	if now := s.fold.State().Topic("orders"); now != altered {
+	if now := s.machine.State().Topic("orders"); now != altered {
 		t.Fatalf("the state holds %+v", now)
 	}
 	if before.Topic("orders") != first || first.Settings["max.message.bytes"] != "2097152" {
@@ -30,8 +30,8 @@ func TestAlterTopic(t *testing.T) {
 	if e := altered.Effective(); e.MaxBatchBytes != 4<<20 || !e.AppendTime {
 		t.Fatalf("effective: %+v", e)
 	}
-	// Nothing that is refused changes anything.
-	kept := s.fold.Snapshot()
+	// A rejected command changes nothing.
+	kept := s.machine.Snapshot()
 	for _, refused := range []struct {
 		command AlterTopic
 		err     error
@@ -45,15 +45,15 @@ func TestAlterTopic(t *testing.T) {
 		{AlterTopic{Topic: 16, Unset: []string{"colour"}}, ErrInvalidSetting},
 	} {
 		s.want(refused.command, refused.err)
-		now := *s.fold.state
+		now := *s.machine.state
 		now.Version = before.Version + 1
 		if d := cmp.Diff(kept, now.encode()); d != "" {
 			t.Fatalf("%+v changed the state", refused.command)
 		}
 	}
-	// The last setting that was chosen is gone: as if none ever had been.
+	// Unsetting the last setting gives the same state as never setting one.
 	s.want(AlterTopic{Topic: 16, Unset: []string{"max.message.bytes", "message.timestamp.type"}}, nil)
-	if got := s.fold.State().Topic("orders"); got.Settings != nil {
+	if got := s.machine.State().Topic("orders"); got.Settings != nil {
 		t.Fatalf("settings: %v", got.Settings)
 	}
 }

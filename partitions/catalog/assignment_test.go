@@ -24,7 +24,7 @@ func newMoves(t *testing.T) *moves {
 }
 
 func (m *moves) assignment() Assignment {
-	a, ok := m.fold.State().Assignment(m.partition)
+	a, ok := m.machine.State().Assignment(m.partition)
 	if !ok {
 		m.t.Fatal("the partition is gone")
 	}
@@ -37,7 +37,7 @@ func (m *moves) assign(err error, replace []id.Replica, nodes ...id.Node) {
 	m.want(Assign{Partition: m.partition, Nodes: nodes, Replace: replace, If: AnyVersion}, err)
 }
 
-// moved tells that the leader has arrived, and that replicas are gone.
+// moved reports the assignment as reached, and the given replicas as removed.
 func (m *moves) moved(gone ...id.Replica) {
 	m.t.Helper()
 	m.want(Moved{Partition: m.partition, Version: m.assignment().Version, Gone: gone}, nil)
@@ -63,7 +63,7 @@ func (m *moves) expect(want string) {
 		}
 		got += fmt.Sprintf("%d ", r)
 	}
-	for i, d := range m.fold.State().Doomed {
+	for i, d := range m.machine.State().Doomed {
 		if i == 0 {
 			got += "doomed "
 		}
@@ -77,7 +77,7 @@ func (m *moves) expect(want string) {
 func TestMove(t *testing.T) {
 	m := newMoves(t)
 	m.expect("2@1 3@2 4@3")
-	before := m.fold.State()
+	before := m.machine.State()
 	m.assign(nil, nil, 4, 1, 3)
 	m.expect("5@4 2@1 4@3 leaving 3@2")
 	if m.assignment().Version != m.next-1 {
@@ -86,7 +86,7 @@ func TestMove(t *testing.T) {
 	if a, _ := before.Assignment(m.partition); len(a.Leaving) != 0 {
 		t.Fatal("a state that was handed out changed")
 	}
-	// Only the leader's word that it has arrived lets bytes go.
+	// Only the leader's Moved allows files to be deleted.
 	m.want(Moved{Partition: m.partition, Version: 1, Gone: []id.Replica{3}}, ErrAssignmentChanged)
 	m.want(Moved{Partition: m.partition, Version: m.assignment().Version, Gone: []id.Replica{3, 5}}, ErrInvalidCommand)
 	m.moved()
@@ -94,7 +94,7 @@ func TestMove(t *testing.T) {
 	version := m.assignment().Version
 	m.moved(3)
 	m.expect("5@4 2@1 4@3 doomed 3@2")
-	m.moved(3) // said again: nothing happens
+	m.moved(3) // repeated: no effect
 	m.expect("5@4 2@1 4@3 doomed 3@2")
 	if m.assignment().Version != version {
 		t.Fatal("a move that ended counts as another assignment")
@@ -125,7 +125,7 @@ func TestAssignRefuses(t *testing.T) {
 	m := newMoves(t)
 	m.want(Enlist{Node: 9}, nil)
 	m.want(Dismiss{Node: 9}, nil)
-	kept, version := m.fold.Snapshot(), m.fold.State().Version
+	kept, version := m.machine.Snapshot(), m.machine.State().Version
 	p := m.partition
 	for _, r := range []struct {
 		c   Command
@@ -145,7 +145,7 @@ func TestAssignRefuses(t *testing.T) {
 		{Moved{Partition: id.Partition{Topic: 99}}, partitions.ErrUnknownTopic},
 	} {
 		m.want(r.c, r.err)
-		now := *m.fold.State()
+		now := *m.machine.State()
 		now.Version = version
 		if d := cmp.Diff(kept, now.encode()); d != "" {
 			t.Fatalf("%#v changed the state", r.c)
@@ -188,15 +188,15 @@ func TestAMoveIsCancelledOrWaitedFor(t *testing.T) {
 	m.assign(ErrMoveUnderWay, nil, 2, 1, 4) // another order
 	m.assign(ErrMoveUnderWay, nil, 1, 3, 6) // returns, and takes more
 	m.assign(nil, nil, 1, 2, 3)
-	m.expect("2@1 3@2 4@3 leaving 5@4") // 5 may have become a member: the leader tells
+	m.expect("2@1 3@2 4@3 leaving 5@4") // 5 may have become a member; only the leader knows
 	m.moved(5)
 	m.expect("2@1 3@2 4@3 doomed 5@4")
 	m.assign(nil, nil, 1, 2, 4)
-	m.expect("2@1 3@2 6@4 leaving 4@3 doomed 5@4") // an id never comes twice
+	m.expect("2@1 3@2 6@4 leaving 4@3 doomed 5@4") // an ID is never reused
 }
 
-// A replica that lost its log gets another id on the node where it was, or elsewhere, and never comes back; also while the
-// partition moves, or it would wait for a dead node for ever.
+// A replica that lost its log is replaced under a new ID, on the same node or another, and never
+// rejoins. That also works during a move, which would otherwise wait forever for a dead node.
 func TestReplace(t *testing.T) {
 	m := newMoves(t)
 	m.assign(nil, []id.Replica{4}, 1, 2, 3)
@@ -222,7 +222,7 @@ func TestRepairsOfRepairsEnd(t *testing.T) {
 		t.Fatalf("%d leave", n)
 	}
 	m.want(DeleteTopic{Topic: 16}, nil)
-	if n := len(m.fold.State().Doomed); n != maxLeaving+3 {
+	if n := len(m.machine.State().Doomed); n != maxLeaving+3 {
 		t.Fatalf("%d doomed with their topic, want those that were leaving as well", n)
 	}
 }
@@ -236,10 +236,10 @@ func TestTheCatalogItselfMoves(t *testing.T) {
 	m.moved(1)
 	m.expect("2@8 3@9 4@10 doomed 1@7")
 	restored := NewStateMachine()
-	if err := restored.Restore(m.fold.Snapshot()); err != nil {
+	if err := restored.Restore(m.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(m.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(m.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 }
@@ -261,15 +261,15 @@ func TestCreateTopicTakesOnlyWholePlacements(t *testing.T) {
 	create([][]id.Node{{7}, {7, 8, 7}}, "", ErrInvalidAssignment)
 	create(PlaceOn(2, 7), "3", ErrInvalidAssignment)
 	create(PlaceOn(2, 7, 8, 9), "1", ErrInvalidAssignment)
-	if s.fold.State().NextReplica != 2 {
-		t.Fatalf("refused topics took replica ids: the next is %d", s.fold.State().NextReplica)
+	if s.machine.State().NextReplica != 2 {
+		t.Fatalf("refused topics took replica ids: the next is %d", s.machine.State().NextReplica)
 	}
 	create(PlaceOn(2, 7, 8, 9), "3", nil)
 	want := [][]partitions.Placed{
 		{{Replica: 2, Node: 7}, {Replica: 3, Node: 8}, {Replica: 4, Node: 9}},
 		{{Replica: 5, Node: 8}, {Replica: 6, Node: 9}, {Replica: 7, Node: 7}},
 	}
-	for i, a := range s.fold.State().Topic("a").Partitions {
+	for i, a := range s.machine.State().Topic("a").Partitions {
 		if d := cmp.Diff(want[i], a.Replicas); d != "" {
 			t.Errorf("partition %d (-want +got):\n%s", i, d)
 		}

@@ -24,7 +24,7 @@ func raw(value []byte) []byte {
 	return bytes
 }
 
-// golden pins each command's bytes: they are in logs for ever.
+// golden pins each command's encoding, because logs keep it forever.
 var golden = []struct {
 	command Command
 	bytes   string
@@ -183,14 +183,14 @@ const goldenSnapshot = "030ac100000000000000120502" + // format, version 5, clus
 	"02" + "1100" + "030700000000000000" + "1101" + "040800000000000000" + // doomed
 	"01" + "0700000000000000" + "01" + "00" // nodes
 
-// goldenSnapshotSettled is the same state as the second format told it.
+// goldenSnapshotSettled is the same state in format 2.
 const goldenSnapshotSettled = "020ac100000000000000120502" + // format, version 5, cluster, next topic 18, replica 5, producer 1
 	"02" + "01095f5f636174616c6f67" + "ce0f" + "00" + "01" + "01010700000000000000" + "01010700000000000000" + "00" + "00" + "00" + "00" + // __catalog
 	"1001" + "61" + "a413" + "01" + "087265706c69636173" + "0131" + "01" + "01020700000000000000" + "01020700000000000000" + "00" + "00" + "02" + "02" +
 	"02" + "1100" + "030700000000000000" + "1101" + "040800000000000000" + // doomed
 	"01" + "0700000000000000" + "01" + "00" // nodes
 
-// goldenSnapshotOld is the same state as the first format told it.
+// goldenSnapshotOld is the same state in format 1.
 const goldenSnapshotOld = "010ac100000000000000120502" + // format, version 5, cluster, next topic 18, replica 5, producer 1
 	"02" + "01095f5f636174616c6f67" + "ce0f" + "00" + "01" + "01010700000000000000" + "01010700000000000000" + // __catalog
 	"1001" + "61" + "a413" + "01" + "087265706c69636173" + "0131" + "01" + "01020700000000000000" + "01020700000000000000" +
@@ -210,11 +210,12 @@ func TestEpochSnapshotBytes(t *testing.T) {
 	s.golden(goldenSnapshotEpoch)
 }
 
-// golden holds the state's snapshot to its bytes: they restore it, and no part of them restores anything.
+// golden checks the state's snapshot against want, that want restores the state, and that no prefix
+// of it decodes.
 func (s *story) golden(want string) {
 	t := s.t
 	t.Helper()
-	b := s.fold.Snapshot()
+	b := s.machine.Snapshot()
 	if got := hex.EncodeToString(b); got != want {
 		t.Fatalf("\n got %s\nwant %s", got, want)
 	}
@@ -222,7 +223,7 @@ func (s *story) golden(want string) {
 	if err := restored.Restore(b); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(s.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(s.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 	for cut := range b {
@@ -244,12 +245,12 @@ func TestFreshSnapshotBytes(t *testing.T) {
 	s := booted(t)
 	s.want(Assign{Partition: Partition(), Nodes: []id.Node{8}, If: AnyVersion}, nil)
 	s.golden(goldenSnapshotFresh)
-	if a, _ := s.fold.State().Assignment(Partition()); a.Fresh != 2 {
+	if a, _ := s.machine.State().Assignment(Partition()); a.Fresh != 2 {
 		t.Errorf("fresh from replica %d", a.Fresh)
 	}
-	a, _ := s.fold.State().Assignment(Partition())
+	a, _ := s.machine.State().Assignment(Partition())
 	s.want(Moved{Partition: Partition(), Version: a.Version, Gone: []id.Replica{1}}, nil)
-	if b := s.fold.Snapshot(); b[0] != snapshotFormat {
+	if b := s.machine.Snapshot(); b[0] != snapshotFormat {
 		t.Errorf("when it has moved the snapshot has format %d", b[0])
 	}
 }
@@ -262,7 +263,7 @@ func TestSnapshotBytes(t *testing.T) {
 	s.want(topic("b", 2), nil)
 	s.want(DeleteTopic{Topic: 17}, nil)
 	s.want(topic("", 2), ErrInvalidName)
-	b := s.fold.Snapshot()
+	b := s.machine.Snapshot()
 	if got := hex.EncodeToString(b); got != goldenSnapshot {
 		t.Fatalf("\n got %s\nwant %s", got, goldenSnapshot)
 	}
@@ -298,7 +299,7 @@ func TestSettledSnapshotIsRead(t *testing.T) {
 	}
 }
 
-// What a broker of the first format left behind is read: an assignment had no version, and the founder was the only node.
+// A format 1 snapshot is read: assignments had no version, and the founder was the only node.
 func TestOldSnapshotIsRead(t *testing.T) {
 	old, err := hex.DecodeString(goldenSnapshotOld)
 	if err != nil {
@@ -328,12 +329,12 @@ func TestOldSnapshotIsRead(t *testing.T) {
 	}
 }
 
-// A CreateTopic of old does what it did: one replica a partition, on its nodes in turn.
+// The old CreateTopic keeps its meaning: one replica per partition, round-robin over its nodes.
 func TestOldCreateTopicIsRead(t *testing.T) {
 	old, now := booted(t), booted(t)
 	old.want(createTopicOld{name: "orders", partitions: 3, nodes: []id.Node{7, 8}, at: 1234}, nil)
 	now.want(topic("orders", 3), nil)
-	if d := cmp.Diff(now.fold.State(), old.fold.State(), plainMaps); d != "" {
+	if d := cmp.Diff(now.machine.State(), old.machine.State(), plainMaps); d != "" {
 		t.Fatalf("state (-want +got):\n%s", d)
 	}
 	old.want(createTopicOld{name: "a", partitions: 1}, ErrInvalidCommand)
@@ -352,10 +353,10 @@ func FuzzDecode(f *testing.F) {
 		if again := Encode(c); !bytes.Equal(again, b) {
 			t.Fatalf("%x was read as %#v, which is %x", b, c, again)
 		}
-		fold := NewStateMachine()
-		fold.Apply(0, Batch(Bootstrap{Cluster: 0xc1, Node: 7}, 1, Raise{Level: NewestLevel}))
-		fold.Apply(2, raw(b))
-		if err := NewStateMachine().Restore(fold.Snapshot()); err != nil {
+		machine := NewStateMachine()
+		machine.Apply(0, Batch(Bootstrap{Cluster: 0xc1, Node: 7}, 1, Raise{Level: NewestLevel}))
+		machine.Apply(2, raw(b))
+		if err := NewStateMachine().Restore(machine.Snapshot()); err != nil {
 			t.Fatalf("%#v leads to a state that cannot be restored: %v", c, err)
 		}
 	})
@@ -394,11 +395,11 @@ func FuzzRestore(f *testing.F) {
 	f.Add(queued)
 	f.Add(NewStateMachine().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fold := NewStateMachine()
-		if err := fold.Restore(b); err != nil {
+		machine := NewStateMachine()
+		if err := machine.Restore(b); err != nil {
 			return
 		}
-		again := fold.Snapshot()
+		again := machine.Snapshot()
 		if b[0] < snapshotFormat {
 			if err := NewStateMachine().Restore(again); err != nil {
 				t.Fatalf("%x was restored as %x: %v", b, again, err)

@@ -39,23 +39,23 @@ func TestUpgradeCompactsOnlyExplicitPolicies(t *testing.T) {
 	s.want(Raise{Level: Operations}, nil)
 	s.want(topicWith("explicit", settings{CleanupPolicy: "delete,compact"}), nil)
 	s.want(topicWith("unlimited", settings{RetentionBytes: sentinel}), nil)
-	before := s.fold.State()
-	wantCompaction(t, s.fold, "explicit", noCompaction)
+	before := s.machine.State()
+	wantCompaction(t, s.machine, "explicit", noCompaction)
 
 	s.want(Raise{Level: Compaction}, nil)
-	wantCompaction(t, s.fold, "explicit", defaultCompaction)
-	wantCompaction(t, s.fold, "legacy", noCompaction)
-	wantCompaction(t, s.fold, "unlimited", noCompaction)
+	wantCompaction(t, s.machine, "explicit", defaultCompaction)
+	wantCompaction(t, s.machine, "legacy", noCompaction)
+	wantCompaction(t, s.machine, "unlimited", noCompaction)
 	if before.Topic("explicit").Compacted() {
 		t.Error("raising the level changed an earlier state")
 	}
 
 	s.want(AlterTopic{Topic: legacy.ID, Set: settings{dirtyRatio: "0.5"}}, nil)
-	wantCompaction(t, s.fold, "legacy", noCompaction)
+	wantCompaction(t, s.machine, "legacy", noCompaction)
 	s.want(AlterTopic{Topic: legacy.ID, Set: settings{CleanupPolicy: "compact"}}, nil)
-	wantCompaction(t, s.fold, "legacy", defaultCompaction)
+	wantCompaction(t, s.machine, "legacy", defaultCompaction)
 	s.want(AlterTopic{Topic: legacy.ID, Set: settings{CleanupPolicy: "delete"}}, nil)
-	wantCompaction(t, s.fold, "legacy", noCompaction)
+	wantCompaction(t, s.machine, "legacy", noCompaction)
 }
 
 func TestCompactionFollowsClusterDefaults(t *testing.T) {
@@ -70,12 +70,12 @@ func TestCompactionFollowsClusterDefaults(t *testing.T) {
 		"log.cleaner.max.compaction.lag.ms": "3", "log.cleaner.min.cleanable.ratio": "0.00001", "log.roll.ms": "4",
 		"log.segment.bytes": "5MiB",
 	}}, nil)
-	wantCompaction(t, s.fold, "kafka", partitions.CompactionSettings{
+	wantCompaction(t, s.machine, "kafka", partitions.CompactionSettings{
 		Enabled: true, DeleteRetention: 1, MinLag: 2, MaxLag: 3, DirtyRatio: 0.00001,
 		SegmentBytes: 5 << 20, SegmentMillis: 100,
 	})
-	wantCompaction(t, s.fold, "native", noCompaction)
-	wantCompaction(t, s.fold, Name, noCompaction)
+	wantCompaction(t, s.machine, "native", noCompaction)
+	wantCompaction(t, s.machine, Name, noCompaction)
 }
 
 func TestRestoreSuspendsCompaction(t *testing.T) {
@@ -85,8 +85,8 @@ func TestRestoreSuspendsCompaction(t *testing.T) {
 	create.Origin = &Origin{Backup: 7, Level: Compaction}
 	restoring := s.want(create, nil).Topic.ID
 	for _, phase := range []RestorePhase{RestoreLoaded, RestoreConfirmed} {
-		wantCompaction(t, s.fold, "t", noCompaction)
+		wantCompaction(t, s.machine, "t", noCompaction)
 		s.want(AdvanceRestore{Topic: restoring, To: phase}, nil)
 	}
-	wantCompaction(t, s.fold, "t", defaultCompaction)
+	wantCompaction(t, s.machine, "t", defaultCompaction)
 }

@@ -14,7 +14,7 @@ func TestCreateInternal(t *testing.T) {
 	s.want(c, ErrLevel) // an older broker would stop at it
 	s.want(Raise{Level: Groups}, nil)
 	first := s.want(c, nil).Topic
-	if first.ID != 2 || len(first.Partitions) != 3 || first.Effective().Retention.Bytes != 1<<20 || s.fold.State().Topic("__groups") != first {
+	if first.ID != 2 || len(first.Partitions) != 3 || first.Effective().Retention.Bytes != 1<<20 || s.machine.State().Topic("__groups") != first {
 		t.Fatalf("%+v", first)
 	}
 	c.At, c.Placements = 6, nil
@@ -22,7 +22,7 @@ func TestCreateInternal(t *testing.T) {
 		t.Errorf("proposed a second time it left %+v", again)
 	}
 
-	before := *s.fold.State()
+	before := *s.machine.State()
 	for _, change := range []func(*CreateInternal){
 		func(c *CreateInternal) { c.Topic = 3; c.Name = "groups" },
 		func(c *CreateInternal) { c.Topic = 3 },         // the name is taken
@@ -36,7 +36,7 @@ func TestCreateInternal(t *testing.T) {
 		change(&wrong)
 		s.want(wrong, ErrInvalidCommand)
 	}
-	after := *s.fold.State()
+	after := *s.machine.State()
 	before.Version = after.Version
 	if d := cmp.Diff(before, after, plainMaps); d != "" {
 		t.Errorf("refused commands changed (-before +after):\n%s", d)
@@ -49,10 +49,10 @@ func TestCreateInternal(t *testing.T) {
 		t.Errorf("the first topic of a user's is %v", users.ID)
 	}
 	restored := NewStateMachine()
-	if err := restored.Restore(s.fold.Snapshot()); err != nil {
+	if err := restored.Restore(s.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(s.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(s.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Errorf("restored (-want +got):\n%s", d)
 	}
 	if _, ok := restored.State().Assignment(id.Partition{Topic: 2, Number: 2}); !ok {

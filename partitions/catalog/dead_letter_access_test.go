@@ -32,7 +32,7 @@ func TestTopicJoinsOnlyIfTheDeadLetterUserMayReadIt(t *testing.T) {
 	s.want(open("q", 16, 17), queues.ErrInvalid)
 	s.want(open("q", 16), nil)
 	s.want(chooseDeadLetters("other", "bob"), queues.ErrInvalid)
-	snapshot := hex.EncodeToString(s.fold.Snapshot())
+	snapshot := hex.EncodeToString(s.machine.Snapshot())
 	if want := "01" + "0171" + "03616e6e" + "0168" + "01"; !strings.HasPrefix(snapshot, "0b") ||
 		!strings.HasSuffix(snapshot, want) {
 		t.Errorf("snapshot %s, want format 11 with the last section %s", snapshot, want)
@@ -57,7 +57,7 @@ func TestTopicJoinsOnlyIfTheDeadLetterUserMayReadIt(t *testing.T) {
 	} {
 		s.want(chooseDeadLetters("dead", Operator), nil)
 		s.want(forget, nil)
-		if s.fold.State().DeadLetterUsers.Len() != 0 {
+		if s.machine.State().DeadLetterUsers.Len() != 0 {
 			t.Errorf("%v keeps the user", forget)
 		}
 	}
@@ -69,13 +69,13 @@ func TestQueuesFromBeforeQueueKeys(t *testing.T) {
 	s.want(OpenQueue{Name: "q", ReadCommitted: true}, ErrLevel)
 	s.want(setQueue(QueueDeadLetterTopic, "dead"), nil)
 	s.want(open("q", 16), nil)
-	if config, _ := s.fold.State().QueueConfig(1); config.StoreKeys {
+	if config, _ := s.machine.State().QueueConfig(1); config.StoreKeys {
 		t.Error("keys are stored below their feature level")
 	}
 	s.want(Raise{Level: QueueKeys}, nil)
 	s.want(OpenQueue{Name: "q", Topics: []id.TopicID{17}, ReadCommitted: true}, nil)
 	for q := range queues.ID(2) {
-		if config, _ := s.fold.State().QueueConfig(q + 1); !config.StoreKeys || config.ReadCommitted {
+		if config, _ := s.machine.State().QueueConfig(q + 1); !config.StoreKeys || config.ReadCommitted {
 			t.Errorf("got %+v", config)
 		}
 	}

@@ -17,7 +17,7 @@ func TestExpirySettings(t *testing.T) {
 	}
 	s.want(Raise{Level: Expiry}, nil)
 	s.want(change, nil)
-	state := restored(t, s.fold)
+	state := restored(t, s.machine)
 	for _, c := range []struct {
 		name string
 		want time.Duration
@@ -34,7 +34,7 @@ func TestExpirySettings(t *testing.T) {
 	}
 
 	s.want(AlterSettings{Scope: ScopeCluster, Set: settings{OffsetsRetention: "2147483647"}}, nil)
-	if got, _ := s.fold.State().ClusterDuration(OffsetsRetention); got < 200*365*24*time.Hour {
+	if got, _ := s.machine.State().ClusterDuration(OffsetsRetention); got < 200*365*24*time.Hour {
 		t.Errorf("the longest retention overflows to %v", got)
 	}
 	for _, value := range []string{"0", "-1", "90s", "2147483648"} {
@@ -61,7 +61,7 @@ func TestSessionTimeoutBounds(t *testing.T) {
 
 		backup := settings{b.timeout: "60000"}
 		s.want(AlterSettings{Scope: ScopeGroup, Name: "restored", Set: maps.Clone(backup)}, ErrInvalidSetting)
-		s.fold.State().ClampSessionTimeouts(backup)
+		s.machine.State().ClampSessionTimeouts(backup)
 		s.want(AlterSettings{Scope: ScopeGroup, Name: "restored", Set: backup}, nil)
 
 		// A stored timeout outside new bounds does not block other changes.

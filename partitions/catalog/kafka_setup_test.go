@@ -24,7 +24,7 @@ func upgradedCluster(t *testing.T, first, second Listener) *story {
 
 func (s *story) wantPerBroker(when string, want bool) {
 	s.t.Helper()
-	if got := s.fold.State().Kafka.PerBroker; got != want {
+	if got := s.machine.State().Kafka.PerBroker; got != want {
 		s.t.Errorf("%s: PerBroker = %v, want %v", when, got, want)
 	}
 }
@@ -57,7 +57,7 @@ func TestAddressingOfNewAndUpgradedClusters(t *testing.T) {
 	s.wantPerBroker("one opted out", false)
 	s.want(Dismiss{Node: 8}, nil)
 	s.wantPerBroker("that one was dismissed", true)
-	if setups := s.fold.State().Kafka.Setups; setups != nil {
+	if setups := s.machine.State().Kafka.Setups; setups != nil {
 		t.Errorf("setups after Dismiss: %v", setups)
 	}
 }
@@ -72,12 +72,12 @@ func TestAdvertiseKafkaBytes(t *testing.T) {
 	}
 	s := booted(t)
 	s.want(Raise{Level: KafkaParity}, nil)
-	before := s.fold.State()
+	before := s.machine.State()
 	s.want(command, nil)
 	if before.Kafka.Setups != nil {
 		t.Error("the command modified a state that was handed out")
 	}
-	snapshot := s.fold.Snapshot()
+	snapshot := s.machine.Snapshot()
 	if got, want := hex.EncodeToString(snapshot), "01"+"01"+node+setup; !strings.Contains(got, want) {
 		t.Errorf("snapshot %s does not contain %s", got, want)
 	}

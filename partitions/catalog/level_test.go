@@ -21,13 +21,13 @@ func TestRaise(t *testing.T) {
 	s.want(Enlist{Node: 9}, nil)
 	s.want(Dismiss{Node: 9}, nil)
 	s.want(Enlist{Node: 10, Level: 2}, ErrLevel) // nothing of a level before it is raised
-	before := s.fold.State()
+	before := s.machine.State()
 	s.want(Raise{Level: 1}, ErrLevel)
 	s.want(Raise{Level: 2}, nil)
 	s.want(Raise{Level: 2}, ErrLevel)
 	want := map[id.Node]*Node{7: {State: Active, Level: 2}, 8: {State: Active, Rack: "r", Level: 2, Number: 1}, 9: {State: Gone, Number: 2}}
-	if d := cmp.Diff(want, s.fold.State().Nodes); d != "" || s.fold.State().Level != 2 {
-		t.Fatalf("at level %d, nodes (-want +got):\n%s", s.fold.State().Level, d)
+	if d := cmp.Diff(want, s.machine.State().Nodes); d != "" || s.machine.State().Level != 2 {
+		t.Fatalf("at level %d, nodes (-want +got):\n%s", s.machine.State().Level, d)
 	}
 	if before.Level != 1 || before.Nodes[7].Level != 0 {
 		t.Fatal("a state that was handed out changed")
@@ -37,7 +37,7 @@ func TestRaise(t *testing.T) {
 	s.want(Enlist{Node: 8}, ErrLevel)
 	s.want(Enlist{Node: 8, Level: 3}, nil)
 	s.want(Drain{Node: 8, On: true}, nil)
-	if d := cmp.Diff(&Node{State: Draining, Level: 3, Number: 1}, s.fold.State().Nodes[8]); d != "" {
+	if d := cmp.Diff(&Node{State: Draining, Level: 3, Number: 1}, s.machine.State().Nodes[8]); d != "" {
 		t.Fatalf("node 8 (-want +got):\n%s", d)
 	}
 }
@@ -45,9 +45,9 @@ func TestRaise(t *testing.T) {
 // A cluster can begin at a level: both commands are applied, or none.
 func TestBeginAtALevel(t *testing.T) {
 	begin := Batch(Bootstrap{Cluster: 0xc1, Node: 7, At: 999}, 1000, Raise{Level: 2})
-	fold := NewStateMachine()
-	if r, ok := fold.Apply(0, begin).(Result); !ok || r.Err != nil || fold.State().Level != 2 || fold.State().Version != 2 {
-		t.Fatalf("%+v, at level %d", r, fold.State().Level)
+	machine := NewStateMachine()
+	if r, ok := machine.Apply(0, begin).(Result); !ok || r.Err != nil || machine.State().Level != 2 || machine.State().Version != 2 {
+		t.Fatalf("%+v, at level %d", r, machine.State().Level)
 	}
 	earlier := NewStateMachineAtLevel(FirstLevel)
 	if err, _ := earlier.Apply(0, begin).(error); !errors.Is(err, partitions.ErrNewer) || earlier.State().Cluster != 0 {

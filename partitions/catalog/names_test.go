@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestNamesAreRefusedByCharacter names what stands in the way as it was typed, not a byte of it.
+// The error names the whole invalid character, not one byte of it.
 func TestNamesAreRefusedByCharacter(t *testing.T) {
 	for name, want := range map[id.Topic]string{"Ümlaut": "character 'Ü'", "my topic": "character ' '", "a\r": `character '\r'`, "a\xff": "character '\ufffd'"} {
 		if err := validName(name, NewestLevel); !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), want) {

@@ -19,7 +19,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	s.want(Drain{Node: 9, On: true}, nil)
 	s.want(Enlist{Node: 9, Rack: "south"}, nil) // started again: it still drains
 	want := map[id.Node]*Node{7: {State: Active}, 8: {State: Active, Rack: "north"}, 9: {State: Draining, Rack: "south"}}
-	before := s.fold.State()
+	before := s.machine.State()
 	if d := cmp.Diff(want, before.Nodes); d != "" {
 		t.Fatalf("nodes (-want +got):\n%s", d)
 	}
@@ -29,20 +29,20 @@ func TestNodesComeAndGo(t *testing.T) {
 		t.Fatalf("a state that was handed out changed (-want +got):\n%s", d)
 	}
 	want[8], want[9] = &Node{State: Gone, Rack: "north"}, &Node{State: Active, Rack: "south"}
-	if d := cmp.Diff(want, s.fold.State().Nodes); d != "" {
+	if d := cmp.Diff(want, s.machine.State().Nodes); d != "" {
 		t.Fatalf("nodes (-want +got):\n%s", d)
 	}
-	s.want(Enlist{Node: 8}, ErrUnknownNode) // gone is for ever
+	s.want(Enlist{Node: 8}, ErrUnknownNode) // removal is permanent
 	s.want(Dismiss{Node: 8}, ErrUnknownNode)
 	s.want(Drain{Node: 10, On: true}, ErrUnknownNode)
 	s.want(Dismiss{Node: 10}, ErrUnknownNode)
 	s.want(Enlist{}, ErrInvalidCommand)
 	s.want(Enlist{Node: 1, Rack: strings.Repeat("r", MaxRackBytes+1)}, ErrInvalidCommand)
 	restored := NewStateMachine()
-	if err := restored.Restore(s.fold.Snapshot()); err != nil {
+	if err := restored.Restore(s.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(s.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(s.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 }
@@ -59,22 +59,22 @@ func TestABrokerInUseStays(t *testing.T) {
 	}
 	s.want(Enlist{Node: 10}, nil)
 	s.want(Drain{Node: 9, On: true}, nil)
-	s.want(Drain{Node: 9, On: true}, nil) // said again
+	s.want(Drain{Node: 9, On: true}, nil) // repeated
 	if r := s.want(Dismiss{Node: 9}, ErrNodeInUse); !strings.Contains(r.Err.Error(), "replicas of wide;") {
 		t.Errorf("the refusal names no topic: %v", r.Err)
 	}
 	p := id.Partition{Topic: 16}
 	s.want(Assign{Partition: p, Nodes: []id.Node{7, 8, 10}, If: AnyVersion}, nil)
 	s.want(Dismiss{Node: 9}, ErrNodeInUse) // its replica may still be a member
-	a, _ := s.fold.State().Assignment(p)
+	a, _ := s.machine.State().Assignment(p)
 	s.want(Moved{Partition: p, Version: a.Version, Gone: []id.Replica{a.Leaving[0].Replica}}, nil)
 	s.want(Dismiss{Node: 9}, nil)
-	if d := s.fold.State().Doomed; d != nil {
+	if d := s.machine.State().Doomed; d != nil {
 		t.Errorf("doomed on a node that is gone: %v", d)
 	}
 }
 
-// A broker that drains keeps what it has, gets back what was to leave it, and gets nothing new.
+// A draining broker keeps its replicas, may get leaving ones back, and gets no new ones.
 func TestADrainingBrokerTakesNothingNew(t *testing.T) {
 	s := booted(t)
 	for _, n := range []id.Node{8, 9, 10} {

@@ -9,13 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A number belongs to one broker for ever, whatever becomes of it.
+// A broker's number is never reused.
 func TestNumbersAreGivenOnce(t *testing.T) {
 	s := booted(t) // node 7
 	numbers := func(want map[id.Node]int32) {
 		t.Helper()
 		have := map[id.Node]int32{}
-		for n, node := range s.fold.State().Nodes {
+		for n, node := range s.machine.State().Nodes {
 			have[n] = node.Number
 		}
 		if d := cmp.Diff(want, have); d != "" {
@@ -37,7 +37,7 @@ func TestNumbersAreGivenOnce(t *testing.T) {
 	enlist(2) // the lost majority may have enlisted others meanwhile
 	numbers(map[id.Node]int32{1: 3, 2: 4 + maxNodes, 3: 0, 5: 2, 7: 1})
 
-	s.fold.state.NextNumber = MostNumber
+	s.machine.state.NextNumber = MostNumber
 	enlist(8)
 	s.want(Enlist{Node: 9, Level: NodeLevels}, ErrTooMany)
 }
@@ -49,7 +49,7 @@ func TestAdvertise(t *testing.T) {
 	s.want(Advertise{Node: 7, Kafka: at}, nil)
 	s.want(Enlist{Node: 7, Rack: "r", Level: NodeLevels}, nil)
 	s.want(Drain{Node: 7, On: true}, nil)
-	if d := cmp.Diff(&Node{State: Draining, Rack: "r", Level: NodeLevels, Kafka: at}, s.fold.State().Nodes[7]); d != "" {
+	if d := cmp.Diff(&Node{State: Draining, Rack: "r", Level: NodeLevels, Kafka: at}, s.machine.State().Nodes[7]); d != "" {
 		t.Fatalf("(-want +got):\n%s", d)
 	}
 	for _, wrong := range []Listener{{Host: "h"}, {Port: 1}, {Advertised: true}, {Host: strings.Repeat("h", maxHostBytes+1), Port: 1}} {
@@ -59,7 +59,7 @@ func TestAdvertise(t *testing.T) {
 	s.want(Enlist{Node: 8, Level: NodeLevels}, nil)
 	s.want(Advertise{Node: 8, Kafka: at}, nil)
 	s.want(Dismiss{Node: 8}, nil)
-	if d := cmp.Diff(&Node{State: Gone, Level: NodeLevels, Number: 1}, s.fold.State().Nodes[8]); d != "" {
+	if d := cmp.Diff(&Node{State: Gone, Level: NodeLevels, Number: 1}, s.machine.State().Nodes[8]); d != "" {
 		t.Fatalf("(-want +got):\n%s", d)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPinsNeedTheirLevel(t *testing.T) {
-	fold, next := NewStateMachine(), id.Offset(0)
+	machine, next := NewStateMachine(), id.Offset(0)
 	two := [][]id.Node{{1, 2}}
 	for _, step := range []struct {
 		command Command
@@ -24,12 +24,12 @@ func TestPinsNeedTheirLevel(t *testing.T) {
 		{CreateTopic{Name: "a", Partitions: 1, Placements: two, Pinned: true, Settings: map[string]string{"replicas": "3"}}, nil},
 		{AddPartitions{Topic: FirstUserTopic, Partitions: 2, Placements: two, Pinned: true}, nil},
 	} {
-		if err := fold.Apply(next, Batch(step.command, 1)).(Result).Err; !errors.Is(err, step.want) {
+		if err := machine.Apply(next, Batch(step.command, 1)).(Result).Err; !errors.Is(err, step.want) {
 			t.Fatalf("%+v: %v, want %v", step.command, err, step.want)
 		}
 		next++
 	}
-	if all := fold.State().Topic("a").Partitions; !all[0].Pinned || !all[1].Pinned {
+	if all := machine.State().Topic("a").Partitions; !all[0].Pinned || !all[1].Pinned {
 		t.Errorf("not pinned: %+v", all)
 	}
 }

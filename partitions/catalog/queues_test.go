@@ -36,19 +36,19 @@ func (s *story) wantQueues(want ...string) {
 	s.t.Helper()
 	var got []string
 	for q := queues.ID(1); ; q++ {
-		config, deleted := s.fold.State().QueueConfig(q)
+		config, deleted := s.machine.State().QueueConfig(q)
 		if deleted {
 			got = append(got, "deleted")
 		} else if config == nil {
 			break
-		} else if s.fold.State().QueueID(config.Name, config.Topic) == q {
+		} else if s.machine.State().QueueID(config.Name, config.Topic) == q {
 			got = append(got, fmt.Sprintf("%s/%d", config.Name, config.Topic))
 		}
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		s.t.Fatalf("queues (-want +got):\n%s", d)
 	}
-	s.golden(hex.EncodeToString(s.fold.Snapshot()))
+	s.golden(hex.EncodeToString(s.machine.Snapshot()))
 }
 
 func TestQueueIDsAreNeverReused(t *testing.T) {
@@ -57,7 +57,7 @@ func TestQueueIDsAreNeverReused(t *testing.T) {
 	s.want(open("p", 16), nil)
 	s.want(open("q", 16), nil)
 	s.wantQueues("q/16", "q/17", "p/16")
-	before := s.fold.State()
+	before := s.machine.State()
 
 	s.want(DeleteQueue{Name: "q", Topics: []id.TopicID{16, 99}}, nil)
 	s.want(open("q", 16), nil)
@@ -68,7 +68,7 @@ func TestQueueIDsAreNeverReused(t *testing.T) {
 	s.want(DeleteQueue{Name: "q"}, queues.ErrUnknown)
 	s.want(open("q", 17), nil)
 	s.wantQueues("deleted", "deleted", "deleted", "deleted", "q/17")
-	if s.fold.State().Queue("p") == nil {
+	if s.machine.State().Queue("p") == nil {
 		t.Error("a queue was deleted with its last topic")
 	}
 	if d := cmp.Diff([]string{"p", "q"}, before.QueuesOf(16)); d != "" || before.QueueID("q", 16) != 1 {
@@ -82,7 +82,7 @@ func TestQueueIDsSkipThoseOfALostMajority(t *testing.T) {
 		s.want(Succeed{Epoch: 1<<32 | 7, Survivor: 1}, nil)
 		s.apply(Raise{Level: Queues})
 		s.want(open("q", 16), nil)
-		if got := s.fold.State().QueueID("q", 16); got != InheritedIDs+1 {
+		if got := s.machine.State().QueueID("q", 16); got != InheritedIDs+1 {
 			t.Errorf("recovered at level %d: ID %d", level, got)
 		}
 	}
@@ -107,7 +107,7 @@ func TestOpenQueueRefuses(t *testing.T) {
 	}
 	s.want(open("more", 16), queues.ErrLimit)
 	s.want(open("q", 16), nil)
-	full := *s.fold.State()
+	full := *s.machine.State()
 	for i := 0; full.Queues.Len() < MaxQueues; i++ {
 		full.Queues = full.Queues.With(fmt.Sprint(i), &Queue{})
 	}
@@ -119,7 +119,10 @@ func TestOpenQueueRefuses(t *testing.T) {
 func TestQueueConfigFollowsSettings(t *testing.T) {
 	s := withTopics(t, Queues)
 	s.want(open("q", 16), nil)
-	config := func() *queues.Config { c, _ := s.fold.State().QueueConfig(s.fold.State().QueueID("q", 16)); return c }
+	config := func() *queues.Config {
+		c, _ := s.machine.State().QueueConfig(s.machine.State().QueueID("q", 16))
+		return c
+	}
 	defaults := &queues.Config{
 		Name: "q", Topic: 16, LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxLocks: 2000, Renew: true,
 		MaxBackoff: 15 * time.Minute,
@@ -189,7 +192,7 @@ func TestEarlierQueueSettingsAreClamped(t *testing.T) {
 			Name: "q", Start: queues.StartEarliest, LockDuration: queues.MaxDelay, DeliveryLimit: queues.MaxDeliveries,
 			MaxLocks: queues.MaxLocks, MaxBackoff: 15 * time.Minute,
 		}
-		if d := cmp.Diff(want, s.fold.State().QueueSettings("q")); d != "" {
+		if d := cmp.Diff(want, s.machine.State().QueueSettings("q")); d != "" {
 			t.Errorf("(-want +got):\n%s", d)
 		}
 	}
@@ -206,10 +209,10 @@ func TestQueuesSnapshotBytes(t *testing.T) {
 	s.want(open("p"), nil)
 	s.want(OpenQueue{Name: "q", Topics: []id.TopicID{16}, Time: 5, Earliest: true}, nil)
 	s.golden(goldenSnapshotQueues)
-	if at, partitions := s.fold.State().QueueOpened("q", 16); at != 5 || partitions != 1 {
+	if at, partitions := s.machine.State().QueueOpened("q", 16); at != 5 || partitions != 1 {
 		t.Errorf("opened at %d with %d partitions", at, partitions)
 	}
-	b := s.fold.Snapshot()
+	b := s.machine.Snapshot()
 	if err := NewStateMachineAtLevel(Queues - 1).Restore(b); !errors.Is(err, partitions.ErrNewer) {
 		t.Errorf("an older broker: %v", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// recover proposes to go on with what a replica has.
+// recover proposes a recovery from survivor.
 func (m *moves) recover(survivor id.Replica, err error) {
 	m.t.Helper()
 	m.want(Recover{Partition: m.partition, Survivor: survivor, If: m.assignment().Version, At: 99}, err)
@@ -17,7 +17,7 @@ func (m *moves) recover(survivor id.Replica, err error) {
 
 func TestRecover(t *testing.T) {
 	m := newMoves(t)
-	before := m.fold.State()
+	before := m.machine.State()
 	m.recover(3, nil)
 	m.expect("5@2 leaving 2@1 3@2 4@3 ruined 2 3 4")
 	a := m.assignment()
@@ -36,7 +36,7 @@ func TestRecover(t *testing.T) {
 	}
 	m.recover(5, partitions.ErrNotRecoverable) // no other replica may be a member
 	m.assign(ErrMoveUnderWay, nil, 1, 2, 3)
-	m.expect("5@2 leaving 2@1 3@2 4@3 ruined 2 3 4") // nothing of the old ones comes back, or goes yet
+	m.expect("5@2 leaving 2@1 3@2 4@3 ruined 2 3 4") // the old replicas neither return nor are deleted yet
 
 	m.moved(2, 3, 4)
 	m.expect("5@2 doomed 2@1 3@2 4@3")
@@ -46,10 +46,10 @@ func TestRecover(t *testing.T) {
 		t.Fatalf("recoveries, after a move (-want +got):\n%s", d)
 	}
 	restored := NewStateMachine()
-	if err := restored.Restore(m.fold.Snapshot()); err != nil {
+	if err := restored.Restore(m.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(m.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(m.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 }
@@ -72,7 +72,7 @@ func TestRecoverWhileMoving(t *testing.T) {
 	}
 }
 
-// Only so many recoveries are remembered, the newest among them.
+// Only the latest recoveries are kept.
 func TestRecoverAgain(t *testing.T) {
 	m := newMoves(t)
 	for range maxRecoveries + 3 {

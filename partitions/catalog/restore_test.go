@@ -27,7 +27,7 @@ func TestRestorePhasesOnlyAdvance(t *testing.T) {
 		{RestoreLoaded, RestoreConfirmed, nil}, {RestoreConfirmed + 1, RestoreConfirmed, ErrInvalidSetting},
 	} {
 		s.want(AdvanceRestore{Topic: a, To: step.to}, step.err)
-		got := restored(t, s.fold).Topic("a")
+		got := restored(t, s.machine).Topic("a")
 		if got.Restore != (RestoreState{7, step.want}) || got.Effective().Retention.ByAge != (step.want == RestoreConfirmed) {
 			t.Errorf("to %d: %+v with %+v", step.to, got.Restore, got.Effective().Retention)
 		}
@@ -55,7 +55,7 @@ func TestRestoreUserReplacesNobody(t *testing.T) {
 	for _, salt := range []string{"first salt", "second salt"} {
 		key := make(Key, 32)
 		s.want(RestoreUser{User: "ann", Credentials: []Credential{{ScramSHA256, []byte(salt), key, key, MinIterations}}}, nil)
-		if got, _ := s.fold.State().Security.Users.At("ann").Credential(ScramSHA256); string(got.Salt) != "first salt" {
+		if got, _ := s.machine.State().Security.Users.At("ann").Credential(ScramSHA256); string(got.Salt) != "first salt" {
 			t.Errorf("ann has the salt %q", got.Salt)
 		}
 	}

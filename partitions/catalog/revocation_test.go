@@ -17,11 +17,11 @@ func unrevoke(all ...Revocation) Command { return UnrevokeCertificates{Revocatio
 // restoredSecurity returns the security state after a round trip through a snapshot.
 func restoredSecurity(s *story) *Security {
 	s.t.Helper()
-	fold := NewStateMachine()
-	if err := fold.Restore(s.fold.Snapshot()); err != nil {
+	machine := NewStateMachine()
+	if err := machine.Restore(s.machine.Snapshot()); err != nil {
 		s.t.Fatal(err)
 	}
-	return fold.State().Security
+	return machine.State().Security
 }
 
 func TestRevocations(t *testing.T) {
@@ -40,17 +40,17 @@ func TestRevocations(t *testing.T) {
 
 	s.want(revoke(early, oneCA, anyCA), nil)
 	check(anyCA, oneCA, early)
-	before := s.fold.State().Security
+	before := s.machine.State().Security
 	s.want(revoke(late), nil)
 	check(anyCA, oneCA, late)
 	if !slices.Equal(before.Revocations, []Revocation{anyCA, oneCA, early}) {
 		t.Errorf("an earlier state changed: %v", before.Revocations)
 	}
 
-	before = s.fold.State().Security
+	before = s.machine.State().Security
 	s.want(revoke(early, Revocation{Serial: "0A", At: 2}), nil)
 	s.want(unrevoke(Revocation{User: "ben"}), nil)
-	if s.fold.State().Security != before {
+	if s.machine.State().Security != before {
 		t.Error("commands without an effect replaced the state")
 	}
 	s.want(unrevoke(Revocation{User: "ann"}, Revocation{Serial: "0A"}), nil)
@@ -72,7 +72,7 @@ func TestInvalidRevocations(t *testing.T) {
 	s.want(revoke(), ErrInvalidRevocation)
 	s.want(revoke(Revocation{User: "*", IssuedBefore: 1}), ErrInvalidUser)
 	s.want(unrevoke(Revocation{}), ErrInvalidRevocation)
-	if left := s.fold.State().Security.Revocations; len(left) > 0 {
+	if left := s.machine.State().Security.Revocations; len(left) > 0 {
 		t.Errorf("rejected commands added %v", left)
 	}
 }
@@ -97,7 +97,7 @@ func TestRevocationsInSnapshots(t *testing.T) {
 	s.want(Raise{Level: Operations}, nil)
 	s.want(revoke(Revocation{Serial: "0B"}, Revocation{Serial: "0A"}), nil)
 	const tail = "\x00\x02" + "\x020A\x00\x00\x00\x00\x00\x00" + "\x020B\x00\x00\x00\x00\x00\x00"
-	snapshot := s.fold.Snapshot()
+	snapshot := s.machine.Snapshot()
 	if !bytes.Contains(snapshot, []byte(tail)) {
 		t.Fatalf("the snapshot %x lacks %x", snapshot, tail)
 	}
@@ -120,7 +120,7 @@ func TestDeletingTheLastUserKeepsLoginsOn(t *testing.T) {
 		t.Error("a deletion below the feature level was applied differently than older brokers apply it")
 	}
 	s.want(create, nil)
-	before := s.fold.State().Security
+	before := s.machine.State().Security
 	if !remove.DeletesLastUser(before) || (DeleteCredentials{User: "ben"}).DeletesLastUser(before) {
 		t.Error("DeletesLastUser is wrong")
 	}

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// The most topics and partitions that there may be are what apply lets through, however they were proposed.
+// Apply enforces the limits on topics and partitions, whatever the proposer checked.
 func TestApplyBoundsTopics(t *testing.T) {
 	create := func(s *State, name string, partitions int32) error {
 		_, err := CreateTopic{Name: id.Topic(name), Partitions: partitions, Placements: PlaceOn(partitions, 1)}.apply(s)

@@ -14,14 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// secured is a cluster that knows users and rules.
+// secured returns a cluster at the feature level of users and ACLs.
 func secured(t *testing.T) *story {
 	s := booted(t)
 	s.want(Raise{Level: Access}, nil)
 	return s
 }
 
-// credential makes one that is valid, and differs from others by a letter.
+// credential returns a valid credential that is distinguished by a letter.
 func credential(m Mechanism, letter string) Credential {
 	return Credential{
 		Mechanism: m, Salt: []byte(strings.Repeat(letter, 8)), StoredKey: Key(strings.Repeat(letter, m.KeyBytes())),
@@ -41,7 +41,7 @@ func TestUsersComeAndGo(t *testing.T) {
 	users := func(want map[string]*User) {
 		t.Helper()
 		have := map[string]*User{}
-		for name, u := range s.fold.State().Security.Users.All() {
+		for name, u := range s.machine.State().Security.Users.All() {
 			have[name] = u
 		}
 		if d := cmp.Diff(want, have); d != "" {
@@ -52,7 +52,7 @@ func TestUsersComeAndGo(t *testing.T) {
 	s.want(PutCredentials{User: "ann", Credentials: []Credential{long}}, nil)
 	s.want(PutCredentials{User: "ann", Credentials: []Credential{short}}, nil)
 	users(map[string]*User{"ann": {Name: "ann", Since: 2, Credentials: []Credential{short, long}}})
-	before := s.fold.State().Security
+	before := s.machine.State().Security
 	s.want(PutCredentials{User: "ann", Credentials: []Credential{other}}, nil)
 	users(map[string]*User{"ann": {Name: "ann", Since: 2, Credentials: []Credential{other, long}}})
 	if c, _ := before.Users.At("ann").Credential(ScramSHA256); string(c.Salt) != string(short.Salt) {
@@ -61,7 +61,7 @@ func TestUsersComeAndGo(t *testing.T) {
 	s.want(DeleteCredentials{User: "ann", Mechanisms: []Mechanism{ScramSHA512}}, nil)
 	s.want(DeleteCredentials{User: "ann", Mechanisms: []Mechanism{ScramSHA512}}, ErrUnknownUser)
 	users(map[string]*User{"ann": {Name: "ann", Since: 2, Credentials: []Credential{other}}})
-	s.want(DeleteCredentials{User: "ann", Mechanisms: []Mechanism{ScramSHA256}}, nil) // his last
+	s.want(DeleteCredentials{User: "ann", Mechanisms: []Mechanism{ScramSHA256}}, nil) // the user's last
 	users(map[string]*User{})
 	s.want(DeleteCredentials{User: "ann"}, ErrUnknownUser)
 	s.want(PutCredentials{User: "ann", Credentials: []Credential{short, long}}, nil)
@@ -75,7 +75,7 @@ func TestRulesComeAndGo(t *testing.T) {
 	read, write, all := allow("ann", OperationRead, "a"), allow("ann", OperationWrite, "a"), allow("*", OperationRead, "b")
 	s.want(PutRules{Rules: []Rule{all, write, write}}, nil)
 	s.want(PutRules{Rules: []Rule{read}}, nil)
-	rules := s.fold.State().Security
+	rules := s.machine.State().Security
 	if d := cmp.Diff([]Rule{read, write, all}, rules.Rules); d != "" {
 		t.Fatalf("rules (-want +got):\n%s", d)
 	}
@@ -83,11 +83,11 @@ func TestRulesComeAndGo(t *testing.T) {
 	s.want(DeleteRules{Rules: []Rule{allow("bob", OperationRead, "a")}}, nil)
 	s.want(topic("a", 1), nil)
 	s.want(PutCredentials{User: "*"}, ErrInvalidUser)
-	if s.fold.State().Security != rules {
+	if s.machine.State().Security != rules {
 		t.Fatal("nothing changed, and the security is another one")
 	}
 	s.want(DeleteRules{Rules: []Rule{all, read}}, nil)
-	if d := cmp.Diff([]Rule{write}, s.fold.State().Security.Rules); d != "" || len(rules.Rules) != 3 {
+	if d := cmp.Diff([]Rule{write}, s.machine.State().Security.Rules); d != "" || len(rules.Rules) != 3 {
 		t.Fatalf("rules (-want +got):\n%s", d)
 	}
 }
@@ -104,7 +104,7 @@ func TestSecurityRefuses(t *testing.T) {
 		bend(&r)
 		return PutRules{Rules: []Rule{r}}
 	}
-	before := s.fold.State().Security
+	before := s.machine.State().Security
 	for _, c := range []struct {
 		command SecurityCommand
 		err     error
@@ -162,7 +162,7 @@ func TestSecurityWaitsForItsLevel(t *testing.T) {
 	for _, c := range []Command{put, DeleteCredentials{User: "ann"}, PutRules{Rules: []Rule{allow("ann", OperationRead, "a")}}, DeleteRules{}} {
 		s.want(c, ErrLevel)
 	}
-	if b := s.fold.Snapshot(); b[0] != snapshotFormatLevel || NewStateMachineAtLevel(Access-1).Restore(b) != nil {
+	if b := s.machine.Snapshot(); b[0] != snapshotFormatLevel || NewStateMachineAtLevel(Access-1).Restore(b) != nil {
 		t.Fatal("a program that knows the level before cannot read the snapshot")
 	}
 	s.want(Raise{Level: Access}, nil)
@@ -179,7 +179,7 @@ func TestSecurityIsBounded(t *testing.T) {
 	for i := range MaxRules - 1 {
 		full.Rules = append(full.Rules, allow("ann", OperationRead, fmt.Sprintf("a%05d", i)))
 	}
-	s.fold.state.Security = full
+	s.machine.state.Security = full
 	s.want(PutCredentials{User: "ann", Credentials: []Credential{credential(ScramSHA256, "a")}}, ErrTooManyUsers)
 	s.want(PutCredentials{User: "u1", Credentials: []Credential{credential(ScramSHA512, "a")}}, nil)
 	s.want(PutRules{Rules: []Rule{allow("ann", OperationRead, "b"), allow("ann", OperationRead, "c")}}, ErrTooManyRules)
@@ -217,7 +217,7 @@ func TestAccessSnapshotBytes(t *testing.T) {
 	}
 }
 
-// No key is in what is printed of users, however it is printed.
+// No way of printing users reveals a key.
 func TestKeysAreHidden(t *testing.T) {
 	c := credential(ScramSHA256, "k")
 	c.Salt = []byte("saltsalt")

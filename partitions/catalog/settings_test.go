@@ -131,7 +131,7 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 		{name: "old", unset: true, shown: "-1"},
 		{name: "new", unset: true, shown: "3600000", want: 3_600_000},
 	} {
-		state := s.fold.State()
+		state := s.machine.State()
 		change := AlterTopic{Topic: state.Topic(id.Topic(c.name)).ID}
 		if c.value != "" {
 			change.Set = map[string]string{maxAheadSetting: c.value}
@@ -143,7 +143,7 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 			s.want(change, nil)
 		}
 		restored := NewStateMachine()
-		if err := restored.Restore(s.fold.Snapshot()); err != nil {
+		if err := restored.Restore(s.machine.Snapshot()); err != nil {
 			t.Fatal(err)
 		}
 		got := restored.State().Topic(id.Topic(c.name))
@@ -151,8 +151,8 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 			t.Errorf("%+v: %d, shown as %s", c, e.MostAhead, valueOf(got.Values(), maxAheadSetting).Value)
 		}
 	}
-	s.want(AlterTopic{Topic: s.fold.State().Topic("new").ID, Set: map[string]string{timestampType: appendTime}}, nil)
-	if e := s.fold.State().Topic("new").Effective(); e.MostAhead != 0 {
+	s.want(AlterTopic{Topic: s.machine.State().Topic("new").ID, Set: map[string]string{timestampType: appendTime}}, nil)
+	if e := s.machine.State().Topic("new").Effective(); e.MostAhead != 0 {
 		t.Errorf("with the leader's own times: %d", e.MostAhead)
 	}
 }

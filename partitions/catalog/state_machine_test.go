@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// plainMaps has cmp compare what the maps of a State hold, and its totals.
+// plainMaps makes cmp compare the contents of a State's maps, and its totals.
 var plainMaps = cmp.Options{
 	cmp.AllowUnexported(State{}, totals{}, queueIndex{}, opening{}), plain[queues.ID, opening](),
 	plain[string, *Queue](), plain[id.TopicID, queues.ID](), plain[queues.ID, *queues.Config](), plain[id.TopicID, []string](),
@@ -30,24 +30,25 @@ func plain[K ~string | ~uint64, V any]() cmp.Option {
 	return cmp.Transformer("plain", func(m sorted.Map[K, V]) map[K]V { return maps.Collect(m.All()) })
 }
 
-// story feeds commands to a fold as its replica would: one batch each, at dense offsets.
+// story feeds commands to a state machine as its replica would: one per batch, at consecutive
+// offsets.
 type story struct {
-	t    *testing.T
-	fold *StateMachine
-	next id.Offset
+	t       *testing.T
+	machine *StateMachine
+	next    id.Offset
 }
 
-func newStory(t *testing.T) *story { return &story{t: t, fold: NewStateMachine()} }
+func newStory(t *testing.T) *story { return &story{t: t, machine: NewStateMachine()} }
 
 func (s *story) apply(c Command) Result {
 	s.t.Helper()
-	r, ok := s.fold.Apply(s.next, Batch(c, 1000)).(Result)
+	r, ok := s.machine.Apply(s.next, Batch(c, 1000)).(Result)
 	if !ok {
 		s.t.Fatalf("%T: no Result", c)
 	}
 	s.next++
-	if r.Version != s.next || s.fold.State().Version != s.next {
-		s.t.Fatalf("%T: version %d and %d, want %d", c, r.Version, s.fold.State().Version, s.next)
+	if r.Version != s.next || s.machine.State().Version != s.next {
+		s.t.Fatalf("%T: version %d and %d, want %d", c, r.Version, s.machine.State().Version, s.next)
 	}
 	return r
 }
@@ -96,7 +97,7 @@ func TestBootstrap(t *testing.T) {
 		NextTopic: 16, NextReplica: 2, NextProducer: 1, Security: &Security{},
 		totals: totals{held: map[id.Node]Held{7: {Replicas: 1, Leaders: 1}}},
 	}
-	if d := cmp.Diff(want, s.fold.State(), plainMaps); d != "" {
+	if d := cmp.Diff(want, s.machine.State(), plainMaps); d != "" {
 		t.Fatalf("state (-want +got):\n%s", d)
 	}
 }
@@ -117,7 +118,7 @@ func TestTopicsLiveAndDie(t *testing.T) {
 	if d := cmp.Diff(want, first); d != "" {
 		t.Fatalf("topic (-want +got):\n%s", d)
 	}
-	before := s.fold.State()
+	before := s.machine.State()
 	if got := s.want(topic("orders", 1), ErrTopicExists).Topic; got != first {
 		t.Fatalf("a second create found %+v, want the topic that exists", got)
 	}
@@ -146,11 +147,11 @@ func TestDoomedReplicasAreForgottenByName(t *testing.T) {
 		{id.Partition{Topic: 16}, partitions.Placed{Replica: 2, Node: 7}}, {id.Partition{Topic: 16, Number: 1}, partitions.Placed{Replica: 3, Node: 8}},
 		{id.Partition{Topic: 17}, partitions.Placed{Replica: 4, Node: 7}},
 	}
-	if d := cmp.Diff(want, s.fold.State().Doomed); d != "" {
+	if d := cmp.Diff(want, s.machine.State().Doomed); d != "" {
 		t.Fatalf("doomed (-want +got):\n%s", d)
 	}
 	s.want(Forget{Replicas: []id.Replica{4, 2, 77}}, nil)
-	if d := cmp.Diff(want[1:2], s.fold.State().Doomed); d != "" {
+	if d := cmp.Diff(want[1:2], s.machine.State().Doomed); d != "" {
 		t.Fatalf("doomed (-want +got):\n%s", d)
 	}
 }
@@ -160,8 +161,8 @@ func TestProducerBlocksNeverOverlap(t *testing.T) {
 	s.want(ReserveProducers{Count: 0}, ErrInvalidCommand)
 	s.want(ReserveProducers{Count: MaxReserveAtOnce + 1}, ErrInvalidCommand)
 	a, b := s.want(ReserveProducers{Count: 10}, nil), s.want(ReserveProducers{Count: 5}, nil)
-	if a.First != 1 || a.Count != 10 || b.First != 11 || b.Count != 5 || s.fold.State().NextProducer != 16 {
-		t.Fatalf("blocks %+v and %+v, next %d", a, b, s.fold.State().NextProducer)
+	if a.First != 1 || a.Count != 10 || b.First != 11 || b.Count != 5 || s.machine.State().NextProducer != 16 {
+		t.Fatalf("blocks %+v and %+v, next %d", a, b, s.machine.State().NextProducer)
 	}
 }
 
@@ -183,10 +184,10 @@ func TestRefusedCommandsChangeNothingButVersion(t *testing.T) {
 		{Bootstrap{Cluster: 5, Node: 5}, ErrBootstrapped},
 	}
 	for _, r := range refused {
-		want := *s.fold.State()
+		want := *s.machine.State()
 		s.want(r.c, r.err)
 		want.Version++
-		if d := cmp.Diff(&want, s.fold.State(), plainMaps); d != "" {
+		if d := cmp.Diff(&want, s.machine.State(), plainMaps); d != "" {
 			t.Fatalf("%#v changed the state (-want +got):\n%s", r.c, d)
 		}
 	}
@@ -199,13 +200,13 @@ func TestUnreadableBatchesOnlyMoveTheVersion(t *testing.T) {
 	flipped := Batch(topic("a", 1), 1)
 	flipped[len(flipped)-2] ^= 1
 	for _, b := range [][]byte{flipped, raw([]byte("\x00 no command")), raw(nil), raw([]byte{commandVersion, byte(kindForget)})} {
-		r := s.fold.Apply(s.next, b).(Result)
+		r := s.machine.Apply(s.next, b).(Result)
 		s.next++
-		if !errors.Is(r.Err, ErrInvalidCommand) || s.fold.State().Version != s.next || s.fold.State().Topics.Len() != 1 {
-			t.Fatalf("answer %v, state %+v", r.Err, s.fold.State())
+		if !errors.Is(r.Err, ErrInvalidCommand) || s.machine.State().Version != s.next || s.machine.State().Topics.Len() != 1 {
+			t.Fatalf("answer %v, state %+v", r.Err, s.machine.State())
 		}
 	}
-	if r := s.fold.Apply(s.next, []byte("no batch")).(Result); !errors.Is(r.Err, ErrInvalidCommand) {
+	if r := s.machine.Apply(s.next, []byte("no batch")).(Result); !errors.Is(r.Err, ErrInvalidCommand) {
 		t.Fatalf("no batch: %v", r.Err)
 	}
 }
@@ -213,7 +214,7 @@ func TestUnreadableBatchesOnlyMoveTheVersion(t *testing.T) {
 // A replica that skipped a newer command would diverge from the others permanently.
 func TestNewerCommandsAreNotPassedOver(t *testing.T) {
 	s := booted(t)
-	before := s.fold.State()
+	before := s.machine.State()
 	known := Encode(topic("a", 1))
 	for _, newer := range [][]byte{{commandVersion, byte(newestKind) + 1, 7}, {commandVersion, 255}, {commandVersion + 1, 1}, {255, 0}} {
 		b := batch.NewBuilder(batch.None)
@@ -223,10 +224,10 @@ func TestNewerCommandsAreNotPassedOver(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err, failed := s.fold.Apply(s.next, bytes).(error); !failed || !errors.Is(err, partitions.ErrNewer) {
+		if err, failed := s.machine.Apply(s.next, bytes).(error); !failed || !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("command %v: %v", newer, err)
 		}
-		if s.fold.State() != before {
+		if s.machine.State() != before {
 			t.Fatalf("command %v changed the state", newer)
 		}
 	}
@@ -241,16 +242,16 @@ func TestRestoreContinuesWhereTheSnapshotStood(t *testing.T) {
 	s.want(DeleteTopic{Topic: 17}, nil)
 	s.want(ReserveProducers{Count: 3}, nil)
 	restored := NewStateMachine()
-	if err := restored.Restore(s.fold.Snapshot()); err != nil {
+	if err := restored.Restore(s.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(s.fold.State(), restored.State(), plainMaps); d != "" {
+	if d := cmp.Diff(s.machine.State(), restored.State(), plainMaps); d != "" {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 	more := Batch(topic("more", 2), 5)
-	s.fold.Apply(s.next, more)
+	s.machine.Apply(s.next, more)
 	restored.Apply(s.next, more)
-	if d := cmp.Diff(s.fold.Snapshot(), restored.Snapshot()); d != "" {
+	if d := cmp.Diff(s.machine.Snapshot(), restored.Snapshot()); d != "" {
 		t.Fatalf("the folds part (-want +got):\n%s", d)
 	}
 }

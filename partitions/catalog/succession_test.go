@@ -18,13 +18,13 @@ func TestSucceed(t *testing.T) {
 	m.moved()
 	m.partition = id.Partition{Topic: 16}
 	m.assign(nil, nil, 1, 2, 4) // 5@4 is new, 4@3 leaves
-	before := m.fold.State()
+	before := m.machine.State()
 	const first, second = id.Epoch(1<<32 | 7), id.Epoch(2<<32 | 1)
 	m.want(Succeed{Epoch: first, Survivor: 2, At: 99}, partitions.ErrNotRecoverable) // of another partition
 	m.want(Succeed{Epoch: 5, Survivor: 5, At: 99}, ErrInvalidCommand)                // which follows nothing
 	m.want(Succeed{Epoch: first, Survivor: 5, At: 99}, nil)
 	m.want(Succeed{Epoch: first, Survivor: 5, At: 99}, ErrInvalidCommand)
-	after, at := m.fold.State(), m.next-2
+	after, at := m.machine.State(), m.next-2
 	if after.Epoch != first || before.Epoch != 0 {
 		t.Fatalf("epochs %v and %v", before.Epoch, after.Epoch)
 	}
@@ -56,12 +56,12 @@ func TestSucceed(t *testing.T) {
 	m.expect("1099511627784@1 doomed 1@7 5@1 6@2")
 	m.want(Succeed{Epoch: second, Survivor: 5, At: 99}, partitions.ErrNotRecoverable)
 	m.want(Succeed{Epoch: second, Survivor: heir, At: 99}, nil)
-	if s := m.fold.State(); s.Epoch != second || len(m.assignment().Recoveries) != 2 {
+	if s := m.machine.State(); s.Epoch != second || len(m.assignment().Recoveries) != 2 {
 		t.Errorf("%v, %+v", s.Epoch, m.assignment())
 	}
 }
 
-// A partition that was at rest stays so under the version that it gets.
+// A partition that was not moving stays settled under its new version.
 func TestSucceedLeavesRest(t *testing.T) {
 	m := newMoves(t)
 	before := m.assignment()

@@ -55,7 +55,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	}
 }
 
-// FuzzReader holds that bytes are refused, or are the one way to write what they say.
+// FuzzReader checks that input is either rejected or the canonical encoding of its value.
 func FuzzReader(f *testing.F) {
 	w := Writer(nil)
 	(&sample{Signed: -5, Name: "a", Below: []sample{{}}}).code(w)

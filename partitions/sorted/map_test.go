@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestMapsAreAsPlainOnes changes maps at random, and compares each with a plain one and with those before it.
+// TestMapsAreAsPlainOnes changes maps at random, and compares each with a built-in map and with its
+// earlier versions.
 func TestMapsAreAsPlainOnes(t *testing.T) {
 	type version struct {
 		m     Map[int, int]
