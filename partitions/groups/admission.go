@@ -8,21 +8,22 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// mayBeat tells whether a Beat comes from a member of the group, or from one who can be.
-func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
+// admitBeat returns an error unless a Beat comes from a member of the group, or from a client that
+// may join it.
+func (c *Coordinator) admitBeat(g *activeGroup, r *revision, q *report) error {
 	m, holder := r.member(q.Member), r.instance(q.Instance)
 	switch {
-	case g.classicActive(r.now) && q.join != nil:
+	case g.classicActive(r.current) && q.join != nil:
 		return ErrRebalancing
-	case g.classicActive(r.now) && !q.incremental:
+	case g.classicActive(r.current) && !q.incremental:
 		return ErrOtherProtocol
-	case g.classicActive(r.now), m != nil && m.UsesClassic() != (q.join != nil):
+	case g.classicActive(r.current), m != nil && m.UsesClassic() != (q.join != nil):
 		return ErrUnknownMember
 	case q.join != nil && !r.sharesProtocol(q):
 		return fmt.Errorf("no protocol is supported by all classic members: %w", ErrOtherProtocol)
 	case holder != nil && holder != m && (q.Epoch > 0 || q.join != nil && q.join.Member != ""):
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrFencedInstance)
-	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g, g.members[holder.ID]):
+	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.isLive(g, g.members[holder.ID]):
 		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
 			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
 			return fmt.Errorf("instance id %q belongs to another member; the coordinator is checking whether that "+
@@ -30,7 +31,7 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 				q.Instance, partitions.ErrNotReady)
 		}
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrInstanceInUse)
-	case m == nil && q.incremental && q.Epoch != 0 && c.fold.Group(q.Group) == nil:
+	case m == nil && q.incremental && q.Epoch != 0 && c.machine.Group(q.Group) == nil:
 		return unknownGroup(q.Group)
 	case m == nil && q.incremental && q.Epoch != 0:
 		return ErrUnknownMember
@@ -42,27 +43,28 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	case m != nil && m.Instance != q.Instance:
 		return fmt.Errorf("the member's instance id is %q, not %q: %w", m.Instance, q.Instance, ErrInvalidRequest)
 	}
-	if err := c.limits.beat(&q.Beat, q.incremental); err != nil {
+	if err := c.limits.checkBeat(&q.Beat, q.incremental); err != nil {
 		return err
 	}
-	return c.roomForReader(r, m, q)
+	return c.checkConsumerLimits(r, m, q)
 }
 
-// present tells whether an instance's place is taken by a living client: it has not hung up, and was heard of not long ago.
-func (c *Coordinator) present(g *attended, a *attendee) bool {
-	return a == nil || !a.reader.away && c.now.Elapsed-(a.silent.due-a.session) < 2*c.every(g, a)
+// isLive reports whether an instance's holder is a live client: it has not disconnected, and has
+// sent a heartbeat recently.
+func (c *Coordinator) isLive(g *activeGroup, a *memberSession) bool {
+	return a == nil || !a.reader.away && c.stored.Elapsed-(a.expiry.due-a.session) < 2*c.every(g, a)
 }
 
-// beat tells whether what a member says of itself is valid. The session timeout of an incremental member is the
-// coordinator's own choice.
-func (l *Limits) beat(q *Beat, incremental bool) error {
-	if err := l.name(q.Group); err != nil {
+// checkBeat validates the fields of a Beat. It skips the session timeout of an incremental member,
+// which the coordinator chooses.
+func (l *Limits) checkBeat(q *Beat, incremental bool) error {
+	if err := l.checkGroupName(q.Group); err != nil {
 		return err
 	}
-	if err := l.words(q.Member, q.Instance, q.Client, q.Host, q.Pattern); err != nil {
+	if err := l.checkNames(q.Member, q.Instance, q.Client, q.Host, q.Pattern); err != nil {
 		return err
 	}
-	if err := l.session(q.Session); err != nil && !incremental {
+	if err := l.checkSession(q.Session); err != nil && !incremental {
 		return err
 	}
 	for i, t := range q.Topics {
@@ -88,21 +90,22 @@ func (l *Limits) beat(q *Beat, incremental bool) error {
 	return nil
 }
 
-// roomForReader tells whether a group may have one who is not in it, or let a member grow. The partitions that members read do not count: all
-// there can be fit the batch beside what GroupBytes allows.
-func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
+// checkConsumerLimits returns an error if a heartbeat group cannot take a new member, or a larger
+// one. Assigned partitions do not count: even the max number of them fits in a batch in addition to
+// GroupBytes.
+func (c *Coordinator) checkConsumerLimits(r *revision, m *Member, q *report) error {
 	more := q.member()
 	grown := more.size()
 	if m == nil {
-		if len(r.now.Members) == 0 && c.fold.Group(q.Group) == nil {
-			if err := c.roomForGroup(); err != nil {
+		if len(r.current.Members) == 0 && c.machine.Group(q.Group) == nil {
+			if err := c.checkGroupLimit(); err != nil {
 				return err
 			}
 		}
-		if n := len(r.now.Members) + r.joined; n >= c.limits.Members {
+		if n := len(r.current.Members) + r.joined; n >= c.limits.Members {
 			return fmt.Errorf("the group has reached its limit of %d members: %w", n, ErrGroupFull)
 		}
-		if err := c.roomForAttendee(r.joined); err != nil {
+		if err := c.checkSessionLimit(r.joined); err != nil {
 			return err
 		}
 	} else {
@@ -114,12 +117,12 @@ func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
 		return nil
 	}
 	if r.bytes == 0 {
-		r.bytes = r.now.size()
-		for i := range r.now.Members {
-			r.bytes -= partitionBytes * (len(r.now.Members[i].Owned) + len(r.now.Members[i].Target))
+		r.bytes = r.current.size()
+		for i := range r.current.Members {
+			r.bytes -= partitionBytes * (len(r.current.Members[i].Owned) + len(r.current.Members[i].Target))
 		}
 	}
-	if err := c.roomFor(q.Group, r.bytes, grown); err != nil {
+	if err := c.reserveBytes(q.Group, r.bytes, grown); err != nil {
 		return err
 	}
 	r.bytes += grown

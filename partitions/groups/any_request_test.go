@@ -75,7 +75,7 @@ func (r *anything) step() {
 func (r *anything) draw() Request {
 	group, member, instance := pick(r, "g", "g", "g", "h", "i", "j"), pick(r, r.members[max(0, len(r.members)-8):]...), pick(r, "", "", "x", "y")
 	epoch, part := int32(r.random.IntN(4)-1), pick(r, first, second, other)
-	if g := r.fold.Group(group); g != nil && r.random.IntN(3) > 0 {
+	if g := r.machine.Group(group); g != nil && r.random.IntN(3) > 0 {
 		epoch = g.Epoch
 		if len(g.Members) > 0 {
 			m := pick(r, g.Members...)

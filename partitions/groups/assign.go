@@ -8,84 +8,91 @@ import (
 	"troupe/partitions/id"
 )
 
-// division asks which members of a heartbeat group are to read which partitions. Equal questions have equal answers.
-type division struct {
-	topics []divided // ordered by id
-	// subscriptions are the different ones that members have. Each is an ordered list of indices in topics.
+// assignInput is the input of an assignor for a heartbeat group. Equal inputs give equal
+// assignments.
+type assignInput struct {
+	topics []topicInfo // ordered by id
+	// subscriptions are the members' distinct subscriptions. Each is a sorted list of indices in
+	// topics.
 	subscriptions [][]int32
 	members       []subscriber
 }
 
-// divided is a topic whose partitions are to be read.
-type divided struct {
+// topicInfo is a topic whose partitions are to be assigned.
+type topicInfo struct {
 	id         id.TopicID
 	partitions int32
 }
 
 // subscriber is one member.
 type subscriber struct {
-	subscription int            // index in division.subscriptions
-	had          []id.Partition // its former target
+	subscription int            // index in assignInput.subscriptions
+	previous     []id.Partition // its previous target
 }
 
-// divide returns the ordered partitions of each member. With every assignor, a partition with subscribers is read by exactly one of them.
-//
-//   - AssignSticky: no member has two partitions more than another one that could take one from it, directly or along a chain of members. If all
-//     members have the same subscription, no even division moves fewer partitions.
-//   - AssignRange: each topic is cut into runs of neighbouring partitions, one for each subscriber. Their lengths differ by one at most. Topics with
-//     equally many partitions and the same subscribers are cut alike. The longer runs go to the first members, so these get most of many small
-//     topics.
-//   - AssignRoundRobin: the partitions are dealt out one by one. Members with different subscriptions may get uneven shares.
-func (d *division) divide(assignor string) [][]id.Partition {
-	s := d.shares()
+// assign returns each member's partitions, sorted. Every assignor gives each partition that has
+// subscribers to exactly one of them.
+//   - AssignSticky: no member has two partitions more than another that could take one from it,
+//     directly or through a chain of members. If all members have the same subscription, no
+//     balanced assignment moves fewer partitions.
+//   - AssignRange: each topic is split into contiguous ranges, one per subscriber, whose lengths
+//     differ by at most one. Topics with the same partition count and subscribers are split alike.
+//     The longer ranges go to the first members, which are therefore overloaded if there are many
+//     small topics.
+//   - AssignRoundRobin: the partitions are assigned in turn. Members with different subscriptions
+//     may get uneven shares.
+func (d *assignInput) assign(assignor string) [][]id.Partition {
+	s := d.newState()
 	switch assignor {
 	case AssignRange:
-		s.cut()
+		s.assignRange()
 	case AssignRoundRobin:
-		s.deal()
+		s.assignRoundRobin()
 	default:
-		s.stick()
+		s.assignSticky()
 	}
 	return s.lists()
 }
 
 // topic returns a topic's index in topics.
-func (d *division) topic(topic id.TopicID) (int, bool) {
-	return slices.BinarySearchFunc(d.topics, topic, func(t divided, topic id.TopicID) int { return cmp.Compare(t.id, topic) })
+func (d *assignInput) topic(topic id.TopicID) (int, bool) {
+	return slices.BinarySearchFunc(d.topics, topic, func(t topicInfo, topic id.TopicID) int { return cmp.Compare(t.id, topic) })
 }
 
-// nobody stands for no member.
-const nobody = -1
+// noMember is the holder of an unassigned partition.
+const noMember = -1
 
-// shares is the answer in the making. It numbers the partitions of all topics in a row, and members as the division does.
-type shares struct {
-	*division
+// assignState is an assignment in progress. It numbers the partitions of all topics consecutively,
+// and members as in the input.
+type newState struct {
+	*assignInput
 	first  []int32 // of each topic: the number of its partition 0
-	holder []int32 // of each partition: its member, or nobody
-	// audiences are the different sets of subscribers that topics have, each ordered. audience has the index of each topic's set.
+	holder []int32 // of each partition: its member, or noMember
+	// audiences are the distinct sets of subscribers that topics have, each sorted. audience has
+	// the index of each topic's set.
 	audiences [][]int32
 	audience  []int32
 
-	// Only for the sticky assignor: each partition's audience, the member that had it before, and the partitions that each member holds now, the
-	// latest last.
-	readers, before []int32
-	held            [][]int32
+	// Only for the sticky assignor: each partition's audience, its previous member, and the
+	// partitions that each member holds now, in the order in which it got them.
+	audienceOf, before []int32
+	held               [][]int32
 }
 
-func (d *division) shares() *shares {
-	s := &shares{division: d, first: make([]int32, len(d.topics))}
+func (d *assignInput) newState() *newState {
+	s := &newState{assignInput: d, first: make([]int32, len(d.topics))}
 	total := int32(0)
 	for t, topic := range d.topics {
 		s.first[t] = total
 		total += topic.partitions
 	}
-	s.holder = slices.Repeat([]int32{nobody}, int(total))
-	s.gather()
+	s.holder = slices.Repeat([]int32{noMember}, int(total))
+	s.findAudiences()
 	return s
 }
 
-// gather finds the audiences. Topics in the same subscriptions share one.
-func (s *shares) gather() {
+// findAudiences computes the audiences. Topics that are in the same subscriptions share one.
+func (s *newState) findAudiences() {
 	in := make([][]byte, len(s.topics)) // the numbers of the subscriptions that have a topic
 	for n, subscription := range s.subscriptions {
 		for _, t := range subscription {
@@ -105,7 +112,7 @@ func (s *shares) gather() {
 	}
 }
 
-func (s *shares) subscribers(subscriptions []byte) (members []int32) {
+func (s *newState) subscribers(subscriptions []byte) (members []int32) {
 	in := make([]bool, len(s.subscriptions))
 	for ; len(subscriptions) > 0; subscriptions = subscriptions[4:] {
 		in[binary.BigEndian.Uint32(subscriptions)] = true
@@ -118,8 +125,8 @@ func (s *shares) subscribers(subscriptions []byte) (members []int32) {
 	return members
 }
 
-// cut is the range assignor.
-func (s *shares) cut() {
+// assignRange is the range assignor.
+func (s *newState) assignRange() {
 	for t, topic := range s.topics {
 		readers := s.audiences[s.audience[t]]
 		if len(readers) == 0 {
@@ -140,8 +147,8 @@ func (s *shares) cut() {
 	}
 }
 
-// deal is the round-robin assignor: each partition goes to the next member that is subscribed to its topic.
-func (s *shares) deal() {
+// assignRoundRobin is the round-robin assignor: each partition goes to the next member that is subscribed to its topic.
+func (s *newState) assignRoundRobin() {
 	next := int32(0)
 	for t, topic := range s.topics {
 		readers := s.audiences[s.audience[t]]
@@ -158,10 +165,10 @@ func (s *shares) deal() {
 }
 
 // lists returns the partitions of each member.
-func (s *shares) lists() [][]id.Partition {
+func (s *newState) lists() [][]id.Partition {
 	count := make([]int, len(s.members))
 	for _, m := range s.holder {
-		if m != nobody {
+		if m != noMember {
 			count[m]++
 		}
 	}
@@ -173,7 +180,7 @@ func (s *shares) lists() [][]id.Partition {
 	}
 	for t, topic := range s.topics {
 		for n := range topic.partitions {
-			if m := s.holder[s.first[t]+n]; m != nobody {
+			if m := s.holder[s.first[t]+n]; m != noMember {
 				all[m] = append(all[m], id.Partition{Topic: topic.id, Number: n})
 			}
 		}

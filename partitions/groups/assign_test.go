@@ -14,20 +14,20 @@ import (
 var assignors = []string{AssignSticky, AssignRange, AssignRoundRobin}
 
 // evenly makes a division in which all members have the same subscription.
-func evenly(members int, topics ...int32) *division {
-	d := &division{subscriptions: make([][]int32, 1), members: make([]subscriber, members)}
+func evenly(members int, topics ...int32) *assignInput {
+	d := &assignInput{subscriptions: make([][]int32, 1), members: make([]subscriber, members)}
 	for t, n := range topics {
-		d.topics = append(d.topics, divided{id.TopicID(16 + t), n})
+		d.topics = append(d.topics, topicInfo{id.TopicID(16 + t), n})
 		d.subscriptions[0] = append(d.subscriptions[0], int32(t))
 	}
 	return d
 }
 
 // anyDivision draws members with different subscriptions, some of them to nothing, who had any partitions, or nothing.
-func anyDivision(r *rand.Rand, members, topics, partitions int) *division {
-	d := &division{members: make([]subscriber, r.IntN(members+1))}
+func anyDivision(r *rand.Rand, members, topics, partitions int) *assignInput {
+	d := &assignInput{members: make([]subscriber, r.IntN(members+1))}
 	for t := range r.IntN(topics + 1) {
-		d.topics = append(d.topics, divided{id.TopicID(16 + 3*t), int32(r.IntN(partitions + 1))})
+		d.topics = append(d.topics, topicInfo{id.TopicID(16 + 3*t), int32(r.IntN(partitions + 1))})
 	}
 	for range 1 + r.IntN(3) {
 		var s []int32
@@ -44,7 +44,7 @@ func anyDivision(r *rand.Rand, members, topics, partitions int) *division {
 	for topic := range topics + 1 {
 		for n := range partitions + 1 {
 			if m := r.IntN(members + 2); m < len(d.members) {
-				d.members[m].had = append(d.members[m].had, id.Partition{Topic: id.TopicID(16 + 3*topic), Number: int32(n)})
+				d.members[m].previous = append(d.members[m].previous, id.Partition{Topic: id.TopicID(16 + 3*topic), Number: int32(n)})
 			}
 		}
 	}
@@ -52,17 +52,17 @@ func anyDivision(r *rand.Rand, members, topics, partitions int) *division {
 }
 
 // reads tells whether a member is subscribed to a partition that there is.
-func (d *division) reads(m int, p id.Partition) bool {
+func (d *assignInput) reads(m int, p id.Partition) bool {
 	return slices.ContainsFunc(d.subscriptions[d.members[m].subscription], func(t int32) bool {
 		return d.topics[t].id == p.Topic && p.Number < d.topics[t].partitions
 	})
 }
 
 // kept counts the partitions that stay where they were.
-func (d *division) kept(shares [][]id.Partition) (n int) {
+func (d *assignInput) kept(shares [][]id.Partition) (n int) {
 	for m, share := range shares {
 		for _, p := range share {
-			if slices.Contains(d.members[m].had, p) {
+			if slices.Contains(d.members[m].previous, p) {
 				n++
 			}
 		}
@@ -75,8 +75,8 @@ func TestEveryPartitionHasOneReader(t *testing.T) {
 	for range 1000 {
 		d := anyDivision(r, 8, 5, 9)
 		for _, assignor := range assignors {
-			shares := d.divide(assignor)
-			if again := d.divide(assignor); !cmp.Equal(shares, again) {
+			shares := d.assign(assignor)
+			if again := d.assign(assignor); !cmp.Equal(shares, again) {
 				t.Fatalf("%s: %+v has two answers: %v and %v", assignor, d, shares, again)
 			}
 			readers := map[id.Partition]int{}
@@ -112,7 +112,7 @@ func TestStickyIsEven(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 1000 {
 		d := anyDivision(r, 8, 5, 9)
-		shares := d.divide(AssignSticky)
+		shares := d.assign(AssignSticky)
 		// passes[a][b] tells whether a can get rid of a partition so that b ends with one more.
 		passes := make([][]bool, len(shares))
 		for a := range shares {
@@ -145,14 +145,14 @@ func TestStickyMovesNoMoreThanItMust(t *testing.T) {
 		for m := range d.members {
 			d.members[m].subscription = 0
 		}
-		shares := d.divide(AssignSticky)
+		shares := d.assign(AssignSticky)
 		if len(shares) == 0 {
 			continue
 		}
 		total, had := 0, make([]int, len(shares))
 		for m, share := range shares {
 			total += len(share)
-			for _, p := range d.members[m].had {
+			for _, p := range d.members[m].previous {
 				if d.reads(m, p) {
 					had[m]++
 				}
@@ -171,16 +171,16 @@ func TestStickyMovesNoMoreThanItMust(t *testing.T) {
 			t.Fatalf("%+v: %d of %d partitions stayed, %d could", d, kept, total, want)
 		}
 		for m := range d.members {
-			d.members[m].had = shares[m]
+			d.members[m].previous = shares[m]
 		}
-		if again := d.divide(AssignSticky); !cmp.Equal(shares, again) {
+		if again := d.assign(AssignSticky); !cmp.Equal(shares, again) {
 			t.Fatalf("%+v: an even division was changed to %v", d, again)
 		}
 	}
 }
 
 func TestRangeHasEqualNumbersMeet(t *testing.T) {
-	shares := evenly(3, 5, 5, 2).divide(AssignRange)
+	shares := evenly(3, 5, 5, 2).assign(AssignRange)
 	want := "[[t16/0 t16/1 t17/0 t17/1 t18/0] [t16/2 t16/3 t17/2 t17/3 t18/1] [t16/4 t17/4]]"
 	if got := fmt.Sprint(shares); got != want {
 		t.Errorf("%s, not %s", got, want)
@@ -188,7 +188,7 @@ func TestRangeHasEqualNumbersMeet(t *testing.T) {
 }
 
 func TestRoundRobinDealsOneByOne(t *testing.T) {
-	shares := evenly(2, 3, 2).divide(AssignRoundRobin)
+	shares := evenly(2, 3, 2).assign(AssignRoundRobin)
 	want := "[[t16/0 t16/2 t17/1] [t16/1 t17/0]]"
 	if got := fmt.Sprint(shares); got != want {
 		t.Errorf("%s, not %s", got, want)
@@ -200,12 +200,12 @@ func BenchmarkDivide(b *testing.B) {
 	for _, size := range []struct{ members, topics int }{{100, 10}, {1000, 100}} {
 		topics := slices.Repeat([]int32{100}, size.topics)
 		settled := evenly(size.members-1, topics...)
-		for m, share := range settled.divide(AssignSticky) {
-			settled.members[m].had = share
+		for m, share := range settled.assign(AssignSticky) {
+			settled.members[m].previous = share
 		}
 		settled.members = append(settled.members, subscriber{})
 		alone := evenly(size.members, topics...)
-		alone.members[0].had = slices.Concat(evenly(1, topics...).divide(AssignSticky)...)
+		alone.members[0].previous = slices.Concat(evenly(1, topics...).assign(AssignSticky)...)
 		mixed := evenly(size.members, topics...) // of four subscriptions, each to half of the topics
 		mixed.subscriptions = nil
 		for n := range 4 {
@@ -222,7 +222,7 @@ func BenchmarkDivide(b *testing.B) {
 		}
 		for _, c := range []struct {
 			name, assignor string
-			*division
+			*assignInput
 		}{
 			{"one joins", AssignSticky, settled}, {"all join one", AssignSticky, alone}, {"all join", AssignSticky, evenly(size.members, topics...)},
 			{"mixed", AssignSticky, mixed}, {"range", AssignRange, settled}, {"round-robin", AssignRoundRobin, settled},
@@ -230,7 +230,7 @@ func BenchmarkDivide(b *testing.B) {
 			b.Run(fmt.Sprintf("%d members/%s", size.members, c.name), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					c.divide(c.assignor)
+					c.assign(c.assignor)
 				}
 			})
 		}
@@ -244,7 +244,7 @@ func TestStickyAgainstAllDivisions(t *testing.T) {
 	stayed, could := 0, 0
 	for range 5000 {
 		d := anyDivision(r, 5, 3, 3)
-		shares := d.divide(AssignSticky)
+		shares := d.assign(AssignSticky)
 		var given []id.Partition
 		squares := 0 // the fewer the squares of all shares add up to, the more even they are
 		for _, share := range shares {
@@ -272,7 +272,7 @@ func TestStickyAgainstAllDivisions(t *testing.T) {
 					continue
 				}
 				stays := 0
-				if slices.Contains(d.members[m].had, left[0]) {
+				if slices.Contains(d.members[m].previous, left[0]) {
 					stays = 1
 				}
 				count[m]++

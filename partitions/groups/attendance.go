@@ -7,30 +7,33 @@ import (
 	"troupe/partitions/id"
 )
 
-// attended is what only the leader knows of a group that has members, or somebody who is about to be one.
-type attended struct {
+// activeGroup is the coordinator's in-memory state of a group that has members, or clients that are
+// joining.
+type activeGroup struct {
 	name    string
-	members map[string]*attendee
-	// instances has the attendee that holds each instance's place.
-	instances map[string]*attendee
-	// changing: a change is under way. After it, in order, what waits for it is done.
+	members map[string]*memberSession
+	// instances maps each instance id to its holder.
+	instances map[string]*memberSession
+	// changing is set while a change is in flight. The functions in after run when it ends, in
+	// order.
 	changing bool
 	after    []func()
-	// leaving are members that the next change takes out.
+	// leaving are the members that the next change removes.
 	leaving   []leaving
 	classic   classic
 	heartbeat heartbeat
 	share     sharing
 }
 
-// attendee is what only the leader knows of a member.
-type attendee struct {
+// memberSession is the coordinator's in-memory state of a member.
+type memberSession struct {
 	id       string
 	instance string
-	// member: the fold has it. In a classic group there are others, who have joined for the next epoch, or were only given an id.
+	// member is set if the state machine has the member. A classic group also has sessions for
+	// clients that have joined for the next epoch, or were only given an id.
 	member bool
-	// silent calls when the member has been silent for as long as session.
-	silent  timer
+	// expiry fires when the member has been silent for its session timeout.
+	expiry  timer
 	session time.Duration
 	classic joining
 	reader  reader
@@ -39,36 +42,39 @@ type attendee struct {
 	assigned []id.Partition
 }
 
-// attended returns what the leader knows of a group, from now on if it knew nothing.
-func (c *Coordinator) attended(name string) *attended {
+// activeGroup returns a group's in-memory state, and creates it if necessary.
+func (c *Coordinator) activeGroup(name string) *activeGroup {
 	g := c.groups[name]
 	if g == nil {
-		g = &attended{name: name, members: map[string]*attendee{}, instances: map[string]*attendee{}}
+		g = &activeGroup{name: name, members: map[string]*memberSession{}, instances: map[string]*memberSession{}}
 		g.classic.offered = map[string]int{}
-		g.classic.end.call = func() { c.overdue(g) }
+		g.classic.deadline.call = func() { c.onDeadline(g) }
 		c.groups[name] = g
 	}
 	return g
 }
 
-// attend gives a member of the fold a full session timeout: it is called when one is new, or has changed.
-func (c *Coordinator) attend(g *attended, m *Member) {
-	a := c.admit(g, m.ID, m.Instance)
+// startSession gives a member of the state machine a full session timeout. It is called for a new
+// or changed member.
+func (c *Coordinator) startSession(g *activeGroup, m *Member) {
+	a := c.sessionFor(g, m.ID, m.Instance)
 	a.member, a.session = true, time.Duration(m.Session)*time.Millisecond
-	c.heard(a)
+	c.renewSession(a)
 }
 
-// heard gives whoever was heard of a full session timeout.
-func (c *Coordinator) heard(a *attendee) { c.timers.start(&a.silent, c.now.Elapsed+a.session) }
+// renewSession restarts a member's session timeout.
+func (c *Coordinator) renewSession(a *memberSession) {
+	c.timers.start(&a.expiry, c.stored.Elapsed+a.session)
+}
 
-// admit returns the attendee of that id, from now on if there was none.
-func (c *Coordinator) admit(g *attended, id, instance string) *attendee {
+// sessionFor returns the session with the given id, and creates it if necessary.
+func (c *Coordinator) sessionFor(g *activeGroup, id, instance string) *memberSession {
 	a := g.members[id]
 	if a == nil {
-		a = &attendee{id: id, instance: instance}
-		a.silent.call = func() { c.expel(g, a) }
+		a = &memberSession{id: id, instance: instance}
+		a.expiry.call = func() { c.expireSession(g, a) }
 		g.members[id] = a
-		c.attendees++
+		c.numSessions++
 		if instance != "" {
 			g.instances[instance] = a
 		}
@@ -76,34 +82,35 @@ func (c *Coordinator) admit(g *attended, id, instance string) *attendee {
 	return a
 }
 
-// dismiss forgets an attendee, who was told.
-func (c *Coordinator) dismiss(g *attended, a *attendee) {
+// dropSession forgets a session, and fails its waiting heartbeat. The caller must have responded to
+// a waiting join or sync.
+func (c *Coordinator) dropSession(g *activeGroup, a *memberSession) {
 	if g.members[a.id] != a {
 		return
 	}
-	c.timers.stop(&a.silent)
+	c.timers.stop(&a.expiry)
 	c.fence(a, ErrFencedMember)
 	g.offer(a, nil)
 	delete(g.members, a.id)
-	c.attendees--
+	c.numSessions--
 	if g.instances[a.instance] == a {
 		delete(g.instances, a.instance)
 	}
 }
 
-// tidy forgets a group that nobody is in, or waits for.
-func (c *Coordinator) tidy(g *attended) {
+// dropIfUnused forgets a group that has no sessions and no pending work.
+func (c *Coordinator) dropIfUnused(g *activeGroup) {
 	waits := g.changing || len(g.after)+len(g.leaving)+len(g.heartbeat.beats)+len(g.share.beats) > 0
 	if len(g.members) == 0 && !waits && c.groups[g.name] == g {
-		c.timers.stop(&g.classic.end)
-		c.timers.stop(&g.heartbeat.again)
+		c.timers.stop(&g.classic.deadline)
+		c.timers.stop(&g.heartbeat.retry)
 		c.timers.stop(&g.heartbeat.pause)
 		delete(c.groups, g.name)
 	}
 }
 
-// placeTaken tells whether a member that names its instance still holds its place.
-func (g *Group) placeTaken(member, instance string) error {
+// checkInstance returns ErrFencedInstance if another member holds the instance id.
+func (g *Group) checkInstance(member, instance string) error {
 	if m := g.instance(instance); m != nil && m.ID != member {
 		return fmt.Errorf("group %q, instance %q: member %q: %w", g.Name, instance, member, ErrFencedInstance)
 	}

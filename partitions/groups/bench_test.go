@@ -31,7 +31,7 @@ func BenchmarkHeartbeats(b *testing.B) {
 		}
 		k.Leader = k.Put[0].ID
 		for _, k := range []command{k, &assign{Group: k.Group, Epoch: 1}} {
-			if err := k.apply(h.fold, 1); err != nil {
+			if err := k.apply(h.machine, 1); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -69,7 +69,7 @@ func BenchmarkCommits(b *testing.B) {
 		all.Offsets = append(all.Offsets, Commit{Partition: id.Partition{Topic: 16, Number: n}, Offset: 1})
 	}
 	for _, k := range []command{k, &assign{Group: "g", Epoch: 1}, all} {
-		if err := k.apply(h.fold, 1); err != nil {
+		if err := k.apply(h.machine, 1); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -80,7 +80,7 @@ func BenchmarkCommits(b *testing.B) {
 		h.request++
 		h.c.Ask(h.request, q, h.now)
 		p := h.c.Outbox().Proposals[0]
-		h.c.Concluded(p.Number, partitions.ProduceAnswer{Result: h.fold.Apply(0, p.Batch)}, h.now)
+		h.c.Concluded(p.Number, partitions.ProduceAnswer{Result: h.machine.Apply(0, p.Batch)}, h.now)
 		if a := h.c.Outbox().Answers[0].Answer; a.Refused() != nil {
 			b.Fatal(a.Refused())
 		}

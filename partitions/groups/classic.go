@@ -10,71 +10,76 @@ import (
 	"troupe/partitions/id"
 )
 
-// A classic group goes through these states again and again:
+// A classic group cycles through these states:
+//   - Stable: each member reads what the leader assigned to it. This state ends when a member
+//     joins, leaves, times out or changes its subscription.
+//   - Joining: all members must join the next epoch, which they learn from their heartbeat
+//     responses. Those that miss the deadline are removed. The new epoch's members are written to
+//     the log, and then get their responses.
+//   - Assigning: the leader assigns partitions while the others wait. The assignment is written to
+//     the log and then sent to the members, and the group is Stable again.
 //
-//   - Stable: each member reads what the leader gave it. A member that joins, leaves, falls silent or wants other topics ends this state.
-//   - Joining: all members must join the next epoch, as the answers to their heartbeats say. When the time is over, those that have not joined are
-//     out. The next epoch's members are written to the log, and then told.
-//   - Assigning: the leader must assign partitions, and the others wait. The assignment is written to the log, and then told. The group is Stable
-//     again.
-//
-// Only Joining is not in the log. A new coordinator finds the epoch before it, in which members go on reading, and those that want a change ask
-// again.
+// Only Joining is not in the log. A new coordinator finds the previous epoch, in which members keep
+// reading, and those that want a change join again.
 
-// classic is what only the coordinator knows of a classic group.
+// classic is the coordinator's in-memory state of a classic group.
 //
-// Invariants: missing counts the members in the fold that have yet to join. offered counts for each protocol the members that know it. At least one
-// protocol is known to all.
+// Invariants: missing counts the members in the state machine that have yet to join. offered counts
+// the members that support each protocol. At least one protocol is supported by all.
 type classic struct {
 	joining bool
 	missing int
-	// end is the deadline for joining; in Assigning, for asking for one's partitions.
-	end timer
-	// latest is when a new group stops waiting for more first members; 0 for a group that has had members.
-	latest time.Duration
+	// deadline is for joining or, in Assigning, for syncing.
+	deadline timer
+	// initialDeadline is when a new group stops waiting for more members. It is 0 for a group that
+	// already has members.
+	initialDeadline time.Duration
 
-	kind    string // type of the members: Group.Type
-	offered map[string]int
-	offers  int // members that have named protocols
-	bytes   int // of all members in the log
+	protocolType string // see Group.Type
+	offered      map[string]int
+	offers       int // number of members that have offered protocols
+	bytes        int // of all members in the log
 }
 
-// joining is what only the coordinator knows of a member of a classic group.
+// joining is the coordinator's in-memory state of a member of a classic group.
 type joining struct {
-	// wants is the member's state for the next epoch; nil until it has joined.
-	wants *Member
-	// offers are the member's protocols: those of wants, or of the fold; nil for one that has only got an id.
+	// next is the member's state for the next epoch, or nil until it has joined.
+	next *Member
+	// offers are the member's protocols, from next or from the state machine. It is nil for a
+	// client that only has an id.
 	offers []Protocol
 	bytes  int
-	// waits is the member's join or sync without an answer.
-	waits *asked
-	// synced says that the member has asked for its partitions in this epoch.
+	// waiting is the member's pending join or sync.
+	waiting *pendingRequest
+	// synced is set once the member has requested its assignment in this epoch.
 	synced bool
 }
 
-// The first members of a new group begin together. After each one the group waits joinPause for another, and joinPauseMost for all.
+// The first members of a new group start in the same epoch. After each one, the group waits
+// joinPause for another, up to maxJoinPause in total.
 const (
-	joinPause     = 50 * time.Millisecond
-	joinPauseMost = 200 * time.Millisecond
+	joinPause    = 50 * time.Millisecond
+	maxJoinPause = 200 * time.Millisecond
 )
 
-// resumeClassic continues a group that another coordinator has led.
-func (c *Coordinator) resumeClassic(g *attended, now *Group) {
-	g.classic.kind = now.Type
-	for i := range now.Members {
-		a := g.members[now.Members[i].ID]
-		g.offer(a, &now.Members[i])
+// resumeClassic takes over a group from an earlier coordinator.
+func (c *Coordinator) resumeClassic(g *activeGroup, stored *Group) {
+	g.classic.protocolType = stored.Type
+	for i := range stored.Members {
+		a := g.members[stored.Members[i].ID]
+		g.offer(a, &stored.Members[i])
 	}
 	switch {
-	case now.Left:
+	case stored.Left:
 		c.startJoining(g)
-	case !now.Assigned:
+	case !stored.Assigned:
 		c.awaitSync(g)
 	}
 }
 
-// offer counts m's protocols for a member, in place of its earlier ones; nil: none.
-func (g *attended) offer(a *attendee, m *Member) {
+// offer replaces a member's protocols in the group's counts with those of m, or with none if m is
+// nil.
+func (g *activeGroup) offer(a *memberSession, m *Member) {
 	k, j := &g.classic, &a.classic
 	for _, p := range j.offers {
 		k.offered[p.Name]--
@@ -98,8 +103,9 @@ func (g *attended) offer(a *attendee, m *Member) {
 	k.bytes += j.bytes
 }
 
-// agrees tells whether a member with these protocols fits into the group: all others must know one of them.
-func (g *attended) agrees(a *attendee, kind string, protocols []Protocol) bool {
+// isCompatible reports whether a member with these protocols fits the group: all other members must
+// support one of them.
+func (g *activeGroup) isCompatible(a *memberSession, kind string, protocols []Protocol) bool {
 	k, others := &g.classic, g.classic.offers
 	if a != nil && a.classic.offers != nil {
 		others--
@@ -107,7 +113,7 @@ func (g *attended) agrees(a *attendee, kind string, protocols []Protocol) bool {
 	if others == 0 {
 		return true
 	}
-	return k.kind == kind && slices.ContainsFunc(protocols, func(p Protocol) bool {
+	return k.protocolType == kind && slices.ContainsFunc(protocols, func(p Protocol) bool {
 		n := k.offered[p.Name]
 		if a != nil && offers(a.classic.offers, p.Name) {
 			n--
@@ -120,15 +126,15 @@ func offers(all []Protocol, name string) bool {
 	return slices.ContainsFunc(all, func(p Protocol) bool { return p.Name == name })
 }
 
-// valid returns an error if no group could accept a join.
-func (l *Limits) valid(q *ClassicJoin) error {
-	if err := l.name(q.Group); err != nil {
+// checkJoin returns an error if no group could accept a join.
+func (l *Limits) checkJoin(q *ClassicJoin) error {
+	if err := l.checkGroupName(q.Group); err != nil {
 		return err
 	}
-	if err := l.session(q.Session); err != nil {
+	if err := l.checkSession(q.Session); err != nil {
 		return err
 	}
-	if err := l.words(q.Member, q.Instance, q.Client, q.Host, q.Type); err != nil {
+	if err := l.checkNames(q.Member, q.Instance, q.Client, q.Host, q.Type); err != nil {
 		return err
 	}
 	if q.Type == "" || len(q.Protocols) == 0 {
@@ -140,7 +146,7 @@ func (l *Limits) valid(q *ClassicJoin) error {
 	}
 	names := map[string]bool{}
 	for _, p := range q.Protocols {
-		if err := l.words(p.Name); err != nil {
+		if err := l.checkNames(p.Name); err != nil {
 			return err
 		}
 		if p.Name == "" || names[p.Name] {
@@ -151,45 +157,46 @@ func (l *Limits) valid(q *ClassicJoin) error {
 	return nil
 }
 
-// classicJoin handles a member that wants to be in the next epoch, or to know the present one.
-func (c *Coordinator) classicJoin(x *asked, q *ClassicJoin) {
-	if err := c.limits.valid(q); err != nil {
-		c.refuse(x, err)
+// classicJoin handles a request to join the next epoch, or to learn the current one.
+func (c *Coordinator) classicJoin(req *pendingRequest, q *ClassicJoin) {
+	if err := c.limits.checkJoin(q); err != nil {
+		c.reject(req, err)
 		return
 	}
-	g := c.attended(q.Group)
+	g := c.activeGroup(q.Group)
 	if g.changing {
-		c.hold(g, x)
+		c.retryAfterChange(g, req)
 		return
 	}
-	defer c.tidy(g)
-	a, err := c.joins(g, q)
-	switch now := c.fold.Group(q.Group); {
+	defer c.dropIfUnused(g)
+	a, err := c.admitJoin(g, q)
+	switch stored := c.machine.Group(q.Group); {
 	case err != nil:
-		c.refuse(x, err)
+		c.reject(req, err)
 	case a == nil && q.Named && q.Instance == "":
-		c.answer(x, &ClassicJoined{Outcome: Outcome{ErrMemberNamed}, Member: c.newcomer(g, q).id})
-	case now.coordinatorAssigns():
-		c.joinMixed(g, x, q)
+		c.respond(req, &ClassicJoined{Outcome: Outcome{ErrMemberNamed}, Member: c.addNewMember(g, q).id})
+	case stored.coordinatorAssigns():
+		c.joinMixed(g, req, q)
 	case a == nil:
-		c.join(g, c.newcomer(g, q), x, q)
+		c.join(g, c.addNewMember(g, q), req, q)
 	case q.Member == "":
-		c.replace(g, a, x, q)
-	case a.member && !g.classic.joining && now.settled(a.id, q.Protocols):
-		c.heard(a)
-		c.answer(x, now.joined(a.id))
+		c.replace(g, a, req, q)
+	case a.member && !g.classic.joining && stored.isUnchanged(a.id, q.Protocols):
+		c.renewSession(a)
+		c.respond(req, stored.joined(a.id))
 	default:
-		c.join(g, a, x, q)
+		c.join(g, a, req, q)
 	}
 }
 
-// joins returns the member that joins, nil for a new one, or an error if it may not.
-func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
-	now, a := c.fold.Group(q.Group), g.members[q.Member]
+// admitJoin returns the session of the joining member, nil for a new member, or an error if it may
+// not join.
+func (c *Coordinator) admitJoin(g *activeGroup, q *ClassicJoin) (*memberSession, error) {
+	stored, a := c.machine.Group(q.Group), g.members[q.Member]
 	holder := g.instances[q.Instance]
-	if now.coordinatorAssigns() {
-		if err := c.mayMix(now, q.Type); err != nil {
-			return nil, fmt.Errorf("group %q is a %v group: %w", q.Group, now.Kind, err)
+	if stored.coordinatorAssigns() {
+		if err := c.mayMix(stored, q.Type); err != nil {
+			return nil, fmt.Errorf("group %q is a %v group: %w", q.Group, stored.Kind, err)
 		}
 	}
 	switch {
@@ -200,35 +207,35 @@ func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
 	case a == nil || a.instance != q.Instance:
 		return nil, fmt.Errorf("group %q, member %q: %w", q.Group, q.Member, ErrUnknownMember)
 	}
-	if !g.agrees(a, q.Type, q.Protocols) {
+	if !g.isCompatible(a, q.Type, q.Protocols) {
 		return nil, fmt.Errorf("group %q: the members have no protocol in common (protocol type %q): %w",
 			q.Group, q.Type, ErrOtherProtocol)
 	}
-	if a != nil && now.coordinatorAssigns() {
-		return a, nil // see roomForReader
+	if a != nil && stored.coordinatorAssigns() {
+		return a, nil // see checkConsumerLimits
 	}
-	return a, c.roomForMember(g, a, q)
+	return a, c.checkMemberLimits(g, a, q)
 }
 
-// roomForMember returns an error if the group has no room for a new member, or for a larger one.
-func (c *Coordinator) roomForMember(g *attended, a *attendee, q *ClassicJoin) error {
+// checkMemberLimits returns an error if the group cannot take a new member, or a larger one.
+func (c *Coordinator) checkMemberLimits(g *activeGroup, a *memberSession, q *ClassicJoin) error {
 	before := 0
 	if a == nil {
-		if c.fold.Group(q.Group) == nil {
-			if err := c.roomForGroup(); err != nil {
+		if c.machine.Group(q.Group) == nil {
+			if err := c.checkGroupLimit(); err != nil {
 				return err
 			}
 		}
 		if len(g.members) >= c.limits.Members {
 			return fmt.Errorf("group %q has reached its limit of %d members: %w", q.Group, len(g.members), ErrGroupFull)
 		}
-		if err := c.roomForAttendee(0); err != nil {
+		if err := c.checkSessionLimit(0); err != nil {
 			return err
 		}
 	} else {
 		before = a.classic.bytes
 	}
-	return c.roomFor(q.Group, g.classic.bytes-before, q.member("").size())
+	return c.reserveBytes(q.Group, g.classic.bytes-before, q.member("").size())
 }
 
 // member returns the member that a join describes.
@@ -242,34 +249,35 @@ func (q *ClassicJoin) member(member string) *Member {
 	return m
 }
 
-// newcomer adds a member with a new id.
-func (c *Coordinator) newcomer(g *attended, q *ClassicJoin) *attendee {
+// addNewMember creates a session with a new member id.
+func (c *Coordinator) addNewMember(g *activeGroup, q *ClassicJoin) *memberSession {
 	name := q.Client
 	if q.Instance != "" {
 		name = q.Instance
 	}
-	a := c.admit(g, c.newID(name), q.Instance)
+	a := c.sessionFor(g, c.newID(name), q.Instance)
 	a.session = time.Duration(q.Session) * time.Millisecond
-	c.heard(a)
+	c.renewSession(a)
 	return a
 }
 
-// newID makes a member's id from a name, which it cuts if it is long. Ids are unique because terms only rise.
+// newID generates a member id from a name, which it truncates if it is long. Ids are unique because
+// terms only increase.
 func (c *Coordinator) newID(name string) string {
-	c.named++
-	return fmt.Sprintf("%s-%d-%d", strings.ToValidUTF8(name[:min(len(name), 255)], ""), c.term, c.named)
+	c.idsIssued++
+	return fmt.Sprintf("%s-%d-%d", strings.ToValidUTF8(name[:min(len(name), 255)], ""), c.term, c.idsIssued)
 }
 
-// settled tells whether a member that joins again only needs to hear of the present epoch, because it wants nothing new. A leader that joins again
-// after it has assigned wants to assign anew.
-func (g *Group) settled(member string, protocols []Protocol) bool {
+// isUnchanged reports whether a rejoining member only needs the current epoch, because its
+// protocols are the same. A leader that rejoins after it has assigned is requesting a rebalance.
+func (g *Group) isUnchanged(member string, protocols []Protocol) bool {
 	same := slices.EqualFunc(g.Member(member).Protocols, protocols, func(a, b Protocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 	})
 	return same && !(g.Assigned && g.Leader == member)
 }
 
-// joined returns the answer that describes the present epoch to a member.
+// joined returns the response that describes the current epoch to a member.
 func (g *Group) joined(member string) *ClassicJoined {
 	a := &ClassicJoined{Member: member, Epoch: g.Epoch, Type: g.Type, Protocol: g.Protocol, Leader: g.Leader}
 	if g.Leader != member {
@@ -282,12 +290,13 @@ func (g *Group) joined(member string) *ClassicJoined {
 	return a
 }
 
-// sameTopics tells whether two members of type "consumer" read the same topics. For other types it is true, because nothing is known.
+// sameTopics reports whether two consumer subscriptions have the same topics. It returns true if
+// either cannot be decoded.
 func sameTopics(a, b []byte) bool {
-	x, known := consumerTopics(a)
-	y, also := consumerTopics(b)
+	x, okA := consumerTopics(a)
+	y, okB := consumerTopics(b)
 	order := func(a, b id.Topic) int { return strings.Compare(string(a), string(b)) }
 	slices.SortFunc(x, order)
 	slices.SortFunc(y, order)
-	return !known || !also || slices.Equal(x, y)
+	return !okA || !okB || slices.Equal(x, y)
 }

@@ -15,11 +15,12 @@ import (
 //	| u8 = 1  | u8   |                                                            |
 //	+---------+------+------------------------------------------------------------+
 //
-// Another version, or another kind, was written by a newer program: nothing of it is applied. testdata/commands.txt pins the bytes.
+// An unknown version or kind comes from a newer program, and is not applied. testdata/commands.txt
+// pins the bytes.
 
 const commandVersion = 1
 
-// commandKind tells commands apart. A number is never given anew.
+// commandKind identifies a command's type. Numbers are never reused.
 type commandKind uint8
 
 const (
@@ -44,7 +45,8 @@ func encodeCommand(k command) []byte {
 	return c.Written()
 }
 
-// decodeCommand returns ErrInvalidRequest for what is no command, partitions.ErrNewer for a newer program's.
+// decodeCommand returns ErrInvalidRequest for a malformed command, and partitions.ErrNewer for one
+// from a newer program.
 func decodeCommand(b []byte) (command, error) {
 	if len(b) < 2 {
 		return nil, fmt.Errorf("cannot decode command of %d bytes: %w", len(b), ErrInvalidRequest)

@@ -9,13 +9,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// A command is one record in the log of a partition of groups. Its conditions held when it was proposed, and are checked again when it is applied:
-// one that no longer fits changes nothing. No command looks at the time, a limit or the known topics, so replicas of all releases reach the same
-// state.
+// A command is one record in the log of a partition of __groups. Its preconditions held when it was
+// proposed, and are checked again when it is applied. If they no longer hold, it changes nothing.
+// No command depends on the local clock, a limit or the known topics, so replicas of all releases
+// reach the same state.
 type command interface {
 	kind() commandKind
 	code(c *codec.Coder)
-	// apply changes the fold, or returns why it does not. at is the fold's time.
+	// apply changes the state machine, or returns why it cannot. at is the state machine's clock.
 	apply(f *StateMachine, at id.Timestamp) error
 }
 
@@ -26,7 +27,7 @@ type (
 	// group is stored as its own kind of command, which older brokers recognize as newer.
 	change struct {
 		Group string
-		From  int32 // the group's present epoch; 0 for a new group
+		From  int32 // the group's current epoch; 0 for a new group
 		Epoch int32 // the group's next epoch
 		Kind  Kind
 		Left  bool
@@ -35,7 +36,8 @@ type (
 		Put                    []Member
 		Gone                   []string // ids of members that leave; unknown ones are ignored
 	}
-	// assign has what the leader of a classic group assigned, in an epoch without an assignment. A member that is not named gets nothing.
+	// assign stores the assignment of a classic group's leader, in an epoch that has none yet.
+	// Members that it omits get nothing.
 	assign struct {
 		Group       string
 		Epoch       int32
@@ -44,7 +46,7 @@ type (
 	// commit stores offsets: see CommitOffsets.
 	commit struct {
 		Group, Member string
-		Epoch         int32 // -1 if no member commits
+		Epoch         int32 // -1 if the client is not a member
 		Offsets       []Commit
 	}
 	// commitAny is commit, except that a member at its newest epoch may commit for partitions that
@@ -61,7 +63,8 @@ type (
 	}
 	// remove deletes a group without members and pending offsets.
 	remove struct{ Group string }
-	// removeOffsets deletes committed and pending offsets of some partitions. Epoch is when no member read them: members of a later one may.
+	// removeOffsets deletes the committed and pending offsets of some partitions. It applies only
+	// in Epoch, in which no member read them.
 	removeOffsets struct {
 		Group      string
 		Epoch      int32
@@ -103,7 +106,7 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 		for i := range g.Members {
 			m := &g.Members[i]
 			m.Assignment = nil
-			if c.Kind == Classic { // what a downgrade has left
+			if c.Kind == Classic { // left over from a downgrade
 				m.Topics, m.Epoch, m.Owned, m.Target, m.Since = nil, 0, nil, nil, nil
 			}
 		}
@@ -181,7 +184,7 @@ func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
 	for _, o := range c.Offsets {
 		o.At = at
-		f.remember(g, o)
+		f.putCommit(g, o)
 		f.pending.supersede(offsetKey{c.Group, o.Partition}, math.MaxInt)
 	}
 	if len(g.Members) == 0 {
@@ -194,7 +197,7 @@ func (c *remove) apply(f *StateMachine, _ id.Timestamp) error {
 	if err := cmp.Or(g.removable(c.Group), f.pending.checkNone(c.Group)); err != nil {
 		return err
 	}
-	f.end(g)
+	f.deleteGroup(g)
 	return nil
 }
 
@@ -210,7 +213,7 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 	}
 	for _, p := range c.Partitions {
 		if i, found := g.committed(p); found {
-			f.forget(g, i, i+1)
+			f.deleteCommits(g, i, i+1)
 		}
 		f.dropPending(offsetKey{c.Group, p})
 	}
@@ -223,17 +226,17 @@ func (c *expire) apply(f *StateMachine, _ id.Timestamp) error {
 		return err
 	}
 	if g.Emptied == c.Emptied {
-		f.end(g)
+		f.deleteGroup(g)
 	}
 	return nil
 }
 
 func (c *removeTopics) apply(f *StateMachine, _ id.Timestamp) error {
-	for _, g := range f.groups { // any order: groups do not concern each other
+	for _, g := range f.groups { // any order: groups are independent
 		for _, t := range c.Topics {
 			from, _ := g.committed(id.Partition{Topic: t})
 			until, _ := g.committed(id.Partition{Topic: t + 1})
-			f.forget(g, from, until)
+			f.deleteCommits(g, from, until)
 		}
 	}
 	f.dropPendingTopics(c.Topics)

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Commit returns a group's committed offset in a partition, and whether there is one.
+// Commit returns a group's committed offset in a partition, and reports whether there is one.
 func (g *Group) Commit(p id.Partition) (Commit, bool) {
 	if g == nil {
 		return Commit{}, false
@@ -28,8 +28,8 @@ func (g *Group) committed(p id.Partition) (int, bool) {
 	})
 }
 
-// remember and forget change a group's commits, and count those of each topic.
-func (f *StateMachine) remember(g *Group, o Commit) {
+// putCommit and deleteCommits change a group's commits, and keep the counts per topic up to date.
+func (f *StateMachine) putCommit(g *Group, o Commit) {
 	i, found := g.committed(o.Partition)
 	if found {
 		g.Commits[i] = o
@@ -39,7 +39,7 @@ func (f *StateMachine) remember(g *Group, o Commit) {
 	f.topics[o.Partition.Topic]++
 }
 
-func (f *StateMachine) forget(g *Group, from, until int) {
+func (f *StateMachine) deleteCommits(g *Group, from, until int) {
 	for _, o := range g.Commits[from:until] {
 		f.uncount(o.Partition.Topic)
 	}
@@ -61,16 +61,18 @@ func (f *StateMachine) create(name string) *Group {
 	return f.groups[name]
 }
 
-// end deletes a group with its commits.
-func (f *StateMachine) end(g *Group) {
-	f.forget(g, 0, len(g.Commits))
+// deleteGroup deletes a group with its commits.
+func (f *StateMachine) deleteGroup(g *Group) {
+	f.deleteCommits(g, 0, len(g.Commits))
 	delete(f.groups, g.Name)
 }
 
-// mayCommit returns an error if a member at an epoch, or a client that names no member, may not commit now.
+// mayCommit returns an error if a member at an epoch, or a client that is not a member, may not
+// commit now.
 //
-// In a classic group the members of an epoch may commit while others join, until the next epoch begins. Then no member may commit until the new
-// leader has assigned partitions, because none reads any.
+// In a classic group, the members of an epoch may commit during the join phase, until the next
+// epoch begins. Then none may commit until the new leader has assigned partitions, because none is
+// reading any.
 func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) error {
 	if g != nil && g.Kind == Share {
 		return notConsumerGroup(group, ErrUnknownGroup)
@@ -103,18 +105,19 @@ func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) e
 	return nil
 }
 
-// commitOffsets proposes a commit without waiting for changes of the group: whether the member may commit is decided when the commit is applied.
-func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
-	g := c.fold.Group(q.Group)
-	err := c.limits.name(q.Group)
+// commitOffsets proposes a commit without waiting for a change in flight. Whether the member may
+// commit is checked when the command is applied.
+func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
+	g := c.machine.Group(q.Group)
+	err := c.limits.checkGroupName(q.Group)
 	if err == nil && g == nil {
-		err = c.roomForGroup()
+		err = c.checkGroupLimit()
 	}
 	if err == nil && !c.heldByConsumer(g, q.Instance) {
-		err = g.placeTaken(q.Member, q.Instance)
+		err = g.checkInstance(q.Member, q.Instance)
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
 	k := &commit{Group: q.Group, Member: q.Member, Epoch: q.Epoch}
@@ -123,15 +126,15 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 	}
 	var errs []error
 	k.Offsets, errs = c.validOffsets(q.Offsets)
-	if err := c.roomForCommits(q.Group, g, k.Offsets); err != nil {
-		c.refuse(x, err)
+	if err := c.checkCommitLimits(q.Group, g, k.Offsets); err != nil {
+		c.reject(req, err)
 		return
 	}
 	c.propose(c.commitCommand(k), func(err error) {
-		if errors.Is(err, ErrStaleEpoch) && c.fold.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
+		if errors.Is(err, ErrStaleEpoch) && c.machine.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
 		}
-		c.answer(x, &Committed{Outcome{err}, errs})
+		c.respond(req, &Committed{Outcome{err}, errs})
 	})
 }
 
@@ -142,7 +145,7 @@ func (c *Coordinator) validOffsets(offsets []Commit) (valid []Commit, errs []err
 	for i, o := range offsets {
 		errs[i] = c.committable(&o)
 		if errs[i] == nil {
-			o.At = 0 // the time of the log's record counts
+			o.At = 0 // the timestamp of the log record is used
 			valid = append(valid, o)
 		}
 	}
@@ -181,7 +184,7 @@ func (c *Coordinator) commitsAnyPartition(group, member string) bool {
 // atLevel reports whether the cluster is known to be at a feature level.
 func (c *Coordinator) atLevel(level id.Level) bool { return c.topics != nil && c.topics.Level >= level }
 
-// committable returns an error if nobody could commit this.
+// committable returns an error if the offset is invalid for any client.
 func (c *Coordinator) committable(o *Commit) error {
 	switch {
 	case len(o.Metadata) > c.limits.MetadataBytes:
@@ -196,7 +199,7 @@ func (c *Coordinator) committable(o *Commit) error {
 	return nil
 }
 
-// exists tells whether a partition exists, as far as is known.
+// exists reports whether a partition exists. It returns true until the topics are known.
 func (c *Coordinator) exists(p id.Partition) bool {
 	if c.topics == nil {
 		return true
@@ -205,8 +208,9 @@ func (c *Coordinator) exists(p id.Partition) bool {
 	return t != nil && p.Number >= 0 && int(p.Number) < len(t.Partitions)
 }
 
-// roomForCommits returns an error if the group's commits would become too large. It measures the group only if they grow.
-func (c *Coordinator) roomForCommits(group string, g *Group, offsets []Commit) error {
+// checkCommitLimits returns an error if the group's commits would become too large. It measures the
+// group only if they grow.
+func (c *Coordinator) checkCommitLimits(group string, g *Group, offsets []Commit) error {
 	more := 0
 	for _, o := range offsets {
 		before, found := g.Commit(o.Partition)
@@ -217,14 +221,14 @@ func (c *Coordinator) roomForCommits(group string, g *Group, offsets []Commit) e
 	if more == 0 {
 		return nil
 	}
-	return c.roomFor(group, g.size()+c.fold.pending.size(group), more)
+	return c.reserveBytes(group, g.size()+c.machine.pending.size(group), more)
 }
 
-// deleteOffsets deletes the commits of partitions that no member reads. The command holds only for the present epoch, since members of a later one
-// may read them.
-func (c *Coordinator) deleteOffsets(x *asked, q *DeleteOffsets) {
-	g := c.fold.Group(q.Group)
-	err := c.limits.name(q.Group)
+// deleteOffsets deletes the commits of partitions that no member reads. The command is valid only
+// in the current epoch, since members of a later one may read them.
+func (c *Coordinator) deleteOffsets(req *pendingRequest, q *DeleteOffsets) {
+	g := c.machine.Group(q.Group)
+	err := c.limits.checkGroupName(q.Group)
 	if err == nil && g == nil {
 		err = unknownGroup(q.Group)
 	}
@@ -232,7 +236,7 @@ func (c *Coordinator) deleteOffsets(x *asked, q *DeleteOffsets) {
 		err = g.removable(q.Group) // what members of other types read is unknown
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
 	k, errs := &removeOffsets{Group: q.Group, Epoch: g.Epoch}, make([]error, len(q.Partitions))
@@ -246,5 +250,5 @@ func (c *Coordinator) deleteOffsets(x *asked, q *DeleteOffsets) {
 	if len(k.Partitions) == len(errs) {
 		errs = nil
 	}
-	c.propose(k, func(err error) { c.answer(x, &Committed{Outcome{err}, errs}) })
+	c.propose(k, func(err error) { c.respond(req, &Committed{Outcome{err}, errs}) })
 }

@@ -64,7 +64,7 @@ func TestCommitsOfToolsOutliveTheLeader(t *testing.T) {
 	if got := ask[*Listed](h, &List{}).Groups; !cmp.Equal(got, []Summary{{Name: "g"}}) {
 		t.Errorf("%+v", got)
 	}
-	if a := ask[*Done](h, &Delete{Group: "g"}); a.Err != nil || len(h.fold.groups) != 0 {
+	if a := ask[*Done](h, &Delete{Group: "g"}); a.Err != nil || len(h.machine.groups) != 0 {
 		t.Errorf("%+v", a)
 	}
 	if a := ask[*Done](h, &Delete{Group: "g"}); !errors.Is(a.Err, ErrUnknownGroup) {
@@ -135,8 +135,8 @@ func TestClocksBehindMakeNothingOld(t *testing.T) {
 	ask[*Committed](h, committing("b"))
 	h.now.Time += 30 * 24 * 3600 * 1000
 	h.failOver()
-	h.pass(2 * sweepEvery)
-	if got := h.fold.names(); !cmp.Equal(got, []string{"a", "b"}) {
+	h.pass(2 * sweepInterval)
+	if got := h.machine.names(); !cmp.Equal(got, []string{"a", "b"}) {
 		t.Errorf("there are %q", got)
 	}
 }
@@ -153,7 +153,7 @@ func TestWhatNobodyNeedsGoes(t *testing.T) {
 		t.Error("offsets of a deleted topic stay, or others go")
 	}
 	h.pass(31 * time.Minute)
-	if got := h.fold.names(); !cmp.Equal(got, []string{"b"}) {
+	if got := h.machine.names(); !cmp.Equal(got, []string{"b"}) {
 		t.Errorf("after an hour there are %q", got)
 	}
 	h.c.Know(topics(16))

@@ -12,49 +12,52 @@ import (
 	"troupe/partitions/internal/proposals"
 )
 
-// Coordinator answers the requests for groups of one partition of __groups, while this replica leads it. It proposes its decisions as commands for
-// the log, and tells a client only after they are applied. So the fold alone decides who is a member and what is committed. The coordinator itself
-// knows only which requests wait for an answer, and for how long each member has been silent.
+// Coordinator serves the group requests for one partition of __groups while this replica leads it.
+// It proposes its decisions as commands, and responds only after they are applied. The state
+// machine alone therefore determines the members and the committed offsets. The coordinator itself
+// tracks only pending requests and session timeouts.
 //
-// It does nothing by itself. Its owner hands in requests, the time and the outcome of proposals, and takes the Outbox after every call. It is not
-// safe for concurrent use.
+// It is passive. Its owner passes in requests, the time and the outcomes of proposals, and takes
+// the Outbox after every call. It is not safe for concurrent use.
 //
-// A request is an asked from Ask until answer, and is answered exactly once. Its handler may do one of these:
+// A request is a pendingRequest from Ask until respond, and gets exactly one response. Its handler
+// does one of the following:
+//   - It responds at once.
+//   - It proposes a command, and responds in the callback that runs when the command is applied or
+//     has failed.
+//   - It changes the group's members, which is also a proposal. A group has at most one change in
+//     flight. A request that depends on its outcome is handled again afterwards.
+//   - It keeps the request, and responds on a later event. pendingRequest.giveUp then builds the
+//     response for a client that stops waiting.
 //
-//   - Answer it at once.
-//   - Propose a command, and answer in the function that is called when the command is applied or has failed.
-//   - Change the group's members, which is a proposal, too. A group has at most one change under way. A request that depends on the outcome is held,
-//     and handled again afterwards.
-//   - Keep the asked, and answer it when something else happens. asked.giveUp then has the answer for a client that stops waiting.
-//
-// A kind of group plugs in at four places: handle for its requests, Lead for a new leader, expel for a member that has been silent for too long
-// (attend restarts its time), and state.
+// Each kind of group plugs in at four places: handle for its requests, Lead for a new leader,
+// expireSession for a session timeout (which startSession restarts), and state.
 //
 // Invariant: a coordinator that does not lead has no members, timers, proposals or open requests.
 type Coordinator struct {
-	fold       *StateMachine
+	machine    *StateMachine
 	limits     Limits // configured, with the cluster settings applied
 	configured Limits
-	now        partitions.Moment // of the present call
+	stored     partitions.Moment // of the current call
 	term       id.Term           // in which the replica leads; 0: it does not
 	topics     *catalog.State    // the newest known state; nil at first
 	counted    topicCount        // of topics
-	// named counts the member ids that were made in this term.
-	named uint64
+	// idsIssued counts the member ids generated in this term.
+	idsIssued uint64
 
-	groups    map[string]*attended
-	attendees int // of all groups
-	bytes     int // of all groups: see measure
-	measured  measurement
+	groups      map[string]*activeGroup
+	numSessions int // of all groups
+	bytes       int // of all groups: see measure
+	measured    measurement
 	// removing has the groups whose expire or discard command is in flight, each with the joins that
 	// wait for it. None of them is in groups.
-	removing  map[string][]*asked
+	removing  map[string][]*pendingRequest
 	timers    timers
 	sweep     sweep
 	enlisting enlisting
 	readers   map[id.Producer][]*offsetReader // by the producer whose transaction they wait for
 
-	open     map[partitions.Request]*asked // requests without an answer
+	open     map[partitions.Request]*pendingRequest // requests without a response
 	counts   Counts
 	answers  []Answered
 	releases []Release
@@ -62,15 +65,17 @@ type Coordinator struct {
 	proposed proposals.Tracker[proposed]
 }
 
-// standstill is the longest pause between two calls after which silence still counts. After a longer one, what members have sent meanwhile is yet to
-// be handled, so that time does not count against them.
-const standstill = 2 * time.Second
+// maxStall is the longest pause between two calls that counts towards session timeouts. After a
+// longer one, the heartbeats that members sent meanwhile are still queued, so the pause does not
+// count against them.
+const maxStall = 2 * time.Second
 
-// asked is a request without an answer.
-type asked struct {
+// pendingRequest is a request that has no response yet.
+type pendingRequest struct {
 	number  partitions.Request
 	request Request
-	// giveUp makes the answer for a client that stops waiting; nil: the outcome is unknown.
+	// giveUp builds the response for a client that stops waiting. If it is nil, the outcome is
+	// unknown.
 	giveUp func() Answer
 }
 
@@ -85,10 +90,11 @@ type proposed struct {
 // Encode implements proposals.Command.
 func (p proposed) Encode() []byte { return p.command }
 
-// Outbox is what the owner has to do, in this order.
+// Outbox is the work for the owner, in this order.
 type Outbox struct {
 	Proposals []Proposal
-	// Enlists go to the transactions' coordinators. The owner passes each answer to Coordinator.Enlisted.
+	// Enlists go to the transactions' coordinators. The owner passes each response to
+	// Coordinator.Enlisted.
 	Enlists []partitions.Enlist
 	// Releases go to the leaders of their partitions as queues.OpReleaseAll. Their outcome is ignored.
 	Releases []Release
@@ -97,48 +103,50 @@ type Outbox struct {
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.
 type Proposal struct {
-	Number uint64 // never used again by the same coordinator
+	Number uint64 // never reused by the same coordinator
 	Batch  []byte
 	// Reserve is set for markers, which must be written even if the disk is full.
 	Reserve bool
 }
 
-// Answered is the answer to a request.
+// Answered is the response to a request.
 type Answered struct {
 	Request partitions.Request
 	Answer  Answer
 }
 
-// NewCoordinator returns the coordinator of a fold's groups. It refuses all requests until Lead.
+// NewCoordinator returns the coordinator of a state machine's groups. It rejects all requests until
+// Lead.
 func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
-	c := &Coordinator{fold: f, limits: l.orDefaults(), configured: l.orDefaults()}
+	c := &Coordinator{machine: f, limits: l.orDefaults(), configured: l.orDefaults()}
 	c.clear()
 	return c
 }
 
 func (c *Coordinator) clear() {
-	c.term, c.named = 0, 0
-	c.groups, c.attendees, c.timers, c.sweep = map[string]*attended{}, 0, timers{}, sweep{}
-	c.open, c.gathered = map[partitions.Request]*asked{}, nil
+	c.term, c.idsIssued = 0, 0
+	c.groups, c.numSessions, c.timers, c.sweep = map[string]*activeGroup{}, 0, timers{}, sweep{}
+	c.open, c.gathered = map[partitions.Request]*pendingRequest{}, nil
 	c.proposed.Clear()
-	c.readers, c.removing = map[id.Producer][]*offsetReader{}, map[string][]*asked{}
+	c.readers, c.removing = map[id.Producer][]*offsetReader{}, map[string][]*pendingRequest{}
 	c.enlisting.clear()
 }
 
-// Lead says that the replica leads and has applied everything that was committed in earlier terms. Members get a full session timeout.
+// Lead is called when the replica leads and has applied all entries of earlier terms. Members get a
+// full session timeout.
 func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	if c.term != 0 {
 		c.Resign(partitions.ErrNotLeader)
 	}
-	c.now, c.term = now, term
-	for _, name := range c.fold.names() {
-		now := c.fold.groups[name]
+	c.stored, c.term = now, term
+	for _, name := range c.machine.names() {
+		now := c.machine.groups[name]
 		if len(now.Members) == 0 {
 			continue
 		}
-		g := c.attended(name)
+		g := c.activeGroup(name)
 		for i := range now.Members {
-			c.attend(g, &now.Members[i])
+			c.startSession(g, &now.Members[i])
 		}
 		switch now.Kind {
 		case Classic:
@@ -152,8 +160,8 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	c.startSweep()
 }
 
-// Resign says that the replica no longer leads. All open requests are answered with why, or with partitions.ErrOutcomeUnknown if the log may still
-// commit what was proposed for them.
+// Resign is called when the replica no longer leads. It fails all open requests with why, or with
+// partitions.ErrOutcomeUnknown if their commands may still commit.
 func (c *Coordinator) Resign(why error) {
 	c.term = 0
 	for p := range c.proposed.Commands() {
@@ -163,23 +171,24 @@ func (c *Coordinator) Resign(why error) {
 		p.then(why)
 	}
 	for _, number := range sorted(c.open) {
-		x := c.open[number]
-		c.answer(x, x.request.Refuse(why))
+		req := c.open[number]
+		c.respond(req, req.request.Refuse(why))
 	}
 	c.clear()
 }
 
-// Know hands in the topics that exist. Before the first call, commits for any topic are accepted.
+// Know passes the current catalog state. Before the first call, commits for any topic are accepted.
 func (c *Coordinator) Know(s *catalog.State) {
 	c.topics, c.limits = s, c.configured.withSettings(s)
 	c.forgetTopics()
-	c.divideAnew()
+	c.reassignAll()
 }
 
-// Ask hands in a request, which the caller must not change any more. A later Outbox has the answer. The number must not be used again before that.
+// Ask submits a request, which the caller must not modify afterwards. A later Outbox has the
+// response. n must not be reused before then.
 func (c *Coordinator) Ask(n partitions.Request, q Request, now partitions.Moment) {
-	c.pass(now)
-	x := &asked{number: n, request: q}
+	c.advanceClock(now)
+	req := &pendingRequest{number: n, request: q}
 	if full := len(c.open) >= c.limits.Waiting; full || c.term == 0 {
 		err := partitions.ErrNotReady
 		if full {
@@ -189,96 +198,99 @@ func (c *Coordinator) Ask(n partitions.Request, q Request, now partitions.Moment
 		c.answers = append(c.answers, Answered{n, q.Refuse(err)})
 		return
 	}
-	c.open[n] = x
-	c.handle(x)
+	c.open[n] = req
+	c.handle(req)
 }
 
-// handle answers a request, or makes sure that it will be answered.
-func (c *Coordinator) handle(x *asked) {
+// handle responds to a request, or arranges for a later response.
+func (c *Coordinator) handle(req *pendingRequest) {
 	if c.term == 0 {
-		return // Resign answers it
+		return // Resign responds to it
 	}
-	if c.awaitRemoval(x) {
+	if c.awaitRemoval(req) {
 		return
 	}
-	if err := c.checkNotQueue(x.request); err != nil {
-		c.refuse(x, err)
+	if err := c.checkNotQueue(req.request); err != nil {
+		c.reject(req, err)
 		return
 	}
-	switch q := x.request.(type) {
+	switch q := req.request.(type) {
 	case *ClassicJoin:
-		c.classicJoin(x, q)
+		c.classicJoin(req, q)
 	case *ClassicSync:
-		c.classicSync(x, q)
+		c.classicSync(req, q)
 	case *ClassicBeat:
-		c.classicBeat(x, q)
+		c.classicBeat(req, q)
 	case *Beat:
-		c.beat(x, q)
+		c.beat(req, q)
 	case *ShareBeat:
-		c.shareBeat(x, q)
+		c.shareBeat(req, q)
 	case *Leave:
-		c.leave(x, q)
+		c.leave(req, q)
 	case *CommitOffsets:
-		c.commitOffsets(x, q)
+		c.commitOffsets(req, q)
 	case *CommitInTransaction:
-		c.commitInTransaction(x, q)
+		c.commitInTransaction(req, q)
 	case *EndTransaction:
-		c.endTransaction(x, q)
+		c.endTransaction(req, q)
 	case *FetchOffsets:
-		c.fetchOffsets(x, q)
+		c.fetchOffsets(req, q)
 	case *DeleteOffsets:
-		c.deleteOffsets(x, q)
+		c.deleteOffsets(req, q)
 	case *Describe:
-		c.describe(x, q)
+		c.describe(req, q)
 	case *List:
-		c.list(x, q)
+		c.list(req, q)
 	case *Delete:
-		c.deleteGroup(x, q)
+		c.deleteGroup(req, q)
 	default:
-		c.refuse(x, fmt.Errorf("unknown request kind %d: %w", q.kind(), ErrInvalidRequest))
+		c.reject(req, fmt.Errorf("unknown request kind %d: %w", q.kind(), ErrInvalidRequest))
 	}
 }
 
-// answer ends a request. It does nothing if the request has been answered.
-func (c *Coordinator) answer(x *asked, a Answer) {
-	if c.open[x.number] != x {
+// respond completes a request. It does nothing if the request already has a response.
+func (c *Coordinator) respond(req *pendingRequest, a Answer) {
+	if c.open[req.number] != req {
 		return
 	}
-	delete(c.open, x.number)
-	c.answers = append(c.answers, Answered{x.number, a})
+	delete(c.open, req.number)
+	c.answers = append(c.answers, Answered{req.number, a})
 }
 
-func (c *Coordinator) refuse(x *asked, err error) { c.answer(x, x.request.Refuse(err)) }
+func (c *Coordinator) reject(req *pendingRequest, err error) { c.respond(req, req.request.Refuse(err)) }
 
-// GiveUp says that the client has stopped waiting. The request is answered at once with what is known.
+// GiveUp is called when a client has stopped waiting. The request gets an immediate response with
+// what is known.
 func (c *Coordinator) GiveUp(n partitions.Request) {
-	x := c.open[n]
+	req := c.open[n]
 	switch {
-	case x == nil: // it has been answered meanwhile
-	case x.giveUp != nil:
-		c.answer(x, x.giveUp())
+	case req == nil: // it already has a response
+	case req.giveUp != nil:
+		c.respond(req, req.giveUp())
 	default:
-		c.refuse(x, partitions.ErrOutcomeUnknown)
+		c.reject(req, partitions.ErrOutcomeUnknown)
 	}
 }
 
-// Tick hands in the time. The owner calls it every partitions.TickMillis unless the coordinator is Idle.
+// Tick passes the time. The owner calls it every partitions.TickMillis unless the coordinator is
+// Idle.
 func (c *Coordinator) Tick(now partitions.Moment) {
-	c.pass(now)
-	c.timers.pass(now.Elapsed)
+	c.advanceClock(now)
+	c.timers.fire(now.Elapsed)
 }
 
-// pass notes the time of a call. After a standstill it gives members more time.
-func (c *Coordinator) pass(now partitions.Moment) {
-	if stood := now.Elapsed - c.now.Elapsed; stood > standstill && !c.Idle() {
-		c.timers.delay(stood + standstill)
+// advanceClock records the time of a call. After a stall it extends all timers.
+func (c *Coordinator) advanceClock(now partitions.Moment) {
+	if pause := now.Elapsed - c.stored.Elapsed; pause > maxStall && !c.Idle() {
+		c.timers.delay(pause + maxStall)
 	}
-	c.now = now
+	c.stored = now
 }
 
-// Idle tells whether the coordinator needs no ticks: there are no members, and nothing waits or expires.
+// Idle reports whether the coordinator needs no ticks: it has no members, no pending work and
+// nothing that can expire.
 func (c *Coordinator) Idle() bool {
-	return c.term == 0 || len(c.fold.groups) == 0 && len(c.groups) == 0 && len(c.open) == 0 && c.proposed.Len() == 0
+	return c.term == 0 || len(c.machine.groups) == 0 && len(c.groups) == 0 && len(c.open) == 0 && c.proposed.Len() == 0
 }
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []K {

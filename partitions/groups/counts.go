@@ -1,12 +1,12 @@
 package groups
 
-// Counts are what a coordinator has done since it was made.
+// Counts are a coordinator's totals since it was created.
 type Counts struct {
 	Rebalances int64 // epochs that have begun
-	Commits    int64 // requests whose offsets are remembered
+	Commits    int64 // requests whose offsets were stored
 }
 
-// countsOf is what a command adds when it is applied.
+// countsOf returns what a command adds to the counts when it is applied.
 func countsOf(k command) Counts {
 	switch k := k.(type) {
 	case *commit, *commitAny, *pend:
@@ -22,16 +22,16 @@ func countsOf(k command) Counts {
 // Counts returns the running totals.
 func (c *Coordinator) Counts() Counts { return c.counts }
 
-// Since returns what was added to the totals since they were earlier.
+// Since returns the increase of the totals over earlier.
 func (c Counts) Since(earlier Counts) Counts {
 	return Counts{Rebalances: c.Rebalances - earlier.Rebalances, Commits: c.Commits - earlier.Commits}
 }
 
-// Size tells how many groups are coordinated here, and how many members they have together, those that wait to be one included: none where
-// the replica does not lead.
+// Size returns the number of groups coordinated here, and their total number of members, including
+// those that are still joining. Both are 0 unless the replica leads.
 func (c *Coordinator) Size() (groups, members int) {
 	if c.term == 0 {
 		return 0, 0
 	}
-	return len(c.fold.groups), c.attendees
+	return len(c.machine.groups), c.numSessions
 }

@@ -25,7 +25,7 @@ type discard struct{ Group string }
 
 func (k *discard) apply(f *StateMachine, _ id.Timestamp) error {
 	if g := f.groups[k.Group]; g != nil && f.vacant(g) {
-		f.end(g)
+		f.deleteGroup(g)
 	}
 	return nil
 }
@@ -42,13 +42,13 @@ func (c *Coordinator) unattended(g *Group) bool {
 
 // discardable reports whether a discard command may be proposed for a group.
 func (c *Coordinator) discardable(g *Group) bool {
-	return c.atLevel(catalog.Expiry) && c.fold.vacant(g) && c.unattended(g)
+	return c.atLevel(catalog.Expiry) && c.machine.vacant(g) && c.unattended(g)
 }
 
 // discardOldest discards up to n groups, those first that have been vacant for longest.
 func (c *Coordinator) discardOldest(n int) {
 	var vacant []*Group
-	for _, g := range c.fold.groups { // any order: sorted below
+	for _, g := range c.machine.groups { // any order: sorted below
 		if c.discardable(g) {
 			vacant = append(vacant, g)
 		}
@@ -68,10 +68,10 @@ func (c *Coordinator) proposeRemoval(group string, k command) {
 	c.propose(k, func(error) {
 		held := c.removing[group]
 		delete(c.removing, group)
-		for _, x := range held {
-			if c.open[x.number] == x {
-				x.giveUp = nil
-				c.handle(x)
+		for _, req := range held {
+			if c.open[req.number] == req {
+				req.giveUp = nil
+				c.handle(req)
 			}
 		}
 	})
@@ -80,9 +80,9 @@ func (c *Coordinator) proposeRemoval(group string, k command) {
 // awaitRemoval holds a request that may add a member to a group whose removal is in flight, and
 // reports whether it did. Otherwise the join would build on the deleted group's epoch, and fail with
 // an error that Kafka's consumers do not retry.
-func (c *Coordinator) awaitRemoval(x *asked) bool {
+func (c *Coordinator) awaitRemoval(req *pendingRequest) bool {
 	var group string
-	switch q := x.request.(type) {
+	switch q := req.request.(type) {
 	case *ClassicJoin:
 		group = q.Group
 	case *Beat:
@@ -94,9 +94,9 @@ func (c *Coordinator) awaitRemoval(x *asked) bool {
 	}
 	held, removing := c.removing[group]
 	if removing {
-		c.removing[group] = append(held, x)
-		x.giveUp = func() Answer {
-			return x.request.Refuse(fmt.Errorf("the unused group %q is being removed: %w", group, partitions.ErrNotReady))
+		c.removing[group] = append(held, req)
+		req.giveUp = func() Answer {
+			return req.request.Refuse(fmt.Errorf("the unused group %q is being removed: %w", group, partitions.ErrNotReady))
 		}
 	}
 	return removing

@@ -13,17 +13,17 @@ import (
 func (h *host) visit(group string, kind Kind) {
 	h.t.Helper()
 	n := h.sendJoin(group, kind)
-	h.pass(joinPauseMost)
+	h.pass(maxJoinPause)
 	if err := h.answers[n].Refused(); err != nil {
 		h.t.Fatalf("join %s: %v", group, err)
 	}
-	member := h.fold.Group(group).Members[0].ID
+	member := h.machine.Group(group).Members[0].ID
 	if kind == Share {
 		ask[*Beaten](h, &ShareBeat{Group: group, Member: member, Epoch: EpochLeaves, SameTopics: true})
 	} else {
 		h.send(&Leave{Group: group, Members: []Leaving{{Member: member}}})
 	}
-	if g := h.fold.Group(group); g == nil || len(g.Members) > 0 {
+	if g := h.machine.Group(group); g == nil || len(g.Members) > 0 {
 		h.t.Fatalf("after the member left: %+v", g)
 	}
 }
@@ -47,7 +47,7 @@ func (h *host) sendJoin(group string, kind Kind) partitions.Request {
 
 func (h *host) expectGroups(want ...string) {
 	h.t.Helper()
-	if got := h.fold.names(); !slices.Equal(got, want) {
+	if got := h.machine.names(); !slices.Equal(got, want) {
 		h.t.Fatalf("got groups %q, want %q", got, want)
 	}
 }
@@ -121,14 +121,14 @@ func TestJoinDuringDiscard(t *testing.T) {
 		h := newShareHost(t, Limits{}, "t:2")
 		h.visit("a", kind)
 		h.paused = true
-		h.pass(vacantFor + sweepEvery)
+		h.pass(vacantFor + sweepInterval)
 		if len(h.taken) != 1 {
 			t.Fatalf("%v: %d proposals, want the discard", kind, len(h.taken))
 		}
 		n := h.sendJoin("a", kind)
-		h.pass(joinPauseMost)
+		h.pass(maxJoinPause)
 		h.resume()
-		h.pass(joinPauseMost)
+		h.pass(maxJoinPause)
 		expect(t, kind.String(), h.answers[n].Refused(), nil)
 	}
 }
@@ -144,7 +144,7 @@ func TestMemberLimitOfTheCoordinatorIsRetriable(t *testing.T) {
 func TestLimitUsage(t *testing.T) {
 	h := newShareHost(t, Limits{Groups: 4, Members: 2}, "t:2")
 	h.visit("empty", Classic)
-	h.pass(sweepEvery - time.Second)
+	h.pass(sweepInterval - time.Second)
 	h.sendJoin("full", Heartbeat)
 	h.pass(2 * time.Second)
 	all := h.c.AppendLimitUsage(nil)

@@ -31,7 +31,7 @@ type enlisting struct {
 type commitQueue struct {
 	producer id.Producer
 	// requests starts with the one whose enlist is in flight, even if it has been answered.
-	requests []*asked
+	requests []*pendingRequest
 	ended    partitions.TransactionNumber // the highest number of a marker since the queue was created
 }
 
@@ -43,8 +43,8 @@ func (e *enlisting) clear() {
 }
 
 // send enlists for the first request of a queue that has no answer yet, or deletes the queue.
-func (e *enlisting) send(queue *commitQueue, open map[partitions.Request]*asked) {
-	queue.requests = slices.DeleteFunc(queue.requests, func(x *asked) bool { return open[x.number] != x })
+func (e *enlisting) send(queue *commitQueue, open map[partitions.Request]*pendingRequest) {
+	queue.requests = slices.DeleteFunc(queue.requests, func(req *pendingRequest) bool { return open[req.number] != req })
 	if len(queue.requests) == 0 {
 		delete(e.queues, queue.producer)
 		return
@@ -57,10 +57,10 @@ func (e *enlisting) send(queue *commitQueue, open map[partitions.Request]*asked)
 	})
 }
 
-func (c *Coordinator) commitInTransaction(x *asked, q *CommitInTransaction) {
-	err := c.limits.name(q.Group)
+func (c *Coordinator) commitInTransaction(req *pendingRequest, q *CommitInTransaction) {
+	err := c.limits.checkGroupName(q.Group)
 	if err == nil {
-		err = c.limits.words(q.Member, q.Instance)
+		err = c.limits.checkNames(q.Member, q.Instance)
 	}
 	queue := c.enlisting.queues[q.Producer]
 	switch {
@@ -72,17 +72,17 @@ func (c *Coordinator) commitInTransaction(x *asked, q *CommitInTransaction) {
 			q.Producer, maxQueuedCommits, partitions.ErrThrottled)
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
-	x.giveUp = func() Answer {
+	req.giveUp = func() Answer {
 		return q.Refuse(fmt.Errorf("the transaction coordinator has not responded: %w", partitions.ErrNotReady))
 	}
 	if queue != nil {
-		queue.requests = append(queue.requests, x)
+		queue.requests = append(queue.requests, req)
 		return
 	}
-	queue = &commitQueue{producer: q.Producer, requests: []*asked{x}}
+	queue = &commitQueue{producer: q.Producer, requests: []*pendingRequest{req}}
 	c.enlisting.queues[q.Producer] = queue
 	c.enlisting.send(queue, c.open)
 }
@@ -93,19 +93,19 @@ func (c *Coordinator) Enlisted(a partitions.EnlistAnswer, now partitions.Moment)
 	if queue == nil {
 		return // of an earlier term
 	}
-	c.pass(now)
+	c.advanceClock(now)
 	delete(c.enlisting.sent, a.Request)
-	x := queue.requests[0]
+	req := queue.requests[0]
 	queue.requests = queue.requests[1:]
-	q := x.request.(*CommitInTransaction)
+	q := req.request.(*CommitInTransaction)
 	switch {
-	case c.open[x.number] != x: // the client has stopped waiting
+	case c.open[req.number] != req: // the client has stopped waiting
 	case a.Err != nil:
-		c.refuse(x, enlistError(a.Err))
+		c.reject(req, enlistError(a.Err))
 	case a.Number <= queue.ended:
-		c.refuse(x, errTransactionEnded(q.Transaction.ID, a.Number))
+		c.reject(req, errTransactionEnded(q.Transaction.ID, a.Number))
 	default:
-		c.proposePend(x, q, a.Number)
+		c.proposePend(req, q, a.Number)
 	}
 	c.enlisting.send(queue, c.open)
 }
@@ -120,7 +120,7 @@ func enlistError(err error) error {
 	return err
 }
 
-func (c *Coordinator) proposePend(x *asked, q *CommitInTransaction, number partitions.TransactionNumber) {
+func (c *Coordinator) proposePend(req *pendingRequest, q *CommitInTransaction, number partitions.TransactionNumber) {
 	k := &pend{
 		Commit: commit{Group: q.Group, Member: q.Member, Epoch: q.Epoch}, Instance: q.Instance,
 		AnyPartition: c.commitsAnyPartition(q.Group, q.Member),
@@ -129,20 +129,20 @@ func (c *Coordinator) proposePend(x *asked, q *CommitInTransaction, number parti
 	var errs []error
 	k.Commit.Offsets, errs = c.validOffsets(q.Offsets)
 	if err := c.roomForPend(k); err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
-	x.giveUp = nil
+	req.giveUp = nil
 	c.propose(k, func(err error) {
 		if err == nil {
 			c.wakeReaders(k.Producer) // it may have aborted an orphan
 		}
-		c.answer(x, &Committed{Outcome{err}, errs})
+		c.respond(req, &Committed{Outcome{err}, errs})
 	})
 }
 
 func (c *Coordinator) roomForPend(k *pend) error {
-	p, g := &c.fold.pending, c.fold.Group(k.Commit.Group)
+	p, g := &c.machine.pending, c.machine.Group(k.Commit.Group)
 	bytes := 0
 	for i := range k.Commit.Offsets {
 		bytes += k.Commit.Offsets[i].size()
@@ -158,16 +158,16 @@ func (c *Coordinator) roomForPend(k *pend) error {
 		return fmt.Errorf("the group coordinator has reached its limit of %d bytes of offsets in open transactions: %w",
 			c.limits.PendingBytes, partitions.ErrThrottled)
 	case g == nil:
-		if err := c.roomForGroup(); err != nil {
+		if err := c.checkGroupLimit(); err != nil {
 			return err
 		}
 	}
-	return c.roomForCommits(k.Commit.Group, g, k.Commit.Offsets)
+	return c.checkCommitLimits(k.Commit.Group, g, k.Commit.Offsets)
 }
 
 // endTransaction proposes a marker even if nothing is open: a pend may be in flight, or this
 // replica may no longer lead.
-func (c *Coordinator) endTransaction(x *asked, q *EndTransaction) {
+func (c *Coordinator) endTransaction(req *pendingRequest, q *EndTransaction) {
 	m := &q.Marker
 	if queue := c.enlisting.queues[m.Producer]; queue != nil {
 		queue.ended = max(queue.ended, m.Number)
@@ -176,6 +176,6 @@ func (c *Coordinator) endTransaction(x *asked, q *EndTransaction) {
 		if err == nil {
 			c.wakeReaders(m.Producer)
 		}
-		c.answer(x, &Done{Outcome{err}})
+		c.respond(req, &Done{Outcome{err}})
 	})
 }

@@ -6,19 +6,21 @@ import (
 	"troupe/partitions"
 )
 
-// Why a request is refused. Nothing was done, unless said. Beside these there are the errors of package partitions: of who leads, and of writes.
+// Errors for a rejected request, which had no effect unless noted. Requests can also fail with the
+// leadership and write errors of package partitions.
 var (
-	ErrInvalidGroup    = errors.New("groups: invalid group name")
-	ErrUnknownGroup    = errors.New("groups: unknown group")
-	ErrGroupInUse      = errors.New("groups: the group has members")
-	ErrGroupFull       = errors.New("groups: the group has reached its size limit")
-	ErrOtherProtocol   = errors.New("groups: the group's members use a different protocol")
-	ErrUnknownMember   = errors.New("groups: unknown member")
-	ErrMemberNamed     = errors.New("groups: rejoin with the member id in this response")
-	ErrFencedInstance  = errors.New("groups: another member has taken over this instance id")
-	ErrInstanceInUse   = errors.New("groups: another member is using this instance id")
-	ErrStaleEpoch      = errors.New("groups: the member's epoch differs from the group's epoch")
-	ErrHeartbeatDue    = errors.New("groups: the next heartbeat returns the current epoch") // beside ErrStaleEpoch, in heartbeat groups
+	ErrInvalidGroup   = errors.New("groups: invalid group name")
+	ErrUnknownGroup   = errors.New("groups: unknown group")
+	ErrGroupInUse     = errors.New("groups: the group has members")
+	ErrGroupFull      = errors.New("groups: the group has reached its size limit")
+	ErrOtherProtocol  = errors.New("groups: the group's members use a different protocol")
+	ErrUnknownMember  = errors.New("groups: unknown member")
+	ErrMemberNamed    = errors.New("groups: rejoin with the member id in this response")
+	ErrFencedInstance = errors.New("groups: another member has taken over this instance id")
+	ErrInstanceInUse  = errors.New("groups: another member is using this instance id")
+	ErrStaleEpoch     = errors.New("groups: the member's epoch differs from the group's epoch")
+	// accompanies ErrStaleEpoch in heartbeat groups
+	ErrHeartbeatDue    = errors.New("groups: the next heartbeat returns the current epoch")
 	ErrFencedMember    = errors.New("groups: the member was removed from the group; give up all partitions and rejoin")
 	ErrRebalancing     = errors.New("groups: the group is rebalancing: join again")
 	ErrInvalidSession  = errors.New("groups: session timeout out of bounds")
@@ -29,22 +31,23 @@ var (
 	ErrUnstableOffsets = errors.New("groups: an open transaction has offsets for the group")
 )
 
-// refusals gives each error a number, for answers that hold several. Numbers are never given anew.
-var refusals = []error{
+// errorCodes numbers the errors, for responses that carry several. Numbers are never reused.
+var errorCodes = []error{
 	0: nil, 1: ErrInvalidGroup, 2: ErrUnknownGroup, 3: ErrGroupInUse, 4: ErrGroupFull, 5: ErrOtherProtocol, 6: ErrUnknownMember, 7: ErrMemberNamed,
 	8: ErrFencedInstance, 9: ErrInstanceInUse, 10: ErrStaleEpoch, 11: ErrFencedMember, 12: ErrRebalancing, 13: ErrInvalidSession,
 	14: ErrInvalidRequest, 15: ErrMetadataTooLong, 16: ErrSubscribed, 17: ErrTooManyGroups, 18: partitions.ErrUnknownTopic,
 }
 
-// numberOf returns an error's number in refusals. One that has none counts as an invalid request, and never as nil.
-func numberOf(err error) uint8 {
+// errorCode returns an error's index in errorCodes. An unlisted error maps to ErrInvalidRequest,
+// never to nil.
+func errorCode(err error) uint8 {
 	if err == nil {
 		return 0
 	}
-	for number, known := range refusals {
+	for number, known := range errorCodes {
 		if known != nil && errors.Is(err, known) {
 			return uint8(number)
 		}
 	}
-	return numberOf(ErrInvalidRequest)
+	return errorCode(ErrInvalidRequest)
 }

@@ -6,20 +6,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// sweepEvery is the time between two looks for what nobody needs any more.
-const sweepEvery = time.Minute
+// sweepInterval is the time between two sweeps.
+const sweepInterval = time.Minute
 
-// sweep looks for groups that have been without members for too long, and for commits in topics that are no more.
+// sweep is the state of the periodic search for expired groups, and for commits in deleted topics.
 type sweep struct {
 	next timer
-	// forgetting: topics are being removed; the next look finds what is left.
-	forgetting bool
-	// doubted: the wall clock may be wrong, and tells of no group that it has been empty for long.
-	doubted bool
+	// removingTopics is set while a removeTopics command is in flight. The next sweep finds
+	// anything that it missed.
+	removingTopics bool
+	// clockSuspect is set while the wall clock may be wrong, so that no group expires.
+	clockSuspect bool
 }
 
-// DoubtClock tells whether the wall clock here may be wrong: until it is told otherwise, no group ends by its age then.
-func (c *Coordinator) DoubtClock(doubted bool) { c.sweep.doubted = doubted }
+// DoubtClock sets whether the local wall clock may be wrong. While it may be, no group expires.
+func (c *Coordinator) DoubtClock(doubted bool) { c.sweep.clockSuspect = doubted }
 
 func (c *Coordinator) startSweep() {
 	// A broker that has just started may not know the newest offsets.retention.minutes yet, so the
@@ -32,42 +33,44 @@ func (c *Coordinator) startSweep() {
 		}
 		first = false
 		c.forgetTopics()
-		c.timers.start(&c.sweep.next, c.now.Elapsed+sweepEvery)
+		c.timers.start(&c.sweep.next, c.stored.Elapsed+sweepInterval)
 	}
-	c.timers.start(&c.sweep.next, c.now.Elapsed)
+	c.timers.start(&c.sweep.next, c.stored.Elapsed)
 }
 
-// expireGroups only proposes: a group that is used again before the command is applied stays.
+// expireGroups proposes the removal of expired groups. A group that is used again before the
+// command is applied is kept.
 func (c *Coordinator) expireGroups() {
-	if c.sweep.doubted {
+	if c.sweep.clockSuspect {
 		return
 	}
 	emptyFor := func(g *Group, d time.Duration) bool {
-		return len(g.Members) == 0 && g.Emptied <= c.now.Time-id.Timestamp(d.Milliseconds())
+		return len(g.Members) == 0 && g.Emptied <= c.stored.Time-id.Timestamp(d.Milliseconds())
 	}
-	for _, name := range c.fold.names() {
-		switch g := c.fold.groups[name]; {
+	for _, name := range c.machine.names() {
+		switch g := c.machine.groups[name]; {
 		case emptyFor(g, vacantFor) && c.discardable(g):
 			c.proposeRemoval(name, &discard{Group: name})
-		case emptyFor(g, c.limits.Kept) && c.unattended(g) && c.fold.pending.offsets[name] == nil:
+		case emptyFor(g, c.limits.Kept) && c.unattended(g) && c.machine.pending.offsets[name] == nil:
 			c.proposeRemoval(name, &expire{Group: name, Emptied: g.Emptied})
 		}
 	}
 }
 
-// forgetTopics removes the commits in topics that were deleted. One that is not known yet is new: ids only rise.
+// forgetTopics removes the commits in deleted topics. Topic ids only increase, so an id from
+// NextTopic on belongs to a new topic that is not known here yet.
 func (c *Coordinator) forgetTopics() {
-	if c.term == 0 || c.topics == nil || c.sweep.forgetting {
+	if c.term == 0 || c.topics == nil || c.sweep.removingTopics {
 		return
 	}
 	k := &removeTopics{}
-	for _, t := range sorted(c.fold.topics) {
+	for _, t := range sorted(c.machine.topics) {
 		if c.topics.Topics.At(t) == nil && t < c.topics.NextTopic {
 			k.Topics = append(k.Topics, t)
 		}
 	}
 	if len(k.Topics) > 0 {
-		c.sweep.forgetting = true
-		c.propose(k, func(error) { c.sweep.forgetting = false })
+		c.sweep.removingTopics = true
+		c.propose(k, func(error) { c.sweep.removingTopics = false })
 	}
 }

@@ -16,24 +16,24 @@ import (
 //
 // Invariant: while it waits, it is in Coordinator.readers under the producer of awaited[0].
 type offsetReader struct {
-	x        *asked
+	req      *pendingRequest
 	awaited  []*transaction
 	deadline timer
 }
 
 // fetchOffsets answers with committed offsets.
-func (c *Coordinator) fetchOffsets(x *asked, q *FetchOffsets) {
-	if err := c.limits.name(q.Group); err != nil {
-		c.refuse(x, err)
+func (c *Coordinator) fetchOffsets(req *pendingRequest, q *FetchOffsets) {
+	if err := c.limits.checkGroupName(q.Group); err != nil {
+		c.reject(req, err)
 		return
 	}
 	if q.Pending == AwaitPending {
-		if awaited := c.fold.pending.blocking(q); len(awaited) > 0 {
-			c.awaitTransactions(&offsetReader{x: x, awaited: awaited})
+		if awaited := c.machine.pending.blocking(q); len(awaited) > 0 {
+			c.awaitTransactions(&offsetReader{req: req, awaited: awaited})
 			return
 		}
 	}
-	c.answer(x, c.fold.fetch(q))
+	c.respond(req, c.machine.fetch(q))
 }
 
 func (f *StateMachine) fetch(q *FetchOffsets) *Fetched {
@@ -92,8 +92,8 @@ func (p *pending) blocking(q *FetchOffsets) []*transaction {
 }
 
 func (c *Coordinator) awaitTransactions(r *offsetReader) {
-	q := r.x.request.(*FetchOffsets)
-	r.x.giveUp = func() Answer {
+	q := r.req.request.(*FetchOffsets)
+	r.req.giveUp = func() Answer {
 		t := r.awaited[0]
 		c.timers.stop(&r.deadline)
 		waiting := slices.DeleteFunc(c.readers[t.Producer], func(other *offsetReader) bool { return other == r })
@@ -104,8 +104,8 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 		return q.Refuse(fmt.Errorf("group %q has offsets pending in an open transaction (transactional id %q): %w",
 			q.Group, t.ID, ErrUnstableOffsets))
 	}
-	r.deadline.call = func() { c.GiveUp(r.x.number) }
-	c.timers.start(&r.deadline, c.now.Elapsed+MaxPendingWait)
+	r.deadline.call = func() { c.GiveUp(r.req.number) }
+	c.timers.start(&r.deadline, c.stored.Elapsed+MaxPendingWait)
 	c.resumeReader(r)
 }
 
@@ -113,13 +113,13 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 func (c *Coordinator) resumeReader(r *offsetReader) {
 	for ; len(r.awaited) > 0; r.awaited = r.awaited[1:] {
 		t := r.awaited[0]
-		if c.fold.pending.isOpen(t.Producer, t.Number) {
+		if c.machine.pending.isOpen(t.Producer, t.Number) {
 			c.readers[t.Producer] = append(c.readers[t.Producer], r)
 			return
 		}
 	}
 	c.timers.stop(&r.deadline)
-	c.answer(r.x, c.fold.fetch(r.x.request.(*FetchOffsets)))
+	c.respond(r.req, c.machine.fetch(r.req.request.(*FetchOffsets)))
 }
 
 // wakeReaders is called when a producer's transaction may have ended.

@@ -5,7 +5,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// What a group is made of, in the order in which its bytes follow one another. They stand in checkpoints, in the log and in messages.
+// These methods define the encoding of a group's parts in checkpoints, in the log and in messages.
 
 func (g *Group) code(c *codec.Coder) {
 	codec.Text(c, &g.Name)

@@ -246,7 +246,7 @@ func TestBadBeats(t *testing.T) {
 		c.change(q)
 		expect(t, fmt.Sprint("heartbeat ", i), ask[*Beaten](h, q).Err, c.want)
 	}
-	if h.fold.Group("g") != nil || len(h.c.groups) > 0 {
+	if h.machine.Group("g") != nil || len(h.c.groups) > 0 {
 		t.Error("something is left of what was refused")
 	}
 	h.told(h.send(beats("a", 0)), 1, 0)
@@ -299,7 +299,7 @@ func TestClientsThatWaitForNothing(t *testing.T) {
 		return &Beat{Group: "g", Member: member, Instance: "one", Epoch: epoch, Session: 10_000, Same: SameTopics | SamePattern | SameAssignor | SameRebalance | SameOwned}
 	}
 	h.told(h.send(short("a", 1)), 1, 0, 1)
-	if m := h.fold.Group("g").Member("a"); len(m.Topics) != 1 || m.Rebalance != 20_000 || len(m.Owned) != 2 {
+	if m := h.machine.Group("g").Member("a"); len(m.Topics) != 1 || m.Rebalance != 20_000 || len(m.Owned) != 2 {
 		t.Errorf("%+v", m)
 	}
 	b := ask[*Beaten](h, beats("b", 0))

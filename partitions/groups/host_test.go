@@ -12,7 +12,7 @@ import (
 type host struct {
 	t       testing.TB
 	limits  Limits
-	fold    *StateMachine
+	machine *StateMachine
 	c       *Coordinator
 	now     partitions.Moment
 	term    id.Term
@@ -30,8 +30,8 @@ type host struct {
 func newHost(t testing.TB, l Limits) *host {
 	h := &host{t: t, limits: l, answers: map[partitions.Request]Answer{}}
 	h.now.Time = 1_700_000_000_000
-	h.fold = NewStateMachine()
-	h.c = NewCoordinator(h.fold, l)
+	h.machine = NewStateMachine()
+	h.c = NewCoordinator(h.machine, l)
 	h.lead()
 	return h
 }
@@ -47,12 +47,12 @@ func (h *host) failOver() {
 	h.c.Resign(partitions.ErrNotLeader)
 	h.run()
 	h.taken, h.enlists = nil, nil
-	h.fold = NewStateMachine()
+	h.machine = NewStateMachine()
 	var base id.Offset
 	for _, b := range h.log {
-		base += id.Offset(len(h.fold.Apply(base, b).([]error)))
+		base += id.Offset(len(h.machine.Apply(base, b).([]error)))
 	}
-	h.c = NewCoordinator(h.fold, h.limits)
+	h.c = NewCoordinator(h.machine, h.limits)
 	h.lead()
 }
 
@@ -84,8 +84,8 @@ func (h *host) run() {
 func (h *host) conclude() {
 	p := h.taken[0]
 	h.taken = h.taken[1:]
-	results := h.fold.Apply(h.ends, p.Batch)
-	h.fold.Check()
+	results := h.machine.Apply(h.ends, p.Batch)
+	h.machine.Check()
 	h.log = append(h.log, p.Batch)
 	h.ends += id.Offset(len(results.([]error)))
 	h.c.Concluded(p.Number, partitions.ProduceAnswer{Result: results}, h.now)

@@ -7,12 +7,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// Check panics with an InvariantError if the groups contradict themselves. Tests and the simulator call it after every event.
+// Check panics with an InvariantError if the state is inconsistent. Tests and the simulator call it
+// after every event.
 func (f *StateMachine) Check() {
 	topics := map[id.TopicID]int{}
 	for _, name := range f.names() {
 		g := f.groups[name]
-		if err := g.fault(); err != nil || g.Name != name {
+		if err := g.validate(); err != nil || g.Name != name {
 			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the state of group %q must be consistent", name), Got: err, Want: nil})
 		}
 		for _, o := range g.Commits {
@@ -20,7 +21,7 @@ func (f *StateMachine) Check() {
 		}
 	}
 	f.checkPending(topics)
-	for topic, n := range topics { // any order: each for itself
+	for topic, n := range topics { // any order: independent
 		if f.topics[topic] != n {
 			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the cached count of committed offsets for topic "+
 				"%v must match the stored offsets", topic), Got: f.topics[topic], Want: n})
@@ -61,8 +62,8 @@ func (f *StateMachine) checkPending(topics map[id.TopicID]int) {
 	holds(bytes == f.pending.bytes, "the cached size of pending offsets must be correct", f.pending.bytes)
 }
 
-// fault returns in what a group contradicts itself, or nil.
-func (g *Group) fault() error {
+// validate returns an error if the group is inconsistent.
+func (g *Group) validate() error {
 	if g.Name == "" || g.Epoch < 0 || g.Kind > Share || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
 		return fmt.Errorf("invalid group state: kind %v, epoch %d, %d members, empty since timestamp %d", g.Kind,
 			g.Epoch, len(g.Members), g.Emptied)
@@ -101,9 +102,10 @@ func (g *Group) fault() error {
 	return nil
 }
 
-// Check panics with an InvariantError if the coordinator, or its fold, contradicts itself. Tests and the simulator call it after every event.
+// Check panics with an InvariantError if the coordinator or its state machine is inconsistent.
+// Tests and the simulator call it after every event.
 func (c *Coordinator) Check() {
-	c.fold.Check()
+	c.machine.Check()
 	holds := func(ok bool, rule string, got, want any) {
 		if !ok {
 			panic(&partitions.InvariantError{Invariant: rule, Got: got, Want: want})
@@ -121,26 +123,26 @@ func (c *Coordinator) Check() {
 		holds(c.groups[name] == nil, "no member may join a group while its removal is in flight", name, nil)
 	}
 	attendees := 0
-	for name, g := range c.groups { // any order: each for itself
+	for name, g := range c.groups { // any order: independent
 		attendees += len(g.members)
-		now := c.fold.Group(name)
-		if g.changing { // the fold may be ahead
+		stored := c.machine.Group(name)
+		if g.changing { // the state machine may be ahead
 			continue
 		}
-		holds(now == nil || len(now.Members) == 0 || g.share.active == (now.Kind == Share), "the coordinator and "+
+		holds(stored == nil || len(stored.Members) == 0 || g.share.active == (stored.Kind == Share), "the coordinator and "+
 			"the stored group must agree on whether it is a share group", name, g.share.active)
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
-			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)
-			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member if and only if the "+
+			holds(a.id == id && a.expiry.heapPos > 0, "every member must have a session timer", id, a.expiry)
+			holds(a.member == (stored.Member(id) != nil), "a session must be marked as a member if and only if the "+
 				"stored group lists that member", id, a.member)
 			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
-			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member "+
-				"must have a pending request", id, a.classic.waits)
-			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
+			holds(a.classic.waiting == nil || c.open[a.classic.waiting.number] == a.classic.waiting, "a waiting member "+
+				"must have a pending request", id, a.classic.waiting)
+			holds(a.classic.next == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
 			if a.member {
 				members++
-				if a.classic.wants == nil {
+				if a.classic.next == nil {
 					missing++
 				}
 			}
@@ -149,16 +151,16 @@ func (c *Coordinator) Check() {
 			}
 			bytes += a.classic.bytes
 		}
-		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member must have a session", members, now)
+		holds(stored == nil && members == 0 || stored != nil && members == len(stored.Members), "every member must have a session", members, stored)
 		holds(!g.classic.joining || g.classic.missing == missing, "the cached count of members that have yet to "+
 			"rejoin must be correct", g.classic.missing, missing)
-		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
+		holds(!g.classic.joining || g.classic.deadline.heapPos > 0, "the join phase must have a deadline", name, g.classic.deadline)
 		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached number and size of the members' "+
 			"protocols must be correct", g.classic, offers)
 	}
-	holds(c.attendees == attendees, "the coordinator's cached member count must equal the sum over all its groups",
-		c.attendees, attendees)
-	for _, name := range c.fold.names() {
-		holds(len(c.fold.groups[name].Members) == 0 || c.groups[name] != nil, "the coordinator must track every group that has members", name, nil)
+	holds(c.numSessions == attendees, "the coordinator's cached member count must equal the sum over all its groups",
+		c.numSessions, attendees)
+	for _, name := range c.machine.names() {
+		holds(len(c.machine.groups[name].Members) == 0 || c.groups[name] != nil, "the coordinator must track every group that has members", name, nil)
 	}
 }

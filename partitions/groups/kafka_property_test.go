@@ -83,7 +83,7 @@ func TestKafkaConsumersSharePartitions(t *testing.T) {
 				r.faults = true
 				for range 400 {
 					r.step()
-					if g := r.fold.Group("g"); g != nil && len(g.Members) > 0 && g.Kind != kind {
+					if g := r.machine.Group("g"); g != nil && len(g.Members) > 0 && g.Kind != kind {
 						kind = g.Kind
 						conversions++
 					}
@@ -110,7 +110,7 @@ func (r *kafkaRun) settle() {
 				read, running = read+len(without(c.reads(), without(c.reads(), c.assigned))), running+1
 			}
 		}
-		g := r.fold.Group("g")
+		g := r.machine.Group("g")
 		if read == kafkaPartitions && len(g.Members) == running && r.c.state(g) == Stable {
 			return
 		}
@@ -160,12 +160,12 @@ func (r *kafkaRun) check() {
 		}
 		for p := range c.next { // any order: each for itself
 			if readers[p] != nil {
-				r.t.Fatalf("%v: %v is read by %+v and by %+v; the group: %+v", r.now.Elapsed, p, readers[p], c, r.fold.Group("g"))
+				r.t.Fatalf("%v: %v is read by %+v and by %+v; the group: %+v", r.now.Elapsed, p, readers[p], c, r.machine.Group("g"))
 			}
 			readers[p] = c
 		}
 	}
-	if g := r.fold.Group("g"); g != nil {
+	if g := r.machine.Group("g"); g != nil {
 		for _, o := range g.Commits {
 			if o.Offset < r.committed[o.Partition] {
 				r.t.Fatalf("%v: the commit in %v goes back from %d to %d", r.now.Elapsed, o.Partition, r.committed[o.Partition], o.Offset)
@@ -237,7 +237,7 @@ func (r *kafkaRun) receive(c *kafkaConsumer) {
 		c.full = true
 	case errors.Is(err, ErrStaleEpoch) && c.rejoin && c.style != incremental: // it missed the response to its join
 	default:
-		r.t.Fatalf("%+v gets %v; the group: %+v", c, err, r.fold.Group("g"))
+		r.t.Fatalf("%+v gets %v; the group: %+v", c, err, r.machine.Group("g"))
 	}
 }
 
@@ -271,7 +271,7 @@ func (r *kafkaRun) commit(c *kafkaConsumer) {
 func (r *kafkaRun) assign(c *kafkaConsumer, assigned []id.Partition) {
 	c.assigned = assigned
 	for _, p := range without(assigned, c.reads()) {
-		o, _ := r.fold.Group("g").Commit(p)
+		o, _ := r.machine.Group("g").Commit(p)
 		c.next[p] = o.Offset
 	}
 }
@@ -289,9 +289,9 @@ func (r *kafkaRun) heartbeat(c *kafkaConsumer) {
 	r.call(c, q, func(a Answer) {
 		c.epoch = a.(*Beaten).Epoch
 		// A consumer that reads exactly its assignment has nothing more to say.
-		m := r.fold.Group("g").Member(c.member)
+		m := r.machine.Group("g").Member(c.member)
 		if m.Epoch == c.epoch && slices.Equal(reads, a.(*Beaten).Partitions) && !slices.Equal(m.Owned, reads) {
-			r.t.Fatalf("%+v reads %v, and the group waits for it to give up %v", c, reads, m.losing())
+			r.t.Fatalf("%+v reads %v, and the group waits for it to give up %v", c, reads, m.revoking())
 		}
 		r.assign(c, a.(*Beaten).Partitions)
 	})

@@ -5,57 +5,57 @@ import (
 	"slices"
 )
 
-// leaving are members to be taken out, and who is to hear of it.
+// leaving is a pending removal of members, with the callback for its outcome.
 type leaving struct {
 	members []string
 	then    func(err error)
 }
 
-// next returns a change that changes nothing yet.
+// next returns a no-op change, for the caller to fill in.
 func (g *Group) next() *change {
 	return &change{
 		Group: g.Name, From: g.Epoch, Epoch: g.Epoch, Kind: g.Kind, Left: g.Left, Type: g.Type, Protocol: g.Protocol, Leader: g.Leader,
 	}
 }
 
-// leave takes members out that say so, or that a tool names.
-func (c *Coordinator) leave(x *asked, q *Leave) {
+// leave removes members, at their own request or an administrator's.
+func (c *Coordinator) leave(req *pendingRequest, q *Leave) {
 	g := c.groups[q.Group]
 	if g == nil {
-		c.refuse(x, fmt.Errorf("group %q has no members: %w", q.Group, ErrUnknownMember))
+		c.reject(req, fmt.Errorf("group %q has no members: %w", q.Group, ErrUnknownMember))
 		return
 	}
 	if g.changing {
-		c.hold(g, x)
+		c.retryAfterChange(g, req)
 		return
 	}
-	errs, refused, out := make([]error, len(q.Members)), 0, []string(nil)
+	errs, rejected, out := make([]error, len(q.Members)), 0, []string(nil)
 	for i, l := range q.Members {
-		a, err := g.leaver(l)
+		a, err := g.findLeaving(l)
 		switch {
 		case err != nil:
 			errs[i] = fmt.Errorf("group %q, member %q, instance %q: %w", q.Group, l.Member, l.Instance, err)
-			refused++
+			rejected++
 		case a.member:
 			out = append(out, a.id)
 		default:
-			c.release(a, ErrUnknownMember)
-			c.dismiss(g, a)
+			c.failWaiting(a, ErrUnknownMember)
+			c.dropSession(g, a)
 		}
 	}
-	if refused == 0 {
+	if rejected == 0 {
 		errs = nil
 	}
 	if len(out) == 0 {
-		c.answer(x, &Left{Errors: errs})
+		c.respond(req, &Left{Errors: errs})
 		c.proceed(g)
 		return
 	}
-	c.takeOut(g, out, func(err error) { c.answer(x, &Left{Outcome{err}, errs}) })
+	c.removeMembers(g, out, func(err error) { c.respond(req, &Left{Outcome{err}, errs}) })
 }
 
-// leaver returns who is meant.
-func (g *attended) leaver(l Leaving) (*attendee, error) {
+// findLeaving returns the session that l identifies.
+func (g *activeGroup) findLeaving(l Leaving) (*memberSession, error) {
 	a, holder := g.members[l.Member], g.instances[l.Instance]
 	switch {
 	case l.Member == "" && holder != nil:
@@ -68,18 +68,19 @@ func (g *attended) leaver(l Leaving) (*attendee, error) {
 	return a, nil
 }
 
-// expel takes out who has been silent for too long. Who waits for an answer is not silent.
-func (c *Coordinator) expel(g *attended, a *attendee) {
+// expireSession removes a member whose session has timed out. A member with a pending join or sync
+// does not time out.
+func (c *Coordinator) expireSession(g *activeGroup, a *memberSession) {
 	switch {
-	case a.classic.waits != nil:
-		c.heard(a)
+	case a.classic.waiting != nil:
+		c.renewSession(a)
 	case !a.member:
-		c.dismiss(g, a)
+		c.dropSession(g, a)
 		c.proceed(g)
 	default:
-		c.takeOut(g, []string{a.id}, func(err error) {
+		c.removeMembers(g, []string{a.id}, func(err error) {
 			if err != nil && g.members[a.id] == a {
-				c.heard(a) // not for ever: the log may take it then
+				c.renewSession(a) // retry after another session timeout
 			}
 			if err == nil {
 				c.releaseLocks(g, a)
@@ -88,71 +89,72 @@ func (c *Coordinator) expel(g *attended, a *attendee) {
 	}
 }
 
-// takeOut removes members from a group within its epoch: they are fenced at once, and what the others have stands until the next one. Those that
-// go while a change is under way go together.
-func (c *Coordinator) takeOut(g *attended, members []string, then func(err error)) {
+// removeMembers removes members without starting a new epoch. They are fenced at once, and the
+// others keep their assignments until the next epoch. Removals that arrive while a change is in
+// flight are batched.
+func (c *Coordinator) removeMembers(g *activeGroup, members []string, then func(err error)) {
 	g.leaving = append(g.leaving, leaving{members, then})
-	c.mark(g, members, true)
+	c.markRemoving(g, members, true)
 	c.proceed(g)
 }
 
-func (c *Coordinator) removeLeaving(g *attended) {
+func (c *Coordinator) removeLeaving(g *activeGroup) {
 	all := g.leaving
 	g.leaving = nil
-	now, gone := c.fold.Group(g.name), []string(nil)
+	stored, gone := c.machine.Group(g.name), []string(nil)
 	for _, l := range all {
 		for _, member := range l.members {
-			if now.Member(member) != nil && !slices.Contains(gone, member) {
+			if stored.Member(member) != nil && !slices.Contains(gone, member) {
 				gone = append(gone, member)
 			}
 		}
 	}
-	if len(gone) == 0 { // an earlier change has taken them out
+	if len(gone) == 0 { // an earlier change has removed them
 		for _, l := range all {
 			l.then(nil)
 		}
 		c.proceed(g)
 		return
 	}
-	k := now.next()
+	k := stored.next()
 	k.Left, k.Gone = true, gone
 	if slices.Contains(k.Gone, k.Leader) {
 		k.Leader = ""
-		if i := slices.IndexFunc(now.Members, func(m Member) bool { return !slices.Contains(k.Gone, m.ID) }); i >= 0 {
-			k.Leader = now.Members[i].ID
+		if i := slices.IndexFunc(stored.Members, func(m Member) bool { return !slices.Contains(k.Gone, m.ID) }); i >= 0 {
+			k.Leader = stored.Members[i].ID
 		}
 	}
 	c.change(g, k, func(err error) {
 		if err != nil {
-			c.mark(g, k.Gone, false)
+			c.markRemoving(g, k.Gone, false)
 		}
 		for _, member := range k.Gone {
 			if a := g.members[member]; a != nil && err == nil {
-				c.release(a, ErrUnknownMember)
-				c.dismiss(g, a)
+				c.failWaiting(a, ErrUnknownMember)
+				c.dropSession(g, a)
 			}
 		}
 		for _, l := range all {
 			l.then(err)
 		}
 		if err == nil && k.Kind == Classic {
-			c.goOnWithout(g)
+			c.rebalanceAfterLeave(g)
 		}
 	})
 }
 
-// goOnWithout has the members of a classic group join anew after some have left.
-func (c *Coordinator) goOnWithout(g *attended) {
-	now := c.fold.Group(g.name)
+// rebalanceAfterLeave makes the remaining members of a classic group rejoin.
+func (c *Coordinator) rebalanceAfterLeave(g *activeGroup) {
+	stored := c.machine.Group(g.name)
 	c.countMissing(g)
 	switch {
-	case len(now.Members) > 0 && g.classic.joining:
-		if g.classic.end.place == 0 { // it was over, and those that are left may come yet
+	case len(stored.Members) > 0 && g.classic.joining:
+		if g.classic.deadline.heapPos == 0 { // the deadline had passed, and the remaining members may still join
 			c.awaitRebalance(g)
 		}
-	case len(now.Members) > 0:
+	case len(stored.Members) > 0:
 		c.startJoining(g)
-	case g.classic.offers == 0: // nobody has joined either
+	case g.classic.offers == 0: // no client has joined either
 		c.stopJoining(g)
 	}
 }

@@ -8,13 +8,13 @@ func (c *Coordinator) AppendLimitUsage(all []partitions.LimitUsage) []partitions
 	if c.term == 0 {
 		return all
 	}
-	l, p := &c.limits, &c.fold.pending
+	l, p := &c.limits, &c.machine.pending
 	all = append(all,
-		usage(partitions.LimitGroups, "", len(c.fold.groups), l.Groups),
-		usage(partitions.LimitAllGroupMembers, "", c.attendees, l.AllMembers),
+		usage(partitions.LimitGroups, "", len(c.machine.groups), l.Groups),
+		usage(partitions.LimitAllGroupMembers, "", c.numSessions, l.AllMembers),
 		usage(partitions.LimitPendingTransactions, "", len(p.transactions), l.Transactions),
 		usage(partitions.LimitPendingOffsetBytes, "", p.bytes, l.PendingBytes))
-	if len(c.fold.groups) == 0 { // an idle coordinator does not measure again
+	if len(c.machine.groups) == 0 { // an idle coordinator does not measure again
 		return all
 	}
 	all = append(all, usage(partitions.LimitAllGroupBytes, "", c.measured.bytes, l.Bytes))

@@ -8,29 +8,33 @@ import (
 	"unicode/utf8"
 )
 
-// Limits bound what members and tools may ask for. Zero fields take their defaults. Cluster settings override
-// SessionLeast, SessionMost and Kept.
+// Limits bound the requests of members and tools. Zero fields take their defaults. Cluster settings
+// override SessionLeast, SessionMost and Kept.
 type Limits struct {
-	NameBytes     int           // of a group's name; above it ErrInvalidGroup; default 255
-	WordBytes     int           // of what else has a name: a member, an instance, a protocol; above it ErrInvalidRequest; default 1,024
-	MetadataBytes int           // of one commit; above it ErrMetadataTooLong; default 4,096
-	GroupBytes    int           // of all that is known of a group; above it ErrGroupFull; default 3 MiB, for it has to fit one batch
-	Members       int           // of one group; above it ErrGroupFull; default 5,000
-	ShareMembers  int           // of one share group, in place of Members; default 1,000
-	Groups        int           // in one partition of __groups; above it see roomForGroup; default 5,000, for a list of them has to fit one frame
-	Bytes         int           // of all that is known of these groups; above it ErrTooManyGroups; default 128 MiB
-	AllMembers    int           // of all these groups, those included that were only given a name; above it partitions.ErrThrottled; default 100,000
-	Waiting       int           // requests that are not answered yet; above it partitions.ErrThrottled; default 50,000
-	Transactions  int           // open in one partition of __groups; above it partitions.ErrThrottled; default 5,000
-	PendingBytes  int           // of the offsets in these transactions; above it the same error; default 32 MiB
-	SessionLeast  time.Duration // of a member's session timeout; outside ErrInvalidSession; default 6 s
-	SessionMost   time.Duration // default 30 min
-	Session       time.Duration // of a member of a heartbeat group that asks for none; default 45 s
-	Heartbeat     time.Duration // the time between two heartbeats that such members are told, or a third of a short session; default 5 s
-	Kept          time.Duration // offsets of a group without members are kept for so long; default 7 days
+	NameBytes     int // of a group's name; above it ErrInvalidGroup; default 255
+	WordBytes     int // of a member id, instance id or other name; above it ErrInvalidRequest; default 1,024
+	MetadataBytes int // of one commit; above it ErrMetadataTooLong; default 4,096
+	GroupBytes    int // of a group's whole state; above it ErrGroupFull; default 3 MiB, so that it fits in one batch
+	Members       int // of one group; above it ErrGroupFull; default 5,000
+	ShareMembers  int // of one share group, in place of Members; default 1,000
+	// in one partition of __groups; above it see checkGroupLimit; default 5,000, so that their list
+	// fits in one frame
+	Groups int
+	Bytes  int // of the state of these groups; above it ErrTooManyGroups; default 128 MiB
+	// in these groups, including clients that only have an id; above it partitions.ErrThrottled;
+	// default 100,000
+	AllMembers   int
+	Waiting      int           // pending requests; above it partitions.ErrThrottled; default 50,000
+	Transactions int           // open in one partition of __groups; above it partitions.ErrThrottled; default 5,000
+	PendingBytes int           // of the offsets in these transactions; above it the same error; default 32 MiB
+	SessionLeast time.Duration // min session timeout; below it ErrInvalidSession; default 6 s
+	SessionMost  time.Duration // max session timeout; default 30 min
+	Session      time.Duration // for a member of a heartbeat group that requests none; default 45 s
+	Heartbeat    time.Duration // heartbeat interval of such members, at most a third of the session; default 5 s
+	Kept         time.Duration // retention of an empty group's offsets; default 7 days
 }
 
-// DefaultLimits are what zero fields of Limits stand for.
+// DefaultLimits has the defaults for zero fields of Limits.
 var DefaultLimits = Limits{
 	NameBytes:     255,
 	WordBytes:     1024,
@@ -78,8 +82,9 @@ func orDefault[T int | time.Duration](v *T, otherwise T) {
 	}
 }
 
-// name tells whether a group may have that name: printable text, which people can type and logs can show.
-func (l *Limits) name(group string) error {
+// checkGroupName validates a group name. It must be printable text, so that it can be typed and
+// logged.
+func (l *Limits) checkGroupName(group string) error {
 	switch {
 	case group == "":
 		return fmt.Errorf("the group name is empty: %w", ErrInvalidGroup)
@@ -92,8 +97,8 @@ func (l *Limits) name(group string) error {
 	return nil
 }
 
-// words tells whether names that are not a group's are short enough.
-func (l *Limits) words(all ...string) error {
+// checkNames returns an error if a name is longer than WordBytes.
+func (l *Limits) checkNames(all ...string) error {
 	for _, w := range all {
 		if len(w) > l.WordBytes {
 			return fmt.Errorf("a name in the request has %d bytes: must be at most %d: %w",
@@ -103,8 +108,8 @@ func (l *Limits) words(all ...string) error {
 	return nil
 }
 
-// session tells whether a member may be silent for so many milliseconds.
-func (l *Limits) session(millis int32) error {
+// checkSession validates a session timeout.
+func (l *Limits) checkSession(millis int32) error {
 	if d := time.Duration(millis) * time.Millisecond; d < l.SessionLeast || d > l.SessionMost {
 		return fmt.Errorf("invalid session timeout %v: must be %v to %v: %w",
 			d, l.SessionLeast, l.SessionMost, ErrInvalidSession)

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Member returns the member of that id, or nil. It stands until the group changes.
+// Member returns the member with the given id, or nil. The pointer is valid until the group
+// changes.
 func (g *Group) Member(member string) *Member {
 	if g == nil {
 		return nil
@@ -21,7 +22,7 @@ func (g *Group) position(member string) (int, bool) {
 	return slices.BinarySearchFunc(g.Members, member, func(m Member, member string) int { return strings.Compare(m.ID, member) })
 }
 
-// instance returns the member that holds the place of an instance, or nil.
+// instance returns the member that holds an instance id, or nil.
 func (g *Group) instance(name string) *Member {
 	if g == nil || name == "" {
 		return nil
@@ -47,7 +48,7 @@ func (g *Group) drop(member string) {
 	}
 }
 
-// removable returns why a group cannot be ended, or nil.
+// removable returns an error if the group does not exist or has members.
 func (g *Group) removable(name string) error {
 	switch {
 	case g == nil:
@@ -62,7 +63,8 @@ func unknownGroup(name string) error {
 	return fmt.Errorf("group %q does not exist: %w", name, ErrUnknownGroup)
 }
 
-// copy returns a group that does not change with g. What members hold is shared: it is only ever replaced.
+// copy returns a copy that is unaffected by later changes to g. The members' slices are shared,
+// because they are only ever replaced, never modified.
 func (g *Group) copy() Group {
 	c := *g
 	c.Members, c.Commits = slices.Clone(g.Members), slices.Clone(g.Commits)

@@ -7,13 +7,14 @@ import (
 	"troupe/partitions/codec"
 )
 
-// Requests and answers travel between brokers as one byte that tells their kind, and their fields in the order of the functions below.
-// Brokers know them from the feature level on that has groups. An answer's own error travels beside it: see EncodeAnswer.
+// Between brokers, a request or a response is one byte for its kind, followed by its fields in the
+// order of its code method. Brokers know these messages from the feature level that introduced
+// groups. A response's own error is sent separately: see EncodeAnswer.
 
-// kind tells requests and answers apart.
+// kind identifies the type of a request or a response.
 type kind uint8
 
-// The kinds. A number is never given anew.
+// The kinds. Numbers are never reused.
 const (
 	kindClassicJoin   kind = 1
 	kindClassicSync   kind = 2
@@ -53,7 +54,8 @@ func EncodeRequest(q Request) []byte {
 	return c.Written()
 }
 
-// DecodeRequest reads what EncodeRequest wrote; partitions.ErrMalformed for anything else.
+// DecodeRequest decodes what EncodeRequest wrote. It returns partitions.ErrMalformed for anything
+// else.
 func DecodeRequest(b []byte) (Request, error) {
 	for _, q := range []Request{
 		new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets),
@@ -62,34 +64,35 @@ func DecodeRequest(b []byte) (Request, error) {
 		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending},
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {
-			return q, whole(q, b)
+			return q, decodeFields(q, b)
 		}
 	}
 	return nil, fmt.Errorf("groups: missing or unknown request: %w", partitions.ErrMalformed)
 }
 
-// EncodeAnswer returns the bytes of an answer, without the error that Refused returns.
+// EncodeAnswer returns the bytes of a response, without the error that Refused returns.
 func EncodeAnswer(a Answer) []byte {
 	c := codec.Writer([]byte{byte(a.kind())})
 	a.code(c)
 	return c.Written()
 }
 
-// DecodeAnswer reads the answer to a request, and puts its error back; partitions.ErrMalformed for what is none.
-func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
-	a := q.Refuse(refused)
+// DecodeAnswer decodes the response to q, and sets its error to respErr. It returns
+// partitions.ErrMalformed for invalid bytes.
+func DecodeAnswer(q Request, b []byte, respErr error) (Answer, error) {
+	a := q.Refuse(respErr)
 	if fetched, is := a.(*Fetched); is && len(b) > 0 && kind(b[0]) == kindFetchedUnstable {
-		return a, whole(unstableFetched{fetched}, b)
+		return a, decodeFields(unstableFetched{fetched}, b)
 	}
 	if len(b) == 0 || kind(b[0]) != a.kind() {
 		return nil, fmt.Errorf("groups: the response does not match a request of kind %d: %w",
 			q.kind(), partitions.ErrMalformed)
 	}
-	return a, whole(a, b)
+	return a, decodeFields(a, b)
 }
 
-// whole reads the fields of a message, which must be all there is.
-func whole(m interface{ code(c *codec.Coder) }, b []byte) error {
+// decodeFields decodes the fields of a message, which must use all of b.
+func decodeFields(m interface{ code(c *codec.Coder) }, b []byte) error {
 	c := codec.Reader(b[1:])
 	m.code(c)
 	if !c.Whole() {
@@ -98,18 +101,19 @@ func whole(m interface{ code(c *codec.Coder) }, b []byte) error {
 	return nil
 }
 
-// codeError codes why one thing of several was refused: 0 for not, or its number in refusals. Its text stays behind.
+// codeError codes the error of one item in a response as its index in errorCodes, which is 0 for
+// nil. The error's text is lost.
 func codeError(c *codec.Coder, e *error) {
 	if !c.Reading() {
-		number := numberOf(*e)
+		number := errorCode(*e)
 		codec.Uint(c, &number)
 		return
 	}
 	var number uint8
 	codec.Uint(c, &number)
-	if int(number) >= len(refusals) {
+	if int(number) >= len(errorCodes) {
 		c.Refuse()
 		return
 	}
-	*e = refusals[number]
+	*e = errorCodes[number]
 }

@@ -34,22 +34,22 @@ func (g *Group) coordinatorAssigns() bool {
 }
 
 // classicActive reports whether a group has classic members and a leader, or is about to.
-func (g *attended) classicActive(now *Group) bool {
-	return g.classic.joining || now != nil && now.Kind == Classic && len(now.Members) > 0
+func (g *activeGroup) classicActive(stored *Group) bool {
+	return g.classic.joining || stored != nil && stored.Kind == Classic && len(stored.Members) > 0
 }
 
 // upgrade proposes to convert a classic group that a consumer wants to join, and reports whether it
 // did. The heartbeats wait for the outcome. If the group cannot be converted, they are refused.
-func (c *Coordinator) upgrade(g *attended) bool {
-	now := c.fold.Group(g.name)
-	if !g.classicActive(now) {
+func (c *Coordinator) upgrade(g *activeGroup) bool {
+	stored := c.machine.Group(g.name)
+	if !g.classicActive(stored) {
 		return false
 	}
 	var joins []*report
 	for _, q := range g.heartbeat.beats {
-		if q.incremental && q.join == nil && q.Epoch == 0 && c.open[q.x.number] == q.x {
-			if err := c.limits.beat(&q.Beat, true); err != nil {
-				c.refuse(q.x, err)
+		if q.incremental && q.join == nil && q.Epoch == 0 && c.open[q.req.number] == q.req {
+			if err := c.limits.checkBeat(&q.Beat, true); err != nil {
+				c.reject(q.req, err)
 				continue
 			}
 			joins = append(joins, q)
@@ -57,40 +57,40 @@ func (c *Coordinator) upgrade(g *attended) bool {
 	}
 	refuse := func(err error) {
 		for _, q := range joins {
-			c.refuse(q.x, fmt.Errorf("cannot convert classic group %q: %w", g.name, err))
+			c.reject(q.req, fmt.Errorf("cannot convert classic group %q: %w", g.name, err))
 		}
 	}
 	if len(joins) == 0 {
 		return false
 	}
-	if err := c.mayMix(now, g.classic.kind); err != nil {
+	if err := c.mayMix(stored, g.classic.protocolType); err != nil {
 		refuse(err)
 		return false
 	}
-	if now == nil || len(now.Members) == 0 { // the first members are still joining
+	if stored == nil || len(stored.Members) == 0 { // the first members are still joining
 		c.abandonRebalance(g)
 		return false
 	}
-	members, err := c.upgradedMembers(now)
+	members, err := c.upgradedMembers(stored)
 	if err != nil {
 		refuse(err)
 		return false
 	}
-	c.change(g, &convert{Group: g.name, Epoch: now.Epoch, Kind: Heartbeat, Put: members}, func(err error) {
+	c.change(g, &convert{Group: g.name, Epoch: stored.Epoch, Kind: Heartbeat, Put: members}, func(err error) {
 		if err != nil {
 			refuse(err)
 			return
 		}
 		c.abandonRebalance(g)
 		for i := range members {
-			c.limitLosing(g, g.members[members[i].ID], &members[i])
+			c.enforceRevocation(g, g.members[members[i].ID], &members[i])
 		}
 	})
 	return true
 }
 
 // mayMix returns an error if classic members of a type cannot share a group with other members.
-func (c *Coordinator) mayMix(now *Group, protocolType string) error {
+func (c *Coordinator) mayMix(stored *Group, protocolType string) error {
 	switch {
 	case protocolType != consumerType:
 		return fmt.Errorf("members with protocol type %q cannot be in the same group as consumers: %w",
@@ -99,7 +99,7 @@ func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
 	case c.atLevel(catalog.KafkaParity):
 		return nil
-	case now.coordinatorAssigns() && slices.ContainsFunc(now.Members, func(m Member) bool { return m.UsesClassic() }):
+	case stored.coordinatorAssigns() && slices.ContainsFunc(stored.Members, func(m Member) bool { return m.UsesClassic() }):
 		return nil // this broker's catalog is behind
 	}
 	return fmt.Errorf("mixing the classic and consumer group protocols needs feature level %d, but the cluster is at level "+
@@ -108,22 +108,22 @@ func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 }
 
 // abandonRebalance ends a classic rebalance. Members that wait in it join again.
-func (c *Coordinator) abandonRebalance(g *attended) {
+func (c *Coordinator) abandonRebalance(g *activeGroup) {
 	c.stopJoining(g)
 	for _, member := range sorted(g.members) {
 		a := g.members[member]
-		a.classic.wants = nil
+		a.classic.next = nil
 		g.offer(a, nil)
-		c.release(a, ErrRebalancing)
+		c.failWaiting(a, ErrRebalancing)
 		if !a.member && a.instance != "" {
-			c.dismiss(g, a) // it has not been given its id yet
+			c.dropSession(g, a) // it has not been given its id yet
 		}
 	}
 }
 
 // upgradedMembers returns the members of a classic group as members of a heartbeat group.
-func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
-	members, subscriptions := slices.Clone(now.Members), make([]consumerSubscription, len(now.Members))
+func (c *Coordinator) upgradedMembers(stored *Group) ([]Member, error) {
+	members, subscriptions := slices.Clone(stored.Members), make([]consumerSubscription, len(stored.Members))
 	owned := map[id.Partition]bool{}
 	claim := func(m *Member, partitions []id.Partition) {
 		m.Owned = slices.Clone(m.Owned)
@@ -143,7 +143,7 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 			}
 			continue
 		}
-		protocol := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == now.Protocol })
+		protocol := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == stored.Protocol })
 		assigned, userData, valid := decodeAssignment(m.Assignment, c.topics)
 		valid = valid && protocol >= 0
 		if valid {
@@ -155,9 +155,9 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 		case len(userData) > 0:
 			return nil, fmt.Errorf("assignor %q relies on custom user data, which server-side assignment does not "+
 				"support: %w",
-				now.Protocol, ErrOtherProtocol)
+				stored.Protocol, ErrOtherProtocol)
 		}
-		m.Topics, m.Epoch, m.Assignment = subscriptions[i].topics, now.Epoch, nil
+		m.Topics, m.Epoch, m.Assignment = subscriptions[i].topics, stored.Epoch, nil
 		claim(m, assigned)
 		m.Target = slices.DeleteFunc(slices.Clone(m.Owned), func(p id.Partition) bool { return !c.exists(p) })
 		converted = append(converted, i)
@@ -169,10 +169,10 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 	for _, i := range converted {
 		m := &members[i]
 		claim(m, subscriptions[i].owned)
-		if !now.Assigned {
+		if !stored.Assigned {
 			m.Target = slices.DeleteFunc(slices.Clone(m.Owned), func(p id.Partition) bool { return !c.exists(p) })
 		}
-		m.Since = since(nil, m.Owned, now.Epoch)
+		m.Since = since(nil, m.Owned, stored.Epoch)
 	}
 	if size := (&Group{Members: members}).size(); size > c.limits.GroupBytes || len(members) >= c.limits.Members {
 		return nil, fmt.Errorf("the group has %d members and %d bytes of state: the limits are %d "+
@@ -183,45 +183,45 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 }
 
 // downgrades reports whether a heartbeat group has only classic members left.
-func (c *Coordinator) downgrades(g *attended) bool {
-	now := c.fold.Group(g.name)
-	return now.coordinatorAssigns() && g.heartbeat.again.place == 0 &&
-		!slices.ContainsFunc(now.Members, func(m Member) bool { return !m.UsesClassic() })
+func (c *Coordinator) downgrades(g *activeGroup) bool {
+	stored := c.machine.Group(g.name)
+	return stored.coordinatorAssigns() && g.heartbeat.retry.heapPos == 0 &&
+		!slices.ContainsFunc(stored.Members, func(m Member) bool { return !m.UsesClassic() })
 }
 
 // downgrade proposes to convert such a group to a classic group.
-func (c *Coordinator) downgrade(g *attended) {
-	now := c.fold.Group(g.name)
-	offered := make([][]Protocol, len(now.Members))
-	for i := range now.Members {
-		offered[i] = now.Members[i].Protocols
+func (c *Coordinator) downgrade(g *activeGroup) {
+	stored := c.machine.Group(g.name)
+	offered := make([][]Protocol, len(stored.Members))
+	for i := range stored.Members {
+		offered[i] = stored.Members[i].Protocols
 	}
-	c.change(g, &convert{Group: g.name, Epoch: now.Epoch, Kind: Classic, Protocol: vote(offered)}, func(err error) {
+	c.change(g, &convert{Group: g.name, Epoch: stored.Epoch, Kind: Classic, Protocol: vote(offered)}, func(err error) {
 		if err != nil {
 			c.retryLater(g)
 			return
 		}
 		for _, member := range sorted(g.members) {
-			c.timers.stop(&g.members[member].reader.keeps)
+			c.timers.stop(&g.members[member].reader.revokeDeadline)
 		}
-		c.resumeClassic(g, c.fold.Group(g.name))
+		c.resumeClassic(g, c.machine.Group(g.name))
 	})
 }
 
 // joinMixed handles the join of a classic member to a heartbeat group.
-func (c *Coordinator) joinMixed(g *attended, x *asked, q *ClassicJoin) {
+func (c *Coordinator) joinMixed(g *activeGroup, req *pendingRequest, q *ClassicJoin) {
 	sub, valid := decodeSubscription(q.Protocols[0].Metadata, c.topics)
 	if !valid {
-		c.refuse(x, fmt.Errorf("group %q: malformed subscription: %w", q.Group, ErrOtherProtocol))
+		c.reject(req, fmt.Errorf("group %q: malformed subscription: %w", q.Group, ErrOtherProtocol))
 		return
 	}
 	member := q.Member
 	if member == "" {
 		member = c.newID(cmp.Or(q.Instance, q.Client))
 	} else {
-		c.heard(g.members[member])
+		c.renewSession(g.members[member])
 	}
-	g.heartbeat.beats = append(g.heartbeat.beats, &report{x: x, incremental: true, join: q, Beat: Beat{
+	g.heartbeat.beats = append(g.heartbeat.beats, &report{req: req, incremental: true, join: q, Beat: Beat{
 		Group: q.Group, Member: member, Instance: q.Instance, Client: q.Client, Host: q.Host,
 		Session: q.Session, Rebalance: q.Rebalance, Topics: sub.topics, Owned: sub.owned,
 	}})
@@ -253,7 +253,7 @@ func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 			q.Group, m.ID, q.Protocol, q.Type, ErrOtherProtocol))
 	case q.Epoch != m.Epoch:
 		return q.Refuse(ErrRebalancing)
-	case c.topics == nil || behind([]Member{*m}, c.topics):
+	case c.topics == nil || catalogIsStale([]Member{*m}, c.topics):
 		return q.Refuse(fmt.Errorf("topic metadata for group %q is not loaded yet: %w",
 			q.Group, partitions.ErrNotReady))
 	}
@@ -268,5 +268,5 @@ func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 // partitions to give up.
 func (g *Group) mustRejoin(member string, generation int32) bool {
 	m := g.Member(member)
-	return g.Kind == Heartbeat && m != nil && (generation != m.Epoch || len(m.losing()) > 0)
+	return g.Kind == Heartbeat && m != nil && (generation != m.Epoch || len(m.revoking()) > 0)
 }

@@ -113,7 +113,7 @@ func TestStaticMemberChangesProtocol(t *testing.T) {
 	expect(t, "the replaced member", ask[*Done](c.host, &ClassicBeat{Group: "g", Member: c.member, Instance: "one", Epoch: 1}).Err, ErrFencedInstance)
 	c.member = ""
 	c.joined(c.sendJoin())
-	if g := c.fold.Group("g"); g.Kind != Classic || len(g.Members) != 1 {
+	if g := c.machine.Group("g"); g.Kind != Classic || len(g.Members) != 1 {
 		t.Errorf("%+v", g)
 	}
 }
@@ -121,12 +121,12 @@ func TestStaticMemberChangesProtocol(t *testing.T) {
 func TestGroupsThatCannotMigrate(t *testing.T) {
 	for name, change := range map[string]func(c *classicConsumer, m *Member){
 		"an older feature level": func(c *classicConsumer, _ *Member) { c.c.Know(topicsNamed("t:4")) },
-		"another type":           func(c *classicConsumer, _ *Member) { c.c.groups["g"].classic.kind = "connect" },
+		"another type":           func(c *classicConsumer, _ *Member) { c.c.groups["g"].classic.protocolType = "connect" },
 		"a malformed assignment": func(_ *classicConsumer, m *Member) { m.Assignment = []byte{1} },
 		"user data":              func(_ *classicConsumer, m *Member) { m.Assignment = []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 9} },
 	} {
 		c := classicGroup(t, "")
-		change(c, c.fold.Group("g").Member(c.member))
+		change(c, c.machine.Group("g").Member(c.member))
 		expect(t, name, ask[*Beaten](c.host, joinBeat("new")).Err, ErrOtherProtocol)
 		expect(t, name+": the member", c.beat(c.member, c.generation), nil)
 	}

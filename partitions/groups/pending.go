@@ -151,7 +151,7 @@ func (f *StateMachine) endTransaction(t *transaction, commit bool, at id.Timesta
 		}
 		f.pending.supersede(k, earlier)
 		g := f.groups[k.group]
-		f.remember(g, o.Commit)
+		f.putCommit(g, o.Commit)
 		if len(g.Members) == 0 {
 			g.Emptied = at
 		}

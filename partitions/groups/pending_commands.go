@@ -98,7 +98,7 @@ func (c *pend) checkMember(g *Group) error {
 	}
 	m := g.Member(k.Member)
 	if g.Kind == Classic {
-		if err := g.placeTaken(k.Member, c.Instance); err != nil {
+		if err := g.checkInstance(k.Member, c.Instance); err != nil {
 			return err
 		}
 		if c.Instance != "" && g.instance(c.Instance) == nil {

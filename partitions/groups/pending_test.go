@@ -85,7 +85,7 @@ func TestMarkerEndsOnlyItsTransaction(t *testing.T) {
 	expect(t, "older transaction", h.pend(inTransaction(1, first, 9), 10), partitions.ErrTransactionState)
 	h.send(marker(1, 11, false))
 	h.wantOffset(first, 5, false)
-	if h.fold.Snapshot()[0] != plainSnapshotVersion {
+	if h.machine.Snapshot()[0] != plainSnapshotVersion {
 		t.Error("an ended transaction is still stored")
 	}
 }
@@ -237,7 +237,7 @@ func TestPendingOffsetsKeepTheirGroup(t *testing.T) {
 	expect(t, "pend", h.pend(inTransaction(1, second, 6), 10), nil)
 	expect(t, "pend", h.pend(inTransaction(1, other, 7), 10), nil)
 	expect(t, "delete", ask[*Done](h, &Delete{Group: "g"}).Err, ErrGroupInUse)
-	expect(t, "expire", (&expire{Group: "g", Emptied: h.fold.Group("g").Emptied}).apply(h.fold, 0), ErrGroupInUse)
+	expect(t, "expire", (&expire{Group: "g", Emptied: h.machine.Group("g").Emptied}).apply(h.machine, 0), ErrGroupInUse)
 	h.pass(3 * time.Minute)
 
 	h.c.Know(topics(18, 16))
@@ -322,7 +322,7 @@ func TestLaterWriteWins(t *testing.T) {
 			case 3:
 				h.send(marker(producer, n-3, committed[n-3]))
 			case 4:
-				expect(t, "restore", h.fold.Restore(h.fold.Snapshot()), nil)
+				expect(t, "restore", h.machine.Restore(h.machine.Snapshot()), nil)
 			default:
 				expect(t, "pend", h.pend(inTransaction(producer, p, id.Offset(len(writes))), n), nil)
 				writes = append(writes, write{p, n})

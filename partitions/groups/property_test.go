@@ -145,21 +145,21 @@ func (r *run) moves() {
 	for len(r.taken) > 0 && r.random.IntN(2) == 0 {
 		b := r.taken[0].Batch
 		r.taken = r.taken[1:]
-		results := r.fold.Apply(r.ends, b).([]error)
+		results := r.machine.Apply(r.ends, b).([]error)
 		r.log = append(r.log, b)
 		r.ends += id.Offset(len(results))
 		r.look()
 	}
-	before, twice := r.fold.Snapshot(), NewStateMachine()
+	before, twice := r.machine.Snapshot(), NewStateMachine()
 	for _, b := range r.log {
 		twice.Apply(0, b)
 		twice.Apply(0, b)
 	}
 	r.failOver()
-	if diff := cmp.Diff(before, r.fold.Snapshot()); diff != "" {
+	if diff := cmp.Diff(before, r.machine.Snapshot()); diff != "" {
 		r.t.Fatalf("the same log gives another state: %s", diff)
 	}
-	if diff := cmp.Diff(r.fold.groups, twice.groups); diff != "" {
+	if diff := cmp.Diff(r.machine.groups, twice.groups); diff != "" {
 		r.t.Fatalf("a command that is applied twice changes something twice: %s", diff)
 	}
 	r.look()
@@ -167,7 +167,7 @@ func (r *run) moves() {
 
 // look holds that commits never go back.
 func (r *run) look() {
-	g := r.fold.Group("g")
+	g := r.machine.Group("g")
 	for p, offset := range r.applied {
 		o, _ := g.Commit(p)
 		if o.Offset < offset || o.Offset < r.committed[p] {
@@ -327,7 +327,7 @@ func (c *consumer) synced(r *run, a *ClassicSynced) {
 			c.reads[o.Partition] = o.Offset
 		}
 		for p, offset := range c.reads {
-			if r.members[c.epoch] != nil && r.fold.Group("g").Epoch == c.epoch && offset < r.committed[p] {
+			if r.members[c.epoch] != nil && r.machine.Group("g").Epoch == c.epoch && offset < r.committed[p] {
 				r.t.Fatalf("%s reads %v from %d, committed is %d", c.member, p, offset, r.committed[p])
 			}
 		}

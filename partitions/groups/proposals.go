@@ -7,14 +7,15 @@ import (
 	"troupe/partitions"
 )
 
-// propose hands a command to the log. Then is called once: with nil when the command is applied, with the reason when it was refused there or did
-// not get there. Commands of one Outbox travel together.
+// propose queues a command for the log. then is called once: with nil when the command is applied,
+// or with the error if it was rejected or not written. The commands of one Outbox are batched.
 func (c *Coordinator) propose(k command, then func(err error)) {
 	c.gathered = append(c.gathered, proposed{encodeCommand(k), then, countsOf(k), k.kind() == kindEnd})
 }
 
-// change proposes another state of a group: a change or an assign. After then, whatever waited for it is done.
-func (c *Coordinator) change(g *attended, k command, then func(err error)) {
+// change proposes a command that changes a group's members or assignment. When it concludes, it
+// calls then, and resumes whatever was waiting for it.
+func (c *Coordinator) change(g *activeGroup, k command, then func(err error)) {
 	if g.changing {
 		panic(&partitions.InvariantError{Invariant: fmt.Sprintf("group %q must have only one change in progress", g.name), Got: k, Want: nil})
 	}
@@ -31,24 +32,24 @@ func (c *Coordinator) change(g *attended, k command, then func(err error)) {
 	})
 }
 
-// hold has a request handled anew after the group's change under way.
-func (c *Coordinator) hold(g *attended, x *asked) {
-	x.giveUp = func() Answer { return x.request.Refuse(ErrRebalancing) }
+// retryAfterChange handles a request again after the group's change in flight.
+func (c *Coordinator) retryAfterChange(g *activeGroup, req *pendingRequest) {
+	req.giveUp = func() Answer { return req.request.Refuse(ErrRebalancing) }
 	g.after = append(g.after, func() {
-		if c.open[x.number] == x {
-			x.giveUp = nil
-			c.handle(x)
+		if c.open[req.number] == req {
+			req.giveUp = nil
+			c.handle(req)
 		}
 	})
 }
 
-// Concluded tells what became of a proposal, once it is applied or cannot be.
+// Concluded passes the outcome of a proposal, once it is applied or has failed.
 func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now partitions.Moment) {
 	all, known := c.proposed.Take(proposal)
 	if !known {
-		return // of an earlier term: Resign has answered
+		return // from an earlier term; Resign has responded
 	}
-	c.pass(now)
+	c.advanceClock(now)
 	results, applied := a.Result.([]error)
 	if a.Err == nil && (!applied || len(results) != len(all)) {
 		panic(&partitions.InvariantError{Invariant: "each group command must have a result", Got: a.Result, Want: len(all)})
@@ -66,7 +67,7 @@ func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now
 	}
 }
 
-// Outbox returns what the calls since the last one want done.
+// Outbox returns and clears the work that has accumulated.
 func (c *Coordinator) Outbox() Outbox {
 	var out Outbox
 	for len(c.gathered) > 0 {
@@ -75,7 +76,7 @@ func (c *Coordinator) Outbox() Outbox {
 		if i := slices.IndexFunc(run, func(p proposed) bool { return p.reserve != reserve }); i >= 0 {
 			run = run[:i]
 		}
-		p, n := c.proposed.Propose(run, reserve, MaxBatchBytes, c.now)
+		p, n := c.proposed.Propose(run, reserve, MaxBatchBytes, c.stored)
 		out.Proposals = append(out.Proposals, Proposal(p))
 		c.gathered = c.gathered[n:]
 	}

@@ -162,7 +162,7 @@ func (w *network) read(m *client) {
 	for _, p := range m.reads {
 		from, goes := m.next[p]
 		if !goes {
-			o, _ := w.fold.Group("g").Commit(p)
+			o, _ := w.machine.Group("g").Commit(p)
 			from = o.Offset
 		}
 		next[p] = from + 1
@@ -181,7 +181,7 @@ func (w *network) read(m *client) {
 
 // checkCommits holds that no group goes back: whoever gets a partition begins where the last one has committed, and that one commits no more.
 func (w *network) checkCommits() {
-	g := w.fold.Group("g")
+	g := w.machine.Group("g")
 	if g == nil {
 		return
 	}
@@ -206,7 +206,7 @@ func (w *network) tick() {
 		w.conclude()
 	}
 	w.run()
-	w.events.pass(w.now.Elapsed)
+	w.events.fire(w.now.Elapsed)
 	for _, n := range sorted(w.waiting) {
 		if a := w.answers[n]; a != nil {
 			f := w.waiting[n]
@@ -235,7 +235,7 @@ func (w *network) tick() {
 
 // settled returns why not everybody reads what he is to read; nil if he does.
 func (w *network) settled() error {
-	g, read := w.fold.Group("g"), 0
+	g, read := w.machine.Group("g"), 0
 	if g == nil || len(g.Members) != len(w.readers) || g.moving() {
 		return fmt.Errorf("%d clients, the group: %+v", len(w.readers), g)
 	}

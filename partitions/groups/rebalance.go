@@ -9,99 +9,102 @@ import (
 	"troupe/partitions"
 )
 
-// startJoining makes all members join the next epoch. Those that wait for the leader's assignment are answered with an error.
-func (c *Coordinator) startJoining(g *attended) {
+// startJoining makes all members join the next epoch. Those that are waiting for the leader's
+// assignment get an error.
+func (c *Coordinator) startJoining(g *activeGroup) {
 	k := &g.classic
 	if k.joining {
 		return
 	}
-	now := c.fold.Group(g.name)
-	k.joining, k.missing, k.latest = true, 0, 0
+	now := c.machine.Group(g.name)
+	k.joining, k.missing, k.initialDeadline = true, 0, 0
 	if now == nil || len(now.Members) == 0 {
-		k.latest = c.now.Elapsed + joinPauseMost
-		c.timers.start(&k.end, c.now.Elapsed+joinPause)
+		k.initialDeadline = c.stored.Elapsed + maxJoinPause
+		c.timers.start(&k.deadline, c.stored.Elapsed+joinPause)
 		return
 	}
 	for i := range now.Members {
 		a := g.members[now.Members[i].ID]
-		a.classic.wants = nil
-		c.release(a, ErrRebalancing)
+		a.classic.next = nil
+		c.failWaiting(a, ErrRebalancing)
 	}
 	c.countMissing(g)
 	c.awaitRebalance(g)
 }
 
-// release answers a waiting join or sync with an error.
-func (c *Coordinator) release(a *attendee, err error) {
-	if x := a.classic.waits; x != nil {
-		a.classic.waits = nil
-		c.heard(a)
-		c.refuse(x, err)
+// failWaiting fails a member's waiting join or sync.
+func (c *Coordinator) failWaiting(a *memberSession, err error) {
+	if req := a.classic.waiting; req != nil {
+		a.classic.waiting = nil
+		c.renewSession(a)
+		c.reject(req, err)
 	}
 }
 
 // park makes a join or a sync wait. A waiting member does not count as silent.
-func (c *Coordinator) park(g *attended, a *attendee, x *asked) {
-	c.release(a, ErrRebalancing) // an earlier request of the member
-	a.classic.waits = x
-	x.giveUp = func() Answer {
-		a.classic.waits = nil
-		c.heard(a)
+func (c *Coordinator) park(g *activeGroup, a *memberSession, req *pendingRequest) {
+	c.failWaiting(a, ErrRebalancing) // an earlier request of the member
+	a.classic.waiting = req
+	req.giveUp = func() Answer {
+		a.classic.waiting = nil
+		c.renewSession(a)
 		if !a.member { // it is in no epoch yet, and will join as a new member if it comes back
-			c.dismiss(g, a)
+			c.dropSession(g, a)
 			c.proceed(g)
 		}
-		return x.request.Refuse(ErrRebalancing)
+		return req.request.Refuse(ErrRebalancing)
 	}
 }
 
-func (c *Coordinator) countMissing(g *attended) {
+func (c *Coordinator) countMissing(g *activeGroup) {
 	g.classic.missing = 0
 	for _, a := range g.members { // any order: only a sum
-		if a.member && a.classic.wants == nil {
+		if a.member && a.classic.next == nil {
 			g.classic.missing++
 		}
 	}
 }
 
-// awaitRebalance starts the time that members have to join, or to sync: the longest that any of them asks for.
-func (c *Coordinator) awaitRebalance(g *attended) {
+// awaitRebalance starts the deadline for joining or syncing, using the members' longest rebalance
+// timeout.
+func (c *Coordinator) awaitRebalance(g *activeGroup) {
 	longest := int32(0)
-	for _, m := range c.fold.Group(g.name).Members {
+	for _, m := range c.machine.Group(g.name).Members {
 		longest = max(longest, m.Rebalance)
 	}
-	c.timers.start(&g.classic.end, c.now.Elapsed+time.Duration(longest)*time.Millisecond)
+	c.timers.start(&g.classic.deadline, c.stored.Elapsed+time.Duration(longest)*time.Millisecond)
 }
 
-// awaitSync starts the time that members have to ask for their partitions.
-func (c *Coordinator) awaitSync(g *attended) {
-	for _, a := range g.members { // any order: they do not concern each other
+// awaitSync starts the deadline for members to request their assignments.
+func (c *Coordinator) awaitSync(g *activeGroup) {
+	for _, a := range g.members { // any order: independent
 		a.classic.synced = false
 	}
 	c.awaitRebalance(g)
 }
 
 // join makes a member part of the next epoch, as its request describes it.
-func (c *Coordinator) join(g *attended, a *attendee, x *asked, q *ClassicJoin) {
+func (c *Coordinator) join(g *activeGroup, a *memberSession, req *pendingRequest, q *ClassicJoin) {
 	k := &g.classic
 	c.startJoining(g)
-	if a.member && a.classic.wants == nil {
+	if a.member && a.classic.next == nil {
 		k.missing--
 	}
-	c.park(g, a, x)
-	a.classic.wants = q.member(a.id)
+	c.park(g, a, req)
+	a.classic.next = q.member(a.id)
 	a.session = time.Duration(q.Session) * time.Millisecond
-	g.offer(a, a.classic.wants)
-	k.kind = q.Type
-	c.heard(a)
-	if k.latest != 0 {
-		c.timers.start(&k.end, min(c.now.Elapsed+joinPause, k.latest))
+	g.offer(a, a.classic.next)
+	k.protocolType = q.Type
+	c.renewSession(a)
+	if k.initialDeadline != 0 {
+		c.timers.start(&k.deadline, min(c.stored.Elapsed+joinPause, k.initialDeadline))
 	}
 	c.proceed(g)
 }
 
-// proceed takes a group's next step, if one is possible. It is called after everything that may have made one possible.
-func (c *Coordinator) proceed(g *attended) {
+// proceed takes a group's next step, if one is possible. It is called after every event that may
+// enable one.
+func (c *Coordinator) proceed(g *activeGroup) {
 	k := &g.classic
 	if !g.changing && c.term != 0 && len(g.leaving) == 0 && len(g.heartbeat.beats) > 0 {
 		c.revise(g) // if that changes nothing, another step may be possible
@@ -114,21 +117,21 @@ func (c *Coordinator) proceed(g *attended) {
 		c.reviseShare(g)
 	case c.downgrades(g):
 		c.downgrade(g)
-	case c.revises(g):
+	case c.needsRevision(g):
 		c.revise(g)
-	case k.joining && k.missing == 0 && k.latest == 0:
-		c.begin(g)
+	case k.joining && k.missing == 0 && k.initialDeadline == 0:
+		c.beginEpoch(g)
 	}
-	c.tidy(g)
+	c.dropIfUnused(g)
 }
 
-// overdue ends the time for joining, or for syncing.
-func (c *Coordinator) overdue(g *attended) {
+// onDeadline ends the join phase, or removes the members that have not synced.
+func (c *Coordinator) onDeadline(g *activeGroup) {
 	switch {
 	case g.changing:
-		c.timers.start(&g.classic.end, c.now.Elapsed+partitions.TickMillis*time.Millisecond)
+		c.timers.start(&g.classic.deadline, c.stored.Elapsed+partitions.TickMillis*time.Millisecond)
 	case g.classic.joining:
-		c.begin(g)
+		c.beginEpoch(g)
 	default:
 		var late []string
 		for _, id := range slices.Sorted(maps.Keys(g.members)) {
@@ -137,24 +140,24 @@ func (c *Coordinator) overdue(g *attended) {
 			}
 		}
 		if len(late) > 0 {
-			c.takeOut(g, late, func(error) {})
+			c.removeMembers(g, late, func(error) {})
 		}
 	}
 }
 
-// begin ends the time for joining and proposes the next epoch. Members that have not joined are out. Those with an instance name keep their place
-// until their session times out.
-func (c *Coordinator) begin(g *attended) {
-	k := &change{Group: g.name, Kind: Classic, Type: g.classic.kind}
-	if now := c.fold.Group(g.name); now != nil {
-		k.From, k.Leader = now.Epoch, now.Leader
+// beginEpoch ends the join phase and proposes the next epoch. Members that have not joined are
+// removed, except that static members stay until their session times out.
+func (c *Coordinator) beginEpoch(g *activeGroup) {
+	k := &change{Group: g.name, Kind: Classic, Type: g.classic.protocolType}
+	if stored := c.machine.Group(g.name); stored != nil {
+		k.From, k.Leader = stored.Epoch, stored.Leader
 	}
 	k.Epoch = k.From + 1
 	var stay [][]Protocol
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		switch a := g.members[id]; {
-		case a.classic.wants != nil:
-			k.Put = append(k.Put, *a.classic.wants)
+		case a.classic.next != nil:
+			k.Put = append(k.Put, *a.classic.next)
 			stay = append(stay, a.classic.offers)
 		case a.member && a.instance == "":
 			k.Gone = append(k.Gone, id)
@@ -164,26 +167,26 @@ func (c *Coordinator) begin(g *attended) {
 	}
 	switch {
 	case len(k.Put) > 0:
-		if a := g.members[k.Leader]; a == nil || a.classic.wants == nil {
+		if a := g.members[k.Leader]; a == nil || a.classic.next == nil {
 			k.Leader = k.Put[0].ID
 		}
 		k.Protocol = vote(stay)
-		c.change(g, k, func(err error) { c.begun(g, k, err) })
+		c.change(g, k, func(err error) { c.afterBeginEpoch(g, k, err) })
 	case len(k.Gone) > 0:
-		c.takeOut(g, k.Gone, func(error) {})
+		c.removeMembers(g, k.Gone, func(error) {})
 	case len(stay) > 0:
-		c.awaitRebalance(g) // some may still come, or all fall silent
+		c.awaitRebalance(g) // some may still join, or all may time out
 	default:
 		c.stopJoining(g)
 	}
 }
 
-func (c *Coordinator) stopJoining(g *attended) {
-	g.classic.joining, g.classic.latest = false, 0
-	c.timers.stop(&g.classic.end)
+func (c *Coordinator) stopJoining(g *activeGroup) {
+	g.classic.joining, g.classic.initialDeadline = false, 0
+	c.timers.stop(&g.classic.deadline)
 }
 
-// vote returns the protocol that most members prefer among those that all know.
+// vote returns the protocol that the most members prefer, among those that all support.
 func vote(members [][]Protocol) string {
 	known, votes := map[string]int{}, map[string]int{}
 	for _, all := range members {
@@ -197,7 +200,7 @@ func vote(members [][]Protocol) string {
 		}
 	}
 	best := ""
-	for _, p := range members[0] { // the first member knows all candidates, and its order decides between equal ones
+	for _, p := range members[0] { // the first member supports all candidates, and its order breaks ties
 		if votes[p.Name] > votes[best] {
 			best = p.Name
 		}
@@ -209,54 +212,55 @@ func vote(members [][]Protocol) string {
 	return best
 }
 
-// begun tells the members of the epoch that has begun, or of the failure.
-func (c *Coordinator) begun(g *attended, k *change, err error) {
+// afterBeginEpoch responds to the members' joins with the new epoch, or with the error.
+func (c *Coordinator) afterBeginEpoch(g *activeGroup, k *change, err error) {
 	if err != nil {
-		c.notBegun(g, k, err)
+		c.restartJoining(g, k, err)
 		return
 	}
 	c.stopJoining(g)
 	for _, id := range k.Gone {
 		if a := g.members[id]; a != nil {
-			c.dismiss(g, a)
+			c.dropSession(g, a)
 		}
 	}
 	c.awaitSync(g)
-	now := c.fold.Group(g.name)
-	for i := range now.Members {
-		m := &now.Members[i]
-		a := c.admit(g, m.ID, m.Instance)
-		if a.member && a.classic.wants == nil {
-			a.classic.synced = true // it has kept its place without joining, and need not sync
+	stored := c.machine.Group(g.name)
+	for i := range stored.Members {
+		m := &stored.Members[i]
+		a := c.sessionFor(g, m.ID, m.Instance)
+		if a.member && a.classic.next == nil {
+			a.classic.synced = true // a static member that stayed without joining need not sync
 			continue
 		}
-		c.attend(g, m)
+		c.startSession(g, m)
 		g.offer(a, m)
-		a.classic.wants = nil
-		if x := a.classic.waits; x != nil {
-			a.classic.waits = nil
-			c.answer(x, now.joined(m.ID))
+		a.classic.next = nil
+		if req := a.classic.waiting; req != nil {
+			a.classic.waiting = nil
+			c.respond(req, stored.joined(m.ID))
 		}
 	}
 }
 
-// notBegun makes all members that had joined join again.
-func (c *Coordinator) notBegun(g *attended, k *change, err error) {
-	now := c.fold.Group(g.name)
+// restartJoining makes all members that had joined join again, after the new epoch could not be
+// written.
+func (c *Coordinator) restartJoining(g *activeGroup, k *change, err error) {
+	stored := c.machine.Group(g.name)
 	for i := range k.Put {
 		a := g.members[k.Put[i].ID]
 		if a == nil {
 			continue
 		}
-		a.classic.wants = nil
-		g.offer(a, now.Member(a.id))
-		c.release(a, fmt.Errorf("group %q, epoch %d: %w", g.name, k.Epoch, err))
+		a.classic.next = nil
+		g.offer(a, stored.Member(a.id))
+		c.failWaiting(a, fmt.Errorf("group %q, epoch %d: %w", g.name, k.Epoch, err))
 		if !a.member {
-			c.dismiss(g, a)
+			c.dropSession(g, a)
 		}
 	}
 	c.stopJoining(g)
-	if now != nil && len(now.Members) > 0 && c.term != 0 {
+	if stored != nil && len(stored.Members) > 0 && c.term != 0 {
 		c.startJoining(g)
 	}
 }

@@ -9,29 +9,30 @@ import (
 	"troupe/partitions/id"
 )
 
-// A partition of a heartbeat group moves from one member to another without the others noticing:
+// A partition of a heartbeat group moves between two members without affecting the others:
+//   - It enters the new member's Target and leaves the old one's, and the group's epoch increases.
+//     The old member is sent what it may still read: the partitions that are in both its Owned and
+//     its Target.
+//   - The old member releases it with a Beat that lists what it reads and carries the epoch of that
+//     assignment. Only then does the partition leave its Owned.
+//   - The partition enters the new member's Owned, and the new member is notified.
 //
-//   - It is in the new reader's Target, and no longer in the old one's. The group's epoch has risen. The old reader is told what it may still read:
-//     the partitions that are in both its Owned and its Target.
-//   - The old reader gives it up with a Beat that lists what it reads and names the epoch in which it was told. Only now the partition leaves its
-//     Owned.
-//   - The partition enters the new reader's Owned, and the new reader is told.
-//
-// Member.Epoch rises exactly when the member's partitions change. So a Beat that was sent earlier, or arrives twice, names an older epoch and gives
-// up nothing. Kafka's consumers do not repeat what they read, and need other rules: see givesUp.
+// Member.Epoch increases exactly when the member's partitions change. So a delayed or duplicated
+// Beat carries an older epoch, and releases nothing. Kafka's consumers do not repeat what they
+// read, and need other rules: see givesUp.
 
-// revision is the next state of a heartbeat group in the making. It does not change the group itself.
+// revision builds the next state of a heartbeat group, without changing the group itself.
 type revision struct {
-	now  *Group             // the present state; empty for a new group
-	put  map[string]*Member // new and changed members
-	gone []string
-	// released lists the incremental members that give partitions up. Their epoch rises, which fences
-	// their earlier commits for those partitions: see commitAny.
+	current *Group             // empty for a new group
+	put     map[string]*Member // new and changed members
+	gone    []string
+	// released lists the incremental members that release partitions. Their epoch increases, which
+	// fences their earlier commits for those partitions: see commitAny.
 	released []string
 	// joined counts the new members. bytes is the size of the group without the members' partitions; 0: not measured yet.
 	joined, bytes int
-	// divided says that all members have their new targets.
-	divided bool
+	// assigned is set once all members have their new targets.
+	assigned bool
 }
 
 // member returns a member's next state, or nil. The caller must not change it.
@@ -42,23 +43,23 @@ func (r *revision) member(member string) *Member {
 	if slices.Contains(r.gone, member) {
 		return nil
 	}
-	return r.now.Member(member)
+	return r.current.Member(member)
 }
 
-// instance returns the member that will have an instance's name, or nil.
+// instance returns the member that will hold an instance id, or nil.
 func (r *revision) instance(name string) *Member {
-	for _, m := range r.put { // any order: one of them at most
+	for _, m := range r.put { // any order: at most one matches
 		if m.Instance == name && name != "" {
 			return m
 		}
 	}
-	if m := r.now.instance(name); m != nil && !slices.Contains(r.gone, m.ID) {
+	if m := r.current.instance(name); m != nil && !slices.Contains(r.gone, m.ID) {
 		return m
 	}
 	return nil
 }
 
-// edit returns a member's next state for changing.
+// edit returns a member's next state, for modification.
 func (r *revision) edit(m *Member) *Member {
 	if r.put[m.ID] == nil {
 		changed := *m
@@ -69,9 +70,9 @@ func (r *revision) edit(m *Member) *Member {
 
 // members returns the next state of all members, ordered by id.
 func (r *revision) members() []*Member {
-	all := make([]*Member, 0, len(r.now.Members)+len(r.put))
-	for i := range r.now.Members {
-		if m := &r.now.Members[i]; r.put[m.ID] == nil && !slices.Contains(r.gone, m.ID) {
+	all := make([]*Member, 0, len(r.current.Members)+len(r.put))
+	for i := range r.current.Members {
+		if m := &r.current.Members[i]; r.put[m.ID] == nil && !slices.Contains(r.gone, m.ID) {
 			all = append(all, m)
 		}
 	}
@@ -82,41 +83,41 @@ func (r *revision) members() []*Member {
 	return all
 }
 
-// hear applies a Beat, and returns whether the partitions must be divided anew. A new member with the instance name of another takes over its
-// partitions.
-func (r *revision) hear(q *report) (divide bool) {
+// applyBeat applies a Beat, and reports whether the partitions must be reassigned. A new member
+// with another's instance id takes over its partitions.
+func (r *revision) applyBeat(q *report) (reassign bool) {
 	m := r.member(q.Member)
 	switch {
 	case m == nil:
 		m = q.member()
 		old := r.instance(q.Instance)
-		divide = old == nil
-		if !divide {
-			divide = !m.wantsSame(old)
+		reassign = old == nil
+		if !reassign {
+			reassign = !m.wantsSame(old)
 			m.Owned, m.Target = old.reads(), old.Target
-			m.Since = since(nil, m.Owned, r.now.Epoch+1)
+			m.Since = since(nil, m.Owned, r.current.Epoch+1)
 			r.gone = append(r.gone, old.ID)
 			delete(r.put, old.ID)
 		}
 		r.put[m.ID] = m
 		r.joined++
-	case !m.news(q):
+	case !m.isChangedBy(q):
 		return false
 	default:
-		m, wants := r.edit(m), q.member()
+		m, updated := r.edit(m), q.member()
 		r.release(m, q)
-		wants.Epoch, wants.Owned, wants.Since, wants.Target = m.Epoch, m.Owned, m.Since, m.Target
-		divide = !wants.wantsSame(m)
-		*m = *wants
+		updated.Epoch, updated.Owned, updated.Since, updated.Target = m.Epoch, m.Owned, m.Since, m.Target
+		reassign = !updated.wantsSame(m)
+		*m = *updated
 	}
-	return divide
+	return reassign
 }
 
-// releaseUnseen frees the partitions that divide has just revoked from incremental members that
-// have not heard of them. The responses will not mention them, so no later report would either.
-func (r *revision) releaseUnseen(heard []*report) {
-	for _, q := range heard {
-		m, old := r.member(q.Member), r.now.Member(q.Member)
+// releaseUnseen frees the partitions that assign has just revoked from incremental members that
+// never learned of them. The responses will not mention them, so no later report would either.
+func (r *revision) releaseUnseen(accepted []*report) {
+	for _, q := range accepted {
+		m, old := r.member(q.Member), r.current.Member(q.Member)
 		if !q.incremental || m == nil || old != nil && q.Epoch == old.Epoch {
 			continue
 		}
@@ -142,13 +143,13 @@ func (q *report) member() *Member {
 	}
 }
 
-// wantsSame tells whether two members want the same topics and assignor.
+// wantsSame reports whether two members have the same subscription and assignor.
 func (m *Member) wantsSame(as *Member) bool {
 	return m.Assignor == as.Assignor && m.readsSame(as.Topics, as.Pattern)
 }
 
-// news tells whether a Beat says anything that the group does not know yet.
-func (m *Member) news(q *report) bool {
+// isChangedBy reports whether a Beat differs from the member's stored state.
+func (m *Member) isChangedBy(q *report) bool {
 	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
 		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || len(m.givesUp(q)) > 0 ||
 		!slices.EqualFunc(m.Protocols, q.protocols(), func(a, b Protocol) bool { return a.Name == b.Name })
@@ -159,40 +160,41 @@ func (m *Member) reads() []id.Partition {
 	if m == nil {
 		return nil
 	}
-	return without(m.Owned, m.losing())
+	return without(m.Owned, m.revoking())
 }
 
-// losing returns the partitions that the member has yet to give up.
-func (m *Member) losing() []id.Partition { return without(m.Owned, m.Target) }
+// revoking returns the partitions that the member has yet to release.
+func (m *Member) revoking() []id.Partition { return without(m.Owned, m.Target) }
 
-// moving tells whether partitions are yet to move, or to be divided anew.
+// moving reports whether partitions have yet to be moved or reassigned.
 func (g *Group) moving() bool {
 	return g.Left || slices.ContainsFunc(g.Members, func(m Member) bool { return !slices.Equal(m.Owned, m.Target) })
 }
 
-// divide gives all members new targets.
-func (r *revision) divide(s *catalog.State) {
+// assign gives all members new targets.
+func (r *revision) assign(s *catalog.State) {
 	members := r.members()
 	for i, partitions := range targets(members, s) {
 		if !slices.Equal(members[i].Target, partitions) {
 			r.edit(members[i]).Target = partitions
 		}
 	}
-	r.divided = true
+	r.assigned = true
 }
 
-// change gives each member the partitions of its target that no other member owns. It returns the command for the log; nil if nothing changes.
+// change gives each member the partitions of its target that no other member owns. It returns the
+// command for the log, or nil if nothing changes.
 func (r *revision) change() *change {
 	members := r.members()
-	var held []id.Partition // that members have yet to give up
+	var held []id.Partition // that members have yet to release
 	for _, m := range members {
-		held = append(held, m.losing()...)
+		held = append(held, m.revoking()...)
 	}
 	slices.SortFunc(held, id.Partition.Compare)
-	k := r.now.next()
+	k := r.current.next()
 	k.Kind, k.Type, k.Protocol, k.Leader, k.Gone = Heartbeat, "", "", "", r.gone
 	k.Epoch++
-	if r.divided {
+	if r.assigned {
 		k.Left = false
 	}
 	for _, m := range members {
@@ -204,13 +206,13 @@ func (r *revision) change() *change {
 		if r.put[m.ID] == nil {
 			continue
 		}
-		if old := r.now.Member(m.ID); m.Epoch == 0 || !slices.Equal(old.reads(), m.reads()) || slices.Contains(r.released, m.ID) {
+		if old := r.current.Member(m.ID); m.Epoch == 0 || !slices.Equal(old.reads(), m.reads()) || slices.Contains(r.released, m.ID) {
 			m.Epoch = k.Epoch
 		}
-		m.Since = since(r.now.Member(m.ID), m.Owned, k.Epoch)
+		m.Since = since(r.current.Member(m.ID), m.Owned, k.Epoch)
 		k.Put = append(k.Put, *m)
 	}
-	if len(k.Put) == 0 && len(k.Gone) == 0 && k.Left == r.now.Left {
+	if len(k.Put) == 0 && len(k.Gone) == 0 && k.Left == r.current.Left {
 		return nil
 	}
 	return k
@@ -236,8 +238,9 @@ func (m *Member) owns(p id.Partition) (int, bool) {
 
 // mayCommitTo returns an error if a member of a heartbeat group may not commit these offsets.
 //
-// A member may commit for a partition that it has owned since the epoch that it names, because no other member can have read that partition since. So
-// a change that the member has not heard of does not fail its commits for partitions that it keeps. For a partition without an owner it must name its
+// A member may commit for a partition that it has owned since the epoch in its request, because no
+// other member can have read the partition since. So a change that the member has not learned of
+// does not fail its commits for partitions that it keeps. For an unowned partition it must send its
 // newest epoch.
 func (g *Group) mayCommitTo(m *Member, epoch int32, offsets []Commit) error {
 	for _, o := range offsets {

@@ -10,8 +10,8 @@ import (
 // in. It is a copy, because the request may still be redirected to another coordinator.
 type report struct {
 	Beat
-	// x is the request to answer.
-	x *asked
+	// req is the request to answer.
+	req *pendingRequest
 	// incremental is set for Kafka's consumers, which leave the session timeout to the coordinator.
 	// They have one heartbeat in flight, omit unchanged fields, and send all fields after an error.
 	// They list their partitions only once, after they have applied a changed assignment.
@@ -24,8 +24,8 @@ type report struct {
 }
 
 // newReport returns the report of a heartbeat. m is the member, or nil if it is not in the group.
-func (c *Coordinator) newReport(x *asked, q *Beat, m *Member) *report {
-	r := &report{Beat: *q, x: x, incremental: q.Session == 0}
+func (c *Coordinator) newReport(req *pendingRequest, q *Beat, m *Member) *report {
+	r := &report{Beat: *q, req: req, incremental: q.Session == 0}
 	if r.incremental {
 		r.Session = c.sessionTimeout(q.Group)
 	}
@@ -82,10 +82,10 @@ func (m *Member) givesUp(q *report) []id.Partition {
 	case q.stale, !q.incremental && q.Epoch != m.Epoch:
 		return nil
 	case q.Same&SameOwned == 0:
-		return without(m.losing(), q.Owned)
+		return without(m.revoking(), q.Owned)
 	}
 	var unseen []id.Partition
-	for _, p := range m.losing() {
+	for _, p := range m.revoking() {
 		if i, _ := m.owns(p); m.Since[i] > q.Epoch {
 			unseen = append(unseen, p)
 		}

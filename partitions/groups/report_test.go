@@ -56,10 +56,10 @@ func TestOmittedFieldsAreUnchanged(t *testing.T) {
 	q := joinBeat("a")
 	q.Instance, q.Pattern, q.Assignor = "one", "u", AssignRange
 	epoch := ask[*Beaten](h, q).Epoch
-	before := h.fold.Snapshot()
+	before := h.machine.Snapshot()
 	short := emptyBeat("a", epoch)
-	if a := ask[*Beaten](h, short); a.Err != nil || len(a.Partitions) != 2 || string(h.fold.Snapshot()) != string(before) {
-		t.Errorf("%+v, the group: %+v", a, h.fold.Group("g"))
+	if a := ask[*Beaten](h, short); a.Err != nil || len(a.Partitions) != 2 || string(h.machine.Snapshot()) != string(before) {
+		t.Errorf("%+v, the group: %+v", a, h.machine.Group("g"))
 	}
 	if short.Same != sameAll || short.Session != 0 {
 		t.Errorf("the request was changed, and cannot be redirected: %+v", short)

@@ -8,19 +8,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// Request is what a member, or a tool, asks the coordinator of a group: a pointer to one of the types below. Each has an Answer of its own,
-// named beside it.
+// Request is a request from a member or a tool to a group's coordinator: a pointer to one of the
+// types below. Each has its own Answer type, which its comment names.
 type Request interface {
-	// At is the partition whose leader coordinates the group.
+	// At returns the partition whose leader coordinates the group.
 	At() id.Partition
-	// Refuse returns the request's answer with an error.
+	// Refuse returns the request's response type with the given error.
 	Refuse(err error) Answer
 	kind() kind
 	code(c *codec.Coder)
 }
 
-// Reads tells whether a request only asks what is applied. Whoever hosts a coordinator first confirms with a quorum that its replica still leads
-// (partitions.OffsetLatest does): a leader that was deposed and does not know it yet would tell of commits that are no longer the newest.
+// Reads reports whether a request only reads applied state. For such a request, the coordinator's
+// owner first confirms with a quorum that its replica still leads, as partitions.OffsetLatest does.
+// A deposed leader would otherwise return stale commits.
 func Reads(q Request) bool {
 	switch q.(type) {
 	case *FetchOffsets, *Describe, *List:
@@ -30,90 +31,98 @@ func Reads(q Request) bool {
 }
 
 type (
-	// ClassicJoin enters a classic group, or tells what an old member wants now. It is answered with ClassicJoined when all members have come.
+	// ClassicJoin joins a classic group, or updates a member's protocols. The response,
+	// ClassicJoined, is sent when all members have joined.
 	ClassicJoin struct {
 		Group, Member, Instance, Client, Host string // Member is "" at first
-		Session, Rebalance                    int32  // milliseconds; Rebalance is 0 where the client knows only one of them
+		Session, Rebalance                    int32  // milliseconds; Rebalance is 0 if the client has only a session timeout
 		Type                                  string
 		Protocols                             []Protocol
-		// Named has a new member without an Instance refused with ErrMemberNamed, and told its id: so that it is not forgotten there if the answer is lost.
+		// Named makes the first join of a member without an Instance fail with ErrMemberNamed and
+		// return its id. That way a lost response does not leave an orphaned member in the group.
 		Named bool
 	}
-	// ClassicSync brings what the group's leader assigned, and waits for one's own part of it: ClassicSynced.
+	// ClassicSync carries the leader's assignment, or waits for the member's part of it. The
+	// response is ClassicSynced.
 	ClassicSync struct {
 		Group, Member, Instance string
 		Epoch                   int32
-		Type, Protocol          string // "" where the client does not say
+		Type, Protocol          string // "" if the client omits them
 		Assignments             []Assigned
 	}
-	// ClassicBeat tells that a member of a classic group lives: Done.
+	// ClassicBeat is the heartbeat of a classic group's member. The response is Done.
 	ClassicBeat struct {
 		Group, Member, Instance string
 		Epoch                   int32
 	}
-	// Beat tells that a member of a heartbeat group lives, what it wants and what it holds. It joins with epoch 0. The answer, Beaten, waits until
-	// there is news for the member, for Wait at most. With epoch EpochAway a member with an Instance goes, and may come back under another id.
+	// Beat is the heartbeat of a heartbeat group's member, with its subscription and its
+	// partitions. A member joins with epoch 0. The response, Beaten, is held for up to Wait until
+	// the member's assignment changes. With EpochAway, a member with an Instance leaves
+	// temporarily, and may come back under another id.
 	Beat struct {
-		Group, Member, Instance, Client, Host string // Member is drawn by the client
+		Group, Member, Instance, Client, Host string // the client generates Member
 		Epoch                                 int32
 		Session, Rebalance                    int32 // milliseconds; Kafka's consumers have no Session: see report
 		Topics                                []id.Topic
 		Pattern, Assignor                     string
-		Owned                                 []id.Partition // that the member reads at the moment
-		Wait                                  int32          // milliseconds; 0: the answer comes at once
-		Same                                  Same           // what the client leaves out, because nothing has changed about it
+		Owned                                 []id.Partition // that the member is currently reading
+		Wait                                  int32          // milliseconds; 0: respond at once
+		Same                                  Same           // the fields that the client omits because they are unchanged
 	}
 	// ShareBeat is the heartbeat of a share group's member. It joins with epoch 0, and leaves with
-	// EpochLeaves. The answer is Beaten: see NeedsAssignment. It needs feature level catalog.Queues.
+	// EpochLeaves. The response is Beaten: see NeedsAssignment. It needs feature level
+	// catalog.Queues.
 	ShareBeat struct {
-		Group, Member, Client, Host string // Member is drawn by the client
+		Group, Member, Client, Host string // the client generates Member
 		Rack                        string // "" leaves it unchanged
 		Epoch                       int32
 		Topics                      []id.Topic // ascending
 		SameTopics                  bool       // instead of Topics
 	}
-	// Leave takes members out of a consumer group of either kind: Left.
+	// Leave removes members from a consumer group of either kind. The response is Left.
 	Leave struct {
 		Group   string
 		Members []Leaving
 	}
-	// CommitOffsets remembers how far a group has come: Committed. With a negative Epoch it is not a member's, and the group must have no
-	// members. Kafka's clients may commit negative offsets.
+	// CommitOffsets stores a group's offsets. The response is Committed. A negative Epoch means
+	// that the client is not a member, and the group must then have no members. Kafka's clients may
+	// commit negative offsets.
 	CommitOffsets struct {
 		Group, Member, Instance string
 		Epoch                   int32
-		Offsets                 []Commit // At is not looked at
+		Offsets                 []Commit // At is ignored
 	}
-	// CommitInTransaction stores offsets that take effect if a transaction commits. The answer is
-	// Committed. Without Member, Instance and Epoch (-1), it is accepted even if the group has members.
-	// Of two commits for a partition the one written later wins, whenever its transaction ends. It needs
-	// feature level catalog.Transactions.
+	// CommitInTransaction stores offsets that take effect if a transaction commits. The response is
+	// Committed. Without Member, Instance and Epoch (-1), it is accepted even if the group has
+	// members. Of two commits for a partition the one written later wins, whenever its transaction
+	// ends. It needs feature level catalog.Transactions.
 	CommitInTransaction struct {
 		CommitOffsets
 		Transaction   partitions.Transactional
 		Producer      id.Producer
 		ProducerEpoch int16
 	}
-	// EndTransaction applies a marker to one partition of the topic. It is idempotent, and the answer
-	// is Done. It needs feature level catalog.Transactions.
+	// EndTransaction applies a marker to one partition of the topic. It is idempotent, and the
+	// response is Done. It needs feature level catalog.Transactions.
 	EndTransaction struct {
 		Number int32
 		Marker partitions.Marker // only Producer, Number and Commit are used
 	}
-	// FetchOffsets asks how far a group has come: Fetched.
+	// FetchOffsets reads a group's committed offsets. The response is Fetched.
 	FetchOffsets struct {
 		Group      string
 		Partitions []id.Partition
 		All        bool // instead of Partitions
 		Pending    PendingPolicy
 	}
-	// Describe asks for all that is known of a group: Described.
+	// Describe reads a group's whole state. The response is Described.
 	Describe struct{ Group string }
-	// List asks for the groups of one partition of the topic: Listed.
+	// List lists the groups in one partition of the topic. The response is Listed.
 	List struct{ Number int32 }
-	// Delete ends a group without members, its offsets included: Done.
+	// Delete deletes a group without members, including its offsets. The response is Done.
 	Delete struct{ Group string }
-	// DeleteOffsets forgets how far a group has come in partitions that no member reads: Committed.
+	// DeleteOffsets deletes a group's offsets in partitions that no member reads. The response is
+	// Committed.
 	DeleteOffsets struct {
 		Group      string
 		Partitions []id.Partition
@@ -139,16 +148,17 @@ const (
 // MaxPendingWait is how long AwaitPending waits.
 const MaxPendingWait = 2 * time.Second
 
-// EpochAway is the epoch of a Beat by which a member goes and keeps its place for a session.
+// EpochAway is the epoch of a Beat by which a member leaves temporarily. It keeps its partitions
+// for one session timeout.
 const EpochAway = -2
 
 // EpochLeaves is the epoch of a ShareBeat by which a member leaves.
 const EpochLeaves = -1
 
-// Same is a set of fields of a Beat that hold what they held in the one before.
+// Same is a set of Beat fields that are unchanged since the previous Beat.
 type Same uint8
 
-// What can be left out.
+// The fields that a Beat can omit.
 const (
 	SameTopics Same = 1 << iota
 	SamePattern
@@ -157,18 +167,19 @@ const (
 	SameOwned
 )
 
-// Assigned is what the leader of a classic group gives a member.
+// Assigned is the assignment that the leader of a classic group gives a member.
 type Assigned struct {
 	Member     string
 	Assignment []byte
 }
 
-// Leaving names a member by its id, or by its instance, or both.
+// Leaving identifies a member by its id, its instance id, or both.
 type Leaving struct{ Member, Instance string }
 
-// Answer is what a Request gets: a pointer to one of the types below.
+// Answer is the response to a Request: a pointer to one of the types below.
 type Answer interface {
-	// Refused is nil, or why nothing was done: an error of this package or of package partitions.
+	// Refused returns nil, or the error from this package or package partitions with which the
+	// request failed.
 	Refused() error
 	kind() kind
 	code(c *codec.Coder)
@@ -181,9 +192,9 @@ type Outcome struct{ Err error }
 func (o *Outcome) Refused() error { return o.Err }
 
 type (
-	// Done answers what has no more to tell.
+	// Done is a response without data.
 	Done struct{ Outcome }
-	// ClassicJoined tells a member the epoch that has begun, and the leader who is in it.
+	// ClassicJoined gives a member the new epoch, and gives the leader the list of members.
 	ClassicJoined struct {
 		Outcome
 		Member         string // also with ErrMemberNamed
@@ -191,17 +202,18 @@ type (
 		Type, Protocol string
 		Leader         string
 		Members        []Joined // for the leader only
-		// Keeps tells a leader that came back that everybody keeps what he has: nothing is to be assigned. A client that does not know this word
-		// must not be told that it leads.
+		// Keeps is set for a restarted leader if the current assignment stays, so that it must not
+		// assign. A client that does not support this field must not learn that it is the leader.
 		Keeps bool
 	}
-	// ClassicSynced tells a member what it has.
+	// ClassicSynced gives a member its assignment.
 	ClassicSynced struct {
 		Outcome
 		Type, Protocol string
 		Assignment     []byte
 	}
-	// Beaten tells a member of a heartbeat group which partitions it is to read: it gives up all others, and says so with its next Beat.
+	// Beaten gives a member of a heartbeat group the partitions to read. The member releases all
+	// others, and confirms that in its next Beat.
 	Beaten struct {
 		Outcome
 		Member     string
@@ -209,17 +221,17 @@ type (
 		Every      int32          // milliseconds between two heartbeats
 		Partitions []id.Partition // all of them, ordered
 	}
-	// Left tells of each member that was to leave whether it was there.
+	// Left has the result for each member in a Leave.
 	Left struct {
 		Outcome
 		Errors []error // nil, or one for each of Leave.Members
 	}
-	// Committed tells what became of each partition.
+	// Committed has the result for each partition.
 	Committed struct {
 		Outcome
-		Errors []error // nil, or one for each partition asked for
+		Errors []error // nil, or one for each partition in the request
 	}
-	// Fetched tells the commits that there are. Partitions without one are left out.
+	// Fetched has the committed offsets. Partitions without one are omitted.
 	Fetched struct {
 		Outcome
 		Offsets []Commit
@@ -239,13 +251,13 @@ type (
 	}
 )
 
-// Joined is what the leader of a classic group is told of a member.
+// Joined describes a member to the leader of a classic group.
 type Joined struct {
 	Member, Instance string
 	Metadata         []byte
 }
 
-// Summary is a group as lists show it.
+// Summary is a group's entry in a list.
 type Summary struct {
 	Name    string
 	Kind    Kind
@@ -254,21 +266,22 @@ type Summary struct {
 	Members int32
 }
 
-// State says what a group is doing.
+// State is the phase that a group is in.
 type State uint8
 
 const (
 	// Empty: it has no members, and may have offsets.
 	Empty State = 0
-	// Joining: of a classic group, members are to join anew.
+	// Joining: the members of a classic group must rejoin.
 	Joining State = 1
-	// Assigning: of a classic group, its leader is to assign; of a heartbeat group, partitions move between members.
+	// Assigning: a classic group is waiting for its leader's assignment, or partitions of a
+	// heartbeat group are moving between members.
 	Assigning State = 2
-	// Stable: everybody has what he is to have.
+	// Stable: every member has its assignment.
 	Stable State = 3
 )
 
-// String returns the word that people are shown.
+// String returns the state's display name.
 func (s State) String() string {
 	return [...]string{"empty", "joining", "assigning", "stable"}[min(s, Stable)]
 }

@@ -51,7 +51,7 @@ func (l Limits) withSettings(s *catalog.State) Limits {
 
 // every returns the interval of a member's heartbeats. By default, two may be lost before its
 // session ends.
-func (c *Coordinator) every(g *attended, a *attendee) time.Duration {
+func (c *Coordinator) every(g *activeGroup, a *memberSession) time.Duration {
 	interval := min(c.limits.Heartbeat, a.session/3)
 	if a.reader.incremental || a.reader.inherited {
 		// The cluster's bounds may have shortened the session since the interval was set.
@@ -65,9 +65,9 @@ func (c *Coordinator) every(g *attended, a *attendee) time.Duration {
 
 // pauseAssignment starts the group's assignment interval, if it has one. Until that ends, members
 // join and leave but no new targets are computed.
-func (c *Coordinator) pauseAssignment(g *attended) {
+func (c *Coordinator) pauseAssignment(g *activeGroup) {
 	if interval := c.setting(g.name, catalog.GroupAssignmentInterval, 0); interval > 0 {
 		g.heartbeat.pause.call = func() { c.proceed(g) }
-		c.timers.start(&g.heartbeat.pause, c.now.Elapsed+interval)
+		c.timers.start(&g.heartbeat.pause, c.stored.Elapsed+interval)
 	}
 }

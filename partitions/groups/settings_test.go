@@ -29,7 +29,7 @@ func TestSessionTimeoutAndHeartbeatIntervalSettings(t *testing.T) {
 		t.Errorf("a member with its own session timeout: %+v", a)
 	}
 	h.pass(59 * time.Second)
-	if g := h.fold.Group("g"); len(g.Members) != 1 || g.Member("a") == nil {
+	if g := h.machine.Group("g"); len(g.Members) != 1 || g.Member("a") == nil {
 		t.Errorf("after 59 s: %+v", g)
 	}
 	h.pass(2 * time.Second)
@@ -61,10 +61,10 @@ func TestOffsetsRetentionSetting(t *testing.T) {
 	h.configureCluster(nil) // a catalog that is still behind
 	h.pass(time.Second)
 	h.configureCluster(map[string]string{catalog.OffsetsRetention: "50000"})
-	h.pass(2 * sweepEvery)
+	h.pass(2 * sweepInterval)
 	h.expectGroups("monthly")
 	h.configureCluster(nil)
-	h.pass(sweepEvery)
+	h.pass(sweepInterval)
 	h.expectGroups()
 }
 
@@ -81,7 +81,7 @@ func TestSessionTimeoutBoundsSettings(t *testing.T) {
 	}
 	for kind, want := range map[Kind]int32{Heartbeat: 60_000, Share: 9000} {
 		expect(t, kind.String(), h.answers[h.sendJoin(kind.String(), kind)].Refused(), nil)
-		if got := h.fold.Group(kind.String()).Members[0].Session; got != want {
+		if got := h.machine.Group(kind.String()).Members[0].Session; got != want {
 			t.Errorf("%v: got a session timeout of %d ms, want %d", kind, got, want)
 		}
 	}

@@ -26,7 +26,7 @@ type sharing struct {
 	// active is set if the group is a share group, or its first member is joining.
 	active bool
 	// beats change the group. They wait for the next change, which includes all of them.
-	beats []*asked
+	beats []*pendingRequest
 }
 
 // Release asks a partition's leader to release the locks of a member whose session has expired. It
@@ -40,7 +40,7 @@ type Release struct {
 // isQueue reports whether a name belongs to a queue. A queue without Kafka members may exist only in
 // the catalog. If that raced with the creation of a consumer group, the consumer group keeps working.
 func (c *Coordinator) isQueue(name string) bool {
-	stored, live := c.fold.Group(name), c.groups[name]
+	stored, live := c.machine.Group(name), c.groups[name]
 	switch {
 	case live != nil:
 		return live.share.active
@@ -88,29 +88,29 @@ func notShareGroup(name string) error {
 
 // shareBeat handles the heartbeat of a share group's member. Unless it changes the group, it is
 // answered without a write.
-func (c *Coordinator) shareBeat(x *asked, q *ShareBeat) {
-	stored := c.fold.Group(q.Group)
+func (c *Coordinator) shareBeat(req *pendingRequest, q *ShareBeat) {
+	stored := c.machine.Group(q.Group)
 	if err := c.checkShareBeat(stored, q); err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
-	g, m := c.attended(q.Group), stored.Member(q.Member)
+	g, m := c.activeGroup(q.Group), stored.Member(q.Member)
 	g.share.active = true
 	a := g.members[q.Member]
 	if a != nil {
 		a.session = c.shareSession(g.name)
-		c.heard(a)
+		c.renewSession(a)
 	}
 	switch {
 	case q.Epoch == EpochLeaves:
 		// Its locks stay: the member may still acknowledge records, until it closes its share sessions.
-		c.takeOut(g, []string{q.Member}, func(err error) {
-			c.answer(x, &Beaten{Outcome: Outcome{err}, Member: q.Member, Epoch: EpochLeaves})
+		c.removeMembers(g, []string{q.Member}, func(err error) {
+			c.respond(req, &Beaten{Outcome: Outcome{err}, Member: q.Member, Epoch: EpochLeaves})
 		})
-	case m != nil && a != nil && !a.reader.leaves && !q.changes(m):
-		c.answer(x, c.shareBeaten(q, m))
+	case m != nil && a != nil && !a.reader.beingRemoved && !q.changes(m):
+		c.respond(req, c.shareBeaten(q, m))
 	default:
-		g.share.beats = append(g.share.beats, x)
+		g.share.beats = append(g.share.beats, req)
 		c.proceed(g)
 	}
 }
@@ -141,7 +141,7 @@ func (c *Coordinator) checkShareBeat(stored *Group, q *ShareBeat) error {
 
 // shareBeat returns an error if no share group could accept a heartbeat.
 func (l *Limits) shareBeat(q *ShareBeat) error {
-	if err := cmp.Or(l.name(q.Group), l.words(q.Member, q.Client, q.Host, q.Rack)); err != nil {
+	if err := cmp.Or(l.checkGroupName(q.Group), l.checkNames(q.Member, q.Client, q.Host, q.Rack)); err != nil {
 		return err
 	}
 	switch {
@@ -180,7 +180,7 @@ func (c *Coordinator) shareBeaten(q *ShareBeat, m *Member) *Beaten {
 		every = min(c.limits.Heartbeat, session/3)
 	}
 	if len(m.Target) == 0 && len(m.Topics) > 0 {
-		every = min(every, hastens) // its topics may be about to be created
+		every = min(every, fastHeartbeat) // its topics may be about to be created
 	}
 	a := &Beaten{Member: m.ID, Epoch: m.Epoch, Every: int32(every.Milliseconds())}
 	if q.NeedsAssignment(m.Epoch) {
@@ -196,41 +196,41 @@ func (q *ShareBeat) NeedsAssignment(epoch int32) bool {
 }
 
 // revisesShare reports whether a share group needs a change.
-func (c *Coordinator) revisesShare(g *attended) bool {
-	stored := c.fold.Group(g.name)
+func (c *Coordinator) revisesShare(g *activeGroup) bool {
+	stored := c.machine.Group(g.name)
 	return len(g.share.beats) > 0 || g.share.active && stored != nil && len(stored.Members) > 0 &&
-		g.heartbeat.again.place == 0 && (g.heartbeat.divide || stored.Left) && c.canAssign(stored.Members)
+		g.heartbeat.retry.heapPos == 0 && (g.heartbeat.needsAssignment || stored.Left) && c.canAssign(stored.Members)
 }
 
 // canAssign reports whether this broker's catalog is as new as that of the last assignment.
 func (c *Coordinator) canAssign(members []Member) bool {
-	return c.topics != nil && !behind(members, c.topics)
+	return c.topics != nil && !catalogIsStale(members, c.topics)
 }
 
 // reviseShare proposes one change for all waiting heartbeats, with the assignment that follows.
-func (c *Coordinator) reviseShare(g *attended) {
-	stored, beats := c.fold.Group(g.name), g.share.beats
+func (c *Coordinator) reviseShare(g *activeGroup) {
+	stored, beats := c.machine.Group(g.name), g.share.beats
 	r := newShareRevision(g.name, stored)
 	g.share.beats = nil
-	beats = slices.DeleteFunc(beats, func(x *asked) bool {
-		if c.open[x.number] != x {
+	beats = slices.DeleteFunc(beats, func(req *pendingRequest) bool {
+		if c.open[req.number] != req {
 			return true // the client has stopped waiting
 		}
-		q := x.request.(*ShareBeat)
+		q := req.request.(*ShareBeat)
 		err := c.checkShareBeat(stored, q)
 		if err == nil {
 			err = c.admitShareMember(r, q)
 		}
 		if err != nil {
-			c.refuse(x, err)
+			c.reject(req, err)
 		}
 		return err != nil
 	})
 	r.next.Left = r.next.Left || r.resubscribed
 	if len(r.next.Members) > 0 && c.canAssign(r.next.Members) &&
-		(r.next.Left || g.heartbeat.divide) {
+		(r.next.Left || g.heartbeat.needsAssignment) {
 		r.assign(c.topics)
-		g.heartbeat.divide = false
+		g.heartbeat.needsAssignment = false
 	}
 	k := r.change()
 	if k == nil {
@@ -239,10 +239,10 @@ func (c *Coordinator) reviseShare(g *attended) {
 	}
 	c.change(g, k, func(err error) {
 		if err != nil {
-			g.heartbeat.divide = true
+			g.heartbeat.needsAssignment = true
 			c.retryLater(g)
 		} else {
-			c.timers.stop(&g.heartbeat.again)
+			c.timers.stop(&g.heartbeat.retry)
 			c.attendShareMembers(g, k.Put)
 		}
 		c.answerShareBeats(beats, err)
@@ -261,9 +261,9 @@ func (c *Coordinator) admitShareMember(r *shareRevision, q *ShareBeat) error {
 	case members >= c.limits.ShareMembers:
 		return fmt.Errorf("share group %q has reached its limit of %d members: %w", q.Group, members, ErrGroupFull)
 	default:
-		err := c.roomForAttendee(members - len(r.stored.Members))
-		if err == nil && c.fold.Group(q.Group) == nil {
-			err = c.roomForGroup()
+		err := c.checkSessionLimit(members - len(r.stored.Members))
+		if err == nil && c.machine.Group(q.Group) == nil {
+			err = c.checkGroupLimit()
 		}
 		if err != nil {
 			return err
@@ -276,7 +276,7 @@ func (c *Coordinator) admitShareMember(r *shareRevision, q *ShareBeat) error {
 		m.Topics, m.Epoch = q.Topics, r.stored.Epoch+1
 	}
 	more := m.shareSize() - before
-	if err := c.roomFor(q.Group, r.bytes, more); err != nil {
+	if err := c.reserveBytes(q.Group, r.bytes, more); err != nil {
 		return err
 	}
 	r.next.put(m)
@@ -285,11 +285,11 @@ func (c *Coordinator) admitShareMember(r *shareRevision, q *ShareBeat) error {
 }
 
 // attendShareMembers starts the sessions of new members, and notes where members may take locks.
-func (c *Coordinator) attendShareMembers(g *attended, members []Member) {
+func (c *Coordinator) attendShareMembers(g *activeGroup, members []Member) {
 	for i := range members {
 		m := &members[i]
 		if g.members[m.ID] == nil {
-			c.attend(g, m)
+			c.startSession(g, m)
 		}
 		a := g.members[m.ID]
 		if added := without(m.Target, a.assigned); len(added) > 0 {
@@ -299,37 +299,37 @@ func (c *Coordinator) attendShareMembers(g *attended, members []Member) {
 	}
 }
 
-func (c *Coordinator) answerShareBeats(beats []*asked, err error) {
+func (c *Coordinator) answerShareBeats(beats []*pendingRequest, err error) {
 	if errors.Is(err, ErrStaleEpoch) { // the empty group was deleted meanwhile
 		err = fmt.Errorf("%v: %w", err, partitions.ErrNotReady)
 	}
-	for _, x := range beats {
-		q := x.request.(*ShareBeat)
-		switch m := c.fold.Group(q.Group).Member(q.Member); {
+	for _, req := range beats {
+		q := req.request.(*ShareBeat)
+		switch m := c.machine.Group(q.Group).Member(q.Member); {
 		case err != nil:
-			c.refuse(x, err)
+			c.reject(req, err)
 		case m == nil:
-			c.refuse(x, ErrUnknownMember)
+			c.reject(req, ErrUnknownMember)
 		default:
-			c.answer(x, c.shareBeaten(q, m))
+			c.respond(req, c.shareBeaten(q, m))
 		}
 	}
 }
 
 // resumeShare continues a group that another coordinator has led. Topics may have changed meanwhile.
-func (c *Coordinator) resumeShare(g *attended, stored *Group) {
-	g.share.active, g.heartbeat.divide = true, true
+func (c *Coordinator) resumeShare(g *activeGroup, stored *Group) {
+	g.share.active, g.heartbeat.needsAssignment = true, true
 	c.attendShareMembers(g, stored.Members)
 	for i := range stored.Members {
 		a := g.members[stored.Members[i].ID]
 		a.session = max(a.session, c.shareSession(g.name)) // the member may follow either
-		c.heard(a)
+		c.renewSession(a)
 	}
 	c.proceed(g)
 }
 
 // releaseLocks asks the partitions to release the locks of an expired member.
-func (c *Coordinator) releaseLocks(g *attended, a *attendee) {
+func (c *Coordinator) releaseLocks(g *activeGroup, a *memberSession) {
 	if c.topics == nil {
 		return
 	}

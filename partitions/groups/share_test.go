@@ -89,7 +89,7 @@ func TestShareMembersGetPartitionsWithoutRevocation(t *testing.T) {
 
 func TestShareGroupFollowsTopics(t *testing.T) {
 	h := newShareHost(t, Limits{}, "u:1")
-	if a := h.share(shareJoin("a"), 1, 0); a.Every != int32(hastens.Milliseconds()) {
+	if a := h.share(shareJoin("a"), 1, 0); a.Every != int32(fastHeartbeat.Milliseconds()) {
 		t.Errorf("a member without partitions asks again after %d ms", a.Every)
 	}
 	h.c.Know(withQueue(t, "u:1", "t:2"))

@@ -8,9 +8,10 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// What groups take, in bytes: about as much as in a snapshot, and never less than what a member can make of it.
+// The size of a group, in bytes, approximates its size in a snapshot. It never underestimates the
+// part that members control.
 
-// partitionBytes is what a partition takes that a member reads.
+// partitionBytes is the size of one assigned partition.
 const partitionBytes = 8
 
 func (g *Group) size() int {
@@ -48,14 +49,15 @@ type measurement struct {
 	largest []partitions.LimitUsage
 }
 
-// remeasureAfter is the min time between two measurements for requests that find no room.
+// remeasureAfter is the min time between two measurements for requests that hit the limit.
 const remeasureAfter = time.Second
 
-// measure counts what all groups take. It is done now and then: in between only what is added counts.
+// measure computes the size of all groups. It runs periodically, and in between only growth is
+// counted.
 func (c *Coordinator) measure() {
-	m := measurement{at: c.now.Elapsed}
-	for _, name := range c.fold.names() {
-		g := c.fold.groups[name]
+	m := measurement{at: c.stored.Elapsed}
+	for _, name := range c.machine.names() {
+		g := c.machine.groups[name]
 		size := g.size()
 		members := usage(partitions.LimitGroupMembers, name, len(g.Members), c.limits.Members)
 		if g.Kind == Share {
@@ -68,15 +70,16 @@ func (c *Coordinator) measure() {
 	c.bytes, c.measured = m.bytes, m
 }
 
-// roomFor tells whether a group, which takes so much, may take more.
-func (c *Coordinator) roomFor(group string, bytes, more int) error {
+// reserveBytes accounts for a group of the given size growing by more, or returns an error if that
+// exceeds a limit.
+func (c *Coordinator) reserveBytes(group string, bytes, more int) error {
 	switch {
 	case more <= 0:
 		return nil
 	case bytes+more > c.limits.GroupBytes:
 		return fmt.Errorf("the state of group %q would grow to %d bytes, above the limit of %d: %w",
 			group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
-	case c.bytes+more > c.limits.Bytes && c.now.Elapsed-c.measured.at >= remeasureAfter:
+	case c.bytes+more > c.limits.Bytes && c.stored.Elapsed-c.measured.at >= remeasureAfter:
 		c.measure()
 	}
 	if c.bytes+more <= c.limits.Bytes {
@@ -91,10 +94,10 @@ func (c *Coordinator) roomFor(group string, bytes, more int) error {
 		"limit is %d; delete unused groups: %w", group, c.measured.bytes, c.limits.Bytes, ErrTooManyGroups)
 }
 
-// roomForGroup returns nil if there may be one more group, possibly after discards that precede its
+// checkGroupLimit returns nil if there may be one more group, possibly after discards that precede its
 // creation in the log. The error is final only if stored offsets alone fill the coordinator.
-func (c *Coordinator) roomForGroup() error {
-	excess := func() int { return len(c.fold.groups) - len(c.removing) + 1 - c.limits.Groups }
+func (c *Coordinator) checkGroupLimit() error {
+	excess := func() int { return len(c.machine.groups) - len(c.removing) + 1 - c.limits.Groups }
 	if n := excess(); n > 0 {
 		c.discardOldest(n + c.limits.Groups/100) // so that one search serves many new groups
 	}
@@ -102,7 +105,7 @@ func (c *Coordinator) roomForGroup() error {
 		return nil
 	}
 	withOffsets := 0
-	for _, g := range c.fold.groups { // any order: only a sum
+	for _, g := range c.machine.groups { // any order: only a sum
 		if len(g.Commits) > 0 {
 			withOffsets++
 		}
@@ -115,10 +118,10 @@ func (c *Coordinator) roomForGroup() error {
 		"delete unused groups, or lower %s: %w", withOffsets, catalog.OffsetsRetention, ErrTooManyGroups)
 }
 
-// roomForAttendee returns a retriable error if the coordinator cannot take another member, besides
+// checkSessionLimit returns a retriable error if the coordinator cannot take another member, besides
 // those that are about to join.
-func (c *Coordinator) roomForAttendee(joining int) error {
-	if c.attendees+joining < c.limits.AllMembers {
+func (c *Coordinator) checkSessionLimit(joining int) error {
+	if c.numSessions+joining < c.limits.AllMembers {
 		return nil
 	}
 	return fmt.Errorf("the coordinator has reached its limit of %d members across all groups: %w",

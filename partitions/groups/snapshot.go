@@ -37,7 +37,7 @@ func (f *StateMachine) snapshotVersion() byte {
 	return plainSnapshotVersion
 }
 
-// Snapshot encodes all groups. Equal ones have equal bytes.
+// Snapshot encodes all groups. Equal states give equal bytes.
 func (f *StateMachine) Snapshot() []byte {
 	all := make([]*Group, 0, len(f.groups))
 	for _, name := range f.names() {
@@ -56,8 +56,8 @@ func (f *StateMachine) Snapshot() []byte {
 	return c.Written()
 }
 
-// Restore replaces all groups by a snapshot's. Otherwise it changes nothing, and returns partitions.ErrNewer for a later format,
-// partitions.ErrMalformed for what is no snapshot.
+// Restore replaces all groups with those of a snapshot. On an error it changes nothing. It returns
+// partitions.ErrNewer for a later format, and partitions.ErrMalformed for invalid bytes.
 func (f *StateMachine) Restore(snapshot []byte) error {
 	if len(snapshot) > 0 && snapshot[0] > snapshotVersion {
 		return fmt.Errorf("unsupported group snapshot format %d: this broker reads format %d: %w",
@@ -73,7 +73,7 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	codec.List(c, &all, func(g **Group) {
 		*g = new(Group)
 		(*g).code(c)
-		if (*g).Name <= last || (*g).fault() != nil {
+		if (*g).Name <= last || (*g).validate() != nil {
 			c.Refuse()
 		}
 		last, restored.groups[(*g).Name] = (*g).Name, *g

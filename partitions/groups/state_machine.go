@@ -14,33 +14,36 @@ import (
 // MaxBatchBytes bounds a batch of commands: topic __groups takes batches of this size.
 const MaxBatchBytes = 4 << 20
 
-// StateMachine is the state machine of one partition of __groups: its groups as far as the log tells them. It belongs to one replica and is not safe
-// for concurrent use.
+// StateMachine holds the groups of one partition of __groups, as of the last applied entry. It
+// belongs to one replica and is not safe for concurrent use.
 //
 // Invariants: see Group, and Check.
 type StateMachine struct {
 	groups  map[string]*Group
 	topics  map[id.TopicID]int // how many committed and pending offsets there are in each; none with 0
 	pending pending
-	// clock is the newest time of a record. It never falls: what a leader whose clock is behind writes down does not look old to the next one.
+	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
+	// a slow clock do not look old to the next leader.
 	clock id.Timestamp
 }
 
 var _ partitions.StateMachine = (*StateMachine)(nil)
 
-// NewStateMachine returns a fold that has applied nothing.
+// NewStateMachine returns an empty state machine.
 func NewStateMachine() *StateMachine {
 	return &StateMachine{groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending()}
 }
 
-// Group returns what is applied of a group, or nil. It stands until the next Apply, and is not to be changed.
+// Group returns a group's applied state, or nil. It is valid until the next Apply, and must not be
+// modified.
 func (f *StateMachine) Group(name string) *Group { return f.groups[name] }
 
-// names returns all groups' names in order: the order in which anything may be done about all of them.
+// names returns all group names, sorted, for deterministic iteration.
 func (f *StateMachine) names() []string { return slices.Sorted(maps.Keys(f.groups)) }
 
-// Apply applies the commands of one committed batch, in order, and returns []error: nil for each that was applied, or why it changed nothing.
-// Where a newer program may have written one, nothing is applied and an error is returned that unwraps to partitions.ErrNewer.
+// Apply applies the commands of one committed batch in order. It returns a []error with nil for
+// each command that was applied, or the reason why it changed nothing. If a command is from a newer
+// program, it applies none and returns an error that unwraps to partitions.ErrNewer.
 func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	records, err := batch.Decode(nil, bytes, MaxBatchBytes)
 	if err != nil {

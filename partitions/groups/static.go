@@ -4,65 +4,66 @@ import (
 	"slices"
 )
 
-// A member with an instance keeps its place while it restarts. It comes back without its id, gets another, and takes over what its
-// predecessor had; who still uses the old id is fenced. Nobody else notices, unless it wants something else now.
+// A static member, which has an instance id, keeps its place while it restarts. It comes back
+// without a member id, gets a new one, and takes over its predecessor's assignment. A client that
+// still uses the old id is fenced. There is no rebalance unless its subscription has changed.
 
-// replace gives the place that an attendee holds to the one who asks.
-func (c *Coordinator) replace(g *attended, old *attendee, x *asked, q *ClassicJoin) {
+// replace gives a static member's place to the client that joins with its instance id.
+func (c *Coordinator) replace(g *activeGroup, old *memberSession, req *pendingRequest, q *ClassicJoin) {
 	if !old.member {
-		c.release(old, ErrFencedInstance)
-		c.dismiss(g, old)
-		c.join(g, c.newcomer(g, q), x, q)
+		c.failWaiting(old, ErrFencedInstance)
+		c.dropSession(g, old)
+		c.join(g, c.addNewMember(g, q), req, q)
 		return
 	}
-	now := c.fold.Group(g.name)
-	m := *now.Member(old.id)
+	stored := c.machine.Group(g.name)
+	m := *stored.Member(old.id)
 	m.ID, m.Client, m.Host = c.newID(q.Instance), q.Client, q.Host
-	keeps := !g.classic.joining && now.Assigned && wantsSame(now, old, q)
+	keeps := !g.classic.joining && stored.Assigned && wantsSame(stored, old, q)
 	if keeps {
 		m.Protocols, m.Session, m.Rebalance = q.Protocols, q.Session, q.member("").Rebalance
 	}
-	k := now.next()
+	k := stored.next()
 	k.Put, k.Gone = []Member{m}, []string{old.id}
 	if k.Leader == old.id {
 		k.Leader = m.ID
 	}
 	c.change(g, k, func(err error) {
 		if err != nil {
-			c.refuse(x, err)
+			c.reject(req, err)
 			return
 		}
-		c.release(old, ErrFencedInstance)
-		c.dismiss(g, old)
-		now := c.fold.Group(g.name)
-		c.attend(g, now.Member(m.ID))
+		c.failWaiting(old, ErrFencedInstance)
+		c.dropSession(g, old)
+		stored := c.machine.Group(g.name)
+		c.startSession(g, stored.Member(m.ID))
 		a := g.members[m.ID]
 		a.classic.synced = old.classic.synced
-		g.offer(a, now.Member(m.ID))
+		g.offer(a, stored.Member(m.ID))
 		c.countMissing(g)
 		switch {
-		case c.open[x.number] != x: // it comes again, or its session ends
+		case c.open[req.number] != req: // the client retries, or its session times out
 		case keeps:
-			joined := now.joined(m.ID)
-			joined.Keeps = now.Leader == m.ID
-			c.answer(x, joined)
+			joined := stored.joined(m.ID)
+			joined.Keeps = stored.Leader == m.ID
+			c.respond(req, joined)
 		default:
-			c.join(g, a, x, q)
+			c.join(g, a, req, q)
 		}
 	})
 }
 
-// wantsSame tells whether all can go on as they do with what a returning member wants: the same protocol would be chosen, and it reads the
-// same topics.
-func wantsSame(now *Group, old *attendee, q *ClassicJoin) bool {
+// wantsSame reports whether a returning member needs no rebalance: the same protocol would be
+// chosen, and it subscribes to the same topics.
+func wantsSame(stored *Group, old *memberSession, q *ClassicJoin) bool {
 	all := [][]Protocol{}
-	for _, m := range now.Members {
+	for _, m := range stored.Members {
 		if m.ID != old.id {
 			all = append(all, m.Protocols)
 		}
 	}
 	all = append(all, q.Protocols)
-	by := func(p Protocol) bool { return p.Name == now.Protocol }
+	by := func(p Protocol) bool { return p.Name == stored.Protocol }
 	before, after := slices.IndexFunc(old.classic.offers, by), slices.IndexFunc(q.Protocols, by)
-	return q.Type == now.Type && vote(all) == now.Protocol && sameTopics(old.classic.offers[before].Metadata, q.Protocols[after].Metadata)
+	return q.Type == stored.Type && vote(all) == stored.Protocol && sameTopics(old.classic.offers[before].Metadata, q.Protocols[after].Metadata)
 }

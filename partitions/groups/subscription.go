@@ -7,13 +7,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// consumerType is what members of a classic group call themselves that read topics. What they want is then known, for they write it in
-// a form that Kafka has fixed:
+// consumerType is the protocol type of classic members that read topics. Their subscriptions can be
+// decoded, because Kafka defines the format:
 //
-//	version i16 | number of topics i32 | each: length i16, name | what follows is theirs
+//	version i16 | number of topics i32 | each: length i16, name | further fields
 const consumerType = "consumer"
 
-// subscribed tells whether a member reads a topic, or may: of members that do not say it in a known way everything is assumed.
+// subscribed reports whether any member may read a topic. A member whose subscription cannot be
+// decoded is assumed to read all topics.
 func (c *Coordinator) subscribed(g *Group, topic id.TopicID) bool {
 	if len(g.Members) == 0 {
 		return false
@@ -37,7 +38,7 @@ func (m *Member) subscribes(g *Group, name id.Topic) bool {
 	return !known || slices.Contains(topics, name)
 }
 
-// consumerTopics reads the topics of a consumer's subscription, and whether it is one.
+// consumerTopics decodes the topics of a consumer's subscription, and reports whether it is valid.
 func consumerTopics(b []byte) ([]id.Topic, bool) {
 	if len(b) < 6 {
 		return nil, false

@@ -11,11 +11,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// What the members of a heartbeat group are to read follows from their subscriptions, from the topics there are, and from what they read so far.
+// The targets of a heartbeat group's members follow from their subscriptions, the existing topics,
+// and their previous targets.
 
-// targets returns what each of these members is to have.
+// targets returns the target assignment of each member.
 func targets(members []*Member, s *catalog.State) [][]id.Partition {
-	// Members with an instance come first, ordered by it: their ids change when they restart.
+	// Static members come first, ordered by instance id, because their member ids change when they
+	// restart.
 	order := make([]int, len(members))
 	for i := range order {
 		order[i] = i
@@ -24,7 +26,7 @@ func targets(members []*Member, s *catalog.State) [][]id.Partition {
 		a, b := members[i], members[j]
 		return cmp.Or(strings.Compare(b.Instance, a.Instance), strings.Compare(a.ID, b.ID))
 	})
-	d := &division{members: make([]subscriber, len(members))}
+	d := &assignInput{members: make([]subscriber, len(members))}
 	subscriptions := subscriptions(members, order, d)
 	topics := make([][]id.TopicID, len(subscriptions))
 	for n, m := range subscriptions {
@@ -33,7 +35,7 @@ func targets(members []*Member, s *catalog.State) [][]id.Partition {
 	all := slices.Concat(topics...)
 	slices.Sort(all)
 	for _, t := range slices.Compact(all) {
-		d.topics = append(d.topics, divided{id: t, partitions: int32(len(s.Topics.At(t).Partitions))})
+		d.topics = append(d.topics, topicInfo{id: t, partitions: int32(len(s.Topics.At(t).Partitions))})
 	}
 	for _, subscription := range topics {
 		indices := make([]int32, len(subscription))
@@ -44,18 +46,19 @@ func targets(members []*Member, s *catalog.State) [][]id.Partition {
 		d.subscriptions = append(d.subscriptions, indices)
 	}
 	result := make([][]id.Partition, len(members))
-	for i, share := range d.divide(assignor(members)) {
+	for i, share := range d.assign(assignor(members)) {
 		result[order[i]] = share
 	}
 	return result
 }
 
-// subscriptions fills in the members of a division, in an order, and returns a member for each of their subscriptions.
-func subscriptions(members []*Member, order []int, d *division) (different []*Member) {
+// subscriptions fills in d.members in the given order, and returns one member for each distinct
+// subscription.
+func subscriptions(members []*Member, order []int, d *assignInput) (different []*Member) {
 	known := map[string]int{}
 	for i, m := range order {
 		m, n := members[m], 0
-		if i > 0 && members[order[i-1]].readsSame(m.Topics, m.Pattern) { // as most do
+		if i > 0 && members[order[i-1]].readsSame(m.Topics, m.Pattern) { // the common case
 			n = d.members[i-1].subscription
 		} else {
 			key, found := fmt.Sprintf("%q%q", m.Pattern, m.Topics), false
@@ -66,7 +69,7 @@ func subscriptions(members []*Member, order []int, d *division) (different []*Me
 				different = append(different, m)
 			}
 		}
-		d.members[i] = subscriber{subscription: n, had: m.Target}
+		d.members[i] = subscriber{subscription: n, previous: m.Target}
 	}
 	return different
 }
@@ -75,7 +78,8 @@ func (m *Member) readsSame(topics []id.Topic, pattern string) bool {
 	return m.Pattern == pattern && slices.Equal(m.Topics, topics)
 }
 
-// subscription returns the topics that a member reads, ordered. Names that no topic has yet are passed over.
+// subscription returns the ids of the topics that a member reads, sorted. It skips names of topics
+// that do not exist.
 func (m *Member) subscription(s *catalog.State) []id.TopicID {
 	var topics []id.TopicID
 	for _, name := range m.Topics {
@@ -84,7 +88,7 @@ func (m *Member) subscription(s *catalog.State) []id.TopicID {
 		}
 	}
 	if m.Pattern != "" {
-		if whole, err := wholeName(m.Pattern); err == nil { // it was looked at when the member sent it
+		if whole, err := wholeName(m.Pattern); err == nil { // validated when the member sent it
 			for name, t := range s.ByName.All() {
 				if t >= catalog.FirstUserTopic && whole.MatchString(string(name)) {
 					topics = append(topics, t)
@@ -96,15 +100,15 @@ func (m *Member) subscription(s *catalog.State) []id.TopicID {
 	return slices.Compact(topics)
 }
 
-// wholeName returns what matches the names that a pattern describes from their first letter to their last.
+// wholeName compiles a pattern so that it must match an entire name.
 func wholeName(pattern string) (*regexp.Regexp, error) {
 	return regexp.Compile("^(?:" + pattern + ")$")
 }
 
-// Assignor returns the assignor that divides the partitions of a heartbeat group.
-func (g *Group) Assignor() string { return assignor((&revision{now: g}).members()) }
+// Assignor returns the assignor of a heartbeat group.
+func (g *Group) Assignor() string { return assignor((&revision{current: g}).members()) }
 
-// assignor returns how most members would have partitions divided. Of equals the first one here wins.
+// assignor returns the assignor that the most members prefer. Ties go to sticky, then to range.
 func assignor(members []*Member) string {
 	votes := map[string]int{}
 	for _, m := range members {
@@ -119,9 +123,10 @@ func assignor(members []*Member) string {
 	return best
 }
 
-// behind tells that members are to read what this broker has not heard of yet: the one that decided so knew newer topics. Ids only rise, and
+// catalogIsStale reports whether members are assigned partitions that this broker does not know
+// yet, because an earlier coordinator had a newer catalog state. Topic ids only increase, and
 // partitions are only added.
-func behind(members []Member, s *catalog.State) bool {
+func catalogIsStale(members []Member, s *catalog.State) bool {
 	return slices.ContainsFunc(members, func(m Member) bool {
 		return slices.ContainsFunc(m.Target, func(p id.Partition) bool {
 			t := s.Topics.At(p.Topic)

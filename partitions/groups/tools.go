@@ -2,43 +2,44 @@ package groups
 
 import "fmt"
 
-// What people and their tools ask of a group. The answers are copies: they may leave for another goroutine.
+// Administrative requests. The responses are copies, because they may be passed to another
+// goroutine.
 
-func (c *Coordinator) describe(x *asked, q *Describe) {
-	err := c.limits.name(q.Group)
-	g := c.fold.Group(q.Group)
+func (c *Coordinator) describe(req *pendingRequest, q *Describe) {
+	err := c.limits.checkGroupName(q.Group)
+	g := c.machine.Group(q.Group)
 	if err == nil && g == nil {
 		err = unknownGroup(q.Group)
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
-	c.answer(x, &Described{Group: g.copy(), State: c.state(g)})
+	c.respond(req, &Described{Group: g.copy(), State: c.state(g)})
 }
 
-func (c *Coordinator) list(x *asked, _ *List) {
+func (c *Coordinator) list(req *pendingRequest, _ *List) {
 	a := &Listed{}
-	for _, name := range c.fold.names() {
-		g := c.fold.groups[name]
+	for _, name := range c.machine.names() {
+		g := c.machine.groups[name]
 		a.Groups = append(a.Groups, Summary{Name: name, Kind: g.Kind, Type: g.Type, State: c.state(g), Members: int32(len(g.Members))})
 	}
-	c.answer(x, a)
+	c.respond(req, a)
 }
 
-func (c *Coordinator) deleteGroup(x *asked, q *Delete) {
-	err := c.limits.name(q.Group)
+func (c *Coordinator) deleteGroup(req *pendingRequest, q *Delete) {
+	err := c.limits.checkGroupName(q.Group)
 	if g := c.groups[q.Group]; err == nil && g != nil && g.classic.joining {
 		err = fmt.Errorf("members are joining group %q: %w", q.Group, ErrGroupInUse)
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.reject(req, err)
 		return
 	}
-	c.propose(&remove{Group: q.Group}, func(err error) { c.answer(x, &Done{Outcome{err}}) })
+	c.propose(&remove{Group: q.Group}, func(err error) { c.respond(req, &Done{Outcome{err}}) })
 }
 
-// state tells what a group is doing.
+// state returns a group's current State.
 func (c *Coordinator) state(g *Group) State {
 	live := c.groups[g.Name]
 	switch {
