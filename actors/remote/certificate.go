@@ -20,15 +20,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// ErrCertificates is returned for files that make no certificate to show or to trust.
+// ErrCertificates is returned for certificate, key or CA files that cannot be used.
 var ErrCertificates = errors.New("remote: unusable certificates")
 
-// Certificates are an operator's own, in place of those that a secret makes.
+// Certificates are supplied by the operator, instead of being derived from a secret.
 type Certificates struct {
-	// Own is shown to peers, as server and as client. If it has a URI troupe://CLUSTER/NODE, it speaks for that node alone;
-	// otherwise for any, and a dialer checks the host that it dialed.
+	// Own is presented to peers, as server and as client. If it has a URI troupe://CLUSTER/NODE, it
+	// is valid only for that node. Otherwise it is valid for any node, and a dialer checks it
+	// against the host that it dialed.
 	Own tls.Certificate
-	// Roots sign the certificates of brokers, and nothing else: whoever they sign for is let in.
+	// Roots must sign only brokers' certificates: the holder of any certificate that they sign is
+	// accepted as a broker.
 	Roots *x509.CertPool
 }
 
@@ -49,15 +51,15 @@ func ReadCertificates(certificate, key, authorities string) (Certificates, error
 	return Certificates{Own: own, Roots: roots}, nil
 }
 
-// How long a minted certificate is valid: before now, for brokers whose clock is behind, and after.
+// The validity of a minted certificate. It starts in the past, for brokers whose clock is behind.
 const (
 	validBefore = 24 * time.Hour
 	validAfter  = 7 * 24 * time.Hour
-	// renewAfter leaves days before the end, for brokers whose clock is ahead.
+	// renewAfter leaves a margin of days before expiry, for brokers whose clock is ahead.
 	renewAfter = 24 * time.Hour
 )
 
-// authority signs the certificates of one secret's brokers. Every broker makes the same one from the secret.
+// authority is the CA for the brokers that share a secret. Every broker derives the same one.
 type authority struct {
 	key         ed25519.PrivateKey
 	certificate *x509.Certificate
@@ -71,24 +73,25 @@ func newAuthority(s Secret) (authority, error) {
 	return authority{key: key, certificate: c}, err
 }
 
-// authorityTemplate describes an authority that is made from a secret. It is the same each time, so that every broker makes the same authority. Its
-// name ends in a part of its key, because a client that has several authorities finds the right one by name.
+// authorityTemplate describes a CA that is derived from a secret. It is deterministic, so that
+// every broker creates the same CA. The name ends in the key's fingerprint, because a client with
+// several CAs selects one by name.
 func authorityTemplate(name string, public []byte) *x509.Certificate {
-	print := sha256.Sum256(public)
+	fingerprint := sha256.Sum256(public)
 	return &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
-		Subject:               pkix.Name{CommonName: name + " " + hex.EncodeToString(print[:8])},
+		Subject:               pkix.Name{CommonName: name + " " + hex.EncodeToString(fingerprint[:8])},
 		NotBefore:             time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:              time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 		KeyUsage:              x509.KeyUsageCertSign,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		MaxPathLenZero:        true,
-		SubjectKeyId:          print[:20],
+		SubjectKeyId:          fingerprint[:20],
 	}
 }
 
-// mint makes a certificate for a broker, with a key that nobody else ever has.
+// mint issues a certificate for a broker, with a new key.
 func (a authority) mint(i Identity, now time.Time) (*tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -122,24 +125,25 @@ func sign(template, parent *x509.Certificate, public ed25519.PublicKey, key ed25
 	return x509.ParseCertificate(raw)
 }
 
-// nameOf is the URI by which a certificate names a broker.
+// nameOf returns the URI that identifies a broker in its certificate.
 func nameOf(c id.Cluster, n id.Node) *url.URL {
 	return &url.URL{Scheme: "troupe", Host: c.String(), Path: "/" + n.String()}
 }
 
-// namedBy reads the URI of a certificate; named is false when there is none. A malformed one names node 0, which is nobody.
+// namedBy parses a certificate's troupe URI. named is false if it has none. A malformed URI gives
+// node 0, which matches no broker.
 func namedBy(c *x509.Certificate) (cluster id.Cluster, node id.Node, named bool) {
 	for _, u := range c.URIs {
 		if u.Scheme != "troupe" {
 			continue
 		}
 		if named {
-			return 0, 0, true // two names are none
+			return 0, 0, true // two URIs count as malformed
 		}
 		named = true
 		n, err := id.ParseNode(strings.TrimPrefix(u.Path, "/"))
-		v, wrong := strconv.ParseUint(u.Host, 16, 64)
-		if err == nil && wrong == nil && *u == *nameOf(id.Cluster(v), n) {
+		v, hostErr := strconv.ParseUint(u.Host, 16, 64)
+		if err == nil && hostErr == nil && *u == *nameOf(id.Cluster(v), n) {
 			cluster, node = id.Cluster(v), n
 		}
 	}

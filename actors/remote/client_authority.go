@@ -15,20 +15,22 @@ import (
 	"time"
 )
 
-// BrokerName stands in every certificate that a ClientAuthority makes for a broker, beside the names of its machine. A client that trusts
-// this authority alone can ask for it, whatever address it has dialed: all that bear the name are brokers of its cluster.
+// BrokerName is in every certificate that a ClientAuthority issues for a broker, in addition to the
+// machine's names. A client that trusts only this CA can verify this name, whatever address it
+// dialed, because only brokers of its cluster have it.
 const BrokerName = "troupe-broker"
 
-// ClientAuthority signs the certificates that brokers show to clients, and those that clients log in with. Every broker makes the same one
-// from the secret. It is another authority than the brokers' own: whoever that one signs for is let in as a broker.
+// ClientAuthority is the CA for the certificates that brokers present to clients, and for those
+// that clients log in with. Every broker derives the same one from the secret. It is separate from
+// the peer CA, whose certificates are all accepted as brokers.
 //
-// Its keys are on the curve P-256, since not every client's TLS knows Ed25519.
+// It uses P-256 keys, because not every client's TLS supports Ed25519.
 type ClientAuthority struct {
 	key         *ecdsa.PrivateKey
 	certificate *x509.Certificate
 }
 
-// ClientAuthority returns the authority of this secret.
+// ClientAuthority returns the client CA derived from this secret.
 func (s Secret) ClientAuthority() (*ClientAuthority, error) {
 	key, err := s.clientAuthorityKey()
 	if err != nil {
@@ -39,7 +41,7 @@ func (s Secret) ClientAuthority() (*ClientAuthority, error) {
 		return nil, err
 	}
 	template := authorityTemplate("Troupe client authority", public)
-	// Without randomness the signature is the same each time, and so is the file that clients are given.
+	// Without randomness the signature is deterministic, and so is the CA file that clients get.
 	raw, err := x509.CreateCertificate(nil, template, template, &key.PublicKey, key)
 	if err != nil {
 		return nil, err
@@ -48,20 +50,21 @@ func (s Secret) ClientAuthority() (*ClientAuthority, error) {
 	return &ClientAuthority{key: key, certificate: c}, err
 }
 
-// clientAuthorityKey returns the authority's private key. Twice the bytes that it needs are taken modulo the order, so that each key is
-// as likely as any other, and none is refused.
+// clientAuthorityKey returns the CA's private key. It reduces twice as many bytes as needed modulo
+// the curve's order, so that the key is uniform and always valid.
 func (s Secret) clientAuthorityKey() (*ecdsa.PrivateKey, error) {
 	curve := elliptic.P256()
-	most := new(big.Int).Sub(curve.Params().N, big.NewInt(1))
+	modulus := new(big.Int).Sub(curve.Params().N, big.NewInt(1))
 	number := new(big.Int).SetBytes(s.derive(clientAuthorityPurpose, 64))
-	number.Mod(number, most).Add(number, big.NewInt(1))
+	number.Mod(number, modulus).Add(number, big.NewInt(1))
 	return ecdsa.ParseRawPrivateKey(curve, number.FillBytes(make([]byte, 32)))
 }
 
-// Certificate returns what clients are to trust.
+// Certificate returns the CA certificate that clients should trust.
 func (a *ClientAuthority) Certificate() *x509.Certificate { return a.certificate }
 
-// MintBroker makes the certificate that a broker shows to clients which reach it at one of these hosts: names or IP addresses.
+// MintBroker issues the certificate that a broker presents to clients. hosts are the names and IP
+// addresses at which they reach it.
 func (a *ClientAuthority) MintBroker(hosts []string, from, until time.Time) (*tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: BrokerName},
@@ -79,7 +82,7 @@ func (a *ClientAuthority) MintBroker(hosts []string, from, until time.Time) (*tl
 	return a.mint(template)
 }
 
-// MintClient makes the certificate that a client logs in with, as the user of that name.
+// MintClient issues a certificate with which a client logs in as user.
 func (a *ClientAuthority) MintClient(user string, from, until time.Time) (*tls.Certificate, error) {
 	return a.mint(&x509.Certificate{
 		Subject:     pkix.Name{CommonName: user},
@@ -88,7 +91,7 @@ func (a *ClientAuthority) MintClient(user string, from, until time.Time) (*tls.C
 	})
 }
 
-// mint signs a certificate for a key that nobody else ever has.
+// mint issues a certificate with a new key.
 func (a *ClientAuthority) mint(template *x509.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -107,7 +110,8 @@ func (a *ClientAuthority) mint(template *x509.Certificate) (*tls.Certificate, er
 	return &tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key, Leaf: c}, err
 }
 
-// EncodePEM writes a certificate, and its key before it, as one file that every client of TLS reads: Java's, OpenSSL and Go.
+// EncodePEM encodes a key followed by its certificate as one file, which Java, OpenSSL and Go can
+// all read.
 func EncodePEM(c *tls.Certificate) ([]byte, error) {
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)
 	if err != nil {
@@ -120,10 +124,12 @@ func EncodePEM(c *tls.Certificate) ([]byte, error) {
 	return text, nil
 }
 
-// OperatorPassword returns the password of the cluster's first administrator, who is there as long as the secret is.
+// OperatorPassword returns the password of the cluster's built-in administrator. It is valid as
+// long as the secret is.
 func (s Secret) OperatorPassword() string {
 	return base64.RawURLEncoding.EncodeToString(s.derive(operatorPurpose, 32))
 }
 
-// SaltKey returns the key from which the salts of users are made that do not exist, and of the operator: each broker tells the same ones.
+// SaltKey returns the key from which the salts of the operator and of nonexistent users are
+// derived, so that all brokers report the same salts.
 func (s Secret) SaltKey() []byte { return s.derive(saltPurpose, 32) }

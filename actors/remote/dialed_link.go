@@ -12,28 +12,28 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// dialedLink is one attempt at a link to a node, and the link that comes of it. The library knows it by its key, as the address
-// of an actor system: no two attempts share anything there, so that what the library still does for one that ended (it sleeps,
-// tells of its end late, drops its queue unseen) touches no other.
+// dialedLink is one connection attempt to a node, and the link that results. The library knows it
+// by its key, which it takes for the address of an actor system. No two attempts share any state
+// there, so whatever the library still does for an ended one (sleeping, reporting its end late,
+// silently dropping its queue) affects no other.
 type dialedLink struct {
 	to      *peer
-	key     string // host of its target, as the library believes
+	key     string // the address that the library sees
 	address string // host:port that is dialed
 	target  *actor.PID
 
-	// The peer's lock guards what follows.
+	// The peer's lock guards the fields below.
 	//
-	// Invariants: waiting holds the unsent frames, in order, and the library has a placeholder for each;
-	// bytes is what it is charged, at
-	// most PeerBytes; a dialedLink that is over holds nothing.
-	waiting []queuedFrame
-	bytes   int
-	cancel  context.CancelCauseFunc // of its stream; nil until it dials
-	met     Identity                // who answered; zero: nobody yet
-	conn    *secureConn             // by which; nil likewise
-	upSince time.Time               // zero: not yet
-	trouble error                   // why no connection came about
-	over    bool
+	// Invariants: waiting holds the unsent frames, in order, and the library has a placeholder for
+	// each. bytes is their total charge, at most PeerBytes. An ended dialedLink holds nothing.
+	waiting    []queuedFrame
+	bytes      int
+	cancel     context.CancelCauseFunc // of its stream; nil until it dials
+	identity   Identity                // the peer that responded; zero until then
+	conn       *secureConn             // nil until then
+	upSince    time.Time               // zero: not yet
+	connectErr error                   // why the connection could not be established
+	ended      bool
 }
 
 // queuedFrame is a frame that waits to be sent: the concatenation of its parts.
@@ -45,11 +45,11 @@ type queuedFrame struct {
 // placeholder passes through the library in place of a frame; see codec.go.
 var placeholder = new(wrapperspb.BytesValue)
 
-// oldest appends the oldest n frames to dst. ok is false if the link is over.
+// oldest appends the oldest n frames to dst. ok is false if the link has ended.
 func (d *dialedLink) oldest(dst []queuedFrame, n int) (frames []queuedFrame, ok bool) {
 	d.to.mu.Lock()
 	defer d.to.mu.Unlock()
-	if d.over {
+	if d.ended {
 		return dst, false
 	}
 	return append(dst, d.waiting[:n]...), true
@@ -59,7 +59,7 @@ func (d *dialedLink) oldest(dst []queuedFrame, n int) (frames []queuedFrame, ok 
 func (d *dialedLink) sent(n int) {
 	d.to.mu.Lock()
 	defer d.to.mu.Unlock()
-	if d.over {
+	if d.ended {
 		return
 	}
 	for _, f := range d.waiting[:n] {
@@ -73,54 +73,55 @@ func (d *dialedLink) sent(n int) {
 	d.waiting = d.waiting[n:]
 }
 
-// claim permits one stream, once.
+// claim registers the link's only stream. It fails if there already was one, or the link has ended.
 func (d *dialedLink) claim(cancel context.CancelCauseFunc) error {
 	d.to.mu.Lock()
 	defer d.to.mu.Unlock()
-	if d.over || d.cancel != nil {
+	if d.ended || d.cancel != nil {
 		return errReplaced
 	}
 	d.cancel = cancel
 	return nil
 }
 
-// up tells that the peer answers.
+// up records that the peer has responded.
 func (d *dialedLink) up() {
 	p, l := d.to, d.to.link
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !d.over {
+	if !d.ended {
 		d.upSince = l.now()
-		l.tellReceiver(reached{p.node, true})
-		l.refusals.linked(d.name())
+		l.notifyReceiver(reached{p.node, true})
+		l.peerLog.linked(d.name())
 	}
 }
 
-// name is what the log calls the other end.
+// name describes the peer for the log.
 func (d *dialedLink) name() string { return fmt.Sprintf("node %v at %s", d.to.node, d.address) }
 
-// end drops what waits, and has the next frame begin anew after a pause. Only the first call counts.
+// end drops the queued frames. After a backoff, the next frame starts a new attempt. Only the first
+// call has an effect.
 func (d *dialedLink) end(err error) {
 	p, l := d.to, d.to.link
 	p.mu.Lock()
-	if d.over {
+	if d.ended {
 		p.mu.Unlock()
 		return
 	}
-	d.over = true
-	if d.trouble != nil {
-		err = d.trouble
+	d.ended = true
+	if d.connectErr != nil {
+		err = d.connectErr
 	}
 	d.waiting, d.bytes = nil, 0
 	now := l.now()
-	if !d.upSince.IsZero() && now.Sub(d.upSince) > retryMost {
+	if !d.upSince.IsZero() && now.Sub(d.upSince) > maxBackoff {
 		p.failures = 0
 	}
-	p.retry = now.Add(min(retryLeast<<min(p.failures, 10), retryMost))
+	p.retry = now.Add(min(minBackoff<<min(p.failures, 10), maxBackoff))
 	p.failures++
 	p.dialed = nil
 	cancel := d.cancel
-	l.tellReceiver(reached{p.node, false})
+	l.notifyReceiver(reached{p.node, false})
 	p.mu.Unlock()
 
 	if cancel != nil {
@@ -129,9 +130,9 @@ func (d *dialedLink) end(err error) {
 	l.dialed.Delete(d.key)
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
 	case !left:
-		l.refusals.tell("cannot connect to peer", d.name(), err)
+		l.peerLog.warn("cannot connect to peer", d.name(), err)
 	case !d.upSince.IsZero():
-		l.refusals.left(d.name())
+		l.peerLog.left(d.name())
 	}
 	l.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: d.key})
 }

@@ -196,20 +196,20 @@ func TestHellosRefused(t *testing.T) {
 // TestOlderLifeRefused meets a node, then older starts of it, on both sides of a link.
 func TestOlderLifeRefused(t *testing.T) {
 	p := newPair(t)
-	life := guest
-	life.Incarnation = 3
-	s := dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(life))
+	instance := guest
+	instance.Incarnation = 3
+	s := dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))
 	if err := s.Send(connectRequest()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	life.Incarnation = 2
-	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(life))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
+	instance.Incarnation = 2
+	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
 		t.Errorf("start 2 ends with %v", err)
 	}
-	p.open(t, guest.Node, func(o *Options) { o.Identity = life }) // now the broker dials it
+	p.open(t, guest.Node, func(o *Options) { o.Identity = instance }) // now the broker dials it
 	p.a.Send(guest.Node, []byte("hello?"))
 	p.a.log.says(t, "cannot connect to peer", "copied directory", "incarnation 2, but incarnation 3")
 	p.undisturbed(t)
@@ -225,19 +225,19 @@ func TestLivesBeforeTheStart(t *testing.T) {
 		o.Remember = func(i Identity) { met = append(met, i) }
 	})
 	disowned := make(chan error, 100)
-	life := func(incarnation uint64) func(*Options) {
+	instance := func(incarnation uint64) func(*Options) {
 		return func(o *Options) {
 			o.Identity.Incarnation = incarnation
 			o.Disowned = func(err error) { disowned <- err }
 		}
 	}
-	backup := w.open(t, 2, life(6))
+	backup := w.open(t, 2, instance(6))
 	backup.fails(t, 1)
 	if err := <-disowned; !strings.Contains(err.Error(), "incarnation 6, but incarnation 7") {
 		t.Error(err)
 	}
 	backup.Close()
-	p := &pair{town: w, a: a, b: w.open(t, 2, life(8))}
+	p := &pair{town: w, a: a, b: w.open(t, 2, instance(8))}
 	p.undisturbed(t)
 	a.known.mu.Lock()
 	defer a.known.mu.Unlock()
@@ -268,9 +268,9 @@ func TestNotTheStartThatGossipShows(t *testing.T) {
 			return nil
 		}
 	})
-	life := guest
-	life.Incarnation++
-	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(life))); status.Code(err) != codes.PermissionDenied {
+	instance := guest
+	instance.Incarnation++
+	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("the later start ends with %v", err)
 	}
 	p.a.log.says(t, "not this start", "its earlier start lives")
@@ -476,7 +476,7 @@ func TestPlainStaysHere(t *testing.T) {
 func TestCrowd(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	var crowd []net.Conn
-	for range mostHandshakes + 20 {
+	for range maxHandshakes + 20 {
 		conn, err := net.Dial("tcp", p.a.Addr())
 		if err != nil {
 			t.Fatal(err)

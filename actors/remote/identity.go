@@ -8,19 +8,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// Identity is which broker this is, in which of its lives.
+// Identity identifies one start of a broker.
 type Identity struct {
 	Cluster id.Cluster
 	Node    id.Node
-	// Incarnation counts the node's starts, from 1, durably before its first message.
+	// Incarnation counts the node's starts, from 1. It is durable before the first message.
 	Incarnation uint64
-	// Nonce is drawn anew at each start: it tells one life from another that claims the same incarnation.
+	// Nonce is random for each start. It distinguishes two instances that claim the same
+	// incarnation.
 	Nonce uint64
-	// Epoch is that of the cluster. A catalog that lost its majority goes on in a later one, and brokers of two never talk.
+	// Epoch is the cluster's epoch. A catalog that lost its majority continues in a later epoch,
+	// and brokers of different epochs never communicate.
 	Epoch id.Epoch
 }
 
-// What a handshake is refused for.
+// Reasons for rejecting a handshake.
 var (
 	errHandshake = errors.New("invalid peer handshake")
 	errVersion   = errors.New("incompatible version")
@@ -29,16 +31,17 @@ var (
 	errTwin      = errors.New("stale or duplicate broker incarnation")
 )
 
-// A hello is what both sides of a link say first, as metadata of its stream, big endian:
+// A hello is the first thing that each side of a link sends, as stream metadata. Big endian:
 //
 //	 0       4         5          8         16     24            32      40      48
 //	+-------+---------+----------+---------+------+-------------+-------+-------+
 //	| magic | version | zero × 3 | cluster | node | incarnation | nonce | epoch |
 //	+-------+---------+----------+---------+------+-------------+-------+-------+
 //
-// magic is F5 'T' 'R' 'L'. Magic and version keep their places in every future version, so that a newer broker is told from
-// a stranger. Version 1 has no epoch, which is 0 then, and is said wherever it is: only a recovered cluster is closed to brokers
-// that know nothing else.
+// magic is F5 'T' 'R' 'L'. The magic and the version keep their positions in all future versions,
+// so that a newer broker is not mistaken for another program. Version 1 has no epoch. It is used
+// while the epoch is 0, so that brokers that know only version 1 are locked out only after a
+// catalog recovery.
 const (
 	helloVersion      = 1
 	helloVersionEpoch = 2
@@ -67,7 +70,8 @@ func appendHello(dst []byte, i Identity) []byte {
 	return dst
 }
 
-// parseHello reads a hello. It returns errHandshake for what is none and errVersion for one of another version.
+// parseHello decodes a hello. It returns errHandshake if b is malformed, and errVersion for an
+// unknown version.
 func parseHello(b []byte) (Identity, error) {
 	be := binary.BigEndian
 	if len(b) <= 4 || [4]byte(b) != helloMagic {
@@ -95,12 +99,12 @@ func parseHello(b []byte) (Identity, error) {
 			return Identity{}, fmt.Errorf("the peer's handshake has no catalog epoch: %w", errHandshake)
 		}
 	}
-	if !i.whole() {
+	if !i.complete() {
 		return Identity{}, fmt.Errorf("the peer's handshake lacks its cluster id, broker id or incarnation: %w",
 			errHandshake)
 	}
 	return i, nil
 }
 
-// whole tells whether nothing is missing. Any nonce is one.
-func (i Identity) whole() bool { return i.Cluster != 0 && i.Node != 0 && i.Incarnation != 0 }
+// complete reports whether all required fields are set. Any nonce is valid.
+func (i Identity) complete() bool { return i.Cluster != 0 && i.Node != 0 && i.Incarnation != 0 }

@@ -69,7 +69,7 @@ func FuzzGuard(f *testing.F) {
 		}
 		g := guard{connected: true}
 		if err := g.pass(m); err != nil {
-			if !errors.Is(err, errForeign) {
+			if !errors.Is(err, errNotPermitted) {
 				t.Fatal(err)
 			}
 			return
@@ -89,7 +89,7 @@ func FuzzGuard(f *testing.F) {
 
 // TestAcquaintances tells lives of nodes apart.
 func TestAcquaintances(t *testing.T) {
-	k := &knownPeers{self: Identity{Cluster: 1, Node: 1, Incarnation: 1, Epoch: 7}, remember: func(Identity) {}, met: map[id.Node]Identity{}}
+	k := &knownPeers{self: Identity{Cluster: 1, Node: 1, Incarnation: 1, Epoch: 7}, remember: func(Identity) {}, lastSeen: map[id.Node]Identity{}}
 	for i, c := range []struct {
 		says Identity
 		want error
@@ -103,7 +103,7 @@ func TestAcquaintances(t *testing.T) {
 		{Identity{2, 2, 7, 10, 7}, errCluster},
 		{Identity{1, 1, 2, 0, 7}, errTwin},
 		{Identity{1, 1, 1, 9, 7}, errTwin},
-		{Identity{1, 1, 1, 0, 7}, errMet}, // itself
+		{Identity{1, 1, 1, 0, 7}, errWrongBroker}, // itself
 		{Identity{1, 3, 1, 0, 7}, nil},
 		{Identity{1, 2, 6, 12, 7}, nil},
 		{Identity{1, 2, 7, 13, 6}, errEpoch},
@@ -114,11 +114,11 @@ func TestAcquaintances(t *testing.T) {
 			t.Errorf("%d: %+v: %v, want %v", i, c.says, err, c.want)
 		}
 	}
-	for n := range id.Node(mostKnownPeers) {
+	for n := range id.Node(maxKnownPeers) {
 		_ = k.admit(Identity{1, n + 10, 1, 0, 7}) // the last two are too many
 	}
-	if err := k.admit(Identity{1, 1 << 40, 1, 0, 7}); !errors.Is(err, errCrowd) || len(k.met) != mostKnownPeers {
-		t.Errorf("%v, with %d remembered", err, len(k.met))
+	if err := k.admit(Identity{1, 1 << 40, 1, 0, 7}); !errors.Is(err, errLimit) || len(k.lastSeen) != maxKnownPeers {
+		t.Errorf("%v, with %d remembered", err, len(k.lastSeen))
 	}
 }
 
@@ -188,7 +188,7 @@ func TestExpired(t *testing.T) {
 		fine bool
 	}{{0, true}, {-validBefore - time.Minute, false}, {validAfter - time.Minute, true}, {validAfter + time.Minute, false}} {
 		now = begun.Add(c.at)
-		if err := k.verify([]*x509.Certificate{own.Leaf}, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errStranger) {
+		if err := k.verify([]*x509.Certificate{own.Leaf}, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errUntrusted) {
 			t.Errorf("after %v: %v", c.at, err)
 		}
 	}
@@ -198,24 +198,24 @@ func TestExpired(t *testing.T) {
 func TestRefusalsAreToldOnce(t *testing.T) {
 	log := newMemory()
 	now := time.Now()
-	r := &refusals{log: slog.New(log), now: func() time.Time { return now }, throttles: map[logKey]*logThrottle{}}
+	r := &peerLog{log: slog.New(log), now: func() time.Time { return now }, throttles: map[logKey]*logThrottle{}}
 	lines := func() int { return strings.Count(log.String(), "level=WARN") }
 	for range 1000 {
-		r.tell("refused", "a", errTwin)
-		r.tell("refused", "a", errCluster)
-		r.tell("refused", "b", errTwin)
-		r.tell("refused", "b", errReplaced)
+		r.warn("refused", "a", errTwin)
+		r.warn("refused", "a", errCluster)
+		r.warn("refused", "b", errTwin)
+		r.warn("refused", "b", errReplaced)
 	}
 	if n := lines(); n != 3 {
 		t.Errorf("%d lines, want 3:\n%s", n, log)
 	}
-	now = now.Add(complainEvery)
-	r.tell("refused", "a", errTwin)
+	now = now.Add(logInterval)
+	r.warn("refused", "a", errTwin)
 	log.says(t, "times=1000", "copied directory", "next=")
-	for i := range 10 * mostComplaints {
-		r.tell("refused", fmt.Sprint(i), errHandshake)
+	for i := range 10 * maxThrottles {
+		r.warn("refused", fmt.Sprint(i), errHandshake)
 	}
-	if len(r.throttles) > mostComplaints+len(nextSteps) {
+	if len(r.throttles) > maxThrottles+len(nextSteps) {
 		t.Errorf("%d causes and peers are remembered", len(r.throttles))
 	}
 	for _, s := range nextSteps {
@@ -228,10 +228,10 @@ func TestRefusalsAreToldOnce(t *testing.T) {
 // TestWarningsAreTakenBack logs the first link after a warning, and others as rarely as warnings.
 func TestWarningsAreTakenBack(t *testing.T) {
 	log := newMemory()
-	r := &refusals{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
+	r := &peerLog{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
 	for _, warned := range []bool{false, true, true} { // the last warning is not told any more
 		if warned {
-			r.tell("cannot connect to peer", "a", errBroken)
+			r.warn("cannot connect to peer", "a", errBroken)
 		}
 		r.linked("a")
 		r.linked("a")
@@ -291,11 +291,11 @@ func TestReview(t *testing.T) {
 		if err := c.change(); err != nil {
 			t.Fatal(err)
 		}
-		if err := k.review(conn, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errStranger) {
+		if err := k.closeUntrusted(conn, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errUntrusted) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
-	if err := k.verify(conn.chain, x509.ExtKeyUsageClientAuth, ""); !errors.Is(err, errStranger) {
+	if err := k.verify(conn.chain, x509.ExtKeyUsageClientAuth, ""); !errors.Is(err, errUntrusted) {
 		t.Errorf("a new link by an expired certificate: %v", err)
 	}
 }
@@ -303,7 +303,7 @@ func TestReview(t *testing.T) {
 // TestReturnIsTold: the log says that a broker is back, however soon after it has left.
 func TestReturnIsTold(t *testing.T) {
 	log := newMemory()
-	r := &refusals{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
+	r := &peerLog{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
 	r.linked("b")
 	r.linked("b")
 	r.left("b")

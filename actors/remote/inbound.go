@@ -14,24 +14,25 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// receiveMethod is the one call that links answer.
+// receiveMethod is the only gRPC method that links serve.
 const receiveMethod = "/remote.Remoting/Receive"
 
-// helloKey is the metadata that carries a hello; gRPC wants the ending for bytes.
+// helloKey is the metadata key of a hello. gRPC requires the suffix -bin for binary values.
 const helloKey = "troupe-link-bin"
 
-// meantKey is the metadata by which a dialer says which node it means. It comes with a broker's address, which may have become
-// another's: without a word, the stream of the mistake would replace the one by which the same dialer does mean that other.
-const meantKey = "troupe-link-meant"
+// targetKey is the metadata key for the node that a dialer means to reach. That node's address may
+// belong to another broker by now. Without this check, the misdirected stream would replace the
+// dialer's real stream to that other broker.
+const targetKey = "troupe-link-meant"
 
-// inbound is a stream on which a peer sends frames. It stands between gRPC and the library: what it returns from RecvMsg is
-// all that the library ever sees.
+// inbound is a stream on which a peer sends frames. It sits between gRPC and the library, which
+// sees only what RecvMsg returns.
 type inbound struct {
 	grpc.ServerStream
 	link  *Link
 	conn  *secureConn
 	peer  Identity
-	name  *actor.PID // that its frames come from, on this stream alone
+	name  *actor.PID // the sender of its frames; unique to this stream
 	guard guard
 
 	// The last message, and how many of its frames the receiver has taken. The receiver takes all of
@@ -40,51 +41,51 @@ type inbound struct {
 	taken int
 }
 
-// refuseCall refuses every call that is no stream.
-func (l *Link) refuseCall(ctx context.Context, _ any, info *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {
-	return nil, l.refuse(ctx, fmt.Errorf("call %s: %w", info.FullMethod, errForeign))
+// rejectCall rejects every unary call.
+func (l *Link) rejectCall(ctx context.Context, _ any, info *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {
+	return nil, l.reject(ctx, fmt.Errorf("call %s: %w", info.FullMethod, errNotPermitted))
 }
 
-// serveStream takes a peer's stream, from its hello to its end.
+// serveStream serves a peer's stream, from its hello to its end.
 func (l *Link) serveStream(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
 	if info.FullMethod != receiveMethod {
-		return l.refuse(s.Context(), fmt.Errorf("call %s: %w", info.FullMethod, errForeign))
+		return l.reject(s.Context(), fmt.Errorf("call %s: %w", info.FullMethod, errNotPermitted))
 	}
-	in, err := l.welcome(s)
+	in, err := l.acceptStream(s)
 	if err != nil {
-		return l.refuse(s.Context(), err)
+		return l.reject(s.Context(), err)
 	}
 	l.renew(in.peer)
-	l.tellReceiver(arrived{in})
-	defer l.tellReceiver(departed{in})
+	l.notifyReceiver(arrived{in})
+	defer l.notifyReceiver(departed{in})
 	defer func() {
-		// The guard should leave the library nothing to stumble over; if it does, only this stream ends.
+		// The guard should prevent any panic in the library. If one happens, only this stream ends.
 		if r := recover(); r != nil {
-			err = l.refuse(s.Context(), fmt.Errorf("%v: %w", r, errForeign))
+			err = l.reject(s.Context(), fmt.Errorf("%v: %w", r, errNotPermitted))
 		}
 	}()
 	return handler(srv, in)
 }
 
-// refuse logs why a peer is not served, and says it to the peer.
-func (l *Link) refuse(ctx context.Context, err error) error {
+// reject logs why a peer is rejected, and returns the status to send to it.
+func (l *Link) reject(ctx context.Context, err error) error {
 	from := "unknown"
 	if p, ok := grpcpeer.FromContext(ctx); ok {
 		from = hostOf(p.Addr)
 	}
-	l.refusals.tell("peer rejected", from, err)
+	l.peerLog.warn("peer rejected", from, err)
 	if errors.Is(err, errTwin) {
 		return status.Error(twinCode, err.Error())
 	}
 	return status.Error(codes.PermissionDenied, err.Error())
 }
 
-// twinCode is how a peer is told that it is refused for errTwin: it can do something about that.
+// twinCode is the status code for errTwin. It is distinct because the peer can act on it.
 const twinCode = codes.AlreadyExists
 
-// welcome shakes hands with a peer that dialed.
-func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
-	given, _ := metadata.FromIncomingContext(s.Context())
+// acceptStream performs the handshake with a peer that has dialed.
+func (l *Link) acceptStream(s grpc.ServerStream) (*inbound, error) {
+	md, _ := metadata.FromIncomingContext(s.Context())
 	p, known := grpcpeer.FromContext(s.Context())
 	if !known {
 		return nil, errHandshake
@@ -93,16 +94,16 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 	if !known {
 		return nil, errHandshake
 	}
-	i, err := l.recognise(given, conn)
+	i, err := l.authenticate(md, conn)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.SendHeader(metadata.Pairs(helloKey, string(appendHello(nil, l.options.Identity)))); err != nil {
 		return nil, fmt.Errorf("%w: %w", errBroken, err)
 	}
-	if meant := given.Get(meantKey); len(meant) > 0 && meant[0] != l.options.Identity.Node.String() {
+	if target := md.Get(targetKey); len(target) > 0 && target[0] != l.options.Identity.Node.String() {
 		return nil, fmt.Errorf("broker %v meant to connect to broker %q, but reached this broker instead: %w",
-			i.Node, meant[0], errMet) // the hello reports this to the peer
+			i.Node, target[0], errWrongBroker) // the hello reports this to the peer
 	}
 	name := l.system.NewLocalPID(fmt.Sprintf("%v/%d", i.Node, l.numbers.Add(1)))
 	return &inbound{
@@ -110,9 +111,10 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 	}, nil
 }
 
-// recognise reads the hello of a peer, on whichever side it is, and holds it against its certificate and what is known of it.
-func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
-	values := given.Get(helloKey)
+// authenticate decodes a peer's hello, on either side of a link, and checks it against the peer's
+// certificate and what is known about the node.
+func (l *Link) authenticate(md metadata.MD, c *secureConn) (Identity, error) {
+	values := md.Get(helloKey)
 	if len(values) != 1 {
 		return Identity{}, fmt.Errorf("the peer sent no handshake message: %w", errHandshake)
 	}
@@ -120,7 +122,7 @@ func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	if err := c.vouch(i); err != nil {
+	if err := c.checkIdentity(i); err != nil {
 		return Identity{}, err
 	}
 	if err := l.options.CheckStart(i.Node, i.Incarnation, i.Nonce); err != nil {
@@ -132,22 +134,22 @@ func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 	return i, l.known.admit(i)
 }
 
-// RecvMsg implements grpc.ServerStream: it returns the next message that may pass.
+// RecvMsg implements grpc.ServerStream. It returns the next message, if the guard accepts it.
 func (in *inbound) RecvMsg(m any) error {
 	message, ok := m.(*remote.RemoteMessage)
 	if !ok {
-		return in.link.refuse(in.Context(), fmt.Errorf("a %T: %w", m, errForeign))
+		return in.link.reject(in.Context(), fmt.Errorf("a %T: %w", m, errNotPermitted))
 	}
 	clear(in.last.frames)
 	in.last, in.taken = incomingMessage{message: message, frames: in.last.frames[:0]}, 0
 	if err := in.ServerStream.RecvMsg(&in.last); err != nil {
 		if status.Code(err) == codes.ResourceExhausted {
-			return in.link.refuse(in.Context(), fmt.Errorf("%w: %w", errForeign, err))
+			return in.link.reject(in.Context(), fmt.Errorf("%w: %w", errNotPermitted, err))
 		}
 		return err
 	}
 	if err := in.guard.pass(message); err != nil {
-		return in.link.refuse(in.Context(), err)
+		return in.link.reject(in.Context(), err)
 	}
 	return nil
 }
@@ -161,5 +163,6 @@ func (in *inbound) frame(value []byte) []byte {
 	return in.last.frames[in.taken-1]
 }
 
-// cut ends the stream: one connection carries one. Not at once: closing may wait for the network.
-func (in *inbound) cut() { go in.conn.conn.Close() }
+// abort ends the stream by closing its connection, which carries no other. It does so
+// asynchronously, because closing may block on the network.
+func (in *inbound) abort() { go in.conn.conn.Close() }

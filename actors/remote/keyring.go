@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// errStranger is why a certificate is refused.
-var errStranger = errors.New("peer authentication failed")
+// errUntrusted means that a certificate was rejected.
+var errUntrusted = errors.New("peer authentication failed")
 
-// keyring holds what this broker shows to peers and whom it believes. Without secrets and certificates it is empty, and
-// links are plain.
+// keyring holds this broker's certificate and the CAs that it trusts. Without secrets or
+// certificates it is empty, and links are unencrypted.
 type keyring struct {
 	self Identity
 	now  func() time.Time
@@ -21,18 +21,18 @@ type keyring struct {
 	mu          sync.Mutex
 	authorities []authority // the first signs; empty with an operator's own certificates
 	own         *tls.Certificate
-	renew       time.Time // when own is minted anew; only with authorities
+	renew       time.Time // when to mint a new own; only with authorities
 	roots       *x509.CertPool
 }
 
-// secured tells whether links are encrypted. It does not change.
+// secured reports whether links are encrypted. The result never changes.
 func (k *keyring) secured() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.roots != nil
 }
 
-// setSecrets takes secrets in place of what there was, and mints a certificate under the first.
+// setSecrets replaces the secrets, and mints a certificate under the first.
 func (k *keyring) setSecrets(secrets []Secret) error {
 	if len(secrets) == 0 {
 		return fmt.Errorf("at least one cluster secret is required: %w", ErrSecret)
@@ -61,7 +61,7 @@ func (k *keyring) setSecrets(secrets []Secret) error {
 	return nil
 }
 
-// setCertificates takes an operator's certificates in place of what there was.
+// setCertificates replaces the operator's certificates.
 func (k *keyring) setCertificates(c Certificates) error {
 	if len(c.Own.Certificate) == 0 || c.Own.PrivateKey == nil || c.Roots == nil {
 		return fmt.Errorf("a certificate, a key and CA certificates are required: %w", ErrCertificates)
@@ -72,8 +72,8 @@ func (k *keyring) setCertificates(c Certificates) error {
 	return nil
 }
 
-// certificate returns what to show to a peer. It mints a new one when the last has its time behind it: a broker may run
-// for years, and every link begins here.
+// certificate returns the certificate to present to a peer. A broker may run for years, so it mints
+// a new one when renewal is due. Every handshake calls it.
 func (k *keyring) certificate() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -87,39 +87,42 @@ func (k *keyring) certificate() (*tls.Certificate, error) {
 	return k.own, nil
 }
 
-// verify returns errStranger unless an authority of the ring signed the chain for this use, and the chain is in its time. host is what
-// was dialed; it is compared only where the certificate does not name a node.
+// verify returns errUntrusted unless a trusted CA signed the chain for this use, and the chain is
+// currently valid. host is the dialed host, which is checked only if the certificate does not name
+// a node.
 func (k *keyring) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, host string) error {
 	return k.verifyAt(k.now(), chain, use, host)
 }
 
-// review returns errStranger where no authority of the ring has signed the certificate that a link began with. A link outlives its
-// certificate: that was in its time when it was shown.
-func (k *keyring) review(c *secureConn, use x509.ExtKeyUsage, host string) error {
+// reverify returns errUntrusted if the certificate that a link began with is no longer signed by a
+// trusted CA. It ignores expiry, because a link may outlive a certificate that was valid when it
+// was presented.
+func (k *keyring) closeUntrusted(c *secureConn, use x509.ExtKeyUsage, host string) error {
 	if len(c.chain) == 0 || k.verifyAt(c.began, c.chain, use, host) == nil {
 		return nil
 	}
-	// The authority's own certificate may have been renewed, and be younger than the link: then it is the one that counts now.
+	// The CA's certificate may have been renewed after the link began. Verify against it at the
+	// current time, ignoring the dates of the peer's chain.
 	now := k.now()
-	lasting := make([]*x509.Certificate, len(c.chain))
+	undated := make([]*x509.Certificate, len(c.chain))
 	for i, c := range c.chain {
 		copied := *c
 		copied.NotBefore, copied.NotAfter = now, now
-		lasting[i] = &copied
+		undated[i] = &copied
 	}
-	return k.verifyAt(now, lasting, use, host)
+	return k.verifyAt(now, undated, use, host)
 }
 
 func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.ExtKeyUsage, host string) error {
 	if len(chain) == 0 {
-		return fmt.Errorf("the peer presented no certificate: %w", errStranger)
+		return fmt.Errorf("the peer presented no certificate: %w", errUntrusted)
 	}
 	k.mu.Lock()
 	roots, minted := k.roots, len(k.authorities) > 0
 	k.mu.Unlock()
 	_, _, named := namedBy(chain[0])
 	if minted && !named {
-		return fmt.Errorf("the peer's certificate has no broker id: %w", errStranger)
+		return fmt.Errorf("the peer's certificate has no broker id: %w", errUntrusted)
 	}
 	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}}
 	if !named {
@@ -129,15 +132,15 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 		options.Intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(options); err != nil {
-		return fmt.Errorf("the peer's certificate is not trusted: %w: %w", errStranger, err)
+		return fmt.Errorf("the peer's certificate is not trusted: %w: %w", errUntrusted, err)
 	}
 	return nil
 }
 
-// serverTLS is how this broker answers.
+// serverTLS returns the configuration for accepting connections.
 func (k *keyring) serverTLS() *tls.Config {
 	c := k.baseTLS()
-	c.ClientAuth = tls.RequireAnyClientCert // verified by VerifyConnection, against the secrets of that moment
+	c.ClientAuth = tls.RequireAnyClientCert // VerifyConnection checks it against the current secrets
 	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.certificate() }
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		return k.verify(s.PeerCertificates, x509.ExtKeyUsageClientAuth, "")
@@ -145,7 +148,7 @@ func (k *keyring) serverTLS() *tls.Config {
 	return c
 }
 
-// clientTLS is how this broker dials a host.
+// clientTLS returns the configuration for dialing a host.
 func (k *keyring) clientTLS(host string) *tls.Config {
 	c := k.baseTLS()
 	c.InsecureSkipVerify = true // verified by VerifyConnection: a certificate names a node, not a host
@@ -156,7 +159,8 @@ func (k *keyring) clientTLS(host string) *tls.Config {
 	return c
 }
 
-// baseTLS has no session tickets: a resumed session would outlive the secret that it began under.
+// baseTLS disables session tickets, because a resumed session would outlive the secret that it
+// began under.
 func (k *keyring) baseTLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: k.now}
 }

@@ -7,28 +7,31 @@ import (
 	"troupe/partitions/id"
 )
 
-// mostKnownPeers bounds the nodes that are remembered: without TLS, whoever reaches the port invents nodes.
-const mostKnownPeers = 4096
+// maxKnownPeers limits the remembered nodes. Without TLS, any process that reaches the port can
+// invent nodes.
+const maxKnownPeers = 4096
 
-// knownPeers remembers in which life each node was met last, on either side of a link, also before this broker's own start.
+// knownPeers remembers the last seen instance of each node, on either side of a link, including
+// those from before this broker started.
 //
-// Invariant: the life of a node that is remembered never goes back, and has one nonce.
+// Invariant: a node's remembered incarnation never decreases, and has one nonce.
 type knownPeers struct {
 	self     Identity
-	remember func(Identity) // makes a life durable
+	remember func(Identity) // makes an instance durable
 
-	mu  sync.Mutex
-	met map[id.Node]Identity
+	mu       sync.Mutex
+	lastSeen map[id.Node]Identity
 }
 
-// admit checks what a peer says of itself, and remembers it. It returns errCluster, errEpoch, errTwin or errMet.
+// admit checks a peer's identity and remembers it. It returns errCluster, errEpoch, errTwin,
+// errWrongBroker or errLimit.
 func (k *knownPeers) admit(i Identity) error {
 	if i.Cluster != k.self.Cluster {
 		return fmt.Errorf("broker %v belongs to cluster %v, but this broker belongs to cluster %v: %w",
 			i.Node, i.Cluster, k.self.Cluster, errCluster)
 	}
-	if i == k.self { // it still looks for an earlier broker at an address that is its own by now
-		return fmt.Errorf("this broker connected to itself: %w", errMet)
+	if i == k.self { // it dialed an earlier broker's address that is now its own
+		return fmt.Errorf("this broker connected to itself: %w", errWrongBroker)
 	}
 	if i.Node == k.self.Node {
 		return fmt.Errorf("the peer has the same id as this broker, %v: %w", i.Node, errTwin)
@@ -39,11 +42,11 @@ func (k *knownPeers) admit(i Identity) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	last, known := k.met[i.Node]
+	last, known := k.lastSeen[i.Node]
 	switch {
-	case !known && len(k.met) >= mostKnownPeers:
+	case !known && len(k.lastSeen) >= maxKnownPeers:
 		return fmt.Errorf("cannot accept broker %v: the limit of %d known peers is reached: %w",
-			i.Node, mostKnownPeers, errCrowd)
+			i.Node, maxKnownPeers, errLimit)
 	case known && i.Incarnation < last.Incarnation:
 		return fmt.Errorf("broker %v connected as incarnation %d, but incarnation %d is newer and was already seen: %w",
 			i.Node, i.Incarnation, last.Incarnation, errTwin)
@@ -51,8 +54,8 @@ func (k *knownPeers) admit(i Identity) error {
 		return fmt.Errorf("two brokers have the id %v and incarnation %d: %w", i.Node, i.Incarnation, errTwin)
 	}
 	if i != last {
-		k.remember(i) // before anything of this life is believed
-		k.met[i.Node] = i
+		k.remember(i) // before anything from this instance is accepted
+		k.lastSeen[i.Node] = i
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 )
 
-// libraryLog lets the library speak at debug level alone: everything it has trouble with ends a stream, which is logged with the
-// peer's name and the next step.
+// libraryLog demotes the library's log to debug level. Each of its problems ends a stream, which
+// this package logs with the peer's name and a remedy.
 func libraryLog(log *slog.Logger) *slog.Logger {
 	return slog.New(libraryHandler{log.With("library", "protoactor").Handler()})
 }

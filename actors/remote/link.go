@@ -22,20 +22,21 @@ type Link struct {
 	keys      *keyring
 	transport *transport
 	known     *knownPeers
-	refusals  *refusals
-	system    *actor.ActorSystem // of its own: nothing but the receiver can be named from outside
+	peerLog   *peerLog
+	system    *actor.ActorSystem // private, so that a peer can address nothing but the receiver
 	remote    *remote.Remote
 	receiver  *actor.PID
 	ended     chan struct{}
 	numbers   atomic.Uint64 // of streams and dialed links
 	dialed    sync.Map      // key to *dialedLink, until they end
 
-	mu     sync.RWMutex // held for reading while a frame is handed over
+	mu     sync.RWMutex // held for reading while a frame is queued
 	closed bool
 	peers  map[id.Node]*peer
 }
 
-// Open listens for other brokers. It returns ErrOptions, ErrUnsecured, or why the port cannot be had.
+// Open starts listening for other brokers. It returns ErrOptions, ErrUnsecured, or an error from
+// binding the port.
 func Open(o Options) (*Link, error) {
 	host, port, err := o.complete()
 	if err != nil {
@@ -43,26 +44,26 @@ func Open(o Options) (*Link, error) {
 	}
 	l := &Link{
 		options: o, log: o.Log, now: o.Now, keys: &keyring{self: o.Identity, now: o.Now},
-		known:    &knownPeers{self: o.Identity, remember: o.Remember, met: map[id.Node]Identity{}},
-		refusals: &refusals{log: o.Log, now: o.Now, throttles: map[logKey]*logThrottle{}},
-		ended:    make(chan struct{}),
-		peers:    map[id.Node]*peer{},
+		known:   &knownPeers{self: o.Identity, remember: o.Remember, lastSeen: map[id.Node]Identity{}},
+		peerLog: &peerLog{log: o.Log, now: o.Now, throttles: map[logKey]*logThrottle{}},
+		ended:   make(chan struct{}),
+		peers:   map[id.Node]*peer{},
 	}
 	for _, i := range o.Met {
-		l.known.met[i.Node] = i
+		l.known.lastSeen[i.Node] = i
 	}
 	l.transport = &transport{
-		keys: l.keys, refusals: l.refusals, host: l.hostDialed, failed: l.connectionFailed,
-		answering: make(chan struct{}), handshakes: map[string]int{}, open: map[*secureConn]struct{}{},
+		keys: l.keys, peerLog: l.peerLog, host: l.hostDialed, failed: l.connectionFailed,
+		accepting: make(chan struct{}), handshakes: map[string]int{}, open: map[*secureConn]struct{}{},
 	}
-	if err := l.takeKeys(); err != nil {
+	if err := l.loadKeys(); err != nil {
 		return nil, err
 	}
 	l.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return libraryLog(o.Log) }))
 	if err := l.start(host, port); err != nil {
 		return nil, err
 	}
-	if err := l.answers(); err != nil {
+	if err := l.awaitListener(); err != nil {
 		l.Close()
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func Open(o Options) (*Link, error) {
 	return l, nil
 }
 
-func (l *Link) takeKeys() error {
+func (l *Link) loadKeys() error {
 	switch {
 	case l.options.Certificates != nil:
 		return l.keys.setCertificates(*l.options.Certificates)
@@ -80,7 +81,7 @@ func (l *Link) takeKeys() error {
 	return nil
 }
 
-// start begins to listen. The library panics where the port cannot be had.
+// start starts listening. The library panics if it cannot bind the port.
 func (l *Link) start(host string, port int) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -105,32 +106,35 @@ func (l *Link) start(host string, port int) (err error) {
 	if err != nil {
 		return err
 	}
-	l.remote.Start() // from here on peers come in
+	l.remote.Start() // peers can connect from here on
 	return nil
 }
 
-// answers waits until the port is answered. The library begins to on a goroutine of its own, and a link that is closed
-// before that would leave the port taken for a while.
-func (l *Link) answers() error {
-	conn, err := net.DialTimeout("tcp", l.Addr(), connectTime)
+// awaitListener waits until the server accepts connections. The library starts it on another
+// goroutine, and a link that is closed before then would leave the port in use for a while.
+func (l *Link) awaitListener() error {
+	conn, err := net.DialTimeout("tcp", l.Addr(), connectTimeout)
 	if err == nil {
 		defer conn.Close()
 		select {
-		case <-l.transport.answering:
+		case <-l.transport.accepting:
 			return nil
-		case <-time.After(connectTime):
-			err = errSilent
+		case <-time.After(connectTimeout):
+			err = errTimeout
 		}
 	}
 	return fmt.Errorf("remote: the peer listener at %s is not responding: %w", l.Addr(), err)
 }
 
-// Addr is the address it listens on, with the port that was chosen.
+// Addr returns the listen address, with the port that was chosen.
 func (l *Link) Addr() string { return l.system.Address() }
 
-// Send hands a frame, which nobody changes from here on, to the link to a node. It never blocks, and frames of one caller
-// arrive in their order. It returns false for a frame that was not taken: too large, no address known, no link and the next
-// attempt still to come, the peer's budget exhausted, the link closed. true promises nothing.
+// Send queues a frame for a node. The frame must not be modified afterwards. Send never blocks, and
+// the frames of one caller arrive in order.
+//
+// It returns false if the frame is too large, the node's address is unknown, the next connection
+// attempt is not due yet, the peer's budget is exhausted, or the link is closed. true does not
+// guarantee delivery.
 func (l *Link) Send(to id.Node, frame []byte) bool { return l.SendParts(to, [][]byte{frame}) }
 
 // SendParts is like Send for the frame that is the concatenation of parts. It does not copy them:
@@ -157,7 +161,7 @@ func (l *Link) SendParts(to id.Node, parts [][]byte) bool {
 	}
 	p = l.peers[to]
 	if p == nil {
-		if len(l.peers) >= mostKnownPeers {
+		if len(l.peers) >= maxKnownPeers {
 			return false
 		}
 		p = &peer{link: l, node: to}
@@ -182,19 +186,19 @@ func (l *Link) Queued(to id.Node) int {
 	return p.dialed.bytes
 }
 
-// renew tells the peer of a node, if there is one, that the node has come in.
-func (l *Link) renew(life Identity) {
+// renew is called when a node has connected to this broker. See peer.renew.
+func (l *Link) renew(instance Identity) {
 	l.mu.RLock()
-	p := l.peers[life.Node]
+	p := l.peers[instance.Node]
 	l.mu.RUnlock()
 	if p != nil {
-		p.renew(life)
+		p.renew(instance)
 	}
 }
 
-// SetSecrets takes secrets in place of the ones before: all are accepted, the first is used from the next connection on.
-// Links that began under a secret which is gone end, and begin anew. It returns ErrSecret when there are none and ErrOptions
-// where links are plain or have an operator's certificates.
+// SetSecrets replaces the secrets. All are accepted, and the first is used from the next connection
+// on. Links that began under a removed secret are closed, and reconnect. It returns ErrSecret if
+// there are no secrets, and ErrOptions if links are unencrypted or use an operator's certificates.
 func (l *Link) SetSecrets(secrets []Secret) error {
 	if !l.keys.secured() || l.options.Certificates != nil {
 		return fmt.Errorf("this broker was started without a cluster secret; restart the broker to use a secret: %w",
@@ -203,12 +207,13 @@ func (l *Link) SetSecrets(secrets []Secret) error {
 	if err := l.keys.setSecrets(secrets); err != nil {
 		return err
 	}
-	l.review()
+	l.closeUntrusted()
 	return nil
 }
 
-// SetCertificates takes an operator's certificates in place of the ones before, for the next connections. Links whose
-// authority is gone end, and begin anew. It returns ErrCertificates, or ErrOptions where there were none before.
+// SetCertificates replaces the operator's certificates, for new connections. Links whose CA was
+// removed are closed, and reconnect. It returns ErrCertificates, or ErrOptions if the Link was
+// opened without certificates.
 func (l *Link) SetCertificates(c Certificates) error {
 	if l.options.Certificates == nil {
 		return fmt.Errorf("this broker was started without certificates; restart the broker to use certificates: %w",
@@ -217,20 +222,20 @@ func (l *Link) SetCertificates(c Certificates) error {
 	if err := l.keys.setCertificates(c); err != nil {
 		return err
 	}
-	l.review()
+	l.closeUntrusted()
 	return nil
 }
 
-func (l *Link) tellReceiver(m any) { l.system.Root.Send(l.receiver, m) }
+func (l *Link) notifyReceiver(m any) { l.system.Root.Send(l.receiver, m) }
 
-// Close ends all links, and returns when the port is free and Receive is called no more. It must not be called from Receive
-// or Reachable.
+// Close ends all links, and returns once the port is free and Receive is no longer called. It must
+// not be called from Receive or Reachable.
 func (l *Link) Close() {
 	l.mu.Lock()
-	was := l.closed
+	wasClosed := l.closed
 	l.closed = true
 	l.mu.Unlock()
-	if was {
+	if wasClosed {
 		<-l.ended
 		return
 	}

@@ -11,62 +11,68 @@ import (
 	"troupe/partitions/id"
 )
 
-// What opening a link can fail with, beside ErrSecret, ErrCertificates and the errors of package net.
+// Errors that Open returns besides ErrSecret, ErrCertificates and those of package net.
 var (
-	// ErrOptions: the options contradict themselves or lack something.
+	// ErrOptions: the options are inconsistent or incomplete.
 	ErrOptions = errors.New("remote: invalid options")
-	// ErrUnsecured: others than this machine would reach the port, and there is nothing to tell them from brokers.
+	// ErrUnsecured: other machines could reach the port, and there is no way to authenticate
+	// brokers.
 	ErrUnsecured = errors.New("remote: a non-loopback address requires a cluster secret or certificates; " +
 		"create a secret with `troupe secret new` and pass it to every broker with --secret-file FILE")
 )
 
-// DefaultPeerBytes is PeerBytes where none are given.
+// DefaultPeerBytes is the default for Options.PeerBytes.
 const DefaultPeerBytes = 32 << 20
 
-// Options make a Link.
+// Options configure a Link.
 type Options struct {
-	Listen    string // host:port; port 0 takes a free one
+	Listen    string // host:port; port 0 picks a free one
 	Advertise string // host:port by which others reach it, for the log; empty: Listen
 	Identity  Identity
-	// Secrets are all accepted, the first is used. Certificates are an operator's own, instead. With neither, Listen must be
-	// on loopback, and links are plain.
+	// Secrets are all accepted, and the first is used. Certificates, supplied by the operator, are
+	// an alternative. With neither, Listen must be on loopback, and links are unencrypted.
 	Secrets      []Secret
 	Certificates *Certificates
-	// Address tells where a node's peer port is, from the newest View. It must not block.
+	// Address returns a node's peer address, from the newest View. It must not block.
 	Address func(id.Node) (hostport string, ok bool)
-	// Admit tells whether gossip lets a peer be this start of its node: its error keeps a copied data directory out, which claims
-	// to be a later start of a broker that lives. It must not block. nil: any start later than those met.
+	// Admit returns an error unless gossip accepts a peer as this start of its node. That keeps out
+	// a copied data directory that claims to be a later start of a live broker. It must not block.
+	// If it is nil, any start later than those already seen is accepted.
 	Admit func(Identity) error
 	// CheckStart returns an error for a peer that runs on an outdated data directory. That peer's
 	// Disowned is called. It must not block, and may be nil.
 	CheckStart func(node id.Node, incarnation, nonce uint64) error
-	// Left tells whether a node has said farewell and is not back: that there is no link to it is nobody's trouble. It must not
-	// block. nil: nobody ever has.
+	// Left reports whether a node has left gracefully and is not back. A missing link to such a
+	// node is not logged as a problem. It must not block, and may be nil.
 	Left func(id.Node) bool
-	// Met are the lives in which others were met last, before this start: older ones are refused. Remember is told each life that
-	// is met, before anything of it is believed, and makes it durable as well as it can. nil: this start's memory is all there is.
+	// Met has the last seen instance of each other node, from before this start. Older instances
+	// are rejected. Remember is called for each new instance before anything from it is accepted,
+	// and should make it durable. If it is nil, instances are remembered only in memory.
 	Met      []Identity
 	Remember func(Identity)
-	// Disowned is told that another broker refuses this one, because it has met a later start of this node, or another one of the
-	// same number. It must not block, nor close the link by itself. nil: nobody is told.
+	// Disowned is called when another broker rejects this one because it has seen a later start of
+	// this node, or another with the same incarnation. It must not block or close the link itself.
+	// It may be nil.
 	Disowned func(error)
-	// Receive is called for each frame of an authenticated peer, in the order in which that peer sent them. The frame is the
-	// receiver's to keep. It must not block: all peers' frames pass through it, one at a time.
+	// Receive is called for each frame from an authenticated peer, in the order in which that peer
+	// sent them. It may keep the frame. It must not block, because the frames of all peers pass
+	// through it one at a time.
 	Receive func(from id.Node, frame []byte)
-	// Reachable is told that this broker's link to a node has come up; or that it has ended or did not come about, and frames
-	// that were handed over may be lost. When it is the node's link to this broker that ended, it is told both in turn:
-	// answers may be lost. It is called one at a time with Receive, and must not block. nil: nobody is told.
+	// Reachable is called with true when this broker's link to a node comes up, and with false when
+	// it ends or cannot be established, in which case queued frames may be lost. If the node's link
+	// to this broker ends, responses may be lost, so it is called with false and then with true. It
+	// is never called concurrently with Receive or itself. It must not block, and may be nil.
 	Reachable func(node id.Node, up bool)
-	// PeerBytes bounds the frames that wait to be sent to one peer, each charged a little more than its bytes; 0:
-	// DefaultPeerBytes.
+	// PeerBytes limits the frames queued for one peer. Each is charged a little more than its size.
+	// The default is DefaultPeerBytes.
 	PeerBytes int
 	Log       *slog.Logger     // nil: nothing is logged
 	Now       func() time.Time // nil: the system's clock
 }
 
-// complete checks the options and puts defaults where there are none.
+// complete validates the options and fills in defaults.
 func (o *Options) complete() (host string, port int, err error) {
-	if !o.Identity.whole() || o.Address == nil || o.Receive == nil {
+	if !o.Identity.complete() || o.Address == nil || o.Receive == nil {
 		return "", 0, fmt.Errorf("cluster, node, incarnation, Address and Receive are required: %w", ErrOptions)
 	}
 	host, number, err := net.SplitHostPort(o.Listen)

@@ -33,11 +33,11 @@ func (l *Link) dial(ctx context.Context, key string) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, "tcp", d.address)
 }
 
-// connectionFailed keeps why the connection of a dialedLink did not come about.
+// connectionFailed records why a dialedLink's connection could not be established.
 func (l *Link) connectionFailed(key string, err error) {
 	if d, found := l.dialedLink(key); found {
 		d.to.mu.Lock()
-		d.trouble = err
+		d.connectErr = err
 		d.to.mu.Unlock()
 	}
 }
@@ -50,7 +50,7 @@ func (l *Link) dialedLink(key string) (*dialedLink, bool) {
 	return o.(*dialedLink), true
 }
 
-// hostDialed is the host of a dialedLink's address.
+// hostDialed returns the host of a dialedLink's address.
 func (l *Link) hostDialed(key string) string {
 	if d, found := l.dialedLink(key); found {
 		if host, _, err := net.SplitHostPort(d.address); err == nil {
@@ -60,7 +60,8 @@ func (l *Link) hostDialed(key string) string {
 	return ""
 }
 
-// openStream shakes hands with the peer of a dialedLink. It stands between the library and gRPC.
+// openStream performs the handshake with a dialedLink's peer. It is a gRPC interceptor for the
+// library's stream.
 func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
 	d, found := l.dialedLink(conn.Target())
 	if !found {
@@ -73,15 +74,15 @@ func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 		return nil, err
 	}
 	s := &outbound{dialed: d, conn: conn}
-	s.late = time.AfterFunc(connectTime, func() { s.end(errSilent) })
-	ctx = metadata.AppendToOutgoingContext(ctx, helloKey, string(appendHello(nil, l.options.Identity)), meantKey, d.to.node.String())
+	s.handshakeTimer = time.AfterFunc(connectTimeout, func() { s.end(errTimeout) })
+	ctx = metadata.AppendToOutgoingContext(ctx, helloKey, string(appendHello(nil, l.options.Identity)), targetKey, d.to.node.String())
 	stream, err := open(ctx, desc, conn, method, options...)
 	if err == nil {
 		s.ClientStream = stream
-		err = l.meet(d, stream)
+		err = l.readHello(d, stream)
 	}
 	if err != nil {
-		why := explainBroken(err)
+		why := classifyStreamError(err)
 		if errors.Is(why, errDisowned) {
 			l.options.Disowned(fmt.Errorf("broker %v: %w", d.to.node, why))
 		}
@@ -91,13 +92,13 @@ func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 	return s, nil
 }
 
-// meet reads the hello of the peer that answers, which must be the node that was meant.
-func (l *Link) meet(d *dialedLink, s grpc.ClientStream) error {
-	given, err := s.Header()
+// readHello reads the hello of the responding peer, which must be the intended node.
+func (l *Link) readHello(d *dialedLink, s grpc.ClientStream) error {
+	md, err := s.Header()
 	if err != nil {
 		return err
 	}
-	if len(given.Get(helloKey)) == 0 { // refused: the reason is where the stream ends
+	if len(md.Get(helloKey)) == 0 { // rejected: the stream's final status has the reason
 		if err := s.RecvMsg(new(remote.RemoteMessage)); err != nil {
 			return err
 		}
@@ -107,45 +108,45 @@ func (l *Link) meet(d *dialedLink, s grpc.ClientStream) error {
 	if !known {
 		return errHandshake
 	}
-	i, err := l.recognise(given, conn)
+	i, err := l.authenticate(md, conn)
 	if err != nil {
 		return err
 	}
 	if i.Node != d.to.node {
-		return fmt.Errorf("reached broker %v instead of broker %v: %w", i.Node, d.to.node, errMet)
+		return fmt.Errorf("reached broker %v instead of broker %v: %w", i.Node, d.to.node, errWrongBroker)
 	}
 	d.to.mu.Lock()
-	d.met, d.conn = i, conn
+	d.identity, d.conn = i, conn
 	d.to.mu.Unlock()
 	return nil
 }
 
-// explainBroken gives an error of gRPC a word that the log knows.
-func explainBroken(err error) error {
+// classifyStreamError wraps a gRPC error in one of the errors that nextSteps knows.
+func classifyStreamError(err error) error {
 	for _, s := range nextSteps {
 		if errors.Is(err, s.err) {
 			return err
 		}
 	}
 	switch {
-	case strings.Contains(err.Error(), "remote error: tls: "): // how TLS 1.3 tells, after the dialer's handshake has succeeded
-		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errStranger, err)
+	case strings.Contains(err.Error(), "remote error: tls: "): // TLS 1.3 reports this after the dialer's handshake has succeeded
+		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errUntrusted, err)
 	case status.Code(err) == twinCode:
 		return fmt.Errorf("%w: %s", errDisowned, status.Convert(err).Message())
 	case status.Code(err) == codes.PermissionDenied:
-		return fmt.Errorf("%w: %s", errRefused, status.Convert(err).Message())
+		return fmt.Errorf("%w: %s", errRejected, status.Convert(err).Message())
 	}
 	return fmt.Errorf("%w: %w", errBroken, err)
 }
 
-// outbound is a stream that frames leave by.
+// outbound is a stream on which this broker sends frames.
 type outbound struct {
 	grpc.ClientStream
-	dialed *dialedLink
-	conn   *grpc.ClientConn
-	late   *time.Timer   // ends a stream whose peer does not answer
-	heard  bool          // the answer came; RecvMsg has one caller
-	batch  outgoingBatch // reused; SendMsg has one caller
+	dialed         *dialedLink
+	conn           *grpc.ClientConn
+	handshakeTimer *time.Timer   // ends a stream whose peer does not respond
+	responded      bool          // RecvMsg has one caller
+	batch          outgoingBatch // reused; SendMsg has one caller
 }
 
 // SendMsg implements grpc.ClientStream. It sends a batch of placeholders as the oldest frames that
@@ -174,30 +175,31 @@ func (s *outbound) SendMsg(m any) (err error) {
 	return err
 }
 
-// RecvMsg implements grpc.ClientStream. A peer answers once; whatever it says later ends the stream.
+// RecvMsg implements grpc.ClientStream. A peer responds once, and any later message ends the
+// stream.
 func (s *outbound) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	switch {
 	case err != nil:
-		s.end(explainBroken(err))
-		return status.Error(codes.Unavailable, err.Error()) // an EOF would have the library believe that all is well
-	case s.heard:
-		return s.foreign("the peer sent data after its connect response")
+		s.end(classifyStreamError(err))
+		return status.Error(codes.Unavailable, err.Error()) // the library would take an EOF for a clean end
+	case s.responded:
+		return s.protocolError("the peer sent data after its connect response")
 	}
 	if message, ok := m.(*remote.RemoteMessage); !ok || message.GetConnectResponse() == nil {
-		return s.foreign("the peer sent an invalid connect response")
+		return s.protocolError("the peer sent an invalid connect response")
 	}
-	s.heard = true
-	if s.late.Stop() {
+	s.responded = true
+	if s.handshakeTimer.Stop() {
 		s.dialed.up()
 	}
 	return nil
 }
 
-// foreign ends the stream of a peer that says what no broker says.
-func (s *outbound) foreign(what string) error {
-	s.end(fmt.Errorf("%s: %w", what, errForeign))
-	return status.Error(codes.Unavailable, errForeign.Error())
+// protocolError ends the stream of a peer that sent something that no broker sends.
+func (s *outbound) protocolError(what string) error {
+	s.end(fmt.Errorf("%s: %w", what, errNotPermitted))
+	return status.Error(codes.Unavailable, errNotPermitted.Error())
 }
 
 // CloseSend implements grpc.ClientStream: the library has given the stream up.
@@ -206,22 +208,22 @@ func (s *outbound) CloseSend() error {
 	return nil
 }
 
-// end ends the dialedLink, and the connection: gRPC would open it again and again, for nobody.
+// end ends the dialedLink and closes the connection, which gRPC would otherwise keep reopening.
 func (s *outbound) end(err error) {
-	s.late.Stop()
+	s.handshakeTimer.Stop()
 	s.dialed.end(err)
 	s.conn.Close()
 }
 
-// review ends the links whose peer is believed no more.
-func (l *Link) review() {
-	l.transport.review()
+// closeUntrusted ends the links whose peer is no longer trusted.
+func (l *Link) closeUntrusted() {
+	l.transport.closeUntrusted()
 	l.dialed.Range(func(_, each any) bool {
 		d := each.(*dialedLink)
 		d.to.mu.Lock()
 		c := d.conn
 		d.to.mu.Unlock()
-		if c != nil && l.keys.review(c, x509.ExtKeyUsageServerAuth, l.hostDialed(d.key)) != nil {
+		if c != nil && l.keys.closeUntrusted(c, x509.ExtKeyUsageServerAuth, l.hostDialed(d.key)) != nil {
 			d.end(errWithdrawn)
 		}
 		return true

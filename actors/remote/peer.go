@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// connectTime is how long a connection may take, from dialing to the end of the handshake.
-	connectTime = 5 * time.Second
-	// The pause after a link broke or did not come about doubles from retryLeast to retryMost, and begins anew after a link
-	// that held for longer than that.
-	retryLeast = 50 * time.Millisecond
-	retryMost  = 2 * time.Second
+	// connectTimeout limits the time from dialing to the end of the handshake.
+	connectTimeout = 5 * time.Second
+	// The backoff after a link fails doubles from minBackoff to maxBackoff. It is reset by a link
+	// that stays up for longer than maxBackoff.
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = 2 * time.Second
 )
 
-// peer is a node that frames are sent to, over one dialedLink after the other.
+// peer is a node that frames are sent to, over successive dialedLinks.
 type peer struct {
 	link *Link
 	node id.Node
@@ -30,7 +30,7 @@ type peer struct {
 	retry    time.Time
 }
 
-// send hands over a frame, and begins a link where there is none.
+// send queues a frame, and starts a link if there is none.
 func (p *peer) send(frame queuedFrame) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +48,7 @@ func (p *peer) send(frame queuedFrame) bool {
 	return true
 }
 
-// begin makes a dialedLink, which dials as soon as it gets its first frame. The lock is held.
+// begin creates a dialedLink, which dials when it gets its first frame. The caller holds p.mu.
 func (p *peer) begin() bool {
 	if p.link.now().Before(p.retry) {
 		return false
@@ -64,13 +64,13 @@ func (p *peer) begin() bool {
 	return true
 }
 
-// renew begins the link to a node anew that has come in by itself, in this life: what led to an earlier life of it, or to another
-// address than it has, ends, and the pause that its silence has earned is over.
-func (p *peer) renew(life Identity) {
+// renew is called when this instance of the node has connected to this broker. It ends a link that
+// leads to an earlier instance or to an outdated address, and cancels the backoff.
+func (p *peer) renew(instance Identity) {
 	address, known := p.link.options.Address(p.node)
 	p.mu.Lock()
 	d := p.dialed
-	stays := d != nil && (!known || d.address == address) && (d.met == Identity{} || d.met.Incarnation >= life.Incarnation)
+	stays := d != nil && (!known || d.address == address) && (d.identity == Identity{} || d.identity.Incarnation >= instance.Incarnation)
 	p.mu.Unlock()
 	if d != nil && !stays {
 		d.end(errReplaced)

@@ -7,19 +7,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// receiver is the one actor that links reach. It hands frames to Receive, and tells Reachable, one at a time.
+// receiver is the only actor that links can reach. It calls Receive and Reachable, one call at a
+// time.
 //
-// Invariants: of each node only the newest stream's frames are delivered; a stream arrives before its frames and departs
-// after them.
+// Invariants: only the frames of each node's newest stream are delivered. A stream arrives before
+// its frames and departs after them.
 type receiver struct {
 	link    *Link
 	streams map[string]*inbound // by name
 	newest  map[id.Node]*inbound
-	up      map[id.Node]bool // as Reachable was told
+	up      map[id.Node]bool // as last passed to Reachable
 	ended   chan struct{}    // closed when it has stopped
 }
 
-// What the streams tell the receiver.
+// Messages from the streams to the receiver.
 type (
 	arrived  struct{ in *inbound }
 	departed struct{ in *inbound }
@@ -43,13 +44,14 @@ func (r *receiver) Receive(c actor.Context) {
 		}
 	case reached:
 		r.up[m.node] = m.up
-		r.guarded(func() { r.link.options.Reachable(m.node, m.up) })
+		r.safely(func() { r.link.options.Reachable(m.node, m.up) })
 	case *actor.Stopped:
 		close(r.ended)
 	}
 }
 
-// arrive puts a stream in place of the one its node had. A node's older life may have shaken hands first and arrive last.
+// arrive replaces a node's stream. An older instance of the node may have finished its handshake
+// first and still arrive last.
 func (r *receiver) arrive(in *inbound) {
 	r.streams[in.name.Id] = in
 	other := r.newest[in.peer.Node]
@@ -57,37 +59,37 @@ func (r *receiver) arrive(in *inbound) {
 	case other == nil:
 		r.newest[in.peer.Node] = in
 	case other.peer.Incarnation > in.peer.Incarnation:
-		in.cut()
+		in.abort()
 	default:
-		other.cut()
+		other.abort()
 		r.newest[in.peer.Node] = in
 		r.lost(in.peer.Node)
 	}
 }
 
-// lost tells that frames of a node may be lost, answers among them, though this broker's own link to it holds: as if that
-// had ended and begun.
+// lost reports that frames from a node, including responses, may be lost although this broker's own
+// link to it is up. It reports that link as down and up again.
 func (r *receiver) lost(node id.Node) {
 	if r.up[node] {
-		r.guarded(func() { r.link.options.Reachable(node, false) })
-		r.guarded(func() { r.link.options.Reachable(node, true) })
+		r.safely(func() { r.link.options.Reachable(node, false) })
+		r.safely(func() { r.link.options.Reachable(node, true) })
 	}
 }
 
-// deliver hands over a frame, unless a newer stream of its node has arrived since.
+// deliver passes a frame to Receive, unless a newer stream from its node has arrived.
 func (r *receiver) deliver(name *actor.PID, value []byte) {
 	in := r.streams[name.GetId()]
 	if in == nil {
 		return
 	}
 	if frame := in.frame(value); r.newest[in.peer.Node] == in {
-		r.guarded(func() { r.link.options.Receive(in.peer.Node, frame) })
+		r.safely(func() { r.link.options.Receive(in.peer.Node, frame) })
 	}
 }
 
-// guarded calls out. A panic there must not cost the frames of others: the library would restart this actor without a word,
-// and after some times stop it.
-func (r *receiver) guarded(call func()) {
+// safely runs a callback and recovers from a panic, which must not cost other peers' frames. The
+// library would silently restart this actor, and stop it after several panics.
+func (r *receiver) safely(call func()) {
 	defer func() {
 		if p := recover(); p != nil {
 			r.link.log.Error("panic while handling a peer message",

@@ -12,18 +12,18 @@ import (
 	"slices"
 )
 
-// ErrSecret is returned for text that holds no secret, or one that could be guessed.
+// ErrSecret is returned for text that holds no secret, or a guessable one.
 var ErrSecret = errors.New("remote: invalid cluster secret")
 
 const (
-	// SecretBytes is the least length of a secret.
-	SecretBytes = 32
-	mostSecret  = 1024
-	mostSecrets = 16
+	// SecretBytes is the min length of a secret.
+	SecretBytes    = 32
+	maxSecretBytes = 1024
+	maxSecrets     = 16
 )
 
-// What is derived from a secret is told apart by these words, so that one thing derived tells nothing about another. They
-// must never change: brokers of two versions meet under one secret.
+// These HKDF labels separate the keys derived from a secret, so that one reveals nothing about
+// another. They must never change, because brokers of different versions share a secret.
 const (
 	gossipPurpose          = "troupe gossip key"
 	authorityPurpose       = "troupe peer authority"
@@ -32,22 +32,22 @@ const (
 	saltPurpose            = "troupe login salts"
 )
 
-// Secret is what all brokers of a cluster share, and nobody else knows: the text of one line of a secret file. Its zero value
-// is none. It never prints itself.
+// Secret is the cluster's shared secret: one line of a secret file. The zero value is no secret.
+// Formatting it never prints the text.
 type Secret struct{ text string }
 
-// NewSecret draws a secret and returns it as a line of a secret file has it, without the line's end.
+// NewSecret generates a secret and returns it as a line for a secret file, without the newline.
 func NewSecret(random io.Reader) (string, error) {
-	drawn := make([]byte, SecretBytes)
-	if _, err := io.ReadFull(random, drawn); err != nil {
+	raw := make([]byte, SecretBytes)
+	if _, err := io.ReadFull(random, raw); err != nil {
 		return "", fmt.Errorf("cannot generate a secret: %w", err)
 	}
-	return base64.StdEncoding.EncodeToString(drawn), nil
+	return base64.StdEncoding.EncodeToString(raw), nil
 }
 
-// ParseSecrets reads a secret file: one secret a line, the one to use first, then others that are accepted too. White space
-// around a secret, empty lines and lines that begin with # do not count. It returns ErrSecret unless all the rest are
-// secrets. No error repeats what it read.
+// ParseSecrets parses a secret file, which has one secret per line. The first is used, and all are
+// accepted. It ignores surrounding white space, empty lines and lines that begin with #. It returns
+// ErrSecret unless all other lines are valid secrets. Errors never quote the input.
 func ParseSecrets(file []byte) ([]Secret, error) {
 	var all []Secret
 	for i, line := range bytes.Split(file, []byte("\n")) {
@@ -61,9 +61,9 @@ func ParseSecrets(file []byte) ([]Secret, error) {
 		if s := (Secret{string(line)}); !slices.Contains(all, s) {
 			all = append(all, s)
 		}
-		if len(all) > mostSecrets {
+		if len(all) > maxSecrets {
 			return nil, fmt.Errorf("the file has more than %d secrets; remove the secrets that no broker uses: %w",
-				mostSecrets, ErrSecret)
+				maxSecrets, ErrSecret)
 		}
 	}
 	if len(all) == 0 {
@@ -72,15 +72,16 @@ func ParseSecrets(file []byte) ([]Secret, error) {
 	return all, nil
 }
 
-// checkSecret refuses what is short enough to be guessed, and bytes that an editor or a shell would change unseen.
+// checkSecret rejects a secret that is short enough to guess, or has bytes that an editor or a
+// shell might silently change.
 func checkSecret(line []byte) error {
 	switch {
 	case len(line) < SecretBytes:
 		return fmt.Errorf("the secret has %d bytes: must be at least %d; create one with `troupe secret new`: %w",
 			len(line), SecretBytes, ErrSecret)
-	case len(line) > mostSecret:
+	case len(line) > maxSecretBytes:
 		return fmt.Errorf("the secret has %d bytes: must be at most %d; create one with `troupe secret new`: %w",
-			len(line), mostSecret, ErrSecret)
+			len(line), maxSecretBytes, ErrSecret)
 	case bytes.ContainsFunc(line, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return fmt.Errorf("the secret must be printable ASCII without spaces; create one with `troupe secret new`: %w",
 			ErrSecret)

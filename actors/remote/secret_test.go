@@ -15,7 +15,7 @@ import (
 
 // TestParseSecrets reads secret files as people write them, and refuses what is no secret.
 func TestParseSecrets(t *testing.T) {
-	long := strings.Repeat("x", mostSecret)
+	long := strings.Repeat("x", maxSecretBytes)
 	for _, c := range []struct {
 		name, file string
 		want       []string // nil: refused
@@ -53,11 +53,11 @@ func TestParseSecrets(t *testing.T) {
 		})
 	}
 	var many strings.Builder
-	for i := range mostSecrets + 1 {
+	for i := range maxSecrets + 1 {
 		fmt.Fprintf(&many, "%s%d\n", first, i)
 	}
 	if _, err := ParseSecrets([]byte(many.String())); !errors.Is(err, ErrSecret) {
-		t.Errorf("%d secrets: %v", mostSecrets+1, err)
+		t.Errorf("%d secrets: %v", maxSecrets+1, err)
 	}
 }
 

@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// mostConnections bounds the connections that others open to this broker, let in or not.
-	mostConnections = 1024
-	// mostHandshakes bounds those of one host that are not yet let in, so that a stranger cannot take all.
-	mostHandshakes = 64
+	// maxConnections limits inbound connections, whether authenticated or not.
+	maxConnections = 1024
+	// maxHandshakes limits one host's unauthenticated connections, so that an outsider cannot take
+	// them all.
+	maxHandshakes = 64
 )
 
 // preface is what every connection of gRPC begins with (RFC 9113, 3.4).
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-// secureConn is one connection whose handshake succeeded: what a stream knows of the peer at the other end.
+// secureConn is a connection whose handshake succeeded, with what is known about its peer.
 type secureConn struct {
 	credentials.CommonAuthInfo
 	conn  net.Conn
@@ -36,8 +37,9 @@ type secureConn struct {
 // AuthType implements credentials.AuthInfo.
 func (c *secureConn) AuthType() string { return "troupe" }
 
-// vouch returns errImpostor if the certificate speaks for another broker than the peer says it is.
-func (c *secureConn) vouch(i Identity) error {
+// checkIdentity returns errImpostor if the certificate names a different broker than the peer
+// claims to be.
+func (c *secureConn) checkIdentity(i Identity) error {
 	if len(c.chain) == 0 {
 		return nil
 	}
@@ -49,24 +51,24 @@ func (c *secureConn) vouch(i Identity) error {
 	return nil
 }
 
-// transport opens connections, encrypted or plain, and keeps count of those that others opened. It implements
-// credentials.TransportCredentials.
+// transport performs the handshakes of encrypted or plain connections, and counts the inbound ones.
+// It implements credentials.TransportCredentials.
 type transport struct {
-	keys     *keyring
-	refusals *refusals
-	// host is what the dialedLink of a key dials, and failed is told why its connection did not come about: gRPC keeps no more
-	// of an error than its text.
+	keys    *keyring
+	peerLog *peerLog
+	// host returns the host that a key's dialedLink dials. failed reports why its connection could
+	// not be established, because gRPC keeps only the text of an error.
 	host   func(key string) string
 	failed func(key string, err error)
 
-	// answering is closed when the first connection was accepted.
-	answering chan struct{}
-	answers   sync.Once
+	// accepting is closed when the first connection has been accepted.
+	accepting  chan struct{}
+	acceptOnce sync.Once
 
 	mu         sync.Mutex
 	count      int
-	handshakes map[string]int           // under way, of each host; no zeros
-	open       map[*secureConn]struct{} // of others, after their handshake
+	handshakes map[string]int           // in progress, per host; no zeros
+	open       map[*secureConn]struct{} // inbound, after their handshake
 }
 
 // Info implements credentials.TransportCredentials.
@@ -91,42 +93,42 @@ func (t *transport) inner(host string) credentials.TransportCredentials {
 func (t *transport) ClientHandshake(ctx context.Context, key string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := t.inner(t.host(key)).ClientHandshake(ctx, key, raw)
 	if err != nil {
-		err = explainTLS(err)
+		err = classifyTLSError(err)
 		t.failed(key, err)
 		return nil, nil, err
 	}
 	return conn, t.newSecureConn(conn, info), nil
 }
 
-// ServerHandshake implements credentials.TransportCredentials. gRPC gives it connectTime.
+// ServerHandshake implements credentials.TransportCredentials. gRPC gives it connectTimeout.
 func (t *transport) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	t.answers.Do(func() { close(t.answering) })
+	t.acceptOnce.Do(func() { close(t.accepting) })
 	peer := hostOf(raw.RemoteAddr())
 	if err := t.enter(peer); err != nil {
-		t.refusals.tell("peer connection limit reached", peer, err)
+		t.peerLog.warn("peer connection limit reached", peer, err)
 		return nil, nil, err
 	}
-	conn, info, err := t.answer(raw)
-	t.settle(peer)
+	conn, info, err := t.handshake(raw)
+	t.endHandshake(peer)
 	if err != nil {
 		t.leave(nil)
-		if !errors.Is(err, io.EOF) { // somebody looked whether the port is open
-			t.refusals.tell("peer handshake failed", peer, err)
+		if !errors.Is(err, io.EOF) { // EOF is only a port probe
+			t.peerLog.warn("peer handshake failed", peer, err)
 		}
 		return nil, nil, err
 	}
 	c := t.newSecureConn(conn, info)
-	c.conn = &counted{Conn: conn, left: sync.OnceFunc(func() { t.leave(c) })}
+	c.conn = &counted{Conn: conn, onClose: sync.OnceFunc(func() { t.leave(c) })}
 	t.mu.Lock()
 	t.open[c] = struct{}{}
 	t.mu.Unlock()
 	return c.conn, c, nil
 }
 
-func (t *transport) answer(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (t *transport) handshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if t.keys.secured() {
 		conn, info, err := credentials.NewTLS(t.keys.serverTLS()).ServerHandshake(raw)
-		return conn, info, explainTLS(err)
+		return conn, info, classifyTLSError(err)
 	}
 	head := make([]byte, len(preface))
 	if _, err := io.ReadFull(raw, head); err != nil {
@@ -140,28 +142,29 @@ func (t *transport) answer(raw net.Conn) (net.Conn, credentials.AuthInfo, error)
 	return insecure.NewCredentials().ServerHandshake(&replayed{Conn: raw, head: head})
 }
 
-// explainTLS tells apart why an encrypted connection did not come about.
-func explainTLS(err error) error {
+// classifyTLSError determines why a TLS handshake failed.
+func classifyTLSError(err error) error {
 	var record tls.RecordHeaderError
-	var alert *net.OpError // how package tls wraps what the other side refused
+	var alert *net.OpError // how package tls wraps an alert from the other side
 	switch {
-	case err == nil, errors.Is(err, errStranger), errors.Is(err, io.EOF):
+	case err == nil, errors.Is(err, errUntrusted), errors.Is(err, io.EOF):
 		return err
 	case errors.As(err, &record):
 		return fmt.Errorf("%w: %w", errPlain, err)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errStranger, err)
+		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errUntrusted, err)
 	}
 	return fmt.Errorf("%w: %w", errHandshake, err)
 }
 
-// review closes the connections of others whose authority is believed no more.
-func (t *transport) review() {
+// closeUntrusted closes the inbound connections whose CA is no longer trusted.
+func (t *transport) closeUntrusted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.open {
-		if t.keys.review(c, x509.ExtKeyUsageClientAuth, "") != nil {
-			// Elsewhere: closing takes the lock, and may wait for the network to take a farewell.
+		if t.keys.closeUntrusted(c, x509.ExtKeyUsageClientAuth, "") != nil {
+			// Close asynchronously: it takes the lock, and may block while it sends the TLS close
+			// alert.
 			go c.conn.Close()
 		}
 	}
@@ -172,19 +175,19 @@ func (t *transport) enter(host string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.count >= mostConnections:
-		return fmt.Errorf("%d peer connections are already open: %w", mostConnections, errCrowd)
-	case t.handshakes[host] >= mostHandshakes:
+	case t.count >= maxConnections:
+		return fmt.Errorf("%d peer connections are already open: %w", maxConnections, errLimit)
+	case t.handshakes[host] >= maxHandshakes:
 		return fmt.Errorf("%d connections from this host have not completed the handshake: %w",
-			mostHandshakes, errCrowd)
+			maxHandshakes, errLimit)
 	}
 	t.count++
 	t.handshakes[host]++
 	return nil
 }
 
-// settle ends a handshake, one way or the other.
-func (t *transport) settle(host string) {
+// endHandshake records that a handshake has succeeded or failed.
+func (t *transport) endHandshake(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.handshakes[host]--
@@ -209,25 +212,25 @@ func (t *transport) newSecureConn(conn net.Conn, info credentials.AuthInfo) *sec
 	return c
 }
 
-// counted is a connection that tells when it is closed.
+// counted is a connection that reports when it is closed.
 type counted struct {
 	net.Conn
-	left func()
+	onClose func()
 }
 
 // Close closes the connection.
 func (c *counted) Close() error {
-	c.left()
+	c.onClose()
 	return c.Conn.Close()
 }
 
-// replayed is a connection whose first bytes were read already.
+// replayed is a connection whose first bytes were already read.
 type replayed struct {
 	net.Conn
 	head []byte
 }
 
-// Read reads what was read before, then the rest.
+// Read returns the bytes that were already read, and then the rest.
 func (r *replayed) Read(b []byte) (int, error) {
 	if len(r.head) == 0 {
 		return r.Conn.Read(b)
@@ -237,7 +240,7 @@ func (r *replayed) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// hostOf is the peer of a connection without its port, which is another one each time.
+// hostOf returns an address without its port, which changes with each connection.
 func hostOf(a net.Addr) string {
 	if host, _, err := net.SplitHostPort(a.String()); err == nil {
 		return host
@@ -245,8 +248,8 @@ func hostOf(a net.Addr) string {
 	return a.String()
 }
 
-// isLoopback tells whether only this machine reaches an address HOST:PORT. A name other than localhost is taken to be
-// reached by others.
+// isLoopback reports whether HOST:PORT is reachable only from this machine. Any name but localhost
+// is assumed to be reachable from others.
 func isLoopback(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {

@@ -11,18 +11,20 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// queueFrames is where the library's queue to a peer begins; it grows, and PeerBytes bounds it.
+// queueFrames is the initial size of the library's queue for a peer. The queue grows, and PeerBytes
+// bounds it.
 const queueFrames = 1000
 
-// oneAttempt has the library give a dialedLink up when it cannot connect: the peer tries again, with another one.
+// oneAttempt makes the library give up a dialedLink that cannot connect. The peer retries with a
+// new one.
 func oneAttempt(c *remote.Config) { c.MaxRetryCount = 1 }
 
 const (
-	headerBytes = 16 << 10
-	answerBytes = 64 << 10 // of the few words that a peer answers
-	// keepaliveTime and keepaliveWait notice a peer that stalls.
-	keepaliveTime = 10 * time.Second
-	keepaliveWait = 2 * time.Second
+	headerBytes      = 16 << 10
+	maxResponseBytes = 64 << 10 // a peer's response is tiny
+	// keepaliveTime and keepaliveTimeout detect a stalled peer.
+	keepaliveTime    = 10 * time.Second
+	keepaliveTimeout = 2 * time.Second
 	// windowBytes is the HTTP/2 flow control window, and so the most that a peer can send ahead of
 	// Receive. It is the largest window that gRPC would choose itself. To choose one, gRPC answers
 	// data with a ping, which doubles the packets and wake-ups for small frames.
@@ -59,11 +61,12 @@ func (p *dataFramePool) Put(b *[]byte) {
 	mem.DefaultBufferPool().Put(b)
 }
 
-// serverOptions are how others are answered. One connection carries one stream, and goes when it carries none.
+// serverOptions configure the gRPC server. A connection carries one stream, and is closed when it
+// has none.
 func (l *Link) serverOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.Creds(l.transport),
-		grpc.UnaryInterceptor(l.refuseCall),
+		grpc.UnaryInterceptor(l.rejectCall),
 		grpc.StreamInterceptor(l.serveStream),
 		grpc.ForceServerCodecV2(newCodec()),
 		experimental.BufferPool(new(dataFramePool)),
@@ -71,30 +74,30 @@ func (l *Link) serverOptions() []grpc.ServerOption {
 		grpc.StaticConnWindowSize(windowBytes),
 		grpc.ReadBufferSize(socketBytes),
 		grpc.MaxRecvMsgSize(messageBytes),
-		grpc.MaxSendMsgSize(answerBytes),
+		grpc.MaxSendMsgSize(maxResponseBytes),
 		grpc.MaxHeaderListSize(headerBytes),
 		grpc.MaxConcurrentStreams(1),
-		grpc.ConnectionTimeout(connectTime),
+		grpc.ConnectionTimeout(connectTimeout),
 		grpc.WaitForHandlers(true),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
-			MaxConnectionIdle: keepaliveTime, Time: keepaliveTime, Timeout: keepaliveWait,
+			MaxConnectionIdle: keepaliveTime, Time: keepaliveTime, Timeout: keepaliveTimeout,
 		}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveTime / 2}),
 	}
 }
 
-// dialOptions are how others are dialed. They replace the library's, among which is to encrypt nothing. Nothing here tries
-// again on its own: peers do.
+// dialOptions configure gRPC clients. They replace the library's options, which disable encryption.
+// gRPC's retries are off, because peer does the retrying.
 func (l *Link) dialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(l.transport),
 		grpc.WithContextDialer(l.dial),
 		grpc.WithStreamInterceptor(l.openStream),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(answerBytes), grpc.MaxCallSendMsgSize(messageBytes)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes), grpc.MaxCallSendMsgSize(messageBytes)),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(newCodec())),
 		grpc.WithWriteBufferSize(socketBytes),
 		grpc.WithMaxHeaderListSize(headerBytes),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveWait}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
