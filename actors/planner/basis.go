@@ -8,10 +8,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// basis is everything of an Input that the assignments of partitions are decided on. Deciding takes milliseconds and megabytes for each thousand
-// partitions, and in most rounds nothing has changed.
+// basis is the part of an Input that assignments depend on. It is a cache key: computing them takes
+// milliseconds and megabytes per thousand partitions, and in most rounds nothing has changed.
 //
-// Invariant: Planner.assign returns the same for inputs of the same basis.
+// Invariant: Planner.assign returns the same result for inputs with the same basis.
 type basis struct {
 	state      *catalog.State // immutable, so the same pointer is the same state
 	brokers    []condition    // in the order of their ids
@@ -19,9 +19,10 @@ type basis struct {
 	leaderless map[id.Partition]bool
 }
 
-// condition is how a broker is, with its times reduced to whether they have passed a limit.
+// condition is a broker's state, with its durations reduced to whether they have passed each
+// threshold.
 type condition struct {
-	here                              bool
+	available                         bool
 	away, awayToCancel, awayToReplace bool
 	full, fullToCancel                bool
 }
@@ -30,8 +31,8 @@ func (p *Planner) basisOf(in *Input) basis {
 	b := basis{state: in.State, lost: maps.Clone(in.Lost), leaderless: maps.Clone(in.Leaderless)}
 	for _, n := range in.State.NodeIDs() {
 		b.brokers = append(b.brokers, condition{
-			here: in.here(n),
-			away: in.gone(n, 0), awayToCancel: in.gone(n, p.CancelAfter), awayToReplace: in.gone(n, p.ReplaceAfter),
+			available: in.available(n),
+			away:      in.awayFor(n, 0), awayToCancel: in.awayFor(n, p.CancelAfter), awayToReplace: in.awayFor(n, p.ReplaceAfter),
 			full: in.full(n), fullToCancel: in.fullFor(n, p.CancelAfter),
 		})
 	}

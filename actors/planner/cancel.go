@@ -8,16 +8,18 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// cancel takes back moves whose target is away, drains, or has no room, where all brokers that had the partition before are here: it is
-// assigned to those again. Such a move may never end. Meanwhile it is not known here which replicas vote, so nothing else may be decided for
-// the partition, not even that it leaves a broker that drains.
+// cancel cancels the moves whose target is down, draining or full, provided that all of the
+// partition's previous brokers are available. The partition is reassigned to them.
+//
+// Such a move might never finish. While it lasts, the planner does not know which replicas vote, so
+// it can decide nothing else for the partition, not even a move off a draining broker.
 func (p *Planner) cancel(in *Input) []Step {
 	var all []Step
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
 		stay, fresh := beforeMove(a)
 		why := p.whyCancel(in, fresh)
-		if why == "" || slices.ContainsFunc(stay, func(r partitions.Placed) bool { return !in.here(r.Node) || in.Lost[r.Replica] }) {
+		if why == "" || slices.ContainsFunc(stay, func(r partitions.Placed) bool { return !in.available(r.Node) || in.Lost[r.Replica] }) {
 			continue
 		}
 		all = append(all, Step{
@@ -28,11 +30,12 @@ func (p *Planner) cancel(in *Input) []Step {
 	return all
 }
 
-// whyCancel is the reason not to wait for a move that makes these replicas; "" where there is none.
+// whyCancel returns the reason to cancel a move that creates these replicas, or "" if there is
+// none.
 func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
 	for _, r := range fresh {
 		switch node := in.State.Nodes[r.Node]; {
-		case in.gone(r.Node, p.CancelAfter):
+		case in.awayFor(r.Node, p.CancelAfter):
 			return fmt.Sprintf("target broker %v is down", r.Node)
 		case node != nil && node.State == catalog.Draining:
 			return fmt.Sprintf("target broker %v is being drained", r.Node)
@@ -43,15 +46,16 @@ func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
 	return ""
 }
 
-// beforeMove divides the replicas of a partition that moves into those that it had before and those that its move has made. Both are nil
-// where nothing can be taken back: after a repair the leaving replicas are ruined, and after a cancelled move they are the fresh ones.
+// beforeMove splits the replicas of a moving partition into those that it had before and those that
+// the move created. Both are nil if the move cannot be cancelled: after a repair the leaving
+// replicas are ruined, and after a cancelled move they are the new ones.
 func beforeMove(a catalog.Assignment) (stay, fresh []partitions.Placed) {
-	made := func(r partitions.Placed) bool { return r.Replica >= a.Fresh }
-	if !a.Moving() || a.Fresh == 0 || len(a.Ruined) > 0 || slices.ContainsFunc(a.Leaving, made) {
+	isNew := func(r partitions.Placed) bool { return r.Replica >= a.Fresh }
+	if !a.Moving() || a.Fresh == 0 || len(a.Ruined) > 0 || slices.ContainsFunc(a.Leaving, isNew) {
 		return nil, nil
 	}
 	for _, r := range a.Replicas {
-		if made(r) {
+		if isNew(r) {
 			fresh = append(fresh, r)
 		} else {
 			stay = append(stay, r)

@@ -6,17 +6,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// DiskFull tells of a broker's disk that is full, or was not long ago, for how long.
+// DiskFull tracks a broker's disk that is full, or recently was.
 //
-// It is remembered for a while after there is room again. A move that is taken back from a full disk leaves room there: without that memory
-// it would begin anew, and fill the disk again.
+// It is remembered for a while after space is free again. Cancelling a move to a full disk frees
+// space there, and the move would otherwise restart and fill the disk again.
 type DiskFull struct {
-	FullFor time.Duration // short times with room count, too
+	FullFor time.Duration // not reset by short periods with free space
 	RoomFor time.Duration // since it was last full; 0: it is full
 }
 
-// After returns how the disk is one round later. Room for less than a pause does not end the time for which the disk is full: a log that
-// fails there frees what it could not finish, and then takes that room again.
+// After returns the state one round later. Free space that lasts less than pause does not reset
+// FullFor, because a log that fails on a full disk frees its unfinished files, and then takes that
+// space again.
 func (d DiskFull) After(round time.Duration, full bool, pause time.Duration) DiskFull {
 	switch {
 	case !full:
@@ -27,13 +28,13 @@ func (d DiskFull) After(round time.Duration, full bool, pause time.Duration) Dis
 	return DiskFull{FullFor: d.FullFor + round}
 }
 
-// full tells whether a node is given no more replicas, because its disk is full or was not long ago.
+// full reports whether a node gets no new replicas, because its disk is full or recently was.
 func (in *Input) full(n id.Node) bool {
 	_, full := in.Disks[n]
 	return full
 }
 
-// fullFor tells whether a node's disk is full, and has been for that long.
+// fullFor reports whether a node's disk is full, and has been for the given time.
 func (in *Input) fullFor(n id.Node, after time.Duration) bool {
 	d, full := in.Disks[n]
 	return full && d.RoomFor == 0 && d.FullFor >= after

@@ -1,10 +1,15 @@
-// Package planner decides where a cluster's replicas are to live, and which commands for the catalog bring that about. The broker that leads the
-// catalog asks it round by round, and proposes the commands that it returns.
+// Package planner decides where a cluster's replicas belong, and which catalog commands move them
+// there.
 //
-// It only decides: it has no actor, clock, lock or goroutine. Everything follows from an Input, so the next broker to lead the catalog continues the
-// same plan. Only brokers that gossip shows alive and a link reaches are given replicas.
+// The broker that leads the catalog calls it in rounds, and proposes the commands that it returns.
 //
-// Start reading at planner.go, where Planner.Next lists the steps by urgency. input.go is what the planner knows, and places new topics. cancel.go
-// takes moves back. drain_moves.go finds targets while brokers are away. disk_full.go and level.go hold conditions that must last before they count.
-// basis.go spares the work while nothing changes. preview.go shows the plan to operators.
+// It has no actor, clock, lock or goroutine. Every decision follows from an Input, so the catalog's
+// next leader continues the same plan. A broker gets replicas only if gossip shows it alive and a
+// link reaches it.
+//
+// Start reading at planner.go, where Planner.Next lists the steps by priority. input.go has the
+// planner's input, and place_topic.go places new topics. cancel.go cancels moves. drain_moves.go
+// finds targets while brokers are down. disk_full.go and level.go track conditions that must last
+// before they count. basis.go skips the work while nothing changes. preview.go shows the plan to
+// operators.
 package planner

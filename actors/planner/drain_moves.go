@@ -9,18 +9,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// drainMoves chooses other targets for replicas on brokers that drain or are dead, where placement would move them to brokers that are
-// away: a drain does not wait for those. It spreads them evenly over the brokers that are here; balance follows when all are.
+// drainMoves chooses other targets for replicas on draining or dead brokers, if placement would
+// move them to brokers that are down. A drain does not wait for those. It spreads the replicas
+// evenly over the available brokers, and balancing follows once all brokers are back.
 type drainMoves struct {
-	input  *Input
-	dead   []id.Node
-	takers []membership.Site // that are here, take replicas and have room
-	loads  map[id.Node]int   // replicas of each node, with those already chosen
+	input   *Input
+	dead    []id.Node
+	targets []membership.Site // available, not draining and not full
+	loads   map[id.Node]int   // replicas of each node, with those already chosen
 }
 
 func newDrainMoves(in *Input, dead []id.Node, current []membership.Assignment) *drainMoves {
 	d := &drainMoves{input: in, dead: dead, loads: map[id.Node]int{}}
-	d.takers = slices.DeleteFunc(in.sites(in.here), func(s membership.Site) bool { return s.Draining || s.Full })
+	d.targets = slices.DeleteFunc(in.sites(in.available), func(s membership.Site) bool { return s.Draining || s.Full })
 	for _, a := range current {
 		for _, n := range a.Nodes {
 			d.loads[n]++
@@ -29,14 +30,15 @@ func newDrainMoves(in *Input, dead []id.Node, current []membership.Assignment) *
 	return d
 }
 
-// replace returns nodes with another one in place of each that drains or is dead; nil where none does, or too few others are here.
+// replace returns nodes with a substitute for each draining or dead one. It returns nil if there is
+// none to replace, or too few other brokers are available.
 func (d *drainMoves) replace(nodes []id.Node) []id.Node {
 	to := slices.Clone(nodes)
 	for i, n := range nodes {
 		if node := d.input.State.Nodes[n]; !slices.Contains(d.dead, n) && (node == nil || node.State != catalog.Draining) {
 			continue
 		}
-		free := slices.DeleteFunc(slices.Clone(d.takers), func(s membership.Site) bool { return slices.Contains(to, s.Node) })
+		free := slices.DeleteFunc(slices.Clone(d.targets), func(s membership.Site) bool { return slices.Contains(to, s.Node) })
 		if len(free) == 0 {
 			return nil
 		}
@@ -55,9 +57,9 @@ func (d *drainMoves) replace(nodes []id.Node) []id.Node {
 }
 
 // inRack counts the other replicas of a partition in the rack of a site.
-func (d *drainMoves) inRack(nodes []id.Node, but int, s membership.Site) (n int) {
+func (d *drainMoves) inRack(nodes []id.Node, except int, s membership.Site) (n int) {
 	for i, other := range nodes {
-		if node := d.input.State.Nodes[other]; i != but && node != nil && node.Rack == s.Rack {
+		if node := d.input.State.Nodes[other]; i != except && node != nil && node.Rack == s.Rack {
 			n++
 		}
 	}

@@ -9,14 +9,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Input is what a broker sees of its cluster at one moment: what the catalog says, and which brokers are there. It does not change, and no
-// decision rests on anything else.
+// Input is one broker's snapshot of its cluster: the catalog's state, and which brokers are up. It
+// is immutable, and decisions depend on nothing else.
 type Input struct {
 	State *catalog.State
 	View  *membership.View
-	// Away tells for how long a broker has not been seen; absent: it is there.
+	// Away has the time since each missing broker was last seen.
 	Away map[id.Node]time.Duration
-	// Disks tells of brokers whose disks are full, or were not long ago; absent: there is room.
+	// Disks has the brokers whose disks are full, or recently were.
 	Disks map[id.Node]DiskFull
 	// Lost has the replicas whose broker has reported that their log is lost.
 	Lost map[id.Replica]bool
@@ -24,27 +24,28 @@ type Input struct {
 	Leaderless map[id.Partition]bool
 	// LevelRise is the feature level that the cluster could rise to.
 	LevelRise LevelRise
-	// Linked tells whether a broker was heard lately over a link, or is this one.
+	// Linked reports whether a broker is this one, or was recently seen over a link.
 	Linked func(id.Node) bool
 }
 
-// here tells whether a broker may be given something to do now: gossip and its link agree that it is there. A link ends with the process
-// behind it, long before gossip notices. A broker that was told to leave may still have a link, and only gossip knows.
-func (in *Input) here(n id.Node) bool { return in.alive(n) && in.Linked(n) }
+// available reports whether a broker can be given work now: both gossip and its link show it as up.
+// A link ends with its process, long before gossip notices. A broker that is leaving may still have
+// a link, which only gossip reveals.
+func (in *Input) available(n id.Node) bool { return in.alive(n) && in.Linked(n) }
 
-// alive tells whether gossip has a node alive.
+// alive reports whether gossip shows a node as alive.
 func (in *Input) alive(n id.Node) bool {
 	m, found := in.View.Member(n)
 	return found && m.Alive
 }
 
-// gone tells whether a node has been away for so long that its replicas are to be made anew elsewhere.
-func (in *Input) gone(n id.Node, after time.Duration) bool {
-	lasts, away := in.Away[n]
-	return away && lasts >= after
+// awayFor reports whether a node has been away for at least the given time.
+func (in *Input) awayFor(n id.Node, after time.Duration) bool {
+	duration, away := in.Away[n]
+	return away && duration >= after
 }
 
-// sites lists the brokers that may hold replicas and for which fit is true, in the order of their ids.
+// sites lists the brokers that may hold replicas and satisfy fit, ordered by id.
 func (in *Input) sites(fit func(id.Node) bool) []membership.Site {
 	var all []membership.Site
 	for _, n := range in.State.NodeIDs() {
@@ -55,15 +56,16 @@ func (in *Input) sites(fit func(id.Node) bool) []membership.Site {
 	return all
 }
 
-// TakersBeside counts the brokers other than one that take replicas, or will when they have room, and those of them that are here.
+// TakersBeside counts the brokers other than n that accept replicas, or will once they have free
+// space, and how many of those are available.
 func (in *Input) TakersBeside(n id.Node) (all, here int) {
-	all = taking(in.sites(func(other id.Node) bool { return other != n }))
-	here = taking(in.sites(func(other id.Node) bool { return other != n && in.here(other) }))
+	all = countNotDraining(in.sites(func(other id.Node) bool { return other != n }))
+	here = countNotDraining(in.sites(func(other id.Node) bool { return other != n && in.available(other) }))
 	return all, here
 }
 
-// taking counts the sites that take replicas, or will when they have room.
-func taking(sites []membership.Site) (n int) {
+// countNotDraining counts the sites that accept replicas, or will once they have free space.
+func countNotDraining(sites []membership.Site) (n int) {
 	for _, s := range sites {
 		if !s.Draining {
 			n++
@@ -72,7 +74,7 @@ func taking(sites []membership.Site) (n int) {
 	return n
 }
 
-// voters is how many replicas the catalog has among so many brokers.
+// voters returns the catalog's replication factor for a number of brokers.
 func voters(brokers int) int {
 	if brokers < 5 {
 		return catalog.ReplicasUnset(brokers)

@@ -11,7 +11,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// highestLevel is the highest feature level to which a broker follows its cluster, which is at the given one.
+// highestLevel returns the highest feature level that a broker allows, given the cluster's current
+// level.
 func highestLevel(m membership.Member, at id.Level) id.Level {
 	knows := max(m.Level, catalog.FirstLevel)
 	if m.HoldsLevel {
@@ -20,20 +21,22 @@ func highestLevel(m membership.Member, at id.Level) id.Level {
 	return knows
 }
 
-// TooOld tells that a broker cannot follow the catalog, because it runs an older program than the cluster needs.
+// TooOld reports whether a broker cannot follow the catalog, because its version is older than the
+// cluster requires.
 func (in *Input) TooOld(m membership.Member) bool {
 	return highestLevel(m, in.State.Level) < in.State.Level
 }
 
-// WhyTooOld says the same as a sentence for operators, with what to do.
+// WhyTooOld explains TooOld to operators, with the remedy.
 func (in *Input) WhyTooOld() string {
 	return fmt.Sprintf("it runs an older version that does not support the cluster's feature level %d, so it is "+
 		"excluded from the cluster; upgrade it", in.State.Level)
 }
 
-// behind lists, as words for operators, the brokers that keep the cluster from a feature level. Those are the enlisted and new brokers that
-// do not know it or ask to stay at the present one, and those that are away, unless the catalog remembers that they know it.
-func (in *Input) behind(l id.Level) []string {
+// blockers describes, for operators, the brokers that keep the cluster below a feature level. Those
+// are registered or new brokers that do not support it or hold the current level, and brokers that
+// are down, unless the catalog records that they support it.
+func (in *Input) blockers(l id.Level) []string {
 	var all []string
 	nodes := in.State.NodeIDs()
 	for _, m := range in.View.Members() {
@@ -50,13 +53,13 @@ func (in *Input) behind(l id.Level) []string {
 		}
 		switch known := in.State.Nodes[n]; {
 		case known != nil && known.State == catalog.Gone:
-		case !in.here(n) && (known == nil || known.Level < l):
+		case !in.available(n) && (known == nil || known.Level < l):
 			all = append(all, name+", which is down")
-		case !in.here(n) || highestLevel(m, in.State.Level) >= l:
+		case !in.available(n) || highestLevel(m, in.State.Level) >= l:
 		case m.HoldsLevel && m.Level >= l:
 			all = append(all, name+", which has cluster.hold_feature_level=true")
 		default:
-			// Versions alone may not tell: two builds of one version can differ in what they know.
+			// Report the level, because two builds of one version can support different ones.
 			all = append(all, fmt.Sprintf("%s, which runs an older version that only supports feature levels up to %d",
 				name, max(m.Level, catalog.FirstLevel)))
 		}
@@ -64,48 +67,51 @@ func (in *Input) behind(l id.Level) []string {
 	return all
 }
 
-// Below is the error for what needs a feature level that the cluster has not reached: it says which brokers are to be upgraded first.
+// Below returns the error for an operation that needs a feature level that the cluster has not
+// reached. It names the brokers to upgrade first.
 func (in *Input) Below(what string, l id.Level) error {
 	next := "the feature level is raised automatically within a minute; try again then"
-	if behind := in.behind(l); len(behind) > 0 {
+	if behind := in.blockers(l); len(behind) > 0 {
 		next = "first upgrade these brokers, or decommission those that are lost: " + strings.Join(behind, "; ")
 	}
 	return fmt.Errorf("%s feature level %d, but the cluster is at %d; %s: %w",
 		what, l, in.State.Level, next, catalog.ErrLevel)
 }
 
-// NextLevel is the feature level above the cluster's, and the brokers that hold it back; 0 where no broker knows it.
+// NextLevel returns the next feature level and the brokers that block it, or 0 if no live broker
+// supports it.
 func (in *Input) NextLevel() (l id.Level, behind []string) {
 	for _, m := range in.View.Members() {
 		if m.Alive && m.Level > in.State.Level {
-			return in.State.Level + 1, in.behind(in.State.Level + 1)
+			return in.State.Level + 1, in.blockers(in.State.Level + 1)
 		}
 	}
 	return 0, nil
 }
 
-// AttainableLevel is the highest feature level that the cluster can be at.
+// AttainableLevel returns the highest feature level that the cluster can reach now.
 func (in *Input) AttainableLevel() id.Level {
 	l := in.State.Level
-	for l < catalog.NewestLevel && len(in.behind(l+1)) == 0 {
+	for l < catalog.NewestLevel && len(in.blockers(l+1)) == 0 {
 		l++
 	}
 	return l
 }
 
-// LevelRise is the feature level that the cluster could be at, and for how long it could.
+// LevelRise is the feature level that the cluster could reach, and for how long that has been so.
 //
-// Gossip tells late that a broker was started again, perhaps with an older program, but its links tell at once. So a level counts as
-// attainable only once no link has begun for some time.
+// Gossip is slow to report that a broker has restarted, perhaps with an older version, but its
+// links show a restart at once. So a level counts as attainable only after some time without a new
+// link.
 type LevelRise struct {
 	To    id.Level
-	For   time.Duration // since when that is attainable
+	For   time.Duration // how long To has been attainable
 	Links int64         // how many links had begun by then
 }
 
-// raise lifts the cluster's feature level to what every broker knows.
+// raise raises the cluster's feature level to the highest that all brokers support.
 func (p *Planner) raise(in *Input) []Step {
-	if to := in.LevelRise.To; to > in.State.Level && in.LevelRise.For >= p.RaiseAfter && len(in.behind(to)) == 0 {
+	if to := in.LevelRise.To; to > in.State.Level && in.LevelRise.For >= p.RaiseAfter && len(in.blockers(to)) == 0 {
 		return []Step{{catalog.Raise{Level: to}, fmt.Sprintf("all brokers support feature level %d: %s",
 			to, catalog.Brings(to))}}
 	}

@@ -24,11 +24,11 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 		t.Errorf("all know 2, attainable is %d", l)
 	}
 	say(3, 0)
-	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 1") {
+	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 1") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.goes(3)
-	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
+	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.come(3)
@@ -39,7 +39,7 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 	}
 	w.come(4) // not enlisted yet, and says nothing
 	say(4, 0)
-	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "0000000000000004") {
+	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "0000000000000004") {
 		t.Errorf("held back by %q", behind)
 	}
 	say(4, 2)
@@ -47,7 +47,7 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 	say(2, 3)
 	w.settle()
 	w.goes(2)
-	if behind := w.input().behind(3); len(behind) != 2 || strings.Contains(strings.Join(behind, ""), "0000000000000002") {
+	if behind := w.input().blockers(3); len(behind) != 2 || strings.Contains(strings.Join(behind, ""), "0000000000000002") {
 		t.Errorf("the catalog remembers what broker 2 knows; held back by %q", behind)
 	}
 	w.come(5) // an older program

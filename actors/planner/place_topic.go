@@ -13,13 +13,15 @@ func (in *Input) PlaceTopic(c catalog.CreateTopic) ([][]id.Node, error) {
 	return in.Place(c.Name, in.State.NextTopic, 0, c.Partitions, c.Replicas())
 }
 
-// Place chooses nodes for new partitions of a topic, numbered from first on. It prefers brokers that are here and have room, then those that
-// are here, then all that gossip has alive: a topic with a majority of its replicas is better than none. Replicas are those of each
-// partition; 0: as many as the cluster is large enough for. It returns catalog.ErrTooFewNodes where gossip knows of fewer brokers that take
-// replicas than that.
+// Place chooses nodes for more new partitions of a topic, numbered from first. It prefers brokers
+// that are available and not full, then all available ones, then all that gossip shows alive,
+// because a topic with a majority of its replicas is better than none.
+//
+// replicas is the replication factor, or 0 for the default for the cluster's size. Place returns
+// catalog.ErrTooFewNodes if gossip shows fewer brokers that accept replicas.
 func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, replicas int) ([][]id.Node, error) {
 	sites := in.sites(in.alive)
-	brokers := taking(sites)
+	brokers := countNotDraining(sites)
 	if replicas == 0 {
 		replicas = catalog.ReplicasUnset(brokers)
 	}
@@ -28,8 +30,8 @@ func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, repli
 			"start more brokers, or lower the replication factor: %w",
 			name, replicas, brokers, catalog.ErrTooFewNodes)
 	}
-	for _, fit := range []func(id.Node) bool{in.here, func(n id.Node) bool { return in.here(n) && !in.full(n) }} {
-		if better := in.sites(fit); replicas <= taking(better) {
+	for _, fit := range []func(id.Node) bool{in.available, func(n id.Node) bool { return in.available(n) && !in.full(n) }} {
+		if better := in.sites(fit); replicas <= countNotDraining(better) {
 			sites = better
 		}
 	}
@@ -47,7 +49,7 @@ func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, repli
 	return out, nil
 }
 
-// load is what a node holds already.
+// load returns what a node already holds.
 func (in *Input) load(n id.Node) membership.Load {
 	held := in.State.Held(n)
 	return membership.Load{Replicas: held.Replicas, Leaders: held.Leaders}

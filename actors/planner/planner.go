@@ -11,14 +11,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Planner has the settings by which the catalog's next commands are decided. Next gives the order in which that is done.
+// Planner computes the catalog's next commands from its settings. See Next for their order.
 type Planner struct {
-	Moves        int           // partitions on the move at one time
-	CancelAfter  time.Duration // how long a broker may be away, or its disk full, before moves to it are taken back
-	ReplaceAfter time.Duration // how long a broker may be away before its replicas are made anew elsewhere
-	RaiseAfter   time.Duration // how long every broker must have known a feature level before the cluster is at it
+	Moves        int           // max number of partitions that move at once
+	CancelAfter  time.Duration // how long a broker may be away, or its disk full, before moves to it are cancelled
+	ReplaceAfter time.Duration // how long a broker may be away before its replicas are recreated elsewhere
+	RaiseAfter   time.Duration // how long all brokers must have supported a feature level before it is enabled
 
-	settled basis // on which there was last nothing to assign
+	settled basis // the last basis for which there was nothing to assign
 }
 
 // Step is a command for the catalog, and the reason for it as a sentence for operators.
@@ -27,11 +27,12 @@ type Step struct {
 	Why     string
 }
 
-// Next returns the commands that bring the cluster one step on, in the order of their urgency. There are none when all is well, or when
-// nothing more can be done now.
+// Next returns the commands for the cluster's next step, by priority. It returns none if nothing
+// needs doing, or nothing can be done now.
 //
-// Brokers are enlisted first, then the feature level rises, then moves that may never end are taken back. Repair comes before growth, and
-// growth before balance. At most Moves partitions move at one time.
+// Brokers are registered first, then the feature level is raised, and then moves that might never
+// finish are cancelled. Repair comes before growth, and growth before balance. At most Moves
+// partitions move at once.
 func (p *Planner) Next(in *Input) []Step {
 	if enlist := p.enlist(in); len(enlist) > 0 {
 		return enlist // placement needs to know them
@@ -39,26 +40,26 @@ func (p *Planner) Next(in *Input) []Step {
 	if raise := p.raise(in); len(raise) > 0 {
 		return raise
 	}
-	now := p.basisOf(in)
-	if now.equal(p.settled) {
+	current := p.basisOf(in)
+	if current.equal(p.settled) {
 		return nil
 	}
 	steps := p.assign(in)
-	if len(steps) == 0 && now.equal(p.basisOf(in)) { // a link may have begun or ended meanwhile
-		p.settled = now
+	if len(steps) == 0 && current.equal(p.basisOf(in)) { // a link may have begun or ended meanwhile
+		p.settled = current
 	}
 	return steps
 }
 
-// assign returns the next changes to where partitions live. It looks at all of them.
+// assign returns the next changes to assignments. It examines all partitions.
 func (p *Planner) assign(in *Input) []Step {
 	if cancelled := p.cancel(in); len(cancelled) > 0 {
 		return cancelled
 	}
-	free := p.Moves - onTheMove(in.State)
+	free := p.Moves - countMoving(in.State)
 	repairs := p.repair(in)
 	if len(repairs) > 0 {
-		return repairs[:min(len(repairs), max(free, 1))] // a partition that waits for the dead must not wait for the living
+		return repairs[:min(len(repairs), max(free, 1))] // a repair must not starve behind other moves
 	}
 	if free <= 0 {
 		return nil
@@ -67,7 +68,7 @@ func (p *Planner) assign(in *Input) []Step {
 	return moves[:min(len(moves), free)]
 }
 
-func onTheMove(s *catalog.State) (n int) {
+func countMoving(s *catalog.State) (n int) {
 	for t := range s.Topics.Values() {
 		for _, a := range t.Partitions {
 			if a.Moving() {
@@ -78,27 +79,29 @@ func onTheMove(s *catalog.State) (n int) {
 	return n
 }
 
-// enlist puts brokers into the catalog that are new there, or whose rack or known feature levels have changed. A broker that does not know
-// the cluster's level is left out: it could not follow the catalog.
+// enlist registers brokers that are new to the catalog, or whose rack or supported feature level
+// has changed. It skips a broker that does not support the cluster's level, which could not follow
+// the catalog.
 func (p *Planner) enlist(in *Input) []Step {
 	var all []Step
 	for _, m := range in.View.Members() {
-		if !in.here(m.Node) || in.TooOld(m) {
+		if !in.available(m.Node) || in.TooOld(m) {
 			continue
 		}
-		known, now := in.State.Nodes[m.Node], catalog.Enlist{Node: m.Node, Rack: m.Rack}
+		known, command := in.State.Nodes[m.Node], catalog.Enlist{Node: m.Node, Rack: m.Rack}
 		if in.State.Level >= catalog.NodeLevels {
-			now.Level = highestLevel(m, in.State.Level)
+			command.Level = highestLevel(m, in.State.Level)
 		}
-		if known == nil || known.State != catalog.Gone && (known.Rack != now.Rack || known.Level != now.Level) {
-			all = append(all, Step{now, fmt.Sprintf("register broker %v", m.Node)})
+		if known == nil || known.State != catalog.Gone && (known.Rack != command.Rack || known.Level != command.Level) {
+			all = append(all, Step{command, fmt.Sprintf("register broker %v", m.Node)})
 		}
 	}
 	return all
 }
 
-// repair replaces replicas whose log is lost, where they are a minority: the others can decide that.
-// It waits for a leader. Without one the others may be damaged too, and the replica still serves what it has.
+// repair replaces replicas whose log is lost, if they are a minority, so that the others can commit
+// the change. It waits for a leader. Without one the others may be damaged too, and the replica
+// still serves what it has.
 func (p *Planner) repair(in *Input) []Step {
 	if len(in.Lost) == 0 {
 		return nil
@@ -111,7 +114,7 @@ func (p *Planner) repair(in *Input) []Step {
 		for _, r := range a.Replicas {
 			if in.Lost[r.Replica] {
 				lost = append(lost, r.Replica)
-				present = present && in.here(r.Node)
+				present = present && in.available(r.Node)
 			}
 		}
 		if len(lost) == 0 || 2*len(lost) >= len(a.Replicas) || !present || in.Leaderless[at] {
@@ -125,24 +128,24 @@ func (p *Planner) repair(in *Input) []Step {
 	return all
 }
 
-// rearrange compares where replicas are with where they belong, and returns what differs: first the moves away from brokers that are gone
-// or drain, then the partitions that get more replicas, then the moves for balance. Those are held back while a broker is away: it may
-// come back.
+// rearrange compares the current assignments with the ideal placement, and returns the differences:
+// first moves off dead or draining brokers, then changes of the replication factor, then moves for
+// balance. The last are held back while a broker is away, since it may come back.
 func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 	dead := p.dead(in)
 	sites := in.sites(func(n id.Node) bool { return !slices.Contains(dead, n) })
-	present := in.sites(in.here)
-	brokers := taking(sites)
+	present := in.sites(in.available)
+	brokers := countNotDraining(sites)
 	var current []membership.Assignment
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
-		one := membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas), Replicas: p.wanted(in, at, len(a.Replicas), brokers), Version: a.Version}
+		one := membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas), Replicas: p.replicationFactor(in, at, len(a.Replicas), brokers), Version: a.Version}
 		one.Pinned = a.Pinned
 		if a.Pinned {
 			one.Replicas = max(len(a.Replicas), min(len(a.Replicas)|1, brokers)) // an even number grows when it can
 		}
 		if at == catalog.Partition() && len(a.Replicas) == 1 {
-			one.Version = math.MaxInt64 // the only replica of the catalog moves last: everything else is decided there
+			one.Version = math.MaxInt64 // the catalog's only replica moves last, because all other moves depend on it
 		}
 		current = append(current, one)
 	}
@@ -170,7 +173,7 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 		case len(to.Nodes) != len(from):
 			grow = append(grow, Step{command, fmt.Sprintf("%v changes its replication factor from %d to %d",
 				name, len(from), len(to.Nodes))})
-		case slices.ContainsFunc(from, func(n id.Node) bool { return !in.here(n) }): // it needs all that are here
+		case slices.ContainsFunc(from, func(n id.Node) bool { return !in.available(n) }): // it needs all of its available replicas
 		case slices.Equal(slices.Sorted(slices.Values(to.Nodes)), slices.Sorted(slices.Values(from))):
 			balance = append(balance, Step{command, fmt.Sprintf("the preferred leader of %v changes to broker %v to "+
 				"balance leadership", name, to.Nodes[0])})
@@ -184,9 +187,9 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 	return slices.Concat(must, grow, balance), nil
 }
 
-// reachable tells whether every broker that is to get a replica is here.
+// reachable reports whether every broker that would get a new replica is available.
 func (p *Planner) reachable(in *Input, from, to []id.Node) bool {
-	return !slices.ContainsFunc(to, func(n id.Node) bool { return !slices.Contains(from, n) && !in.here(n) })
+	return !slices.ContainsFunc(to, func(n id.Node) bool { return !slices.Contains(from, n) && !in.available(n) })
 }
 
 // leaves returns a node that a partition has to leave; 0 if there is none.
@@ -199,7 +202,8 @@ func (p *Planner) leaves(in *Input, from, dead []id.Node) id.Node {
 	return 0
 }
 
-// replaced lists a partition's replicas on dead nodes: should their broker come back, they are not wanted any more.
+// replaced lists a partition's replicas on dead nodes. They are discarded even if their broker
+// comes back.
 func replaced(a catalog.Assignment, dead []id.Node) (all []id.Replica) {
 	for _, r := range a.Replicas {
 		if slices.Contains(dead, r.Node) {
@@ -209,22 +213,26 @@ func replaced(a catalog.Assignment, dead []id.Node) (all []id.Replica) {
 	return all
 }
 
-// expendable tells whether a partition can do without these replicas: the others that are here are a majority. They hold everything that was
-// acknowledged, and can remove the dead ones. A replaced replica never comes back, so a majority that is only away must not be replaced.
-// While the partition moves it is not known here which replicas vote: it waits for its dead brokers, or for its operator.
+// expendable reports whether a partition can do without these replicas, because its other available
+// replicas are a majority. Those hold everything that was acknowledged, and can remove the dead
+// ones. A replaced replica never comes back, so a majority that is only away must not be replaced.
+//
+// While the partition is moving, the planner does not know which replicas vote. It then waits for
+// its dead brokers, or for the operator.
 func (in *Input) expendable(a catalog.Assignment, dead []id.Replica) bool {
 	left := 0
 	for _, r := range a.Replicas {
-		if !slices.Contains(dead, r.Replica) && in.here(r.Node) && !in.Lost[r.Replica] {
+		if !slices.Contains(dead, r.Replica) && in.available(r.Node) && !in.Lost[r.Replica] {
 			left++
 		}
 	}
 	return len(dead) == 0 || !a.Moving() && 2*left > len(a.Replicas)
 }
 
-// dead lists the nodes whose replicas are to be made anew elsewhere. It lists none while more than a third of the cluster is away, for
-// however short: then the network is at fault, or this broker, and copying everything would make it worse. The first that went are not
-// given up either until it is known which others went.
+// dead lists the nodes whose replicas should be recreated elsewhere. It lists none while more than
+// a third of the cluster is away, however briefly. The network or this broker is then the likely
+// cause, and copying everything would make it worse. So even the first brokers to disappear are not
+// given up until it is known which others did.
 func (p *Planner) dead(in *Input) []id.Node {
 	var all []id.Node
 	total, away := 0, 0
@@ -233,10 +241,10 @@ func (p *Planner) dead(in *Input) []id.Node {
 			continue
 		}
 		total++
-		if in.gone(n, 0) {
+		if in.awayFor(n, 0) {
 			away++
 		}
-		if in.gone(n, p.ReplaceAfter) {
+		if in.awayFor(n, p.ReplaceAfter) {
 			all = append(all, n)
 		}
 	}
@@ -246,10 +254,11 @@ func (p *Planner) dead(in *Input) []id.Node {
 	return all
 }
 
-// wanted is how many replicas a partition should have among so many brokers: what its topic's settings choose, otherwise as many as the
-// cluster is large enough for, and never fewer than it has. The broker's own topics have no such setting. They get fewer again when brokers
-// are drained, so that the cluster can shrink, but not when brokers have died.
-func (p *Planner) wanted(in *Input, at id.Partition, have, brokers int) int {
+// replicationFactor returns how many replicas a partition should have, given the number of brokers.
+// That is its topic's setting or else the default for the cluster's size, but no fewer than it has.
+// Internal topics have no such setting. They shrink when brokers are drained, so that the cluster
+// can shrink, but not when brokers have died.
+func (p *Planner) replicationFactor(in *Input, at id.Partition, have, brokers int) int {
 	if at == catalog.Partition() {
 		return voters(brokers)
 	}
@@ -257,11 +266,11 @@ func (p *Planner) wanted(in *Input, at id.Partition, have, brokers int) int {
 	if chosen := in.State.Topics.At(at.Topic).Replicas(); chosen != 0 {
 		want = chosen
 	} else if at.Topic < catalog.FirstUserTopic {
-		want = catalog.ReplicasUnset(taking(in.sites(func(id.Node) bool { return true })))
+		want = catalog.ReplicasUnset(countNotDraining(in.sites(func(id.Node) bool { return true })))
 	}
-	least := max(min(have, want), 1) // too few brokers do not lower it: those that are missing may only not be known yet
-	for want > brokers && want > least {
+	floor := max(min(have, want), 1) // too few brokers do not lower it: the missing ones may just not be known yet
+	for want > brokers && want > floor {
 		want -= 2
 	}
-	return max(want, least)
+	return max(want, floor)
 }

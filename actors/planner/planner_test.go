@@ -92,7 +92,7 @@ func (w *paperCluster) create(name id.Topic, partitions int32, settings map[stri
 func (w *paperCluster) arrive() {
 	for _, at := range w.fold.State().Partitions() {
 		a, _ := w.fold.State().Assignment(at)
-		if a.Moving() && !slices.ContainsFunc(nodesOf(a.Replicas), func(n id.Node) bool { return !w.input().here(n) }) {
+		if a.Moving() && !slices.ContainsFunc(nodesOf(a.Replicas), func(n id.Node) bool { return !w.input().available(n) }) {
 			w.apply(a.Moved(at))
 		}
 	}
@@ -104,7 +104,7 @@ func (w *paperCluster) settle() (assigned int) {
 	w.t.Helper()
 	for range 1000 {
 		intents := w.planner.Next(w.input())
-		if len(intents) == 0 && onTheMove(w.fold.State()) == 0 {
+		if len(intents) == 0 && countMoving(w.fold.State()) == 0 {
 			return assigned
 		}
 		for _, i := range intents {
@@ -115,7 +115,7 @@ func (w *paperCluster) settle() (assigned int) {
 				assigned++
 			}
 		}
-		if n := onTheMove(w.fold.State()); n > w.planner.Moves+1 {
+		if n := countMoving(w.fold.State()); n > w.planner.Moves+1 {
 			w.t.Fatalf("%d partitions are on the move", n)
 		}
 		w.arrive()

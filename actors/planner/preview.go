@@ -7,7 +7,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Preview shows all that the planner would do, not only what it does next.
+// Preview returns the planner's whole plan, not only its next step.
 func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	var all partitions.MovePlan
 	for _, at := range in.State.Partitions() {
@@ -24,7 +24,7 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	next, held := p.rearrange(in)
 	all.Next, all.Held = movesOf(in.State, next), movesOf(in.State, held)
 	for _, n := range in.State.NodeIDs() {
-		if in.State.Nodes[n].State != catalog.Gone && !in.here(n) {
+		if in.State.Nodes[n].State != catalog.Gone && !in.available(n) {
 			all.Away = append(all.Away, n)
 		}
 	}
