@@ -54,7 +54,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a feature level that rises although a broker does not know it",
-		changes: []change{{"actors/planner/level.go", "case !in.here(n) || highestLevel(m, in.State.Level) >= l:", "case true:"}},
+		changes: []change{{"actors/planner/level.go", "case !in.available(n) || highestLevel(m, in.State.Level) >= l:", "case true:"}},
 		found:   []string{"newer-met"},
 		nodes:   "3",
 	},

@@ -60,7 +60,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:     "cut a damaged journal silently",
-		changes:  []change{{"wal/journal_recovery.go", "v.damage = c.Damage;", "v.damage = nil;"}},
+		changes:  []change{{"wal/journal_recovery.go", "v.damage = c.Damage", "v.damage = nil"}},
 		found:    []string{"entry-forgotten", "term-forgotten", "vote-forgotten"},
 		scenario: "journal_lost",
 	},
