@@ -52,7 +52,7 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 		}
 	}
 	exact = true
-	budget := mostAsked
+	budget := maxMeasured
 	for i := range topics {
 		t := &topics[i]
 		if v.compacted(t.Name) || hasGap[t.Name] { // its offsets do not count its records
@@ -79,7 +79,7 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 // not requested, because the request would wait for an election.
 func allOffsets(ctx context.Context, c *conversation) ([]protocol.ListedOffset, error) {
 	metadata := new(protocol.MetadataResponse)
-	if err := c.ask(ctx, &protocol.MetadataRequest{}, metadata); err != nil {
+	if err := c.request(ctx, &protocol.MetadataRequest{}, metadata); err != nil {
 		return nil, err
 	}
 	alive := map[id.Node]bool{}
@@ -99,14 +99,14 @@ func allOffsets(ctx context.Context, c *conversation) ([]protocol.ListedOffset, 
 			})
 		}
 	}
-	for chunk := range slices.Chunk(led, mostAskedAtOnce) {
+	for chunk := range slices.Chunk(led, maxPartitionsPerRequest) {
 		req, resp := &protocol.ListOffsetsRequest{}, new(protocol.ListOffsetsResponse)
 		for _, i := range chunk {
 			req.Partitions = append(req.Partitions, protocol.OffsetPartition{
 				Topic: all[i].Topic, TopicID: all[i].TopicID, Partition: all[i].Partition, At: protocol.OffsetEarliest,
 			})
 		}
-		if err := c.ask(ctx, req, resp); err != nil {
+		if err := c.request(ctx, req, resp); err != nil {
 			return nil, err
 		}
 		for n, i := range chunk {

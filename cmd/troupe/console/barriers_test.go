@@ -29,8 +29,8 @@ const barriers = `(async rules => {
 	return found.violations.map(v => v.id + ": " + v.nodes.slice(0, 3).map(n => n.html.slice(0, 160) + " " + n.any.concat(n.all).map(c => c.message).join(" ").slice(0, 200)).join(" | ")).join("\n");
 })(%s)`
 
-// leastContrast is what WCAG 2.1 asks of text at level AA.
-const leastContrast = `4.5`
+// minContrast is what WCAG 2.1 asks of text at level AA.
+const minContrast = `4.5`
 
 // unreadable lists the texts of a page that stand out too little from what is behind them. axe-core leaves those open that have a sign before them.
 const unreadable = `(() => {
@@ -41,7 +41,7 @@ const unreadable = `(() => {
 	for (const e of document.querySelectorAll("body *")) {
 		if (![...e.childNodes].some(n => n.nodeType == 3 && n.data.trim()) || !e.checkVisibility() || e.getBoundingClientRect().width < 2) continue;
 		const [a, b] = [light(getComputedStyle(e).color), light(behind(e))].sort((x, y) => y - x);
-		if ((a + 0.05) / (b + 0.05) < ` + leastContrast + `) bad.push(e.tagName + "." + e.className + " " + e.textContent.trim().slice(0, 30));
+		if ((a + 0.05) / (b + 0.05) < ` + minContrast + `) bad.push(e.tagName + "." + e.className + " " + e.textContent.trim().slice(0, 30));
 	}
 	return [...new Set(bad)].join("; ");
 })()`
@@ -79,14 +79,14 @@ type inspector struct {
 	address, axe string
 	toured       map[string]bool // pages
 
-	mu   sync.Mutex
-	seen map[string]bool // patterns of routes
+	mu          sync.Mutex
+	clusterView map[string]bool // patterns of routes
 }
 
 // inspect begins with a new tab and a console of a broker.
 func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen map[string]bool) *inspector {
 	t.Helper()
-	i := &inspector{axe: axe, toured: map[string]bool{}, seen: seen}
+	i := &inspector{axe: axe, toured: map[string]bool{}, clusterView: seen}
 	c := New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler), Settings: []Setting{
 		{Name: "cluster.rack", Value: "zone-a", Source: "flag --rack"}, {Name: "log.level", Value: "info", Source: "default"},
 	}})
@@ -98,7 +98,7 @@ func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen 
 		pages.ServeHTTP(w, r)
 		i.mu.Lock()
 		defer i.mu.Unlock()
-		i.seen[r.Pattern] = true
+		i.clusterView[r.Pattern] = true
 	}))
 	t.Cleanup(func() {
 		s.CloseClientConnections()

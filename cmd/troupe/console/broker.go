@@ -33,7 +33,7 @@ type brokerPage struct {
 type hostedReplica struct {
 	Topic     string
 	Partition int32
-	replicaPlace
+	replicaCell
 	State state // of the partition
 	Bytes int64 // size of the leader's log, or -1 if unknown
 }
@@ -42,7 +42,7 @@ type hostedReplica struct {
 const replicasPerPage = 50
 
 func (v *visit) describeBroker() error {
-	view, err := v.seen()
+	view, err := v.clusterView()
 	if err != nil {
 		return err
 	}
@@ -62,13 +62,13 @@ func (v *visit) describeBroker() error {
 	if p.SettingsHidden = !v.identity.MayCluster(state.Security, catalog.OperationDescribeConfigs); !p.SettingsHidden {
 		v.listSettings(p, state)
 	}
-	return v.show("broker", &shown{Title: "Broker " + p.Short, Section: "cluster", Command: "cluster status", Live: true, Data: p})
+	return v.show("broker", &pageData{Title: "Broker " + p.Short, Section: "cluster", Command: "cluster status", Live: true, Data: p})
 }
 
 // listReplicas fills in the page of replicas that the URL selects.
 func (v *visit) listReplicas(p *brokerPage) error {
 	metadata := new(protocol.MetadataResponse)
-	if err := v.ask(v.r.Context(), &protocol.MetadataRequest{}, metadata); err != nil {
+	if err := v.request(v.r.Context(), &protocol.MetadataRequest{}, metadata); err != nil {
 		return err
 	}
 	from, _ := strconv.Atoi(v.r.URL.Query().Get("from"))
@@ -114,7 +114,7 @@ func (r *hostedReplica) describe(p *protocol.DescribedPartition, broker protocol
 	}
 	for _, m := range p.Members {
 		if m.Node == broker.Node {
-			r.replicaPlace = placeOf(m, !broker.Alive)
+			r.replicaCell = cellOf(m, !broker.Alive)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func (v *visit) listSettings(p *brokerPage, state *catalog.State) {
 			p.Changed = append(p.Changed, Setting{Name: name, Value: state.ClusterSettings[name], Source: "dynamic, cluster-wide"})
 		}
 	}
-	if !p.Asked {
+	if !p.Local {
 		return
 	}
 	for _, s := range v.options.Settings {

@@ -24,11 +24,11 @@ type browser struct {
 
 	mu      sync.Mutex
 	last    int
-	answers map[int]chan answer
+	answers map[int]chan resp
 	tabs    map[string]*tab // by session
 }
 
-type answer struct {
+type resp struct {
 	ID     int             `json:"id"`
 	Result json.RawMessage `json:"result"`
 	Error  *struct {
@@ -39,8 +39,8 @@ type answer struct {
 	Session string          `json:"sessionId"`
 }
 
-// patience bounds every wait: a browser that takes longer is stuck.
-const patience = 30 * time.Second
+// testTimeout bounds every wait: a browser that takes longer is stuck.
+const testTimeout = 30 * time.Second
 
 // browse starts a browser that ends with the test. Without one on this machine the test is skipped.
 func browse(t *testing.T, extraFlags ...string) *browser {
@@ -75,11 +75,11 @@ func browse(t *testing.T, extraFlags ...string) *browser {
 	}
 	theirs.Close()
 	ours.Close()
-	b := &browser{to: to, from: from, answers: map[int]chan answer{}, tabs: map[string]*tab{}}
+	b := &browser{to: to, from: from, answers: map[int]chan resp{}, tabs: map[string]*tab{}}
 	read := make(chan struct{})
 	go func() { defer close(read); b.read() }()
 	t.Cleanup(func() {
-		_ = b.ask("", "Browser.close", nil, nil) // its answer may come after the end
+		_ = b.request("", "Browser.close", nil, nil) // its answer may come after the end
 		to.Close()
 		_ = command.Wait()
 		from.Close()
@@ -102,7 +102,7 @@ func (b *browser) read() {
 			b.mu.Unlock()
 			return
 		}
-		var a answer
+		var a resp
 		if json.Unmarshal(bytes.TrimRight(text, "\x00"), &a) != nil {
 			continue
 		}
@@ -119,15 +119,15 @@ func (b *browser) read() {
 
 var errEnded = errors.New("the browser has ended")
 
-// ask has the browser do something, and waits until it is done.
-func (b *browser) ask(session, method string, params, result any) error {
+// request has the browser do something, and waits until it is done.
+func (b *browser) request(session, method string, params, result any) error {
 	b.mu.Lock()
 	if b.answers == nil {
 		b.mu.Unlock()
 		return errEnded
 	}
 	b.last++
-	number, waits := b.last, make(chan answer, 1)
+	number, waits := b.last, make(chan resp, 1)
 	b.answers[number] = waits
 	b.mu.Unlock()
 	message := map[string]any{"id": number, "method": method}
@@ -144,7 +144,7 @@ func (b *browser) ask(session, method string, params, result any) error {
 	if _, err := b.to.Write(append(text, 0)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	select {
 	case a, ok := <-waits:
@@ -177,8 +177,8 @@ func (b *browser) open(t testing.TB) *tab {
 	t.Helper()
 	p := &tab{browser: b, t: t, loaded: make(chan struct{}, 1)}
 	var target struct{ TargetID, SessionID string }
-	must(t, b.ask("", "Target.createTarget", map[string]any{"url": "about:blank"}, &target))
-	must(t, b.ask("", "Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &target))
+	must(t, b.request("", "Target.createTarget", map[string]any{"url": "about:blank"}, &target))
+	must(t, b.request("", "Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &target))
 	p.session = target.SessionID
 	b.mu.Lock()
 	b.tabs[p.session] = p
@@ -196,7 +196,7 @@ func (b *browser) open(t testing.TB) *tab {
 		for _, text := range p.complaints() {
 			t.Errorf("in the browser: %s", text)
 		}
-		_ = p.ask("", "Target.closeTarget", map[string]any{"targetId": target.TargetID}, nil) // before the broker goes
+		_ = p.request("", "Target.closeTarget", map[string]any{"targetId": target.TargetID}, nil) // before the broker goes
 	})
 	return p
 }
@@ -240,7 +240,7 @@ func (p *tab) complaints() []string {
 
 func (p *tab) do(method string, params, result any) {
 	p.t.Helper()
-	must(p.t, p.ask(p.session, method, params, result))
+	must(p.t, p.request(p.session, method, params, result))
 }
 
 // visit loads a page, and returns when all of it has.
@@ -259,7 +259,7 @@ func (p *tab) load() {
 	p.t.Helper()
 	select {
 	case <-p.loaded:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		p.t.Fatal("the page does not load")
 	}
 }
@@ -281,13 +281,13 @@ func (p *tab) eval(expression string) string {
 // until waits for a condition to become true in the page, whose scripts may be off.
 func (p *tab) until(condition string) {
 	p.t.Helper()
-	patience, look := time.NewTimer(patience), time.NewTicker(20*time.Millisecond)
-	defer patience.Stop()
+	timeout, look := time.NewTimer(testTimeout), time.NewTicker(20*time.Millisecond)
+	defer timeout.Stop()
 	defer look.Stop()
 	for p.eval("!!("+condition+")") != "true" {
 		select {
 		case <-look.C:
-		case <-patience.C:
+		case <-timeout.C:
 			p.t.Fatalf("it does not come to %s", condition)
 		}
 	}
@@ -328,7 +328,7 @@ func (p *tab) scripts(run bool) {
 // picture writes the whole page to a file.
 func (p *tab) picture(path string) {
 	var got struct{ Data string }
-	if err := p.ask(p.session, "Page.captureScreenshot", map[string]any{"captureBeyondViewport": true}, &got); err != nil {
+	if err := p.request(p.session, "Page.captureScreenshot", map[string]any{"captureBeyondViewport": true}, &got); err != nil {
 		p.t.Logf("no picture: %v", err)
 		return
 	}

@@ -10,19 +10,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// clusterPage is the first page: brokers, and what is wrong.
+// clusterPage is the home page: the brokers and the cluster's problems.
 type clusterPage struct {
 	*protocol.DescribeClusterResponse
 	Problems     []string
 	Brokers      []brokerRow
 	Alive, Known int
 	Racks        bool
-	Empty        bool // nobody has made a topic yet
+	Empty        bool // no topic has been created yet
 	First        string
 	Busiest      []busyTopic
 	Records      int64
 	RecordsExact bool
-	MostRecords  int64
+	MaxRecords   int64
 	// UnderReplicatedText is the count, with "at least" if a broker has not reported its share.
 	UnderReplicatedText string
 	Charts              []*chart
@@ -31,18 +31,18 @@ type clusterPage struct {
 // brokerRow is one broker.
 type brokerRow struct {
 	protocol.ClusterNode
-	Short, Heard, Sign, Word string
-	Asked, Gone              bool
-	Disk                     *health.Disk // nil if the broker has not reported it
+	Short, LastSeen, Sign, Word string
+	Local, Gone                 bool
+	Disk                        *health.Disk // nil if the broker has not reported it
 }
 
 func (v *visit) cluster() error {
-	view, err := v.seen()
+	view, err := v.clusterView()
 	if err != nil {
 		return err
 	}
-	if view.Self == 0 { // nothing of it may be seen
-		return v.leave("/topics")
+	if view.Self == 0 { // the user may not describe the cluster
+		return v.redirect("/topics")
 	}
 	assessed := health.Assess(view)
 	p := &clusterPage{
@@ -64,7 +64,7 @@ func (v *visit) cluster() error {
 		return err
 	}
 	for _, t := range p.Busiest {
-		p.MostRecords = max(p.MostRecords, t.Records)
+		p.MaxRecords = max(p.MaxRecords, t.Records)
 	}
 	if !p.Empty {
 		p.Charts = []*chart{v.throughputChart("")}
@@ -72,13 +72,13 @@ func (v *visit) cluster() error {
 			p.Charts = append(p.Charts, lag)
 		}
 	}
-	p.First = "troupe topic create hello --partitions 3" + v.at()
-	return v.show("cluster", &shown{Title: "Cluster", Section: "cluster", Command: "cluster status", Live: true, Data: p})
+	p.First = "troupe topic create hello --partitions 3" + v.brokerFlag()
+	return v.show("cluster", &pageData{Title: "Cluster", Section: "cluster", Command: "cluster status", Live: true, Data: p})
 }
 
-// brokerRow tells in a sign and a word how a broker is.
+// brokerRow summarizes a broker's state as an icon and a label.
 func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
-	row := brokerRow{ClusterNode: n, Short: v.short[n.Node], Asked: n.Node == v.view.Self, Gone: n.State == catalog.Gone.String(), Sign: "good", Word: "alive"}
+	row := brokerRow{ClusterNode: n, Short: v.short[n.Node], Local: n.Node == v.view.Self, Gone: n.State == catalog.Gone.String(), Sign: "good", Word: "alive"}
 	if n.DiskTotal > 0 {
 		row.Disk = &health.Disk{Used: max(0, n.DiskTotal-n.DiskFree), Free: n.DiskFree, Total: n.DiskTotal, Reserve: n.DiskReserve}
 	}
@@ -94,16 +94,16 @@ func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 	}
 	switch age := time.Duration(n.AgeMillis) * time.Millisecond; {
 	case n.AgeMillis < 0:
-		row.Heard = "never"
-	case row.Asked || age < 5*time.Second: // they tell every few seconds
-		row.Heard = "now"
+		row.LastSeen = "never"
+	case row.Local || age < 5*time.Second: // brokers report every few seconds
+		row.LastSeen = "now"
 	default:
-		row.Heard = span(age) + " ago"
+		row.LastSeen = span(age) + " ago"
 	}
 	return row
 }
 
-// movesPage tells what is on its way, what comes next, and what waits for whom.
+// movesPage lists the running, pending and deferred reassignments.
 type movesPage struct {
 	Lists    []moveList
 	Quiet    bool        // there are no moves of any kind
@@ -113,7 +113,7 @@ type movesPage struct {
 
 type moveList struct {
 	Title, Explained string
-	Under            bool // the moves have begun: they tell how far they are, the others why
+	Under            bool // the moves are running, so they show progress instead of a reason
 	Moves            []moveRow
 	More             int
 }
@@ -121,21 +121,21 @@ type moveList struct {
 type moveRow struct {
 	protocol.PlannedMove
 	From, To []string
-	Lacks    string // how far those are that fill up
+	Lacks    string // the lag of the new replicas
 }
 
-// mostMoves is how many moves of a kind are shown.
-const mostMoves = 100
+// maxMoves is the number of moves shown per list.
+const maxMoves = 100
 
 func (v *visit) moves() error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	plan := new(protocol.PlanMovesResponse)
-	if err := v.ask(v.r.Context(), &protocol.PlanMovesRequest{}, plan); err != nil {
+	if err := v.request(v.r.Context(), &protocol.PlanMovesRequest{}, plan); err != nil {
 		return err
 	}
-	lacks, err := v.lacks(plan.Moving)
+	progress, err := v.progress(plan.Moving)
 	if err != nil {
 		return err
 	}
@@ -151,31 +151,31 @@ func (v *visit) moves() error {
 		}
 	}
 	for i, moves := range [][]protocol.PlannedMove{plan.Moving, plan.Next, plan.Held} {
-		p.Lists[i].More = max(0, len(moves)-mostMoves)
-		for _, m := range moves[:min(len(moves), mostMoves)] {
+		p.Lists[i].More = max(0, len(moves)-maxMoves)
+		for _, m := range moves[:min(len(moves), maxMoves)] {
 			row := moveRow{PlannedMove: m, From: v.names(m.From), To: v.names(m.To)}
 			if i == 0 {
-				row.Lacks = lacks[id.Partition{Topic: m.TopicID, Number: m.Partition}]
+				row.Lacks = progress[id.Partition{Topic: m.TopicID, Number: m.Partition}]
 			}
 			p.Lists[i].Moves = append(p.Lists[i].Moves, row)
 		}
 	}
-	return v.show("moves", &shown{
+	return v.show("moves", &pageData{
 		Title: "Reassignments", Section: "moves", Command: "cluster rebalance --dry-run", Live: true, Data: p,
 	})
 }
 
-// mostMoving is of how many topics on the move the leaders are asked how far they are.
-const mostMoving = 10
+// maxMovingTopics limits the topics whose leaders are queried for reassignment progress.
+const maxMovingTopics = 10
 
-// lacks tells of partitions on the move how many records their new replicas still need.
-func (v *visit) lacks(moving []protocol.PlannedMove) (map[id.Partition]string, error) {
-	all, asked := map[id.Partition]string{}, map[id.TopicID]bool{}
+// moveProgress returns, for each moving partition, how many records its new replicas still need.
+func (v *visit) progress(moving []protocol.PlannedMove) (map[id.Partition]string, error) {
+	all, described := map[id.Partition]string{}, map[id.TopicID]bool{}
 	for _, m := range moving {
-		if asked[m.TopicID] || len(asked) == mostMoving {
+		if described[m.TopicID] || len(described) == maxMovingTopics {
 			continue
 		}
-		asked[m.TopicID] = true
+		described[m.TopicID] = true
 		topic, err := v.describeTopic(m.Topic)
 		if err != nil {
 			return nil, err
@@ -183,7 +183,7 @@ func (v *visit) lacks(moving []protocol.PlannedMove) (map[id.Partition]string, e
 		for _, p := range topic.Partitions {
 			for _, member := range p.Members {
 				if member.Role == "learner" || member.Role == "joining" {
-					all[id.Partition{Topic: m.TopicID, Number: p.Partition}] = lacksText(member)
+					all[id.Partition{Topic: m.TopicID, Number: p.Partition}] = lagText(member)
 				}
 			}
 		}
@@ -191,7 +191,7 @@ func (v *visit) lacks(moving []protocol.PlannedMove) (map[id.Partition]string, e
 	return all, nil
 }
 
-func lacksText(m protocol.DescribedReplica) string {
+func lagText(m protocol.DescribedReplica) string {
 	if m.Lacks < 0 {
 		return "starting"
 	}

@@ -20,7 +20,7 @@ var cleanupPolicies = []string{"delete", "compact", "compact,delete"}
 // compactionSection is the part of a topic's page that shows log compaction.
 type compactionSection struct {
 	Rows []compactionRow
-	More int // partitions beyond mostRows
+	More int // partitions beyond maxRows
 }
 
 // compactionRow is the compaction state of a partition's leader.
@@ -65,9 +65,9 @@ func compactionOf(t *protocol.DescribeTopicResponse) *compactionSection {
 	if len(section.Rows) == 0 {
 		return nil
 	}
-	if section.More = max(0, len(section.Rows)-mostRows); section.More > 0 {
+	if section.More = max(0, len(section.Rows)-maxRows); section.More > 0 {
 		slices.SortStableFunc(section.Rows, func(a, b compactionRow) int { return cmp.Compare(b.rank, a.rank) })
-		section.Rows = section.Rows[:mostRows]
+		section.Rows = section.Rows[:maxRows]
 	}
 	return section
 }
@@ -92,13 +92,13 @@ func (v *visit) compacted(name string) bool {
 // compactTopic starts a compaction pass in every partition. The topic's page shows the progress.
 func (v *visit) compactTopic() error {
 	resp := new(protocol.CompactResponse)
-	if err := v.ask(v.r.Context(), &protocol.CompactRequest{Topic: v.topicName()}, resp); err != nil {
-		return v.again(err, v.topic)
+	if err := v.request(v.r.Context(), &protocol.CompactRequest{Topic: v.topicName()}, resp); err != nil {
+		return v.redisplay(err, v.topic)
 	}
 	for _, p := range resp.Partitions {
 		if p.Err != nil {
-			return v.again(p.Err, v.topic)
+			return v.redisplay(p.Err, v.topic)
 		}
 	}
-	return v.leave(topicPath(v.topicName()) + "?done=compacting")
+	return v.redirect(topicPath(v.topicName()) + "?done=compacting")
 }

@@ -50,7 +50,7 @@ func writeCompactable(t testing.TB, b *troupetest.Broker, topic string, partitio
 
 func expectPost(t *testing.T, address, form string, header []string, status int, text string) {
 	t.Helper()
-	if got, body, _ := ask(t, http.MethodPost, address, form, header...); got != status || !strings.Contains(body, text) {
+	if got, body, _ := request(t, http.MethodPost, address, form, header...); got != status || !strings.Contains(body, text) {
 		t.Fatalf("POST %s returned %d, want %d with %q\n%s", address, got, status, text, body)
 	}
 }
@@ -76,7 +76,7 @@ func TestCompactedTopic(t *testing.T) {
 		_, body, _ := get(t, topic)
 		if strings.Contains(body, records(len(kept))) && strings.Count(body, "<small>took ") == 2 {
 			break
-		} else if time.Since(began) > patience {
+		} else if time.Since(began) > testTimeout {
 			t.Fatalf("the page does not show %d records after Compact now:\n%s", len(kept), body)
 		}
 	}
@@ -126,7 +126,7 @@ func TestCompactionStates(t *testing.T) {
 		topic := &protocol.DescribeTopicResponse{Compacted: true, Partitions: []protocol.DescribedPartition{p}}
 		var page strings.Builder
 		must(t, templates.ExecuteTemplate(&page, "compaction",
-			&shown{Data: &topicPage{DescribeTopicResponse: topic, Compaction: compactionOf(topic)}}))
+			&pageData{Data: &topicPage{DescribeTopicResponse: topic, Compaction: compactionOf(topic)}}))
 		if !strings.Contains(html.UnescapeString(page.String()), want) {
 			t.Errorf("missing %q in\n%s", want, &page)
 		}

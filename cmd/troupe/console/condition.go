@@ -9,17 +9,18 @@ import (
 	"troupe/partitions/batch"
 )
 
-// condition is a field, an operator and a value: data that is compared, never a text that is run.
+// condition is a search filter: a field, an operator and a value. It is only compared, never
+// executed.
 type condition struct {
 	Field    string // key, value, value.user.id, header.trace, offset, partition
 	Operator string
 	Value    string
 }
 
-// mostConditions is how many a search may have. A record must meet all of them.
-const mostConditions = 8
+// maxConditions limits the conditions of a search. A record must match all of them.
+const maxConditions = 8
 
-// operator is one way to compare, with its name for people.
+// operator is a comparison, with its name in URLs and its label.
 type operator struct{ Name, Shown string }
 
 var operators = []operator{
@@ -27,7 +28,7 @@ var operators = []operator{
 	{"less", "<"}, {"more", ">"}, {"there", "exists"}, {"away", "does not exist"},
 }
 
-// check tells what is wrong with a condition; nil: nothing is.
+// check returns an error if the condition is invalid.
 func (c condition) check() error {
 	root, _, _ := strings.Cut(c.Field, ".")
 	if root != "key" && root != "value" && root != "header" {
@@ -45,56 +46,57 @@ func (c condition) check() error {
 	return &formError{"invalid filter operator: choose one from the list"}
 }
 
-// meets tells whether a record fulfils the condition. A field that a record does not have is neither less nor more than anything, nor equal to it.
-func (c condition) meets(r *batch.Record) bool {
-	if c.Field == "key" || c.Field == "value" { // the commonest, without a look into the text
+// matches reports whether a record matches the condition. A missing field is not less than, greater
+// than or equal to anything.
+func (c condition) matches(r *batch.Record) bool {
+	if c.Field == "key" || c.Field == "value" { // the common case needs no parsing
 		whole := r.Key
 		if c.Field == "value" {
 			whole = r.Value
 		}
-		return c.holds(whole, whole != nil)
+		return c.test(whole, whole != nil)
 	}
 	root, path, _ := strings.Cut(c.Field, ".")
 	if root == "header" {
 		for _, h := range r.Headers {
 			if h.Key == path {
-				return c.holds(h.Value, true)
+				return c.test(h.Value, true)
 			}
 		}
-		return c.holds(nil, false)
+		return c.test(nil, false)
 	}
 	whole := r.Value
 	if root == "key" {
 		whole = r.Key
 	}
-	if !c.possible(whole) {
+	if !c.mayMatch(whole) {
 		return false
 	}
-	found, ok := lookUp(whole, path)
-	return c.holds(found, ok)
+	found, ok := lookupField(whole, path)
+	return c.test(found, ok)
 }
 
-// possible tells whether a field of a JSON text may meet the condition. Where what is looked for does not stand in the text, the text need not be
-// taken apart, which takes many times as long.
-func (c condition) possible(whole []byte) bool {
+// mayMatch reports whether a field of a JSON text can match the condition. If the wanted value does
+// not occur in the text, the much slower parsing is skipped.
+func (c condition) mayMatch(whole []byte) bool {
 	wanted := c.Value
 	switch trimmed := bytes.TrimLeft(whole, " \n\t\r"); {
 	case c.Operator != "is" && c.Operator != "has" && c.Operator != "begins":
 		return true
 	case len(trimmed) == 0 || bytes.IndexByte([]byte(`{["`), trimmed[0]) < 0 || bytes.IndexByte(whole, '\\') >= 0:
-		return true // msgpack, or a text in which characters may be written in another way
+		return true // msgpack, or JSON with escape sequences
 	}
 	if d, isNumber := parseDecimal(wanted); isNumber && c.Operator == "is" {
-		if strings.Trim(wanted, "-0123456789") != "" || exponents(whole) {
-			return true // 12 may stand there as 1.2e1
+		if strings.Trim(wanted, "-0123456789") != "" || hasExponent(whole) {
+			return true // 12 may be written as 1.2e1
 		}
 		wanted = d.digits
 	}
 	return bytes.Contains(whole, []byte(wanted))
 }
 
-// exponents tells whether some number may have one: whether an e follows a digit.
-func exponents(text []byte) bool {
+// hasExponent reports whether text may contain a number with an exponent: an e after a digit.
+func hasExponent(text []byte) bool {
 	for i := 1; i < len(text); i++ {
 		if text[i]|0x20 == 'e' && text[i-1] >= '0' && text[i-1] <= '9' {
 			return true
@@ -103,24 +105,24 @@ func exponents(text []byte) bool {
 	return false
 }
 
-// holds compares what was found.
-func (c condition) holds(found []byte, there bool) bool {
+// test applies the operator to a field's value.
+func (c condition) test(found []byte, exists bool) bool {
 	switch c.Operator {
 	case "there":
-		return there
+		return exists
 	case "away":
-		return !there
+		return !exists
 	case "not":
-		return !there || !same(found, c.Value)
+		return !exists || !equalValues(found, c.Value)
 	case "lacks":
-		return !there || !bytes.Contains(found, []byte(c.Value))
+		return !exists || !bytes.Contains(found, []byte(c.Value))
 	}
-	if !there {
+	if !exists {
 		return false
 	}
 	switch c.Operator {
 	case "is":
-		return same(found, c.Value)
+		return equalValues(found, c.Value)
 	case "has":
 		return bytes.Contains(found, []byte(c.Value))
 	case "begins":
@@ -130,8 +132,8 @@ func (c condition) holds(found []byte, there bool) bool {
 	return c.Operator == "less" && order < 0 || c.Operator == "more" && order > 0
 }
 
-// same tells whether two texts are equal, or are one number written in two ways.
-func same(found []byte, value string) bool {
+// equalValues reports whether two texts are equal or represent the same number.
+func equalValues(found []byte, value string) bool {
 	if string(found) == value {
 		return true
 	}
@@ -139,14 +141,14 @@ func same(found []byte, value string) bool {
 		return false
 	}
 	a, isNumber := parseDecimal(string(found))
-	b, too := parseDecimal(value)
-	return isNumber && too && a.compare(b) == 0
+	b, bIsNumber := parseDecimal(value)
+	return isNumber && bIsNumber && a.compare(b) == 0
 }
 
-// compare orders numbers by what they are, and other texts by their bytes.
+// compare compares two numbers by value, and any other texts bytewise.
 func compare(a, b string) int {
 	if x, isNumber := parseDecimal(a); isNumber {
-		if y, too := parseDecimal(b); too {
+		if y, bIsNumber := parseDecimal(b); bIsNumber {
 			return x.compare(y)
 		}
 	}
@@ -160,7 +162,7 @@ type decimal struct {
 	exponent int64
 }
 
-// parseDecimal reads what JSON calls a number.
+// parseDecimal parses a JSON number.
 func parseDecimal(text string) (d decimal, ok bool) {
 	rest, negative := strings.CutPrefix(text, "-")
 	mantissa, power, _ := strings.Cut(strings.ToLower(rest), "e")

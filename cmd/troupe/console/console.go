@@ -19,22 +19,25 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Options are what a console is joined to.
+// Options configure a Console.
 type Options struct {
-	// Broker returns the broker that the console runs in; nil while it opens its data.
+	// Broker returns the broker that the console runs in, or nil while it opens its data.
 	Broker func() exchange.Broker
-	// Hosts are names by which browsers may ask for the console, beside those that no stranger can own: see guard.go.
+	// Hosts are the allowed host names, in addition to those that an attacker cannot register; see
+	// guard.go.
 	Hosts []string
-	// Local tells that only this machine can reach the console, and Open that nobody is asked for anything. From elsewhere it is otherwise for
-	// those who come over TLS.
+	// Local means that only this machine can reach the console. Open means that neither TLS nor a
+	// login is required. Otherwise, remote clients must use TLS.
 	Local, Open bool
-	// Policy is what users are asked for. It is called once, when there is a broker; nil: a login once the cluster has users.
+	// Policy returns the login policy. It is called once, when the broker is available. If it is
+	// nil, a login is required once the cluster has users.
 	Policy func() *access.Policy
-	// BeginLogin waits until a login from an address may begin, which is at once unless many of them fail there. end is told whether it has failed, too.
-	// An error: there was no turn for it. nil: no login waits.
+	// BeginLogin waits until a login from an address may start, which is immediately unless many
+	// from there have failed. The caller reports the outcome to end. An error means that the login
+	// got no turn. If BeginLogin is nil, logins are not throttled.
 	BeginLogin func(ctx context.Context, address string) (end func(failed bool), err error)
-	// Written counts what the broker has written to its logs, for clients and for other brokers. While that grows, searches are held back. nil: they
-	// never are more than they always are.
+	// Written returns a count of the broker's log writes, for clients and for other brokers. While
+	// it grows, searches are throttled further. If it is nil, the broker is treated as idle.
 	Written func() uint64
 	// TrustedProxies are the reverse proxies whose X-Forwarded-For and X-Forwarded-Proto headers are used.
 	TrustedProxies []netip.Prefix
@@ -50,10 +53,10 @@ type Console struct {
 	options Options
 	shared  *exchange.Shared
 	limits  exchange.Limits
-	pages   chan struct{} // one place for each page that is being made
-	streams chan struct{} // one for each page that is renewed
-	scans   chan struct{} // one for each search
-	pace    *pace         // of all searches
+	pages   chan struct{} // one slot per page being rendered
+	streams chan struct{} // one per live page
+	scans   chan struct{} // one per search
+	pace    *pace         // shared by all searches
 	logins  logins
 	open    *access.Policy // evaluates the rules for requests without a login
 
@@ -62,15 +65,16 @@ type Console struct {
 
 	crossOrigin *http.CrossOriginProtection
 	formKey     []byte        // signs form tokens; new at each start
-	slotWait    time.Duration // how long a request waits for a place in pages, streams or scans
+	slotWait    time.Duration // how long a request waits for a slot in pages, streams or scans
 }
 
-// Bounds of what all browsers together can make the broker do at a time. What is more is asked to come back.
+// Limits on the concurrent work for all browsers together. Further requests get an error that says
+// to retry.
 const (
-	mostPages   = 16
-	mostStreams = 64
-	mostScans   = 4
-	mostBytes   = 64<<20 + batch.MaxBytes // of answers that are being read
+	maxPages         = 16
+	maxStreams       = 64
+	maxScans         = 4
+	maxResponseBytes = 64<<20 + batch.MaxBytes // memory for the broker's responses
 )
 
 // New returns a console.
@@ -83,19 +87,20 @@ func New(o Options) *Console {
 		o.BeginLogin = func(context.Context, string) (func(bool), error) { return func(bool) {}, nil }
 	}
 	limits := exchange.Limits{
-		InflightBytesInAll: mostBytes, BatchBytes: o.Limits.BatchBytes, BatchHeaders: o.Limits.BatchHeaders,
+		InflightBytesInAll: maxResponseBytes, BatchBytes: o.Limits.BatchBytes, BatchHeaders: o.Limits.BatchHeaders,
 		RecordHeaders: o.Limits.RecordHeaders, Topics: o.Limits.Topics, TopicPartitions: o.Limits.TopicPartitions,
 		Partitions: o.Limits.Partitions,
 	}.WithDefaults()
 	return &Console{
 		options: o, limits: limits, shared: exchange.NewShared(limits, 2),
-		pages: make(chan struct{}, mostPages), streams: make(chan struct{}, mostStreams), scans: make(chan struct{}, mostScans), pace: newPace(o.Written),
+		pages: make(chan struct{}, maxPages), streams: make(chan struct{}, maxStreams), scans: make(chan struct{}, maxScans), pace: newPace(o.Written),
 		logins: logins{all: map[string]*login{}}, open: &access.Policy{Open: true},
 		crossOrigin: http.NewCrossOriginProtection(), formKey: []byte(rand.Text()), slotWait: 5 * time.Second,
 	}
 }
 
-// Private serves what programs ask about the cluster. Once there are users, it asks for a login, too.
+// Private protects an endpoint that describes the cluster to programs. Once the cluster has users,
+// it requires a login.
 func (c *Console) Private(next http.Handler) http.Handler {
 	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b := c.options.Broker()
@@ -107,7 +112,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 			http.Error(w, "403: TLS is required: use https://"+r.Host, http.StatusForbidden)
 			return
 		}
-		switch identity := c.who(b, r); {
+		switch identity := c.authenticate(b, r); {
 		case identity == nil:
 			challenge(w)
 		case !identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe):
@@ -125,7 +130,8 @@ func (c *Console) public(s *catalog.Security, r *http.Request) bool {
 	return (c.options.Open || !s.RequiresLogin()) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
 }
 
-// Wanted tells whether whoever asks for the first page is a browser: programs are told in plain text what there is.
+// Wanted reports whether a request comes from a browser. Other clients get a plain-text index
+// instead of the home page.
 func Wanted(r *http.Request) bool {
 	accept := r.Header.Get("Accept")
 	return accept == events || strings.Contains(accept, "text/html")
@@ -134,7 +140,7 @@ func Wanted(r *http.Request) bool {
 //go:embed assets
 var assets embed.FS
 
-// routes are the pages, by what asks for them.
+// routes maps URL patterns to pages.
 var routes = map[string]page{
 	"GET /{$}":                          (*visit).cluster,
 	"GET /brokers/{broker}":             (*visit).describeBroker,
@@ -166,9 +172,9 @@ var routes = map[string]page{
 	"POST /users/delete":                (*visit).deleteUser,
 	"POST /users/rules":                 (*visit).putRule,
 	"POST /users/rules/remove":          (*visit).removeRule,
-	"/login":                            (*visit).nowhere, // see answer
-	"POST /logout":                      (*visit).nowhere,
-	"/":                                 (*visit).nowhere,
+	"/login":                            (*visit).notFound, // see servePage
+	"POST /logout":                      (*visit).notFound,
+	"/":                                 (*visit).notFound,
 }
 
 // Handler returns the routes of the console.
@@ -183,7 +189,8 @@ func (c *Console) Handler() http.Handler {
 	return c.guard(served)
 }
 
-// asset serves a file that is part of the program. It may have changed with the next start, so that browsers ask again.
+// asset serves an embedded file. Browsers must revalidate it, because it may change when the broker
+// restarts.
 func asset(name string) http.HandlerFunc {
 	content, err := assets.ReadFile("assets/" + name)
 	if err != nil {

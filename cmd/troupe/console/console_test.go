@@ -31,7 +31,8 @@ func serveConsole(t testing.TB, b *troupetest.Broker) *httptest.Server {
 	return s
 }
 
-// hostile are texts that somebody may write into whatever is shown: none of them may ever be more than text.
+// hostile are texts that an attacker could put into anything that is shown. None may ever be
+// treated as markup.
 var hostile = []string{
 	`<script>alert(1)</script>`,
 	`</script><script>alert(1)</script>`,
@@ -77,12 +78,12 @@ func fill(t testing.TB, b *troupetest.Broker, topic string) {
 }
 
 // get asks as a browser does.
-func get(t testing.TB, address string, header ...string) (status int, body string, answer *http.Response) {
+func get(t testing.TB, address string, header ...string) (status int, body string, resp *http.Response) {
 	t.Helper()
-	return ask(t, http.MethodGet, address, "", header...)
+	return request(t, http.MethodGet, address, "", header...)
 }
 
-func ask(t testing.TB, method, address, form string, header ...string) (status int, body string, answer *http.Response) {
+func request(t testing.TB, method, address, form string, header ...string) (status int, body string, resp *http.Response) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(form))
 	if err != nil {
@@ -97,16 +98,16 @@ func ask(t testing.TB, method, address, form string, header ...string) (status i
 			r.Host = header[i+1]
 		}
 	}
-	answer, err = http.DefaultTransport.RoundTrip(r) // redirects are answers, too
+	resp, err = http.DefaultTransport.RoundTrip(r) // redirects are answers, too
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer.StatusCode, string(text), answer
+	return resp.StatusCode, string(text), resp
 }
 
 // links finds the addresses that a page leads to.
@@ -129,19 +130,19 @@ func TestEveryPageIsSafe(t *testing.T) {
 			continue
 		}
 		seen[address] = true
-		status, body, answer := get(t, s.URL+address)
+		status, body, resp := get(t, s.URL+address)
 		if status >= 500 {
 			t.Errorf("%s: %d %s", address, status, body)
 		}
 		for name, value := range headers {
-			if answer.Header.Get(name) != value {
-				t.Errorf("%s: header %s is %q", address, name, answer.Header.Get(name))
+			if resp.Header.Get(name) != value {
+				t.Errorf("%s: header %s is %q", address, name, resp.Header.Get(name))
 			}
 		}
-		if answer.Header.Get("Set-Cookie") != "" {
+		if resp.Header.Get("Set-Cookie") != "" {
 			t.Errorf("%s: a text has become a header", address)
 		}
-		if !strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html") {
+		if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
 			continue
 		}
 		if found := markup.FindString(quotes.ReplaceAllString(body, `""`)); found != "" {
@@ -189,7 +190,7 @@ func TestOthersMayNotAsk(t *testing.T) {
 			if c.method == http.MethodPost {
 				form = "name=&typed=pets"
 			}
-			if status, body, _ := ask(t, c.method, s.URL+c.path, form, c.header...); status != c.want {
+			if status, body, _ := request(t, c.method, s.URL+c.path, form, c.header...); status != c.want {
 				t.Errorf("%d, want %d: %s", status, c.want, body)
 			}
 		})
@@ -217,8 +218,8 @@ func TestTopicLife(t *testing.T) {
 		{"/topics/pets/delete", "typed=pets", 303, "/topics?done=deleted"},
 		{"/topics/pets/delete", "typed=pets", 404, "topic does not exist"},
 	} {
-		status, body, answer := ask(t, http.MethodPost, s.URL+c.path, c.form)
-		if got := answer.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
+		status, body, resp := request(t, http.MethodPost, s.URL+c.path, c.form)
+		if got := resp.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
 			t.Errorf("POST %s %s: %d, want %d with %q\n%s", c.path, c.form, status, c.status, c.want, got)
 		}
 	}
@@ -260,8 +261,8 @@ func TestGroupReset(t *testing.T) {
 		{"to=start&typed=the+vets", 303, "done=reset", 0},
 		{"to=7&typed=the+vets", 303, "done=reset", 7},
 	} {
-		status, body, answer := ask(t, http.MethodPost, s.URL+"/group/reset?name=the+vets", step.form)
-		if got := answer.Header.Get("Location") + body; status != step.status || !strings.Contains(got, step.want) {
+		status, body, resp := request(t, http.MethodPost, s.URL+"/group/reset?name=the+vets", step.form)
+		if got := resp.Header.Get("Location") + body; status != step.status || !strings.Contains(got, step.want) {
 			t.Errorf("%s: %d, want %d with %q\n%s", step.form, status, step.status, step.want, got)
 		}
 		offsets, err := c.GroupOffsets(t.Context(), "the vets", nil)
@@ -269,7 +270,7 @@ func TestGroupReset(t *testing.T) {
 			t.Errorf("%s: the group is at %d, want %d", step.form, offsets[0].Offset, step.offset)
 		}
 	}
-	if status, _, _ := ask(t, http.MethodPost, s.URL+"/group/delete?name=the+vets", "typed=the+vets"); status != 303 {
+	if status, _, _ := request(t, http.MethodPost, s.URL+"/group/delete?name=the+vets", "typed=the+vets"); status != 303 {
 		t.Errorf("the group is not deleted: %d", status)
 	}
 }
@@ -279,7 +280,7 @@ func TestMovesTellWhatMatters(t *testing.T) {
 	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason"}, Lacks: "12 records"}
 	for _, under := range []bool{true, false} {
 		var page strings.Builder
-		must(t, templates.ExecuteTemplate(&page, "moves", &shown{Data: &movesPage{Lists: []moveList{{Under: under, Moves: []moveRow{move}}}}}))
+		must(t, templates.ExecuteTemplate(&page, "moves", &pageData{Data: &movesPage{Lists: []moveList{{Under: under, Moves: []moveRow{move}}}}}))
 		if text := page.String(); strings.Contains(text, move.Lacks) != under || strings.Contains(text, move.Why) == under {
 			t.Errorf("under way %v: %s", under, text)
 		}

@@ -10,30 +10,30 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// conversation asks the broker as any client does, one request after the other, without a socket in between.
+// conversation is an in-process client connection to the broker. It sends one request at a time.
 type conversation struct {
 	session *gateway.Session
-	last    uint64              // correlation
+	last    uint64              // the last correlation ID
 	replies chan exchange.Reply // capacity 1, as there is one request at a time
 
 	mu     sync.Mutex
-	closed bool // nobody waits for a reply any more
+	closed bool // replies are no longer awaited
 }
 
-// converse greets the broker.
-func converse(ctx context.Context, t exchange.ConnConfig) (*conversation, error) {
+// openConversation starts a session and performs the handshake.
+func openConversation(ctx context.Context, t exchange.ConnConfig) (*conversation, error) {
 	c := &conversation{replies: make(chan exchange.Reply, 1)}
-	t.Send, t.Run = c.take, func(f func()) { go f() }
+	t.Send, t.Run = c.deliver, func(f func()) { go f() }
 	c.session = gateway.Begin(t)
-	if err := c.ask(ctx, &protocol.HelloRequest{Client: "console"}, new(protocol.HelloResponse)); err != nil {
+	if err := c.request(ctx, &protocol.HelloRequest{Client: "console"}, new(protocol.HelloResponse)); err != nil {
 		c.close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// take keeps a reply while somebody waits for it.
-func (c *conversation) take(r exchange.Reply) {
+// deliver passes a reply to the waiting request, or releases it if the conversation is closed.
+func (c *conversation) deliver(r exchange.Reply) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -43,11 +43,11 @@ func (c *conversation) take(r exchange.Reply) {
 	c.replies <- r
 }
 
-// ask sends a request and decodes its answer into answer. A refusal is a *protocol.Error. After any other error, such as that of a page that
-// was closed, the conversation is over.
-func (c *conversation) ask(ctx context.Context, request, answer protocol.Message) error {
+// request sends req and decodes the response into resp. An error from the broker is a
+// *protocol.Error. After any other error, such as a canceled context, the conversation is unusable.
+func (c *conversation) request(ctx context.Context, req, resp protocol.Message) error {
 	c.last++
-	if _, err := c.session.Receive(protocol.EncodeRequest(c.last, request).Payload()); err != nil {
+	if _, err := c.session.Receive(protocol.EncodeRequest(c.last, req).Payload()); err != nil {
 		return fmt.Errorf("cannot send request to the broker: %w", err)
 	}
 	select {
@@ -60,14 +60,14 @@ func (c *conversation) ask(ctx context.Context, request, answer protocol.Message
 		case header.Err != nil:
 			return header.Err
 		}
-		return body.Decode(answer)
+		return body.Decode(resp)
 	case <-ctx.Done():
 		c.close()
 		return ctx.Err()
 	}
 }
 
-// close gives up every wait. It may be called repeatedly.
+// close ends the session and discards any pending reply. It may be called repeatedly.
 func (c *conversation) close() {
 	c.session.Close()
 	c.mu.Lock()

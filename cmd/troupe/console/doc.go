@@ -1,11 +1,16 @@
-// Package console shows a cluster to people in their browsers, and has them change it: brokers and what is wrong with them, moves, topics,
-// records, groups, queues, and users with what they may do.
+// Package console serves the web console, in which users inspect and change a cluster.
 //
-// It is a client of the broker that it runs in. Each page asks through a gateway.Session, so that what a page may see and do, and the words in
-// which it is refused, are those of every other client. Pages are HTML made by html/template, whole without a script; the script only renews
-// them. Nothing from the cluster is ever markup: no template.HTML, no query language, no interpreter.
+// It shows brokers and their problems, reassignments, topics, records, groups, queues, users and
+// ACLs.
 //
-// Start reading at console.go (the routes), then page.go (how a page is answered, and renewed), conversation.go (how it asks the broker) and
-// search.go (how records are found without disturbing who writes them). form.go protects forms against other sites, proxy.go
-// identifies clients behind a reverse proxy, and sampler.go fills the bounded history that charts show.
+// The console is a client of the broker that it runs in. Each page sends its requests through a
+// gateway.Session, so it gets the same permissions and errors as any other client. Pages are
+// rendered by html/template and work without JavaScript; the script only refreshes them. Data from
+// the cluster is never treated as markup or code: there is no template.HTML, query language or
+// interpreter.
+//
+// Start reading at console.go (the routes), then page.go (how a page is served and refreshed),
+// conversation.go (requests to the broker) and search.go (how records are found without slowing
+// producers). form.go protects forms against other sites, proxy.go identifies clients behind a
+// reverse proxy, and sampler.go fills the bounded history that charts show.
 package console

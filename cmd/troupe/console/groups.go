@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// groupsPage lists the groups of consumers.
+// groupsPage lists the consumer groups.
 type groupsPage struct {
 	Filter string
 	groupTable
@@ -18,18 +18,18 @@ type groupsPage struct {
 	At    string
 }
 
-// groupsShown is how many groups a page lists, and asks for their lag.
+// groupsShown limits the groups that a page lists and computes the lag of.
 const groupsShown = 100
 
 func (v *visit) groups() error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	all := new(protocol.ListGroupsResponse)
-	if err := v.ask(v.r.Context(), &protocol.ListGroupsRequest{}, all); err != nil && !(errors.Is(err, protocol.CodeUnavailable) && v.mend(err)) {
+	if err := v.request(v.r.Context(), &protocol.ListGroupsRequest{}, all); err != nil && !(errors.Is(err, protocol.CodeUnavailable) && v.setFormError(err)) {
 		return err
 	}
-	p := &groupsPage{Filter: v.r.URL.Query().Get("q"), Total: len(all.Groups), At: v.at()}
+	p := &groupsPage{Filter: v.r.URL.Query().Get("q"), Total: len(all.Groups), At: v.brokerFlag()}
 	all.Groups = slices.DeleteFunc(all.Groups, func(g protocol.ListedGroup) bool { return !strings.Contains(g.Group, p.Filter) })
 	p.More = max(0, len(all.Groups)-groupsShown)
 	for _, g := range all.Groups[:min(len(all.Groups), groupsShown)] {
@@ -38,7 +38,7 @@ func (v *visit) groups() error {
 	if err := v.addLag(&p.groupTable); err != nil {
 		return err
 	}
-	return v.show("groups", &shown{
+	return v.show("groups", &pageData{
 		Title: "Consumer groups", Section: "groups", Command: "group list", Live: true, Data: p,
 	})
 }
@@ -51,27 +51,28 @@ func groupKind(kind string) string {
 	return kind
 }
 
-func groupPath(name string) string { return named("/group", name) }
+func groupPath(name string) string { return pathWithName("/group", name) }
 
-// named leads to a page about a group or a user. The name is part of the query: it may be anything, also what a path cannot hold.
-func named(path, name string) string { return path + "?" + url.Values{"name": {name}}.Encode() }
+// pathWithName returns the URL of a page about a group or user. The name goes in the query, because
+// it may contain characters that a path cannot.
+func pathWithName(path, name string) string { return path + "?" + url.Values{"name": {name}}.Encode() }
 
-// mostAskedAtOnce is of how many partitions the ends are asked in one request.
-const mostAskedAtOnce = 1000
+// maxPartitionsPerRequest limits the partitions in one ListOffsets or Fetch request.
+const maxPartitionsPerRequest = 1000
 
 // groupPage is one group.
 type groupPage struct {
 	*protocol.DescribeGroupResponse
 	Name, Sign  string
-	Reset       string // addresses of the forms
+	Reset       string // the forms' URLs
 	Delete      string
 	Rows        []*lagRow
 	Total       protocol.GroupLag
-	Most        int64
+	Max         int64
 	Charts      []*chart
 	Topics      []string
 	Form        resetForm
-	Rehearsed   bool // Rows show the result of a dry run
+	DryRun      bool // Rows show the result of a dry run
 	MemberTexts []memberRow
 	May         rights
 }
@@ -87,13 +88,13 @@ func (v *visit) group() error {
 	return v.describeGroup(query.Get("name"), resetForm{Topic: query.Get("topic"), Partitions: query.Get("partition")}, nil)
 }
 
-// describeGroup shows a group, and where a reset would lead if one is rehearsed.
-func (v *visit) describeGroup(name string, form resetForm, rehearsed []*lagRow) error {
-	if _, err := v.seen(); err != nil {
+// describeGroup shows a group, and the preview of a reset if there is one.
+func (v *visit) describeGroup(name string, form resetForm, preview []*lagRow) error {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	g := new(protocol.DescribeGroupResponse)
-	if err := v.ask(v.r.Context(), &protocol.DescribeGroupRequest{Group: name}, g); err != nil {
+	if err := v.request(v.r.Context(), &protocol.DescribeGroupRequest{Group: name}, g); err != nil {
 		return err
 	}
 	total, rows, err := v.groupLag(name, g.Members)
@@ -102,15 +103,15 @@ func (v *visit) describeGroup(name string, form resetForm, rehearsed []*lagRow) 
 	}
 	p := &groupPage{DescribeGroupResponse: g, Name: name, Rows: rows, Total: total, Form: form, Sign: groupSign(g.State),
 		Charts: []*chart{v.lagChart(name, "")},
-		Reset:  named("/group/reset", name), Delete: named("/group/delete", name), May: v.rightsOn(catalog.ResourceGroup, name)}
+		Reset:  pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name), May: v.rightsOn(catalog.ResourceGroup, name)}
 	for _, r := range rows {
-		p.Most = max(p.Most, r.Lag())
+		p.Max = max(p.Max, r.Lag())
 		if !slices.Contains(p.Topics, r.Topic) {
 			p.Topics = append(p.Topics, r.Topic)
 		}
 	}
-	if rehearsed != nil {
-		p.Rows, p.Rehearsed = rehearsed, true
+	if preview != nil {
+		p.Rows, p.DryRun = preview, true
 	}
 	for _, m := range g.Members {
 		row := memberRow{GroupMember: m}
@@ -119,7 +120,7 @@ func (v *visit) describeGroup(name string, form resetForm, rehearsed []*lagRow) 
 		}
 		p.MemberTexts = append(p.MemberTexts, row)
 	}
-	return v.show("group", &shown{Title: name, Section: "groups", Command: "group describe " + shell(name), Live: rehearsed == nil, Data: p})
+	return v.show("group", &pageData{Title: name, Section: "groups", Command: "group describe " + shell(name), Live: preview == nil, Data: p})
 }
 
 // deleteGroup deletes a group whose name was typed.
@@ -127,10 +128,10 @@ func (v *visit) deleteGroup() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"group not deleted: the name you typed does not match the group name"})
 	if v.typed(name) {
-		err = v.ask(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
+		err = v.request(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
 	}
 	if err != nil {
-		return v.again(err, func() error { return v.describeGroup(name, resetForm{}, nil) })
+		return v.redisplay(err, func() error { return v.describeGroup(name, resetForm{}, nil) })
 	}
-	return v.leave("/groups?done=group-deleted")
+	return v.redirect("/groups?done=group-deleted")
 }

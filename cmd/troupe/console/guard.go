@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// headers go with every answer. Whatever somebody writes into a record, no page runs it, sends it elsewhere or is framed by another.
+// headers are set on every response. They keep a page from executing record contents, sending them
+// elsewhere, or being framed.
 var headers = map[string]string{
 	"Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; " +
 		"frame-ancestors 'none'; base-uri 'none'",
@@ -19,7 +20,7 @@ var headers = map[string]string{
 	"X-Frame-Options":              "DENY",
 }
 
-// guard sees to it that a browser asks for itself, and not for a page of somebody else.
+// guard adds protection against cross-origin requests to Guard.
 func (c *Console) guard(next http.Handler) http.Handler {
 	protected := c.crossOrigin.Handler(next)
 	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -31,16 +32,18 @@ func (c *Console) guard(next http.Handler) http.Handler {
 	}))
 }
 
-// Guard refuses requests that name another host than those that are surely meant for this broker, and puts the security headers on every answer.
+// Guard rejects requests for host names that may not belong to this broker, and sets the security
+// headers on every response.
 //
-// The owner of a name can have it mean 127.0.0.1 after a page from there has loaded, which browsers then take for one and the same site (DNS
-// rebinding). An address cannot be made to mean another, and neither can names that nobody can register.
+// This prevents DNS rebinding: the owner of a name can point it at 127.0.0.1 after a page from
+// there has loaded, and browsers still treat it as the same site. IP addresses and names that
+// cannot be registered cannot be rebound.
 func Guard(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range headers {
 			w.Header().Set(name, value)
 		}
-		if !ownHost(r.Host, hosts) {
+		if !allowedHost(r.Host, hosts) {
 			http.Error(w, "403: host name "+visible(r.Host)+" is not allowed: "+
 				"use the broker's IP address, or add the name to the setting gateway.names",
 				http.StatusForbidden)
@@ -50,20 +53,21 @@ func Guard(hosts []string, next http.Handler) http.Handler {
 	})
 }
 
-// reserved are the ends of names that no stranger can have: RFC 2606, RFC 6762, RFC 8375, and what Kubernetes calls its services.
+// reserved lists the suffixes of names that cannot be registered: those of RFC 2606, RFC 6762 and
+// RFC 8375, and Kubernetes services.
 var reserved = []string{".localhost", ".local", ".internal", ".test", ".home.arpa", ".svc"}
 
-// ownHost tells whether a Host header names this broker and could not name somebody else's.
-func ownHost(host string, hosts []string) bool {
+// allowedHost reports whether a Host header is one of hosts or cannot be controlled by an attacker.
+func allowedHost(host string, hosts []string) bool {
 	name := host
-	if alone, _, err := net.SplitHostPort(host); err == nil {
-		name = alone
+	if bare, _, err := net.SplitHostPort(host); err == nil {
+		name = bare
 	}
 	name = strings.ToLower(strings.TrimSuffix(strings.Trim(name, "[]"), "."))
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	if name == "" || !strings.Contains(name, ".") { // HTTP/1.0, or a name of this network alone
+	if name == "" || !strings.Contains(name, ".") { // HTTP/1.0, or a single-label local name
 		return true
 	}
 	return slices.ContainsFunc(reserved, func(end string) bool { return strings.HasSuffix(name, end) }) ||

@@ -21,9 +21,9 @@ type lagRow struct {
 // groupLag returns the lag of a group, with a row for every partition of the topics that it reads.
 func (v *visit) groupLag(group string, members []protocol.GroupMember) (protocol.GroupLag, []*lagRow, error) {
 	offsets, resp := new(protocol.GroupOffsetsResponse), new(protocol.GroupLagResponse)
-	err := v.ask(v.r.Context(), &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, offsets)
+	err := v.request(v.r.Context(), &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, offsets)
 	if err == nil {
-		err = v.ask(v.r.Context(), &protocol.GroupLagRequest{Groups: []string{group}, Partitions: true}, resp)
+		err = v.request(v.r.Context(), &protocol.GroupLagRequest{Groups: []string{group}, Partitions: true}, resp)
 	}
 	if err == nil && resp.Err != nil {
 		err = resp.Err
@@ -64,7 +64,7 @@ func (v *visit) groupLag(group string, members []protocol.GroupMember) (protocol
 type groupTable struct {
 	Groups  []groupRow
 	More    int    // groups that are not listed
-	Most    int64  // highest lag
+	Max     int64  // highest lag
 	Missing string // why groups may be missing, or ""
 }
 
@@ -88,7 +88,7 @@ func groupSign(state string) string {
 func (v *visit) topicGroups(topic string) (groupTable, error) {
 	var table groupTable
 	resp := new(protocol.GroupLagResponse)
-	if err := v.ask(v.r.Context(), &protocol.GroupLagRequest{Topic: topic}, resp); err != nil && !errors.As(err, &resp.Err) {
+	if err := v.request(v.r.Context(), &protocol.GroupLagRequest{Topic: topic}, resp); err != nil && !errors.As(err, &resp.Err) {
 		return table, err
 	}
 	if resp.Err != nil {
@@ -97,7 +97,7 @@ func (v *visit) topicGroups(topic string) (groupTable, error) {
 	slices.SortStableFunc(resp.Groups, func(a, b protocol.GroupLag) int { return cmp.Compare(b.Lag, a.Lag) })
 	table.More = max(0, len(resp.Groups)-groupsShown)
 	for _, g := range resp.Groups[:min(len(resp.Groups), groupsShown)] {
-		table.Groups, table.Most = append(table.Groups, groupRow{GroupLag: g, Known: true}), max(table.Most, g.Lag)
+		table.Groups, table.Max = append(table.Groups, groupRow{GroupLag: g, Known: true}), max(table.Max, g.Lag)
 	}
 	return table, nil
 }
@@ -111,7 +111,7 @@ func (v *visit) addLag(table *groupTable) error {
 	for _, g := range table.Groups {
 		req.Groups = append(req.Groups, g.Group)
 	}
-	if err := v.ask(v.r.Context(), req, resp); err != nil && !errors.As(err, &resp.Err) {
+	if err := v.request(v.r.Context(), req, resp); err != nil && !errors.As(err, &resp.Err) {
 		return err
 	}
 	if resp.Err != nil {
@@ -119,7 +119,7 @@ func (v *visit) addLag(table *groupTable) error {
 	}
 	for _, g := range resp.Groups {
 		if i := slices.Index(req.Groups, g.Group); i >= 0 {
-			table.Groups[i].GroupLag, table.Groups[i].Known, table.Most = g, true, max(table.Most, g.Lag)
+			table.Groups[i].GroupLag, table.Groups[i].Known, table.Max = g, true, max(table.Max, g.Lag)
 		}
 	}
 	return nil

@@ -14,8 +14,8 @@ import (
 	"troupe/gateway/exchange"
 )
 
-// logins are the browsers that have logged in. What a user may do is looked up with each request, so that a login counts for no longer than the
-// user is there.
+// logins holds the browsers' login sessions. Permissions are checked on each request, so a session
+// does not outlive its user.
 type logins struct {
 	mu  sync.Mutex
 	all map[string]*login // by the token in the browser's cookie
@@ -27,19 +27,19 @@ type login struct {
 	used     time.Time
 }
 
-// Bounds of logins.
+// Limits of login sessions.
 const (
-	mostLogins   = 1000
-	longestLogin = 12 * time.Hour
-	idleLogin    = 2 * time.Hour
+	maxLogins        = 1000
+	maxLoginAge      = 12 * time.Hour
+	loginIdleTimeout = 2 * time.Hour
 )
 
-// find returns who has a token; nil: nobody any more.
+// find returns the identity for a token, or nil if the token is unknown or expired.
 func (l *logins) find(token string) *access.Identity {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	one := l.all[token]
-	if one == nil || time.Since(one.since) > longestLogin || time.Since(one.used) > idleLogin {
+	if one == nil || time.Since(one.since) > maxLoginAge || time.Since(one.used) > loginIdleTimeout {
 		delete(l.all, token)
 		return nil
 	}
@@ -47,11 +47,12 @@ func (l *logins) find(token string) *access.Identity {
 	return one.identity
 }
 
-// add returns the token of somebody who has just logged in. The login that was not used for longest makes room where there are too many.
+// add starts a session and returns its token. At the limit, it evicts the least recently used
+// session.
 func (l *logins) add(identity *access.Identity) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.all) >= mostLogins {
+	if len(l.all) >= maxLogins {
 		oldest := ""
 		for token, one := range l.all {
 			if oldest == "" || one.used.Before(l.all[oldest].used) {
@@ -71,7 +72,8 @@ func (l *logins) end(token string) {
 	delete(l.all, token)
 }
 
-// cookie is the name of the browser's cookie. Cookies do not know ports: each broker of a machine has one of its own.
+// cookie returns the name of the session cookie. It includes the broker's ID, because cookies are
+// not scoped by port and a machine may run several brokers.
 func cookie(b exchange.Broker) string { return "troupe-" + b.Cluster().Self.String() }
 
 // anonymous reports whether a request is admitted without a login.
@@ -79,9 +81,9 @@ func (c *Console) anonymous(b exchange.Broker, r *http.Request) bool {
 	return c.options.Open || c.originOf(r).local && !b.Catalog().Security.RequiresLogin()
 }
 
-// who returns on whose behalf a request is made: by the cookie of a login, or by a name and a password of its own, as scripts send it. nil: the
-// client must log in first.
-func (c *Console) who(b exchange.Broker, r *http.Request) *access.Identity {
+// authenticate returns a request's identity, from its session cookie or from the basic
+// authentication that scripts use. It returns nil if the client must log in first.
+func (c *Console) authenticate(b exchange.Broker, r *http.Request) *access.Identity {
 	users := b.Catalog().Security
 	if access.CheckRevocation(users, clientCertificate(r)) != nil {
 		return nil // live updates call this again for a request that began before the revocation
@@ -104,10 +106,11 @@ func (c *Console) who(b exchange.Broker, r *http.Request) *access.Identity {
 	return identity
 }
 
-// loginWait is how long a login waits for its turn behind others of its address that fail.
+// loginWait is how long a login waits for its turn behind failing logins from the same address.
 const loginWait = 10 * time.Second
 
-// checkPassword lets somebody in by name and password. A failure is answered late, and where many fail the next ones wait for their turn.
+// checkPassword authenticates a user by name and password. It delays the response to a failure, and
+// after many failures further logins must wait their turn.
 func (c *Console) checkPassword(b exchange.Broker, r *http.Request, identity *access.Identity, name, password string) *access.Failure {
 	ctx, cancel := context.WithTimeout(r.Context(), loginWait)
 	defer cancel()
@@ -123,7 +126,7 @@ func (c *Console) checkPassword(b exchange.Broker, r *http.Request, identity *ac
 	return failure
 }
 
-// pause waits, unless the browser goes.
+// pause sleeps until the time has passed or the browser disconnects.
 func pause(r *http.Request, wait time.Duration) {
 	t := time.NewTimer(wait)
 	defer t.Stop()
@@ -133,43 +136,43 @@ func pause(r *http.Request, wait time.Duration) {
 	}
 }
 
-// loginPage is the form by which people log in.
+// loginPage is the login form.
 type loginPage struct{ To, User string }
 
-// askLogin has a browser show the form, and tells programs how to log in.
-func (v *visit) askLogin() {
+// requireLogin redirects a browser to the login form, and sends other clients a challenge.
+func (v *visit) requireLogin() {
 	if v.r.Method == http.MethodGet && Wanted(v.r) && v.r.Header.Get("Accept") != events {
-		_ = v.leave("/login?" + url.Values{"to": {v.r.URL.RequestURI()}}.Encode())
+		_ = v.redirect("/login?" + url.Values{"to": {v.r.URL.RequestURI()}}.Encode())
 		return
 	}
 	challenge(v.w)
 }
 
-// challenge tells a program how to log in.
+// challenge responds with 401 and requests basic authentication.
 func challenge(w http.ResponseWriter) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
 	http.Error(w, "401: log in with a username and password", http.StatusUnauthorized)
 }
 
-// logIn shows the form, and takes it. It is served to whoever asks.
+// logIn shows and processes the login form. It requires no authentication.
 func (v *visit) logIn() error {
-	p := &loginPage{To: ownPath(cmp.Or(v.r.FormValue("to"), "/")), User: v.r.PostFormValue("user")}
+	p := &loginPage{To: localPath(cmp.Or(v.r.FormValue("to"), "/")), User: v.r.PostFormValue("user")}
 	if v.r.Method != http.MethodPost {
-		if v.who(v.broker, v.r) != nil { // nobody needs to log in, or has
-			return v.leave(p.To)
+		if v.authenticate(v.broker, v.r) != nil { // already logged in, or no login is required
+			return v.redirect(p.To)
 		}
 		v.ensureFormCookie()
-		v.render("login", &shown{Title: "Log in", Data: p})
+		v.render("login", &pageData{Title: "Log in", Data: p})
 		return nil
 	}
 	identity := v.options.Policy().Begin(v.peer(v.r))
 	if failure := v.checkPassword(v.broker, v.r, identity, p.User, v.r.PostFormValue("password")); failure != nil {
 		v.status = http.StatusUnauthorized
-		v.render("login", &shown{Title: "Log in", Problem: failure.Sentence, Data: p})
+		v.render("login", &pageData{Title: "Log in", Problem: failure.Sentence, Data: p})
 		return nil
 	}
 	http.SetCookie(v.w, v.newCookie(cookie(v.broker), v.logins.add(identity)))
-	return v.leave(p.To)
+	return v.redirect(p.To)
 }
 
 func (v *visit) logOut() error {
@@ -179,11 +182,12 @@ func (v *visit) logOut() error {
 	expired := v.newCookie(cookie(v.broker), "")
 	expired.MaxAge = -1
 	http.SetCookie(v.w, expired)
-	return v.leave("/login")
+	return v.redirect("/login")
 }
 
-// ownPath returns a path of this console: a login must lead nobody elsewhere.
-func ownPath(to string) string {
+// localPath returns to if it is a path on this site, and otherwise "/", so that a login cannot
+// redirect elsewhere.
+func localPath(to string) string {
 	if !strings.HasPrefix(to, "/") || strings.HasPrefix(to, "//") || strings.ContainsAny(to, "\\\r\n\t") {
 		return "/"
 	}

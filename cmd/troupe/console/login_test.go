@@ -25,13 +25,14 @@ func credentials(password string) []catalog.Credential {
 	return []catalog.Credential{c}
 }
 
-// TestRights logs in as a user who may read one of two topics, and asks for everything else by hand.
+// TestRights logs in as a user that may read one of two topics, and requests everything else
+// directly.
 func TestRights(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithTopic("salaries", 1))
 	s := serveConsole(t, b)
-	told := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(http.NotFoundHandler()))
-	defer told.Close()
-	if status, _, _ := get(t, told.URL); status != http.StatusNotFound {
+	private := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(http.NotFoundHandler()))
+	defer private.Close()
+	if status, _, _ := get(t, private.URL); status != http.StatusNotFound {
 		t.Errorf("without users a program is told %d", status)
 	}
 	if status, _, _ := get(t, s.URL+"/"); status != http.StatusOK {
@@ -41,25 +42,25 @@ func TestRights(t *testing.T) {
 	change(t, b, catalog.PutRules{Rules: []catalog.Rule{
 		{Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: "pets", Principal: "User:ann", Host: "*", Operation: catalog.OperationRead, Permission: catalog.PermissionAllow},
 	}})
-	if status, _, _ := get(t, told.URL); status != http.StatusUnauthorized {
+	if status, _, _ := get(t, private.URL); status != http.StatusUnauthorized {
 		t.Errorf("a program that does not log in is told %d", status)
 	}
-	if status, _, answer := get(t, s.URL+"/topics?q=p"); status != http.StatusSeeOther || answer.Header.Get("Location") != "/login?to=%2Ftopics%3Fq%3Dp" {
-		t.Errorf("a browser is sent to %d %s", status, answer.Header.Get("Location"))
+	if status, _, resp := get(t, s.URL+"/topics?q=p"); status != http.StatusSeeOther || resp.Header.Get("Location") != "/login?to=%2Ftopics%3Fq%3Dp" {
+		t.Errorf("a browser is sent to %d %s", status, resp.Header.Get("Location"))
 	}
-	if status, _, answer := get(t, s.URL+"/topics", "Accept", "*/*"); status != http.StatusUnauthorized || answer.Header.Get("WWW-Authenticate") == "" {
-		t.Errorf("a program is told %d %v", status, answer.Header)
+	if status, _, resp := get(t, s.URL+"/topics", "Accept", "*/*"); status != http.StatusUnauthorized || resp.Header.Get("WWW-Authenticate") == "" {
+		t.Errorf("a program is told %d %v", status, resp.Header)
 	}
 	for _, wrong := range []string{"user=ann&password=secret", "user=_operator&password=", "user=bob&password=secret+word"} {
-		if status, body, answer := ask(t, http.MethodPost, s.URL+"/login", wrong); status != http.StatusUnauthorized || answer.Header.Get("Set-Cookie") != "" {
+		if status, body, resp := request(t, http.MethodPost, s.URL+"/login", wrong); status != http.StatusUnauthorized || resp.Header.Get("Set-Cookie") != "" {
 			t.Errorf("%s: %d %s", wrong, status, body)
 		}
 	}
-	status, _, answer := ask(t, http.MethodPost, s.URL+"/login", "user=ann&password=secret+word&to=%2F%2Fevil.example")
-	if status != http.StatusSeeOther || answer.Header.Get("Location") != "/" {
-		t.Fatalf("a login leads to %d %s", status, answer.Header.Get("Location"))
+	status, _, resp := request(t, http.MethodPost, s.URL+"/login", "user=ann&password=secret+word&to=%2F%2Fevil.example")
+	if status != http.StatusSeeOther || resp.Header.Get("Location") != "/" {
+		t.Fatalf("a login leads to %d %s", status, resp.Header.Get("Location"))
 	}
-	sent := answer.Cookies()[0]
+	sent := resp.Cookies()[0]
 	if !sent.HttpOnly || sent.SameSite != http.SameSiteStrictMode || !strings.HasPrefix(sent.Name, "troupe-") {
 		t.Errorf("the cookie is %v", sent)
 	}
@@ -91,7 +92,7 @@ func TestRights(t *testing.T) {
 		{"POST", "/users/rules", "user=ann&rights=all", 403, "permission on", ""},
 		{"POST", "/group/delete?name=a", "typed=a", 403, "permission on", ""},
 	} {
-		status, body, _ := ask(t, c.method, s.URL+c.path, c.form, "Cookie", sent.Name+"="+sent.Value)
+		status, body, _ := request(t, c.method, s.URL+c.path, c.form, "Cookie", sent.Name+"="+sent.Value)
 		if status != c.status || !strings.Contains(body, c.want) || c.never != "" && strings.Contains(body, c.never) {
 			t.Errorf("%s %s: %d, want %d with %q and without %q\n%s", c.method, c.path, status, c.status, c.want, c.never, body)
 		}

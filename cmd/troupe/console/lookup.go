@@ -9,12 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// lookUp finds a field of a JSON or msgpack value by its path, such as user.id or items.0.price. A string is returned as its text, and
-// everything else as it is written.
-func lookUp(whole []byte, path string) (found []byte, ok bool) {
+// lookupField finds a field of a JSON or msgpack value by its path, such as user.id or
+// items.0.price. It returns a string unquoted, and any other value as JSON.
+func lookupField(whole []byte, path string) (found []byte, ok bool) {
 	last := path[strings.LastIndexByte(path, '.')+1:]
 	if !bytes.Contains(whole, []byte(last)) && !bytes.ContainsRune(whole, '\\') && strings.Trim(last, "0123456789") != "" {
-		return nil, false // the name is not in it, which is much sooner seen than where it would be
+		return nil, false // fast path: the name does not occur at all
 	}
 	text := whole
 	if !structured(whole) {
@@ -24,7 +24,7 @@ func lookUp(whole []byte, path string) (found []byte, ok bool) {
 		}
 		text = []byte(d.Text)
 	}
-	raw, ok := within(text, path)
+	raw, ok := followPath(text, path)
 	if !ok || raw[0] != '"' {
 		return raw, ok
 	}
@@ -34,9 +34,10 @@ func lookUp(whole []byte, path string) (found []byte, ok bool) {
 	return []byte(unquote(raw)), true
 }
 
-// within follows a path in JSON that is known to be valid. Names may have dots in them: the longest name that fits is followed first. It goes
-// through the text and takes nothing apart that the path does not lead to: a search does so for each record.
-func within(raw []byte, path string) ([]byte, bool) {
+// followPath returns the value at a path in valid JSON. Names may contain dots; the longest
+// matching name is tried first. It parses only what is on the path, because a search calls it for
+// every record.
+func followPath(raw []byte, path string) ([]byte, bool) {
 	raw = bytes.TrimSpace(raw)
 	if path == "" || len(raw) == 0 {
 		return raw, len(raw) > 0
@@ -45,7 +46,7 @@ func within(raw []byte, path string) ([]byte, bool) {
 	case '{':
 		for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
 			if field, ok := member(raw, path[:end]); ok {
-				if found, ok := within(field, strings.TrimPrefix(path[end:], ".")); ok {
+				if found, ok := followPath(field, strings.TrimPrefix(path[end:], ".")); ok {
 					return found, true
 				}
 			}
@@ -58,19 +59,19 @@ func within(raw []byte, path string) ([]byte, bool) {
 		}
 		for one := range elements(raw) {
 			if at--; at < 0 {
-				return within(one, rest)
+				return followPath(one, rest)
 			}
 		}
 	}
 	return nil, false
 }
 
-// member returns the field of an object that has a name: the last one, where there are several.
+// member returns the value of an object's field, or the last one if the name is repeated.
 func member(object []byte, name string) (found []byte, ok bool) {
 	for one := range elements(object) {
 		end := quoted(one)
 		if same := string(one[1:end-1]) == name; same || bytes.IndexByte(one[:end], '\\') >= 0 && unquote(one[:end]) == name {
-			found, ok = bytes.TrimSpace(one[end:])[1:], true // behind the colon
+			found, ok = bytes.TrimSpace(one[end:])[1:], true // after the colon
 		}
 	}
 	return found, ok
@@ -81,7 +82,7 @@ func unquote(raw []byte) (s string) {
 	return s
 }
 
-// elements goes through the values of an array, or the names of an object with theirs.
+// elements iterates over the values of an array or the name-value pairs of an object.
 func elements(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		depth, began := 0, 1

@@ -87,7 +87,7 @@ func TestResetPartitions(t *testing.T) {
 		{"to=7&topic=pets&partitions=0,+2", "done=reset", "7 8 7 "},
 		{"to=%2B9223372036854775807&topic=pets&partitions=2", "done=reset", "7 8 10 "},
 	} {
-		_, body, resp := ask(t, http.MethodPost, s+"/group/reset?name=vets", step.form+"&typed=vets")
+		_, body, resp := request(t, http.MethodPost, s+"/group/reset?name=vets", step.form+"&typed=vets")
 		if got := resp.Header.Get("Location") + body; !strings.Contains(got, step.want) {
 			t.Errorf("%s: no %q in\n%s", step.form, step.want, got)
 		}
@@ -108,7 +108,7 @@ func TestResetPartitions(t *testing.T) {
 // awaitPage waits until a page contains a text.
 func awaitPage(t testing.TB, address string, header []string, text string) {
 	t.Helper()
-	ticker, deadline := time.NewTicker(50*time.Millisecond), time.Now().Add(patience)
+	ticker, deadline := time.NewTicker(50*time.Millisecond), time.Now().Add(testTimeout)
 	defer ticker.Stop()
 	for ; ; <-ticker.C {
 		if _, body, _ := get(t, address, header...); strings.Contains(body, text) {
@@ -161,7 +161,7 @@ func TestPageLimit(t *testing.T) {
 	t.Parallel()
 	c, s := serveWith(t, troupetest.Start(t, troupetest.WithTopic("pets", 1)), Options{Local: true})
 	c.slotWait = 100 * time.Millisecond
-	for range mostPages - 1 {
+	for range maxPages - 1 {
 		c.pages <- struct{}{}
 	}
 	// A live tail gives up its place once it has begun.

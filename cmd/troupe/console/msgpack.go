@@ -10,17 +10,17 @@ import (
 	"unicode/utf8"
 )
 
-// unpacker writes msgpack as JSON: https://github.com/msgpack/msgpack/blob/master/spec.md
+// unpacker converts msgpack to JSON: https://github.com/msgpack/msgpack/blob/master/spec.md
 //
-// Integers keep every digit. What JSON has no word for becomes a string that says what it is.
+// Integers keep every digit. A type that JSON lacks becomes a string that names the type.
 type unpacker struct {
 	in  []byte
 	out []byte
 	bad bool
 }
 
-// deepest is how deep what is unpacked may nest.
-const deepest = 64
+// maxDepth limits the nesting of msgpack values.
+const maxDepth = 64
 
 // unpack returns the JSON text of exactly one msgpack value.
 func unpack(b []byte) (string, bool) {
@@ -29,12 +29,12 @@ func unpack(b []byte) (string, bool) {
 	return string(u.out), !u.bad && len(u.in) == 0
 }
 
-// container tells whether a msgpack value that begins with a byte is a map or an array.
+// container reports whether c is the first byte of a msgpack map or array.
 func container(c byte) bool {
 	return c >= 0x80 && c <= 0x9f || c >= 0xdc && c <= 0xdf
 }
 
-// take returns the next n bytes; none where there are fewer.
+// take consumes n bytes. If there are fewer, it sets u.bad and returns nil.
 func (u *unpacker) take(n uint64) []byte {
 	if u.bad || n > uint64(len(u.in)) {
 		u.bad = true
@@ -45,7 +45,7 @@ func (u *unpacker) take(n uint64) []byte {
 	return taken
 }
 
-// number reads an unsigned number of so many bytes.
+// number reads a big-endian unsigned integer of width bytes.
 func (u *unpacker) number(width int) uint64 {
 	var wide [8]byte
 	copy(wide[8-width:], u.take(uint64(width)))
@@ -54,7 +54,7 @@ func (u *unpacker) number(width int) uint64 {
 
 func (u *unpacker) value(depth int) {
 	first := u.take(1)
-	if u.bad || depth > deepest {
+	if u.bad || depth > maxDepth {
 		u.bad = true
 		return
 	}
@@ -86,7 +86,7 @@ func (u *unpacker) value(depth int) {
 		u.out = strconv.AppendUint(u.out, u.number(1<<(c-0xcc)), 10)
 	case c >= 0xd0 && c <= 0xd3:
 		width := 1 << (c - 0xd0)
-		shift := 64 - 8*width // brings the sign to its place
+		shift := 64 - 8*width // for sign extension
 		u.out = strconv.AppendInt(u.out, int64(u.number(width)<<shift)>>shift, 10)
 	case c >= 0xd4 && c <= 0xd8:
 		u.extension(1 << (c - 0xd4))
@@ -101,7 +101,8 @@ func (u *unpacker) value(depth int) {
 	}
 }
 
-// list writes so many elements, or names with their values. Each takes a byte at least, so that a false count ends soon.
+// list converts an array or map of n entries. Each consumes at least one byte, so a bogus count
+// fails quickly.
 func (u *unpacker) list(open byte, n uint64, depth int) {
 	u.out = append(u.out, open)
 	for i := uint64(0); i < n && !u.bad; i++ {
@@ -114,10 +115,10 @@ func (u *unpacker) list(open byte, n uint64, depth int) {
 		}
 		u.value(depth + 1)
 	}
-	u.out = append(u.out, open+2) // the bracket that closes it
+	u.out = append(u.out, open+2) // the closing bracket
 }
 
-// name writes what stands for a value in a map: JSON knows strings alone, so that another one is quoted.
+// name converts a map key. JSON keys must be strings, so any other value is quoted.
 func (u *unpacker) name(depth int) {
 	began := len(u.out)
 	u.value(depth + 1)
@@ -134,12 +135,12 @@ func (u *unpacker) text(b []byte) {
 	}
 	var quoted bytes.Buffer
 	writer := json.NewEncoder(&quoted)
-	writer.SetEscapeHTML(false) // a page escapes what it shows
+	writer.SetEscapeHTML(false) // the template escapes it
 	u.bad = u.bad || writer.Encode(string(b)) != nil
 	u.out = append(u.out, bytes.TrimSpace(quoted.Bytes())...)
 }
 
-// float writes the shortest number that is read as the same one.
+// float writes the shortest representation that round-trips.
 func (u *unpacker) float(f float64, bits int) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		u.text([]byte(strconv.FormatFloat(f, 'g', -1, bits)))

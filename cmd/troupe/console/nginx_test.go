@@ -59,7 +59,7 @@ func startNginx(t *testing.T, upstream string) (addresses [2]string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	retry, deadline := time.NewTicker(10*time.Millisecond), time.Now().Add(patience)
+	retry, deadline := time.NewTicker(10*time.Millisecond), time.Now().Add(testTimeout)
 	defer retry.Stop()
 	for ; ; <-retry.C {
 		if conn, err := net.Dial("tcp", addresses[0]); err == nil {

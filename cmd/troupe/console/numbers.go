@@ -28,7 +28,7 @@ func pluralAny(n any, thing string) string {
 // sizeAny is size for templates.
 func sizeAny(n any) string { return size(reflect.ValueOf(n).Int()) }
 
-// share is how many hundredths a part is of a whole, for a bar.
+// share returns part as a percentage of whole, for a bar.
 func share(part, whole int64) int64 {
 	if whole <= 0 {
 		return 0

@@ -5,44 +5,46 @@ import (
 	"time"
 )
 
-// pace holds searches back, so that those who write do not notice them. All searches of a broker take turns at one piece of work: many of them
-// cost what one does. After each piece the processors rest from searches for as long as it took, and for longer while somebody writes: then
-// searches have a small share of the time, of which they may save up enough to show a page at once. What a piece took is measured by the clock:
-// a machine that is busy with other things has the search rest longer, too.
+// pace throttles searches so that they do not affect producers. All searches of a broker take
+// turns, so many cost no more than one. After each slice of work, searches sleep for as long as the
+// slice took. While the broker is writing they sleep longer and get only a small share of the time,
+// but they can accumulate enough credit to show one page at once. Work is measured in wall-clock
+// time, so a search also sleeps longer on a busy machine.
 //
-// As a guide, a search of a million records takes about half a second on an idle broker, and about 13 seconds
-// while clients are producing.
+// As a guide, a search of a million records takes about half a second on an idle broker, and about
+// 13 seconds while clients are producing.
 type pace struct {
-	turn    chan struct{} // capacity 1: held from begin to end, by whoever may touch the rest
-	written func() uint64 // counts what the broker has written to its logs; nil: nobody knows
+	turn    chan struct{} // capacity 1; held from begin to end, and guards the other fields
+	written func() uint64 // counts the broker's log writes
 
-	began time.Time     // to work, or to go on after a rest
-	spent time.Duration // on work before that, and since the last rest
-	count uint64        // of written, when it was last looked at
-	at    time.Time     // when that was
-	wrote time.Time     // when it had grown
+	began time.Time     // when work last started or resumed
+	spent time.Duration // work done between the last sleep and began
+	count uint64        // the last value of written
+	at    time.Time     // when count was read
+	wrote time.Time     // when count was last seen to grow
 	now   stride
-	owed  time.Time // when searches have rested for all their work beside those who write
+	owed  time.Time // when searches will have slept enough to stay within their share
 }
 
-// stride is how a search works and rests.
+// stride is the throttling parameters of a search.
 type stride struct {
-	bytes int32         // of batches, that are read at once
-	piece time.Duration // of work, before a rest
-	rests time.Duration // times as long as the work, at least
-	share time.Duration // of all time: one part in so many, in the long run
+	bytes int32         // max size of a fetch
+	piece time.Duration // work between two sleeps
+	rests time.Duration // min ratio of sleep to work
+	share time.Duration // searches get 1/share of the time in the long run
 }
 
-// While somebody writes, a write that comes meanwhile waits no longer than a piece, and most writes meet none.
+// While the broker is writing, a write is delayed by at most one slice of work, and most writes are
+// not delayed.
 var (
 	idle = stride{bytes: fetchBytes, piece: 500 * time.Microsecond, rests: 1, share: 1}
 	busy = stride{bytes: 64 << 10, piece: 100 * time.Microsecond, rests: 6, share: 40}
 )
 
 const (
-	busyTime = time.Second           // somebody still writes, so long after it was seen
-	savedUp  = time.Second           // without a search, that count as rests of the next one
-	mostRest = 50 * time.Millisecond // a piece that would need more has mostly waited itself
+	busyTime  = time.Second           // the broker counts as busy this long after a write
+	maxCredit = time.Second           // time without searches that counts as sleep for the next one
+	maxRest   = 50 * time.Millisecond // a slice that would need more was mostly blocked, not working
 )
 
 func newPace(written func() uint64) *pace {
@@ -65,17 +67,17 @@ func (p *pace) begin(ctx context.Context) error {
 
 // end lets the next search have its turn.
 func (p *pace) end(ctx context.Context) {
-	p.breathe(ctx)
+	p.yield(ctx)
 	<-p.turn
 }
 
-// breathe rests once there was a whole piece of work. It may be called often.
-func (p *pace) breathe(ctx context.Context) {
+// yield sleeps if a full slice of work has been done. It is cheap to call often.
+func (p *pace) yield(ctx context.Context) {
 	now := time.Now()
 	if p.spent, p.began = p.spent+now.Sub(p.began), now; p.spent < p.now.piece {
 		return
 	}
-	p.look(now)
+	p.chooseStride(now)
 	timer := time.NewTimer(p.rest(now))
 	defer timer.Stop()
 	select {
@@ -85,22 +87,23 @@ func (p *pace) breathe(ctx context.Context) {
 	p.spent, p.began = 0, time.Now()
 }
 
-// rest tells how long to rest after a piece of work.
+// rest returns how long to sleep after a slice of work.
 func (p *pace) rest(now time.Time) time.Duration {
-	if saved := now.Add(-savedUp); p.owed.Before(saved) {
+	if saved := now.Add(-maxCredit); p.owed.Before(saved) {
 		p.owed = saved
 	}
 	p.owed = p.owed.Add(p.spent * p.now.share)
-	if most := now.Add(mostRest); p.owed.After(most) {
-		p.owed = most
+	if limit := now.Add(maxRest); p.owed.After(limit) {
+		p.owed = limit
 	}
-	return min(max(p.spent*p.now.rests, p.owed.Sub(now)), mostRest)
+	return min(max(p.spent*p.now.rests, p.owed.Sub(now)), maxRest)
 }
 
-// look chooses the stride by whether somebody writes.
-func (p *pace) look(now time.Time) {
+// chooseStride selects the busy stride if the broker has written recently, and otherwise the idle
+// one.
+func (p *pace) chooseStride(now time.Time) {
 	if count := p.written(); count != p.count {
-		if now.Sub(p.at) < busyTime { // else it may have grown at any time since
+		if now.Sub(p.at) < busyTime { // otherwise the write may be old
 			p.wrote = now
 		}
 		p.count = count

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestPace has a search work for a second, while nobody writes, while somebody does, and beside another search.
+// TestPace runs a search for a second: on an idle broker, during writes, and alongside another
+// search.
 func TestPace(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -16,8 +17,8 @@ func TestPace(t *testing.T) {
 		want     time.Duration // that they take
 	}{
 		{"nobody writes", 0, 1, (1 + idle.rests) * time.Second},
-		{"somebody writes", 1, 1, busy.share*time.Second - savedUp},
-		{"four searches", 1, 4, 4*busy.share*time.Second - savedUp},
+		{"somebody writes", 1, 1, busy.share*time.Second - maxCredit},
+		{"four searches", 1, 4, 4*busy.share*time.Second - maxCredit},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -30,7 +31,7 @@ func TestPace(t *testing.T) {
 							must(t, p.begin(t.Context()))
 							for range 10 {
 								<-time.After(time.Millisecond)
-								p.breathe(t.Context())
+								p.yield(t.Context())
 							}
 							p.end(t.Context())
 						}

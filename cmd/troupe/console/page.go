@@ -18,10 +18,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// page answers one request of a browser. An error that it returns is shown to whoever asked.
+// page handles one browser request. An error that it returns is shown to the user.
 type page func(*visit) error
 
-// visit is one request of a browser, and what the answer is made with.
+// visit is the state of one browser request.
 type visit struct {
 	*Console
 	*conversation
@@ -29,32 +29,32 @@ type visit struct {
 	r        *http.Request
 	identity *access.Identity
 	broker   exchange.Broker
-	view     *protocol.DescribeClusterResponse // see seen
+	view     *protocol.DescribeClusterResponse // see clusterView
 	short    map[id.Node]string
-	gateway  string        // see at
+	gateway  string        // see brokerFlag
 	problem  string        // error in the submitted form, shown on the form's page
 	status   int           // 0: 200
-	slot     chan struct{} // Console.pages while the visit holds a place in it, otherwise nil
+	slot     chan struct{} // Console.pages while the visit holds a slot in it, otherwise nil
 }
 
-// shown is what every page has, and Data its own.
-type shown struct {
+// pageData is the template data that all pages share. Data is specific to the page.
+type pageData struct {
 	Title   string
-	Section string // of the navigation
-	Command string // the troupe command that does the same
-	Live    bool   // the page is worth renewing
+	Section string // the active navigation entry
+	Command string // the equivalent troupe command
+	Live    bool   // the page refreshes itself
 	Problem string
 	Notice  string
-	Cluster *clusterHead // nil: the visitor may not see it
-	User    string       // who has logged in; "": nobody needs to
+	Cluster *clusterHead // nil if the user may not describe the cluster
+	User    string       // the logged-in user; "" if anonymous
 	Token   string       // for POST forms: see formToken
 	Data    any
 
-	Known     bool // the visitor may see pages
-	Describes bool // and those about the cluster, its users among them
+	Known     bool // the user may see pages
+	Describes bool // the user may also see the cluster's pages, including its users
 }
 
-// clusterHead is how the cluster is, in the words that fit on each page.
+// clusterHead is the cluster summary at the top of every page.
 type clusterHead struct {
 	Name     string
 	Problems int
@@ -64,26 +64,27 @@ type clusterHead struct {
 var sources embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"visible": visible, "line": func(most int, text string) string { return oneLine(text, most) }, "sentence": sentence, "size": func(n any) string { return sizeAny(n) }, "moment": moment, "shell": shell,
+	"visible": visible, "line": func(limit int, text string) string { return oneLine(text, limit) }, "sentence": sentence, "size": func(n any) string { return sizeAny(n) }, "moment": moment, "shell": shell,
 	"count": func(n any) string { return countAny(n) }, "plural": func(thing string, n any) string { return pluralAny(n, thing) },
 	"share": share, "groupKind": groupKind, "add": func(a, b int) int { return a + b },
 }).ParseFS(sources, "pages/*.html"))
 
-// serve answers with a page or, to who asks for events, with the page each time it has changed.
+// serve returns a handler that renders a page or, for an event stream request, sends it whenever it
+// changes.
 func (c *Console) serve(p page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Add("Vary", "Accept")
 		if r.Method == http.MethodGet && r.Header.Get("Accept") == events {
-			c.renew(w, r, p)
+			c.streamUpdates(w, r, p)
 			return
 		}
-		c.answer(r.Context(), w, r, p)
+		c.servePage(r.Context(), w, r, p)
 	})
 }
 
-// answer makes one page.
-func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Request, p page) {
+// servePage authenticates a request and renders one page.
+func (c *Console) servePage(ctx context.Context, w http.ResponseWriter, r *http.Request, p page) {
 	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker()}
 	switch {
 	case !c.secure(r):
@@ -108,31 +109,31 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 		}
 		return
 	}
-	if v.identity = c.who(v.broker, r); v.identity == nil {
-		v.askLogin()
+	if v.identity = c.authenticate(v.broker, r); v.identity == nil {
+		v.requireLogin()
 		return
 	}
 	if !v.acceptForm() {
 		return
 	}
 	if err := v.acquire(c.pages, "pages are loading"); err != nil {
-		v.refuse(err)
+		v.showError(err)
 		return
 	}
 	v.slot = c.pages
 	defer v.release()
-	conversation, err := converse(ctx, exchange.ConnConfig{Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host, Identity: v.identity})
+	conversation, err := openConversation(ctx, exchange.ConnConfig{Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host, Identity: v.identity})
 	if err == nil {
 		v.conversation = conversation
 		defer conversation.close()
 		err = p(v)
 	}
 	if err != nil && ctx.Err() == nil {
-		v.refuse(err)
+		v.showError(err)
 	}
 }
 
-// acquire waits for a place in slots. The error names the limit, with what as its subject.
+// acquire waits for a free slot. The error names the limit, with what as its subject.
 func (v *visit) acquire(slots chan struct{}, what string) error {
 	timeout := time.NewTimer(v.slotWait)
 	defer timeout.Stop()
@@ -147,8 +148,8 @@ func (v *visit) acquire(slots chan struct{}, what string) error {
 	}
 }
 
-// release gives up the visit's place in Console.pages. It is called before the response is written,
-// so that slow browsers and long searches do not block other pages.
+// release frees the visit's slot in Console.pages. It is called before the response is written, so
+// that slow browsers and long searches do not block other pages.
 func (v *visit) release() {
 	if v.slot != nil {
 		<-v.slot
@@ -158,25 +159,25 @@ func (v *visit) release() {
 
 // rejected reports whether the broker responded with an error. The conversation is still usable then.
 func rejected(err error) bool {
-	var refusal *protocol.Error
-	return errors.As(err, &refusal)
+	var brokerErr *protocol.Error
+	return errors.As(err, &brokerErr)
 }
 
-// refuse shows an error as a page of its own.
-func (v *visit) refuse(err error) {
+// showError shows an error as a page of its own.
+func (v *visit) showError(err error) {
 	status, title := http.StatusBadGateway, "Request failed"
 	if errors.Is(err, access.ErrNotAuthorized) {
 		err = protocol.NewError(protocol.CodeNotAuthorized, "%v", err)
 	}
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
-		status, title = statusOf(refusal)
-		err = errors.New(refusal.Message)
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) {
+		status, title = statusOf(brokerErr)
+		err = errors.New(brokerErr.Message)
 	}
 	v.fail(status, title, err.Error())
 }
 
-// statusOf says in HTTP's words how a request was refused.
+// statusOf returns the HTTP status and page title for a broker error.
 func statusOf(e *protocol.Error) (status int, title string) {
 	switch {
 	case e.Code == protocol.CodeOffsetOutOfRange || e.Code == protocol.CodeUnknownTopic || e.Code == protocol.CodeUnknownGroup || e.Code == protocol.CodeUnknownBroker,
@@ -190,15 +191,15 @@ func statusOf(e *protocol.Error) (status int, title string) {
 	return http.StatusBadRequest, "Request rejected"
 }
 
-// fail shows a page that only says what is wrong.
+// fail shows a page that contains only an error message.
 func (v *visit) fail(status int, title, text string) {
 	v.status = status
-	v.render("message", &shown{Title: title, Data: text})
+	v.render("message", &pageData{Title: title, Data: text})
 }
 
-// show makes a page, with how the cluster is on top.
-func (v *visit) show(name string, s *shown) error {
-	if _, err := v.seen(); err != nil {
+// show renders a page with the cluster summary at the top.
+func (v *visit) show(name string, s *pageData) error {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	s.Problem, s.Notice = v.problem, notices[v.r.URL.Query().Get("done")]
@@ -206,7 +207,8 @@ func (v *visit) show(name string, s *shown) error {
 	return nil
 }
 
-// notices tell what was done by the form that led to a page, in words of ours: an address that somebody was sent can only choose among them.
+// notices are the confirmations shown after a form was submitted. A URL can only select one, so a
+// crafted link cannot inject text.
 var notices = map[string]string{
 	"created": "Topic created.", "altered": "Setting updated.", "grown": "Partitions added.",
 	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
@@ -217,11 +219,12 @@ var notices = map[string]string{
 	"queue-reset": "Queue reset.", "queue-deleted": "Queue deleted.",
 }
 
-// seen describes the cluster, once a page. Those who may not see it get an empty description: they may still see topics.
-func (v *visit) seen() (*protocol.DescribeClusterResponse, error) {
+// clusterView describes the cluster, once per page. A user without that permission gets an empty
+// description, and may still see topics.
+func (v *visit) clusterView() (*protocol.DescribeClusterResponse, error) {
 	if v.view == nil {
 		view := new(protocol.DescribeClusterResponse)
-		err := v.ask(v.r.Context(), &protocol.DescribeClusterRequest{}, view)
+		err := v.request(v.r.Context(), &protocol.DescribeClusterRequest{}, view)
 		if err != nil && !errors.Is(err, protocol.CodeNotAuthorized) {
 			return nil, err
 		}
@@ -234,7 +237,7 @@ func (v *visit) seen() (*protocol.DescribeClusterResponse, error) {
 	return v.view, nil
 }
 
-func (v *visit) render(name string, s *shown) {
+func (v *visit) render(name string, s *pageData) {
 	if v.identity != nil {
 		s.User, s.Known = v.identity.User(), true
 		s.Describes = v.identity.MayCluster(v.broker.Catalog().Security, catalog.OperationDescribe)
@@ -243,7 +246,7 @@ func (v *visit) render(name string, s *shown) {
 		s.Cluster = &clusterHead{Name: v.view.Cluster.String(), Problems: len(health.Assess(v.view).Problems)}
 	}
 	if s.Command != "" {
-		s.Command = "troupe " + s.Command + v.at()
+		s.Command = "troupe " + s.Command + v.brokerFlag()
 	}
 	s.Token = v.formToken()
 	var page bytes.Buffer
@@ -261,51 +264,52 @@ func (v *visit) render(name string, s *shown) {
 	_, _ = v.w.Write(page.Bytes()) // the browser may be gone
 }
 
-// usualGateway is where commands look for a broker that are not told where.
-const usualGateway = "127.0.0.1:9642"
+// defaultGateway is the broker address that commands use by default.
+const defaultGateway = "127.0.0.1:9642"
 
-// at is the flag that leads a command to this broker; "" where it needs none.
-func (v *visit) at() string {
-	if v.gateway == "" && v.identity != nil { // who may not describe the cluster may know the broker that answers
-		v.gateway = usualGateway
+// brokerFlag returns the --broker flag that points a command at this broker, or "" if none is
+// needed.
+func (v *visit) brokerFlag() string {
+	if v.gateway == "" && v.identity != nil { // this broker's address needs no describe permission
+		v.gateway = defaultGateway
 		view := v.broker.Cluster()
 		for _, n := range view.Nodes {
 			if n.Node == view.Self {
-				v.gateway = cmp.Or(n.Gateway, usualGateway)
+				v.gateway = cmp.Or(n.Gateway, defaultGateway)
 			}
 		}
 	}
-	if v.gateway == "" || v.gateway == usualGateway {
+	if v.gateway == "" || v.gateway == defaultGateway {
 		return ""
 	}
 	return " --broker " + shell(v.gateway)
 }
 
-// leave sends the browser on to a page that shows what was done.
-func (v *visit) leave(path string) error {
+// redirect sends the browser to another page.
+func (v *visit) redirect(path string) error {
 	http.Redirect(v.w, v.r, path, http.StatusSeeOther)
 	return nil
 }
 
-func (v *visit) nowhere() error {
+func (v *visit) notFound() error {
 	v.fail(http.StatusNotFound, "Page not found", "Check the URL, or choose a page from the menu.")
 	return nil
 }
 
-// events is the kind of answer that a page asks for that renews itself.
+// events is the content type that a live page requests.
 const events = "text/event-stream"
 
-// Times of pages that renew themselves.
+// Timing of live pages.
 const (
-	renewEvery    = time.Second      // at most
-	renewShare    = 20               // making a page takes at most one part in so many of the time
-	maxRenewPause = 10 * time.Second // a page that was slow because a broker is down must still be renewed soon
-	keepAlive     = 15 * time.Second // between two signs of life, while nothing changes
-	writeTime     = 10 * time.Second // for a browser to take what is written
+	minRefreshInterval = time.Second      // between refreshes
+	refreshShare       = 20               // rendering takes at most 1/refreshShare of the time
+	maxRefreshPause    = 10 * time.Second // a page that was slow because a broker is down must still be refreshed soon
+	keepAlive          = 15 * time.Second // between keep-alive messages while nothing changes
+	writeTimeout       = 10 * time.Second // for a browser to accept a write
 )
 
-// renew sends a page again whenever it has changed, until the browser goes.
-func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
+// streamUpdates sends a page whenever it changes, until the browser disconnects.
+func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) {
 	select {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
@@ -316,22 +320,22 @@ func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
 	}
 	w.Header().Set("Content-Type", events)
 	unbuffered(w)
-	last, told := "", time.Now()
+	last, lastSent := "", time.Now()
 	for {
 		began := time.Now()
-		made := &recorder{header: http.Header{}}
-		c.answer(r.Context(), made, r, p)
+		rendered := &recorder{header: http.Header{}}
+		c.servePage(r.Context(), rendered, r, p)
 		text := ": nothing new\n\n"
-		if now := fingerprint(made.Bytes()); now != last {
-			last, text = now, event(made.Bytes())
+		if now := fingerprint(rendered.Bytes()); now != last {
+			last, text = now, event(rendered.Bytes())
 		}
-		if text[0] != ':' || time.Since(told) > keepAlive {
+		if text[0] != ':' || time.Since(lastSent) > keepAlive {
 			if send(w, text) != nil {
 				return
 			}
-			told = time.Now()
+			lastSent = time.Now()
 		}
-		rest := time.NewTimer(max(renewEvery, min(renewShare*time.Since(began), maxRenewPause)))
+		rest := time.NewTimer(max(minRefreshInterval, min(refreshShare*time.Since(began), maxRefreshPause)))
 		select {
 		case <-rest.C:
 		case <-r.Context().Done():
@@ -353,24 +357,24 @@ func event(page []byte) string {
 	return b.String()
 }
 
-// send writes to a browser at once. One that takes nothing is given up.
+// send writes and flushes text. It fails if the browser does not read it within writeTimeout.
 func send(w http.ResponseWriter, text string) error {
 	to := http.NewResponseController(w)
-	_ = to.SetWriteDeadline(time.Now().Add(writeTime)) // a recorder in a test has none
+	_ = to.SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in a test has none
 	if _, err := w.Write([]byte(text)); err != nil {
 		return err
 	}
 	return to.Flush()
 }
 
-// recorder keeps an answer instead of sending it.
+// recorder is an http.ResponseWriter that buffers the body.
 type recorder struct {
 	bytes.Buffer
 	header http.Header
 }
 
-// Header returns the answer's headers, which nobody reads.
+// Header returns the response's headers, which are discarded.
 func (r *recorder) Header() http.Header { return r.header }
 
-// WriteHeader forgets the status: what the page says is enough.
+// WriteHeader discards the status; the page itself shows any error.
 func (r *recorder) WriteHeader(int) {}

@@ -18,7 +18,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestFirstRecordInABrowser goes the way of somebody who has just started a broker, by keyboard alone: make a topic, and look at what came in.
+// TestFirstRecordInABrowser follows a new user's path, by keyboard alone: create a topic and view
+// its records.
 func TestFirstRecordInABrowser(t *testing.T) {
 	own := browse(t)
 	b := troupetest.Start(t)
@@ -225,7 +226,7 @@ func TestProgressOfASearch(t *testing.T) {
 			return
 		}
 		v := &visit{Console: c, w: w, r: r}
-		v.render("records", &shown{Data: &recordsPage{Topic: "pets"}})
+		v.render("records", &pageData{Data: &recordsPage{Topic: "pets"}})
 		err := send(w, "")
 		for part := range parts {
 			err = errors.Join(err, part(v))
@@ -241,10 +242,10 @@ func TestProgressOfASearch(t *testing.T) {
 	p.do("Page.navigate", map[string]any{"url": s.URL}, nil)
 	const seen = `[...document.querySelectorAll(".progress")].filter(row => row.checkVisibility()).map(row => row.innerText.trim()).join()`
 	for _, read := range []int64{10, 20} {
-		parts <- func(v *visit) error { return v.add("progress", &ending{Read: read, Left: 30}) }
+		parts <- func(v *visit) error { return v.sendFragment("progress", &searchFooter{Read: read, Left: 30}) }
 		p.until(fmt.Sprintf(`%s == "Scanned %d of 30 records, 0 found so far …"`, seen, read))
 	}
-	parts <- func(v *visit) error { return v.add("records-end", &ending{Searched: true, Read: 30}) }
+	parts <- func(v *visit) error { return v.sendFragment("records-end", &searchFooter{Searched: true, Read: 30}) }
 	end()
 	p.load()
 	p.until(`document.querySelector(".end").innerText.trim() == "0 records found, 30 scanned."`)

@@ -51,7 +51,7 @@ func (v *visit) showProduce(form produceForm) error {
 	if n, _ := fmt.Sscanf(v.r.URL.Query().Get("produced"), "%d-%d", &at.Partition, &at.Offset); n == 2 {
 		p.Produced = &at
 	}
-	return v.show("produce", &shown{
+	return v.show("produce", &pageData{
 		Title: "Produce to " + t.Topic, Section: "topics", Command: "produce " + shell(t.Topic), Data: p,
 	})
 }
@@ -59,7 +59,7 @@ func (v *visit) showProduce(form produceForm) error {
 // writableTopic returns the topic in the URL if the user may produce to it.
 func (v *visit) writableTopic() (*protocol.MetadataTopic, error) {
 	resp := new(protocol.MetadataResponse)
-	if err := v.ask(v.r.Context(), &protocol.MetadataRequest{Topics: []string{v.topicName()}}, resp); err != nil {
+	if err := v.request(v.r.Context(), &protocol.MetadataRequest{Topics: []string{v.topicName()}}, resp); err != nil {
 		return nil, err
 	}
 	t := &resp.Topics[0]
@@ -87,9 +87,9 @@ func (v *visit) produceRecord() error {
 	}
 	produced, err := v.append(t, form)
 	if err != nil {
-		return v.again(err, func() error { return v.showProduce(form) })
+		return v.redisplay(err, func() error { return v.showProduce(form) })
 	}
-	return v.leave(fmt.Sprintf("%s/produce?produced=%d-%d", topicPath(t.Topic), produced.Partition, produced.BaseOffset))
+	return v.redirect(fmt.Sprintf("%s/produce?produced=%d-%d", topicPath(t.Topic), produced.Partition, produced.BaseOffset))
 }
 
 // append sends one produce request. It never retries: without a producer ID, that could write the
@@ -113,7 +113,7 @@ func (v *visit) append(t *protocol.MetadataTopic, form produceForm) (*protocol.P
 		Partitions: []protocol.ProducePartition{{Partition: partition, Records: records.Records(), ExpectEnd: protocol.NoOffset}},
 	}
 	resp := new(protocol.ProduceResponse)
-	if err := v.ask(v.r.Context(), req, resp); err != nil {
+	if err := v.request(v.r.Context(), req, resp); err != nil {
 		return nil, err
 	}
 	if err := resp.Partitions[0].Err; err != nil {

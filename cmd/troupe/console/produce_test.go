@@ -38,7 +38,7 @@ func serveWith(t testing.TB, b *troupetest.Broker, o Options) (*Console, string)
 // addUser creates a user with the password "secret word" and allow ACLs in the syntax of the CLI.
 func addUser(t testing.TB, b *troupetest.Broker, user string, acls ...string) {
 	t.Helper()
-	session, err := converse(t.Context(), exchange.ConnConfig{
+	session, err := openConversation(t.Context(), exchange.ConnConfig{
 		Broker: b.Inside(), Limits: exchange.Limits{}.WithDefaults(), Identity: access.Anybody(),
 		Shared: exchange.NewShared(exchange.Limits{}.WithDefaults(), 2),
 	})
@@ -47,12 +47,12 @@ func addUser(t testing.TB, b *troupetest.Broker, user string, acls ...string) {
 	for _, acl := range acls {
 		rules, err := client.ParseRules(user, acl)
 		must(t, err)
-		must(t, session.ask(t.Context(), &protocol.PutRulesRequest{Rules: rules}, new(protocol.PutRulesResponse)))
+		must(t, session.request(t.Context(), &protocol.PutRulesRequest{Rules: rules}, new(protocol.PutRulesResponse)))
 	}
 	change(t, b, catalog.PutCredentials{User: user, Credentials: credentials("secret word")})
 }
 
-// as returns the header that logs in a user whom addUser created.
+// as returns the header that logs in a user created by addUser.
 func as(user string) []string {
 	return []string{"Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":secret word"))}
 }
@@ -102,7 +102,7 @@ func TestProduce(t *testing.T) {
 		{"key=00+ff&key-format=hex&value=AAEC/w==&value-format=base64&partition=0", 0, []byte{0, 255}, []byte{0, 1, 2, 255}, ""},
 		{"partition=1&value=" + strings.Repeat("x", 2*maxFormBytes), 1, nil, bytes.Repeat([]byte("x"), 2*maxFormBytes), ""},
 	} {
-		status, body, resp := ask(t, http.MethodPost, s+"/topics/pets/produce", tc.form)
+		status, body, resp := request(t, http.MethodPost, s+"/topics/pets/produce", tc.form)
 		var partition int32
 		var offset id.Offset
 		if _, err := fmt.Sscanf(resp.Header.Get("Location"), "/topics/pets/produce?produced=%d-%d", &partition, &offset); err != nil {
@@ -141,7 +141,7 @@ func TestProduce(t *testing.T) {
 		{"value=a", []string{"Origin", "http://evil.example"}, 403, "another site"},
 		{"partition=9&value=" + url.QueryEscape(hostile[4]), nil, 400, html.EscapeString(hostile[4])},
 	} {
-		status, body, _ := ask(t, http.MethodPost, s+"/topics/pets/produce", tc.form, tc.header...)
+		status, body, _ := request(t, http.MethodPost, s+"/topics/pets/produce", tc.form, tc.header...)
 		if status != tc.status || !strings.Contains(body, tc.want) {
 			t.Errorf("%.80s: %d, want %d with %q\n%.3000s", tc.form, status, tc.status, tc.want, body)
 		}
@@ -156,7 +156,7 @@ func TestProduce(t *testing.T) {
 	expectPage(t, s+"/topics/pets", as("writer"), 200, "Produce record", "!View records")
 	expectPage(t, s+"/topics/pets/produce?produced=1-7", as("writer"), 200, "partition 1 at offset 7", "!View record")
 	for user, want := range map[string]int{"reader": 403, "writer": 303} {
-		if status, body, _ := ask(t, http.MethodPost, s+"/topics/pets/produce", "value=a", as(user)...); status != want {
+		if status, body, _ := request(t, http.MethodPost, s+"/topics/pets/produce", "value=a", as(user)...); status != want {
 			t.Errorf("%s: %d, want %d\n%s", user, status, want, body)
 		}
 	}

@@ -81,7 +81,7 @@ func TestForwardedHeadersNeedTrust(t *testing.T) {
 		{untrusting, https, false},
 		{untrusting, []string{"Origin", "https://console.example", "Sec-Fetch-Site", "same-origin"}, true},
 	} {
-		_, _, resp := ask(t, http.MethodPost, tc.url+"/login", "user=ann&password=secret+word", tc.header...)
+		_, _, resp := request(t, http.MethodPost, tc.url+"/login", "user=ann&password=secret+word", tc.header...)
 		if cookies := resp.Cookies(); len(cookies) != 1 || cookies[0].Secure != tc.secure {
 			t.Errorf("login with %v set %v, want Secure %t", tc.header, cookies, tc.secure)
 		}
@@ -102,7 +102,7 @@ func TestFormToken(t *testing.T) {
 	}
 	post := func(name, path, form string, want int, header ...string) (cookie string) {
 		t.Helper()
-		status, body, resp := ask(t, http.MethodPost, s+path, form, header...)
+		status, body, resp := request(t, http.MethodPost, s+path, form, header...)
 		if status != want {
 			t.Errorf("%s: %d, want %d\n%s", name, status, want, body)
 		}
@@ -158,7 +158,7 @@ func TestStreamsPassProxies(t *testing.T) {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s+path, nil)
 		must(t, err)
 		r.Header.Set("Accept", accept)
-		resp, err := (&http.Client{Timeout: patience}).Do(r)
+		resp, err := (&http.Client{Timeout: testTimeout}).Do(r)
 		must(t, err)
 		t.Cleanup(func() { resp.Body.Close() })
 		if got := resp.Header.Get("X-Accel-Buffering"); got != "no" {

@@ -13,7 +13,7 @@ import (
 // queueForms is the state of the forms on a queue's page after one was submitted.
 type queueForms struct {
 	Form     resetForm
-	Preview  []protocol.ResetPartition // the result of a dry run, for at most mostRows partitions
+	Preview  []protocol.ResetPartition // the result of a dry run, for at most maxRows partitions
 	Unshown  int                       // further partitions of the dry run
 	Redriven *protocol.RedriveQueueResponse
 }
@@ -26,20 +26,20 @@ func (v *visit) resetQueue() error {
 	resp := new(protocol.ResetQueueResponse)
 	if err == nil {
 		req.DryRun = !v.typed(name)
-		err = v.ask(v.r.Context(), req, resp)
+		err = v.request(v.r.Context(), req, resp)
 	}
 	if err == nil {
 		err = resetFailure(resp.Partitions, req.DryRun)
 	}
 	switch {
 	case err != nil:
-		return v.again(err, func() error { return v.describeQueue(name, forms) })
+		return v.redisplay(err, func() error { return v.describeQueue(name, forms) })
 	case !req.DryRun:
-		return v.leave(queuePath(name) + "&done=queue-reset")
+		return v.redirect(queuePath(name) + "&done=queue-reset")
 	case v.r.PostFormValue("typed") != "":
-		v.mend(&formError{"queue not reset: the name you typed does not match the queue name"})
+		v.setFormError(&formError{"queue not reset: the name you typed does not match the queue name"})
 	}
-	forms.Unshown = max(0, len(resp.Partitions)-mostRows)
+	forms.Unshown = max(0, len(resp.Partitions)-maxRows)
 	forms.Preview = resp.Partitions[:len(resp.Partitions)-forms.Unshown]
 	return v.describeQueue(name, forms)
 }
@@ -102,7 +102,7 @@ func (v *visit) redriveQueue() error {
 	var forms queueForms
 	show := func() error { return v.describeQueue(name, forms) }
 	if !v.typed(name) {
-		return v.again(&formError{"nothing was redriven: the name you typed does not match the queue name"}, show)
+		return v.redisplay(&formError{"nothing was redriven: the name you typed does not match the queue name"}, show)
 	}
 	req := &protocol.RedriveQueueRequest{Queue: name}
 	if v.form("copy") != "" {
@@ -111,15 +111,15 @@ func (v *visit) redriveQueue() error {
 	total := new(protocol.RedriveQueueResponse)
 	for deadline := time.Now().Add(redriveTime); !total.Done && time.Now().Before(deadline); {
 		step := new(protocol.RedriveQueueResponse)
-		if err := v.ask(v.r.Context(), req, step); err != nil {
-			return v.again(err, show)
+		if err := v.request(v.r.Context(), req, step); err != nil {
+			return v.redisplay(err, show)
 		}
 		total.Redriven, total.Copied = total.Redriven+step.Redriven, total.Copied+step.Copied
 		total.Missing, total.Skipped = total.Missing+step.Missing, total.Skipped+step.Skipped
 		total.Compacted += step.Compacted
 		forms.Redriven, total.Done, req.Cursor = total, step.Done && step.Err == nil, step.Cursor
 		if step.Err != nil {
-			return v.again(step.Err, show)
+			return v.redisplay(step.Err, show)
 		}
 	}
 	return show()
@@ -130,10 +130,10 @@ func (v *visit) deleteQueue() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"queue not deleted: the name you typed does not match the queue name"})
 	if v.typed(name) {
-		err = v.ask(v.r.Context(), &protocol.DeleteQueueRequest{Queue: name}, new(protocol.DeleteQueueResponse))
+		err = v.request(v.r.Context(), &protocol.DeleteQueueRequest{Queue: name}, new(protocol.DeleteQueueResponse))
 	}
 	if err != nil {
-		return v.again(err, func() error { return v.describeQueue(name, queueForms{}) })
+		return v.redisplay(err, func() error { return v.describeQueue(name, queueForms{}) })
 	}
-	return v.leave("/queues?done=queue-deleted")
+	return v.redirect("/queues?done=queue-deleted")
 }

@@ -91,7 +91,7 @@ func (s queueSum) Age() string {
 	return spanMillis(s.OldestAgeMillis)
 }
 
-func queuePath(name string) string { return named("/queue", name) }
+func queuePath(name string) string { return pathWithName("/queue", name) }
 
 // listQueues returns the queues that the visitor may describe.
 func (v *visit) listQueues() ([]protocol.QueueInfo, error) {
@@ -99,7 +99,7 @@ func (v *visit) listQueues() ([]protocol.QueueInfo, error) {
 		return nil, nil
 	}
 	resp := new(protocol.ListQueuesResponse)
-	err := v.ask(v.r.Context(), &protocol.ListQueuesRequest{}, resp)
+	err := v.request(v.r.Context(), &protocol.ListQueuesRequest{}, resp)
 	return resp.Queues, err
 }
 
@@ -110,7 +110,7 @@ func (v *visit) tabulateQueues(all []protocol.QueueInfo, topic string) (t queueT
 	for _, q := range all[:len(all)-t.More] {
 		row, resp := queueRow{QueueInfo: q, Path: queuePath(q.Queue)}, new(protocol.DescribeQueueResponse)
 		if time.Now().Before(deadline) {
-			switch err := v.ask(v.r.Context(), &protocol.DescribeQueueRequest{Queue: q.Queue}, resp); {
+			switch err := v.request(v.r.Context(), &protocol.DescribeQueueRequest{Queue: q.Queue}, resp); {
 			case err == nil:
 				row.queueSum, row.Known = sumQueue(resp.Partitions, topic), true
 			case errors.Is(err, protocol.CodeUnknownQueue):
@@ -136,12 +136,12 @@ func (v *visit) queues() error {
 	if err != nil {
 		return err
 	}
-	p := &queuesPage{Filter: v.r.URL.Query().Get("q"), Total: len(all), At: v.at()}
+	p := &queuesPage{Filter: v.r.URL.Query().Get("q"), Total: len(all), At: v.brokerFlag()}
 	all = slices.DeleteFunc(all, func(q protocol.QueueInfo) bool { return !strings.Contains(q.Queue, p.Filter) })
 	if p.queueTable, err = v.tabulateQueues(all, ""); err != nil {
 		return err
 	}
-	return v.show("queues", &shown{Title: "Queues", Section: "queues", Command: "queue list", Live: true, Data: p})
+	return v.show("queues", &pageData{Title: "Queues", Section: "queues", Command: "queue list", Live: true, Data: p})
 }
 
 // topicQueues is the section of a topic's page about queues.
@@ -196,13 +196,13 @@ func (v *visit) queue() error { return v.describeQueue(v.r.URL.Query().Get("name
 
 func (v *visit) describeQueue(name string, forms queueForms) error {
 	q := new(protocol.DescribeQueueResponse)
-	if err := v.ask(v.r.Context(), &protocol.DescribeQueueRequest{Queue: name}, q); err != nil {
+	if err := v.request(v.r.Context(), &protocol.DescribeQueueRequest{Queue: name}, q); err != nil {
 		return err
 	}
 	p := &queuePage{
 		DescribeQueueResponse: q, Total: sumQueue(q.Partitions, ""), SettingRows: queueSettings(q), queueForms: forms,
-		DeadLetterTopic: q.Settings[catalog.QueueDeadLetterTopic], May: v.rightsOn(catalog.ResourceGroup, name), At: v.at(),
-		Reset: named("/queue/reset", name), Redrive: named("/queue/redrive", name), Delete: named("/queue/delete", name),
+		DeadLetterTopic: q.Settings[catalog.QueueDeadLetterTopic], May: v.rightsOn(catalog.ResourceGroup, name), At: v.brokerFlag(),
+		Reset: pathWithName("/queue/reset", name), Redrive: pathWithName("/queue/redrive", name), Delete: pathWithName("/queue/delete", name),
 	}
 	for _, partition := range q.Partitions {
 		row := queueSum{QueuePartition: partition}
@@ -211,13 +211,13 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	if p.More = max(0, len(p.Rows)-mostRows); p.More > 0 {
+	if p.More = max(0, len(p.Rows)-maxRows); p.More > 0 {
 		slices.SortStableFunc(p.Rows, func(a, b queueSum) int {
 			return cmp.Or(cmp.Compare(b.State().rank, a.State().rank), cmp.Compare(b.Waiting, a.Waiting))
 		})
-		p.Rows = p.Rows[:mostRows]
+		p.Rows = p.Rows[:maxRows]
 	}
-	return v.show("queue", &shown{
+	return v.show("queue", &pageData{
 		Title: name, Section: "queues", Command: "queue describe " + shell(name), Live: v.r.Method == http.MethodGet, Data: p,
 	})
 }

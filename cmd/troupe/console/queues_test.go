@@ -24,7 +24,7 @@ func fillQueue(t testing.TB, c *client.Client, name, topic string) (finish func(
 	must(t, err)
 	var taken []*client.Delivery
 	for len(taken) < 4 {
-		more, err := q.Acquire(t.Context(), 4-len(taken), patience)
+		more, err := q.Acquire(t.Context(), 4-len(taken), testTimeout)
 		if must(t, err); len(more) == 0 {
 			t.Fatalf("the queue delivers only %d records", len(taken))
 		}
@@ -61,7 +61,7 @@ func TestQueues(t *testing.T) {
 
 	post := func(action, form, want string, header ...string) {
 		t.Helper()
-		_, body, resp := ask(t, http.MethodPost, s+"/queue/"+action+"?name=mail", form, header...)
+		_, body, resp := request(t, http.MethodPost, s+"/queue/"+action+"?name=mail", form, header...)
 		if got := resp.Header.Get("Location") + resp.Status + body; !strings.Contains(got, want) {
 			t.Errorf("%s with %s: no %q in\n%s", action, form, want, got)
 		}

@@ -20,24 +20,24 @@ type recordPage struct {
 
 // record shows one record, as much of it as fits a page.
 func (v *visit) record() error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	topic := v.r.PathValue("topic")
-	number, r, err := v.named(topic, v.r.PathValue("at"))
+	number, r, err := v.fetchRecord(topic, v.r.PathValue("at"))
 	if err != nil {
 		return err
 	}
 	command := fmt.Sprintf("consume %s --partition %d --from %d -n 1", shell(topic), number, r.Offset)
 	shownRow := rowOf(number, r, wholeBytes, v.compacted(topic))
-	return v.show("record", &shown{
+	return v.show("record", &pageData{
 		Title: topic + " record", Section: "topics", Command: command, Data: &recordPage{shownRow, topic, topicPath(topic)},
 	})
 }
 
-// download sends a record's value, or its key, as a file: no browser takes it for a page.
+// download sends a record's value or key as an attachment, so that browsers do not render it.
 func (v *visit) download() error {
-	_, r, err := v.named(v.r.PathValue("topic"), v.r.PathValue("at"))
+	_, r, err := v.fetchRecord(v.r.PathValue("topic"), v.r.PathValue("at"))
 	if err != nil {
 		return err
 	}
@@ -53,35 +53,36 @@ func (v *visit) download() error {
 	return nil
 }
 
-// errNoRecord is shown where an address names a record that is not there.
+// errNoRecord is shown if a URL names a record that does not exist.
 var errNoRecord = protocol.NewError(protocol.CodeOffsetOutOfRange,
 	"no record at this partition and offset: the record was deleted or compacted away, is not committed or never "+
 		"existed, or the offset holds a transaction marker")
 
-// named reads the record of a topic that an address names by partition and offset, as row.ID does.
-func (v *visit) named(topic, place string) (int32, *batch.Record, error) {
-	partition, offset, _ := strings.Cut(place, "-")
+// fetchRecord reads the record that ref identifies by partition and offset, in the format of
+// row.ID.
+func (v *visit) fetchRecord(topic, ref string) (int32, *batch.Record, error) {
+	partition, offset, _ := strings.Cut(ref, "-")
 	number, err := strconv.ParseInt(partition, 10, 32)
-	at, wrong := strconv.ParseInt(offset, 10, 64)
-	if errors.Join(err, wrong) != nil || number < 0 || at < 0 {
+	at, offsetErr := strconv.ParseInt(offset, 10, 64)
+	if errors.Join(err, offsetErr) != nil || number < 0 || at < 0 {
 		return 0, nil, errNoRecord
 	}
-	asked := protocol.FetchPartition{Topic: topic, Partition: int32(number), Offset: id.Offset(at)}
-	answer := new(protocol.FetchResponse)
-	err = v.ask(v.r.Context(), &protocol.FetchRequest{MaxBytes: 1, Form: protocol.FormRecords, Partitions: []protocol.FetchPartition{asked}}, answer)
+	wanted := protocol.FetchPartition{Topic: topic, Partition: int32(number), Offset: id.Offset(at)}
+	resp := new(protocol.FetchResponse)
+	err = v.request(v.r.Context(), &protocol.FetchRequest{MaxBytes: 1, Form: protocol.FormRecords, Partitions: []protocol.FetchPartition{wanted}}, resp)
 	if err != nil {
 		return 0, nil, err
 	}
-	p := &answer.Partitions[0]
+	p := &resp.Partitions[0]
 	for r := range p.Records.All() {
-		if r.Offset != asked.Offset {
+		if r.Offset != wanted.Offset {
 			break
 		}
 		found := &batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
 		for _, h := range r.Headers {
 			found.Headers = append(found.Headers, batch.RecordHeader{Key: h.Name, Value: bytes.Clone(h.Value)})
 		}
-		return asked.Partition, found, nil
+		return wanted.Partition, found, nil
 	}
 	if p.Err != nil && !errors.Is(p.Err, protocol.CodeOffsetOutOfRange) {
 		return 0, nil, p.Err

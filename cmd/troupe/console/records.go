@@ -16,12 +16,12 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// recordsPage is the form by which records are looked for. The records follow it, as they are found.
+// recordsPage is the search form. Matching records are streamed below it.
 type recordsPage struct {
 	Topic, Path                  string
 	Partitions                   []int32
 	Partition, From, Until, Sort string
-	Conditions                   []condition // and an empty one, for the next
+	Conditions                   []condition // plus an empty one to fill in
 	Operators                    []operator
 	Follows                      bool
 	Searches                     bool // there are conditions
@@ -29,30 +29,31 @@ type recordsPage struct {
 	Blocked                      *heldRow // the oldest transaction that hides records of the chosen partitions, or nil
 }
 
-// ending is what stands below the records.
-type ending struct {
+// searchFooter is the summary below the records.
+type searchFooter struct {
 	Found      int
 	Read, Left int64
 	Searched   bool
-	Why        string // a search ended before it had read everything
-	Further    string // the address that goes on; "" where nothing is left
+	Why        string // why the search stopped early
+	Further    string // the URL that continues the search; "" if nothing is left
 	Newest     bool
 	Sparse     bool     // Read and Left count offsets, of which some have no record
-	Refused    []string // partitions that could not be read
+	Errors     []string // partitions that could not be read
 }
 
-// Bounds of one page of records.
+// Limits of one page of records.
 const (
-	recordsShown = 50
-	hitsShown    = 200
-	mostRead     = 256 << 20 // bytes of batches
-	longestTime  = 20 * time.Second
-	tellEvery    = 500 * time.Millisecond
+	recordsShown     = 50
+	hitsShown        = 200
+	maxSearchBytes   = 256 << 20 // bytes of batches
+	searchTimeout    = 20 * time.Second
+	progressInterval = 500 * time.Millisecond
 )
 
-// records shows records of a topic: it sends the form at once, and then what is found. Whoever closes the page ends the search.
+// records shows a topic's records. It sends the form immediately, and then streams the results.
+// Closing the page cancels the search.
 func (v *visit) records() error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	t, err := v.describeTopic(v.r.PathValue("topic"))
@@ -72,17 +73,17 @@ func (v *visit) records() error {
 	s := &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace, compacted: t.Compacted}
 	s.sparse = compactionOf(t) != nil || v.usesTransactions()
 	s.conditions, err = readConditions(query)
-	p.Conditions, p.Searches = append(slices.Clone(s.conditions), condition{Field: "value"})[:min(len(s.conditions)+1, mostConditions)], len(s.conditions) > 0
-	var refused []string
+	p.Conditions, p.Searches = append(slices.Clone(s.conditions), condition{Field: "value"})[:min(len(s.conditions)+1, maxConditions)], len(s.conditions) > 0
+	var failures []string
 	if err == nil {
-		refused, err = v.begin(s, p, query.Get("left"))
+		failures, err = v.resolveRanges(s, p, query.Get("left"))
 	}
-	if err == nil && p.Follows && len(s.left) > mostAskedAtOnce {
+	if err == nil && p.Follows && len(s.left) > maxPartitionsPerRequest {
 		err = &formError{fmt.Sprintf("live tail supports at most %d partitions, but the topic has %d; select a "+
 			"single partition",
-			mostAskedAtOnce, len(p.Partitions))}
+			maxPartitionsPerRequest, len(p.Partitions))}
 	}
-	if err != nil && !v.mend(err) {
+	if err != nil && !v.setFormError(err) {
 		return err
 	}
 	slots, what := v.scans, "searches are running"
@@ -95,22 +96,22 @@ func (v *visit) records() error {
 	}
 	defer func() { <-slots }()
 	unbuffered(v.w)
-	if err := v.show("records", &shown{Title: t.Topic + " records", Section: "topics", Command: p.command(), Data: p}); err != nil {
+	if err := v.show("records", &pageData{Title: t.Topic + " records", Section: "topics", Command: p.command(), Data: p}); err != nil {
 		return err
 	}
-	if err := send(v.w, ""); err != nil { // the form can be used while records are looked for
+	if err := send(v.w, ""); err != nil { // the form is usable during the search
 		return err
 	}
 	switch {
 	case v.problem != "":
-		return v.add("records-end", &ending{Why: "problem"})
+		return v.sendFragment("records-end", &searchFooter{Why: "problem"})
 	case p.Follows:
 		return v.follow(s)
 	}
-	return v.find(s, refused)
+	return v.find(s, failures)
 }
 
-// command is what does about the same in a shell.
+// command returns the closest equivalent troupe command.
 func (p *recordsPage) command() string {
 	words := []string{"consume", shell(p.Topic)}
 	if p.Partition != "" {
@@ -125,8 +126,8 @@ func (p *recordsPage) command() string {
 	return strings.Join(words, " ")
 }
 
-// readConditions reads the conditions of an address: field, is and what, as often as there are conditions. One without a value that needs one
-// is the empty one of the form.
+// readConditions parses the repeated query parameters field, is and what. It skips a condition that
+// lacks a required value, which is the form's empty row.
 func readConditions(query url.Values) ([]condition, error) {
 	var all []condition
 	fields, compared, values := query["field"], query["is"], query["what"]
@@ -140,14 +141,15 @@ func readConditions(query url.Values) ([]condition, error) {
 		}
 		all = append(all, c)
 	}
-	if len(all) > mostConditions {
-		return all[:mostConditions], &formError{fmt.Sprintf("too many filters: the limit is %d", mostConditions)}
+	if len(all) > maxConditions {
+		return all[:maxConditions], &formError{fmt.Sprintf("too many filters: the limit is %d", maxConditions)}
 	}
 	return all, nil
 }
 
-// begin finds out which stretches of which partitions are to be read. Those that cannot be are told.
-func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string, err error) {
+// resolveRanges determines the offsets to read in each partition. It returns an error message for
+// each partition that cannot be read.
+func (v *visit) resolveRanges(s *search, p *recordsPage, left string) (failures []string, err error) {
 	if left != "" {
 		s.left, err = readLeft(left)
 		return nil, err
@@ -178,26 +180,26 @@ func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string,
 	}
 	for i, number := range numbers {
 		if e := cmp.Or(begins[i].Err, ends[i].Err); e != nil {
-			refused = append(refused, e.Message)
+			failures = append(failures, e.Message)
 			continue
 		}
-		s.left = append(s.left, stretch{Partition: number, From: begins[i].Offset, Until: max(begins[i].Offset, ends[i].Offset)})
+		s.left = append(s.left, offsetRange{Partition: number, From: begins[i].Offset, Until: max(begins[i].Offset, ends[i].Offset)})
 	}
-	return refused, nil
+	return failures, nil
 }
 
-// offsets finds a place in partitions of a topic.
+// offsets resolves a position in some partitions of a topic.
 func (v *visit) offsets(topic string, numbers []int32, at position.Position) ([]protocol.ListedOffset, error) {
 	var all []protocol.ListedOffset
-	for part := range slices.Chunk(numbers, mostAskedAtOnce) {
-		request, answer := &protocol.ListOffsetsRequest{}, new(protocol.ListOffsetsResponse)
+	for part := range slices.Chunk(numbers, maxPartitionsPerRequest) {
+		req, resp := &protocol.ListOffsetsRequest{}, new(protocol.ListOffsetsResponse)
 		for _, n := range part {
-			request.Partitions = append(request.Partitions, at.Lookup(topic, n))
+			req.Partitions = append(req.Partitions, at.Lookup(topic, n))
 		}
-		if err := v.ask(v.r.Context(), request, answer); err != nil {
+		if err := v.request(v.r.Context(), req, resp); err != nil {
 			return nil, err
 		}
-		all = append(all, answer.Partitions...)
+		all = append(all, resp.Partitions...)
 	}
 	if at.Kind == position.Offset {
 		for i, p := range all {
@@ -207,8 +209,8 @@ func (v *visit) offsets(topic string, numbers []int32, at position.Position) ([]
 	return all, nil
 }
 
-// add sends another part of the page at once.
-func (v *visit) add(name string, data any) error {
+// sendFragment renders a template and sends it immediately, as the next part of the page.
+func (v *visit) sendFragment(name string, data any) error {
 	var part bytes.Buffer
 	if err := templates.ExecuteTemplate(&part, name, data); err != nil {
 		return err
@@ -216,41 +218,42 @@ func (v *visit) add(name string, data any) error {
 	return send(v.w, part.String())
 }
 
-// find sends what a search finds until it has enough, has read as much as it may, or the browser is gone.
-func (v *visit) find(s *search, refused []string) error {
-	ctx, cancel := context.WithTimeout(v.r.Context(), longestTime)
+// find streams a search's results until it has enough, reaches a limit, or the browser disconnects.
+func (v *visit) find(s *search, failures []string) error {
+	ctx, cancel := context.WithTimeout(v.r.Context(), searchTimeout)
 	defer cancel()
 	total, found, why := s.total(), 0, ""
 	var err error
 	if len(s.conditions) == 0 {
 		var rows []*row
 		if rows, err = s.first(ctx, v.conversation, recordsShown); err == nil {
-			found, err = len(rows), v.add("rows", rows)
+			found, err = len(rows), v.sendFragment("rows", rows)
 		}
 	} else {
-		found, why, err = v.sift(ctx, s, total)
+		found, why, err = v.filter(ctx, s, total)
 	}
 	if v.r.Context().Err() != nil {
-		return nil // nobody reads it
+		return nil // the browser has disconnected
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		why, err = "time", nil
 	}
-	end := &ending{Found: found, Read: s.read, Left: s.total(), Searched: len(s.conditions) > 0, Why: why, Newest: s.newest, Sparse: s.sparse, Refused: slices.Concat(refused, s.damaged)}
+	end := &searchFooter{Found: found, Read: s.read, Left: s.total(), Searched: len(s.conditions) > 0, Why: why, Newest: s.newest, Sparse: s.sparse, Errors: slices.Concat(failures, s.damaged)}
 	if err != nil {
-		end.Refused = append(end.Refused, err.Error())
+		end.Errors = append(end.Errors, err.Error())
 	}
 	if left := writeLeft(s.left); left != "" {
 		query := v.r.URL.Query()
 		query.Set("left", left)
 		end.Further = v.r.URL.Path + "?" + query.Encode()
 	}
-	return v.add("records-end", end)
+	return v.sendFragment("records-end", end)
 }
 
-// sift searches by conditions, one piece of each partition after the other, and tells now and then how far it is.
-func (v *visit) sift(ctx context.Context, s *search, total int64) (found int, why string, err error) {
-	told := time.Now()
+// filter runs a search with conditions. It reads one window of each partition in turn, and reports
+// progress periodically.
+func (v *visit) filter(ctx context.Context, s *search, total int64) (found int, why string, err error) {
+	lastProgress := time.Now()
 	for ctx.Err() == nil {
 		before := s.total()
 		for at := range s.left {
@@ -262,17 +265,17 @@ func (v *visit) sift(ctx context.Context, s *search, total int64) (found int, wh
 				return found, "", err
 			}
 			if found += len(rows); len(rows) > 0 {
-				err = v.add("rows", rows)
+				err = v.sendFragment("rows", rows)
 			}
-			if now := time.Now(); err == nil && now.Sub(told) > tellEvery {
-				err, told = v.add("progress", &ending{Found: found, Read: s.read, Left: total, Sparse: s.sparse}), now
+			if now := time.Now(); err == nil && now.Sub(lastProgress) > progressInterval {
+				err, lastProgress = v.sendFragment("progress", &searchFooter{Found: found, Read: s.read, Left: total, Sparse: s.sparse}), now
 			}
 			switch {
 			case err != nil:
 				return found, "", err
 			case found >= hitsShown:
 				return found, "found", nil
-			case s.bytes >= mostRead:
+			case s.bytes >= maxSearchBytes:
 				return found, "bytes", nil
 			}
 		}

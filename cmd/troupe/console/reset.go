@@ -25,14 +25,14 @@ func (v *visit) resetGroup() error {
 	rows, err := v.targets(name, form)
 	if err == nil && v.typed(name) {
 		if err = v.commit(name, rows); err == nil {
-			return v.leave(groupPath(name) + "&done=reset")
+			return v.redirect(groupPath(name) + "&done=reset")
 		}
 	}
 	if err != nil {
-		return v.again(err, func() error { return v.describeGroup(name, form, nil) })
+		return v.redisplay(err, func() error { return v.describeGroup(name, form, nil) })
 	}
 	if v.r.PostFormValue("typed") != "" {
-		v.mend(&formError{"offsets not reset: the name you typed does not match the group name"})
+		v.setFormError(&formError{"offsets not reset: the name you typed does not match the group name"})
 	}
 	return v.describeGroup(name, form, rows)
 }
@@ -121,7 +121,7 @@ func (v *visit) commit(group string, rows []*lagRow) error {
 	for _, r := range rows {
 		req.Offsets = append(req.Offsets, protocol.OffsetCommit{Topic: r.Topic, Partition: r.Partition, Offset: r.To})
 	}
-	if err := v.ask(v.r.Context(), req, resp); err != nil {
+	if err := v.request(v.r.Context(), req, resp); err != nil {
 		return err
 	}
 	for _, o := range resp.Offsets {

@@ -27,11 +27,11 @@ func TestRevocationEndsLiveUpdates(t *testing.T) {
 	r := httptest.NewRequest(http.MethodGet, s.URL+"/topics", nil)
 	r.Header.Set(header[0], header[1])
 	r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{SerialNumber: big.NewInt(10)}}}}
-	if c.who(b.Inside(), r) == nil {
+	if c.authenticate(b.Inside(), r) == nil {
 		t.Fatal("not logged in before the revocation")
 	}
 	change(t, b, catalog.RevokeCertificates{Revocations: []catalog.Revocation{{Serial: "0A"}}})
-	if c.who(b.Inside(), r) != nil {
+	if c.authenticate(b.Inside(), r) != nil {
 		t.Error("still logged in after the revocation")
 	}
 }

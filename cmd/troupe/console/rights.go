@@ -2,7 +2,8 @@ package console
 
 import "troupe/partitions/catalog"
 
-// rights are what the visitor may do with one thing. What is not allowed has no button; asked for all the same, the broker refuses it.
+// rights are the user's permissions on one resource. They only decide which buttons appear; the
+// broker enforces them.
 type rights struct{ Read, Write, Create, Alter, Settings, Delete bool }
 
 func (v *visit) rightsOn(of catalog.ResourceType, name string) rights {
@@ -14,7 +15,7 @@ func (v *visit) rightsOn(of catalog.ResourceType, name string) rights {
 	}
 }
 
-// mayCreate tells whether the visitor could create some topic.
+// mayCreate reports whether the user may create at least some topic.
 func (v *visit) mayCreate() bool {
 	s := v.broker.Catalog().Security
 	return v.identity.MayCluster(s, catalog.OperationCreate) || v.identity.MaySome(s, catalog.OperationCreate, catalog.ResourceTopic)

@@ -9,7 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// row is a record as a list shows it. It holds copies of what fits: a record may have 64 MiB, and its batch belongs to the broker.
+// row is a record prepared for display. It holds truncated copies, because a record may be 64 MiB
+// and its batch belongs to the broker.
 type row struct {
 	Partition  int32
 	Offset     id.Offset
@@ -25,7 +26,7 @@ type part struct {
 	Line   string
 	Tokens []token
 	Size   int
-	Cut    bool // there is more than is shown
+	Cut    bool // the text was truncated
 }
 
 type headerPart struct {
@@ -33,7 +34,8 @@ type headerPart struct {
 	part
 }
 
-// How much of a value is shown: in a line, below it, and on a page of its own.
+// Limits on how much of a value is shown: in its row, in the row's details, and on the record's
+// page.
 const (
 	lineCharacters = 160
 	plainBytes     = 60 // fit into a line of any page
@@ -42,34 +44,34 @@ const (
 	headersShown   = 20
 )
 
-// rowOf copies up to most bytes of each part of a record.
-func rowOf(number int32, r *batch.Record, most int, compacted bool) *row {
-	shown := &row{Partition: number, Offset: r.Offset, Time: r.Timestamp, Key: partOf(r.Key, most), Value: partOf(r.Value, most)}
+// rowOf copies up to limit bytes of each part of a record.
+func rowOf(number int32, r *batch.Record, limit int, compacted bool) *row {
+	shown := &row{Partition: number, Offset: r.Offset, Time: r.Timestamp, Key: partOf(r.Key, limit), Value: partOf(r.Value, limit)}
 	shown.Tombstone = compacted && r.Key != nil && r.Value == nil
 	for _, h := range r.Headers[:min(len(r.Headers), headersShown)] {
-		shown.Headers = append(shown.Headers, headerPart{oneLine(h.Key, lineCharacters), partOf(h.Value, most)})
+		shown.Headers = append(shown.Headers, headerPart{oneLine(h.Key, lineCharacters), partOf(h.Value, limit)})
 	}
 	return shown
 }
 
-func partOf(b []byte, most int) part {
+func partOf(b []byte, limit int) part {
 	d := decode(b)
 	p := part{Kind: d.Kind, Size: len(b), Line: oneLine(strings.TrimSpace(d.Text), lineCharacters)}
 	text := d.pretty()
-	if p.Cut = len(text) > most; p.Cut {
-		for most > 0 && !utf8.RuneStart(text[most]) {
-			most--
+	if p.Cut = len(text) > limit; p.Cut {
+		for limit > 0 && !utf8.RuneStart(text[limit]) {
+			limit--
 		}
-		text = text[:most]
+		text = text[:limit]
 	}
 	p.Tokens = d.tokens(text)
 	return p
 }
 
-// ID is the record's place in its topic, as addresses name it.
+// ID returns the record's partition and offset as they appear in URLs.
 func (r *row) ID() string { return fmt.Sprintf("%d-%d", r.Partition, r.Offset) }
 
-// Plain tells whether the line shows all there is.
+// Plain reports whether the row's single line shows the whole record.
 func (r *row) Plain() bool {
 	return !r.LongKey() && len(r.Headers) == 0 && len(r.Value.Line) <= plainBytes && !r.Value.Cut && r.Value.Kind != asJSON && r.Value.Kind != packed && len(r.Value.Tokens) == 1 && r.Value.Tokens[0].Text == r.Value.Line
 }

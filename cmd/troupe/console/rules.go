@@ -12,21 +12,23 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// ruleRow is what rules about one user and one resource say.
+// ruleRow is the ACLs of one user on one resource.
 type ruleRow struct {
 	*rules.Row
-	ID      string // of what the row says: it is removed only as it was shown
-	Command string // that removes it
-	Unknown bool   // nobody has a password under that name
+	ID      string // a hash of the row, so that it is removed only if it is unchanged
+	Command string // the command that removes it
+	Unknown bool   // no user with this name has a password
 }
 
-// ruleForm is what somebody who allows or denies something has said so far: the words of `troupe acl allow` and `deny`.
+// ruleForm holds the fields of the ACL form, which match the arguments of `troupe acl allow` and
+// `deny`.
 type ruleForm struct {
 	User, Rights, About, Host string
 	Deny                      bool
 }
 
-// listedRules are the rules as clients are told of them; about one user, if that is not "".
+// listedRules returns the ACLs in their protocol form: all of them, or only those of user if it is
+// not "".
 func listedRules(s *catalog.Security, user string) []protocol.Rule {
 	var all []protocol.Rule
 	for _, r := range s.Rules {
@@ -52,36 +54,36 @@ func ruleRows(s *catalog.Security, user string) []ruleRow {
 	return rows
 }
 
-// putRule allows or denies something.
+// putRule creates the ACLs in the form.
 func (v *visit) putRule() error {
 	form := ruleForm{User: v.form("user"), Rights: v.form("rights"), About: v.form("about"), Host: v.form("host"), Deny: v.r.PostFormValue("decision") == "deny"}
-	made, err := form.rules()
+	parsed, err := form.rules()
 	if err == nil {
-		err = v.ask(v.r.Context(), &protocol.PutRulesRequest{Rules: made}, new(protocol.PutRulesResponse))
+		err = v.request(v.r.Context(), &protocol.PutRulesRequest{Rules: parsed}, new(protocol.PutRulesResponse))
 	}
 	if err != nil {
-		return v.again(err, func() error { return v.listUsers(userForm{}, form) })
+		return v.redisplay(err, func() error { return v.listUsers(userForm{}, form) })
 	}
-	return v.leave(userPath(made[0].User) + "&done=ruled")
+	return v.redirect(userPath(parsed[0].User) + "&done=ruled")
 }
 
-// rules reads the form.
+// rules parses the form.
 func (f ruleForm) rules() ([]protocol.Rule, error) {
 	if f.User == "" {
 		return nil, &formError{"missing user: enter a username, or * for all users"}
 	}
 	rights := strings.FieldsFunc(f.Rights, func(r rune) bool { return r == ',' || r == ' ' })
-	made, err := client.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About)
+	parsed, err := client.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About)
 	if err != nil {
 		return nil, &formError{strings.TrimSuffix(err.Error(), ": "+client.ErrRule.Error())}
 	}
-	for i := range made {
-		made[i].Host, made[i].Deny = cmp.Or(f.Host, "*"), f.Deny
+	for i := range parsed {
+		parsed[i].Host, parsed[i].Deny = cmp.Or(f.Host, "*"), f.Deny
 	}
-	return made, nil
+	return parsed, nil
 }
 
-// removeRule removes a row of rules as it was shown.
+// removeRule removes a row of ACLs if it has not changed since it was shown.
 func (v *visit) removeRule() error {
 	all := ruleRows(v.broker.Catalog().Security, "")
 	at := slices.IndexFunc(all, func(r ruleRow) bool { return r.ID == v.r.PostFormValue("rule") })
@@ -90,14 +92,14 @@ func (v *visit) removeRule() error {
 		err = v.deleteRules(all[at].Rules())
 	}
 	if err != nil {
-		return v.again(err, v.users)
+		return v.redisplay(err, v.users)
 	}
-	return v.leave("/users?done=unruled")
+	return v.redirect("/users?done=unruled")
 }
 
 func (v *visit) deleteRules(all []protocol.Rule) error {
-	for some := range slices.Chunk(all, protocol.MaxRules) {
-		if err := v.ask(v.r.Context(), &protocol.DeleteRulesRequest{Rules: some}, new(protocol.DeleteRulesResponse)); err != nil {
+	for chunk := range slices.Chunk(all, protocol.MaxRules) {
+		if err := v.request(v.r.Context(), &protocol.DeleteRulesRequest{Rules: chunk}, new(protocol.DeleteRulesResponse)); err != nil {
 			return err
 		}
 	}

@@ -64,7 +64,7 @@ func (s *sampler) sample(ctx context.Context, clock func() time.Time) {
 func (s *sampler) measure(ctx context.Context, b exchange.Broker, f func(context.Context, *conversation) error) error {
 	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
 	defer cancel()
-	session, err := converse(ctx, exchange.ConnConfig{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
+	session, err := openConversation(ctx, exchange.ConnConfig{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 func (s *sampler) sampleLag(ctx context.Context, b exchange.Broker, now time.Time) bool {
 	resp := new(protocol.GroupLagResponse)
 	err := s.measure(ctx, b, func(ctx context.Context, c *conversation) error {
-		return c.ask(ctx, &protocol.GroupLagRequest{}, resp)
+		return c.request(ctx, &protocol.GroupLagRequest{}, resp)
 	})
 	if errors.Is(err, protocol.CodeInvalidRequest) { // beyond protocol.MaxLagRows
 		s.lag.overflow()

@@ -15,45 +15,47 @@ import (
 	"troupe/partitions/id"
 )
 
-// search reads stretches of a topic's partitions and finds the records that meet conditions. It asks for little at a time, one partition after
-// the other, and rests in between: see pace.
+// search scans offset ranges of a topic's partitions for records that match its conditions. It
+// fetches little at a time, from one partition after another, and sleeps in between; see pace.
 //
-// Invariant: what was read and what is left are all there was to read, and share no record.
+// Invariant: the offsets that were read and those that are left are disjoint, and together make up
+// the original ranges.
 type search struct {
 	topic      string
 	conditions []condition
-	newest     bool // the newest records first, or alone
+	newest     bool // read from the end, newest records first
 	compacted  bool // the topic is compacted, so a null value is a tombstone
 	sparse     bool // some offsets may have no record, because of compaction or transactions
-	left       []stretch
+	left       []offsetRange
 	read       int64    // offsets
-	met        int64    // records that meet the conditions
+	matched    int64    // records that match the conditions
 	bytes      int64    // of batches
-	damaged    []string // what could not be read, for people
+	damaged    []string // messages about offsets that could not be read
 	inflate    batch.Decompressor
 	pace       *pace
 }
 
-// stretch is a part of a partition that is yet to be read: from From on, below Until.
-type stretch struct {
+// offsetRange is the part of a partition that remains to be read: From inclusive, Until exclusive.
+type offsetRange struct {
 	Partition   int32
 	From, Until id.Offset
-	width       id.Offset // how much is read at a time, from the end
+	width       id.Offset // the window size when reading from the end
 	// dense is above 0 after a window was abandoned. It is the offset at which that happened: many
 	// records lie just below it.
 	dense id.Offset
 }
 
-// Sizes of what is read at a time.
+// Sizes of fetches and windows.
 const (
-	fetchBytes  = 256 << 10 // where nobody writes
-	firstWidth  = 2000      // records, of a partition that is read from its end
-	smallWindow = 1 << 20   // bytes: fewer, and the next window is wider
+	fetchBytes  = 256 << 10 // while the broker is idle
+	firstWidth  = 2000      // records in the first window when reading from the end
+	smallWindow = 1 << 20   // bytes; after a smaller window, the next is wider
 	largeWindow = 8 << 20
-	// searchedBytes is the most that a batch may decompress to. What it really comes to was bounded when the batch was taken.
-	searchedBytes = 1 << 30
-	breatheEvery  = 32 // records
-	mostUnread    = 20 // stretches that are told
+	// searchedBytes limits a batch's decompressed size. The actual size was already checked when
+	// the batch was produced.
+	searchedBytes    = 1 << 30
+	yieldEvery       = 32 // records
+	maxDamageReports = 20 // unreadable ranges that are reported
 )
 
 // total counts the offsets that are left.
@@ -64,8 +66,8 @@ func (s *search) total() (n int64) {
 	return n
 }
 
-// window reads the next piece of a stretch, and returns at most want records of it in the order wished for. The stretch is shorter then by
-// everything up to the last of them, or by the whole piece.
+// window reads the next window of a range, and returns at most want records in the search's order.
+// It shortens the range by everything up to the last record returned, or by the whole window.
 func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*row, error) {
 	one := &s.left[at]
 	before, bytes := *one, s.bytes
@@ -105,7 +107,7 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 	}
 	if s.newest {
 		one.Until = from
-		if len(found) > want { // the older ones are found again when they are wanted
+		if len(found) > want { // the older ones are read again by a later window
 			found = found[len(found)-want:]
 			one.Until = found[0].Offset
 		}
@@ -123,24 +125,25 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 	return found, nil
 }
 
-// fetch reads once, and adds what it finds. It returns where to go on; full: enough was found before the end of what was read.
+// fetch does one fetch and appends the matches to found. It returns the next offset to read. full
+// means that it stopped early because it found enough.
 func (s *search) fetch(ctx context.Context, c *conversation, number int32, from, until id.Offset, want int, found *[]*row) (next id.Offset, full bool, err error) {
 	if err = s.pace.begin(ctx); err != nil {
 		return from, false, err
 	}
 	defer s.pace.end(ctx)
-	answer := new(protocol.FetchResponse)
-	err = c.ask(ctx, &protocol.FetchRequest{MaxBytes: s.pace.now.bytes, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: from}}}, answer)
+	resp := new(protocol.FetchResponse)
+	err = c.request(ctx, &protocol.FetchRequest{MaxBytes: s.pace.now.bytes, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: from}}}, resp)
 	if err != nil {
 		return from, false, err
 	}
-	p := &answer.Partitions[0]
+	p := &resp.Partitions[0]
 	if p.Err != nil && errors.Is(p.Err, protocol.CodeOffsetOutOfRange) && p.Err.Details.LogStart > from {
 		return p.Err.Details.LogStart, false, nil // deleted meanwhile
 	}
 	if p.Err != nil && errors.Is(p.Err, protocol.CodeDamaged) && len(p.Batches) == 0 {
-		if next, err = s.past(ctx, c, number, from, until); err == nil {
-			s.unread(number, from, next-1, p.Err)
+		if next, err = s.skipDamage(ctx, c, number, from, until); err == nil {
+			s.noteDamage(number, from, next-1, p.Err)
 		}
 		return next, false, err
 	}
@@ -149,22 +152,23 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 	}
 	for _, b := range p.Batches {
 		s.bytes += int64(len(b))
-		if next, full, err = s.look(ctx, b, number, from, until, want, found); full || err != nil {
+		if next, full, err = s.scanBatch(ctx, b, number, from, until, want, found); full || err != nil {
 			return next, full, err
 		}
 	}
 	if p.NextOffset <= from {
-		return until, false, nil // there is nothing any more
+		return until, false, nil // no records remain
 	}
 	return p.NextOffset, false, nil
 }
 
-// past finds where a partition can be read again behind damage: first with longer and longer steps, then by halves.
-func (s *search) past(ctx context.Context, c *conversation, number int32, from, until id.Offset) (id.Offset, error) {
+// skipDamage returns the first readable offset after damage. It uses an exponential search followed
+// by bisection.
+func (s *search) skipDamage(ctx context.Context, c *conversation, number int32, from, until id.Offset) (id.Offset, error) {
 	readable := func(at id.Offset) (bool, error) {
-		answer := new(protocol.FetchResponse)
-		err := c.ask(ctx, &protocol.FetchRequest{MaxBytes: 1, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: at}}}, answer)
-		return err == nil && len(answer.Partitions[0].Batches) > 0, err
+		resp := new(protocol.FetchResponse)
+		err := c.request(ctx, &protocol.FetchRequest{MaxBytes: 1, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: at}}}, resp)
+		return err == nil && len(resp.Partitions[0].Batches) > 0, err
 	}
 	bad, good := from, until
 	for step := id.Offset(1); bad+step < good; step *= 2 {
@@ -193,31 +197,31 @@ func (s *search) past(ctx context.Context, c *conversation, number int32, from, 
 	return good, nil
 }
 
-// unread notes a stretch that cannot be read, and why.
-func (s *search) unread(number int32, from, last id.Offset, why error) {
-	if len(s.damaged) < mostUnread {
+// noteDamage records a range that cannot be read, and the reason.
+func (s *search) noteDamage(number int32, from, last id.Offset, why error) {
+	if len(s.damaged) < maxDamageReports {
 		s.damaged = append(s.damaged,
 			fmt.Sprintf("offsets %d to %d of partition %d cannot be read and were skipped: %v", from, last, number, why))
 	}
 }
 
-// look goes through the records of a batch, in this search's turn.
-func (s *search) look(ctx context.Context, b []byte, number int32, from, until id.Offset, want int, found *[]*row) (next id.Offset, full bool, err error) {
+// scanBatch appends a batch's matching records to found. The search must hold its turn.
+func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, until id.Offset, want int, found *[]*row) (next id.Offset, full bool, err error) {
 	next = from
 	seen := 0
 	err = s.inflate.Walk(b, searchedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
-		if seen++; seen%breatheEvery == 0 {
-			s.pace.breathe(ctx)
+		if seen++; seen%yieldEvery == 0 {
+			s.pace.yield(ctx)
 		}
 		if r.Offset < from || r.Offset >= until {
 			return r.Offset < until
 		}
-		if slices.ContainsFunc(s.conditions, func(c condition) bool { return !c.meets(r) }) {
+		if slices.ContainsFunc(s.conditions, func(c condition) bool { return !c.matches(r) }) {
 			return true
 		}
-		s.met++
+		s.matched++
 		*found = append(*found, rowOf(number, r, partBytes, s.compacted))
-		if len(*found) > 2*want { // only the last ones are wanted where the newest come first
+		if len(*found) > 2*want { // a newest-first search needs only the last ones
 			*found = slices.Delete(*found, 0, len(*found)-want-1)
 		}
 		next, full = r.Offset+1, !s.newest && len(*found) >= want
@@ -229,17 +233,18 @@ func (s *search) look(ctx context.Context, b []byte, number int32, from, until i
 	return next, full, nil
 }
 
-// first returns the next records of all stretches by their times, where there is no condition: the first of each partition are compared, and
-// what is not shown stays left. Each partition keeps its order, whatever times its records have.
+// first returns the next records of a search without conditions, merging the partitions by
+// timestamp. Records that it does not return stay in s.left. Each partition keeps its offset order,
+// whatever its timestamps.
 func (s *search) first(ctx context.Context, c *conversation, want int) ([]*row, error) {
-	each := max(1, min(want, mostCompared/max(1, len(s.left))))
+	each := max(1, min(want, maxCompared/max(1, len(s.left))))
 	before, found := slices.Clone(s.left), make([][]*row, len(s.left))
 	for at := range s.left {
 		enough := 1
 		if s.sparse { // a window may hold only a few records
 			enough = each
 		}
-		for len(found[at]) < enough && s.left[at].From < s.left[at].Until && s.bytes < mostRead {
+		for len(found[at]) < enough && s.left[at].From < s.left[at].Until && s.bytes < maxSearchBytes {
 			rows, err := s.window(ctx, c, at, each-len(found[at]))
 			if err != nil {
 				s.left = before // no row is shown, so the next page must not skip any
@@ -274,11 +279,11 @@ func (s *search) first(ctx context.Context, c *conversation, want int) ([]*row, 
 	return all, nil
 }
 
-// mostCompared is how many records are read to find those that come first.
-const mostCompared = 2000
+// maxCompared limits the records that first reads for merging.
+const maxCompared = 2000
 
-// writeLeft writes what is left, for the address that goes on with it.
-func writeLeft(left []stretch) string {
+// writeLeft encodes the remaining ranges for the URL that continues a search.
+func writeLeft(left []offsetRange) string {
 	var words []string
 	for _, one := range left {
 		if one.From < one.Until {
@@ -288,19 +293,19 @@ func writeLeft(left []stretch) string {
 	return strings.Join(words, ",")
 }
 
-// readLeft reads what writeLeft has written.
-func readLeft(text string) ([]stretch, error) {
-	var left []stretch
+// readLeft decodes the output of writeLeft.
+func readLeft(text string) ([]offsetRange, error) {
+	var left []offsetRange
 	for word := range strings.SplitSeq(text, ",") {
 		number, offsets, _ := strings.Cut(word, ":")
 		from, until, _ := strings.Cut(offsets, "-")
 		p, err := strconv.ParseInt(number, 10, 32)
-		a, wrong := strconv.ParseInt(from, 10, 64)
-		b, too := strconv.ParseInt(until, 10, 64)
-		if errors.Join(err, wrong, too) != nil || p < 0 || a < 0 || b < a {
+		a, fromErr := strconv.ParseInt(from, 10, 64)
+		b, untilErr := strconv.ParseInt(until, 10, 64)
+		if errors.Join(err, fromErr, untilErr) != nil || p < 0 || a < 0 || b < a {
 			return nil, &formError{"invalid search position in the URL; start a new search"}
 		}
-		left = append(left, stretch{Partition: int32(p), From: id.Offset(a), Until: id.Offset(b)})
+		left = append(left, offsetRange{Partition: int32(p), From: id.Offset(a), Until: id.Offset(b)})
 	}
 	return left, nil
 }

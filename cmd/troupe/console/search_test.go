@@ -119,9 +119,9 @@ func TestClosedPageEndsSearch(t *testing.T) {
 	for _, query := range []string{"follow=1", "field=key&is=is&what=rare"} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/topics/numbers/records?"+query, nil)
 		must(t, err)
-		answer, err := http.DefaultClient.Do(r)
+		resp, err := http.DefaultClient.Do(r)
 		must(t, err)
-		open = append(open, answer.Body)
+		open = append(open, resp.Body)
 	}
 	if len(c.streams) != 1 || len(c.scans) != 1 {
 		t.Errorf("%d pages follow the topic, %d search it", len(c.streams), len(c.scans))
@@ -129,13 +129,13 @@ func TestClosedPageEndsSearch(t *testing.T) {
 	for _, page := range open {
 		must(t, page.Close())
 	}
-	patience, look := time.NewTimer(patience), time.NewTicker(10*time.Millisecond)
-	defer patience.Stop()
+	timeout, look := time.NewTimer(testTimeout), time.NewTicker(10*time.Millisecond)
+	defer timeout.Stop()
 	defer look.Stop()
 	for len(c.streams)+len(c.scans) > 0 || c.shared.Parked() > 0 || c.shared.Bytes.Used() > 0 {
 		select {
 		case <-look.C:
-		case <-patience.C:
+		case <-timeout.C:
 			t.Fatalf("%d pages are still served, %d fetches wait, %d bytes are held", len(c.streams)+len(c.scans), c.shared.Parked(), c.shared.Bytes.Used())
 		}
 	}
@@ -170,15 +170,15 @@ func TestSearchGoesAroundDamage(t *testing.T) {
 		if found := slices.Concat(readAll(t, s, address)...); len(found) != 100-(61-37) {
 			t.Errorf("%s: %d records are found", query, len(found))
 		}
-		told := ""
+		reported := ""
 		for address != "" {
 			_, body, _ := get(t, s.URL+address)
-			told, address = told+body, ""
+			reported, address = reported+body, ""
 			if next := further.FindStringSubmatch(body); next != nil {
 				address = strings.ReplaceAll(next[1], "&amp;", "&")
 			}
 		}
-		if !strings.Contains(told, "offsets 37 to ") || !strings.Contains(told, " to 60 of partition 0 cannot be read") { // on two pages, perhaps
+		if !strings.Contains(reported, "offsets 37 to ") || !strings.Contains(reported, " to 60 of partition 0 cannot be read") { // on two pages, perhaps
 			t.Errorf("%s: nothing tells what is missing", query)
 		}
 	}
@@ -191,10 +191,10 @@ func TestBurst(t *testing.T) {
 	s := serveConsole(t, b)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/topics/numbers/records?follow=1", nil)
 	must(t, err)
-	answer, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
-	defer answer.Body.Close()
-	lines := bufio.NewScanner(answer.Body)
+	defer resp.Body.Close()
+	lines := bufio.NewScanner(resp.Body)
 	for lines.Scan() && !strings.Contains(lines.Text(), "<thead>") {
 	}
 	write(t, b, "numbers", all, 10)
@@ -202,8 +202,8 @@ func TestBurst(t *testing.T) {
 	omitted := regexp.MustCompile(`>([\d\x{202f}]+) records? of partition \d skipped`)
 	for shown+left < all && lines.Scan() {
 		shown += strings.Count(lines.Text(), `class="time"`)
-		if told := omitted.FindStringSubmatch(lines.Text()); told != nil {
-			n, err := strconv.Atoi(strings.ReplaceAll(told[1], "\u202f", ""))
+		if reported := omitted.FindStringSubmatch(lines.Text()); reported != nil {
+			n, err := strconv.Atoi(strings.ReplaceAll(reported[1], "\u202f", ""))
 			must(t, err)
 			left += n
 		}

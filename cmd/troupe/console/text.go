@@ -14,8 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// visible writes a text so that all of it can be seen: characters that control, or turn the direction of what stands around them, are shown as
-// symbols, and bytes that are no text by their number. Lines and tabs stay.
+// visible replaces control and bidirectional formatting characters with symbols, and invalid UTF-8
+// with hex escapes. It keeps line feeds and tabs.
 func visible(text string) string {
 	if !slices.ContainsFunc([]rune(text), hidden) {
 		return text
@@ -29,7 +29,7 @@ func visible(text string) string {
 		case !hidden(r):
 			b.WriteRune(r)
 		case r < ' ':
-			b.WriteRune('\u2400' + r) // the symbols of control characters
+			b.WriteRune('\u2400' + r) // Unicode's Control Pictures block
 		case r == 0x7f:
 			b.WriteRune('\u2421')
 		default:
@@ -40,7 +40,7 @@ func visible(text string) string {
 	return b.String()
 }
 
-// hidden tells whether a character cannot be seen, or changes how others are.
+// hidden reports whether a character is invisible or changes how others are displayed.
 func hidden(r rune) bool {
 	if r == '\n' || r == '\t' || ' ' <= r && r < 0x7f {
 		return false
@@ -48,9 +48,10 @@ func hidden(r rune) bool {
 	return r == utf8.RuneError || unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co)
 }
 
-// oneLine is visible without lines, cut to so many characters.
-func oneLine(text string, most int) string {
-	if cut := 4 * most; len(text) > cut {
+// oneLine is like visible, but also replaces line feeds and tabs, and truncates to limit
+// characters.
+func oneLine(text string, limit int) string {
+	if cut := 4 * limit; len(text) > cut {
 		for cut > 0 && !utf8.RuneStart(text[cut]) {
 			cut--
 		}
@@ -65,13 +66,13 @@ func oneLine(text string, most int) string {
 		}
 		return r
 	}, visible(text)))
-	if len(shown) > most {
-		return string(shown[:most]) + "…"
+	if len(shown) > limit {
+		return string(shown[:limit]) + "…"
 	}
 	return string(shown)
 }
 
-// count writes a number with its thousands apart, by a space that does not break.
+// count formats a number with non-breaking spaces as thousands separators.
 func count[N ~int | ~int32 | ~int64 | ~uint64](n N) string {
 	digits := strconv.FormatInt(int64(n), 10)
 	sign := ""
@@ -84,7 +85,7 @@ func count[N ~int | ~int32 | ~int64 | ~uint64](n N) string {
 	return sign + digits
 }
 
-// size writes a number of bytes for people: 1.5 MiB.
+// size formats a number of bytes: 1.5 MiB.
 func size(n int64) string {
 	if n < 1024 {
 		return fmt.Sprintf("%d B", max(n, 0))
@@ -100,7 +101,7 @@ func size(n int64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', digits, 64), ".0") + " " + []string{"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}[unit]
 }
 
-// plural counts things.
+// plural formats a count with its noun.
 func plural[N ~int | ~int32 | ~int64](n N, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -108,7 +109,7 @@ func plural[N ~int | ~int32 | ~int64](n N, thing string) string {
 	return count(n) + " " + thing + "s"
 }
 
-// span writes a duration by its largest units.
+// span formats a duration in its two largest units.
 func span(d time.Duration) string {
 	large, small, words := time.Second, time.Duration(0), [2]string{"s"}
 	switch {
@@ -134,7 +135,7 @@ func spanMillis(n int64) string {
 	return span(time.Duration(min(n, 1<<43)) * time.Millisecond)
 }
 
-// moment writes a record's time: UTC, to the millisecond.
+// moment formats a record's timestamp in UTC, to the millisecond.
 func moment(t id.Timestamp) string {
 	if t < 0 {
 		return "–"
@@ -142,7 +143,7 @@ func moment(t id.Timestamp) string {
 	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02 15:04:05.000")
 }
 
-// shell quotes a word for a shell that a command is pasted into.
+// shell quotes a word for pasting into a shell.
 func shell(word string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-/:=,+%@", r)
@@ -153,7 +154,7 @@ func shell(word string) string {
 	if !slices.ContainsFunc([]rune(word), func(r rune) bool { return hidden(r) || r == '\n' || r == '\t' }) {
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	var b strings.Builder // as a shell of today reads it, without a character that cannot be seen
+	var b strings.Builder // $'...' quoting, which escapes invisible characters
 	b.WriteString("$'")
 	for i := range len(word) {
 		switch c := word[i]; {
@@ -168,13 +169,13 @@ func shell(word string) string {
 	return b.String() + "'"
 }
 
-// piece is a part of a sentence: a command to be typed, or words.
+// piece is a part of a message: either a command or prose.
 type piece struct {
 	Text    string
 	Command bool
 }
 
-// sentence takes apart what an operator is told, where commands stand between backquotes.
+// sentence splits a message into prose and the commands between backquotes.
 func sentence(text string) []piece {
 	var all []piece
 	for i, part := range strings.Split(text, "`") {
@@ -185,7 +186,7 @@ func sentence(text string) []piece {
 	return all
 }
 
-// fingerprint tells contents apart.
+// fingerprint returns a short hash of content.
 func fingerprint(content []byte) string {
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:12])

@@ -17,8 +17,8 @@ type topicPage struct {
 	Path, At                 string
 	May                      rights
 	Records, Bytes           int64
-	Most                     int64 // records of the partition that has most
-	Brokers                  []placeColumn
+	Max                      int64 // records in the largest partition
+	Brokers                  []brokerColumn
 	Rows                     []partitionRow
 	More                     int
 	Settings                 []settingRow
@@ -31,24 +31,24 @@ type topicPage struct {
 	LegacyPolicy             string // see legacyPolicy
 }
 
-// placeColumn is a broker on which some partition has a replica.
-type placeColumn struct {
+// brokerColumn is a broker that has a replica of some partition.
+type brokerColumn struct {
 	Node  id.Node
 	Short string
 	Down  bool
 }
 
-// partitionRow is a partition, and what each broker of the columns has of it.
+// partitionRow is a partition, with one cell per broker column.
 type partitionRow struct {
 	protocol.DescribedPartition
 	state
 	Records int64
 	Problem []piece
-	Places  []replicaPlace
+	Places  []replicaCell
 }
 
-// replicaPlace is a replica, or none.
-type replicaPlace struct {
+// replicaCell is a partition's replica on one broker, or is empty.
+type replicaCell struct {
 	Sign, Word string // leader, replica, learner, away, down; "" for none
 	Lacks      int64
 }
@@ -58,14 +58,14 @@ type settingRow struct {
 	Shown string
 }
 
-// Bounds of a topic's page.
+// Limits of a topic's page.
 const (
-	mostRows    = 100 // partitions; of more, those in the worst state come first
-	mostColumns = 12  // brokers
+	maxRows    = 100 // partitions; if there are more, the least healthy come first
+	maxColumns = 12  // brokers
 )
 
 func (v *visit) topic() error {
-	view, err := v.seen()
+	view, err := v.clusterView()
 	if err != nil {
 		return err
 	}
@@ -73,8 +73,8 @@ func (v *visit) topic() error {
 	if err != nil {
 		return err
 	}
-	p := &topicPage{DescribeTopicResponse: t, Path: topicPath(t.Topic), At: v.at(), May: v.rightsOn(catalog.ResourceTopic, t.Topic)}
-	if internal(t.TopicID) { // the broker's own, for reading only
+	p := &topicPage{DescribeTopicResponse: t, Path: topicPath(t.Topic), At: v.brokerFlag(), May: v.rightsOn(catalog.ResourceTopic, t.Topic)}
+	if internal(t.TopicID) { // internal topics are read-only
 		p.May = rights{Read: p.May.Read}
 	}
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
@@ -92,15 +92,15 @@ func (v *visit) topic() error {
 	}
 	at := map[id.Node]int{}
 	for _, n := range view.Nodes {
-		if len(p.Brokers) < mostColumns && holds(t, n.Node) {
+		if len(p.Brokers) < maxColumns && hasReplicaOn(t, n.Node) {
 			at[n.Node] = len(p.Brokers)
-			p.Brokers = append(p.Brokers, placeColumn{n.Node, v.short[n.Node], !n.Alive})
+			p.Brokers = append(p.Brokers, brokerColumn{n.Node, v.short[n.Node], !n.Alive})
 		}
 	}
 	for i := range t.Partitions {
 		one := &t.Partitions[i]
 		records := one.Records()
-		p.Records, p.Bytes, p.Most = p.Records+records, p.Bytes+one.Bytes, max(p.Most, records)
+		p.Records, p.Bytes, p.Max = p.Records+records, p.Bytes+one.Bytes, max(p.Max, records)
 		if one.Offline() {
 			p.Offline++
 		} else if one.UnderReplicated() {
@@ -108,16 +108,16 @@ func (v *visit) topic() error {
 		}
 		p.Rows = append(p.Rows, partitionRow{DescribedPartition: *one, state: stateOf(one), Records: records})
 	}
-	if p.More = max(0, len(p.Rows)-mostRows); p.More > 0 {
+	if p.More = max(0, len(p.Rows)-maxRows); p.More > 0 {
 		slices.SortStableFunc(p.Rows, func(a, b partitionRow) int { return cmp.Compare(b.rank, a.rank) })
-		p.Rows = p.Rows[:mostRows]
+		p.Rows = p.Rows[:maxRows]
 	}
 	for i := range p.Rows {
 		row := &p.Rows[i]
-		row.Problem, row.Places = sentence(row.DescribedPartition.Problem), make([]replicaPlace, len(p.Brokers))
+		row.Problem, row.Places = sentence(row.DescribedPartition.Problem), make([]replicaCell, len(p.Brokers))
 		for _, m := range row.Members {
 			if column, shown := at[m.Node]; shown {
-				row.Places[column] = placeOf(m, p.Brokers[column].Down)
+				row.Places[column] = cellOf(m, p.Brokers[column].Down)
 			}
 		}
 	}
@@ -126,11 +126,11 @@ func (v *visit) topic() error {
 			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
 		}
 	}
-	return v.show("topic", &shown{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
+	return v.show("topic", &pageData{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
 }
 
-// holds tells whether some partition of a topic has a replica on a broker.
-func holds(t *protocol.DescribeTopicResponse, n id.Node) bool {
+// hasReplicaOn reports whether any partition of a topic has a replica on a broker.
+func hasReplicaOn(t *protocol.DescribeTopicResponse, n id.Node) bool {
 	for i := range t.Partitions {
 		for _, m := range t.Partitions[i].Members {
 			if m.Node == n {
@@ -141,26 +141,26 @@ func holds(t *protocol.DescribeTopicResponse, n id.Node) bool {
 	return false
 }
 
-// placeOf words what a broker has of a partition.
-func placeOf(m protocol.DescribedReplica, down bool) replicaPlace {
+// cellOf describes a replica's role and state.
+func cellOf(m protocol.DescribedReplica, down bool) replicaCell {
 	switch {
 	case down:
-		return replicaPlace{"down", "broker is down", 0}
+		return replicaCell{"down", "broker is down", 0}
 	case m.Role == "leader":
-		return replicaPlace{"leader", "leader", 0}
+		return replicaCell{"leader", "leader", 0}
 	case m.State == "away":
-		return replicaPlace{"away", "unreachable from the leader", max(0, m.Lacks)}
+		return replicaCell{"away", "unreachable from the leader", max(0, m.Lacks)}
 	case m.Role == "learner" || m.Role == "joining":
-		return replicaPlace{"learner", m.Role + ": copying records from the leader", max(0, m.Lacks)}
+		return replicaCell{"learner", m.Role + ": copying records from the leader", max(0, m.Lacks)}
 	case m.Role == "leaving":
-		return replicaPlace{"leaving", "being removed", 0}
+		return replicaCell{"leaving", "being removed", 0}
 	case m.State == "behind":
-		return replicaPlace{"behind", "catching up", max(0, m.Lacks)}
+		return replicaCell{"behind", "catching up", max(0, m.Lacks)}
 	}
-	return replicaPlace{"replica", "follower", 0}
+	return replicaCell{"replica", "follower", 0}
 }
 
-// settingText writes a value with its unit for people, beside the one that programs read.
+// settingText formats a setting's value with its unit, for display beside the raw value.
 func settingText(s catalog.Value) string {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	switch {
@@ -176,7 +176,7 @@ func settingText(s catalog.Value) string {
 	return spanMillis(n)
 }
 
-// alterTopic changes the settings of a topic that the form names. One that is left empty goes back to its default.
+// alterTopic changes the topic setting in the form. An empty value resets it to the default.
 func (v *visit) alterTopic() error {
 	change := &protocol.AlterTopicRequest{Topic: v.topicName(), Settings: map[string]string{}}
 	name, value := v.form("setting"), v.form("value")
@@ -191,7 +191,7 @@ func (v *visit) alterTopic() error {
 func (v *visit) addPartitions() error {
 	n, err := strconv.ParseInt(v.form("partitions"), 10, 32)
 	if err != nil {
-		return v.again(errNoNumber, v.topic)
+		return v.redisplay(errNoNumber, v.topic)
 	}
 	return v.change(&protocol.AddPartitionsRequest{Topic: v.topicName(), Partitions: int32(n)}, new(protocol.AddPartitionsResponse), "grown")
 }
@@ -199,19 +199,19 @@ func (v *visit) addPartitions() error {
 // deleteTopic deletes a topic whose name was typed.
 func (v *visit) deleteTopic() error {
 	if !v.typed(v.topicName()) {
-		return v.again(&formError{"topic not deleted: the name you typed does not match the topic name"}, v.topic)
+		return v.redisplay(&formError{"topic not deleted: the name you typed does not match the topic name"}, v.topic)
 	}
-	err := v.ask(v.r.Context(), &protocol.DeleteTopicRequest{Topic: v.topicName()}, new(protocol.DeleteTopicResponse))
+	err := v.request(v.r.Context(), &protocol.DeleteTopicRequest{Topic: v.topicName()}, new(protocol.DeleteTopicResponse))
 	if err != nil {
-		return v.again(err, v.topic)
+		return v.redisplay(err, v.topic)
 	}
-	return v.leave("/topics?done=deleted")
+	return v.redirect("/topics?done=deleted")
 }
 
-// change asks for a change of the topic and shows it, or why it was refused.
-func (v *visit) change(request, answer protocol.Message, done string) error {
-	if err := v.ask(v.r.Context(), request, answer); err != nil {
-		return v.again(err, v.topic)
+// change sends a request that modifies the topic, and then shows the topic or the error.
+func (v *visit) change(req, resp protocol.Message, done string) error {
+	if err := v.request(v.r.Context(), req, resp); err != nil {
+		return v.redisplay(err, v.topic)
 	}
-	return v.leave(topicPath(v.topicName()) + "?done=" + done)
+	return v.redirect(topicPath(v.topicName()) + "?done=" + done)
 }

@@ -14,23 +14,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// topicsPage lists topics, so many at a time.
+// topicsPage is one page of the list of topics.
 type topicsPage struct {
 	Filter            string
 	Topics            []topicRow
 	Total, Matching   int
 	From, Through     int
-	Previous, Further string // addresses
-	Most              int64  // bytes of the largest
+	Previous, Further string // URLs
+	Max               int64  // bytes of the largest
 	Form              topicForm
 	Settings          []catalog.Setting
-	Copies            []string // how many replicas there can be
+	Copies            []string // the choices for the replication factor
 	Policies          []string
-	Creates           bool // the visitor may
+	Creates           bool // the user may create topics
 	At                string
 }
 
-// topicRow is a topic in the list. Where it was not asked about, Known is false.
+// topicRow is a topic in the list. Known is false if it was not measured.
 type topicRow struct {
 	Name                 string
 	Partitions, Replicas int
@@ -38,32 +38,32 @@ type topicRow struct {
 	Records, Bytes       int64
 	UnderReplicated      int
 	Sign, Word           string
-	Reads                bool // the visitor may read its records
+	Reads                bool // the user may read its records
 }
 
-// topicForm is what somebody who creates a topic has said so far.
+// topicForm holds the fields of the form that creates a topic.
 type topicForm struct {
 	Name, Partitions, Replicas, Policy, Settings string
 }
 
-// Bounds of a list of topics: how many there are on a page, and for how many partitions the leaders are asked.
+// Limits of the list: the topics per page, and the partitions whose leaders are queried.
 const (
 	topicsShown = 50
-	mostAsked   = 1000
+	maxMeasured = 1000
 )
 
 func (v *visit) topics() error { return v.listTopics(topicForm{Partitions: "1"}) }
 
 func (v *visit) listTopics(form topicForm) error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	all := new(protocol.MetadataResponse)
-	if err := v.ask(v.r.Context(), &protocol.MetadataRequest{}, all); err != nil {
+	if err := v.request(v.r.Context(), &protocol.MetadataRequest{}, all); err != nil {
 		return err
 	}
 	query := v.r.URL.Query()
-	p := &topicsPage{Filter: query.Get("q"), Total: len(all.Topics), Form: form, Settings: catalog.Settings(), Copies: []string{"1", "3", "5"}, Creates: v.mayCreate(), At: v.at()}
+	p := &topicsPage{Filter: query.Get("q"), Total: len(all.Topics), Form: form, Settings: catalog.Settings(), Copies: []string{"1", "3", "5"}, Creates: v.mayCreate(), At: v.brokerFlag()}
 	p.Policies = cleanupPolicies
 	all.Topics = slices.DeleteFunc(all.Topics, func(t protocol.MetadataTopic) bool { return !strings.Contains(t.Topic, p.Filter) })
 	p.Matching = len(all.Topics)
@@ -77,31 +77,31 @@ func (v *visit) listTopics(form topicForm) error {
 	if p.Through < p.Matching {
 		p.Further = topicsFrom(p.Filter, p.Through)
 	}
-	for asked, i := 0, 0; i < len(page); i++ {
+	for measured, i := 0, 0; i < len(page); i++ {
 		row := topicRow{Name: page[i].Topic, Partitions: len(page[i].Partitions), Sign: "off", Word: "not checked", Reads: v.rightsOn(catalog.ResourceTopic, page[i].Topic).Read}
 		for _, one := range page[i].Partitions {
 			row.Replicas = max(row.Replicas, len(one.Replicas))
 		}
-		if asked += row.Partitions; asked <= mostAsked || i == 0 {
+		if measured += row.Partitions; measured <= maxMeasured || i == 0 {
 			if err := v.measure(&row); err != nil {
 				return err
 			}
 		}
-		p.Most = max(p.Most, row.Bytes)
+		p.Max = max(p.Max, row.Bytes)
 		p.Topics = append(p.Topics, row)
 	}
-	return v.show("topics", &shown{Title: "Topics", Section: "topics", Command: "topic list", Live: true, Data: p})
+	return v.show("topics", &pageData{Title: "Topics", Section: "topics", Command: "topic list", Live: true, Data: p})
 }
 
 func topicsFrom(filter string, from int) string {
 	return "/topics?" + url.Values{"q": {filter}, "from": {strconv.Itoa(from)}}.Encode()
 }
 
-// measure asks a topic's leaders how much there is.
+// measure fills in a topic's size and health from its leaders.
 func (v *visit) measure(row *topicRow) error {
 	t, err := v.describeTopic(row.Name)
-	if refusal := (*protocol.Error)(nil); errors.As(err, &refusal) { // deleted meanwhile, say
-		row.Word = refusal.Name
+	if brokerErr := (*protocol.Error)(nil); errors.As(err, &brokerErr) { // for example, deleted meanwhile
+		row.Word = brokerErr.Name
 		return nil
 	}
 	if err != nil {
@@ -134,7 +134,7 @@ func (v *visit) describeTopic(name string) (*protocol.DescribeTopicResponse, err
 	var all []protocol.DescribedPartition
 	for {
 		t := new(protocol.DescribeTopicResponse)
-		if err := v.ask(v.r.Context(), req, t); err != nil {
+		if err := v.request(v.r.Context(), req, t); err != nil {
 			return new(protocol.DescribeTopicResponse), err
 		}
 		all = append(all, t.Partitions...)
@@ -146,13 +146,13 @@ func (v *visit) describeTopic(name string) (*protocol.DescribeTopicResponse, err
 	}
 }
 
-// state is how a partition is: a sign, a word, and how bad that is.
+// state is a partition's health: an icon, a label and a severity.
 type state struct {
 	Sign, Word string
 	rank       int
 }
 
-// stateOf tells how a partition is, the worst first.
+// stateOf returns the most severe state that applies to a partition.
 func stateOf(p *protocol.DescribedPartition) state {
 	away, behind := 0, 0
 	for _, m := range p.Members {
@@ -181,59 +181,61 @@ func stateOf(p *protocol.DescribedPartition) state {
 	return state{Sign: "good", Word: "healthy"}
 }
 
-// createTopic makes a topic as the form says.
+// createTopic creates the topic in the form.
 func (v *visit) createTopic() error {
 	form := topicForm{v.form("name"), v.form("partitions"), v.form("replicas"), v.form("policy"), v.r.FormValue("settings")}
-	wanted := &protocol.CreateTopicRequest{Topic: form.Name, Settings: map[string]string{}}
+	req := &protocol.CreateTopicRequest{Topic: form.Name, Settings: map[string]string{}}
 	n, err := strconv.ParseInt(cmp.Or(form.Partitions, "1"), 10, 32)
 	if err != nil {
-		return v.again(errNoNumber, func() error { return v.listTopics(form) })
+		return v.redisplay(errNoNumber, func() error { return v.listTopics(form) })
 	}
-	wanted.Partitions = int32(n)
-	if wanted.Settings, err = parseSettings(form.Settings); err == nil {
+	req.Partitions = int32(n)
+	if req.Settings, err = parseSettings(form.Settings); err == nil {
 		if form.Replicas != "" {
-			wanted.Settings["replicas"] = form.Replicas
+			req.Settings["replicas"] = form.Replicas
 		}
 		if form.Policy != "" {
-			wanted.Settings[catalog.CleanupPolicy] = form.Policy
+			req.Settings[catalog.CleanupPolicy] = form.Policy
 		}
-		err = v.ask(v.r.Context(), wanted, new(protocol.CreateTopicResponse))
+		err = v.request(v.r.Context(), req, new(protocol.CreateTopicResponse))
 	}
 	if err != nil {
-		return v.again(err, func() error { return v.listTopics(form) })
+		return v.redisplay(err, func() error { return v.listTopics(form) })
 	}
-	return v.leave(topicPath(form.Name) + "?done=created")
+	return v.redirect(topicPath(form.Name) + "?done=created")
 }
 
-// form returns a field of a form without the space around it.
+// form returns a form field without surrounding white space.
 func (v *visit) form(name string) string { return strings.TrimSpace(v.r.PostFormValue(name)) }
 
-// typed tells whether a form confirms the name of what is about to be destroyed, as it is or as the page shows it.
+// typed reports whether the user confirmed a destructive action by typing the name, either exactly
+// or as the page shows it.
 func (v *visit) typed(name string) bool {
 	typed := v.r.PostFormValue("typed")
 	return typed == name || typed != "" && typed == oneLine(name, nameCharacters)
 }
 
-// nameCharacters is how much of a name pages show.
+// nameCharacters is the length at which pages truncate names.
 const nameCharacters = 100
 
-// mend has the page that a form was sent from tell what was wrong with it; false: no other form would have helped.
-func (v *visit) mend(err error) bool {
-	refusal := (*protocol.Error)(nil)
-	if wrong := (*formError)(nil); !errors.As(err, &refusal) && !errors.As(err, &wrong) {
+// setFormError records a form or broker error for display on the form's page. It returns false for
+// any other error, which changing the form would not fix.
+func (v *visit) setFormError(err error) bool {
+	brokerErr := (*protocol.Error)(nil)
+	if formErr := (*formError)(nil); !errors.As(err, &brokerErr) && !errors.As(err, &formErr) {
 		return false
 	}
 	v.status, v.problem = 400, err.Error()
-	if refusal != nil {
-		v.status, _ = statusOf(refusal)
-		v.problem = refusal.Message
+	if brokerErr != nil {
+		v.status, _ = statusOf(brokerErr)
+		v.problem = brokerErr.Message
 	}
 	return true
 }
 
-// again shows the page that a form was sent from, with what was wrong with it.
-func (v *visit) again(err error, page func() error) error {
-	if !v.mend(err) {
+// redisplay shows a form's page again, with the error.
+func (v *visit) redisplay(err error, page func() error) error {
+	if !v.setFormError(err) {
 		return err
 	}
 	return page()
@@ -241,13 +243,13 @@ func (v *visit) again(err error, page func() error) error {
 
 var errNoNumber = &formError{"invalid partition count: must be a whole number"}
 
-// formError says what is wrong with a form.
+// formError describes invalid input in a form.
 type formError struct{ text string }
 
-// Error returns the sentence.
+// Error returns the message.
 func (e *formError) Error() string { return e.text }
 
-// parseSettings reads name=value, one a line.
+// parseSettings parses one name=value pair per line.
 func parseSettings(text string) (map[string]string, error) {
 	settings := map[string]string{}
 	for line := range strings.Lines(text) {
@@ -265,7 +267,7 @@ func parseSettings(text string) (map[string]string, error) {
 
 func topicPath(name string) string { return "/topics/" + url.PathEscape(name) }
 
-// topicName is the topic that the address names.
+// topicName returns the topic in the URL.
 func (v *visit) topicName() string { return v.r.PathValue("topic") }
 
 // settingsOf describes the settings of a topic as the catalog does.
@@ -277,5 +279,5 @@ func settingsOf(t *protocol.DescribeTopicResponse) []catalog.Value {
 	return known.Values()
 }
 
-// internal tells whether a topic is the broker's own, which is for reading only.
+// internal reports whether a topic is an internal one, which is read-only.
 func internal(topic id.TopicID) bool { return topic < catalog.FirstUserTopic }

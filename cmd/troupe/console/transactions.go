@@ -23,7 +23,7 @@ const (
 // transactionsPage lists the open transactions, oldest first.
 type transactionsPage struct {
 	Rows       []transactionRow
-	More       int  // transactions beyond mostRows
+	More       int  // transactions beyond maxRows
 	Incomplete bool // not all transactions were read
 	At         string
 }
@@ -48,7 +48,7 @@ type heldRow struct {
 // heldSection is the part of a topic's page that shows open transactions, oldest first.
 type heldSection struct {
 	Rows []heldRow
-	More int // partitions beyond mostRows
+	More int // partitions beyond maxRows
 }
 
 func ageText(started id.Timestamp) string {
@@ -70,7 +70,7 @@ func heldOf(t *protocol.DescribeTopicResponse) *heldSection {
 		return nil
 	}
 	slices.SortStableFunc(rows, func(a, b heldRow) int { return cmp.Compare(a.Oldest.Started, b.Oldest.Started) })
-	return &heldSection{Rows: rows[:min(len(rows), mostRows)], More: max(0, len(rows)-mostRows)}
+	return &heldSection{Rows: rows[:min(len(rows), maxRows)], More: max(0, len(rows)-maxRows)}
 }
 
 // oldestHeld returns the oldest open transaction of a partition, or of all if partition is "". It
@@ -92,10 +92,10 @@ func (v *visit) usesTransactions() bool {
 }
 
 func (v *visit) transactions() error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
-	p := &transactionsPage{At: v.at()}
+	p := &transactionsPage{At: v.brokerFlag()}
 	open, complete, err := v.openTransactions()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (v *visit) transactions() error {
 	slices.SortFunc(open, func(a, b protocol.Transaction) int {
 		return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.ID, b.ID))
 	})
-	p.More, p.Incomplete = max(0, len(open)-mostRows), !complete
+	p.More, p.Incomplete = max(0, len(open)-maxRows), !complete
 	for i, t := range open[:len(open)-p.More] {
 		row := transactionRow{Transaction: t, Age: ageText(t.Started), Timeout: spanMillis(int64(t.TimeoutMillis))}
 		if i < maxDescribedTransactions {
@@ -113,7 +113,7 @@ func (v *visit) transactions() error {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	return v.show("transactions", &shown{
+	return v.show("transactions", &pageData{
 		Title: "Transactions", Section: "transactions", Command: "transaction list --open", Live: true, Data: p,
 	})
 }
@@ -128,7 +128,7 @@ func (v *visit) openTransactions() (open []protocol.Transaction, complete bool, 
 	}}
 	for range maxTransactionPages {
 		resp := new(protocol.ListTransactionsResponse)
-		if err := v.ask(v.r.Context(), req, resp); err != nil {
+		if err := v.request(v.r.Context(), req, resp); err != nil {
 			return nil, false, err
 		}
 		if open = append(open, resp.Transactions...); !resp.More {
@@ -142,7 +142,7 @@ func (v *visit) openTransactions() (open []protocol.Transaction, complete bool, 
 // findHeld adds a transaction's partitions to its row, unless it has ended since it was listed.
 func (v *visit) findHeld(row *transactionRow) error {
 	resp := new(protocol.DescribeTransactionResponse)
-	err := v.ask(v.r.Context(), &protocol.DescribeTransactionRequest{TransactionalID: row.ID}, resp)
+	err := v.request(v.r.Context(), &protocol.DescribeTransactionRequest{TransactionalID: row.ID}, resp)
 	if errors.Is(err, protocol.CodeUnknownTransactionalID) || err == nil && resp.Number != row.Number {
 		return nil
 	}

@@ -11,17 +11,17 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// usersPage lists who can log in, and what they may do.
+// usersPage lists the users and their ACLs.
 type usersPage struct {
-	About     string // the rules shown are about this user alone; "": about all
+	About     string // show only this user's ACLs; "" for all
 	Users     []userRow
 	Rules     []ruleRow
 	MoreUsers int
 	MoreRules int
 	None      bool // the cluster has no users
 	Closed    bool // loopback listeners require a login
-	Open      bool // and the broker asks for no login, whatever users there are
-	Alters    bool // the visitor may change all this
+	Open      bool // the broker requires no login, even if there are users
+	Alters    bool // the user may change users and ACLs
 	At        string
 	Form      userForm
 	Rule      ruleForm
@@ -31,27 +31,27 @@ type userRow struct {
 	Name       string
 	Mechanisms []string
 	Rules      int
-	Path       string // of the page with the rules about the user
-	Delete     string // the address of the form; "" for the visitor's own user
+	Path       string // the page with the user's ACLs
+	Delete     string // the form's URL; "" for the logged-in user
 }
 
-// userForm is what somebody who creates a user has said so far.
+// userForm holds the fields of the form that creates a user.
 type userForm struct {
 	Name  string
 	Admin bool
 }
 
-// mostListed is how many users, and how many rows of rules, are shown.
-const mostListed = 500
+// maxListed limits the users and the ACL rows on the page.
+const maxListed = 500
 
 func (v *visit) users() error {
 	about := v.r.URL.Query().Get("user")
 	return v.listUsers(userForm{Admin: v.broker.Catalog().Security.Users.Len() == 0}, ruleForm{User: about})
 }
 
-// listUsers shows users and rules to those who may see the rules.
+// listUsers shows users and ACLs. It requires the permission to describe the cluster.
 func (v *visit) listUsers(form userForm, rule ruleForm) error {
-	if _, err := v.seen(); err != nil {
+	if _, err := v.clusterView(); err != nil {
 		return err
 	}
 	security := v.broker.Catalog().Security
@@ -61,7 +61,7 @@ func (v *visit) listUsers(form userForm, rule ruleForm) error {
 	p := &usersPage{
 		About: v.r.URL.Query().Get("user"), None: security.Users.Len() == 0, Closed: security.RequiresLogin(),
 		Open: v.options.Open, Alters: v.identity.MayCluster(security, catalog.OperationAlter),
-		At: v.at(), Form: form, Rule: rule,
+		At: v.brokerFlag(), Form: form, Rule: rule,
 	}
 	about := map[string]int{}
 	for _, r := range security.Rules {
@@ -73,44 +73,44 @@ func (v *visit) listUsers(form userForm, rule ruleForm) error {
 			row.Mechanisms = append(row.Mechanisms, c.Mechanism.String())
 		}
 		if name != v.identity.User() {
-			row.Delete = named("/users/delete", name)
+			row.Delete = pathWithName("/users/delete", name)
 		}
 		p.Users = append(p.Users, row)
 	}
 	slices.SortFunc(p.Users, func(a, b userRow) int { return cmp.Compare(a.Name, b.Name) })
 	p.Rules = ruleRows(security, p.About)
-	p.Users, p.MoreUsers = p.Users[:min(len(p.Users), mostListed)], max(0, len(p.Users)-mostListed)
-	p.Rules, p.MoreRules = p.Rules[:min(len(p.Rules), mostListed)], max(0, len(p.Rules)-mostListed)
+	p.Users, p.MoreUsers = p.Users[:min(len(p.Users), maxListed)], max(0, len(p.Users)-maxListed)
+	p.Rules, p.MoreRules = p.Rules[:min(len(p.Rules), maxListed)], max(0, len(p.Rules)-maxListed)
 	command := "acl list"
 	if p.About != "" {
 		command += " " + shell(p.About)
 	}
-	return v.show("users", &shown{Title: "Users and ACLs", Section: "users", Command: command, Live: true, Data: p})
+	return v.show("users", &pageData{Title: "Users and ACLs", Section: "users", Command: command, Live: true, Data: p})
 }
 
-// userPath leads to the rules about a user.
+// userPath returns the URL of a user's ACLs.
 func userPath(name string) string { return "/users?" + url.Values{"user": {name}}.Encode() }
 
-// createdUser tells of a user who has just been made, and of the password if it was made here: it is shown this once.
+// createdUser is the page for a new user. A generated password is shown only here.
 type createdUser struct {
 	Name, Password string
 	Admin, First   bool
 	Open           bool
-	Before         int // rules about the name that were there already
+	Before         int // ACLs that already existed for the name
 	Path, At       string
 }
 
-// createUser makes a user, as `troupe user create` does.
+// createUser creates a user, as `troupe user create` does.
 func (v *visit) createUser() error {
-	if _, err := v.seen(); err != nil { // the first user ends what may be seen without a login
+	if _, err := v.clusterView(); err != nil { // first, because the first user ends anonymous access
 		return err
 	}
 	form := userForm{v.form("name"), v.r.PostFormValue("admin") != ""}
-	made, err := v.makeUser(form, v.r.PostFormValue("password"))
+	created, err := v.makeUser(form, v.r.PostFormValue("password"))
 	if err != nil {
-		return v.again(err, func() error { return v.listUsers(form, ruleForm{}) })
+		return v.redisplay(err, func() error { return v.listUsers(form, ruleForm{}) })
 	}
-	v.render("created", &shown{Title: "User " + form.Name, Section: "users", Data: made})
+	v.render("created", &pageData{Title: "User " + form.Name, Section: "users", Data: created})
 	return nil
 }
 
@@ -120,31 +120,31 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 		return nil, &formError{"user " + form.Name + " already exists; " +
 			"to change the password, run `troupe user password " + shell(form.Name) + "`"}
 	}
-	made := &createdUser{Name: form.Name, Admin: form.Admin, First: !security.RequiresLogin(), Open: v.options.Open, Path: userPath(form.Name), At: v.at()}
+	created := &createdUser{Name: form.Name, Admin: form.Admin, First: !security.RequiresLogin(), Open: v.options.Open, Path: userPath(form.Name), At: v.brokerFlag()}
 	for _, r := range security.Rules {
 		if r.Principal == catalog.UserPrincipal+form.Name {
-			made.Before++
+			created.Before++
 		}
 	}
-	iterations := client.MostIterations // it may be one that can be guessed
+	iterations := client.MostIterations // a chosen password may be weak
 	if password == "" {
-		made.Password = rand.Text()
-		password, iterations = made.Password, client.LeastIterations
+		created.Password = rand.Text()
+		password, iterations = created.Password, client.LeastIterations
 	}
 	credentials, err := client.PasswordCredentials(password, iterations)
 	if err != nil {
 		return nil, err
 	}
-	if form.Admin { // first: once there is a user, this visitor may be asked for a login
+	if form.Admin { // first, because once a user exists this visitor may need a login
 		everything, err := client.ParseRules(form.Name, "all")
 		if err == nil {
-			err = v.ask(v.r.Context(), &protocol.PutRulesRequest{Rules: everything}, new(protocol.PutRulesResponse))
+			err = v.request(v.r.Context(), &protocol.PutRulesRequest{Rules: everything}, new(protocol.PutRulesResponse))
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return made, v.ask(v.r.Context(), &protocol.PutUserRequest{User: form.Name, Credentials: credentials}, new(protocol.PutUserResponse))
+	return created, v.request(v.r.Context(), &protocol.PutUserRequest{User: form.Name, Credentials: credentials}, new(protocol.PutUserResponse))
 }
 
 // deleteUser deletes a user whose name was typed, and its allow ACLs. Deny ACLs stay, because a
@@ -153,20 +153,20 @@ func (v *visit) deleteUser() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"user not deleted: the name you typed does not match the username"})
 	switch {
-	case name == "": // as nobody is called
+	case name == "": // no user has this name
 	case name == v.identity.User():
 		err = &formError{"you cannot delete your own user " + name +
 			"; log in as another administrator, or use the cluster secret"}
 	case v.typed(name):
 		about := slices.DeleteFunc(listedRules(v.broker.Catalog().Security, name), func(r protocol.Rule) bool { return r.Deny })
-		if err = v.ask(v.r.Context(), &protocol.DeleteUserRequest{User: name}, new(protocol.DeleteUserResponse)); err == nil {
+		if err = v.request(v.r.Context(), &protocol.DeleteUserRequest{User: name}, new(protocol.DeleteUserResponse)); err == nil {
 			if left := v.deleteRules(about); left != nil {
 				err = &formError{"user " + name + " was deleted, but the user's allow ACLs were not: " + left.Error()}
 			}
 		}
 	}
 	if err != nil {
-		return v.again(err, v.users)
+		return v.redisplay(err, v.users)
 	}
-	return v.leave("/users?done=user-deleted")
+	return v.redirect("/users?done=user-deleted")
 }

@@ -28,11 +28,11 @@ var (
 // logIn returns the header by which a browser is known once it has logged in.
 func logIn(t *testing.T, s *httptest.Server, name, password string) []string {
 	t.Helper()
-	status, body, answer := ask(t, http.MethodPost, s.URL+"/login", url.Values{"user": {name}, "password": {password}}.Encode())
+	status, body, resp := request(t, http.MethodPost, s.URL+"/login", url.Values{"user": {name}, "password": {password}}.Encode())
 	if status != http.StatusSeeOther {
 		t.Fatalf("%s cannot log in: %d %s", name, status, body)
 	}
-	sent := answer.Cookies()[0]
+	sent := resp.Cookies()[0]
 	return []string{"Cookie", sent.Name + "=" + sent.Value}
 }
 
@@ -51,7 +51,7 @@ func TestUserLife(t *testing.T) {
 	if _, body, _ = get(t, s.URL+"/users"); !strings.Contains(body, "first user, every client must log in") {
 		t.Errorf("nothing says what the first user changes:\n%s", body)
 	}
-	status, body, _ := ask(t, http.MethodPost, s.URL+"/users", "name=ann&admin=1")
+	status, body, _ := request(t, http.MethodPost, s.URL+"/users", "name=ann&admin=1")
 	made := shownPassword.FindStringSubmatch(body)
 	if status != http.StatusOK || made == nil || !strings.Contains(body, "Every client must now log in") {
 		t.Fatalf("the first user: %d %s", status, body)
@@ -79,8 +79,8 @@ func TestUserLife(t *testing.T) {
 		{"/users/delete?name=ben", "typed=Ben", 400, "user not deleted"},
 		{"/users/delete?name=", "typed=", 400, "user not deleted"},
 	} {
-		status, body, answer := ask(t, http.MethodPost, s.URL+c.path, c.form, ann...)
-		if got := answer.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
+		status, body, resp := request(t, http.MethodPost, s.URL+c.path, c.form, ann...)
+		if got := resp.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
 			t.Errorf("POST %s %s: %d, want %d with %q\n%s", c.path, c.form, status, c.status, c.want, got)
 		}
 	}
@@ -95,13 +95,13 @@ func TestUserLife(t *testing.T) {
 	if len(rule) != 3 {
 		t.Fatalf("%d rules are shown, want 3:\n%s", len(rule), body)
 	}
-	if status, _, _ := ask(t, http.MethodPost, s.URL+"/users/rules/remove", "rule="+url.QueryEscape(rule[1][1]), ann...); status != http.StatusSeeOther {
+	if status, _, _ := request(t, http.MethodPost, s.URL+"/users/rules/remove", "rule="+url.QueryEscape(rule[1][1]), ann...); status != http.StatusSeeOther {
 		t.Errorf("a rule is not removed: %d", status)
 	}
 	if _, body, _ = get(t, s.URL+"/users?user=ben", ann...); len(ruleIDs.FindAllString(body, -1)) != 2 || strings.Contains(body, rule[1][1]) {
 		t.Errorf("another rule was removed:\n%s", body)
 	}
-	if status, body, _ := ask(t, http.MethodPost, s.URL+"/users/delete?name=ben", "typed=ben", ann...); status != http.StatusSeeOther {
+	if status, body, _ := request(t, http.MethodPost, s.URL+"/users/delete?name=ben", "typed=ben", ann...); status != http.StatusSeeOther {
 		t.Errorf("a user is not deleted: %d %s", status, body)
 	}
 	security := b.Inside().Catalog().Security
@@ -113,15 +113,15 @@ func TestUserLife(t *testing.T) {
 			t.Errorf("the audit log has no %q:\n%s", want, log.String())
 		}
 	}
-	if told := strings.Count(log.String(), "users or ACLs changed"); told != 8 { // ann and her rules, ben, two rules, one removed, ben and the rest
-		t.Errorf("the audit log tells of %d changes:\n%s", told, log.String())
+	if logged := strings.Count(log.String(), "users or ACLs changed"); logged != 8 { // ann and her rules, ben, two rules, one removed, ben and the rest
+		t.Errorf("the audit log tells of %d changes:\n%s", logged, log.String())
 	}
 	if strings.Contains(log.String(), made[1]) || strings.Contains(log.String(), "secret word") {
 		t.Error("there is a password in the log")
 	}
 }
 
-// TestUsersForReading logs in as a user who may see the rules, and change none.
+// TestUsersForReading logs in as a user that may see the ACLs but not change them.
 func TestUsersForReading(t *testing.T) {
 	b := troupetest.Start(t)
 	change(t, b, catalog.PutCredentials{User: "eve", Credentials: credentials("secret word")})
@@ -139,7 +139,7 @@ func TestUsersForReading(t *testing.T) {
 		"/users": "name=ben", "/users/delete?name=ben": "typed=ben", "/users/rules": "user=eve&rights=all",
 		"/users/rules/remove": "rule=" + url.QueryEscape(ruleRows(b.Inside().Catalog().Security, "")[0].ID),
 	} {
-		if status, body, _ := ask(t, http.MethodPost, s.URL+path, form, eve...); status != http.StatusForbidden || !strings.Contains(body, "permission on") {
+		if status, body, _ := request(t, http.MethodPost, s.URL+path, form, eve...); status != http.StatusForbidden || !strings.Contains(body, "permission on") {
 			t.Errorf("POST %s %s: %d %s", path, form, status, body)
 		}
 	}
@@ -149,19 +149,19 @@ func TestUsersForReading(t *testing.T) {
 func TestLoginsTakeTheirTurn(t *testing.T) {
 	b := troupetest.Start(t)
 	change(t, b, catalog.PutCredentials{User: "ann", Credentials: credentials("secret word")})
-	var told []string
+	var messages []string
 	crowded := false
 	s := httptest.NewServer(New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler),
 		BeginLogin: func(_ context.Context, address string) (func(bool), error) {
 			if crowded {
 				return nil, errors.New("no turn")
 			}
-			return func(failed bool) { told = append(told, fmt.Sprint(address, " ", failed)) }, nil
+			return func(failed bool) { messages = append(messages, fmt.Sprint(address, " ", failed)) }, nil
 		}}).Handler())
 	t.Cleanup(s.Close)
 	logIn(t, s, "ann", "secret word")
 	form := func() (int, string) {
-		status, body, _ := ask(t, http.MethodPost, s.URL+"/login", url.Values{"user": {"ann"}, "password": {"another"}}.Encode())
+		status, body, _ := request(t, http.MethodPost, s.URL+"/login", url.Values{"user": {"ann"}, "password": {"another"}}.Encode())
 		return status, body
 	}
 	if status, _ := form(); status != http.StatusUnauthorized {
@@ -169,8 +169,8 @@ func TestLoginsTakeTheirTurn(t *testing.T) {
 	}
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:secret word"))
 	get(t, s.URL+"/topics", "Authorization", basic)
-	if want := []string{"127.0.0.1 false", "127.0.0.1 true", "127.0.0.1 false"}; !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+	if want := []string{"127.0.0.1 false", "127.0.0.1 true", "127.0.0.1 false"}; !slices.Equal(messages, want) {
+		t.Errorf("told %q, want %q", messages, want)
 	}
 	crowded = true
 	if status, body := form(); status != http.StatusUnauthorized || !strings.Contains(body, "try again in a moment") {

@@ -7,10 +7,10 @@ import (
 	"unicode/utf8"
 )
 
-// kind is what the bytes of a key or value are.
+// kind is the detected format of a key or value.
 type kind string
 
-// The kinds, by the words that people are shown.
+// The kinds. Each value is the label that pages show.
 const (
 	absent  kind = "null"
 	empty   kind = "empty"
@@ -20,13 +20,13 @@ const (
 	unknown kind = "bytes"
 )
 
-// decoded is a key or value as text in which every digit of its numbers stands as it was written: nothing is ever read into a float.
+// decoded is a key or value as text. Numbers keep every digit; they are never parsed as floats.
 type decoded struct {
 	Kind kind
 	Text string // JSON, for msgpack too; hexadecimal digits for bytes
 }
 
-// decode finds out what some bytes are. Text is whatever is UTF-8 and does not begin like a msgpack container of the same length.
+// decode detects the format of b. A complete msgpack map or array takes precedence over UTF-8 text.
 func decode(b []byte) decoded {
 	switch {
 	case b == nil:
@@ -50,13 +50,14 @@ func decode(b []byte) decoded {
 	return decoded{unknown, hex.EncodeToString(b)}
 }
 
-// structured tells whether the bytes are an object, an array or a string of JSON; a number alone is text.
+// structured reports whether b is a JSON object, array or string. A bare number counts as text.
 func structured(b []byte) bool {
 	trimmed := bytes.TrimSpace(b)
 	return len(trimmed) > 0 && bytes.IndexByte([]byte(`{["`), trimmed[0]) >= 0 && json.Valid(b)
 }
 
-// readable tells whether the bytes are text, as far as people write it: a few control characters are none.
+// readable reports whether b is valid UTF-8 in which at most one byte in eight is a control
+// character.
 func readable(b []byte) bool {
 	if !utf8.Valid(b) {
 		return false
@@ -70,7 +71,7 @@ func readable(b []byte) bool {
 	return odd*8 <= len(b)
 }
 
-// pretty writes the text with an object's fields on lines of their own. json.Indent copies numbers and strings as they are.
+// pretty returns the text, with JSON indented. json.Indent leaves numbers and strings unchanged.
 func (d decoded) pretty() string {
 	if d.Kind != asJSON && d.Kind != packed {
 		return d.Text
@@ -82,10 +83,10 @@ func (d decoded) pretty() string {
 	return b.String()
 }
 
-// token is a part of a text with what it is: a name, a string, a number, a word, or nothing in particular.
+// token is a piece of text and its syntax class: name, string, number, word or "".
 type token struct{ Kind, Text string }
 
-// tokens takes JSON apart, so that a page can tell names from values. Of other text it makes one token.
+// tokens splits JSON for syntax highlighting. Other text becomes a single token.
 func (d decoded) tokens(text string) []token {
 	if d.Kind != asJSON && d.Kind != packed {
 		return []token{{"", visible(text)}}
@@ -112,7 +113,7 @@ func (d decoded) tokens(text string) []token {
 	return all
 }
 
-// quoted returns where the string ends that a text begins with.
+// quoted returns the length of the JSON string at the start of text, including its quotes.
 func quoted[T string | []byte](text T) int {
 	for i := 1; i < len(text); i++ {
 		switch text[i] {

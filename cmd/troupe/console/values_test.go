@@ -100,7 +100,7 @@ func TestConditions(t *testing.T) {
 		if err := condition.check(); err != nil {
 			t.Errorf("%v: %v", c, err)
 		}
-		if got := condition.meets(r); got != c.want {
+		if got := condition.matches(r); got != c.want {
 			t.Errorf("%s %s %s: %v", c.field, c.operator, c.value, got)
 		}
 	}
@@ -134,8 +134,8 @@ func TestPossible(t *testing.T) {
 			for _, value := range []string{"12", "12.0", "120", "1.2e1", "-12", "0", "1", "ann", "an", `a"b`, "true", `{"b":12}`, "2"} {
 				c := condition{"value." + field, o.Name, value}
 				for _, text := range texts {
-					found, ok := lookUp(text, field)
-					if slow := c.holds(found, ok); c.meets(&batch.Record{Value: text}) != slow {
+					found, ok := lookupField(text, field)
+					if slow := c.test(found, ok); c.matches(&batch.Record{Value: text}) != slow {
 						t.Errorf("%s %s %s in %q: want %v", field, o.Name, value, text, slow)
 					}
 				}
@@ -150,7 +150,7 @@ func BenchmarkCondition(b *testing.B) {
 	for _, c := range []condition{{"value", "has", "nobody"}, {"value.user.name", "is", "nobody"}, {"value.user.id", "is", "54321"}, {"value.user.id", "more", "54321"}} {
 		b.Run(c.Field+" "+c.Operator, func(b *testing.B) {
 			for b.Loop() {
-				if c.meets(r) {
+				if c.matches(r) {
 					b.Fatal("it is there")
 				}
 			}
