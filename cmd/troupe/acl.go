@@ -24,7 +24,7 @@ func aclCommand(s *session) *cobra.Command {
 		aclPutCommand(s, false), aclPutCommand(s, true), aclRemoveCommand(s), aclListCommand(s))
 }
 
-const aclWords = `
+const aclSyntaxHelp = `
 USER is a user name, or '*' for all users.
 
 RIGHTS is a comma-separated list of permissions: read, write, create, delete, alter, describe, describe-configs,
@@ -37,7 +37,7 @@ To apply describe-configs or alter-configs to a group or queue, list only group:
 
 A consumer in a group needs the read permission on both the topic and the group, as in "read topic:NAME group:NAME".`
 
-// userAndRights demands a user, and rights with what they are for.
+// userAndRights requires a user, permissions and resources as arguments.
 func userAndRights(c *cobra.Command, arguments []string) error {
 	if len(arguments) < 3 && (len(arguments) < 2 || arguments[1] != "all") {
 		return fmt.Errorf("`%s` requires a user, permissions and resources, such as: ann read,write topic:orders",
@@ -46,13 +46,13 @@ func userAndRights(c *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// aclPutCommand allows, or denies.
+// aclPutCommand returns the command acl allow or, if deny is set, acl deny.
 func aclPutCommand(s *session, deny bool) *cobra.Command {
 	var host string
 	command := &cobra.Command{
 		Use:   "allow USER RIGHTS RESOURCE...",
 		Short: "Grant permissions to a user",
-		Long:  "Creates allow ACLs for a user. An operation that no ACL allows is denied." + "\n" + aclWords,
+		Long:  "Creates allow ACLs for a user. An operation that no ACL allows is denied." + "\n" + aclSyntaxHelp,
 		Example: `  troupe acl allow ann read,write topic:orders group:billing
   troupe acl allow ben read 'topic:logs-*' 'group:*' --host 10.0.0.7
   troupe acl allow eve all                              # all permissions on all resources`,
@@ -60,19 +60,19 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 	if deny {
 		command.Use, command.Short = "deny USER RIGHTS RESOURCE...", "Deny permissions to a user"
 		command.Long = "Creates deny ACLs for a user. A deny ACL overrides any allow ACL. A deny ACL for '*' or\n" +
-			"ANONYMOUS also applies to unauthenticated clients, even before the first user exists.\n" + aclWords
+			"ANONYMOUS also applies to unauthenticated clients, even before the first user exists.\n" + aclSyntaxHelp
 		command.Example = "  troupe acl deny '*' delete 'topic:*'"
 	}
 	command.Args, command.ValidArgsFunction = userAndRights, s.aclArguments
 	command.Flags().StringVar(&host, "host", "*", "apply the ACL only to clients that connect from this IP `ADDRESS`")
 	command.RunE = func(c *cobra.Command, arguments []string) error {
-		rules, err := typedRules(arguments, host)
+		rules, err := parseRuleArgs(arguments, host)
 		if err != nil {
 			return err
 		}
 		for i := range rules {
 			rules[i].Deny = deny
-			if err := possibleTopic(rules[i]); err != nil {
+			if err := checkRuleTopic(rules[i]); err != nil {
 				return err
 			}
 		}
@@ -80,10 +80,10 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 			if err := broker.PutRules(c.Context(), rules); err != nil {
 				return err
 			}
-			if err := s.tellRules(rules, ""); err != nil {
+			if err := s.printChangedRules(rules, ""); err != nil {
 				return err
 			}
-			err := errors.Join(s.warnOfNobody(c.Context(), broker, rules[0].User), s.warnOfNothing(c.Context(), broker, rules))
+			err := errors.Join(s.warnIfUserMissing(c.Context(), broker, rules[0].User), s.warnIfTopicsMissing(c.Context(), broker, rules))
 			if deny && errors.Is(err, protocol.CodeNotAuthorized) {
 				fmt.Fprintf(s.Problems, "this ACL also applies to you; to undo it, use the cluster secret: `troupe "+
 					"--secret-file FILE acl remove '%s'`\n", printable(rules[0].User))
@@ -95,8 +95,8 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 	return command
 }
 
-// typedRules reads a command line: a user, rights, and resources.
-func typedRules(arguments []string, host string) ([]client.Rule, error) {
+// parseRuleArgs parses a user, permissions and resources into ACLs.
+func parseRuleArgs(arguments []string, host string) ([]client.Rule, error) {
 	rules, err := client.ParseRules(arguments[0], strings.Join(arguments[1:], " "))
 	if err != nil {
 		return nil, terminal.Usagef("%s", strings.TrimSuffix(err.Error(), ": "+client.ErrRule.Error()))
@@ -107,8 +107,8 @@ func typedRules(arguments []string, host string) ([]client.Rule, error) {
 	return rules, nil
 }
 
-// warnOfNobody tells that a rule's user is not there: a name may have been misspelt.
-func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name string) error {
+// warnIfUserMissing warns if an ACL's user does not exist, since the name may be misspelled.
+func (s *session) warnIfUserMissing(ctx context.Context, broker *client.Client, name string) error {
 	users, err := broker.ListUsers(ctx)
 	if err == nil && name != "*" && name != catalog.Anonymous && !isUser(users, name) {
 		fmt.Fprintf(s.Problems, "user %s does not exist; the ACL will apply once you create the user, and to any "+
@@ -117,8 +117,8 @@ func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name 
 	return err
 }
 
-// possibleTopic refuses a rule about one topic whose name none can have: it would never count, and look as if it did.
-func possibleTopic(r client.Rule) error {
+// checkRuleTopic rejects an ACL for an invalid topic name. It would look effective but never match.
+func checkRuleTopic(r client.Rule) error {
 	if r.Resource != "topic" || r.Prefixed || r.Name == "*" || catalog.Reserved(id.Topic(r.Name)) {
 		return nil
 	}
@@ -129,8 +129,9 @@ func possibleTopic(r client.Rule) error {
 	return nil
 }
 
-// warnOfNothing tells of topics that rules name and that are not there: a name may have been misspelt.
-func (s *session) warnOfNothing(ctx context.Context, broker *client.Client, rules []client.Rule) error {
+// warnIfTopicsMissing warns about topics in the ACLs that do not exist, since a name may be
+// misspelled.
+func (s *session) warnIfTopicsMissing(ctx context.Context, broker *client.Client, rules []client.Rule) error {
 	missing := map[string]bool{}
 	for _, r := range rules {
 		if r.Resource == "topic" && !r.Prefixed && r.Name != "*" {
@@ -159,7 +160,7 @@ func aclRemoveCommand(s *session) *cobra.Command {
 		Short: "Remove a user's ACLs",
 		Long: `Removes the user's allow and deny ACLs for exactly the given permissions and resources. If you give
 only USER, the command removes all of the user's ACLs.
-` + aclWords,
+` + aclSyntaxHelp,
 		Example: `  troupe acl remove ann write topic:orders
   troupe acl remove ann`,
 		ValidArgsFunction: s.aclArguments,
@@ -170,10 +171,10 @@ only USER, the command removes all of the user's ACLs.
 			return userAndRights(c, arguments)
 		},
 		RunE: func(c *cobra.Command, arguments []string) error {
-			var meant []client.Rule
+			var wanted []client.Rule
 			if len(arguments) > 1 {
 				var err error
-				if meant, err = typedRules(arguments, host); err != nil {
+				if wanted, err = parseRuleArgs(arguments, host); err != nil {
 					return err
 				}
 			}
@@ -184,7 +185,7 @@ only USER, the command removes all of the user's ACLs.
 				}
 				rules = slices.DeleteFunc(rules, func(r client.Rule) bool {
 					elsewhere := host != "" && r.Host != host
-					return elsewhere || meant != nil && !slices.ContainsFunc(meant, func(m client.Rule) bool { return sameSubject(m, r) })
+					return elsewhere || wanted != nil && !slices.ContainsFunc(wanted, func(m client.Rule) bool { return sameSubject(m, r) })
 				})
 				if len(rules) == 0 {
 					return errors.New("no matching ACL found; run `troupe acl list` to see existing ACLs")
@@ -192,7 +193,7 @@ only USER, the command removes all of the user's ACLs.
 				if err := broker.DeleteRules(c.Context(), rules); err != nil {
 					return err
 				}
-				return s.tellRules(rules, "removed: ")
+				return s.printChangedRules(rules, "removed: ")
 			})
 		},
 	}
@@ -201,7 +202,7 @@ only USER, the command removes all of the user's ACLs.
 	return command
 }
 
-// sameSubject tells whether two rules are about the same right to the same things.
+// sameSubject reports whether two ACLs have the same operation and resource.
 func sameSubject(a, b client.Rule) bool {
 	return a.Operation == b.Operation && rules.SubjectOf(a).About() == rules.SubjectOf(b).About()
 }
@@ -224,7 +225,7 @@ that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
 					name := strings.TrimPrefix(arguments[0], "User:")
 					rules = slices.DeleteFunc(rules, func(r client.Rule) bool { return r.User != name && r.User != "*" })
 				}
-				return s.listedRules(rules)
+				return s.printRules(rules)
 			})
 		},
 	}
@@ -232,7 +233,7 @@ that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
 	return command
 }
 
-func (s *session) listedRules(all []client.Rule) error {
+func (s *session) printRules(all []client.Rule) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"rules": ruleValues(all)})
 	}
@@ -251,7 +252,7 @@ func (s *session) listedRules(all []client.Rule) error {
 	return terminal.WriteList(s.Out, []string{"USER", "TYPE", "PERMISSIONS", "RESOURCE", "HOST"}, rows, s.Rows(), "ACL")
 }
 
-// ruleValue is a rule as programs are told of it.
+// ruleValue is an ACL in JSON output.
 type ruleValue struct {
 	User       string `json:"user"`
 	Permission string `json:"permission"`
@@ -270,8 +271,8 @@ func ruleValues(all []client.Rule) []ruleValue {
 	return values
 }
 
-// tellRules prints rules that were changed: in words that can be typed again.
-func (s *session) tellRules(changed []client.Rule, before string) error {
+// printChangedRules prints ACLs in the syntax of the command line.
+func (s *session) printChangedRules(changed []client.Rule, before string) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"rules": ruleValues(changed)})
 	}
@@ -287,15 +288,15 @@ func (s *session) tellRules(changed []client.Rule, before string) error {
 	return nil
 }
 
-// aclArguments completes a user, a right, and the names of topics and groups.
-func (s *session) aclArguments(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+// aclArguments completes a user, a permission, and the names of topics and groups.
+func (s *session) aclArguments(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	switch len(arguments) {
 	case 0:
-		return s.userNames(c, arguments, begun)
+		return s.userNames(c, arguments, prefix)
 	case 1:
 		return []string{"read", "write", "read,write", "create", "delete", "alter", "describe", "all"}, cobra.ShellCompDirectiveNoFileComp
 	}
-	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) ([]string, error) {
+	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) ([]string, error) {
 		names := []string{"cluster"}
 		topics, err := broker.ListTopics(ctx)
 		for _, t := range topics {

@@ -31,8 +31,8 @@ transaction stayed open.
 
 If the cluster has users, exporting their credentials requires --secret-file.`
 
-// backupPatience is how long a backup or restore retries a request, for example during a failover.
-const backupPatience = time.Minute
+// backupRequestTimeout is how long a backup or restore retries a request, for example during a failover.
+const backupRequestTimeout = time.Minute
 
 func backupCommand(s *session) *cobra.Command {
 	var o backup.CreateOptions
@@ -70,7 +70,7 @@ func backupCommand(s *session) *cobra.Command {
 						m.Number, metricsFile, err))
 				}
 				return shown
-			}, client.WithRequestTimeout(backupPatience))
+			}, client.WithRequestTimeout(backupRequestTimeout))
 		},
 	}
 	transferFlags(command, &o.Selection, &rate)

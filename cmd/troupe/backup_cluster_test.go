@@ -155,7 +155,7 @@ func TestClusterIsRestoredFromBackups(t *testing.T) {
 // readRestored checks that a consumer starts each partition at an offset, and gets every wanted record
 // from there on.
 func readRestored(t *testing.T, k *kgo.Client, want map[place]string, from int64) {
-	ctx, cancel := context.WithTimeout(t.Context(), testPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	missing := maps.Clone(want)
 	maps.DeleteFunc(missing, func(p place, _ string) bool { return p.offset < from })

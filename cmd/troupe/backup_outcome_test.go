@@ -49,7 +49,7 @@ func TestIncompleteBackupAndItsMetrics(t *testing.T) {
 	t.Parallel()
 	broker, dir := troupetest.Start(t).Addr(), filepath.Join(t.TempDir(), `a"b`)
 	file := filepath.Join(t.TempDir(), "troupe.prom")
-	wantExit(t, exitFine, "directory: "+dir, "backup", dir, "--broker", broker, "--metrics-file", file)
+	wantExit(t, exitOK, "directory: "+dir, "backup", dir, "--broker", broker, "--metrics-file", file)
 	wantExit(t, exitFailed, "does not exist", "backup", dir, "--broker", broker, "--metrics-file", file, "--topic", "typo")
 	d, err := backup.Open(dir)
 	if err != nil {
@@ -83,10 +83,10 @@ func TestIncompleteBackupAndItsMetrics(t *testing.T) {
 	}
 	const omission = "t/0 lacks offsets 0 to 8"
 	wantExit(t, exitIncomplete, omission, "backup", "verify", dir)
-	wantExit(t, exitFine, "incomplete", "backup", "list", dir)
-	wantExit(t, exitFine, `"incomplete": true`, "backup", "list", dir, "--output", "json")
-	wantExit(t, exitFine, omission, "restore", dir, "--broker", broker, "--topic", "t")
-	wantExit(t, exitFine, "topic t as old", "restore", dir, "--broker", broker, "--topic", "t", "--as", "old")
+	wantExit(t, exitOK, "incomplete", "backup", "list", dir)
+	wantExit(t, exitOK, `"incomplete": true`, "backup", "list", dir, "--output", "json")
+	wantExit(t, exitOK, omission, "restore", dir, "--broker", broker, "--topic", "t")
+	wantExit(t, exitOK, "topic t as old", "restore", dir, "--broker", broker, "--topic", "t", "--as", "old")
 	second, _ := d.Manifest(2)
 	if err := writeBackupMetrics(file, dir, second); err != nil {
 		t.Fatal(err)

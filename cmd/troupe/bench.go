@@ -17,7 +17,7 @@ import (
 	"troupe/partitions/batch"
 )
 
-// benchFlags are what the command lines of bench say, beside the load itself.
+// benchFlags holds the load and the other flags of the bench commands.
 type benchFlags struct {
 	load                                        bench.Load
 	payload, batchBytes, fetchBytes, recordSize string
@@ -26,7 +26,7 @@ type benchFlags struct {
 	p99                                         time.Duration
 }
 
-// sweepPartitions are the numbers of partitions that --sweep measures at.
+// sweepPartitions are the partition counts that --sweep measures.
 var sweepPartitions = []int32{1, 4, 16, 64}
 
 func benchCommand(s *session) *cobra.Command {
@@ -59,8 +59,8 @@ buffer fills up, and the reported latency is mostly time spent waiting in that b
 			case flags.sweep && flags.load.Topic != "":
 				return terminal.Usagef("--sweep and --topic cannot be used together: --sweep creates its own topics")
 			}
-			return s.bench(c.Context(), flags, func(ctx context.Context, r *bench.Report, tell func(*bench.Result)) error {
-				return benchProduce(ctx, flags, r, tell)
+			return s.bench(c.Context(), flags, func(ctx context.Context, r *bench.Report, report func(*bench.Result)) error {
+				return benchProduce(ctx, flags, r, report)
 			})
 		},
 	}
@@ -73,13 +73,13 @@ buffer fills up, and the reported latency is mostly time spent waiting in that b
 	return command
 }
 
-// benchProduce does what the flags ask for.
-func benchProduce(ctx context.Context, flags *benchFlags, r *bench.Report, tell func(*bench.Result)) error {
+// benchProduce runs the produce benchmark that the flags select.
+func benchProduce(ctx context.Context, flags *benchFlags, r *bench.Report, report func(*bench.Result)) error {
 	switch {
 	case flags.sweep:
-		return bench.Sweep(ctx, flags.load, sweepPartitions, tell)
+		return bench.Sweep(ctx, flags.load, sweepPartitions, report)
 	case flags.findRate:
-		best, err := bench.FindRate(ctx, flags.load, flags.p99, tell)
+		best, err := bench.FindRate(ctx, flags.load, flags.p99, report)
 		r.Found = &bench.Found{BoundMS: float64(flags.p99) / float64(time.Millisecond)}
 		if best != nil {
 			r.Found.Rate = best.Offered
@@ -88,7 +88,7 @@ func benchProduce(ctx context.Context, flags *benchFlags, r *bench.Report, tell 
 	}
 	one, err := bench.Produce(ctx, flags.load)
 	if err == nil {
-		tell(one)
+		report(one)
 	}
 	return err
 }
@@ -108,8 +108,8 @@ the broker and run again on the same topic.`,
   troupe bench consume --topic t --keep`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.bench(c.Context(), flags, func(ctx context.Context, _ *bench.Report, tell func(*bench.Result)) error {
-				return bench.Consume(ctx, flags.load, tell)
+			return s.bench(c.Context(), flags, func(ctx context.Context, _ *bench.Report, report func(*bench.Result)) error {
+				return bench.Consume(ctx, flags.load, report)
 			})
 		},
 	}
@@ -130,10 +130,10 @@ func benchEndToEndCommand(s *session) *cobra.Command {
   troupe bench end-to-end --rate 1000 --linger 0 --duration 1m --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.bench(c.Context(), flags, func(ctx context.Context, _ *bench.Report, tell func(*bench.Result)) error {
+			return s.bench(c.Context(), flags, func(ctx context.Context, _ *bench.Report, report func(*bench.Result)) error {
 				one, err := bench.EndToEnd(ctx, flags.load)
 				if err == nil {
-					tell(one)
+					report(one)
 				}
 				return err
 			})
@@ -146,7 +146,7 @@ func benchEndToEndCommand(s *session) *cobra.Command {
 
 func newBenchFlags() *benchFlags { return &benchFlags{load: bench.DefaultLoad()} }
 
-// add defines the flags that every kind of load has.
+// add defines the flags that all loads share.
 func (flags *benchFlags) add(command *cobra.Command) {
 	l, f := &flags.load, command.Flags()
 	f.StringVar(&l.Topic, "topic", "", "topic to use, created if it does not exist (default: a generated name)")
@@ -178,8 +178,8 @@ func (flags *benchFlags) addRate(command *cobra.Command, rate float64) {
 		"warm-up time before the measurement starts, during which records are produced at --rate")
 }
 
-// read understands the flags that are text.
-func (flags *benchFlags) read(broker string) error {
+// parse converts the string flags and stores them in the load.
+func (flags *benchFlags) parse(broker string) error {
 	l := &flags.load
 	l.Broker, l.Acks = broker, acksName(l.Acks)
 	for _, size := range []struct {
@@ -210,24 +210,25 @@ func (flags *benchFlags) read(broker string) error {
 	return nil
 }
 
-// parseSize reads the size that a flag says.
-func parseSize(flag, text string, most int64) (int64, error) {
+// parseSize parses a flag's value as a size of at most limit bytes.
+func parseSize(flag, text string, limit int64) (int64, error) {
 	n, err := config.ParseBytes(text)
-	if err != nil || n > uint64(most) {
+	if err != nil || n > uint64(limit) {
 		return 0, terminal.Usagef("invalid value %q for %s: must be a size up to %s, such as 100, 64KiB or 1MiB",
-			text, flag, terminal.BytesText(most))
+			text, flag, terminal.BytesText(limit))
 	}
 	return int64(n), nil
 }
 
-// bench observes the machine, measures, and reports, even of what was measured before an error.
+// bench describes the machine, runs measure, and prints a report. After an error it still reports
+// the results so far.
 func (s *session) bench(ctx context.Context, flags *benchFlags,
 	measure func(context.Context, *bench.Report, func(*bench.Result)) error) error {
 	user, err := s.identify(ctx)
 	if err != nil {
 		return err
 	}
-	if err := flags.read(s.broker); err != nil {
+	if err := flags.parse(s.broker); err != nil {
 		return err
 	}
 	flags.load.Login = user.Options()
@@ -260,12 +261,13 @@ func (s *session) bench(ctx context.Context, flags *benchFlags,
 	return errors.Join(err, r.WriteResults(s.Out))
 }
 
-// tell prints what is known before the measurement has ended.
-func (s *session) tell(format string, values ...any) {
+// statusf prints a line of progress to standard error.
+func (s *session) statusf(format string, values ...any) {
 	fmt.Fprintf(s.Problems, format+"\n", values...)
 }
 
-// probeDirectory is where fsync is measured: on the broker's disk if it is known, but not inside its data.
+// probeDirectory returns where to measure fsync: on the broker's disk if it is known, but outside
+// its data directory.
 func (flags *benchFlags) probeDirectory() string {
 	switch {
 	case flags.fsyncDirectory != "":

@@ -31,7 +31,7 @@ Every test checks that the latest record of each key survives. The 'producer' an
 much free disk space as --bytes. A full run takes many minutes.`
 
 func benchCompactCommand(s *session) *cobra.Command {
-	measured := experiment.Compaction{Small: bench.KeyedLog{RecordBytes: 100, BatchRecords: 1}, Progress: s.tell}
+	measured := experiment.Compaction{Small: bench.KeyedLog{RecordBytes: 100, BatchRecords: 1}, Progress: s.statusf}
 	var size string
 	var keys int64
 	command := &cobra.Command{
@@ -47,7 +47,7 @@ func benchCompactCommand(s *session) *cobra.Command {
 					return terminal.Usagef("unknown test %q: must be one of %s", part, strings.Join(benchCompactParts, ", "))
 				}
 			}
-			bytes, err := parseSize("--bytes", size, mostFill)
+			bytes, err := parseSize("--bytes", size, maxFillBytes)
 			if err != nil {
 				return err
 			}

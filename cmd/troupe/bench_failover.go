@@ -14,7 +14,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// failoverFlags are what the command line of bench failover says.
+// failoverFlags holds the flags of bench failover.
 type failoverFlags struct {
 	kills, stops, nodes int
 }
@@ -49,7 +49,7 @@ then repeats the measurement with graceful shutdowns (SIGTERM).`,
 }
 
 func (s *session) benchFailover(ctx context.Context, flags failoverFlags) error {
-	kills, stops, err := experiment.Failover{Brokers: flags.nodes, Kills: flags.kills, Stops: flags.stops, Tell: s.tell}.Run(ctx)
+	kills, stops, err := experiment.Failover{Brokers: flags.nodes, Kills: flags.kills, Stops: flags.stops, Tell: s.statusf}.Run(ctx)
 	if err != nil {
 		return err
 	}

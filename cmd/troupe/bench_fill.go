@@ -10,14 +10,14 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// fillFlags are the flags of benches that fill a broker of their own before they measure it.
+// fillFlags holds the flags of benchmarks that fill their own broker before measuring it.
 type fillFlags struct {
 	size, in   string
 	partitions int32
 }
 
-// mostFill is the most that --bytes takes.
-const mostFill = 1 << 40
+// maxFillBytes is the limit of --bytes.
+const maxFillBytes = 1 << 40
 
 // add defines the flags.
 func (flags *fillFlags) add(command *cobra.Command, size string, partitions int32) {
@@ -28,9 +28,9 @@ func (flags *fillFlags) add(command *cobra.Command, size string, partitions int3
 		"parent directory for the temporary data (default: the system temporary directory)")
 }
 
-// fill starts a broker and writes to it what the flags ask for. The caller must call Remove.
+// fill starts a broker and produces the amount that the flags specify. The caller must call Remove.
 func (s *session) fill(ctx context.Context, flags fillFlags) (*experiment.Broker, error) {
-	bytes, err := parseSize("--bytes", flags.size, mostFill)
+	bytes, err := parseSize("--bytes", flags.size, maxFillBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (s *session) fill(ctx context.Context, flags fillFlags) (*experiment.Broker
 	if err != nil {
 		return nil, err
 	}
-	s.tell("writing %s to %s in %s", terminal.BytesText(bytes), terminal.Plural(int64(flags.partitions), "partition"), own.Temporary)
+	s.statusf("writing %s to %s in %s", terminal.BytesText(bytes), terminal.Plural(int64(flags.partitions), "partition"), own.Temporary)
 	if err := own.Fill(ctx, bytes); err != nil {
 		return nil, errors.Join(err, own.Remove())
 	}

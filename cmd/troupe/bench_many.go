@@ -20,14 +20,14 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// manyFlags are what the command line of bench many says.
+// manyFlags holds the flags of bench many.
 type manyFlags struct {
 	experiment.Many
 	partitions int
 	recordSize string
 }
 
-// partNames are the words that name the parts.
+// partNames returns the names of the benchmark's parts.
 func partNames() (names []string) {
 	for _, p := range experiment.Parts {
 		names = append(names, p.Name)
@@ -90,13 +90,14 @@ func benchManyCommand(s *session) *cobra.Command {
 }
 
 const (
-	// mostManyClients is below the connections that a broker lets in from one address unless it is set to let in more.
-	mostManyClients = 1_000
-	// filesBeside is how many files a broker and a load have open beside their connections, generously.
-	filesBeside = 100
+	// maxManyClients is below a broker's default connection limit per address.
+	maxManyClients = 1_000
+	// extraFiles is a generous estimate of the files that a broker and a load need besides
+	// connections.
+	extraFiles = 100
 )
 
-// check refuses what cannot be meant, and what this machine cannot do.
+// check rejects invalid flags, and those that exceed this machine's open file limit.
 func (flags *manyFlags) check(parts []string, files int) error {
 	for _, part := range parts {
 		if !slices.Contains(partNames(), part) {
@@ -116,9 +117,9 @@ func (flags *manyFlags) check(parts []string, files int) error {
 		return terminal.Usagef("invalid value %d for --topics: must be from 1 to %d", flags.Topics, catalog.MaxTopics)
 	case flags.Brokers < 1 || flags.Brokers > local.MostBrokers:
 		return terminal.Usagef("invalid value %d for --brokers: must be from 1 to %d", flags.Brokers, local.MostBrokers)
-	case flags.Clients < 1 || flags.Clients > mostManyClients:
-		return terminal.Usagef("invalid value %d for --clients: must be from 1 to %d", flags.Clients, mostManyClients)
-	case flags.Clients+filesBeside > files:
+	case flags.Clients < 1 || flags.Clients > maxManyClients:
+		return terminal.Usagef("invalid value %d for --clients: must be from 1 to %d", flags.Clients, maxManyClients)
+	case flags.Clients+extraFiles > files:
 		return terminal.Usagef("--clients %d would exceed the open file limit of %d; raise the limit with ulimit -n",
 			flags.Clients, files)
 	case flags.Pairs < 1 || flags.Rate <= 0 || flags.Duration <= 0 || flags.Patience <= 0:
@@ -129,15 +130,15 @@ func (flags *manyFlags) check(parts []string, files int) error {
 	return nil
 }
 
-// manyResult is one part's answer as programs are told of it.
+// manyResult is one part's result in JSON output.
 type manyResult struct {
 	Part    string             `json:"part"`
 	Figures experiment.Figures `json:"figures,omitempty"`
-	Problem string             `json:"problem,omitempty"` // why there are none
+	Problem string             `json:"problem,omitempty"` // why there are no figures
 	Machine bench.Machine      `json:"machine"`
 }
 
-// benchMany measures one part after the other. What goes wrong in one ends only that.
+// benchMany runs the parts in sequence. An error ends only the part in which it occurs.
 func (s *session) benchMany(ctx context.Context, flags *manyFlags, parts []string) (err error) {
 	directory := flags.In
 	if directory == "" {
@@ -151,14 +152,14 @@ func (s *session) benchMany(ctx context.Context, flags *manyFlags, parts []strin
 		environment.Write(s.Out)
 		fmt.Fprintf(s.Out, "files     open file limit %s (ulimit -n)\n", humanize.Comma(int64(broker.FileLimit())))
 	}
-	flags.Tell = func(format string, values ...any) { s.tell("  "+format, values...) }
+	flags.Tell = func(format string, values ...any) { s.statusf("  "+format, values...) }
 	var results []manyResult
 	var problems error
 	for _, part := range experiment.Parts {
 		if len(parts) > 0 && !slices.Contains(parts, part.Name) {
 			continue
 		}
-		s.tell("measuring %s", part.Name)
+		s.statusf("measuring %s", part.Name)
 		seen := bench.Watch()
 		figures, err := part.Measure(ctx, &flags.Many)
 		result := manyResult{Part: part.Name, Machine: seen()}

@@ -15,7 +15,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// protocolsFlags are what the command line of bench protocols says.
+// protocolsFlags holds the flags of bench protocols.
 type protocolsFlags struct {
 	in, recordSize string
 	records        []int
@@ -68,7 +68,7 @@ func (s *session) benchProtocols(ctx context.Context, flags protocolsFlags) (err
 	defer func() { err = errors.Join(err, own.Remove()) }()
 	var costs []experiment.ProtocolCost
 	for _, records := range flags.records {
-		s.tell("measuring requests with %s (%d bytes per record)", terminal.Plural(int64(records), "record"), size)
+		s.statusf("measuring requests with %s (%d bytes per record)", terminal.Plural(int64(records), "record"), size)
 		some, err := own.CompareProtocols(ctx, flags.measured, records)
 		if err != nil {
 			return err

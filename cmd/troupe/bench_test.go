@@ -20,11 +20,11 @@ func TestBenchCommands(t *testing.T) {
 		results        int
 		medianInFsyncs bool
 	}{
-		{"produce", "produce --warmup 0s --keys 3 " + quick, exitFine, "", "", 1, true},
-		{"produce at a rate", "produce --rate 1000 --linger 0s --warmup 10ms " + quick, exitFine, "", "", 1, true},
-		{"sweep", "produce --sweep --warmup 0s --records 200", exitFine, "", "", 4, true},
-		{"consume", "consume --passes 2 " + quick, exitFine, "", "", 2, false},
-		{"end to end", "end-to-end --rate 5000 --warmup 0s " + quick, exitFine, "", "", 1, true},
+		{"produce", "produce --warmup 0s --keys 3 " + quick, exitOK, "", "", 1, true},
+		{"produce at a rate", "produce --rate 1000 --linger 0s --warmup 10ms " + quick, exitOK, "", "", 1, true},
+		{"sweep", "produce --sweep --warmup 0s --records 200", exitOK, "", "", 4, true},
+		{"consume", "consume --passes 2 " + quick, exitOK, "", "", 2, false},
+		{"end to end", "end-to-end --rate 5000 --warmup 0s " + quick, exitOK, "", "", 1, true},
 		{"two ways at once", "produce --sweep --find-rate", exitUsage, "", "cannot be used together", 0, false},
 		{"no payload", "produce --payload noise", exitUsage, "", "random or zero", 0, false},
 		{"no size", "produce --record-bytes many", exitUsage, "", "--record-bytes", 0, false},

@@ -22,13 +22,13 @@ func certCommand(s *session) *cobra.Command {
 		certAuthorityCommand(s), certClientCommand(s), certRevokeCommand(s), certRevokedCommand(s), certUnrevokeCommand(s))
 }
 
-// secretFlag adds the flag for the secret that certificates come from.
+// secretFlag adds --secret-file, the secret from which certificates are derived.
 func secretFlag(c *cobra.Command, into *string) {
 	c.Flags().StringVar(into, "secret-file", "",
 		"cluster secret `FILE`; a broker started without --secret-file generates a secret in DATA_DIR/secret")
 }
 
-// readSecrets reads the secrets of the file that the flag names.
+// readSecrets reads the secrets in the file given by --secret-file.
 func readSecrets(name string) ([]remote.Secret, error) {
 	if name == "" {
 		return nil, terminal.Usagef("--secret-file is required: certificates are derived from the cluster secret; a " +
@@ -48,7 +48,7 @@ func readSecrets(name string) ([]remote.Secret, error) {
 	return secrets, nil
 }
 
-// printPEM prints PEM as it is, or as the one value of a JSON object.
+// printPEM prints PEM text as is, or as the only field of a JSON object.
 func (s *session) printPEM(key string, text []byte) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]string{key: string(text)})
@@ -111,7 +111,7 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
   troupe cert client billing --secret-file /etc/troupe/secret --valid 30d > billing.pem`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, arguments []string) error {
-			lasts, err := config.ParseDuration(valid)
+			validity, err := config.ParseDuration(valid)
 			if err != nil {
 				return terminal.Usagef("invalid value %q for --valid: %v", valid, err)
 			}
@@ -127,15 +127,15 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 				return err
 			}
 			now := time.Now()
-			made, err := a.MintClient(arguments[0], now.Add(-access.Backdating), now.Add(lasts))
+			cert, err := a.MintClient(arguments[0], now.Add(-access.Backdating), now.Add(validity))
 			if err != nil {
 				return err
 			}
-			text, err := remote.EncodePEM(made)
+			text, err := remote.EncodePEM(cert)
 			if err != nil {
 				return err
 			}
-			issued := access.RevocationOf(made.Leaf)
+			issued := access.RevocationOf(cert.Leaf)
 			serial, expires := issued.Serial, terminal.TimeText(issued.Expires)
 			if s.Output == "json" {
 				return s.JSON(map[string]string{

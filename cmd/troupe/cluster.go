@@ -21,7 +21,7 @@ func clusterCommand(s *session) *cobra.Command {
 		clusterReadmitCommand(s))
 }
 
-// oneBroker demands the id of a broker, and nothing else.
+// oneBroker requires exactly one argument, a broker ID.
 func oneBroker(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("`%s` takes one broker ID or unique ID prefix, got %d arguments", c.UseLine(), len(arguments))
@@ -29,7 +29,7 @@ func oneBroker(c *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// withNode calls use with a client and the broker whose id begins with some digits.
+// withNode calls use with a client and the broker whose ID starts with digits.
 func (s *session) withNode(ctx context.Context, digits string, use func(*client.Client, id.Node) error) error {
 	return s.with(ctx, func(broker *client.Client) error {
 		cluster, err := broker.DescribeCluster(ctx)
@@ -44,7 +44,7 @@ func (s *session) withNode(ctx context.Context, digits string, use func(*client.
 	})
 }
 
-// findNode finds the broker whose id begins with some digits.
+// findNode returns the only broker whose ID starts with digits.
 func findNode(digits string, nodes []protocol.ClusterNode) (id.Node, error) {
 	var found id.Node
 	for _, n := range nodes {
@@ -64,7 +64,7 @@ func findNode(digits string, nodes []protocol.ClusterNode) (id.Node, error) {
 	return found, nil
 }
 
-// printNode prints what has happened to a broker.
+// printNode prints the result of an operation on a broker.
 func (s *session) printNode(pattern string, node id.Node) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]string{"node": node.String()})

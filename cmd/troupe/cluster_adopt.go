@@ -42,9 +42,9 @@ lost. If the command is interrupted, run it again.`,
 	return command
 }
 
-// adopt has a data directory follow an epoch that began elsewhere.
+// adopt switches a data directory to a catalog epoch that was started on another broker.
 func (s *session) adopt(path string, epoch id.Epoch) (err error) {
-	d, err := openAtRest("cluster adopt", path)
+	d, err := openStoppedDirectory("cluster adopt", path)
 	if err != nil {
 		return err
 	}

@@ -14,12 +14,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// assignFlags are what the command line of cluster assign says.
+// assignFlags holds the flags of cluster assign.
 type assignFlags struct {
-	nodes   []string
-	replace []uint
-	unless  int64
-	wait    bool
+	nodes     []string
+	replace   []uint
+	ifVersion int64
+	wait      bool
 }
 
 func clusterAssignCommand(s *session) *cobra.Command {
@@ -61,20 +61,20 @@ Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status
 	f.StringSliceVar(&flags.nodes, "nodes", nil, "target broker IDs, preferred leader first")
 	f.UintSliceVar(&flags.replace, "replace", nil,
 		"IDs of replicas to delete and rebuild from scratch on the same broker, for example because their log is lost")
-	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
+	f.Int64Var(&flags.ifVersion, "if", int64(protocol.AnyAssignment),
 		"reassign only if the partition's assignment version (see 'troupe cluster partitions') equals this number; "+
 			"-1 skips the check")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the reassignment is complete")
 	return command
 }
 
-// assign moves a partition.
+// assign reassigns a partition.
 func (s *session) assign(ctx context.Context, broker *client.Client, topic string, number int32, flags assignFlags) error {
 	cluster, err := broker.DescribeCluster(ctx)
 	if err != nil {
 		return err
 	}
-	request := &protocol.AssignReplicasRequest{Topic: topic, Partition: number, If: id.Offset(flags.unless)}
+	request := &protocol.AssignReplicasRequest{Topic: topic, Partition: number, If: id.Offset(flags.ifVersion)}
 	for _, digits := range flags.nodes {
 		n, err := findNode(strings.TrimSpace(digits), cluster.Nodes)
 		if err != nil {
@@ -117,7 +117,8 @@ func (s *session) assign(ctx context.Context, broker *client.Client, topic strin
 	return err
 }
 
-// noteReplicas says that a partition will not keep so many replicas, where its topic has another number.
+// noteReplicas warns if a partition will not keep the given number of replicas, because its topic's
+// replication factor differs.
 func (s *session) noteReplicas(ctx context.Context, broker *client.Client, cluster *protocol.DescribeClusterResponse, topic string, number int32, given int) error {
 	described, err := broker.DescribeTopic(ctx, topic)
 	if err != nil {
@@ -135,7 +136,8 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 	return nil
 }
 
-// keptReplicas returns how many replicas a partition will have that is given so many.
+// keptReplicas returns how many replicas a partition ends up with after it is assigned the given
+// number.
 func keptReplicas(topic *protocol.DescribeTopicResponse, cluster *protocol.DescribeClusterResponse, given int) int {
 	if topic.TopicID < catalog.FirstUserTopic {
 		return given
@@ -143,16 +145,17 @@ func keptReplicas(topic *protocol.DescribeTopicResponse, cluster *protocol.Descr
 	if chosen := (&catalog.Topic{Settings: topic.Settings}).Replicas(); chosen != 0 {
 		return chosen
 	}
-	takers := 0
+	active := 0
 	for _, n := range cluster.Nodes {
 		if n.State == catalog.Active.String() {
-			takers++
+			active++
 		}
 	}
-	return max(given, catalog.ReplicasUnset(takers))
+	return max(given, catalog.ReplicasUnset(active))
 }
 
-// awaitAssigned waits until a partition has followed its assignment. Another assignment meanwhile ends the wait.
+// awaitAssigned waits until a reassignment is complete. It fails if the partition is reassigned
+// again meanwhile.
 func (s *session) awaitAssigned(ctx context.Context, broker *client.Client, topic string, number int32, version id.Offset) error {
 	return poll(ctx, func() (bool, error) {
 		described, err := broker.DescribeTopic(ctx, topic)

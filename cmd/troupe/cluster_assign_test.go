@@ -19,7 +19,7 @@ import (
 // TestClusterPartitionsAndAssign looks at a broker's partitions, assigns one to where it is, and meets every refusal.
 func TestClusterPartitionsAndAssign(t *testing.T) {
 	gateway := startBroker(t).Gateway
-	at := "--broker=127.0.0.1:1," + gateway // nobody listens at the first
+	at := "--broker=127.0.0.1:1," + gateway // nothing listens at the first
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
 	var status struct{ Nodes []health.Node }
 	decode(t, must(t, "", "cluster", "status", "--output", "json", at), &status)
@@ -42,11 +42,11 @@ func TestClusterPartitionsAndAssign(t *testing.T) {
 		code          int
 		out, problems string
 	}{
-		{"partitions", "cluster partitions pets", exitFine, node.Node[:4], ""},
-		{"nothing moves", "cluster partitions --unsettled", exitFine, "", "No unsettled partitions (3 partitions"},
+		{"partitions", "cluster partitions pets", exitOK, node.Node[:4], ""},
+		{"nothing moves", "cluster partitions --unsettled", exitOK, "", "No unsettled partitions (3 partitions"},
 		{"no such topic", "cluster partitions dogs", exitFailed, "", "dogs"},
-		{"to where it is", "cluster assign pets/1 --nodes " + node.Node[:4] + " --wait", exitFine, "pets/1 to 1 broker is complete", ""},
-		{"without waiting", "cluster assign pets/1 --nodes " + node.Node, exitFine, "to check progress", ""},
+		{"to where it is", "cluster assign pets/1 --nodes " + node.Node[:4] + " --wait", exitOK, "pets/1 to 1 broker is complete", ""},
+		{"without waiting", "cluster assign pets/1 --nodes " + node.Node, exitOK, "to check progress", ""},
 		{"without brokers", "cluster assign pets/1", exitUsage, "", "--nodes"},
 		{"no partition", "cluster assign pets --nodes " + node.Node, exitUsage, "", "TOPIC/N"},
 		{"a broker nobody knows", "cluster assign pets/1 --nodes xyz", exitUsage, "", "cluster status"},
@@ -123,7 +123,7 @@ func TestReplicasAreShown(t *testing.T) {
 	}}
 	var out bytes.Buffer
 	s := &session{Session: terminal.Session{Output: "table", Out: &out, Problems: &out}}
-	if err := s.clusterPartitions(&out, &out, []*protocol.DescribeTopicResponse{topic}, 0, down{c: true, d: true}, true); err != nil {
+	if err := s.clusterPartitions(&out, &out, []*protocol.DescribeTopicResponse{topic}, 0, downBrokers{c: true, d: true}, true); err != nil {
 		t.Fatal(err)
 	}
 	want := `TOPIC  PARTITION  LEADER            REPLICAS                                                    VERSION   STATE
@@ -170,7 +170,7 @@ func TestPartitionsAreWatched(t *testing.T) {
 			}
 		}
 	}
-	if code := <-ended; code != exitFine || shown < 2 {
+	if code := <-ended; code != exitOK || shown < 2 {
 		t.Errorf("exit %d after %d tables", code, shown)
 	}
 	if got := troupe(t, "", "cluster", "partitions", "--watch", "--interval", "0s", at); got.code != exitUsage {

@@ -37,7 +37,7 @@ cancel with
 				if err := s.awaitEmpty(c.Context(), broker, node); err != nil {
 					return err
 				}
-				cluster, err := broker.DescribeCluster(c.Context()) // before it is gone from there
+				cluster, err := broker.DescribeCluster(c.Context()) // while it still lists the broker
 				if err != nil {
 					return err
 				}
@@ -53,8 +53,9 @@ cancel with
 	return command
 }
 
-// afterDecommission says what is left to do with a broker that was let go. Where another one is at its address, over a new directory in the
-// place of the lost one, it must not be taken for the one that has left. Gossip may not have noticed yet which of them is down.
+// afterDecommission returns the remaining steps for a decommissioned broker. A replacement with a
+// new directory may be running at the same address, and must not be mistaken for it. Gossip may not
+// know yet which of the two is down.
 func afterDecommission(cluster *protocol.DescribeClusterResponse, node id.Node) string {
 	var left, other protocol.ClusterNode
 	for _, n := range cluster.Nodes {

@@ -57,9 +57,9 @@ The drain is rejected if too few brokers would remain for a topic's replication 
 	return command
 }
 
-// awaitEmpty waits until a broker has no replicas any more, and tells how many are left whenever that changes.
+// awaitEmpty waits until a broker has no replicas, and prints the number left whenever it changes.
 func (s *session) awaitEmpty(ctx context.Context, broker *client.Client, node id.Node) error {
-	still, last := stallWatch{now: time.Now}, int64(-1)
+	watch, last := stallWatch{now: time.Now}, int64(-1)
 	return poll(ctx, func() (bool, error) {
 		cluster, err := broker.DescribeCluster(ctx)
 		if err != nil {
@@ -85,22 +85,23 @@ func (s *session) awaitEmpty(ctx context.Context, broker *client.Client, node id
 			fmt.Fprintf(s.Problems, "%s left on broker %v\n", terminal.Plural(left, "replica"), node)
 			last = left
 		}
-		if still.stalled(left) {
+		if watch.stalled(left) {
 			fmt.Fprintf(s.Problems, "%s remaining on broker %v: %s\n",
-				terminal.Plural(left, "replica"), node, whyNotEmpty(cluster, node))
+				terminal.Plural(left, "replica"), node, drainStallReason(cluster, node))
 		}
 		return false, nil
 	})
 }
 
-// stallWatch tells when a number has stood still for long, and then now and again.
+// stallWatch detects that a value has not changed for stallTime, and reports that again every
+// stallTime.
 type stallWatch struct {
 	now   func() time.Time
 	value int64
 	since time.Time
 }
 
-// stallTime is long, for replicas that move while everything serves on.
+// stallTime is how long a drain may make no progress before the command explains why.
 const stallTime = 15 * time.Second
 
 func (s *stallWatch) stalled(value int64) bool {
@@ -116,23 +117,23 @@ func (s *stallWatch) stalled(value int64) bool {
 	return true
 }
 
-// whyNotEmpty says what keeps a broker's replicas from moving away, as far as the brokers tell.
-func whyNotEmpty(cluster *protocol.DescribeClusterResponse, node id.Node) string {
-	var away []string
+// drainStallReason returns the likely reason why a broker's replicas are not moving.
+func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) string {
+	var downNodes []string
 	for _, n := range cluster.Nodes {
 		if n.Node == node && !n.Alive && cluster.Leaderless > 0 {
 			return "the broker is down, and partitions without a leader cannot be moved; list them with " +
 				"`troupe cluster partitions --unsettled`, and see `troupe partition recover --help`"
 		}
 		if n.Node != node && !n.Alive && n.State == catalog.Active.String() {
-			away = append(away, n.Node.String())
+			downNodes = append(downNodes, n.Node.String())
 		}
 	}
-	if len(away) == 0 {
+	if len(downNodes) == 0 {
 		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled` and " +
 			"problems with `troupe cluster status`"
 	}
 	return fmt.Sprintf("the replicas need to move to broker %s, which is down; restart it, remove it with `troupe "+
 		"cluster decommission`, or add a broker",
-		strings.Join(away, ", broker "))
+		strings.Join(downNodes, ", broker "))
 }

@@ -40,7 +40,7 @@ func TestTransfer(t *testing.T) {
 func TestStillness(t *testing.T) {
 	now := time.Unix(0, 0)
 	s := stallWatch{now: func() time.Time { return now }}
-	var told []int
+	var reported []int
 	for second := range 60 {
 		now = time.Unix(int64(second), 0)
 		left := int64(2)
@@ -48,10 +48,10 @@ func TestStillness(t *testing.T) {
 			left = 1
 		}
 		if s.stalled(left) {
-			told = append(told, second)
+			reported = append(reported, second)
 		}
 	}
-	if diff := cmp.Diff([]int{15, 30, 55}, told); diff != "" {
+	if diff := cmp.Diff([]int{15, 30, 55}, reported); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -104,7 +104,7 @@ func TestNodeOperations(t *testing.T) {
 	if err := last.Drain(); err != nil {
 		t.Errorf("SIGTERM: %v", err)
 	}
-	if got := troupe(t, "", "cluster", "decommission", last.Node, at); got.code == exitFine {
+	if got := troupe(t, "", "cluster", "decommission", last.Node, at); got.code == exitOK {
 		t.Error("who is gone is let go again")
 	}
 	last.again(t)

@@ -46,7 +46,7 @@ their progress.`,
   troupe cluster partitions --output json`,
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, names []string) error {
-			ask := func(ctx context.Context, out, aside io.Writer) error {
+			show := func(ctx context.Context, out, notes io.Writer) error {
 				return s.with(ctx, func(broker *client.Client) error {
 					topics, left, err := s.describeShown(ctx, broker, names, unsettled)
 					if err != nil {
@@ -56,19 +56,19 @@ their progress.`,
 					if err != nil {
 						return err
 					}
-					return s.clusterPartitions(out, aside, topics, left, downIn(cluster), unsettled)
+					return s.clusterPartitions(out, notes, topics, left, downIn(cluster), unsettled)
 				})
 			}
 			if !watch {
-				return ask(c.Context(), s.Out, s.Problems)
+				return show(c.Context(), s.Out, s.Problems)
 			}
 			if interval <= 0 {
 				return terminal.Usagef("invalid value %v for --interval: must be positive", interval)
 			}
-			err := s.repeat(c.Context(), interval, false, func(ctx context.Context, out io.Writer) error { return ask(ctx, out, out) },
+			err := s.repeat(c.Context(), interval, false, func(ctx context.Context, out io.Writer) error { return show(ctx, out, out) },
 				func(error) bool { return false })
 			if c.Context().Err() != nil {
-				return nil // whoever watches ends it this way
+				return nil // an interrupt is the normal end of --watch
 			}
 			return err
 		},
@@ -81,8 +81,9 @@ their progress.`,
 	return command
 }
 
-// describeShown describes the topics whose partitions are shown, and tells how many partitions the others have: a terminal is shown so few rows
-// that most of thousands of topics need not be asked about.
+// describeShown describes only the topics whose partitions will be shown, and returns the number of
+// partitions in the others. A terminal shows few rows, so most of thousands of topics need no
+// request.
 func (s *session) describeShown(ctx context.Context, broker *client.Client, names []string, unsettled bool) (topics []*protocol.DescribeTopicResponse, left int, err error) {
 	if len(names) > 0 || unsettled || s.Output == "json" || s.Rows() == math.MaxInt {
 		topics, err = describeAll(ctx, broker, names)
@@ -97,7 +98,8 @@ func (s *session) describeShown(ctx context.Context, broker *client.Client, name
 	return topics, left, err
 }
 
-// shownTopics names the catalog and the first topics, until their partitions fill so many rows, and counts the partitions of the others.
+// shownTopics returns the catalog and the first topics, until their partitions fill rows, and
+// counts the partitions of the others.
 func shownTopics(rows int, listed []protocol.MetadataTopic) (names []string, left int) {
 	names = []string{string(catalog.Name)}
 	rows--
@@ -112,10 +114,10 @@ func shownTopics(rows int, listed []protocol.MetadataTopic) (names []string, lef
 	return names, left
 }
 
-// describedAtOnce is how many topics are asked about at a time.
-const describedAtOnce = 16
+// describeConcurrency is the number of concurrent DescribeTopic requests.
+const describeConcurrency = 16
 
-// describeAll describes some topics; none named: all, the broker's own first.
+// describeAll describes the named topics or, if there are none, all topics with the catalog first.
 func describeAll(ctx context.Context, broker *client.Client, names []string) ([]*protocol.DescribeTopicResponse, error) {
 	if len(names) > 0 {
 		return describeEach(ctx, broker, names, func(error) bool { return false })
@@ -128,36 +130,37 @@ func describeAll(ctx context.Context, broker *client.Client, names []string) ([]
 	return describeListed(ctx, broker, names)
 }
 
-// describeListed describes topics that were listed, without those that were deleted since.
+// describeListed describes topics from a listing, and skips those that have since been deleted.
 func describeListed(ctx context.Context, broker *client.Client, names []string) ([]*protocol.DescribeTopicResponse, error) {
 	return describeEach(ctx, broker, names, func(err error) bool { return errors.Is(err, protocol.CodeUnknownTopic) })
 }
 
-// describeEach describes topics, leaving out those whose error may be passed over.
-func describeEach(ctx context.Context, broker *client.Client, names []string, passes func(error) bool) ([]*protocol.DescribeTopicResponse, error) {
+// describeEach describes topics, and skips those for whose error ignore returns true.
+func describeEach(ctx context.Context, broker *client.Client, names []string, ignore func(error) bool) ([]*protocol.DescribeTopicResponse, error) {
 	topics, errs := make([]*protocol.DescribeTopicResponse, len(names)), make([]error, len(names))
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next atomic.Int64
-	var asking sync.WaitGroup
-	for range min(len(names), describedAtOnce) {
-		asking.Go(func() {
+	var workers sync.WaitGroup
+	for range min(len(names), describeConcurrency) {
+		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(names) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				if topics[i], errs[i] = broker.DescribeTopic(ctx, names[i]); errs[i] != nil && !passes(errs[i]) {
+				if topics[i], errs[i] = broker.DescribeTopic(ctx, names[i]); errs[i] != nil && !ignore(errs[i]) {
 					cancel(errs[i])
 				}
 			}
 		})
 	}
-	asking.Wait()
+	workers.Wait()
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(topics, func(t *protocol.DescribeTopicResponse) bool { return t == nil }), nil
 }
 
-// clusterPartitions prints the partitions of topics to out, and to aside that there is nothing to print. So many more were left out.
-func (s *session) clusterPartitions(out, aside io.Writer, topics []*protocol.DescribeTopicResponse, left int, d down, unsettled bool) error {
+// clusterPartitions prints the topics' partitions to out, or a note to notes if there are none.
+// left is the number of partitions that were not described.
+func (s *session) clusterPartitions(out, notes io.Writer, topics []*protocol.DescribeTopicResponse, left int, d downBrokers, unsettled bool) error {
 	type listed struct {
 		Topic string `json:"topic"`
 		jsonPartition
@@ -173,7 +176,7 @@ func (s *session) clusterPartitions(out, aside io.Writer, topics []*protocol.Des
 		total += len(t.Partitions)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if unsettled && atRest(p) {
+			if unsettled && isSettled(p) {
 				continue
 			}
 			all = append(all, listed{t.Topic, jsonPartitionOf(p)})
@@ -185,7 +188,7 @@ func (s *session) clusterPartitions(out, aside io.Writer, topics []*protocol.Des
 	case s.Output == "json":
 		return terminal.WriteJSON(out, all)
 	case len(rows) == 0:
-		_, err := fmt.Fprintf(aside, "No unsettled partitions (%s checked).\n",
+		_, err := fmt.Fprintf(notes, "No unsettled partitions (%s checked).\n",
 			terminal.Plural(int64(total), "partition"))
 		return err
 	}

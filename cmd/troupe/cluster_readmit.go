@@ -49,7 +49,7 @@ change any log.`,
 }
 
 func (s *session) readmit(path string) (err error) {
-	d, err := openAtRest("cluster readmit", path)
+	d, err := openStoppedDirectory("cluster readmit", path)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func TestReadmitSameSnapshotTwice(t *testing.T) {
 			t.Fatal(err)
 		}
 		must(t, "", "cluster", "readmit", copied, "--accept-loss")
-		d, err := openAtRest("test", copied)
+		d, err := openStoppedDirectory("test", copied)
 		if err != nil {
 			t.Fatal(err)
 		}

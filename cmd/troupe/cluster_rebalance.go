@@ -19,7 +19,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// rebalanceFlags are what the command line of cluster rebalance says.
+// rebalanceFlags holds the flags of cluster rebalance.
 type rebalanceFlags struct {
 	dryRun, wait bool
 	moves        int
@@ -60,7 +60,7 @@ progress), "next" (planned) or "held" (deferred). The output also names the brok
 					}
 					return s.showPlan(plan, cluster)
 				}
-				r := &rebalancing{session: s, broker: broker, flags: flags, ordered: map[partitionName]order{}}
+				r := &rebalancing{session: s, broker: broker, flags: flags, started: map[partitionName]startedMove{}}
 				return r.run(c.Context())
 			})
 		},
@@ -83,7 +83,7 @@ type plannedMove struct {
 	Why       string   `json:"why"`
 }
 
-// showPlan prints what is to move.
+// showPlan prints the planned reassignments.
 func (s *session) showPlan(plan *protocol.PlanMovesResponse, cluster *protocol.DescribeClusterResponse) error {
 	all := []plannedMove{}
 	var nodes []id.Node
@@ -103,7 +103,7 @@ func (s *session) showPlan(plan *protocol.PlanMovesResponse, cluster *protocol.D
 		fmt.Fprintf(s.Problems, "down, but may come back: broker %s\n", strings.Join(nodeTexts(plan.Away), ", broker "))
 	}
 	if len(all) == 0 {
-		return s.nothingMoves(cluster)
+		return s.printEmptyPlan(cluster)
 	}
 	short := map[string]string{}
 	for n, word := range health.ShortNodes(nodes) {
@@ -116,14 +116,15 @@ func (s *session) showPlan(plan *protocol.PlanMovesResponse, cluster *protocol.D
 	return s.Table([]string{"TOPIC", "PARTITION", "STATE", "FROM", "TO", "REASON"}, rows)
 }
 
-// nothingMoves says that the plan is empty, and of a broker that is drained and has something left why that may be.
-func (s *session) nothingMoves(cluster *protocol.DescribeClusterResponse) error {
+// printEmptyPlan reports that nothing is planned or, for a draining broker that still has replicas,
+// the likely reason.
+func (s *session) printEmptyPlan(cluster *protocol.DescribeClusterResponse) error {
 	kept := false
 	for _, n := range cluster.Nodes {
 		if n.State == catalog.Draining.String() && n.Replicas > 0 {
 			kept = true
 			fmt.Fprintf(s.Problems, "No reassignment is in progress, but draining broker %v still has %s: %s\n",
-				n.Node, terminal.Plural(n.Replicas, "replica"), whyNotEmpty(cluster, n.Node))
+				n.Node, terminal.Plural(n.Replicas, "replica"), drainStallReason(cluster, n.Node))
 		}
 	}
 	if kept {
@@ -149,85 +150,86 @@ func shortened(nodes []string, short map[string]string) string {
 	return cmp.Or(strings.Join(words, " "), "-")
 }
 
-// rebalancing orders what is held back, and watches everything that moves.
+// rebalancing starts the deferred reassignments, and waits for all reassignments to finish.
 type rebalancing struct {
 	*session
 	broker  *client.Client
 	flags   rebalanceFlags
-	ordered map[partitionName]order // what it has ordered, and has not arrived as far as is known
+	started map[partitionName]startedMove // moves that it started and has not seen finish
 	moved   int
 }
 
-// order is one move that was ordered.
-type order struct {
+// startedMove is a reassignment that the command started.
+type startedMove struct {
 	from     []id.Node
 	assigned id.Offset
 }
 
-// run goes on until nothing moves and nothing is to move.
+// run continues until no reassignment is running or planned.
 func (r *rebalancing) run(ctx context.Context) error {
-	told := ""
+	lastLine := ""
 	err := poll(ctx, func() (bool, error) {
 		plan, err := r.broker.PlanMoves(ctx)
 		if err == nil {
-			r.arrived(plan)
-			err = r.push(ctx, plan)
+			r.forgetFinished(plan)
+			err = r.startDeferred(ctx, plan)
 		}
 		if err != nil {
 			return false, err
 		}
 		left := len(plan.Next) + len(plan.Held)
-		if len(plan.Moving)+left == 0 && len(r.ordered) == 0 || !r.flags.wait {
+		if len(plan.Moving)+left == 0 && len(r.started) == 0 || !r.flags.wait {
 			return true, nil
 		}
 		if line := fmt.Sprintf("reassigning %s, %d more pending",
-			terminal.Plural(int64(max(len(plan.Moving), len(r.ordered))), "partition"), left); line != told {
+			terminal.Plural(int64(max(len(plan.Moving), len(r.started))), "partition"), left); line != lastLine {
 			fmt.Fprintln(r.Problems, line)
-			told = line
+			lastLine = line
 		}
 		return false, nil
 	})
 	if err != nil {
-		return r.takeBack(ctx, err)
+		return r.cancelMoves(ctx, err)
 	}
 	return r.summary()
 }
 
-// arrived forgets the moves that are not under way any more.
-func (r *rebalancing) arrived(plan *protocol.PlanMovesResponse) {
-	maps.DeleteFunc(r.ordered, func(name partitionName, o order) bool {
+// forgetFinished removes the moves that are no longer running.
+func (r *rebalancing) forgetFinished(plan *protocol.PlanMovesResponse) {
+	maps.DeleteFunc(r.started, func(name partitionName, o startedMove) bool {
 		return !slices.ContainsFunc(plan.Moving, func(m protocol.PlannedMove) bool {
 			return m.Topic == name.topic && m.Partition == name.number && m.Assigned <= o.assigned
 		})
 	})
 }
 
-// push orders what is held back, as many as may be on the move.
-func (r *rebalancing) push(ctx context.Context, plan *protocol.PlanMovesResponse) error {
+// startDeferred starts deferred moves, up to the concurrency limit.
+func (r *rebalancing) startDeferred(ctx context.Context, plan *protocol.PlanMovesResponse) error {
 	for _, m := range plan.Held[:min(len(plan.Held), max(r.flags.moves-len(plan.Moving), 0))] {
 		request := &protocol.AssignReplicasRequest{Topic: m.Topic, TopicID: m.TopicID, Partition: m.Partition, Nodes: m.To, If: m.Assigned}
 		assigned, err := r.broker.AssignReplicas(ctx, request)
 		if err != nil {
 			return err
 		}
-		r.ordered[partitionName{m.Topic, m.Partition}] = order{m.From, assigned.Assigned}
+		r.started[partitionName{m.Topic, m.Partition}] = startedMove{m.From, assigned.Assigned}
 		r.moved++
 	}
 	return nil
 }
 
-// backTime bounds how long an interrupted command takes to take its moves back.
-const backTime = 5 * time.Second
+// cancelTimeout limits how long an interrupted command spends canceling its moves.
+const cancelTimeout = 5 * time.Second
 
-// takeBack assigns partitions back to where they were, when the command does not come to its end.
-func (r *rebalancing) takeBack(ctx context.Context, why error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backTime)
+// cancelMoves assigns partitions back to their previous brokers when the command fails or is
+// interrupted.
+func (r *rebalancing) cancelMoves(ctx context.Context, why error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
-	names := slices.SortedFunc(maps.Keys(r.ordered), func(a, b partitionName) int {
+	names := slices.SortedFunc(maps.Keys(r.started), func(a, b partitionName) int {
 		return strings.Compare(fmt.Sprint(a), fmt.Sprint(b))
 	})
 	for _, name := range names {
-		o := r.ordered[name]
+		o := r.started[name]
 		request := &protocol.AssignReplicasRequest{Topic: name.topic, Partition: name.number, Nodes: o.from, If: o.assigned}
 		if _, err := r.broker.AssignReplicas(ctx, request); err != nil {
 			fmt.Fprintf(r.Problems, "cannot cancel the reassignment of %s/%d: %v\n", name.topic, name.number, err)
@@ -240,9 +242,9 @@ func (r *rebalancing) takeBack(ctx context.Context, why error) error {
 
 func (r *rebalancing) summary() error {
 	if r.Output == "json" {
-		return r.JSON(map[string]any{"ordered": r.moved, "settled": len(r.ordered) == 0})
+		return r.JSON(map[string]any{"ordered": r.moved, "settled": len(r.started) == 0})
 	}
-	if len(r.ordered) > 0 {
+	if len(r.started) > 0 {
 		_, err := fmt.Fprintf(r.Out, "started %s; run `troupe cluster rebalance --dry-run` to check progress\n",
 			terminal.Plural(int64(r.moved), "reassignment"))
 		return err

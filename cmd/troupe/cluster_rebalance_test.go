@@ -21,7 +21,7 @@ func TestRebalanceAlone(t *testing.T) {
 	for _, arguments := range [][]string{{"--dry-run"}, nil, {"--wait=false", "--output", "json"}} {
 		got := troupe(t, "", append([]string{"cluster", "rebalance", "--broker", broker.Gateway}, arguments...)...)
 		idle := strings.Contains(strings.ToLower(got.out+got.problems), "no reassignments")
-		if got.code != exitFine || !idle && !strings.Contains(got.out, `"ordered": 0`) {
+		if got.code != exitOK || !idle && !strings.Contains(got.out, `"ordered": 0`) {
 			t.Errorf("%v: exit %d\n%s%s", arguments, got.code, got.out, got.problems)
 		}
 	}
@@ -97,12 +97,12 @@ func TestMovesAreTakenBack(t *testing.T) {
 		t.Errorf("what moves is not shown:\n%s", moving)
 	}
 	var problems bytes.Buffer
-	r := &rebalancing{session: &session{Session: terminal.Session{Problems: &problems}}, broker: c, ordered: map[partitionName]order{
+	r := &rebalancing{session: &session{Session: terminal.Session{Problems: &problems}}, broker: c, started: map[partitionName]startedMove{
 		{"pets", 0}: {[]id.Node{from}, assigned.Assigned}, {"dogs", 0}: {[]id.Node{from}, assigned.Assigned},
 	}}
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.takeBack(interrupted, interrupted.Err()); !errors.Is(err, context.Canceled) {
+	if err := r.cancelMoves(interrupted, interrupted.Err()); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 	for _, w := range []string{"cancelled the reassignment of pets/0", "cannot cancel the reassignment of dogs/0: "} {

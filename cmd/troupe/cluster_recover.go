@@ -65,9 +65,10 @@ complete.`,
 	return command
 }
 
-// recoverCatalog has the catalog go on with what a directory holds of it, or tells what that is.
+// recoverCatalog recovers the catalog from a directory's replica. Unless accepted is set, it only
+// describes the replica.
 func (s *session) recoverCatalog(path string, accepted bool) (err error) {
-	d, err := openAtRest("cluster recover", path)
+	d, err := openStoppedDirectory("cluster recover", path)
 	if err != nil {
 		return err
 	}
@@ -78,10 +79,10 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 	}
 	unfinished := c.identity.Recovering
 	switch {
-	case unfinished && c.begun():
+	case unfinished && c.started():
 		return errors.Join(d.EndRecovery(), s.printRecovery(path, c, nil))
-	case unfinished: // what was accepted once
-	case c.whole():
+	case unfinished: // the loss was accepted in an earlier run
+	case c.isSoleVoter():
 		return s.printRecovery(path, c, nil)
 	default:
 		if err := c.check(); err != nil {
@@ -102,7 +103,7 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 	return s.printRecovery(path, c, record)
 }
 
-// printOfflineCatalog shows what a directory has of the catalog.
+// printOfflineCatalog describes a directory's catalog replica.
 func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 	topics, count := c.state.Count()
 	if s.Output == "json" {
@@ -126,7 +127,8 @@ func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 	return err
 }
 
-// printRecovery tells that the catalog's only voter is here. No record: it was before.
+// printRecovery reports that this broker is the catalog's only voter. A nil record means that it
+// already was.
 func (s *session) printRecovery(path string, c *offlineCatalog, record *catalog.Recovery) error {
 	epoch := c.identity.Epoch
 	if s.Output == "json" {

@@ -169,7 +169,7 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	survivor.Kill()
 	await(t, others[0].Gateway, "a topic that the survivor never hears of", func(*client.Client) (bool, error) {
 		got := troupe(t, "", "topic", "create", "late", "--partitions", "6", "--replicas", "1", "--if-not-exists", "--broker", others[0].Gateway)
-		return got.code == exitFine, errors.New(got.problems)
+		return got.code == exitOK, errors.New(got.problems)
 	})
 	for _, m := range others {
 		m.Kill()
@@ -223,7 +223,7 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	for _, node := range lost {
 		await(t, survivor.Gateway, "let go of "+node, func(*client.Client) (bool, error) {
 			got := troupe(t, "", "cluster", "decommission", node, "--broker", survivor.Gateway)
-			return got.code == exitFine, errors.New(got.problems)
+			return got.code == exitOK, errors.New(got.problems)
 		})
 	}
 	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", whole)

@@ -32,11 +32,11 @@ func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeCluster
 	return err
 }
 
-// statusFlags are what the command line of cluster status says.
+// statusFlags holds the flags of cluster status.
 type statusFlags struct {
 	watch, untilHealthy bool
 	interval, timeout   time.Duration
-	brokers             int // wanted
+	brokers             int // how many must be up
 }
 
 func clusterStatusCommand(s *session) *cobra.Command {
@@ -71,7 +71,7 @@ the command waits for all N brokers to join.`,
 			if flags.watch || flags.untilHealthy {
 				return s.watchCluster(c.Context(), flags)
 			}
-			return s.askCluster(c.Context(), s.Out, flags.brokers)
+			return s.showCluster(c.Context(), s.Out, flags.brokers)
 		},
 	}
 	s.AllFlag(command)
@@ -86,13 +86,13 @@ the command waits for all N brokers to join.`,
 	return command
 }
 
-// unhealthyError lists what is wrong with a cluster that answers.
+// unhealthyError lists the problems of a reachable cluster.
 type unhealthyError struct {
-	cause    string // brokers are down; "" if none is
+	cause    string // how many brokers are down; "" if none is
 	problems []string
 }
 
-// Error counts the problems: the status itself shows them.
+// Error returns only the number of problems, since the status output lists them.
 func (e *unhealthyError) Error() string {
 	text := "the cluster is not healthy: " + terminal.Plural(int64(len(e.problems)), "problem")
 	if e.cause != "" {
@@ -101,8 +101,9 @@ func (e *unhealthyError) Error() string {
 	return text
 }
 
-// askCluster prints the cluster once. It returns an *unhealthyError if the cluster has problems, or fewer brokers than wanted.
-func (s *session) askCluster(ctx context.Context, out io.Writer, wanted int) error {
+// showCluster prints the cluster once. It returns an *unhealthyError if the cluster has problems,
+// or fewer brokers than wanted.
+func (s *session) showCluster(ctx context.Context, out io.Writer, wanted int) error {
 	return s.with(ctx, func(broker *client.Client) error {
 		cluster, err := broker.DescribeCluster(ctx)
 		if err != nil {
@@ -121,20 +122,20 @@ func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 		defer cancel()
 		deadline = limited
 	}
-	ask := s.askCluster
+	ask := s.showCluster
 	if flags.untilHealthy {
 		ask = (&restartGate{session: s, began: time.Now()}).ask
 	}
 	show := func(ctx context.Context, out io.Writer) error { return ask(ctx, out, flags.brokers) }
-	news := flags.untilHealthy && s.Output == "table" && !terminal.IsTerminal(s.Out)
-	err := s.repeat(deadline, flags.interval, news, show, func(err error) bool { return err == nil && flags.untilHealthy })
+	changesOnly := flags.untilHealthy && s.Output == "table" && !terminal.IsTerminal(s.Out)
+	err := s.repeat(deadline, flags.interval, changesOnly, show, func(err error) bool { return err == nil && flags.untilHealthy })
 	switch {
 	case deadline.Err() == nil || err == nil:
 		return err
 	case ctx.Err() != nil && flags.untilHealthy:
 		return ctx.Err()
 	case ctx.Err() != nil:
-		return nil // whoever watches ends it this way
+		return nil // an interrupt is the normal end of --watch
 	}
 	return &timeoutError{flags.timeout, s.broker}
 }
@@ -145,7 +146,7 @@ type timeoutError struct {
 	broker string
 }
 
-// Error tells how long it was waited for.
+// Error includes how long the command waited.
 func (e *timeoutError) Error() string {
 	return fmt.Sprintf("the cluster at %s is not healthy after %v; run `troupe cluster status` for details",
 		e.broker, e.after)

@@ -49,13 +49,13 @@ func TestUnhealthy(t *testing.T) {
 	if err := s.clusterStatus(&out, cluster, 0); err == nil {
 		t.Error("a program is told that all is well")
 	}
-	var told health.Cluster
-	decode(t, out.String(), &told)
-	if told.Healthy || len(told.Nodes) != 5 || len(told.Problems) != 4 || told.Nodes[1].AgeSeconds != nil || *told.Nodes[0].AgeSeconds != 1.234 {
-		t.Errorf("%+v", told)
+	var reported health.Cluster
+	decode(t, out.String(), &reported)
+	if reported.Healthy || len(reported.Nodes) != 5 || len(reported.Problems) != 4 || reported.Nodes[1].AgeSeconds != nil || *reported.Nodes[0].AgeSeconds != 1.234 {
+		t.Errorf("%+v", reported)
 	}
-	if strings.Contains(strings.Join(told.Problems, "\n"), "cannot reach any other broker") {
-		t.Errorf("broker 1 was heard of, and it is said: %q", told.Problems)
+	if strings.Contains(strings.Join(reported.Problems, "\n"), "cannot reach any other broker") {
+		t.Errorf("broker 1 was heard of, and it is said: %q", reported.Problems)
 	}
 	cluster.Nodes[0].AgeMillis = -1
 	if got := health.Assess(cluster).Problems; !strings.HasPrefix(got[1], "broker 0000000000000003 cannot reach any other broker") {
@@ -103,7 +103,7 @@ func TestExitWhenHealthy(t *testing.T) {
 		waited <- troupe(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "1ms", "--broker", address)
 	}()
 	brokerAt(t, t.TempDir(), address)
-	if got := <-waited; got.code != exitFine || !strings.Contains(got.out, ": healthy, 1 broker") {
+	if got := <-waited; got.code != exitOK || !strings.Contains(got.out, ": healthy, 1 broker") {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 }

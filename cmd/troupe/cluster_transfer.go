@@ -48,7 +48,7 @@ partitions.`,
 	return command
 }
 
-// transfer puts a broker first in a partition's assignment: that is what a preferred leader is.
+// transfer makes a broker the preferred leader by putting it first in the partition's assignment.
 func (s *session) transfer(ctx context.Context, broker *client.Client, topic string, number int32, to id.Node, wait bool) error {
 	p, err := describePartition(ctx, broker, topic, number)
 	if err != nil {
@@ -81,15 +81,15 @@ func (s *session) transfer(ctx context.Context, broker *client.Client, topic str
 	return err
 }
 
-// transferTime is how long a broker may take to lead before its operator is told what it may wait for.
-const transferTime = 5 * time.Second
+// transferHintDelay is how long a transfer may take before the command lists the possible causes.
+const transferHintDelay = 5 * time.Second
 
 // awaitLeader waits until a broker leads a partition.
 func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic string, number int32, node id.Node) error {
-	began, told := time.Now(), false
+	began, hinted := time.Now(), false
 	return poll(ctx, func() (bool, error) {
-		if !told && time.Since(began) > transferTime {
-			told = true
+		if !hinted && time.Since(began) > transferHintDelay {
+			hinted = true
 			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it may be down or out of sync, or its "+
 				"disk may have been full in the last 10 minutes; run `troupe cluster status` to check the broker\n",
 				node, topic, number)

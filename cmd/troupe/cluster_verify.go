@@ -72,7 +72,8 @@ type partitionName struct {
 	number int32
 }
 
-// partitionsNamed lists the partitions of topics and those given as TOPIC/N; none named: all, the broker's own first.
+// partitionsNamed returns the partitions of the named topics and those given as TOPIC/N. Without
+// names it returns all partitions, the catalog's first.
 func partitionsNamed(ctx context.Context, broker *client.Client, names []string) ([]partitionName, error) {
 	var all []partitionName
 	var topics []string
@@ -102,14 +103,14 @@ func partitionsNamed(ctx context.Context, broker *client.Client, names []string)
 	return all, nil
 }
 
-// verified is what was found of one partition.
+// verified is the result for one partition.
 type verified struct {
 	Topic         string            `json:"topic"`
 	Partition     int32             `json:"partition"`
 	Result        string            `json:"result"` // equal, single, differs, uncompared
 	LogStart      id.Offset         `json:"log_start"`
 	HighWatermark id.Offset         `json:"high_watermark"`
-	Bytes         int64             `json:"bytes"` // that each replica has read
+	Bytes         int64             `json:"bytes"` // read by each replica
 	Replicas      []verifiedReplica `json:"replicas"`
 	// Compacted is set if the partition has compacted data and its logs are equal.
 	Compacted *verifiedCompacted `json:"compacted,omitempty"`
@@ -120,14 +121,14 @@ type verifiedReplica struct {
 	Replica id.Replica `json:"replica"`
 	Verdict string     `json:"verdict"` // equal, differs, uncompared
 	Index   id.Index   `json:"index,omitempty"`
-	Offset  id.Offset  `json:"offset"` // of the first batch that differs; -1: none
+	Offset  id.Offset  `json:"offset"` // of the first batch that differs, or -1
 	Reason  string     `json:"reason,omitempty"`
 }
 
-// differingError tells that replicas are not the same, or were not compared.
+// differingError reports that replicas differ or could not be compared.
 type differingError struct{ bad, all int }
 
-// Error counts the partitions: the table itself shows them.
+// Error returns only the number of partitions, since the table lists them.
 func (e *differingError) Error() string {
 	return fmt.Sprintf("%d of %s differ or could not be compared", e.bad, terminal.Plural(int64(e.all), "partition"))
 }
@@ -157,7 +158,7 @@ func (r *verifier) pause(ctx context.Context, began time.Time, bytes int64, mini
 	}
 }
 
-// verify compares the replicas of partitions, one after the other, and shows what was found.
+// verify compares the replicas of each partition in turn, and prints the results.
 func (s *session) verify(ctx context.Context, r *verifier, names []partitionName) error {
 	p, all, bad := newProgress(s.Problems), []verified{}, 0
 	r.progress = p
@@ -167,7 +168,7 @@ func (s *session) verify(ctx context.Context, r *verifier, names []partitionName
 			p.finish()
 			return err
 		}
-		if all = append(all, v); !v.fine() {
+		if all = append(all, v); !v.ok() {
 			bad++
 		}
 	}
@@ -181,7 +182,8 @@ func (s *session) verify(ctx context.Context, r *verifier, names []partitionName
 	return nil
 }
 
-// verifyPartition compares piece after piece, until the end that the first one told, or until something is wrong.
+// verifyPartition compares a partition piece by piece, up to the end that the first response
+// reported, or until it finds a problem.
 func (r *verifier) verifyPartition(ctx context.Context, name partitionName) (verified, error) {
 	v := verified{Topic: name.topic, Partition: name.number}
 	counted := id.Offset(0)
@@ -191,11 +193,11 @@ func (r *verifier) verifyPartition(ctx context.Context, name partitionName) (ver
 		if err != nil {
 			return v, err
 		}
-		if v.take(piece, end == 0); end == 0 {
+		if v.add(piece, end == 0); end == 0 {
 			counted = max(v.LogStart, piece.CompactedEnd)
 		}
 		reached := max(counted, piece.Offset)
-		done := !v.fine() || piece.Through >= piece.End
+		done := !v.ok() || piece.Through >= piece.End
 		if v.Result == "equal" && done {
 			reached = max(counted, v.HighWatermark)
 		}
@@ -215,8 +217,8 @@ func (r *verifier) verifyPartition(ctx context.Context, name partitionName) (ver
 	}
 }
 
-// take adds what a piece has shown. The bounds are those of the first one.
-func (v *verified) take(piece *protocol.CompareReplicasResponse, first bool) {
+// add merges the result of one piece. The offset range comes from the first piece.
+func (v *verified) add(piece *protocol.CompareReplicasResponse, first bool) {
 	if first {
 		v.LogStart, v.HighWatermark = piece.LogStart, piece.HighWatermark
 	}
@@ -233,10 +235,10 @@ func (v *verified) take(piece *protocol.CompareReplicasResponse, first bool) {
 	}
 }
 
-// fine tells that nothing is wrong: a replica that is the only one has nothing to differ from.
-func (v *verified) fine() bool { return v.Result == "equal" || v.Result == "single" }
+// ok reports whether the replicas are equal, or there is only one.
+func (v *verified) ok() bool { return v.Result == "equal" || v.Result == "single" }
 
-// finding says in words what was found.
+// finding describes the result.
 func (v *verified) finding() string {
 	if v.Result == "single" {
 		return "one replica, nothing to compare"
@@ -260,7 +262,7 @@ func (v *verified) finding() string {
 	return strings.Join(words, "; ")
 }
 
-// compared counts the replicas that were held together.
+// compared returns the number of replicas that were compared.
 func (v *verified) compared() (n int) {
 	for _, r := range v.Replicas {
 		if r.Verdict != "uncompared" {

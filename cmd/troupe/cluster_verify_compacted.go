@@ -22,7 +22,7 @@ type verifiedCompacted struct {
 func (r *verifier) compareCompacted(ctx context.Context, v *verified, end id.Offset) error {
 	v.Compacted = &verifiedCompacted{End: end}
 	var pendingSince time.Time
-	for from := id.Offset(0); from < end && v.fine(); {
+	for from := id.Offset(0); from < end && v.ok(); {
 		began := time.Now()
 		resp, err := r.broker.CompareCompacted(ctx, v.Topic, v.Partition, from)
 		if err != nil {
@@ -39,7 +39,7 @@ func (r *verifier) compareCompacted(ctx context.Context, v *verified, end id.Off
 			}
 			continue
 		}
-		v.take(resp, false)
+		v.add(resp, false)
 		v.Compacted.Records += resp.Records
 		r.progress.add(resp.Records, resp.Bytes)
 		if resp.NextOffset <= from {

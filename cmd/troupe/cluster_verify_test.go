@@ -18,10 +18,10 @@ func TestVerifyAlone(t *testing.T) {
 	}
 	on("", "topic", "create", "pets", "--partitions", "2")
 	on("a record\n", "produce", "pets")
-	if got := on("", "cluster", "verify"); got.code != exitFine || strings.Count(got.out, "one replica, nothing to compare") != 3 {
+	if got := on("", "cluster", "verify"); got.code != exitOK || strings.Count(got.out, "one replica, nothing to compare") != 3 {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}
-	if got := on("", "cluster", "verify", "pets/1", "--output", "json"); got.code != exitFine || !strings.Contains(got.out, `"result": "single"`) {
+	if got := on("", "cluster", "verify", "pets/1", "--output", "json"); got.code != exitOK || !strings.Contains(got.out, `"result": "single"`) {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 	for _, w := range []struct {
@@ -50,8 +50,8 @@ func TestVerifyShows(t *testing.T) {
 		{one("uncompared", 0)},
 	} {
 		v := verified{Topic: "pets"}
-		v.take(&protocol.CompareReplicasResponse{LogStart: 5, HighWatermark: 50, Replicas: replicas}, true)
-		v.take(&protocol.CompareReplicasResponse{LogStart: 6, HighWatermark: 60, Replicas: replicas}, false)
+		v.add(&protocol.CompareReplicasResponse{LogStart: 5, HighWatermark: 50, Replicas: replicas}, true)
+		v.add(&protocol.CompareReplicasResponse{LogStart: 6, HighWatermark: 60, Replicas: replicas}, false)
 		all = append(all, v)
 	}
 	var out, problems bytes.Buffer
@@ -68,7 +68,7 @@ func TestVerifyShows(t *testing.T) {
 			t.Errorf("%q is not in\n%s", w, &out)
 		}
 	}
-	if !all[0].fine() || all[1].fine() || all[2].fine() || !all[3].fine() {
+	if !all[0].ok() || all[1].ok() || all[2].ok() || !all[3].ok() {
 		t.Errorf("%+v", all)
 	}
 	if err := (&differingError{2, 4}); err.Error() != "2 of 4 partitions differ or could not be compared" {

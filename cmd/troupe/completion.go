@@ -11,12 +11,13 @@ import (
 	"troupe/gateway/client"
 )
 
-// completionTime bounds how long a press of the tab key may take.
-const completionTime = time.Second
+// completionTimeout limits how long a completion may take.
+const completionTimeout = time.Second
 
-// refuseUnknownShells makes a shell that `troupe completion` does not know an error: cobra's own command shows its help then, and calls that
-// success. It keeps where the root command's output goes, so that has to be set before.
-func refuseUnknownShells(root *cobra.Command) {
+// rejectUnknownShells makes `troupe completion` fail for an unknown shell; cobra's own command
+// prints its help and succeeds. That command captures the root command's output, which must
+// therefore be set first.
+func rejectUnknownShells(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
 		if c.Name() == "completion" {
@@ -25,13 +26,12 @@ func refuseUnknownShells(root *cobra.Command) {
 	}
 }
 
-// topicNames completes the name of a topic, in the shells that `troupe completion` sets up. Without a broker there is
-// nothing to offer.
-func (s *session) topicNames(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+// topicNames completes a topic name. It offers nothing if no broker is reachable.
+func (s *session) topicNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveDefault // produce takes files there
+		return nil, cobra.ShellCompDirectiveDefault // produce takes file names here
 	}
-	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		topics, err := broker.ListTopics(ctx)
 		for _, t := range topics {
 			names = append(names, t.Topic)
@@ -40,11 +40,11 @@ func (s *session) topicNames(c *cobra.Command, arguments []string, begun string)
 	})
 }
 
-// complete offers those of some names that begin with what was typed.
-func (s *session) complete(ctx context.Context, begun string, list func(context.Context, *client.Client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(ctx, completionTime)
+// complete offers the names from list that start with prefix.
+func (s *session) complete(ctx context.Context, prefix string, list func(context.Context, *client.Client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	s.ask = nil // the line is still being typed
+	s.prompt = nil // never prompt during completion
 	var names []string
 	err := s.with(ctx, func(broker *client.Client) (err error) {
 		names, err = list(ctx, broker)
@@ -53,6 +53,6 @@ func (s *session) complete(ctx context.Context, begun string, list func(context.
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, begun) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
 	return names, cobra.ShellCompDirectiveNoFileComp
 }

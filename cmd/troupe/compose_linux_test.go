@@ -96,7 +96,7 @@ func TestComposeFile(t *testing.T) {
 	})
 	awaitKafkaBrokers(t, "localhost:19092", nil, "localhost:19092", "localhost:29092", "localhost:39092")
 	awaitKafkaBrokers(t, addresses["troupe-1"]+":9092", nil, "troupe-1:9092", "troupe-2:9092", "troupe-3:9092")
-	ctx, cancel := context.WithTimeout(t.Context(), testPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	var clients []*kgo.Client
 	for seed, dialer := range map[string]kgo.Opt{"troupe-1:9092": inside, "localhost:19092": outside} {

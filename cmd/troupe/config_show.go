@@ -8,8 +8,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// orNothing shows an empty text.
-func orNothing(text string) string {
+// quoteIfEmpty makes an empty value visible.
+func quoteIfEmpty(text string) string {
 	if text == "" {
 		return `""`
 	}
@@ -53,11 +53,11 @@ From highest to lowest precedence, settings come from flags, environment variabl
 	return command
 }
 
-// jsonValue is a setting in effect as --output json shows it.
+// jsonValue is an effective setting in JSON output.
 type jsonValue struct {
 	Name        string `json:"name"`
 	Value       string `json:"value"`
-	ValueBase64 string `json:"value_base64,omitempty"` // of a path that is no UTF-8
+	ValueBase64 string `json:"value_base64,omitempty"` // set for a path that is not valid UTF-8
 	From        string `json:"from"`
 	Default     string `json:"default"`
 	Unit        string `json:"unit"`
@@ -76,7 +76,7 @@ func (s *session) showConfig(effective *config.Effective) error {
 			j.Flag = "--" + v.Flag
 		}
 		values = append(values, j)
-		rows = append(rows, []string{v.Name, orNothing(v.Text), v.From, v.Description})
+		rows = append(rows, []string{v.Name, quoteIfEmpty(v.Text), v.From, v.Description})
 	}
 	if s.Output == "json" {
 		return s.JSON(values)

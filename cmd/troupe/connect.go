@@ -13,7 +13,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// brokerAddresses reads --broker: one address, or several with commas between them.
+// brokerAddresses parses --broker, a comma-separated list of addresses.
 func brokerAddresses(text string) ([]string, error) {
 	addresses := strings.Split(text, ",")
 	for i, a := range addresses {
@@ -40,7 +40,7 @@ func (s *session) identify(ctx context.Context) (*login.Login, error) {
 	if s.named == nil || s.named() {
 		named = s.broker
 	}
-	user, err := s.login.Load(ctx, named, s.ask)
+	user, err := s.login.Load(ctx, named, s.prompt)
 	if err != nil {
 		return nil, err
 	}
@@ -56,12 +56,14 @@ func (s *session) identify(ctx context.Context) (*login.Login, error) {
 	return user, nil
 }
 
-// patience is how long a command waits for a broker that cannot answer yet. A service would wait longer.
-const patience = 10 * time.Second
+// requestTimeout is how long a command waits for a broker that cannot respond yet. It is shorter
+// than a service would use.
+const requestTimeout = 10 * time.Second
 
-// with calls use with a client of the brokers that the command line names.
+// with calls use with a client of the brokers on the command line.
 //
-// The client retries an address where nothing listens, as suits a service. A person wants to know at once, so with pings the broker first.
+// The client retries an address where nothing listens, which suits a service. An interactive user
+// wants the error immediately, so with pings the broker first.
 func (s *session) with(ctx context.Context, use func(*client.Client) error, options ...client.Option) error {
 	user, err := s.identify(ctx)
 	if err != nil {
@@ -71,7 +73,7 @@ func (s *session) with(ctx context.Context, use func(*client.Client) error, opti
 	if err != nil {
 		return err
 	}
-	all := append(user.Options(), client.WithBroker(addresses...), client.WithClientName("troupe "+terminal.Version()), client.WithRequestTimeout(patience))
+	all := append(user.Options(), client.WithBroker(addresses...), client.WithClientName("troupe "+terminal.Version()), client.WithRequestTimeout(requestTimeout))
 	broker, err := client.New(append(all, options...)...)
 	if err != nil {
 		return err

@@ -13,13 +13,13 @@ import (
 	"troupe/gateway/client"
 )
 
-// consumeFlags are what the command line of consume says.
+// consumeFlags holds the flags of consume.
 type consumeFlags struct {
 	from, until, format string
 	group               string
 	null                string // printed for a missing value
 	partition           int32
-	most                int64
+	maxRecords          int64
 	uncommitted         bool
 }
 
@@ -82,7 +82,7 @@ offset.`,
 		"stop position: end (the current end of each partition) or an offset (exclusive)")
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to consume; -1 consumes all partitions")
-	f.Int64VarP(&flags.most, "count", "n", 0, "stop after this many records")
+	f.Int64VarP(&flags.maxRecords, "count", "n", 0, "stop after this many records")
 	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json also selects the json format")
 	f.StringVar(&flags.null, "null-value", "",
 		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
@@ -90,7 +90,7 @@ offset.`,
 	return command
 }
 
-// consume prints records until there is a reason to stop.
+// consume prints records until it reaches a limit or is interrupted.
 func (s *session) consume(ctx context.Context, topic string, flags consumeFlags) error {
 	print, err := parseFormat(flags.format, flags.null)
 	if err != nil {
@@ -104,8 +104,8 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 	if err != nil {
 		return err
 	}
-	if flags.most < 0 {
-		return terminal.Usagef("invalid value %d for -n: must not be negative", flags.most)
+	if flags.maxRecords < 0 {
+		return terminal.Usagef("invalid value %d for -n: must not be negative", flags.maxRecords)
 	}
 	return s.with(ctx, func(broker *client.Client) error {
 		var chosen []int32
@@ -118,9 +118,10 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 			line = print(line[:0], r)
 			_, _ = out.Write(line) // the error comes back from Flush
 		})
-		scan.most, scan.rest = flags.most, out.Flush
-		scan.tell = func(f *client.Fetched, lost client.Gap) {
-			// Nothing tells which of the two it was, nor how many: a gap is larger than what can have been there.
+		scan.maxRecords, scan.onIdle = flags.maxRecords, out.Flush
+		scan.onGap = func(f *client.Fetched, lost client.Gap) {
+			// The cause and the number of lost records are unknown: a gap is larger than the
+			// records it can have held.
 			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: "+
 				"records starting at offset %d may have been lost to corruption or permanent broker failure; "+
 				"resuming at offset %d\n",
@@ -132,7 +133,7 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		if err := errors.Join(scan.run(ctx, broker), out.Flush()); err != nil {
 			return err
 		}
-		if flags.most == 0 || scan.records < flags.most {
+		if flags.maxRecords == 0 || scan.records < flags.maxRecords {
 			s.warnBlocked("newer records were not read", topic, nameTransactions(ctx, broker, topic, scan.blocked))
 		}
 		return nil

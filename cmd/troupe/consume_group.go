@@ -13,7 +13,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// consumeGroup reads topics as a member of a group, and prints what comes. What was written to the output counts as processed.
+// consumeGroup prints the records of topics as a member of a group. A record counts as processed
+// once it is written to the output.
 func (s *session) consumeGroup(ctx context.Context, topics []string, flags consumeFlags) error {
 	if flags.until != "" || flags.partition >= 0 {
 		return terminal.Usagef("--group cannot be combined with --until or --partition")
@@ -26,7 +27,7 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 	if err != nil {
 		return err
 	}
-	terminal.OutliveReader() // so that the member leaves the group: others would wait for its partitions until its session ends
+	terminal.OutliveReader() // so that the member can leave the group; otherwise its partitions wait for the session timeout
 	out := bufio.NewWriterSize(s.Out, 64<<10)
 	var line []byte
 	return s.with(ctx, func(broker *client.Client) (err error) {
@@ -35,8 +36,8 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 			return err
 		}
 		defer func() { err = errors.Join(err, member.Close()) }()
-		s.tellOfMissing(ctx, broker, topics)
-		for left := flags.most; ; {
+		s.warnOfMissingTopics(ctx, broker, topics)
+		for left := flags.maxRecords; ; {
 			fetches := member.Poll(ctx)
 			var printed []*client.Record
 			for r := range fetches.Records() {
@@ -65,12 +66,13 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 	}, flags.clientOptions()...)
 }
 
-// topicTime bounds how long a group's member is kept from reading while its topics are looked up.
-const topicTime = 2 * time.Second
+// topicLookupTimeout limits how long warnOfMissingTopics delays consuming.
+const topicLookupTimeout = 2 * time.Second
 
-// tellOfMissing names the topics that a group's member will get nothing of yet: it waits for them, and a name may have been misspelt.
-func (s *session) tellOfMissing(ctx context.Context, broker *client.Client, topics []string) {
-	ctx, cancel := context.WithTimeout(ctx, topicTime)
+// warnOfMissingTopics names the topics that do not exist or may not be read. The member waits for
+// them, and a name may be misspelled.
+func (s *session) warnOfMissingTopics(ctx context.Context, broker *client.Client, topics []string) {
+	ctx, cancel := context.WithTimeout(ctx, topicLookupTimeout)
 	defer cancel()
 	for _, topic := range topics {
 		_, err := broker.ListOffsets(ctx, topic, client.FromEnd(), 0)

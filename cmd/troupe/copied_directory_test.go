@@ -46,7 +46,7 @@ func (m *member) startRefused(t *testing.T, reason string, more ...string) {
 		defer p.Kill()
 		select {
 		case <-p.Exited:
-		case <-time.After(testPatience):
+		case <-time.After(testTimeout):
 		}
 	}
 	text, _ := os.ReadFile(log)

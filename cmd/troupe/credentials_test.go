@@ -92,7 +92,8 @@ func trustOnly(t *testing.T, file string, all ...authority) {
 	}
 }
 
-// TestClientsAuthorityMakesNoBrokers refuses to start where whoever signs for clients signs for brokers as well.
+// TestClientsAuthorityMakesNoBrokers checks that a broker does not start if the client CA also
+// signs for brokers.
 func TestClientsAuthorityMakesNoBrokers(t *testing.T) {
 	both, trusted := newAuthority(t, "both"), filepath.Join(t.TempDir(), "trusted")
 	trustOnly(t, trusted, both)
@@ -102,8 +103,8 @@ func TestClientsAuthorityMakesNoBrokers(t *testing.T) {
 	}
 }
 
-// TestOwnCertificates links brokers by an operator's certificates. Whom another authority has signed is linked when that is trusted,
-// and no more when it is not.
+// TestOwnCertificates links brokers with the operator's certificates. A broker signed by another CA
+// is linked only while that CA is trusted.
 func TestOwnCertificates(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -153,7 +154,7 @@ func TestOwnCertificates(t *testing.T) {
 	must(t, "cat\n", "produce", "pets", "--broker", second.Gateway)
 }
 
-// activeIn tells whether a broker has a part in the cluster.
+// activeIn reports whether a broker is an active member of the cluster.
 func activeIn(c *protocol.DescribeClusterResponse, m *member) bool {
 	for _, n := range c.Nodes {
 		if n.Node.String() == m.Node {

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// TestDamageIsToldAndTheRestServed flips one byte of a record that was durable. Nothing wrong may come out; what lies before
-// and behind still does, and whoever meets the damage is told.
+// TestDamageIsToldAndTheRestServed flips one byte of a durable record. No corrupt data may be
+// returned, the records before and after it are still served, and a read that hits the damage gets
+// an error.
 func TestDamageIsToldAndTheRestServed(t *testing.T) {
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")

@@ -2,15 +2,15 @@ package main
 
 import "fmt"
 
-// deliveryCheck counts the fate of one producer's records, which are numbered from 0: which were acknowledged, how often each was read, and whether
-// they were in order. One goroutine at a time may use it.
+// deliveryCheck tracks one producer's records, which are numbered from 0: which were acknowledged,
+// how often each was read, and whether they were in order. It is not safe for concurrent use.
 type deliveryCheck struct {
 	acknowledged []bool
 	failed       int
 	reads        []uint8
 	newest       map[string]int // by key: the highest number read
-	disordered   int            // read after a higher number of the same key
-	foreign      int            // read, but never sent with these bytes
+	reordered    int            // read after a higher number of the same key
+	altered      int            // read, but never sent with these bytes
 }
 
 func newDeliveryCheck() *deliveryCheck { return &deliveryCheck{newest: map[string]int{}} }
@@ -22,8 +22,8 @@ func (c *deliveryCheck) send() int {
 	return len(c.acknowledged) - 1
 }
 
-// answer notes whether a record was acknowledged.
-func (c *deliveryCheck) answer(number int, err error) {
+// result records whether a record was acknowledged.
+func (c *deliveryCheck) result(number int, err error) {
 	if err != nil {
 		c.failed++
 		return
@@ -31,32 +31,32 @@ func (c *deliveryCheck) answer(number int, err error) {
 	c.acknowledged[number] = true
 }
 
-// read notes a record that was read. genuine says that it has the bytes that were sent.
+// read counts a record that was consumed. genuine means that it has the bytes that were sent.
 func (c *deliveryCheck) read(key string, number int, genuine bool) {
 	if !genuine || number < 0 || number >= len(c.reads) {
-		c.foreign++
+		c.altered++
 		return
 	}
 	if c.reads[number] < 255 {
 		c.reads[number]++
 	}
 	if last, seen := c.newest[key]; seen && number < last {
-		c.disordered++
+		c.reordered++
 	} else {
 		c.newest[key] = number
 	}
 }
 
-// deliverySummary is what a deliveryCheck has found.
+// deliverySummary holds the totals of a deliveryCheck.
 type deliverySummary struct {
 	sent, acknowledged, failed, read int
 	lost                             int // acknowledged and not read
 	duplicated                       int // read more than once
-	disordered, foreign, keys        int
+	reordered, altered, keys         int
 }
 
 func (c *deliveryCheck) summary() deliverySummary {
-	s := deliverySummary{sent: len(c.reads), failed: c.failed, disordered: c.disordered, foreign: c.foreign, keys: len(c.newest)}
+	s := deliverySummary{sent: len(c.reads), failed: c.failed, reordered: c.reordered, altered: c.altered, keys: len(c.newest)}
 	for number, reads := range c.reads {
 		s.read += int(reads)
 		if c.acknowledged[number] {
@@ -72,13 +72,13 @@ func (c *deliveryCheck) summary() deliverySummary {
 	return s
 }
 
-// err returns an error that names what is wrong; nil if nothing was lost, doubled, out of order or foreign. A record without an acknowledgement may
-// be there or not.
+// err returns an error if any record was lost, duplicated, reordered or altered. An unacknowledged
+// record may be present or absent.
 func (s deliverySummary) err() error {
-	if s.lost+s.duplicated+s.disordered+s.foreign == 0 {
+	if s.lost+s.duplicated+s.reordered+s.altered == 0 {
 		return nil
 	}
 	return fmt.Errorf("delivery check failed: %d records acknowledged, %d lost, %d duplicated, %d out of order, "+
 		"%d altered",
-		s.acknowledged, s.lost, s.duplicated, s.disordered, s.foreign)
+		s.acknowledged, s.lost, s.duplicated, s.reordered, s.altered)
 }

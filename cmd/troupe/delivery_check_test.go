@@ -14,9 +14,9 @@ func TestDeliveryCheck(t *testing.T) {
 		c.send()
 	}
 	for _, number := range []int{0, 1, 2, 3} {
-		c.answer(number, nil)
+		c.result(number, nil)
 	}
-	c.answer(4, errors.New("unknown")) // 4 may be there or not; 5 was never answered
+	c.result(4, errors.New("unknown")) // 4 may be there or not; 5 was never answered
 	c.read("a", 1, true)
 	c.read("a", 0, true) // out of order
 	c.read("b", 2, true)
@@ -24,7 +24,7 @@ func TestDeliveryCheck(t *testing.T) {
 	c.read("c", 4, true)  // never acknowledged, yet there: fine
 	c.read("c", 9, true)  // never sent
 	c.read("c", 5, false) // other bytes than sent
-	want := deliverySummary{sent: 6, acknowledged: 4, failed: 1, read: 5, lost: 1, duplicated: 1, disordered: 1, foreign: 2, keys: 3}
+	want := deliverySummary{sent: 6, acknowledged: 4, failed: 1, read: 5, lost: 1, duplicated: 1, reordered: 1, altered: 2, keys: 3}
 	if diff := cmp.Diff(want, c.summary(), cmp.AllowUnexported(deliverySummary{})); diff != "" {
 		t.Error(diff)
 	}

@@ -30,7 +30,8 @@ const (
 	demoTopic      = "access-log"
 	demoPartitions = 6
 	demoBrokers    = 3
-	// demoPasses is number of times to replay the log, and demoLength how long that takes: long enough to watch.
+	// demoPasses is the number of times to replay the log, and demoLength how long that takes: long
+	// enough to watch.
 	demoPasses = 40
 	demoLength = 20 * time.Second
 )
@@ -76,7 +77,7 @@ type demo struct {
 	directory string
 	cluster   *local.Cluster
 	nodes     []id.Node          // of the cluster's brokers, in their order; they do not change
-	short     map[id.Node]string // the brokers' names for people
+	short     map[id.Node]string // abbreviated broker IDs
 	lines     []accesslog.Line
 	replay    *replay
 }
@@ -84,11 +85,11 @@ type demo struct {
 func (d *demo) run(ctx context.Context, keep bool) (err error) {
 	terminal.OutliveReader()
 	if !keep {
-		var leave context.CancelFunc
-		ctx, leave = context.WithCancel(ctx)
-		defer leave()
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
 		if !terminal.IsTerminal(d.Out) {
-			d.Out = untilUnread{d.Out, leave}
+			d.Out = cancelOnClosedPipe{d.Out, cancel}
 		}
 	}
 	if d.lines, err = accesslog.Lines(); err != nil {
@@ -114,14 +115,15 @@ func (d *demo) run(ctx context.Context, keep bool) (err error) {
 	return nil
 }
 
-// untilUnread is the output of a demo. If its reader ends, the demo ends in order and removes its data.
-type untilUnread struct {
+// cancelOnClosedPipe wraps the demo's output. If the reader exits, the demo shuts down gracefully
+// and removes its data.
+type cancelOnClosedPipe struct {
 	io.Writer
 	end func()
 }
 
 // Write prints b.
-func (u untilUnread) Write(b []byte) (int, error) {
+func (u cancelOnClosedPipe) Write(b []byte) (int, error) {
 	n, err := u.Writer.Write(b)
 	if errors.Is(err, syscall.EPIPE) {
 		u.end()
@@ -129,7 +131,7 @@ func (u untilUnread) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// title begins a stage.
+// title prints the heading of a stage.
 func (d *demo) title(number int, text string) {
 	fmt.Fprintf(d.Out, "\n%d. %s\n", number, text)
 }
@@ -187,7 +189,7 @@ func (d *demo) create(ctx context.Context) error {
 	})
 }
 
-// stream replays the log while the broker that leads most is killed and comes back.
+// stream replays the log while the broker that leads the most partitions is killed and restarted.
 func (d *demo) stream(ctx context.Context) error {
 	in, out := d.cluster.Brokers[0], d.cluster.Brokers[1]
 	d.title(3, fmt.Sprintf("Replay the log %d times, one record per line, keyed by client address", d.passes))
@@ -197,7 +199,7 @@ func (d *demo) stream(ctx context.Context) error {
 	return d.replay.run(ctx, in.Gateway, out.Gateway)
 }
 
-// report prints the result, and returns an error if a record was lost, doubled or out of order.
+// report prints the result, and returns an error if a record was lost, duplicated or reordered.
 func (d *demo) report(context.Context) error {
 	d.title(4, "Results")
 	s := d.replay.delivery.summary()
@@ -206,7 +208,7 @@ func (d *demo) report(context.Context) error {
 		number int
 	}{
 		{"acknowledged", s.acknowledged}, {"read", s.read}, {"lost", s.lost}, {"duplicated", s.duplicated},
-		{"out of order", s.disordered}, {"altered", s.foreign},
+		{"out of order", s.reordered}, {"altered", s.altered},
 	} {
 		d.fact(count.name, "%9s", humanize.Comma(int64(count.number)))
 	}
@@ -231,7 +233,7 @@ func (d *demo) keep(ctx context.Context) error {
 	}
 	gone := make(chan *local.Broker)
 	watch := func(b *local.Broker) {
-		exited := b.Exited // of this process: another one follows
+		exited := b.Exited // of the current process; a restart replaces it
 		go func() {
 			select {
 			case <-exited:
@@ -276,9 +278,9 @@ func (d *demo) showTips(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var turned []string // the last replica becomes the preferred leader
+	var reversed []string // the last replica becomes the preferred leader
 	for _, n := range slices.Backward(moved.Replicas) {
-		turned = append(turned, d.short[n])
+		reversed = append(reversed, d.short[n])
 	}
 	victim := d.cluster.ByNode(moved.Leader.String())
 	if victim == nil {
@@ -303,6 +305,6 @@ The brokers are still running. In another terminal:
    kill -9 %[5]d      # kill a broker; its partitions fail over and the demo restarts it
 
 Press Ctrl-C to stop the brokers and remove their data in %[6]s.
-`, strings.Join(d.cluster.Gateways(), ","), filepath.Dir(self), demoTopic, strings.Join(turned, ","), victim.PID(), d.directory, d.cluster.KafkaGateways()[0])
+`, strings.Join(d.cluster.Gateways(), ","), filepath.Dir(self), demoTopic, strings.Join(reversed, ","), victim.PID(), d.directory, d.cluster.KafkaGateways()[0])
 	return nil
 }

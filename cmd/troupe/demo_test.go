@@ -20,7 +20,7 @@ func TestDemo(t *testing.T) {
 	}
 	got := troupe(t, "", "demo", "--passes", "6", "--length", "0")
 	t.Logf("%s%s", got.out, got.problems)
-	if got.code != exitFine {
+	if got.code != exitOK {
 		t.Fatalf("exit %d", got.code)
 	}
 	for _, want := range []string{"kill -9", "failed over", "restarted", "caught up", "acknowledged      60,000",

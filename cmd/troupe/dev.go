@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// devFlags are what the command line of dev says.
+// devFlags holds the flags of dev.
 type devFlags struct {
 	nodes, port int
 	data        string
@@ -101,7 +101,7 @@ func (s *session) dev(ctx context.Context, flags devFlags) error {
 	return errors.New("all brokers have exited")
 }
 
-// showLocal prints where a local cluster is, and what to try.
+// showLocal prints a local cluster's addresses, and commands to try.
 func (s *session) showLocal(cluster *local.Cluster, flags devFlags) error {
 	type shown struct {
 		Node    string `json:"node"`

@@ -49,13 +49,14 @@ func TestDev(t *testing.T) {
 		interrupt()
 		for lines.Scan() { // until it has ended
 		}
-		if code := <-ended; code != exitFine {
+		if code := <-ended; code != exitOK {
 			t.Errorf("round %d: exit %d", round, code)
 		}
 	}
 }
 
-// Whoever has a login saved is told how to ask the brokers of this machine instead of those that it names.
+// A user with a saved login is shown how to address the local brokers instead of those in the
+// login.
 func TestDevNamesItsBrokersBesideALogin(t *testing.T) {
 	for name, value := range map[string]string{"HOME": t.TempDir(), "XDG_CONFIG_HOME": "", "TROUPE_BROKER": "", "TROUPE_LOGIN": ""} {
 		t.Setenv(name, value)
@@ -129,7 +130,7 @@ func TestLocalBrokersAreStopped(t *testing.T) {
 // unread is an output whose reader has ended.
 type unread struct{ tried func() }
 
-// Write fails as it does on a pipe that nobody reads.
+// Write fails as it does on a pipe without a reader.
 func (u unread) Write([]byte) (int, error) {
 	u.tried()
 	return 0, syscall.EPIPE
@@ -139,7 +140,7 @@ func (u unread) Write([]byte) (int, error) {
 func TestDevIsNotRead(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.WithoutCancel(t.Context()))
 	defer interrupt()
-	if code := execute(ctx, []string{"dev", "--nodes", "1", "--port", "0", "--data", t.TempDir()}, strings.NewReader(""), unread{interrupt}, t.Output()); code != exitFine {
+	if code := execute(ctx, []string{"dev", "--nodes", "1", "--port", "0", "--data", t.TempDir()}, strings.NewReader(""), unread{interrupt}, t.Output()); code != exitOK {
 		t.Errorf("exit %d", code)
 	}
 }

@@ -1,13 +1,15 @@
-// Command troupe is the broker and the tool that talks to one. It reads flags, the environment and signals, and otherwise only
-// translates: what a topic or a record is, the rooms know.
+// Command troupe runs a Troupe broker, and is the command-line client for one.
 //
-// One file per command; what they run and share are packages below:
+// It handles flags, the environment and signals, and otherwise only calls other packages, which
+// define topics, records and the rest.
 //
-//	broker    `troupe serve`, which joins the rooms
-//	bench     what `troupe bench` measures; the bench_*.go files here are its command lines
-//	local     brokers as processes of this machine, for `troupe dev`, the demo and benchmarks
-//	health    what is wrong with a cluster, for `troupe cluster status` and over HTTP
+// There is one file per command. What the commands run and share is in subpackages:
+//
+//	broker    `troupe serve`, which connects the other packages
+//	bench     the measurements of `troupe bench`; the bench_*.go files here are its commands
+//	local     brokers as local processes, for `troupe dev`, the demo and benchmarks
+//	health    a cluster's problems, for `troupe cluster status` and over HTTP
 //	terminal  tables, JSON, usage errors, the version
 //
-// Start reading at main.go, then serve.go; demo.go shows the whole in action.
+// Start reading at main.go, then serve.go; demo.go shows everything working together.
 package main

@@ -19,19 +19,20 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// explain words an error for people. If brokers are down, and that is the cause, it begins with that.
+// explain rewrites an error for the user. If the cause is that brokers are down, the message starts
+// with that.
 func explain(err error, broker string) error {
-	told := nextStep(err, broker)
-	if cause, rest := partitions.CutBrokersDown(told.Error()); cause != "" {
+	explained := nextStep(err, broker)
+	if cause, rest := partitions.CutBrokersDown(explained.Error()); cause != "" {
 		return errors.New(cause + ": " + rest)
 	}
-	return told
+	return explained
 }
 
-// nextStep adds what to do to errors whose own package cannot know it.
+// nextStep adds advice that the error's own package cannot give.
 func nextStep(err error, broker string) error {
 	var unresolved *net.DNSError
-	var refused *protocol.Error
+	var brokerErr *protocol.Error
 	switch {
 	case errors.Is(err, client.ErrDeliveryTimeout) && !strings.Contains(err.Error(), client.ErrUnreachable.Error()):
 		return errors.New(oneLine(err)) // it already names the last attempt's error
@@ -39,8 +40,8 @@ func nextStep(err error, broker string) error {
 		return fmt.Errorf("%w; check the broker at %s with `troupe cluster status`", err, broker)
 	case errors.Is(err, client.ErrTLS):
 		return explainTLS(err)
-	case errors.As(err, &refused):
-		return explainRefusal(err, refused)
+	case errors.As(err, &brokerErr):
+		return explainBrokerError(err, brokerErr)
 	case errors.Is(err, client.ErrUnreachable) && strings.Contains(broker, ","):
 		return explainAllDown(err, broker)
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -93,7 +94,7 @@ func rootCause(attempt string) string {
 	return strings.TrimPrefix(attempt, client.ErrUnreachable.Error()+": ")
 }
 
-// explainTLS adds the next step to an error of encryption.
+// explainTLS adds the next step to a TLS error.
 func explainTLS(err error) error {
 	next := ""
 	switch {
@@ -111,7 +112,8 @@ func explainTLS(err error) error {
 	return fmt.Errorf("%w%s", err, next)
 }
 
-// asUsageError turns an error of the catalog's rules, found before a broker was asked, into a usage error without its prefix for programs.
+// asUsageError turns a catalog validation error, found before contacting a broker, into a usage
+// error without the sentinel's text.
 func asUsageError(err error) error {
 	for _, rule := range []error{catalog.ErrInvalidName, catalog.ErrInvalidPartitions, catalog.ErrInvalidSetting, catalog.ErrInvalidRule, catalog.ErrInvalidUser} {
 		if errors.Is(err, rule) {
@@ -121,25 +123,25 @@ func asUsageError(err error) error {
 	return err
 }
 
-// oneLine puts an error's text on one line. Joined errors stand on lines of their own.
+// oneLine returns an error's text on one line. errors.Join separates errors with line feeds.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// explainRefusal adds the next step to a broker's refusal.
-func explainRefusal(err error, refused *protocol.Error) error {
-	if refused.Code == protocol.CodeOffsetMismatch {
+// explainBrokerError adds the next step to an error from the broker.
+func explainBrokerError(err error, brokerErr *protocol.Error) error {
+	if brokerErr.Code == protocol.CodeOffsetMismatch {
 		return fmt.Errorf("%w; another producer may have written to the partition. Check the new records; to append "+
-			"after them, retry with --expect-end %d", err, refused.Details.LogEnd)
+			"after them, retry with --expect-end %d", err, brokerErr.Details.LogEnd)
 	}
-	if refused.Code == protocol.CodeLoginFailed && !errors.Is(err, client.ErrLogin) {
+	if brokerErr.Code == protocol.CodeLoginFailed && !errors.Is(err, client.ErrLogin) {
 		return err // a revoked certificate: no password is involved, and the message has the next step
 	}
-	if step, ok := nextSteps[refused.Code]; ok {
+	if step, ok := nextSteps[brokerErr.Code]; ok {
 		return fmt.Errorf("%w; %s", err, step)
 	}
 	return err
 }
 
-// nextSteps has the next step for codes of a broker's refusals.
+// nextSteps maps the broker's error codes to advice.
 var nextSteps = map[protocol.Code]string{
 	protocol.CodeUnknownTopic: "list topics with `troupe topic list`, or create one with `troupe topic create`",
 	protocol.CodeTopicExists:  "use --if-not-exists to ignore this error",

@@ -9,14 +9,15 @@ import (
 	"troupe/gateway/client"
 )
 
-// format prints a record the way --format says.
+// format appends a record to dst as specified by --format.
 type format func(dst []byte, r *client.Record) []byte
 
-// formatHelp is what --help tells about --format.
+// formatHelp is the help text of --format.
 const formatHelp = `record format: json, or a template with %k (key), %v (value), %o (offset), ` +
 	`%p (partition), %t (time), %h (headers) and the escapes %% \n \t \\`
 
-// parseFormat compiles the text of --format. It prints null where a record has no value; JSON has a word of its own for that.
+// parseFormat compiles the text of --format. A template prints null for a null value; the json
+// format uses JSON's null.
 func parseFormat(text, null string) (format, error) {
 	if strings.EqualFold(text, "json") {
 		return appendJSON, nil
@@ -79,7 +80,7 @@ var fields = map[byte]format{
 	},
 }
 
-// valueOr prints the value, or a text where there is none.
+// valueOr returns a format that prints the value, or null if the value is nil.
 func valueOr(null string) format {
 	return func(dst []byte, r *client.Record) []byte {
 		if r.Value == nil {
@@ -98,8 +99,8 @@ func timeOf(r *client.Record) string {
 	return r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-// jsonRecord is a record as --format json prints it, on one line. Bytes that are no UTF-8 stand in base64 under the other
-// name; a missing key or value is null.
+// jsonRecord is a record as --format json prints it, on one line. Bytes that are not valid UTF-8 go
+// in the base64 field instead. A missing key or value is null.
 type jsonRecord struct {
 	Topic       string       `json:"topic"`
 	Partition   int32        `json:"partition"`
@@ -112,7 +113,8 @@ type jsonRecord struct {
 	Headers     []jsonHeader `json:"headers,omitempty"`
 }
 
-// jsonHeader has its name as text in any case; where that is no UTF-8, and so not the whole truth, its bytes are beside it.
+// jsonHeader is a record header. Key is always set; if it is not valid UTF-8, KeyBase64 has its
+// exact bytes.
 type jsonHeader struct {
 	Key         string  `json:"key"`
 	KeyBase64   string  `json:"key_base64,omitempty"`

@@ -58,7 +58,7 @@ func TestDiskReallyFull(t *testing.T) {
 	if got := must(t, "", "consume", "pets", "--from", "start", "--until", "end", at); len(got) != acknowledged*(len(line)+1) {
 		t.Fatalf("%d bytes of %d records are served", len(got), acknowledged)
 	}
-	if got := troupe(t, "", "topic", "create", "dogs", at); got.code == exitFine || !strings.Contains(got.problems, "topic trim") {
+	if got := troupe(t, "", "topic", "create", "dogs", at); got.code == exitOK || !strings.Contains(got.problems, "topic trim") {
 		t.Fatalf("a topic on a full disk: %+v", got)
 	}
 	if got := troupe(t, "", "cluster", "status", at); !strings.Contains(got.out+got.problems, "free") {
@@ -73,7 +73,7 @@ func TestDiskReallyFull(t *testing.T) {
 	}
 }
 
-// fill has somebody else take the disk to its last byte.
+// fill fills the disk to its last byte, as another process might.
 func fill(t *testing.T, disk string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(disk, "others"), make([]byte, 64<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {

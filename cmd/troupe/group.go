@@ -16,7 +16,7 @@ func groupCommand(s *session) *cobra.Command {
 		groupListCommand(s), groupDescribeCommand(s), groupMembersCommand(s), groupResetCommand(s), groupDeleteCommand(s))
 }
 
-// oneGroup demands the name of a group, and nothing else.
+// oneGroup requires exactly one argument, a group name.
 func oneGroup(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("expected one group name, got %d arguments; usage: %s", len(arguments), c.UseLine())
@@ -24,7 +24,8 @@ func oneGroup(c *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// printable is a text of a client's that cannot steer a terminal, nor break a table.
+// printable quotes client-supplied text if it could control a terminal or break a table. It returns
+// "-" for empty text.
 func printable(text string) string {
 	if text == "" {
 		return "-"
@@ -36,11 +37,11 @@ func printable(text string) string {
 }
 
 // groupNames completes the name of a group.
-func (s *session) groupNames(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (s *session) groupNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(arguments) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		listed, err := broker.ListGroups(ctx)
 		for _, g := range listed {
 			names = append(names, g.Group)
@@ -49,7 +50,7 @@ func (s *session) groupNames(c *cobra.Command, arguments []string, begun string)
 	})
 }
 
-// lagText writes how many records are to be read, or that it is not known.
+// lagText formats a lag in records, or returns "-" if it is unknown.
 func lagText(n int64) string {
 	if n < 0 {
 		return "-"

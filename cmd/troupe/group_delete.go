@@ -20,11 +20,11 @@ Consumers that join it later start from their configured start position.`,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
-				if err := refuseQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
+				if err := rejectQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
 					return err
 				}
 				if err := broker.DeleteGroup(c.Context(), arguments[0]); err != nil {
-					return inUse(err)
+					return explainGroupInUse(err)
 				}
 				if s.Output == "json" {
 					return s.JSON(map[string]any{"group": arguments[0], "deleted": true})
@@ -36,8 +36,8 @@ Consumers that join it later start from their configured start position.`,
 	}
 }
 
-// inUse adds to a refusal what can be done about a group's members.
-func inUse(err error) error {
+// explainGroupInUse adds the next step to the error for a group that has members.
+func explainGroupInUse(err error) error {
 	if errors.Is(err, protocol.CodeGroupInUse) {
 		return fmt.Errorf("%w; list its members with `troupe group members`", err)
 	}

@@ -37,7 +37,7 @@ compaction has removed, so the group may have fewer records left to read than LA
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
-			// One batch tells how old a record is.
+			// One batch is enough to get a record's age.
 			return s.with(c.Context(), func(broker *client.Client) error {
 				return s.describeGroup(c.Context(), broker, arguments[0])
 			}, client.WithFetchBytes(1))
@@ -49,12 +49,12 @@ compaction has removed, so the group may have fewer records left to read than LA
 type lagRow struct {
 	Topic     string        `json:"topic"`
 	Partition int32         `json:"partition"`
-	Committed id.Offset     `json:"committed"` // -1: nothing
+	Committed id.Offset     `json:"committed"` // -1 if there is no commit
 	Start     id.Offset     `json:"log_start"`
 	End       id.Offset     `json:"high_watermark"`
 	Lag       int64         `json:"lag"`       // Unread, but -1 if nothing is committed, as released
 	Unread    int64         `json:"unread"`    // the column LAG; -1 if the end is unknown
-	Behind    int64         `json:"behind_ms"` // -1: there is nothing to read
+	Behind    int64         `json:"behind_ms"` // -1 if there is nothing to read
 	Member    string        `json:"member,omitempty"`
 	age       time.Duration // as Behind
 }
@@ -62,7 +62,7 @@ type lagRow struct {
 func (s *session) describeGroup(ctx context.Context, broker *client.Client, group string) error {
 	described, err := broker.DescribeGroup(ctx, group)
 	if errors.Is(err, client.CodeUnknownGroup) || err == nil && described.Kind == "share" {
-		err = cmp.Or(refuseQueue(ctx, broker, group, "describe"), err)
+		err = cmp.Or(rejectQueue(ctx, broker, group, "describe"), err)
 	}
 	if err != nil {
 		return err
@@ -151,18 +151,19 @@ func measureTimeLag(ctx context.Context, broker *client.Client, rows []*lagRow) 
 			return err
 		}
 	}
-	return lookBehind(ctx, broker, waiting)
+	return pollRecordAges(ctx, broker, waiting)
 }
 
-// lookTime bounds the wait for records whose age is to be told: it is shown without where a leader does not answer.
-const lookTime = 3 * time.Second
+// timeLagTimeout limits the wait for the oldest unread records. The time lag is omitted if a leader
+// does not respond.
+const timeLagTimeout = 3 * time.Second
 
-func lookBehind(ctx context.Context, broker *client.Client, waiting map[string]map[int32]*lagRow) error {
+func pollRecordAges(ctx context.Context, broker *client.Client, waiting map[string]map[int32]*lagRow) error {
 	left := 0
 	for _, rows := range waiting {
 		left += len(rows)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, timeLagTimeout)
 	defer cancel()
 	for left > 0 && ctx.Err() == nil {
 		for _, f := range broker.Poll(ctx).Partitions {
@@ -181,7 +182,7 @@ func lookBehind(ctx context.Context, broker *client.Client, waiting map[string]m
 	return nil
 }
 
-// shortDuration writes a duration by its two largest units at most.
+// shortDuration formats a duration in at most its two largest units.
 func shortDuration(d time.Duration) string {
 	switch {
 	case d >= 48*time.Hour:

@@ -32,14 +32,14 @@ Queues (share groups) follow in a second table, as in "troupe queue list".`,
 				if err != nil {
 					return err
 				}
-				return s.listedGroups(listed, s.lagByGroup(c.Context(), broker, listed),
+				return s.printGroups(listed, s.lagByGroup(c.Context(), broker, listed),
 					s.otherQueues(c.Context(), broker, ""))
 			})
 		},
 	}
 }
 
-// groupRow is a group as programs are told of it.
+// groupRow is a group in JSON output.
 type groupRow struct {
 	Group   string `json:"group"`
 	Kind    string `json:"kind"`
@@ -71,7 +71,7 @@ func (s *session) lagByGroup(ctx context.Context, broker *client.Client,
 	return byGroup
 }
 
-func (s *session) listedGroups(listed []protocol.ListedGroup, lags map[string]jsonLag, queues []queueRow) error {
+func (s *session) printGroups(listed []protocol.ListedGroup, lags map[string]jsonLag, queues []queueRow) error {
 	rows, all := [][]string{}, []groupRow{}
 	for _, g := range listed {
 		all = append(all, groupRow{g.Group, g.Kind, g.State, g.Members, lags[g.Group]})

@@ -25,7 +25,7 @@ func groupMembersCommand(s *session) *cobra.Command {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				described, err := broker.DescribeGroup(c.Context(), arguments[0])
 				if errors.Is(err, client.CodeUnknownGroup) {
-					err = cmp.Or(refuseQueue(c.Context(), broker, arguments[0], "describe"), err)
+					err = cmp.Or(rejectQueue(c.Context(), broker, arguments[0], "describe"), err)
 				}
 				if err != nil {
 					return err
@@ -36,7 +36,7 @@ func groupMembersCommand(s *session) *cobra.Command {
 	}
 }
 
-// memberRow is a member as programs are told of it.
+// memberRow is a member in JSON output.
 type memberRow struct {
 	Member     string             `json:"member"`
 	Instance   string             `json:"instance,omitempty"`
@@ -73,7 +73,7 @@ func (s *session) groupMembers(group string, d *protocol.DescribeGroupResponse) 
 	return s.Table([]string{"MEMBER", "CLIENT", "HOST", "PARTITIONS", "ASSIGNMENT"}, rows)
 }
 
-// ranges writes numbers as people do: 0-3,7.
+// ranges formats numbers as ranges: 0-3,7.
 func ranges(numbers []int32) string {
 	numbers = slices.Sorted(slices.Values(numbers))
 	var parts []string

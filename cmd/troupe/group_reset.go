@@ -17,17 +17,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// resetting is what the flags of group reset say.
-type resetting struct {
+// groupResetFlags holds the flags of group reset.
+type groupResetFlags struct {
 	to        string
 	shift     int64
 	topic     string
 	partition int32 // -1: all
-	rehearse  bool
+	dryRun    bool
 }
 
 func groupResetCommand(s *session) *cobra.Command {
-	var r resetting
+	var r groupResetFlags
 	command := &cobra.Command{
 		Use:   "reset GROUP",
 		Short: "Reset a consumer group's offsets",
@@ -67,11 +67,11 @@ If the new offset is outside a partition's range, the partition's start or end o
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
 	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
-	f.BoolVar(&r.rehearse, "dry-run", false, "show the new offsets without committing them")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the new offsets without committing them")
 	return command
 }
 
-// resetRow is what becomes of one partition.
+// resetRow is the old and new offset of one partition.
 type resetRow struct {
 	Topic     string    `json:"topic"`
 	Partition int32     `json:"partition"`
@@ -79,8 +79,8 @@ type resetRow struct {
 	Is        id.Offset `json:"is"`
 }
 
-func (s *session) resetGroup(ctx context.Context, broker *client.Client, group string, at position.Position, r resetting) error {
-	if err := refuseQueue(ctx, broker, group, "reset"); err != nil {
+func (s *session) resetGroup(ctx context.Context, broker *client.Client, group string, at position.Position, r groupResetFlags) error {
+	if err := rejectQueue(ctx, broker, group, "reset"); err != nil {
 		return err
 	}
 	known, err := broker.GroupOffsets(ctx, group, nil)
@@ -99,7 +99,7 @@ func (s *session) resetGroup(ctx context.Context, broker *client.Client, group s
 	case r.topic != "" && r.partition >= 0:
 		topics = map[string][]int32{r.topic: {r.partition}}
 	case r.topic != "":
-		topics = map[string][]int32{r.topic: nil} // all it has
+		topics = map[string][]int32{r.topic: nil} // all its partitions
 	case len(known) == 0:
 		return fmt.Errorf("group %s has no committed offsets; specify a topic with --topic", printable(group))
 	}
@@ -129,35 +129,35 @@ func (s *session) resetGroup(ctx context.Context, broker *client.Client, group s
 			rows = append(rows, resetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
 		}
 	}
-	if !r.rehearse {
+	if !r.dryRun {
 		if err := setOffsets(ctx, broker, group, offsets); err != nil {
 			return err
 		}
 	}
-	return s.wasReset(group, rows, r.rehearse)
+	return s.printReset(group, rows, r.dryRun)
 }
 
-// setOffsets commits, and returns every partition's refusal.
+// setOffsets commits the offsets, and returns the errors of all partitions.
 func setOffsets(ctx context.Context, broker *client.Client, group string, offsets map[string]map[int32]id.Offset) error {
-	answers, err := broker.SetGroupOffsets(ctx, group, offsets)
+	results, err := broker.SetGroupOffsets(ctx, group, offsets)
 	if err != nil {
-		return inUse(err)
+		return explainGroupInUse(err)
 	}
-	var refused []error
-	for _, a := range answers {
+	var errs []error
+	for _, a := range results {
 		if a.Err != nil {
-			refused = append(refused, a.Err)
+			errs = append(errs, a.Err)
 		}
 	}
-	return errors.Join(refused...)
+	return errors.Join(errs...)
 }
 
-func (s *session) wasReset(group string, rows []resetRow, rehearsed bool) error {
+func (s *session) printReset(group string, rows []resetRow, dryRun bool) error {
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"group": group, "reset": !rehearsed, "partitions": rows})
+		return s.JSON(map[string]any{"group": group, "reset": !dryRun, "partitions": rows})
 	}
 	done := "reset"
-	if rehearsed {
+	if dryRun {
 		done = "would reset"
 	}
 	fmt.Fprintf(s.Out, "%s group %s in %s\n\n", done, printable(group), terminal.Plural(int64(len(rows)), "partition"))

@@ -49,7 +49,7 @@ func serving(t *testing.T, arguments ...string) (ready local.ReadyEvent, stop fu
 		stopped = true
 		cancel()
 		after := <-rest
-		if code := <-ended; code != exitFine {
+		if code := <-ended; code != exitOK {
 			t.Errorf("serve: exit %d\n%s", code, strings.Join(after, "\n"))
 		}
 		return after

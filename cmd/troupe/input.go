@@ -17,18 +17,18 @@ import (
 	"troupe/partitions/batch"
 )
 
-// maxLine is the longest line that becomes a record: what the largest batch of any topic can hold.
+// maxLine is the longest line that can become a record: the size of the largest possible batch.
 const maxLine = batch.MaxBytes
 
-// input reads the files of a produce command line by line; a line is a record.
+// input reads the files of a produce command. Each line is one record.
 type input struct {
 	files []string // "-" is standard input
 	in    io.Reader
 	keys  keyRule
-	raw   bool   // the bytes between two line feeds are a record, whatever they are
-	null  []byte // the value that stands for none; nil where no value does
+	raw   bool   // split only at line feeds, and convert nothing
+	null  []byte // the text that means a null value; nil if there is none
 
-	remarks []string // about files that may have been meant otherwise than they were read
+	remarks []string // warnings about files that may have been misinterpreted
 	check   inputCheck
 }
 
@@ -40,8 +40,8 @@ func (i *input) warnings() []string {
 	return slices.Concat(i.remarks, i.check.warnings())
 }
 
-// each calls f with key and value of every line; they are f's only until it returns. The key is nil where a line has none, the
-// value where it is the text that stands for none.
+// each calls f with the key and value of every line. They are valid only until f returns. The key
+// is nil if the line has none, and the value is nil if it equals i.null.
 func (i *input) each(f func(key, value []byte) error) error {
 	for _, name := range i.files {
 		if err := i.eachOf(name, f); err != nil {
@@ -71,28 +71,28 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 		defer i.noteArchive(name, head)
 		text, err := charset.NewReader(head)
 		if err != nil {
-			return unreadable(name, err)
+			return readError(name, err)
 		}
 		from = text
 	}
 	lines := bufio.NewScanner(from)
 	lines.Buffer(make([]byte, 64<<10), maxLine+1)
 	lines.Split(splitLines())
-	number, returns := 0, 0
+	number, carriageReturns := 0, 0
 	for lines.Scan() {
 		line := lines.Bytes()
-		if line[len(line)-1] != '\n' { // the last
+		if line[len(line)-1] != '\n' { // the last line
 			if lines.Err() != nil {
-				break // what could still be read of a line is no line
+				break // discard a line that a read error cut short
 			}
 			if number == 0 {
-				returns = bytes.Count(line[:len(line)-1], []byte("\r"))
+				carriageReturns = bytes.Count(line[:len(line)-1], []byte("\r"))
 			}
 		}
 		number++
-		line, err := i.text(line)
+		line, err := i.trimLine(line)
 		if err != nil {
-			return unreadable(fmt.Sprintf("%s, line %d", name, number), err)
+			return readError(fmt.Sprintf("%s, line %d", name, number), err)
 		}
 		key, value := i.keys.split(line)
 		i.check.observe(linePosition{name, number}, key, value, i.null)
@@ -109,30 +109,32 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 			terminal.BytesText(maxLine))
 	}
 	if err != nil {
-		return unreadable(fmt.Sprintf("%s, after line %d", name, number), err)
+		return readError(fmt.Sprintf("%s, after line %d", name, number), err)
 	}
-	if returns > 0 && !i.raw { // lines of an old Mac, or one message of many segments
+	if carriageReturns > 0 && !i.raw { // classic Mac OS line endings, or one message with CR-separated segments
 		i.remarks = append(i.remarks,
 			fmt.Sprintf("%s has no line feeds and was read as one record containing %s; to split it into lines, "+
 				"convert the line endings to LF",
-				name, terminal.Plural(int64(returns), "carriage return")))
+				name, terminal.Plural(int64(carriageReturns), "carriage return")))
 	}
 	return nil
 }
 
-// unreadable tells where a text cannot be read. One in a wrong encoding may be no text at all.
-func unreadable(where string, err error) error {
-	var wrong *charset.Error
-	if errors.As(err, &wrong) {
+// readError adds the location to a read error. For an encoding error it suggests --raw, since the
+// input may be binary.
+func readError(where string, err error) error {
+	var charsetErr *charset.Error
+	if errors.As(err, &charsetErr) {
 		return fmt.Errorf("%s: %w, or use --raw to send the bytes unchanged", where, err)
 	}
 	return fmt.Errorf("%s: %w", where, err)
 }
 
-// splitLines returns a function that finds the lines for a bufio.Scanner: a line feed ends each but perhaps the last. bufio.ScanLines takes a carriage
-// return away from that one, too, where nothing tells that it was part of a line's end.
+// splitLines returns a split function that keeps each line's line feed; the last line may have
+// none. bufio.ScanLines would strip a trailing carriage return from that line too, although it may
+// be data.
 func splitLines() bufio.SplitFunc {
-	searched := 0 // bytes of an incomplete line; a long one is offered again after every read
+	searched := 0 // bytes of an incomplete line already scanned; the scanner passes them again after every read
 	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		if i := bytes.IndexByte(data[searched:], '\n'); i >= 0 {
 			advance = searched + i + 1
@@ -148,11 +150,12 @@ func splitLines() bufio.SplitFunc {
 	}
 }
 
-// byteOrderMark stands at the beginning of a line, too, where marked files were joined.
+// byteOrderMark can also start a later line, if files were concatenated.
 const byteOrderMark = "\ufeff"
 
-// text takes from a line, which is never empty, what its file's program has put around it.
-func (i *input) text(line []byte) ([]byte, error) {
+// trimLine removes the line ending and a byte-order mark. In raw mode it removes only the line
+// feed. line must not be empty.
+func (i *input) trimLine(line []byte) ([]byte, error) {
 	ended := line[len(line)-1] == '\n'
 	if ended {
 		line = line[:len(line)-1]
@@ -169,10 +172,10 @@ func (i *input) text(line []byte) ([]byte, error) {
 	return line, charset.CheckLine(line)
 }
 
-// keyRule tells a line's key from its value. The zero rule gives no line a key.
+// keyRule splits a line into key and value. With the zero rule, no line has a key.
 type keyRule struct {
-	delimiter []byte         // the key is what stands before it, the value what stands behind
-	pattern   *regexp.Regexp // the key is its first group, or all of it; the value is the whole line
+	delimiter []byte         // the key precedes it, and the value follows it
+	pattern   *regexp.Regexp // the key is its first group, or the whole match; the value is the whole line
 }
 
 // parseKeyRule reads --key-delimiter and --key-regex, of which at most one may be given.
@@ -180,7 +183,7 @@ func parseKeyRule(delimiter, pattern string) (keyRule, error) {
 	switch {
 	case delimiter != "" && pattern != "":
 		return keyRule{}, terminal.Usagef("--key-delimiter and --key-regex cannot be used together")
-	case delimiter == `\t`: // shells hand it on as it was typed
+	case delimiter == `\t`: // shells pass \t unchanged
 		return keyRule{delimiter: []byte("\t")}, nil
 	case pattern == "":
 		return keyRule{delimiter: []byte(delimiter)}, nil
@@ -192,7 +195,7 @@ func parseKeyRule(delimiter, pattern string) (keyRule, error) {
 	return keyRule{pattern: compiled}, nil
 }
 
-// given tells whether lines are supposed to have keys.
+// given reports whether lines are expected to have keys.
 func (r keyRule) given() bool { return r.pattern != nil || len(r.delimiter) > 0 }
 
 func (r keyRule) split(line []byte) (key, value []byte) {

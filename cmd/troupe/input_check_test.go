@@ -21,7 +21,7 @@ func TestProduceNamesSuspiciousLines(t *testing.T) {
 	c.run("a:1\nb:"+strings.Repeat("x", 2<<20)+"\n", produce+"--transaction x", exitFailed,
 		"the longest record is line 2 of standard input")
 
-	c.run("ann:-\ncy:- \ndi\u00a0:1\ned:\t-\n", produce+"--output json", exitFine,
+	c.run("ann:-\ncy:- \ndi\u00a0:1\ned:\t-\n", produce+"--output json", exitOK,
 		"line 2 of standard input and 1 more line: the value differs from --null-value",
 		"line 3 of standard input: the key starts or ends with white space")
 	c.prints("consume state -p 0 --until end --null-value NULL --format %k=%v,", "ann=NULL,cy=- ,di\u00a0=1,ed=\t-,")
@@ -31,7 +31,7 @@ func TestProduceNamesSuspiciousLines(t *testing.T) {
 	if _, err := w.Write([]byte("a\nb\n")); err != nil || w.Close() != nil {
 		t.Fatal("cannot compress")
 	}
-	c.run(packed.String(), "produce plain", exitFine, "standard input looks like a gzip file")
+	c.run(packed.String(), "produce plain", exitOK, "standard input looks like a gzip file")
 	for in, flags := range map[string]string{packed.String(): "--raw", "a:b \n": "--key-delimiter=:"} {
 		if r := troupe(t, in, "produce", "plain", flags, "--broker", b.Addr()); strings.Contains(r.problems, "warning") {
 			t.Errorf("produce %s: %s", flags, r.problems)

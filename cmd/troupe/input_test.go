@@ -91,7 +91,8 @@ func TestTabDelimiter(t *testing.T) {
 	}
 }
 
-// TestInputRefuses meets texts that nobody can read right, and names file, line and a way out.
+// TestInputRefuses checks that the error for undecodable text names the file, the line and a
+// remedy.
 func TestInputRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name, text, want string

@@ -133,8 +133,8 @@ func TestForeigners(t *testing.T) {
 	}
 }
 
-// TestLonelyBrokerStops has a broker that began a cluster of its own on a network hear of another one under its secret: whoever
-// started it forgot --join.
+// TestLonelyBrokerStops starts a broker without --join, so that it forms its own cluster on a
+// network, and then lets it meet another cluster with the same secret.
 func TestLonelyBrokerStops(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(must(t, "", "secret", "new")), 0o600); err != nil {

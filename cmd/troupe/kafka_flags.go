@@ -6,16 +6,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// kafkaFlag is a flag of Kafka's tools or of kcat that people type from habit.
+// kafkaFlag is a flag of Kafka's tools or kcat that users may type out of habit.
 type kafkaFlag struct {
-	names   string // with spaces between them, without dashes
-	command string // the one of ours that the hint is for; "": every other
-	hint    string // USAGE stands for how our command is called, FLAG for what was typed
+	names   string // space-separated, without dashes
+	command string // the troupe command that the hint applies to; "" for any
+	hint    string // USAGE is replaced by the command's usage line, FLAG by the flag's name
 }
 
 const brokerHint = "use --broker HOST:PORT"
 
-// kafkaFlags are those that have an equivalent here. The first that fits counts.
+// kafkaFlags lists the flags that have an equivalent here. The first match wins.
 var kafkaFlags = []kafkaFlag{
 	{"bootstrap-server bootstrap-servers broker-list brokers zookeeper b", "", brokerHint},
 	{"topic t", "", "pass the topic as an argument: USAGE"},
@@ -45,7 +45,7 @@ var kafkaFlags = []kafkaFlag{
 	{"under-replicated-partitions unavailable-partitions", "", "use `troupe cluster partitions --unsettled`"},
 }
 
-// kafkaHint tells what a flag that a command does not have is called here; "" if Kafka has none of that name.
+// kafkaHint returns the equivalent of an unknown flag, or "" if it is not one of kafkaFlags.
 func kafkaHint(c *cobra.Command, name string) string {
 	for _, f := range kafkaFlags {
 		if f.command != "" && f.command != c.Name() {

@@ -40,7 +40,7 @@ func TestKafkaFlags(t *testing.T) {
 	}
 }
 
-// TestKafkaFlagsAreNotOurs finds hints that nobody can meet: a flag that the command has is no unknown one.
+// TestKafkaFlagsAreNotOurs finds unreachable hints: those for a flag that the command has.
 func TestKafkaFlagsAreNotOurs(t *testing.T) {
 	root := rootCommand(&session{})
 	for _, f := range kafkaFlags {

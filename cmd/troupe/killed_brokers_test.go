@@ -77,8 +77,8 @@ func TestThreeBrokers(t *testing.T) {
 	w.judge(t, rest.Gateway)
 }
 
-// mostBetweenKills is how many records are acknowledged at most between two kills, or a kill and the start that follows.
-const mostBetweenKills = 5000
+// maxBetweenKills is how many records are acknowledged at most between two kills, or a kill and the start that follows.
+const maxBetweenKills = 5000
 
 // TestKillsUnderLoad kills one broker after the other with SIGKILL at random moments, whatever it leads and whether or not the
 // last one has caught up, while producers write. Nothing acknowledged may be missing, doubled or out of order.
@@ -94,11 +94,11 @@ func TestKillsUnderLoad(t *testing.T) {
 	must(t, "", "topic", "create", "crash", "--replicas", "3", "--partitions", strconv.Itoa(crashPartitions), "--broker", members[0].Gateway)
 	w := startWriters(t, members[0].Gateway)
 	for range rounds {
-		w.awaitAcknowledged(t, 1+moments.IntN(mostBetweenKills))
+		w.awaitAcknowledged(t, 1+moments.IntN(maxBetweenKills))
 		m := members[moments.IntN(len(members))]
 		m.Kill()
 		if moments.IntN(2) == 0 {
-			w.awaitAcknowledged(t, 1+moments.IntN(mostBetweenKills))
+			w.awaitAcknowledged(t, 1+moments.IntN(maxBetweenKills))
 		}
 		if m.again(t); m.Process == nil {
 			t.FailNow()
@@ -110,7 +110,8 @@ func TestKillsUnderLoad(t *testing.T) {
 	w.judge(t, members[2].Gateway)
 }
 
-// TestRestartOfAll kills every broker and starts them again without --join: they look for whom they knew.
+// TestRestartOfAll kills every broker and restarts them without --join. They must use the saved
+// addresses.
 func TestRestartOfAll(t *testing.T) {
 	if !besideOthers(t) {
 		return

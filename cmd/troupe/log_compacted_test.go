@@ -38,14 +38,14 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 		}
 		return r.out
 	}
-	run(exitFine, "verify", "pets/0 2 whole", "COMPACTED END RECORDS SEGMENTS SIZE pets/0 2 4 2 1")
-	run(exitFine, "dump", "manifest: log start 0, compacted end 4", "requires compacted end", "compaction point through 4", "batch 0 to 3 2")
-	run(exitFine, "dump --records", "record 2 to 2", `"ann" tombstone 3 to 3`, `"bob"`)
+	run(exitOK, "verify", "pets/0 2 whole", "COMPACTED END RECORDS SEGMENTS SIZE pets/0 2 4 2 1")
+	run(exitOK, "dump", "manifest: log start 0, compacted end 4", "requires compacted end", "compaction point through 4", "batch 0 to 3 2")
+	run(exitOK, "dump --records", "record 2 to 2", `"ann" tombstone 3 to 3`, `"bob"`)
 	var dumped struct {
 		Manifest dumpedManifest
 		Content  []dumpedCompacted `json:"compacted_content"`
 	}
-	out := run(exitFine, "dump --records -n 1 --output json", `"frames"`)
+	out := run(exitOK, "dump --records -n 1 --output json", `"frames"`)
 	if err := json.Unmarshal([]byte(out), &dumped); err != nil || dumped.Manifest.End != 4 || len(dumped.Content) != 1 || *dumped.Content[0].Key != "ann" {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -55,10 +55,10 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 	}
 	run(exitUnhealthy, "verify", "the manifest of the compacted segments is missing")
 	run(exitFailed, "repair", "nothing was changed", "--accept-loss")
-	if out := run(exitFine, "repair --accept-loss", "rebuilt from the compacted segments"); strings.Contains(out, "warning") {
+	if out := run(exitOK, "repair --accept-loss", "rebuilt from the compacted segments"); strings.Contains(out, "warning") {
 		t.Errorf("no record was lost:\n%s", out)
 	}
-	run(exitFine, "verify", "pets/0 2 4 2 1")
+	run(exitOK, "verify", "pets/0 2 4 2 1")
 
 	segment := filepath.Join(replica, dumped.Manifest.Segments[0].Name)
 	content, err := os.ReadFile(segment)
@@ -69,10 +69,10 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(exitUnhealthy, "verify", "records are lost between offsets 0 and 3")
-	run(exitFine, "dump", "DOES NOT VERIFY 0 to 3")
-	run(exitFine, "repair --accept-loss --dry-run", "would discard the compacted records at offsets 0 to 3", "keys may be missing")
-	run(exitFine, "repair --accept-loss", "discarded the compacted records at offsets 0 to 3", "keys may be missing")
-	run(exitFine, "verify", "whole")
+	run(exitOK, "dump", "DOES NOT VERIFY 0 to 3")
+	run(exitOK, "repair --accept-loss --dry-run", "would discard the compacted records at offsets 0 to 3", "keys may be missing")
+	run(exitOK, "repair --accept-loss", "discarded the compacted records at offsets 0 to 3", "keys may be missing")
+	run(exitOK, "verify", "whole")
 
 	p = brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "eve:owl\n", "produce", "pets", "--key-delimiter", ":", "--broker", p.Gateway)

@@ -20,16 +20,16 @@ import (
 	"troupe/wal"
 )
 
-// dumping is what the flags of log dump say.
-type dumping struct {
+// dumpFlags holds the flags of log dump.
+type dumpFlags struct {
 	partition string
 	from      uint64
-	most      int
+	limit     int
 	records   bool
 }
 
 func logDumpCommand(s *session) *cobra.Command {
-	var d dumping
+	var d dumpFlags
 	command := &cobra.Command{
 		Use:   "dump DIR",
 		Short: "Print a log's entries, Raft state and checkpoints",
@@ -52,8 +52,8 @@ Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
   troupe log dump ./troupe-data --partition accounts/0 --records`,
 		Args: oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
-			if d.most < 0 {
-				return terminal.Usagef("invalid value %d for -n: must not be negative", d.most)
+			if d.limit < 0 {
+				return terminal.Usagef("invalid value %d for -n: must not be negative", d.limit)
 			}
 			l, err := openLogs("dump", arguments[0], d.partition)
 			if err != nil {
@@ -64,12 +64,12 @@ Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
 	}
 	partitionFlag(command, &d.partition)
 	command.Flags().Uint64Var(&d.from, "from", 0, "index of the first entry to print")
-	command.Flags().IntVarP(&d.most, "count", "n", 0, "maximum number of entries, and of compacted batches or records, per log (default: all)")
+	command.Flags().IntVarP(&d.limit, "count", "n", 0, "maximum number of entries, and of compacted batches or records, per log (default: all)")
 	command.Flags().BoolVar(&d.records, "records", false, "print each record of the compacted segments, with its key")
 	return command
 }
 
-// dumpedFrame is one frame, or bytes that do not verify, as a dump shows it.
+// dumpedFrame is a frame, or a corrupt range of bytes, as a dump shows it.
 type dumpedFrame struct {
 	Index      id.Index     `json:"index"`
 	Term       id.Term      `json:"term,omitempty"`
@@ -82,7 +82,7 @@ type dumpedFrame struct {
 	Bytes      int64        `json:"bytes"`
 	Segment    string       `json:"segment"`
 	At         int64        `json:"at"`
-	Commands   []string     `json:"commands,omitempty"` // of the catalog's log
+	Commands   []string     `json:"commands,omitempty"` // only in the catalog's log
 	Compaction *dumpedPoint `json:"compaction,omitempty"`
 
 	Transaction *dumpedTransaction `json:"transaction,omitempty"`
@@ -106,11 +106,11 @@ type dumpedTransaction struct {
 // maxDumpedChange is how much of a queue entry a table shows. One may have thousands of ranges.
 const maxDumpedChange = 100
 
-// typeBad stands for bytes that do not verify.
+// typeBad is the type shown for corrupt bytes.
 const typeBad = "DOES NOT VERIFY"
 
-// dumped describes a stretch of a log.
-func dumped(f wal.Stretch) dumpedFrame {
+// describeFrame converts a frame or a corrupt range for a dump.
+func describeFrame(f wal.Stretch) dumpedFrame {
 	d := dumpedFrame{Index: f.Index, Type: typeBad, Bytes: f.End - f.At, Segment: f.Segment, At: f.At}
 	if f.Bad {
 		return d
@@ -172,7 +172,7 @@ func dumped(f wal.Stretch) dumpedFrame {
 	return d
 }
 
-// row is a frame in a table for people.
+// row returns the frame as a table row.
 func (d dumpedFrame) row() []string {
 	number := func(n uint64) string {
 		if d.Type == typeBad {
@@ -213,16 +213,17 @@ func dumpedTime(t id.Timestamp) string {
 
 var dumpTitles = []string{"INDEX", "TERM", "TYPE", "OFFSETS", "RECORDS", "APPENDED", "SYNCED", "BYTES", "SEGMENT:BYTE"}
 
-// rowsAtOnce are aligned with each other: a table of millions would have to be held whole.
-const rowsAtOnce = 500
+// tableChunkRows is the number of rows that are aligned together. Aligning all of them would hold
+// millions in memory.
+const tableChunkRows = 500
 
-// dumpLogs prints all.
-func (s *session) dumpLogs(l *logs, d dumping) error {
+// dumpLogs prints all selected logs.
+func (s *session) dumpLogs(l *logs, d dumpFlags) error {
 	if s.Output == "json" {
 		return s.dumpJSON(l, d)
 	}
 	if l.Data != "" {
-		fmt.Fprintf(s.Out, "directory %s: %s\n", l.directory, l.whose())
+		fmt.Fprintf(s.Out, "directory %s: %s\n", l.directory, l.describeIdentity())
 	}
 	for _, stored := range l.Replicas {
 		i, err := l.Inspect(stored)
@@ -236,7 +237,7 @@ func (s *session) dumpLogs(l *logs, d dumping) error {
 			return err
 		}
 		fmt.Fprintln(s.Out)
-		table := chunkedTable{session: s, titles: dumpTitles, begun: true}
+		table := chunkedTable{session: s, titles: dumpTitles, started: true}
 		if stored.Partition == catalog.Partition() {
 			table.titles = append(slices.Clone(dumpTitles), "COMMANDS")
 		}
@@ -250,21 +251,21 @@ func (s *session) dumpLogs(l *logs, d dumping) error {
 	return nil
 }
 
-// each visits the frames that were asked for.
-func (l *logs) each(stored wal.Stored, d dumping, visit func(dumpedFrame) error) error {
+// each visits the frames that the flags select.
+func (l *logs) each(stored wal.Stored, d dumpFlags, visit func(dumpedFrame) error) error {
 	n := 0
 	return l.Frames(stored, id.Index(d.from), func(f wal.Stretch) (bool, error) {
 		n++
-		told := dumped(f)
+		frame := describeFrame(f)
 		if stored.Partition == catalog.Partition() {
-			told.Commands = commandsIn(f)
+			frame.Commands = commandsIn(f)
 		}
-		return d.most == 0 || n < d.most, visit(told)
+		return d.limit == 0 || n < d.limit, visit(frame)
 	})
 }
 
-// whose tells to whom a data directory belongs.
-func (l *logs) whose() string {
+// describeIdentity returns the broker and cluster that own a data directory.
+func (l *logs) describeIdentity() string {
 	if problem := l.Problem(); problem != nil {
 		return problem.Error()
 	}
@@ -276,12 +277,12 @@ func (l *logs) whose() string {
 		l.Identity.Incarnation, terminal.Plural(int64(len(l.Register)), "change"))
 }
 
-// phaseNotes tell of logs that do not continue from a checkpoint.
+// phaseNotes describe logs that do not continue from a checkpoint.
 var phaseNotes = map[wal.Phase]string{
 	wal.PhaseEmpty: " (empty, waiting for its first snapshot)", wal.PhaseInstalling: " (installing a snapshot)",
 }
 
-// dumpState prints what is beside the frames.
+// dumpState prints a log's health, hard state and checkpoints.
 func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 	registered := "registered"
 	if !i.Stored.Registered {

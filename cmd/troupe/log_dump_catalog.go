@@ -11,11 +11,11 @@ import (
 	"troupe/wal"
 )
 
-// commandBytes bounds what is unpacked of one entry of the catalog's log.
+// commandBytes limits the decompressed size of one entry of the catalog's log.
 const commandBytes = 4 << 20
 
-// commandsIn tells what an entry of the catalog's log commands. What brokers keep of passwords shows as "(hidden)": the types of the keys see to
-// that.
+// commandsIn describes the commands in an entry of the catalog's log. The key types marshal stored
+// credentials as "(hidden)".
 func commandsIn(f wal.Stretch) (all []string) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return nil

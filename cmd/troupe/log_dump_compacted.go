@@ -91,14 +91,14 @@ var errEnoughRows = errors.New("enough rows")
 
 // eachCompacted visits the batches of a log's compacted segments, or their records with --records.
 // They precede all entries, so --from skips them.
-func eachCompacted(i *wal.Inspection, d dumping, visit func(dumpedCompacted) error) error {
+func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(dumpedCompacted) error) error {
 	if d.from > 0 {
 		return nil
 	}
 	var scanner batch.Scanner
 	rows, segment := 0, 0
 	emit := func(row dumpedCompacted) error {
-		if rows++; d.most > 0 && rows > d.most {
+		if rows++; d.limit > 0 && rows > d.limit {
 			return errEnoughRows
 		}
 		return visit(row)
@@ -138,7 +138,7 @@ func eachCompacted(i *wal.Inspection, d dumping, visit func(dumpedCompacted) err
 
 // dumpCompacted prints what the checkpoints say about compaction, the manifest, and the content of
 // the compacted segments.
-func (s *session) dumpCompacted(i *wal.Inspection, d dumping) error {
+func (s *session) dumpCompacted(i *wal.Inspection, d dumpFlags) error {
 	separator := "\n"
 	for _, c := range i.Checkpoints {
 		if p := c.Checkpoint; p != nil && (p.Compaction.Through > 0 || p.RequiredEnd > 0) {
@@ -198,16 +198,16 @@ func (c dumpedCompacted) row(withKey bool) []string {
 	return append(row, strconv.Quote(string(c.key)))
 }
 
-// chunkedTable prints a table after a blank line, rowsAtOnce rows at a time.
+// chunkedTable prints a table after a blank line, tableChunkRows rows at a time.
 type chunkedTable struct {
 	session *session
 	titles  []string
 	rows    [][]string
-	begun   bool
+	started bool
 }
 
 func (t *chunkedTable) add(row []string) error {
-	if t.rows = append(t.rows, row); len(t.rows) == rowsAtOnce {
+	if t.rows = append(t.rows, row); len(t.rows) == tableChunkRows {
 		return t.flush()
 	}
 	return nil
@@ -217,10 +217,10 @@ func (t *chunkedTable) flush() error {
 	if len(t.rows) == 0 {
 		return nil
 	}
-	if !t.begun {
+	if !t.started {
 		fmt.Fprintln(t.session.Out)
 	}
 	rows := t.rows
-	t.rows, t.begun = t.rows[:0], true
+	t.rows, t.started = t.rows[:0], true
 	return t.session.Table(t.titles, rows)
 }

@@ -10,7 +10,7 @@ import (
 	"troupe/wal"
 )
 
-// dumpedLog is what programs are told of a log; its frames follow, one by one.
+// dumpedLog is a log in JSON output, without its frames, which are streamed after it.
 type dumpedLog struct {
 	verifiedLog
 	Slots       []dumpedSlot       `json:"slots"`
@@ -44,8 +44,9 @@ type dumpedCheckpoint struct {
 	RequiredEnd id.Offset    `json:"required_end,omitempty"`
 }
 
-// dumpJSON prints one document for each log, a line for each frame: it may have millions.
-func (s *session) dumpJSON(l *logs, d dumping) error {
+// dumpJSON prints one document per log. It streams one line per frame, because there may be
+// millions.
+func (s *session) dumpJSON(l *logs, d dumpFlags) error {
 	for _, stored := range l.Replicas {
 		i, err := l.Inspect(stored)
 		if err != nil {

@@ -18,10 +18,10 @@ func TestDumpHidesKeys(t *testing.T) {
 	}}}
 	var f wal.Stretch
 	f.Frame.Entry = partitions.Entry{Type: partitions.EntryBatch, Payload: catalog.Batch(put, 1, catalog.DeleteCredentials{User: "ann"})}
-	told := strings.Join(commandsIn(f), "\n")
+	dump := strings.Join(commandsIn(f), "\n")
 	want := `PutCredentials {"User":"ann","Credentials":[{"Mechanism":1,"Salt":"c2FsdHNhbHQ=","StoredKey":"(hidden)","ServerKey":"(hidden)","Iterations":4096}]}` +
 		"\n" + `DeleteCredentials {"User":"ann","Mechanisms":null}`
-	if told != want || strings.Contains(told, base64.StdEncoding.EncodeToString([]byte(key[:3]))) {
-		t.Errorf("got\n%s\nwant\n%s", told, want)
+	if dump != want || strings.Contains(dump, base64.StdEncoding.EncodeToString([]byte(key[:3]))) {
+		t.Errorf("got\n%s\nwant\n%s", dump, want)
 	}
 }

@@ -15,17 +15,17 @@ import (
 	"troupe/wal"
 )
 
-// repairing is what the flags of log repair say.
-type repairing struct {
+// repairFlags holds the flags of log repair.
+type repairFlags struct {
 	partition  string
 	acceptLoss bool
 	// acceptJournalLoss is acceptLoss for every log whose commit journal was lost.
 	acceptJournalLoss bool
-	rehearse          bool
+	dryRun            bool
 }
 
 func logRepairCommand(s *session) *cobra.Command {
-	var r repairing
+	var r repairFlags
 	command := &cobra.Command{
 		Use:   "repair DIR",
 		Short: "Truncate torn writes, or discard the corrupt parts of a log",
@@ -79,43 +79,44 @@ Before you accept a loss, try to restore the files from a backup or a disk mirro
 	command.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "discard the corrupt entries of one log")
 	command.Flags().BoolVar(&r.acceptJournalLoss, "accept-journal-loss", false,
 		"accept the loss of writes in a missing or corrupt commit journal, and make the affected logs writable again")
-	command.Flags().BoolVar(&r.rehearse, "dry-run", false, "show the repairs without changing anything")
+	command.Flags().BoolVar(&r.dryRun, "dry-run", false, "show the repairs without changing anything")
 	return command
 }
 
-// repairedLog is what became of one log.
+// repairedLog is the result for one log.
 type repairedLog struct {
-	Partition string     `json:"partition"`
-	Replica   id.Replica `json:"replica"`
-	Health    string     `json:"health"`
-	Repaired  bool       `json:"repaired"`
-	Torn      int64      `json:"torn_bytes"`
-	Lost      []lost     `json:"lost"`
-	Aside     string     `json:"aside,omitempty"`
-	Refusal   string     `json:"refusal,omitempty"`
+	Partition string      `json:"partition"`
+	Replica   id.Replica  `json:"replica"`
+	Health    string      `json:"health"`
+	Repaired  bool        `json:"repaired"`
+	Torn      int64       `json:"torn_bytes"`
+	Lost      []lostRange `json:"lost"`
+	Aside     string      `json:"aside,omitempty"`
+	Refusal   string      `json:"refusal,omitempty"`
 
 	Compacted *repairedCompacted `json:"compacted,omitempty"`
 	Warning   string             `json:"warning,omitempty"`
 	// Replayed is set for the log before whose repair the commit journal was replayed.
 	Replayed bool `json:"replayed_journal,omitempty"`
 
-	did string // a sentence
+	summary string // for text output
 }
 
-// lost is a range of entries that is given up, or would be.
-type lost struct {
+// lostRange is a range of entries that is, or would be, discarded.
+type lostRange struct {
 	First id.Index  `json:"first_index"`
 	Last  id.Index  `json:"last_index"`
 	From  id.Offset `json:"first_offset"`
 	Next  id.Offset `json:"next_offset"`
-	// Exact: these offsets and no others were used. Otherwise at most these.
+	// Exact means that the entries had exactly these offsets. Otherwise the range is an upper
+	// bound.
 	Exact bool `json:"exact"`
 }
 
-// repairLogs repairs all it may and tells what it did.
-func (s *session) repairLogs(l *logs, r repairing) error {
+// repairLogs repairs every log that it may, and prints the results.
+func (s *session) repairLogs(l *logs, r repairFlags) error {
 	report := []repairedLog{}
-	var refused, failed error
+	var rejected, failed error
 	count := 0
 	for _, stored := range l.Replicas {
 		i, err := l.Inspect(stored)
@@ -127,7 +128,7 @@ func (s *session) repairLogs(l *logs, r repairing) error {
 		switch {
 		case err == nil:
 		case errors.Is(err, partitions.ErrDamaged), errors.Is(err, wal.ErrBeyondRepair), errors.Is(err, wal.ErrHasPeers), errors.Is(err, partitions.ErrNewer):
-			refused, count = errors.Join(refused, err), count+1
+			rejected, count = errors.Join(rejected, err), count+1
 		default:
 			failed = err
 		}
@@ -135,7 +136,7 @@ func (s *session) repairLogs(l *logs, r repairing) error {
 			break
 		}
 	}
-	if err := s.printRepaired(report, r.rehearse, count > 1); err != nil {
+	if err := s.printRepaired(report, r.dryRun, count > 1); err != nil {
 		return err
 	}
 	switch {
@@ -145,14 +146,14 @@ func (s *session) repairLogs(l *logs, r repairing) error {
 		return fmt.Errorf("%d of %s could not be repaired; see the errors above",
 			count, terminal.Plural(int64(len(report)), "log"))
 	}
-	return refused
+	return rejected
 }
 
-// repair repairs one log, or tells why not. The report is there in any case.
-func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
+// repair repairs one log, or returns why it cannot. It returns a report in both cases.
+func (l *logs) repair(i *wal.Inspection, r repairFlags) (repairedLog, error) {
 	health := i.Health()
-	report := repairedLog{Partition: l.title(i.Stored), Replica: i.Stored.Replica, Health: health.String(), Lost: []lost{}}
-	refuse := func(err error) (repairedLog, error) {
+	report := repairedLog{Partition: l.title(i.Stored), Replica: i.Stored.Replica, Health: health.String(), Lost: []lostRange{}}
+	reject := func(err error) (repairedLog, error) {
 		report.Refusal = err.Error()
 		return report, err
 	}
@@ -161,22 +162,22 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 		loss, err := i.Loss()
 		switch {
 		case errors.Is(err, wal.ErrHasPeers):
-			return refuse(l.leftToPeers(i.Stored, ""))
+			return reject(l.hasPeersError(i.Stored, ""))
 		case err != nil:
-			return refuse(err)
+			return reject(err)
 		}
-		report.took(loss)
+		report.setLoss(loss)
 		switch {
 		case i.Stored.Partition == catalog.Partition() && !loss.Folded:
-			return refuse(fmt.Errorf("%s: %w: discarding catalog entries could cause topic and replica IDs to be "+
+			return reject(fmt.Errorf("%s: %w: discarding catalog entries could cause topic and replica IDs to be "+
 				"reused; restore the directory from a backup", report.Partition, wal.ErrBeyondRepair))
 		case l.peers(i.Stored) != "":
-			return refuse(l.leftToPeers(i.Stored, " ("+l.peers(i.Stored)+")"))
+			return reject(l.hasPeersError(i.Stored, " ("+l.peers(i.Stored)+")"))
 		case i.JournalLost && !r.acceptLoss && !r.acceptJournalLoss:
-			return refuse(fmt.Errorf("%s: %w: its last writes may be lost with the commit journal; nothing was changed; "+
+			return reject(fmt.Errorf("%s: %w: its last writes may be lost with the commit journal; nothing was changed; "+
 				"use `--accept-journal-loss` to continue without them", report.Partition, errLogDamaged{}))
 		case !i.JournalLost && !r.acceptLoss:
-			return refuse(fmt.Errorf(
+			return reject(fmt.Errorf(
 				"%s: %w; nothing was changed; use `--partition %s --accept-loss` to discard %s", report.Partition,
 				errLogDamaged{}, report.Partition, report.loss()))
 		}
@@ -185,21 +186,21 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 			report.Warning = l.lossWarning(i, loss)
 		}
 	}
-	if r.rehearse {
-		report.did = l.rehearsal(i, &report)
+	if r.dryRun {
+		report.summary = l.dryRunText(i, &report)
 		return report, nil
 	}
 	done, err := l.Repair(i, accepted)
 	if err != nil {
-		return refuse(err)
+		return reject(err)
 	}
 	report.Repaired = done.Finished || done.Torn > 0 || accepted != nil
 	report.Torn, report.Aside, report.Replayed = done.Torn, done.Aside, done.Replayed
-	report.did = report.sentence(done, health)
+	report.summary = report.resultText(done, health)
 	return report, nil
 }
 
-// errLogDamaged is partitions.ErrDamaged in an operator's words.
+// errLogDamaged wraps partitions.ErrDamaged with a message for operators.
 type errLogDamaged struct{}
 
 func (errLogDamaged) Error() string { return "the log is damaged" }
@@ -217,10 +218,10 @@ func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
 	return strings.Join(warnings, "; also, ")
 }
 
-// leftToPeers refuses to give up what other replicas may hold.
-func (l *logs) leftToPeers(s wal.Stored, why string) error {
+// hasPeersError returns the error for a log whose lost entries other replicas may still have.
+func (l *logs) hasPeersError(s wal.Stored, why string) error {
 	name, compare, otherwise := l.title(s), "`troupe cluster verify`", "`troupe partition recover --all --accept-loss`"
-	if name != s.Partition.String() { // brokers know topics by name
+	if name != s.Partition.String() { // broker commands need the topic's name
 		compare, otherwise = "`troupe cluster verify "+name+"`", "`troupe partition recover "+name+" --accept-loss`"
 	}
 	if s.Partition == catalog.Partition() {
@@ -231,10 +232,10 @@ func (l *logs) leftToPeers(s wal.Stored, why string) error {
 		name, wal.ErrHasPeers, why, compare, otherwise)
 }
 
-func (p *repairedLog) took(loss *wal.Loss) {
+func (p *repairedLog) setLoss(loss *wal.Loss) {
 	p.Compacted = repairedCompactedOf(loss.Compacted)
 	for _, h := range loss.Holes {
-		p.Lost = append(p.Lost, lost{h.From, h.To, h.Offsets.First, h.Offsets.Next, h.Exact})
+		p.Lost = append(p.Lost, lostRange{h.From, h.To, h.Offsets.First, h.Offsets.Next, h.Exact})
 	}
 }
 
@@ -249,10 +250,10 @@ func (p *repairedLog) compactedEnd() id.Offset {
 // losesRecords reports whether the repair discards offsets that may have had records.
 func (p *repairedLog) losesRecords() bool {
 	return p.Compacted != nil && len(p.Compacted.Lost) > 0 ||
-		slices.ContainsFunc(p.Lost, func(h lost) bool { return max(h.From, p.compactedEnd()) < h.Next })
+		slices.ContainsFunc(p.Lost, func(h lostRange) bool { return max(h.From, p.compactedEnd()) < h.Next })
 }
 
-// loss lists what is given up, in words.
+// loss describes what is discarded.
 func (p *repairedLog) loss() string {
 	parts := p.Compacted.discarded()
 	for _, h := range p.Lost {
@@ -273,11 +274,11 @@ func (p *repairedLog) loss() string {
 		}
 		parts = append(parts, entries)
 	}
-	return some(parts, 8)
+	return joinFirst(parts, 8)
 }
 
-// rehearsal is what a dry run says.
-func (l *logs) rehearsal(i *wal.Inspection, p *repairedLog) string {
+// dryRunText describes what a repair would do.
+func (l *logs) dryRunText(i *wal.Inspection, p *repairedLog) string {
 	switch {
 	case i.Finishable:
 		return "would finish an interrupted repair"
@@ -291,8 +292,8 @@ func (l *logs) rehearsal(i *wal.Inspection, p *repairedLog) string {
 	return "intact; nothing to repair"
 }
 
-// sentence is what was done.
-func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
+// resultText describes what a repair did.
+func (p *repairedLog) resultText(done *wal.Repaired, health wal.Health) string {
 	switch {
 	case done.Finished:
 		return "finished an interrupted repair"
@@ -307,21 +308,22 @@ func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 	return "intact; nothing to repair"
 }
 
-// printRepaired tells what was done, a line for each log. One refusal alone is told by the error.
-func (s *session) printRepaired(report []repairedLog, rehearsed, refusals bool) error {
+// printRepaired prints one line per log. It prints the logs' errors only if printErrors is set,
+// because a single one is reported as the command's error.
+func (s *session) printRepaired(report []repairedLog, dryRun, printErrors bool) error {
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"dry_run": rehearsed, "logs": report})
+		return s.JSON(map[string]any{"dry_run": dryRun, "logs": report})
 	}
 	if slices.ContainsFunc(report, func(p repairedLog) bool { return p.Replayed }) {
 		fmt.Fprintln(s.Out, "replayed the commit journal")
 	}
 	for _, p := range report {
 		if p.Refusal == "" {
-			fmt.Fprintf(s.Out, "%s: %s\n", p.Partition, p.did)
+			fmt.Fprintf(s.Out, "%s: %s\n", p.Partition, p.summary)
 			if p.Warning != "" {
 				fmt.Fprintf(s.Out, "%s: warning: %s\n", p.Partition, p.Warning)
 			}
-		} else if refusals {
+		} else if printErrors {
 			fmt.Fprintf(s.Out, "%s\n", p.Refusal)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// nobody is a user that owns nothing else.
+// The ID of an unprivileged user that owns nothing else.
 const nobody = 65534
 
 // TestRootsRepairLocksNobodyOut: a broker of another user starts again after root has repaired its logs. Where it may not read

@@ -25,7 +25,7 @@ func (l *logs) transactionWarning(i *wal.Inspection) string {
 	})
 	// The inspection has read these frames, and the repair reports any error in reading them again.
 	_ = l.Frames(i.Stored, 0, func(f wal.Stretch) (bool, error) {
-		used = used || dumped(f).Transaction != nil
+		used = used || describeFrame(f).Transaction != nil
 		return !used, nil
 	})
 	if used {

@@ -58,18 +58,18 @@ logs could not be checked.`,
 	return command
 }
 
-// damagedError tells that logs were read and are not whole.
-type damagedError struct{ sentence string }
+// damagedError reports that logs were checked and are damaged.
+type damagedError struct{ message string }
 
-// Error returns the sentence.
-func (e *damagedError) Error() string { return e.sentence }
+// Error returns the message.
+func (e *damagedError) Error() string { return e.message }
 
-// verifiedLog is one log as programs are told of it.
+// verifiedLog is one log in JSON output.
 type verifiedLog struct {
 	Partition  string     `json:"partition"`
 	Replica    id.Replica `json:"replica"`
 	Directory  string     `json:"directory"`
-	Base64     string     `json:"directory_base64,omitempty"` // where the name is no UTF-8
+	Base64     string     `json:"directory_base64,omitempty"` // set if the name is not valid UTF-8
 	Registered bool       `json:"registered"`
 	Health     string     `json:"health"`
 	First      id.Index   `json:"first_index"`
@@ -90,7 +90,7 @@ type verifiedLog struct {
 	Journaled int `json:"journal_commits,omitempty"`
 }
 
-// finding is one thing that is wrong.
+// finding is one problem in a log.
 type finding struct {
 	Health string   `json:"health"`
 	File   string   `json:"file,omitempty"`
@@ -99,7 +99,7 @@ type finding struct {
 	Text   string   `json:"text"`
 }
 
-// verified is an inspection for people and programs.
+// verified converts an inspection for output.
 func (l *logs) verified(i *wal.Inspection) verifiedLog {
 	v := verifiedLog{
 		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: terminal.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
@@ -113,7 +113,7 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 	return v
 }
 
-// verifyLogs inspects all and tells what it found.
+// verifyLogs inspects all selected logs and prints the results.
 func (s *session) verifyLogs(l *logs) error {
 	all := []verifiedLog{}
 	worst, damaged, journalLost := wal.HealthWhole, 0, false
@@ -148,14 +148,14 @@ func (s *session) verifyLogs(l *logs) error {
 	return nil
 }
 
-// printVerified shows a table, and under it what is not whole.
+// printVerified prints a table of the logs, followed by their problems.
 func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error {
 	if s.Output == "json" {
-		answer := map[string]any{"directory": l.directory, "logs": all}
+		fields := map[string]any{"directory": l.directory, "logs": all}
 		if problem != nil {
-			answer["problem"] = problem.Error()
+			fields["problem"] = problem.Error()
 		}
-		return s.JSON(answer)
+		return s.JSON(fields)
 	}
 	var rows [][]string
 	var journaled int64
@@ -189,7 +189,7 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 	return nil
 }
 
-// where is the place of a finding, at the beginning of a line.
+// where returns a finding's location, as a prefix for its text.
 func (f finding) where() string {
 	switch {
 	case f.File == "":
@@ -200,7 +200,7 @@ func (f finding) where() string {
 	return fmt.Sprintf("%s at byte %d: ", f.File, f.At)
 }
 
-// offsets prints a range: 3 to 7 are five offsets.
+// offsets formats the offsets from first up to next as an inclusive range, such as "3 to 7".
 func offsets(first, next id.Offset) string {
 	if first >= next {
 		return "-"

@@ -81,13 +81,13 @@ func TestLoginFileCoversTheCluster(t *testing.T) {
 	for _, line := range []string{"--login " + path + " topic list", "--broker " + c + " topic list"} {
 		// The other brokers may not have applied the new user yet.
 		deadline := time.Now().Add(time.Minute)
-		for r := (result{code: exitFailed}); r.code != exitFine; r = troupe(t, "", strings.Fields(line)...) {
+		for r := (result{code: exitFailed}); r.code != exitOK; r = troupe(t, "", strings.Fields(line)...) {
 			if time.Now().After(deadline) {
 				t.Fatalf("troupe %s: %s", line, r.problems)
 			}
 		}
 	}
-	expectExit(t, "--broker "+c+" topic list", exitFine, "visible to user ann")
+	expectExit(t, "--broker "+c+" topic list", exitOK, "visible to user ann")
 
 	members[0].Kill()
 	members[2].Kill()
@@ -130,14 +130,14 @@ func TestDefaultLoginStaysInItsCluster(t *testing.T) {
 	}
 	saved.Broker = strings.Replace(own.Gateway, "127.0.0.1", "localhost", 1)
 	setDefaultLogin(t, saved)
-	expectExit(t, "topic list --broker "+own.Gateway, exitFine, "visible to user ann")
-	expectExit(t, "topic list --authority "+ca+" --broker "+own.Gateway, exitFine, "visible to user ann")
+	expectExit(t, "topic list --broker "+own.Gateway, exitOK, "visible to user ann")
+	expectExit(t, "topic list --authority "+ca+" --broker "+own.Gateway, exitOK, "visible to user ann")
 	expectExit(t, "topic list --authority system --broker "+own.Gateway, exitFailed, "--authority selects another CA")
 
 	for gateway, reason := range map[string]string{
 		sameCA.Gateway: "the cluster named in the login file does not advertise", otherCA.Gateway: "no certificate from that login's CA",
 	} {
-		expectExit(t, "user create ben --broker "+gateway, exitFine, "created user ben")
+		expectExit(t, "user create ben --broker "+gateway, exitOK, "created user ben")
 		expectExit(t, "topic list --broker "+gateway, exitFailed, "LOGIN_REQUIRED", "default login", reason)
 	}
 	if log := strings.Join(append(stopSameCA(), stopOtherCA()...), "\n"); strings.Contains(log, "login failed") {

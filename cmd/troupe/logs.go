@@ -22,15 +22,15 @@ func logCommand(s *session) *cobra.Command {
 		logDumpCommand(s), logVerifyCommand(s), logRepairCommand(s))
 }
 
-// logs are those that a command of the noun log is about.
+// logs are the logs that a log command operates on.
 type logs struct {
 	*wal.Offline
-	directory string         // as it was named
-	catalog   *catalog.State // as far as it can be read here; nil where there is none
-	doubtful  bool           // its log is damaged: some of it may be missing
+	directory      string         // as the user typed it
+	catalog        *catalog.State // as far as it is readable; nil if there is none
+	catalogDamaged bool           // so parts of the catalog may be missing
 }
 
-// oneDirectory demands a directory, and nothing else.
+// oneDirectory requires exactly one argument, a directory.
 func oneDirectory(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("`%s` takes one data directory or replica directory, got %d arguments",
@@ -45,7 +45,7 @@ func partitionFlag(c *cobra.Command, into *string) {
 		"select one partition, as TOPIC/N; TOPIC is a topic name, or a topic ID such as t17")
 }
 
-// openOffline locks a directory on which no broker runs, for a command, and lists what it holds.
+// openOffline locks the directory of a stopped broker for a command, and lists its contents.
 func openOffline(verb, directory string) (*wal.Offline, error) {
 	open := func(path string) (*wal.Offline, error) { return wal.OpenOffline(path, holderOf(verb)) }
 	if verb == "log verify" || verb == "log dump" {
@@ -63,7 +63,8 @@ func openOffline(verb, directory string) (*wal.Offline, error) {
 	return o, err
 }
 
-// holderOf says, for people who find a directory locked, which command has it.
+// holderOf describes the command that holds a directory's lock, for the error that other processes
+// get.
 func holderOf(verb string) string { return fmt.Sprintf("`troupe %s`, process %d", verb, os.Getpid()) }
 
 // openLogs locks and lists the logs below a directory, or those of one of its partitions.
@@ -110,25 +111,26 @@ func (l *logs) choose(partition string) error {
 	if len(chosen) == 0 && l.catalog == nil {
 		return fmt.Errorf("--partition %s: cannot resolve topic names because %s has no readable catalog "+
 			"(cluster metadata); "+
-			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, some(known, 8))
+			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, joinFirst(known, 8))
 	}
 	if len(chosen) == 0 {
 		return fmt.Errorf("--partition %s: no such log in %s; available logs: %s",
-			partition, l.directory, some(known, 8))
+			partition, l.directory, joinFirst(known, 8))
 	}
 	l.Replicas = chosen
 	return nil
 }
 
-// some lists words, and tells how many more there are.
-func some(words []string, most int) string {
-	if len(words) > most {
-		return strings.Join(words[:most], ", ") + fmt.Sprintf(" and %d more", len(words)-most)
+// joinFirst joins at most limit words, and adds how many were left out.
+func joinFirst(words []string, limit int) string {
+	if len(words) > limit {
+		return strings.Join(words[:limit], ", ") + fmt.Sprintf(" and %d more", len(words)-limit)
 	}
 	return strings.Join(words, ", ")
 }
 
-// title names a partition as people do, or by its topic's id where the catalog does not tell.
+// title returns a partition's name as TOPIC/N. It uses the topic's ID if the catalog does not have
+// its name.
 func (l *logs) title(s wal.Stored) string {
 	name := id.Topic(s.Partition.Topic.String())
 	switch {
@@ -140,7 +142,7 @@ func (l *logs) title(s wal.Stored) string {
 	return fmt.Sprintf("%s/%d", name, s.Partition.Number)
 }
 
-// readCatalog folds the catalog's own log, as far as it can be read.
+// readCatalog replays the catalog's log, as far as it is readable.
 func (l *logs) readCatalog() {
 	for _, s := range l.All {
 		if s.Partition != catalog.Partition() || s.Missing {
@@ -156,23 +158,24 @@ func (l *logs) readCatalog() {
 				from = c.Checkpoint.Index
 			}
 		}
-		_ = l.Frames(s, from+1, func(f wal.Stretch) (bool, error) { // an error ends what can be read
+		_ = l.Frames(s, from+1, func(f wal.Stretch) (bool, error) { // an error ends the readable part
 			applyToFold(fold, f)
 			return !f.Bad, nil
 		})
-		l.catalog, l.doubtful = fold.State(), i.Health() >= wal.HealthHole
+		l.catalog, l.catalogDamaged = fold.State(), i.Health() >= wal.HealthHole
 	}
 }
 
-// peers tells why a replica cannot be known to be the only one of its partition; "" when the catalog says so.
+// peers returns why a replica may not be the only one of its partition, or "" if the catalog shows
+// that it is.
 func (l *logs) peers(s wal.Stored) string {
 	if s.Partition == catalog.Partition() {
-		return "" // its own configuration tells
+		return "" // its own Raft configuration decides
 	}
 	switch {
 	case l.catalog == nil:
 		return "this directory has no readable catalog"
-	case l.doubtful:
+	case l.catalogDamaged:
 		return "the local catalog is also damaged; repair it first"
 	}
 	a, ok := l.catalog.Assignment(s.Partition)
@@ -187,7 +190,7 @@ func (l *logs) peers(s wal.Stored) string {
 	return ""
 }
 
-// applyToFold has the catalog's fold take what a frame of its log holds.
+// applyToFold applies a frame of the catalog's log to its state machine.
 func applyToFold(fold *catalog.StateMachine, f wal.Stretch) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return

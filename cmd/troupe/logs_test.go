@@ -83,20 +83,20 @@ func TestLogCommands(t *testing.T) {
 	directory := hurtLog(t)
 	s := &transcript{t: t, data: filepath.Join(directory, "data")}
 	replica := filepath.Join(s.data, "replicas", "t16-p0-r2")
-	s.run(exitFine, "log", "verify", s.data)
-	s.run(exitFine, "log", "dump", s.data, "--partition", "hurt/0")
-	s.run(exitFine, "log", "repair", s.data)
+	s.run(exitOK, "log", "verify", s.data)
+	s.run(exitOK, "log", "dump", s.data, "--partition", "hurt/0")
+	s.run(exitOK, "log", "repair", s.data)
 	flip(t, s.data, "second")
 	s.run(exitUnhealthy, "log", "verify", s.data)
 	s.run(exitUnhealthy, "log", "verify", replica, "--output", "json")
-	s.run(exitFine, "log", "dump", replica, "--from", "3", "-n", "3")
+	s.run(exitOK, "log", "dump", replica, "--from", "3", "-n", "3")
 	s.run(exitFailed, "log", "repair", s.data)
 	s.run(exitUsage, "log", "repair", s.data, "--accept-loss")
-	s.run(exitFine, "log", "repair", s.data, "--accept-loss", "--dry-run", "--partition", "hurt/0")
+	s.run(exitOK, "log", "repair", s.data, "--accept-loss", "--dry-run", "--partition", "hurt/0")
 	s.run(exitUnhealthy, "log", "verify", replica)
-	s.run(exitFine, "log", "repair", s.data, "--accept-loss", "--partition", "t16/0")
-	s.run(exitFine, "log", "dump", replica, "--output", "json", "--from", "4", "-n", "2")
-	s.run(exitFine, "log", "verify", s.data)
+	s.run(exitOK, "log", "repair", s.data, "--accept-loss", "--partition", "t16/0")
+	s.run(exitOK, "log", "dump", replica, "--output", "json", "--from", "4", "-n", "2")
+	s.run(exitOK, "log", "verify", s.data)
 	s.run(exitFailed, "log", "verify", filepath.Join(s.data, "nothing"))
 	s.run(exitFailed, "log", "verify", directory)
 	s.run(exitFailed, "log", "dump", s.data, "--partition", "hurt/1")
@@ -120,7 +120,7 @@ func TestLogCommands(t *testing.T) {
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
 		r := troupe(t, "", "consume", "hurt", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
-		if r.out != want || r.code != exitFine || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
+		if r.out != want || r.code != exitOK || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
 			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
 		}
@@ -162,7 +162,7 @@ func TestLossAtTheEnd(t *testing.T) {
 			code      int
 			arguments []string
 		}{
-			{exitUnhealthy, []string{"verify"}}, {exitFailed, []string{"repair"}}, {exitFine, []string{"repair", "--accept-loss"}}, {exitFine, []string{"verify"}},
+			{exitUnhealthy, []string{"verify"}}, {exitFailed, []string{"repair"}}, {exitOK, []string{"repair", "--accept-loss"}}, {exitOK, []string{"verify"}},
 		} {
 			r := troupe(t, "", append([]string{"log", step.arguments[0], replica}, step.arguments[1:]...)...)
 			if r.code != step.code {
@@ -172,7 +172,7 @@ func TestLossAtTheEnd(t *testing.T) {
 		p := brokerAt(t, directory, "127.0.0.1:0")
 		r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway)
 		if want := "first\nsecond\nthird\nfourth\n"; !strings.HasPrefix(want,
-			r.out) || r.code != exitFine || !strings.Contains(r.problems, "may have been lost") {
+			r.out) || r.code != exitOK || !strings.Contains(r.problems, "may have been lost") {
 			t.Errorf("%s: read %q, exit %d\n%s", name, r.out, r.code, r.problems)
 		}
 		must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)
@@ -196,7 +196,8 @@ func knowing(topics ...*catalog.Topic) *catalog.State {
 	return s
 }
 
-// TestPeersAreAskedFirst: a loss is accepted only where the catalog, whole, says that there is nobody else.
+// TestPeersAreAskedFirst checks that a loss is accepted only if an intact catalog shows that there
+// is no other replica.
 func TestPeersAreAskedFirst(t *testing.T) {
 	stored := wal.Stored{Partition: id.Partition{Topic: 16}, Replica: 2}
 	own, other := partitions.Placed{Replica: 2, Node: 1}, partitions.Placed{Replica: 3, Node: 2}
@@ -207,7 +208,7 @@ func TestPeersAreAskedFirst(t *testing.T) {
 	for want, l := range map[string]*logs{
 		"":            {catalog: alone},
 		"no readable": {},
-		"repair it":   {catalog: alone, doubtful: true},
+		"repair it":   {catalog: alone, catalogDamaged: true},
 		"replica 3":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own, other}})},
 		"on broker":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own}, Leaving: []partitions.Placed{other}})},
 		"replica 3 o": {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{other}})},
@@ -302,8 +303,8 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := troupe(t, "", "log", "repair", log, "--accept-loss", "--output", "json")
-	var told struct{ Logs []repairedLog }
-	if err := json.Unmarshal([]byte(r.out), &told); err != nil || r.code != exitFine || len(told.Logs) != 1 || !told.Logs[0].Repaired {
+	var report struct{ Logs []repairedLog }
+	if err := json.Unmarshal([]byte(r.out), &report); err != nil || r.code != exitOK || len(report.Logs) != 1 || !report.Logs[0].Repaired {
 		t.Errorf("exit %d, %v\n%s%s", r.code, err, r.out, r.problems)
 	}
 }

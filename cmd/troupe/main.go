@@ -22,7 +22,7 @@ import (
 
 // The exit codes; `troupe --help` documents them.
 const (
-	exitFine       = 0
+	exitOK         = 0
 	exitFailed     = 1
 	exitUsage      = 2
 	exitKeyMissing = 3
@@ -31,14 +31,15 @@ const (
 	exitIncomplete = 11
 )
 
-// exitUnread is a shell's exit code for a program that ended by a broken pipe: 128 and the number of SIGPIPE. Without it, a command on a quiet topic
-// would only end with its next write.
+// exitUnread is the exit code that a shell reports for a process killed by SIGPIPE: 128 plus the
+// signal's number. Commands detect a closed pipe themselves, because on a quiet topic the next
+// write may never come.
 const exitUnread = 128 + 13
 
 func main() { os.Exit(run(untilSignalled(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
-// untilSignalled returns a context that the first signal ends. The command then ends in order: a broker drains, a consumer stops. The second signal
-// ends the process.
+// untilSignalled returns a context that the first signal cancels. The command then stops
+// gracefully: a broker drains, a consumer stops. A second signal kills the process.
 func untilSignalled() context.Context {
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	context.AfterFunc(ctx, stop)
@@ -56,29 +57,29 @@ func stopSignals() []os.Signal {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, arguments []string, in io.Reader, out, problems io.Writer) int {
-	s := &session{Session: terminal.Session{In: in, Out: out, Problems: problems}, ask: login.Ask}
+	s := &session{Session: terminal.Session{In: in, Out: out, Problems: problems}, prompt: login.Ask}
 	root := rootCommand(s)
 	root.SetArgs(arguments)
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(problems)
-	refuseUnknownShells(root)
+	rejectUnknownShells(root)
 	command, err := root.ExecuteContextC(ctx)
-	var wrong *terminal.UsageError
+	var usage *terminal.UsageError
 	var unhealthy *unhealthyError
-	var late *timeoutError
+	var timedOut *timeoutError
 	var damaged *damagedError
 	var differing *differingError
 	var absent *absentKeyError
 	switch {
 	case err == nil:
-		return exitFine
+		return exitOK
 	case errors.Is(err, terminal.ErrUnread):
 		return exitUnread
-	case !s.started || errors.As(err, &wrong):
+	case !s.started || errors.As(err, &usage):
 		fmt.Fprintf(problems, "troupe: %s\nSee `%s --help`.\n", usageText(err), command.CommandPath())
 		return exitUsage
-	case errors.As(err, &unhealthy), errors.As(err, &late), errors.As(err, &damaged), errors.As(err, &differing),
+	case errors.As(err, &unhealthy), errors.As(err, &timedOut), errors.As(err, &damaged), errors.As(err, &differing),
 		errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitUnhealthy
@@ -108,7 +109,7 @@ func usageText(err error) string {
 	return text
 }
 
-// didYouMean suggests commands that begin with what was typed, or else those that are spelt nearly like it.
+// didYouMean suggests the commands that start with typed, or else those with a similar spelling.
 func didYouMean(typed string, near []string) string {
 	if len(near) == 0 {
 		return ""
@@ -123,12 +124,12 @@ func didYouMean(typed string, near []string) string {
 // session is what the commands of one run share.
 type session struct {
 	terminal.Session
-	broker string       // host:port of a broker, or several with commas
+	broker string       // comma-separated host:port addresses
 	named  func() bool  // whether the command line or the environment sets broker
 	login  login.Flags  // the flags that name the user
-	ask    login.Prompt // asks for a password; nil: there is no terminal
-	user   *login.Login // that runs the command; nil until it is needed
-	// started is set once the command line was understood. Errors before that are usage errors.
+	prompt login.Prompt // asks for a password; nil disables prompting
+	user   *login.Login // nil until it is needed
+	// started is set once the command line has been parsed. Earlier errors are usage errors.
 	started bool
 }
 
@@ -175,8 +176,8 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	return root
 }
 
-// nearFlag adds a hint to an unknown flag: what Kafka's flag of that name is called here, or flags that are spelt nearly like it, by cobra's rule for
-// commands.
+// nearFlag adds a hint to the error for an unknown flag: the equivalent of Kafka's flag of that
+// name, or flags with a similar spelling, by cobra's rule for commands.
 func nearFlag(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
@@ -196,7 +197,7 @@ func nearFlag(c *cobra.Command, err error) error {
 	return fmt.Errorf("%w; did you mean --%s?", err, strings.Join(near, " or --"))
 }
 
-// exitCodesTopic is a page of the help. It cannot be run.
+// exitCodesTopic returns a help topic, which cannot be run.
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
@@ -222,7 +223,7 @@ If the output pipe is closed (for example, by head), a command that only prints 
 	}
 }
 
-// noun returns a command that only groups others. Alone it prints its help.
+// noun returns a command that only groups subcommands. Without one it prints its help.
 func noun(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	group := &cobra.Command{
 		Use:                        use,
@@ -235,7 +236,7 @@ func noun(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	return group
 }
 
-// onlyVerbs refuses an unknown word after such a command.
+// onlyVerbs rejects an unknown subcommand.
 func onlyVerbs(c *cobra.Command, arguments []string) error {
 	if len(arguments) == 0 {
 		return nil

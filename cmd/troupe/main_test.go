@@ -103,7 +103,7 @@ func troupe(t *testing.T, in string, arguments ...string) result {
 func must(t *testing.T, in string, arguments ...string) string {
 	t.Helper()
 	r := troupe(t, in, arguments...)
-	if r.code != exitFine {
+	if r.code != exitOK {
 		t.Fatalf("troupe %s: exit %d\n%s%s", strings.Join(arguments, " "), r.code, r.out, r.problems)
 	}
 	return r.out

@@ -33,7 +33,7 @@ func manCommand() *cobra.Command {
 	}
 }
 
-// writeManual writes the page of a command and of all below it.
+// writeManual writes the man pages of a command and all its subcommands.
 func writeManual(c *cobra.Command, directory string) error {
 	file, err := os.Create(filepath.Join(directory, manualName(c)+".1"))
 	if err != nil {
@@ -48,15 +48,15 @@ func writeManual(c *cobra.Command, directory string) error {
 	return errors.Join(problems...)
 }
 
-// manualCommands are those below a command that people are shown: pages of the help, such as exit-codes, among them.
+// manualCommands returns the visible subcommands, including help topics such as exit-codes.
 func manualCommands(c *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands()), func(c *cobra.Command) bool { return c.Hidden || c.Name() == "help" })
 }
 
-// manualName is what man is asked for: troupe-topic-create.
+// manualName returns a command's man page name, such as troupe-topic-create.
 func manualName(c *cobra.Command) string { return strings.ReplaceAll(c.CommandPath(), " ", "-") }
 
-// writeManualPage writes what --help shows, in the language of man.
+// writeManualPage writes a command's help in roff.
 func writeManualPage(out *bufio.Writer, c *cobra.Command) {
 	c.InitDefaultHelpFlag()
 	fmt.Fprintf(out, ".TH %s 1 \"\" \"troupe %s\" \"Troupe\"\n", strings.ToUpper(manualName(c)), terminal.Version())
@@ -87,7 +87,8 @@ func writeManualPage(out *bufio.Writer, c *cobra.Command) {
 	}
 }
 
-// writeParagraphs leaves lines as they stand that are indented, such as tables and examples; the rest is filled to the reader's width.
+// writeParagraphs writes text as paragraphs that man refills. Indented lines, such as tables and
+// examples, are kept as they are.
 func writeParagraphs(out *bufio.Writer, text string) {
 	asIs := false
 	for _, line := range strings.Split(strings.Trim(text, "\n"), "\n") {
@@ -133,8 +134,8 @@ func writeFlags(out *bufio.Writer, title string, flags *pflag.FlagSet) {
 	})
 }
 
-// roff escapes what man would take for its own: backslashes, hyphens, which it would turn into dashes that no shell understands, and the
-// signs that begin a request.
+// roff escapes backslashes, the characters that start a roff request, and those that man would
+// typeset differently: a hyphen, for example, would become a dash that no shell accepts.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`).Replace(text)
 	lines := strings.Split(text, "\n")

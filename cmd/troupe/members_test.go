@@ -51,7 +51,7 @@ func cluster(t *testing.T, n int, more ...string) []*member {
 	return members
 }
 
-// again starts a broker anew, where it was.
+// again restarts a broker at its previous addresses.
 func (m *member) again(t *testing.T, more ...string) {
 	t.Helper()
 	m.Process = processAt(t, m.directory, m.Gateway, append([]string{"--peer", m.Peer, "--gossip", m.Gossip}, more...)...)
@@ -66,8 +66,8 @@ func (m *member) awaitLog(t *testing.T, times int, text string) {
 	})
 }
 
-// testPatience is when a test gives up waiting for what must come; nothing is measured by it.
-const testPatience = time.Minute
+// testTimeout is when a test gives up waiting for what must come; nothing is measured by it.
+const testTimeout = time.Minute
 
 // awaitCluster asks a broker about its cluster until something is so.
 func awaitCluster(t *testing.T, gateway, what string, so func(*protocol.DescribeClusterResponse) bool) {
@@ -104,7 +104,7 @@ func await(t *testing.T, gateway, what string, so func(*client.Client) (bool, er
 	defer c.Close()
 	pause := time.NewTicker(50 * time.Millisecond)
 	defer pause.Stop()
-	deadline := time.NewTimer(testPatience)
+	deadline := time.NewTimer(testTimeout)
 	defer deadline.Stop()
 	for {
 		fine, err := so(c)
@@ -114,7 +114,7 @@ func await(t *testing.T, gateway, what string, so func(*client.Client) (bool, er
 		select {
 		case <-pause.C:
 		case <-deadline.C:
-			t.Fatalf("not %s after %v: %v", what, testPatience, err)
+			t.Fatalf("not %s after %v: %v", what, testTimeout, err)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func ledBy(t *testing.T, gateway, topic string, members []*member) *member {
 	return nil
 }
 
-// whole tells whether all replicas of a partition are there and have all of it.
+// whole reports whether all replicas of a partition are present and in sync.
 func whole(p *protocol.DescribedPartition) bool {
 	caught := len(p.Members) == 3
 	for _, r := range p.Members {

@@ -30,12 +30,12 @@ func TestMetricsLogin(t *testing.T) {
 		}
 	}
 	password := writePrivate(t, "password", []byte("open sesame \n"))
-	expectExit(t, "user create prom --new-password-file "+password+at, exitFine, "spaces around the password")
-	expectExit(t, "topic list --user prom --password-file "+password+at, exitFine)
+	expectExit(t, "user create prom --new-password-file "+password+at, exitOK, "spaces around the password")
+	expectExit(t, "topic list --user prom --password-file "+password+at, exitOK)
 	scrape("open sesame", http.StatusForbidden, "`troupe acl allow prom describe cluster`")
-	expectExit(t, "acl allow prom describe cluster"+at, exitFine)
+	expectExit(t, "acl allow prom describe cluster"+at, exitOK)
 	scrape("open sesame", http.StatusOK, "troupe_")
-	expectExit(t, "user password prom"+at, exitFine)
+	expectExit(t, "user password prom"+at, exitOK)
 	scrape("open sesame", http.StatusUnauthorized, "invalid user name or password")
 	expectExit(t, "topic list --user prom --password-file "+password+at, exitFailed, "spaces around the password")
 }

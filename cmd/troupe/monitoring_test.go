@@ -45,7 +45,7 @@ func startLaggingCluster(t *testing.T) []*member {
 }
 
 func httpGet(url string) (string, error) {
-	resp, err := (&http.Client{Timeout: testPatience}).Get(url)
+	resp, err := (&http.Client{Timeout: testTimeout}).Get(url)
 	if err != nil {
 		return "", err
 	}

@@ -16,8 +16,9 @@ import (
 // inNetwork is no variable of a broker: those begin with TROUPE_.
 const inNetwork = "TEST_IN_OWN_NETWORK"
 
-// ownNetwork runs the test again in a network of its own, and tells whether this is there: ports that are open to all machines are open to
-// nobody but the test. It skips the test where the system permits no such network.
+// ownNetwork reruns the test in its own network namespace, where only the test can reach wildcard
+// listeners, and reports whether this process is that rerun. It skips the test if the system does
+// not allow it.
 func ownNetwork(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(inNetwork) != "" {
@@ -27,11 +28,11 @@ func ownNetwork(t *testing.T) bool {
 	if err := networks(); err != nil {
 		t.Skipf("this system gives a test no network of its own: %v", err)
 	}
-	var told strings.Builder
+	var output strings.Builder
 	again := inOwnNetwork("-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testing.Short()))
-	again.Stdout, again.Stderr = &told, &told
+	again.Stdout, again.Stderr = &output, &output
 	if err := again.Run(); err != nil {
-		t.Errorf("%v:\n%s", err, &told)
+		t.Errorf("%v:\n%s", err, &output)
 	}
 	return false
 }
@@ -49,7 +50,7 @@ func besideOthers(t *testing.T) bool {
 	return ownNetwork(t)
 }
 
-// networks tells whether the system gives a test a network of its own.
+// networks returns an error if the system cannot give a test its own network namespace.
 var networks = sync.OnceValue(func() error { return inOwnNetwork("-test.run=^$").Run() })
 
 // inOwnNetwork is this test binary in a network of its own.

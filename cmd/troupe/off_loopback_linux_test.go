@@ -9,8 +9,8 @@ import (
 	"troupe/gateway/client"
 )
 
-// A broker that other machines reach serves nobody who does not encrypt, or has not logged in; with --insecure it serves all of them. Nothing
-// but the address is configured.
+// A broker that other machines can reach requires TLS and a login, unless --insecure is set. Only
+// the address is configured.
 func TestOffLoopback(t *testing.T) {
 	if !ownNetwork(t) {
 		return

@@ -16,20 +16,20 @@ import (
 	"troupe/wal"
 )
 
-// offlineCatalog is the catalog as the data directory of a broker that does not run holds it. The cluster can go on with it after the
-// catalog's majority is lost for ever.
+// offlineCatalog is the catalog replica in a stopped broker's data directory. The cluster can
+// continue from it after a majority of the catalog's replicas is permanently lost.
 type offlineCatalog struct {
 	directory *wal.Directory
 	identity  wal.Identity
 	replica   id.Replica
-	status    partitions.Status // as its own log tells it
-	state     *catalog.State    // with all that the log holds, known to be committed or not
+	status    partitions.Status // according to its own log
+	state     *catalog.State    // includes every entry in the log, whether or not it is known to be committed
 	clock     id.Timestamp      // of the newest entry
 	damage    *catalogDamage    // nil if the log is intact; otherwise the fields above describe what is salvaged
 }
 
-// openAtRest opens the data directory of a broker that does not run. It makes none.
-func openAtRest(verb, path string) (*wal.Directory, error) {
+// openStoppedDirectory opens the data directory of a stopped broker. It never creates one.
+func openStoppedDirectory(verb, path string) (*wal.Directory, error) {
 	o, err := openOffline(verb, path)
 	if err != nil {
 		return nil, err
@@ -48,9 +48,9 @@ func openAtRest(verb, path string) (*wal.Directory, error) {
 	return d, nil
 }
 
-// readOfflineCatalog reads the newest replica of the catalog in a directory; of a recovery that was interrupted, the one that it was
-// begun from. What a start of the broker would cut off is cut off. It returns partitions.ErrNotRecoverable where there is none, or
-// none that can be read.
+// readOfflineCatalog reads the newest catalog replica in a directory or, after an interrupted
+// recovery, the replica that the recovery started from. It truncates what a broker would truncate
+// at startup. It returns partitions.ErrNotRecoverable if there is no readable replica.
 func readOfflineCatalog(d *wal.Directory) (*offlineCatalog, error) {
 	all := d.Replicas(catalog.Partition())
 	for len(all) > 0 {
@@ -66,7 +66,8 @@ func readOfflineCatalog(d *wal.Directory) (*offlineCatalog, error) {
 		partitions.ErrNotRecoverable)
 }
 
-// read reads the replica's log. Unfinished tells that it is an heir's to one of the earlier replicas.
+// read reads the replica's log. unfinished reports that the replica is the incomplete successor of
+// one of the earlier replicas.
 func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error) {
 	log, err := c.directory.Open(catalog.Partition(), c.replica)
 	if err != nil {
@@ -103,8 +104,8 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 	return false, c.replay(log, fold, c.status.Applied, found.Last)
 }
 
-// replay sets the state and the clock, from a fold that has applied the log up to an index and from
-// the entries that follow, up to last.
+// replay sets the state and the clock, from a state machine that has applied the log up to an index
+// and from the entries that follow, up to last.
 func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.StateMachine, applied, last id.Index) error {
 	found := log.Recovered()
 	c.clock = found.Newest.Clock
@@ -130,16 +131,18 @@ func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.StateMachine, 
 // entriesBytes is how much of a log is read at once.
 const entriesBytes = 4 << 20
 
-// whole tells that there is nothing to recover: the replica is intact and votes alone.
-func (c *offlineCatalog) whole() bool {
+// isSoleVoter reports whether the replica is intact and the only voter, so that there is nothing to
+// recover.
+func (c *offlineCatalog) isSoleVoter() bool {
 	own := partitions.Placed{Replica: c.replica, Node: c.identity.Node}
 	return c.damage == nil && !c.status.Joint && slices.Equal(c.status.Voters, []partitions.Placed{own})
 }
 
-// begun tells that the recovery into the directory's epoch has its log already.
-func (c *offlineCatalog) begun() bool { return c.state.Epoch == c.identity.Epoch }
+// started reports whether the recovery into the directory's epoch has already written its log.
+func (c *offlineCatalog) started() bool { return c.state.Epoch == c.identity.Epoch }
 
-// check tells why the catalog cannot go on with this. Whether a majority is lost, and who has most, nobody can tell from here.
+// check returns an error if the catalog cannot be recovered from this replica. It cannot check that
+// a majority is lost, or that this replica is the most complete.
 func (c *offlineCatalog) check() error {
 	var err error
 	if c.damage == nil { // readDamaged has checked a damaged replica
@@ -151,19 +154,20 @@ func (c *offlineCatalog) check() error {
 	return err
 }
 
-// recover makes the replica's heir the catalog's only voter, in a new epoch. Each step is durable before the next, and whatever
-// interrupts them, calling it again goes on: the log that it begins from does not change.
+// recover makes a successor of the replica the catalog's only voter, in a new epoch. Each step is
+// durable before the next starts. After any interruption, calling it again continues, because the
+// source log never changes.
 func (c *offlineCatalog) recover(at id.Timestamp, random *rand.Rand) (*catalog.Recovery, error) {
 	epoch := c.identity.Epoch
 	if !c.identity.Recovering {
 		epoch = epoch.Next(random)
 	}
 	bytes := catalog.Batch(catalog.Succeed{Epoch: epoch, Survivor: c.replica, At: at}, at)
-	rehearsal := catalog.NewStateMachine()
-	if err := rehearsal.Restore(c.state.Snapshot()); err != nil {
+	trial := catalog.NewStateMachine()
+	if err := trial.Restore(c.state.Snapshot()); err != nil {
 		return nil, err
 	}
-	result := rehearsal.Apply(c.state.Version+partitions.InheritedOffsets, bytes).(catalog.Result)
+	result := trial.Apply(c.state.Version+partitions.InheritedOffsets, bytes).(catalog.Result)
 	if result.Err != nil {
 		return nil, result.Err
 	}
@@ -187,6 +191,6 @@ func (c *offlineCatalog) recover(at id.Timestamp, random *rand.Rand) (*catalog.R
 	if err := c.directory.EndRecovery(); err != nil {
 		return nil, err
 	}
-	c.identity, c.state = c.directory.Identity(), rehearsal.State()
+	c.identity, c.state = c.directory.Identity(), trial.State()
 	return &a.Recoveries[len(a.Recoveries)-1], nil
 }

@@ -139,7 +139,7 @@ func TestSuccessionGoesOn(t *testing.T) {
 		}
 		must(t, "", accepted...)
 		c := recovered(t, path)
-		if !c.whole() || c.identity.Recovering || c.state.Epoch != c.identity.Epoch || c.identity.Epoch.Number() != 1 {
+		if !c.isSoleVoter() || c.identity.Recovering || c.state.Epoch != c.identity.Epoch || c.identity.Epoch.Number() != 1 {
 			t.Fatalf("%s: %+v, %+v", interrupted, c.identity, c.status)
 		}
 		if c.state.Topic("pets") == nil {

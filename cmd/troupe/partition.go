@@ -20,7 +20,7 @@ func partitionCommand(s *session) *cobra.Command {
 	return noun("partition", "Recover partitions that have lost their quorum", partitionRecoverCommand(s))
 }
 
-// recoverFlags are what the command line of partition recover says.
+// recoverFlags holds the flags of partition recover.
 type recoverFlags struct {
 	from             string
 	acceptLoss, wait bool
@@ -109,76 +109,78 @@ func partitionRecoverCommand(s *session) *cobra.Command {
 	return command
 }
 
-// planPatience is how long a recovery waits for replicas that are opening or being repaired.
-const planPatience = 30 * time.Second
+// planTimeout is how long a recovery waits for replicas that are opening or being repaired.
+const planTimeout = 30 * time.Second
 
 // recoverOne prints the plan for one partition, and carries it out unless this is a dry run.
-func (s *session) recoverOne(ctx context.Context, broker *client.Client, request *protocol.RecoverPartitionRequest, flags recoverFlags) error {
-	p := plannedRecovery{topic: request.Topic, number: request.Partition}
-	err := p.ask(ctx, broker, request.From, time.Now().Add(planPatience))
+func (s *session) recoverOne(ctx context.Context, broker *client.Client, req *protocol.RecoverPartitionRequest, flags recoverFlags) error {
+	p := plannedRecovery{topic: req.Topic, number: req.Partition}
+	err := p.fetch(ctx, broker, req.From, time.Now().Add(planTimeout))
 	switch {
 	case errors.Is(err, protocol.CodeInvalidRequest) && !flags.dryRun: // an earlier release has no dry run
-		return s.recover(ctx, broker, request, flags.wait)
+		return s.recover(ctx, broker, req, flags.wait)
 	case err != nil:
 		return err
 	case p.State == protocol.RecoveryWaiting:
 		return protocol.NewError(protocol.CodeNotReady, "%s", p.Reason)
 	case p.State != protocol.RecoveryPossible:
-		return cmp.Or(whyNotRecovered(ctx, broker, request), error(protocol.NewError(protocol.CodeNotRecoverable, "%s", p.Reason)))
+		return cmp.Or(whyNotRecovered(ctx, broker, req), error(protocol.NewError(protocol.CodeNotRecoverable, "%s", p.Reason)))
 	case flags.dryRun && s.Output == "json":
 		return s.JSON(map[string]any{"topic": p.topic, "partition": p.number, "dry_run": true, "plan": p.json()})
 	case flags.dryRun:
 		return printLosses(s.Out, []*plannedRecovery{&p})
-	case p.Fuller != 0 && request.From == 0:
+	case p.Fuller != 0 && req.From == 0:
 		return protocol.NewError(protocol.CodeNotRecoverable, "%s", p.choice())
 	}
 	if err := printLosses(s.Problems, []*plannedRecovery{&p}); err != nil {
 		return err
 	}
-	request.From = p.Node
-	return s.recover(ctx, broker, request, flags.wait)
+	req.From = p.Node
+	return s.recover(ctx, broker, req, flags.wait)
 }
 
-// recover has a partition go on with what one replica has.
-func (s *session) recover(ctx context.Context, broker *client.Client, request *protocol.RecoverPartitionRequest, wait bool) error {
-	done, err := broker.RecoverPartition(ctx, request)
+// recover restarts a partition from one replica.
+func (s *session) recover(ctx context.Context, broker *client.Client, req *protocol.RecoverPartitionRequest, wait bool) error {
+	done, err := broker.RecoverPartition(ctx, req)
 	if errors.Is(err, protocol.CodeNotRecoverable) {
-		return cmp.Or(whyNotRecovered(ctx, broker, request), err)
+		return cmp.Or(whyNotRecovered(ctx, broker, req), err)
 	}
 	if err != nil {
 		return err
 	}
 	if wait {
-		if err := s.awaitRecovered(ctx, broker, request.Topic, request.Partition, done.Assigned); err != nil {
+		if err := s.awaitRecovered(ctx, broker, req.Topic, req.Partition, done.Assigned); err != nil {
 			return err
 		}
 	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{
-			"topic": request.Topic, "partition": request.Partition, "recovery": jsonRecoveryOf(done), "settled": wait,
+			"topic": req.Topic, "partition": req.Partition, "recovery": jsonRecoveryOf(done), "settled": wait,
 		})
 	}
-	state := fmt.Sprintf("; run `troupe cluster partitions %s` to check progress", request.Topic)
+	state := fmt.Sprintf("; run `troupe cluster partitions %s` to check progress", req.Topic)
 	if wait {
 		state = "; the partition is available again"
 	}
-	_, err = fmt.Fprintf(s.Out, "%s/%d %s%s\n", request.Topic, request.Partition, recoveryText(done), state)
+	_, err = fmt.Fprintf(s.Out, "%s/%d %s%s\n", req.Topic, req.Partition, recoveryText(done), state)
 	return err
 }
 
-// whyNotRecovered tells that a partition serves, which is why it was not recovered; nil if it does not. The catalog, which refuses, does
-// not know who serves.
-func whyNotRecovered(ctx context.Context, broker *client.Client, request *protocol.RecoverPartitionRequest) error {
-	p, err := describePartition(ctx, broker, request.Topic, request.Partition)
+// whyNotRecovered returns an error if a partition is available, which explains why it was not
+// recovered, and otherwise nil. The catalog, which rejects the request, does not know which
+// partitions are available.
+func whyNotRecovered(ctx context.Context, broker *client.Client, req *protocol.RecoverPartitionRequest) error {
+	p, err := describePartition(ctx, broker, req.Topic, req.Partition)
 	if err != nil || !p.Ready || p.Leader == 0 || p.Problem != "" {
 		return nil
 	}
 	return protocol.NewError(protocol.CodeNotRecoverable,
 		"%s/%d is available and its leader is broker %v: nothing to recover",
-		request.Topic, request.Partition, p.Leader)
+		req.Topic, req.Partition, p.Leader)
 }
 
-// awaitRecovered waits until a recovered partition serves. It may have been assigned to more brokers by then: only a leader lets it be.
+// awaitRecovered waits until a recovered partition is available. By then it may have been assigned
+// to more brokers, which only happens once it has a leader.
 func (s *session) awaitRecovered(ctx context.Context, broker *client.Client, topic string, number int32, version id.Offset) error {
 	return poll(ctx, func() (bool, error) {
 		p, err := describePartition(ctx, broker, topic, number)
@@ -186,26 +188,26 @@ func (s *session) awaitRecovered(ctx context.Context, broker *client.Client, top
 	})
 }
 
-// recoveryText says what was done.
+// recoveryText describes a recovery.
 func recoveryText(r *protocol.Recovery) string {
-	var given []string
+	var abandoned []string
 	for i, replica := range r.GivenUp {
 		word := fmt.Sprintf("%d", uint64(replica))
 		if i < len(r.Nodes) {
 			word += " on broker " + r.Nodes[i].String()
 		}
-		given = append(given, word)
+		abandoned = append(abandoned, word)
 	}
-	if len(given) == 0 {
-		given = []string{"none"}
+	if len(abandoned) == 0 {
+		abandoned = []string{"none"}
 	}
 	return fmt.Sprintf("recovered from the replica on broker %v (old replica ID %d, new replica ID %d); abandoned "+
 		"replicas: %s",
 		r.Node, uint64(r.Survivor), uint64(r.Heir),
-		strings.Join(given, ", "))
+		strings.Join(abandoned, ", "))
 }
 
-// recoveriesOf tells, a line for each, which partitions of a topic lost their majority.
+// recoveriesOf returns one line for each past recovery of a topic's partitions.
 func recoveriesOf(topic *protocol.DescribeTopicResponse) (lines []string) {
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
@@ -218,18 +220,18 @@ func recoveriesOf(topic *protocol.DescribeTopicResponse) (lines []string) {
 	return lines
 }
 
-// jsonRecovery is a recovery as --output json tells it.
+// jsonRecovery is a recovery in JSON output.
 type jsonRecovery struct {
 	At       string          `json:"at"`
 	Node     string          `json:"node"`
 	Survivor uint64          `json:"survivor"`
 	Heir     uint64          `json:"heir"`
 	Assigned int64           `json:"assigned"`
-	GivenUp  []jsonForfeited `json:"given_up"`
+	GivenUp  []jsonAbandoned `json:"given_up"`
 }
 
-// jsonForfeited is a replica that was given up.
-type jsonForfeited struct {
+// jsonAbandoned is a replica that a recovery abandoned.
+type jsonAbandoned struct {
 	Replica uint64 `json:"replica"`
 	Node    string `json:"node"`
 }
@@ -237,10 +239,10 @@ type jsonForfeited struct {
 func jsonRecoveryOf(r *protocol.Recovery) jsonRecovery {
 	j := jsonRecovery{
 		At: terminal.TimeText(r.At), Node: r.Node.String(), Survivor: uint64(r.Survivor), Heir: uint64(r.Heir),
-		Assigned: int64(r.Assigned), GivenUp: []jsonForfeited{},
+		Assigned: int64(r.Assigned), GivenUp: []jsonAbandoned{},
 	}
 	for i, replica := range r.GivenUp {
-		lost := jsonForfeited{Replica: uint64(replica)}
+		lost := jsonAbandoned{Replica: uint64(replica)}
 		if i < len(r.Nodes) {
 			lost.Node = r.Nodes[i].String()
 		}

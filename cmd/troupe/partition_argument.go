@@ -10,7 +10,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// onePartition refuses a command line that does not name one partition.
+// onePartition requires exactly one argument, a partition.
 func onePartition(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("`%s` takes one partition as TOPIC/N, got %d arguments", c.UseLine(), len(arguments))

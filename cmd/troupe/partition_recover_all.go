@@ -84,8 +84,8 @@ func planOffline(ctx context.Context, broker *client.Client) ([]*plannedRecovery
 	for _, t := range listed {
 		add(t.Topic, len(t.Partitions))
 	}
-	deadline := time.Now().Add(planPatience)
-	forEachRecovery(all, func(p *plannedRecovery) { p.err = p.ask(ctx, broker, 0, deadline) })
+	deadline := time.Now().Add(planTimeout)
+	forEachRecovery(all, func(p *plannedRecovery) { p.err = p.fetch(ctx, broker, 0, deadline) })
 	all = slices.DeleteFunc(all, func(p *plannedRecovery) bool {
 		return p.State == protocol.RecoveryNeedless || errors.Is(p.err, protocol.CodeUnknownTopic)
 	})
@@ -103,7 +103,7 @@ func planOffline(ctx context.Context, broker *client.Client) ([]*plannedRecovery
 func forEachRecovery(plans []*plannedRecovery, do func(*plannedRecovery)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
-	for range min(len(plans), describedAtOnce) {
+	for range min(len(plans), describeConcurrency) {
 		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(plans); i = int(next.Add(1)) - 1 {
 				do(plans[i])

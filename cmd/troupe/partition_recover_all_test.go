@@ -34,7 +34,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 			must(t, "fill\n", "produce", "filler", "--broker", at)
 		}
 	}
-	must(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", testPatience.String(), "--broker", at)
+	must(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", testTimeout.String(), "--broker", at)
 	for _, m := range members {
 		m.Kill()
 		if err := os.Remove(filepath.Join(m.directory, "data", wal.JournalFiles()[1])); err != nil {
@@ -74,7 +74,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 		}
 	}
 	r = troupe(t, "", "partition", "recover", "--all", "--accept-loss", "--wait", "--broker", at)
-	if r.code != exitFine || !strings.Contains(r.problems, "pets/1: continues from") {
+	if r.code != exitOK || !strings.Contains(r.problems, "pets/1: continues from") {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	must(t, "cow\n", "produce", "pets", "--partition", "0", "--broker", at)

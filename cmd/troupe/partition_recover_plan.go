@@ -34,8 +34,8 @@ func (p *plannedRecovery) choice() string {
 		p.Fuller, p.Node, p.name())
 }
 
-// ask gets the plan. It asks again until a deadline while replicas are opening or being repaired.
-func (p *plannedRecovery) ask(ctx context.Context, broker *client.Client, from id.Node, deadline time.Time) error {
+// fetch gets the plan. It asks again until a deadline while replicas are opening or being repaired.
+func (p *plannedRecovery) fetch(ctx context.Context, broker *client.Client, from id.Node, deadline time.Time) error {
 	return poll(ctx, func() (bool, error) {
 		plan, err := broker.PlanRecovery(ctx, p.topic, p.number, from)
 		if err != nil {

@@ -72,7 +72,7 @@ func TestPartitionRecover(t *testing.T) {
 	read := func(m *member) {
 		t.Helper()
 		got := troupe(t, "", "consume", "pets", "--until", "end", "--broker", m.Gateway)
-		if got.code != exitFine || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
+		if got.code != exitOK || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
 			"records starting at offset 2 may have been lost") {
 			t.Errorf("read %q, exit %d\n%s", got.out, got.code, got.problems)
 		}
@@ -100,12 +100,12 @@ func awaitRecovery(t *testing.T, ask func() result) result {
 	t.Helper()
 	pause := time.NewTicker(200 * time.Millisecond)
 	defer pause.Stop()
-	deadline := time.NewTimer(testPatience)
+	deadline := time.NewTimer(testTimeout)
 	defer deadline.Stop()
 	for {
 		got := ask()
 		switch {
-		case got.code == exitFine:
+		case got.code == exitOK:
 			return got
 		case !strings.Contains(got.problems, "NOT_RECOVERABLE"):
 			t.Fatalf("exit %d: %s", got.code, got.problems)
@@ -113,7 +113,7 @@ func awaitRecovery(t *testing.T, ask func() result) result {
 		select {
 		case <-pause.C:
 		case <-deadline.C:
-			t.Fatal(fmt.Errorf("not recovered after %v: %s", testPatience, got.problems))
+			t.Fatal(fmt.Errorf("not recovered after %v: %s", testTimeout, got.problems))
 		}
 	}
 }

@@ -6,16 +6,16 @@ import (
 )
 
 const (
-	// firstPause comes between the first two looks. Most operations are done soon.
+	// firstPause is the time between the first two checks. Most operations finish quickly.
 	firstPause = 20 * time.Millisecond
-	// longestPause bounds the later pauses.
-	longestPause = 500 * time.Millisecond
+	// maxPause limits the later pauses.
+	maxPause = 500 * time.Millisecond
 )
 
-// poll calls look until it is done or fails, or the context ends.
-func poll(ctx context.Context, look func() (done bool, err error)) error {
-	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
-		if done, err := look(); done || err != nil {
+// poll calls check until it is done or fails, or the context ends.
+func poll(ctx context.Context, check func() (done bool, err error)) error {
+	for pause := firstPause; ; pause = min(pause*3/2, maxPause) {
+		if done, err := check(); done || err != nil {
 			return err
 		}
 		select {

@@ -23,14 +23,14 @@ func parsePosition(flag, text string, now time.Time) (position.Position, error) 
 	return p, nil
 }
 
-// bound is where to stop, as --until says it.
+// bound is the stop position that --until specifies.
 type bound struct {
-	never  bool      // of itself
-	end    bool      // where each partition ends now
-	offset id.Offset // exclusive, if neither
+	never  bool      // do not stop
+	end    bool      // stop at each partition's current end
+	offset id.Offset // otherwise, stop before this offset
 }
 
-// parseBound reads end or an offset; nothing never stops.
+// parseBound parses "end" or an offset. Empty text means no bound.
 func parseBound(text string) (bound, error) {
 	switch text {
 	case "":

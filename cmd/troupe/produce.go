@@ -18,12 +18,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// produceFlags are what the command line of produce says.
+// produceFlags holds the flags of produce.
 type produceFlags struct {
 	keyDelimiter, keyRegex string
 	headers                []string
 	raw                    bool
-	null                   []byte // nil: no text stands for a missing value
+	null                   []byte // the text that means a null value; nil if there is none
 	compression, acks      string
 	partition              int32
 	expectEnd              int64
@@ -59,7 +59,7 @@ committed at the end of the input, and aborted by an error or an interrupt.`,
 			return oneTopic(c, arguments[:min(1, len(arguments))])
 		},
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if c.Flags().Changed("null-value") { // the empty text is one, too
+			if c.Flags().Changed("null-value") { // the empty string is a valid choice
 				flags.null = []byte(nullValue)
 			}
 			if c.Flags().Changed("transaction") && flags.transaction == "" {
@@ -94,7 +94,7 @@ committed at the end of the input, and aborted by an error or an interrupt.`,
 	return command
 }
 
-// produce writes every line and waits for every answer.
+// produce sends every line and waits for all results.
 func (s *session) produce(ctx context.Context, topic string, files []string, flags produceFlags) error {
 	keys, err := parseKeyRule(flags.keyDelimiter, flags.keyRegex)
 	if err != nil {
@@ -143,7 +143,8 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 				return p.send(ctx, broker, record, keys)
 			})
 		}()
-		// Reading a terminal cannot be interrupted: an interrupt leaves the reader behind, and what it has read is finished.
+		// A read from a terminal cannot be interrupted. On an interrupt, abandon the reader and
+		// finish the records that it has sent.
 		select {
 		case err = <-ended:
 			p.input = lines
@@ -167,45 +168,46 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, acksValues)
 	}
 	options, err := transactionOptions(flags)
-	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
+	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTimeout),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)), err
 }
 
-// What a person at a terminal has patience for: less than a service. The buffer is small, so that a slow broker slows the
-// reading of lines down before records grow too old in it.
+// The timeouts suit an interactive user, and are shorter than a service's. The buffer is small, so
+// that a slow broker slows down the reading of input before buffered records time out.
 const (
-	deliveryTime = time.Minute
-	flushTime    = deliveryTime + 5*time.Second
-	bufferBytes  = 8 << 20
+	deliveryTimeout = time.Minute
+	flushTimeout    = deliveryTimeout + 5*time.Second
+	bufferBytes     = 8 << 20
 )
 
 // production is one run of produce.
 type production struct {
 	progress *progress
 	retries  *retryNotice
-	chosen   []int32 // partitions; none: all
+	chosen   []int32 // partitions; nil for all
 	input    *input  // set once its reader has ended
 
-	mu      sync.Mutex
-	keyless int64 // although a rule for keys was given
-	stopped bool  // nothing more is handed to it
-	failed  int64
-	first   error // of those that failed
-	unknown int64 // sent, and nobody knows whether they were written
-	doubt   error // about the first of those
+	mu           sync.Mutex
+	keyless      int64 // lines without a key, although keys were expected
+	stopped      bool  // no more records are sent
+	failed       int64
+	first        error // the error of the first failed record
+	unknown      int64 // records that were sent, with an unknown outcome
+	firstUnknown error // the error of the first of those
 }
 
-// stop has send refuse what is still being read.
+// stop makes send reject any further records.
 func (p *production) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stopped = true
 }
 
-// send hands one record to the client. It returns an error once one has failed: there is no use in sending the rest.
+// send passes one record to the client. Once a record has failed, it returns that error instead of
+// sending more.
 func (p *production) send(ctx context.Context, broker *client.Client, record *client.Record, keys keyRule) error {
 	p.mu.Lock()
-	err := cmp.Or(p.first, p.doubt)
+	err := cmp.Or(p.first, p.firstUnknown)
 	if p.stopped {
 		err = context.Canceled
 	}
@@ -220,7 +222,7 @@ func (p *production) send(ctx context.Context, broker *client.Client, record *cl
 	return broker.Produce(ctx, record, func(_ *client.Record, err error) {
 		if err == nil {
 			p.progress.add(1, size)
-			p.retries.over()
+			p.retries.succeeded()
 			return
 		}
 		p.note(err)
@@ -233,24 +235,25 @@ func (p *production) note(err error) {
 	defer p.mu.Unlock()
 	if errors.Is(err, client.ErrOutcomeUnknown) {
 		p.unknown++
-		p.doubt = cmp.Or(p.doubt, err)
+		p.firstUnknown = cmp.Or(p.firstUnknown, err)
 		return
 	}
 	p.failed++
 	p.first = cmp.Or(p.first, err)
 }
 
-// mostExpected bounds what --expect-end reads: more is no batch for any topic.
-const mostExpected = batch.MaxBytes
+// maxExpectBytes limits the input of --expect-end. No topic accepts a larger batch.
+const maxExpectBytes = batch.MaxBytes
 
-// sendExpected writes all lines as one batch where the partition is expected to end.
+// sendExpected sends all lines as one batch, on condition that the partition ends at the expected
+// offset.
 func (p *production) sendExpected(ctx context.Context, s *session, broker *client.Client, topic string, lines *input, headers []client.Header, flags produceFlags) error {
 	var records []*client.Record
 	size := 0
 	err := lines.each(func(key, value []byte) error {
-		if size += len(key) + len(value); size > mostExpected {
+		if size += len(key) + len(value); size > maxExpectBytes {
 			return fmt.Errorf("input exceeds the batch limit of %d bytes, and --expect-end must send all lines as "+
-				"one batch; send fewer lines at a time", mostExpected)
+				"one batch; send fewer lines at a time", maxExpectBytes)
 		}
 		records = append(records, &client.Record{Topic: topic, Key: bytes.Clone(key), Value: bytes.Clone(value), Headers: headers})
 		return ctx.Err()
@@ -267,12 +270,12 @@ func (p *production) sendExpected(ctx context.Context, s *session, broker *clien
 	return p.end(ctx, s, broker, topic, nil)
 }
 
-// flush waits for all answers; once it is interrupted, or was before, only for as long as a person has patience.
+// flush waits for all results. After an interrupt, it waits at most requestTimeout longer.
 func (p *production) flush(ctx context.Context, s *session, broker *client.Client) error {
-	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTime)
+	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
-		hurry := time.AfterFunc(patience, cancel)
+		hurry := time.AfterFunc(requestTimeout, cancel)
 		context.AfterFunc(wait, func() { hurry.Stop() })
 	})()
 	flushed := make(chan error, 1)
@@ -285,21 +288,22 @@ func (p *production) flush(ctx context.Context, s *session, broker *client.Clien
 		}
 	}
 	fmt.Fprintf(s.Problems,
-		"interrupted; waiting up to %v for pending acknowledgements (interrupt again to exit now)\n", patience)
+		"interrupted; waiting up to %v for pending acknowledgements (interrupt again to exit now)\n", requestTimeout)
 	return <-flushed
 }
 
-// end waits for all answers and prints the summary. stopped tells why not every line was sent, if so.
+// end waits for all results and prints the summary. stopped is the reason, if any, why not every
+// line was sent.
 func (p *production) end(ctx context.Context, s *session, broker *client.Client, topic string, stopped error) error {
 	if err := p.flush(ctx, s, broker); err != nil {
-		broker.Close() // by then every record was told what became of it
+		broker.Close() // completes every pending record's callback
 		stopped = cmp.Or(stopped, err)
 	}
 	done := p.progress.finish()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	records, written := p.progress.counted()
-	if records+p.failed+p.unknown == 0 && stopped == nil { // then nobody has found out whether the topic is there
+	if records+p.failed+p.unknown == 0 && stopped == nil { // nothing has checked yet that the topic exists
 		_, stopped = broker.ListOffsets(ctx, topic, client.FromEnd(), p.chosen...)
 	}
 	if s.Output == "json" {
@@ -337,15 +341,16 @@ func (p *production) printWarnings(s *session) {
 	}
 }
 
-// outcome is what to tell about records that were not acknowledged. The lock is held.
+// outcome returns the error for records that were not acknowledged, or else stopped. p.mu must be
+// held.
 func (p *production) outcome(stopped error) error {
 	switch {
 	case p.unknown > 0 && p.failed > 0:
 		return fmt.Errorf("%s may or may not have been written, and %s could not be written: %s",
-			terminal.Plural(p.unknown, "record"), terminal.Plural(p.failed, "record"), oneLine(p.doubt))
+			terminal.Plural(p.unknown, "record"), terminal.Plural(p.failed, "record"), oneLine(p.firstUnknown))
 	case p.unknown > 0:
 		return fmt.Errorf("%s may or may not have been written: %s", terminal.Plural(p.unknown, "record"),
-			oneLine(p.doubt))
+			oneLine(p.firstUnknown))
 	case errors.Is(p.first, client.ErrClosed):
 		return fmt.Errorf("%s not written: the command stopped before a broker accepted them",
 			terminal.Plural(p.failed, "record"))

@@ -98,11 +98,11 @@ func TestProduceSummary(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
 	r := troupe(t, "a:1\nb\n", "produce", "pets", "--key-delimiter", ":", at)
-	if r.code != exitFine || !strings.Contains(r.problems, "wrote 2 records") || !strings.Contains(r.problems, "1 line had no key") {
+	if r.code != exitOK || !strings.Contains(r.problems, "wrote 2 records") || !strings.Contains(r.problems, "1 line had no key") {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
 	r = troupe(t, "a\rb\rc\r", "produce", "pets", at)
-	if r.code != exitFine || !strings.Contains(r.problems,
+	if r.code != exitOK || !strings.Contains(r.problems,
 		"standard input has no line feeds and was read as one record containing 2 carriage returns") {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
@@ -170,7 +170,8 @@ func TestStreamRefusals(t *testing.T) {
 	}
 }
 
-// TestNoBroker tells at once, and with the next step, that nobody listens.
+// TestNoBroker checks that a command fails immediately, with the next step, if no broker is
+// listening.
 func TestNoBroker(t *testing.T) {
 	address := freeAddress(t)
 	got := troupe(t, "", "topic", "list", "--broker", address)

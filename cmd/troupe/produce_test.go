@@ -15,7 +15,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestProduceOutcome tells apart what certainly was not written and what nobody knows.
+// TestProduceOutcome distinguishes records that were certainly not written from those with an
+// unknown outcome.
 func TestProduceOutcome(t *testing.T) {
 	refused := protocol.NewError(protocol.CodeBatchTooLarge, "too large")
 	unknown := fmt.Errorf("produce: %w", client.ErrOutcomeUnknown)

@@ -11,7 +11,8 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// progress counts work and shows it: on a terminal by rewriting one line, elsewhere by a line now and then.
+// progress counts records and displays the totals: on a terminal by rewriting one line, and
+// elsewhere by printing a line periodically.
 type progress struct {
 	out   io.Writer
 	began time.Time
@@ -61,7 +62,7 @@ func (p *progress) counted() (records, bytes int64) {
 	return p.records, p.bytes
 }
 
-// finish removes the line and returns the sum of the work.
+// finish erases the progress line and returns the final totals as text.
 func (p *progress) finish() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,14 +79,14 @@ func (p *progress) sentence(d time.Duration) string {
 	return fmt.Sprintf("%s: %d%%, %s", p.title, min(100*p.records/max(p.total, 1), 100), rateText(p.records, p.bytes, d))
 }
 
-// rateText tells how much was done, in what time, and how fast that is.
+// rateText formats totals with their duration and throughput.
 func rateText(records, bytes int64, d time.Duration) string {
 	seconds := max(d.Seconds(), 1e-9)
 	return fmt.Sprintf("%s, %s in %s: %s/s, %s/s", terminal.Plural(records, "record"), terminal.BytesText(bytes), durationText(d),
 		humanize.Comma(int64(float64(records)/seconds)), terminal.BytesText(int64(float64(bytes)/seconds)))
 }
 
-// durationText prints a time span with three digits at most.
+// durationText formats a duration with at most three significant digits.
 func durationText(d time.Duration) string {
 	switch {
 	case d < time.Second:

@@ -33,11 +33,11 @@ func oneQueue(c *cobra.Command, arguments []string) error {
 }
 
 // queueNames completes the name of a queue.
-func (s *session) queueNames(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (s *session) queueNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(arguments) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault // work takes a program there
 	}
-	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		listed, err := broker.ListQueues(ctx)
 		for _, q := range listed {
 			if printable(q.Queue) == q.Queue {
@@ -50,8 +50,8 @@ func (s *session) queueNames(c *cobra.Command, arguments []string, begun string)
 
 // completeTopicFlag makes a flag complete the names of topics.
 func (s *session) completeTopicFlag(command *cobra.Command, flag string) {
-	complete := func(c *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-		return s.topicNames(c, nil, begun)
+	complete := func(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		return s.topicNames(c, nil, prefix)
 	}
 	_ = command.RegisterFlagCompletionFunc(flag, complete) // fails only for a flag that does not exist
 }
@@ -61,9 +61,9 @@ func completeWords(command *cobra.Command, flag string, words ...string) {
 	_ = command.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// refuseQueue returns an error if a command for consumer groups was given the name of a queue. It
+// rejectQueue returns an error if a command for consumer groups was given the name of a queue. It
 // leaves other errors to that command.
-func refuseQueue(ctx context.Context, broker *client.Client, name, verb string) error {
+func rejectQueue(ctx context.Context, broker *client.Client, name, verb string) error {
 	listed, _ := broker.ListQueues(ctx)
 	if slices.ContainsFunc(listed, func(q client.QueueInfo) bool { return q.Queue == name }) {
 		return fmt.Errorf("%s is a queue, not a consumer group; use `troupe queue %s`", printable(name), verb)

@@ -14,7 +14,7 @@ import (
 
 func queueDeleteCommand(s *session) *cobra.Command {
 	var req client.DeleteQueueRequest
-	var ifExists, rehearse bool
+	var ifExists, dryRun bool
 	command := &cobra.Command{
 		Use:     "delete QUEUE",
 		Aliases: []string{"rm"},
@@ -35,7 +35,7 @@ Stop the workers first. The command fails while the queue has members (Kafka sha
 				return terminal.Usagef("--topic is empty; leave it out to delete the whole queue")
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
-				return s.deleteQueue(c.Context(), broker, req, ifExists, rehearse)
+				return s.deleteQueue(c.Context(), broker, req, ifExists, dryRun)
 			})
 		},
 	}
@@ -43,13 +43,13 @@ Stop the workers first. The command fails while the queue has members (Kafka sha
 	f.StringSliceVar(&req.Topics, "topic", nil, "only remove this `TOPIC` from the queue (repeatable)")
 	f.BoolVar(&req.Force, "force", false, "delete even if records are in flight or partitions are unavailable")
 	f.BoolVar(&ifExists, "if-exists", false, "succeed if the queue does not exist")
-	f.BoolVar(&rehearse, "dry-run", false, "show what would be deleted without deleting it")
+	f.BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
 	s.completeTopicFlag(command, "topic")
 	return command
 }
 
 func (s *session) deleteQueue(ctx context.Context, broker *client.Client, req client.DeleteQueueRequest,
-	ifExists, rehearse bool) error {
+	ifExists, dryRun bool) error {
 	name := printable(req.Queue)
 	q, err := broker.DescribeQueue(ctx, req.Queue)
 	if err == nil {
@@ -58,7 +58,7 @@ func (s *session) deleteQueue(ctx context.Context, broker *client.Client, req cl
 				return fmt.Errorf("queue %s does not read topic %s; it reads %s", name, printable(topic), topicsText(q.Topics))
 			}
 		}
-		if !rehearse {
+		if !dryRun {
 			err = broker.DeleteQueue(ctx, req)
 		}
 	}
@@ -68,7 +68,7 @@ func (s *session) deleteQueue(ctx context.Context, broker *client.Client, req cl
 		return err
 	case s.Output == "json":
 		return s.JSON(map[string]any{"queue": req.Queue, "topics": append([]string{}, req.Topics...),
-			"deleted": !absent && !rehearse})
+			"deleted": !absent && !dryRun})
 	case absent:
 		_, err = fmt.Fprintf(s.Out, "queue %s does not exist; nothing changed\n", name)
 		return err
@@ -81,7 +81,7 @@ func (s *session) deleteQueue(ctx context.Context, broker *client.Client, req cl
 		})
 	}
 	done := "deleted"
-	if rehearse {
+	if dryRun {
 		done = "would delete"
 	}
 	_, err = fmt.Fprintf(s.Out, "%s %s with %s\n", done, what,

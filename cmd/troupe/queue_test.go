@@ -49,7 +49,7 @@ func TestQueueCommands(t *testing.T) {
 		code int
 		want string // part of the output
 	}{
-		{"queue list", exitFine, "no queues found"},
+		{"queue list", exitOK, "no queues found"},
 		{"queue describe q", exitFailed, "list queues with `troupe queue list`"},
 		{"queue work q -- true", exitFailed, "add --topic to create it"},
 		{"queue work q true", exitUsage, "then -- and a command"},
@@ -60,39 +60,39 @@ func TestQueueCommands(t *testing.T) {
 		{"queue create q --topic jobs --lock-duration 1d", exitUsage, "must be 1s to 12h"},
 		{"queue create q --topic jobs --order time", exitUsage, `"time" for --order`},
 		{"queue create q --topic jobs --set share.ordre=key", exitUsage, "closest match: share.order"},
-		{"queue create q --topic jobs --max-deliveries 2", exitFine, "no dead-letter topic"},
+		{"queue create q --topic jobs --max-deliveries 2", exitOK, "no dead-letter topic"},
 		{"queue create q --topic jobs", exitFailed, "--if-not-exists"},
-		{"queue create q --topic jobs --if-not-exists", exitFine, "nothing changed"},
+		{"queue create q --topic jobs --if-not-exists", exitOK, "nothing changed"},
 		{"queue work q -- ./absent", exitUsage, "no such file"},
-		{"queue describe q", exitFine, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
-		{"queue work q -n 1 -- cat", exitFine, "a1 accepted, 0 released"},
-		{"queue work q -n 2 --parallel 2 -- false", exitFine, "released jobs/0 offset 1 after delivery 1"},
-		{"queue work q -n 1 --output json -- false", exitFine, `"delivery_count":2,"outcome":"exhausted"`},
-		{"queue work q --until drained -- false", exitFine, "exhausted jobs/0 offset 2 after delivery 2: exit status 1\n" +
+		{"queue describe q", exitOK, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
+		{"queue work q -n 1 -- cat", exitOK, "a1 accepted, 0 released"},
+		{"queue work q -n 2 --parallel 2 -- false", exitOK, "released jobs/0 offset 1 after delivery 1"},
+		{"queue work q -n 1 --output json -- false", exitOK, `"delivery_count":2,"outcome":"exhausted"`},
+		{"queue work q --until drained -- false", exitOK, "exhausted jobs/0 offset 2 after delivery 2: exit status 1\n" +
 			"0 accepted, 0 released, 0 rejected, 1 exhausted"},
-		{"queue describe q", exitFine, "2 dead records skipped without a dead letter"},
+		{"queue describe q", exitOK, "2 dead records skipped without a dead letter"},
 		{"queue redrive q", exitFailed, "nothing to redrive"},
 		{"queue reset q", exitUsage, "--to"},
 		{"queue reset q --to end --topic=", exitUsage, "--topic is empty"},
-		{"queue reset q --to -1h --dry-run", exitFine, "would reset queue q in 1 partition"},
-		{"queue list --output json", exitFine, `"lag": 0`},
-		{"queue reset q --to 1", exitFine, "3          1"},
+		{"queue reset q --to -1h --dry-run", exitOK, "would reset queue q in 1 partition"},
+		{"queue list --output json", exitOK, `"lag": 0`},
+		{"queue reset q --to 1", exitOK, "3          1"},
 		{"queue alter q", exitUsage, "no change specified"},
-		{"queue alter q --backoff 1h --add-topic more", exitFine, "share.retry.backoff.ms  0 (default)  3600000"},
-		{"queue work q -n 1 -- false", exitFine, "1 released"},
-		{"queue describe q", exitFine, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
-		{"topic describe jobs", exitFine, "IN FLIGHT"},
-		{"group list", exitFine, "IN FLIGHT"},
+		{"queue alter q --backoff 1h --add-topic more", exitOK, "share.retry.backoff.ms  0 (default)  3600000"},
+		{"queue work q -n 1 -- false", exitOK, "1 released"},
+		{"queue describe q", exitOK, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
+		{"topic describe jobs", exitOK, "IN FLIGHT"},
+		{"group list", exitOK, "IN FLIGHT"},
 		{"group describe q", exitFailed, "use `troupe queue describe`"},
 		{"group reset q --to end --topic jobs", exitFailed, "use `troupe queue reset`"},
 		{"group delete q", exitFailed, "use `troupe queue delete`"},
 		{"queue delete q --topic=", exitUsage, "--topic is empty"},
 		{"queue delete q --topic absent", exitFailed, "does not read topic absent"},
-		{"queue delete q --topic more", exitFine, "deleted queue q in topic more with 0 unfinished records"},
-		{"queue delete q --dry-run", exitFine, "would delete queue q with 2 unfinished records"},
-		{"queue delete q", exitFine, "deleted queue q"},
+		{"queue delete q --topic more", exitOK, "deleted queue q in topic more with 0 unfinished records"},
+		{"queue delete q --dry-run", exitOK, "would delete queue q with 2 unfinished records"},
+		{"queue delete q", exitOK, "deleted queue q"},
 		{"queue delete q", exitFailed, "UNKNOWN_QUEUE"},
-		{"queue delete q --if-exists", exitFine, "nothing changed"},
+		{"queue delete q --if-exists", exitOK, "nothing changed"},
 	} {
 		got := troupe(t, "", append([]string{at}, strings.Fields(c.line)...)...)
 		if got.code != c.code || !strings.Contains(got.out+got.problems, c.want) {
@@ -179,7 +179,7 @@ func TestQueueWorkSignals(t *testing.T) {
 		defer child.Close()
 		_ = worker.Process.Signal(os.Interrupt)
 		expect("waiting for running commands")
-		want, code := "1 accepted, 0 released", exitFine
+		want, code := "1 accepted, 0 released", exitOK
 		if second {
 			want, code = "0 accepted, 1 released", exitFailed
 			_ = worker.Process.Signal(os.Interrupt)

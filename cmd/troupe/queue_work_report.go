@@ -98,7 +98,7 @@ func (w *workReport) retry(err error) {
 		w.failingSince = now
 	}
 	w.lastFailure = now
-	if now.Sub(w.failingSince) < retryPatience || now.Sub(w.lastNotice) < retryInterval {
+	if now.Sub(w.failingSince) < retryNoticeDelay || now.Sub(w.lastNotice) < retryInterval {
 		return
 	}
 	w.lastNotice = now

@@ -133,7 +133,7 @@ func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
 		_, _ = local.StartProcess(ctx, t.TempDir(), "127.0.0.1:0", filepath.Join(t.TempDir(), "log"), "--http", web, "--gossip", gossip,
 			"--join", strings.Join([]string{gossip, slow.Addr().String(), freeAddress(t)}, ","), "--bootstrap-expect", "3")
 	})
-	_ = slow.(*net.TCPListener).SetDeadline(time.Now().Add(testPatience))
+	_ = slow.(*net.TCPListener).SetDeadline(time.Now().Add(testTimeout))
 	joining, err := slow.Accept()
 	if err != nil {
 		t.Fatal(err)

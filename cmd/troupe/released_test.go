@@ -159,7 +159,7 @@ func awaitRetention(t *testing.T, at []string) {
 // awaitOutput repeats a command until it prints a text.
 func awaitOutput(t *testing.T, want string, at []string, arguments ...string) {
 	t.Helper()
-	poll, deadline := time.Tick(100*time.Millisecond), time.After(testPatience)
+	poll, deadline := time.Tick(100*time.Millisecond), time.After(testTimeout)
 	for {
 		r := troupe(t, "", slices.Concat(arguments, at)...)
 		if strings.Contains(r.out, want) {
@@ -218,26 +218,26 @@ func inheritWith(t *testing.T, directory string, count int, login []string, flag
 	if t.Failed() {
 		t.FailNow()
 	}
-	must(t, "", append(login, "cluster", "status", "--exit-when-healthy", "--interval", "50ms", "--timeout", testPatience.String(), "--broker", brokers[0].Gateway)...)
+	must(t, "", append(login, "cluster", "status", "--exit-when-healthy", "--interval", "50ms", "--timeout", testTimeout.String(), "--broker", brokers[0].Gateway)...)
 	return brokers
 }
 
 func account(t *testing.T, gateway string, login ...string) string {
 	t.Helper()
-	return told(t, released.Account, gateway, login)
+	return accountOf(t, released.Account, gateway, login)
 }
 
 func users(t *testing.T, gateway string, login ...string) string {
 	t.Helper()
-	return told(t, released.Users, gateway, login)
+	return accountOf(t, released.Users, gateway, login)
 }
 
-// told is an account that commands give which ask one broker.
-func told(t *testing.T, account func(func(...string) (string, error)) (string, error), gateway string, login []string) string {
+// accountOf is an account that commands give which ask one broker.
+func accountOf(t *testing.T, account func(func(...string) (string, error)) (string, error), gateway string, login []string) string {
 	t.Helper()
 	text, err := account(func(arguments ...string) (string, error) {
 		r := troupe(t, "", slices.Concat(arguments, login, []string{"--broker", gateway})...)
-		if r.code != exitFine {
+		if r.code != exitOK {
 			return "", errors.New(r.problems)
 		}
 		return r.out, nil

@@ -17,13 +17,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// demoBuffer bounds what is on its way to the brokers, so that a kill finds only some of the records sent.
+// demoBuffer limits the records in flight, so that only some have been sent when the broker is
+// killed.
 const demoBuffer = 8 << 20
 
-// headerNumber is the header that numbers a record, so that it can be told from the same line in another pass.
+// headerNumber is the header that numbers a record, to distinguish it from the same line in another
+// pass.
 const headerNumber = "number"
 
-// replay sends the lines through one broker and reads them through another at the same time, while a third broker is killed.
+// replay produces the lines through one broker and concurrently consumes them through another,
+// while one of the brokers is killed.
 type replay struct {
 	demo  *demo
 	view  *replayView
@@ -35,17 +38,17 @@ type replay struct {
 	acknowledged int
 	read         int
 	until        map[int32]id.Offset // where reading ends, exclusive; nil until everything is written
-	reached      map[int32]id.Offset // how far was read
+	reached      map[int32]id.Offset // the next offset to read
 	dead         *local.Broker       // nil while all are up
 	kill         *brokerKill         // nil until a broker was killed
 
 	failover time.Duration
 
-	half, later chan struct{} // closed by the writer on its way
+	half, later chan struct{} // closed by the writer after half and two thirds of the records
 	killed      chan struct{} // closed when a broker was killed
 }
 
-// brokerKill is the time from the kill of a broker until others have taken over.
+// brokerKill tracks a failover, from the kill until other brokers have taken over.
 type brokerKill struct {
 	at      time.Time
 	first   int            // the number of the first record that was sent afterwards
@@ -62,14 +65,15 @@ func newReplay(d *demo) *replay {
 	return r
 }
 
-// replayPatience is how much longer than planned a replay may take, fail-over included.
-const replayPatience = 3 * time.Minute
+// replayGrace is how much longer than planned a replay may take, including the failover.
+const replayGrace = 3 * time.Minute
 
-var errNotThrough = fmt.Errorf("the replay timed out %v after its planned end", replayPatience)
+var errReplayTimeout = fmt.Errorf("the replay timed out %v after its planned end", replayGrace)
 
-// run replays the log and returns when everything that was written is read, and the broker that was killed has caught up.
+// run replays the log. It returns when every record has been consumed and the killed broker has
+// caught up.
 func (r *replay) run(ctx context.Context, in, out string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, r.demo.length+replayPatience, errNotThrough)
+	ctx, cancel := context.WithTimeoutCause(ctx, r.demo.length+replayGrace, errReplayTimeout)
 	defer cancel()
 	r.began = time.Now()
 	var running sync.WaitGroup
@@ -77,8 +81,8 @@ func (r *replay) run(ctx context.Context, in, out string) error {
 	start := func(step func() error) {
 		running.Go(func() {
 			if err := step(); err != nil {
-				errs <- err // there is room for all
-				cancel()    // the first error is the reason of the others
+				errs <- err // buffered for all steps
+				cancel()    // the first error causes the others
 			}
 		})
 	}
@@ -94,8 +98,8 @@ func (r *replay) run(ctx context.Context, in, out string) error {
 	close(errs)
 	err := <-errs
 	switch {
-	case errors.Is(context.Cause(ctx), errNotThrough):
-		return errNotThrough
+	case errors.Is(context.Cause(ctx), errReplayTimeout):
+		return errReplayTimeout
 	case err != nil:
 		return err
 	}
@@ -116,8 +120,8 @@ func (r *replay) withBroker(ctx context.Context, gateway string, step func(conte
 	return step(ctx, broker)
 }
 
-// write sends every line of every pass when it is due, and waits for the answers. On its way it says when it is half through,
-// and two thirds.
+// write sends each line of each pass when it is due, and waits for the acknowledgements. It closes
+// r.half and r.later along the way.
 func (r *replay) write(ctx context.Context, broker *client.Client) error {
 	for i := range r.total {
 		switch i {
@@ -182,7 +186,7 @@ func (r *replay) send(ctx context.Context, broker *client.Client, key, value []b
 	return broker.Produce(ctx, record, func(sent *client.Record, err error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.delivery.answer(number, err)
+		r.delivery.result(number, err)
 		if err != nil {
 			return
 		}
@@ -196,7 +200,7 @@ func (r *replay) send(ctx context.Context, broker *client.Client, key, value []b
 	})
 }
 
-// consume reads until everything that was written has come.
+// consume reads until it has every record that was written.
 func (r *replay) consume(ctx context.Context, broker *client.Client) error {
 	if err := broker.Consume(ctx, demoTopic, client.FromStart()); err != nil {
 		return err
@@ -209,11 +213,11 @@ func (r *replay) consume(ctx context.Context, broker *client.Client) error {
 	return nil
 }
 
-// pollTime bounds one poll, because no record tells that writing has ended.
-const pollTime = 200 * time.Millisecond
+// pollTimeout limits one poll, because no record signals that writing has ended.
+const pollTimeout = 200 * time.Millisecond
 
 func (r *replay) poll(ctx context.Context, broker *client.Client) error {
-	turn, cancel := context.WithTimeout(ctx, pollTime)
+	turn, cancel := context.WithTimeout(ctx, pollTimeout)
 	fetches := broker.Poll(turn)
 	cancel()
 	if ctx.Err() != nil {
@@ -250,8 +254,9 @@ func (r *replay) complete() bool {
 	return r.until != nil
 }
 
-// killHalfway kills the broker that leads most partitions when half of the records are sent. After two thirds, when others have taken over, it starts
-// the broker again, and returns when that has caught up.
+// killHalfway kills the broker that leads the most partitions when half of the records are sent.
+// After two thirds, and once the failover is complete, it restarts the broker and waits for it to
+// catch up.
 func (r *replay) killHalfway(ctx context.Context) error {
 	if err := awaitClosed(ctx, r.half); err != nil {
 		return err
@@ -266,7 +271,7 @@ func (r *replay) killHalfway(ctx context.Context) error {
 			return err
 		}
 	}
-	r.view.say(factLine("failed over", "the killed broker's partitions accept writes again after %s", durationText(r.failover)))
+	r.view.println(factLine("failed over", "the killed broker's partitions accept writes again after %s", durationText(r.failover)))
 	if err := victim.Start(ctx); err != nil {
 		return err
 	}
@@ -274,13 +279,13 @@ func (r *replay) killHalfway(ctx context.Context) error {
 	r.mu.Lock()
 	r.dead = nil
 	r.mu.Unlock()
-	r.view.say(factLine("restarted", "process %d on %s", victim.PID(), victim.Gateway))
+	r.view.println(factLine("restarted", "process %d on %s", victim.PID(), victim.Gateway))
 	err = r.demo.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		topic, err := broker.DescribeTopic(ctx, demoTopic)
 		return err == nil && local.FullyReplicated(topic), err
 	})
 	if err == nil {
-		r.view.say(factLine("caught up", "the restarted broker is in sync after %s", durationText(time.Since(began))))
+		r.view.println(factLine("caught up", "the restarted broker is in sync after %s", durationText(time.Since(began))))
 	}
 	return err
 }
@@ -294,10 +299,10 @@ func awaitClosed(ctx context.Context, moment <-chan struct{}) error {
 	}
 }
 
-// busiestLeader returns the broker that leads most partitions, and those partitions.
+// busiestLeader returns the broker that leads the most partitions, and those partitions.
 func (r *replay) busiestLeader(ctx context.Context) (*local.Broker, []int32, error) {
 	led := map[id.Node][]int32{}
-	var most id.Node
+	var busiest id.Node
 	err := r.demo.with(ctx, func(broker *client.Client) error {
 		topic, err := broker.DescribeTopic(ctx, demoTopic)
 		if err != nil {
@@ -305,8 +310,8 @@ func (r *replay) busiestLeader(ctx context.Context) (*local.Broker, []int32, err
 		}
 		for _, p := range topic.Partitions {
 			led[p.Leader] = append(led[p.Leader], p.Partition)
-			if p.Leader != 0 && len(led[p.Leader]) > len(led[most]) {
-				most = p.Leader
+			if p.Leader != 0 && len(led[p.Leader]) > len(led[busiest]) {
+				busiest = p.Leader
 			}
 		}
 		return nil
@@ -314,14 +319,14 @@ func (r *replay) busiestLeader(ctx context.Context) (*local.Broker, []int32, err
 	if err != nil {
 		return nil, nil, err
 	}
-	victim := r.demo.cluster.ByNode(most.String())
+	victim := r.demo.cluster.ByNode(busiest.String())
 	if victim == nil {
 		return nil, nil, fmt.Errorf("no partition of %s has a leader", demoTopic)
 	}
-	return victim, led[most], nil
+	return victim, led[busiest], nil
 }
 
-// killBroker kills a broker and begins to wait for those that take over what it led.
+// killBroker kills a broker and starts tracking the failover of the partitions that it led.
 func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	f := &brokerKill{at: time.Now(), waiting: map[int32]bool{}, over: make(chan struct{})}
 	for _, number := range led {
@@ -331,12 +336,12 @@ func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	r.mu.Lock()
 	f.first = len(r.delivery.reads)
 	r.kill, r.dead = f, victim
-	acknowledged, flying := r.acknowledged, f.first-r.acknowledged
+	acknowledged, inFlight := r.acknowledged, f.first-r.acknowledged
 	r.mu.Unlock()
 	close(r.killed)
-	r.view.say(factLine("kill -9", "process %d (leader of %s) during pass %d; %s records acknowledged, %s in flight",
+	r.view.println(factLine("kill -9", "process %d (leader of %s) during pass %d; %s records acknowledged, %s in flight",
 		victim.PID(), terminal.Plural(int64(len(led)), "partition"), f.first/len(r.demo.lines)+1,
-		humanize.Comma(int64(acknowledged)), humanize.Comma(int64(flying))))
+		humanize.Comma(int64(acknowledged)), humanize.Comma(int64(inFlight))))
 	return f
 }
 

@@ -17,34 +17,36 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// replayView shows a replay while it lasts: a table that is rewritten on a terminal, and a line now and then elsewhere.
+// replayView displays a running replay: as a table that is redrawn on a terminal, and as periodic
+// lines elsewhere.
 type replayView struct {
 	replay *replay
 	out    io.Writer
 	live   bool
 
 	mu    sync.Mutex
-	shown int // lines of the table that stand on the terminal now
+	shown int // lines of the table currently on the terminal
 
 	// Only the goroutine in run uses these.
-	topic             *protocol.DescribeTopicResponse // as it was seen last
-	at                time.Time
-	acknowledged, got int     // at that time
-	in, back          float64 // records a second, between the last two looks
+	topic                    *protocol.DescribeTopicResponse // the latest description
+	at                       time.Time
+	acknowledged, consumed   int     // at that time
+	produceRate, consumeRate float64 // records per second in the last interval
 }
 
-// The time between two looks at the cluster, and how many of them lie between two plain lines.
+// The cluster is polled every viewInterval. Without a terminal, a line is printed every plainEvery
+// polls.
 const (
 	viewInterval = 500 * time.Millisecond
-	plainLooks   = 4
+	plainEvery   = 4
 )
 
 func newReplayView(r *replay, out io.Writer) *replayView {
 	return &replayView{replay: r, out: out, live: terminal.IsTerminal(out)}
 }
 
-// say prints a line that stays, above the table.
-func (v *replayView) say(line string) {
+// println prints a permanent line above the table.
+func (v *replayView) println(line string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.erase()
@@ -58,7 +60,7 @@ func (v *replayView) erase() {
 	}
 }
 
-// run looks at the cluster and shows it until the context ends, which takes the table away.
+// run polls and displays the cluster until the context ends, and then erases the table.
 func (v *replayView) run(ctx context.Context) {
 	defer func() {
 		v.mu.Lock()
@@ -73,7 +75,7 @@ func (v *replayView) run(ctx context.Context) {
 	v.at = v.replay.began
 	ticker := time.NewTicker(viewInterval)
 	defer ticker.Stop()
-	for look := 1; ; look++ {
+	for tick := 1; ; tick++ {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -89,8 +91,8 @@ func (v *replayView) run(ctx context.Context) {
 		switch {
 		case v.live:
 			v.table()
-		case look%plainLooks == 0:
-			v.say("   " + v.sentence() + "; " + v.leaders())
+		case tick%plainEvery == 0:
+			v.println("   " + v.sentence() + "; " + v.leaders())
 		}
 	}
 }
@@ -101,8 +103,8 @@ func (v *replayView) measure() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	seconds := now.Sub(v.at).Seconds()
-	v.in, v.back = float64(r.acknowledged-v.acknowledged)/seconds, float64(r.read-v.got)/seconds
-	v.at, v.acknowledged, v.got = now, r.acknowledged, r.read
+	v.produceRate, v.consumeRate = float64(r.acknowledged-v.acknowledged)/seconds, float64(r.read-v.consumed)/seconds
+	v.at, v.acknowledged, v.consumed = now, r.acknowledged, r.read
 }
 
 // sentence returns the pass and the rates. The pass is that of the newest acknowledged line.
@@ -110,7 +112,7 @@ func (v *replayView) sentence() string {
 	r := v.replay
 	pass := min(v.acknowledged/len(r.demo.lines)+1, r.demo.passes)
 	return fmt.Sprintf("pass %2d of %d   produced %7s/s   consumed %7s/s", pass, r.demo.passes,
-		humanize.Comma(int64(v.in)), humanize.Comma(int64(v.back)))
+		humanize.Comma(int64(v.produceRate)), humanize.Comma(int64(v.consumeRate)))
 }
 
 // leaders returns how many partitions each broker leads.
@@ -122,10 +124,10 @@ func (v *replayView) leaders() string {
 	return strings.Join(words, ", ")
 }
 
-// seenBroker is a broker as the table shows it.
-type seenBroker struct{ name, gateway, led, state string }
+// brokerView is a broker as the table shows it.
+type brokerView struct{ name, gateway, led, state string }
 
-func (v *replayView) brokers() []seenBroker {
+func (v *replayView) brokers() []brokerView {
 	led := map[string]int{}
 	if v.topic != nil {
 		for _, p := range v.topic.Partitions {
@@ -135,10 +137,10 @@ func (v *replayView) brokers() []seenBroker {
 	v.replay.mu.Lock()
 	dead := v.replay.dead
 	v.replay.mu.Unlock()
-	var all []seenBroker
+	var all []brokerView
 	for i, b := range v.replay.demo.cluster.Brokers {
-		node := v.replay.demo.nodes[i] // not the process's word, which is replaced when it is started again
-		one := seenBroker{v.replay.demo.short[node], b.Gateway, strconv.Itoa(led[node.String()]), "up"}
+		node := v.replay.demo.nodes[i] // not b.Node: a restart replaces the Process
+		one := brokerView{v.replay.demo.short[node], b.Gateway, strconv.Itoa(led[node.String()]), "up"}
 		if b == dead {
 			one.state = "killed"
 		}
@@ -147,7 +149,7 @@ func (v *replayView) brokers() []seenBroker {
 	return all
 }
 
-// table shows everything on a terminal, in place of the table before.
+// table redraws the table on a terminal.
 func (v *replayView) table() {
 	var text bytes.Buffer
 	fmt.Fprintf(&text, "\n%s   %s\n", v.sentence(), durationText(time.Since(v.replay.began)))
@@ -155,7 +157,7 @@ func (v *replayView) table() {
 	for _, b := range v.brokers() {
 		rows = append(rows, []string{b.name, b.gateway, b.led, b.state})
 	}
-	// A buffer takes everything.
+	// Writing to a buffer cannot fail.
 	_ = terminal.WriteTable(&text, []string{"BROKER", "ADDRESS", "LEADERS", "STATE"}, rows)
 	if v.topic != nil {
 		rows = nil
@@ -166,7 +168,7 @@ func (v *replayView) table() {
 			if p.Leader == 0 {
 				leader = "none"
 			}
-			records := "-" // nobody could be asked
+			records := "-" // no leader responded
 			if p.HighWatermark >= 0 {
 				records = humanize.Comma(int64(p.HighWatermark))
 			}

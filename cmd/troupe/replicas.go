@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// nodesIn lists the brokers that have to do with a topic.
+// nodesIn lists the brokers that hold or are assigned a replica of a topic.
 func nodesIn(topic *protocol.DescribeTopicResponse) []id.Node {
 	var nodes []id.Node
 	for i := range topic.Partitions {
@@ -24,19 +24,21 @@ func nodesIn(topic *protocol.DescribeTopicResponse) []id.Node {
 	return nodes
 }
 
-// down tells which brokers gossip has not alive. Where a partition has a leader, that one knows better.
-type down map[id.Node]bool
+// downBrokers records which brokers are down according to gossip. A partition's leader, if there is
+// one, has better information.
+type downBrokers map[id.Node]bool
 
-func downIn(cluster *protocol.DescribeClusterResponse) down {
-	d := down{}
+func downIn(cluster *protocol.DescribeClusterResponse) downBrokers {
+	d := downBrokers{}
 	for _, n := range cluster.Nodes {
 		d[n.Node] = !n.Alive
 	}
 	return d
 }
 
-// in counts those that a partition's replicas are on, and all of these: also those that it has not let go of yet.
-func (d down) in(p *protocol.DescribedPartition) (n, of int) {
+// count returns how many of a partition's replicas are on brokers that are down, and the total.
+// Both include replicas that are still being removed.
+func (d downBrokers) count(p *protocol.DescribedPartition) (n, of int) {
 	nodes := p.Replicas
 	if len(p.Members) > 0 {
 		nodes = nil
@@ -52,8 +54,9 @@ func (d down) in(p *protocol.DescribedPartition) (n, of int) {
 	return n, len(nodes)
 }
 
-// replicasText lists a partition's replicas, the preferred leader first, with what is not as it should be.
-func replicasText(p *protocol.DescribedPartition, short map[id.Node]string, d down) string {
+// replicasText lists a partition's replicas, the preferred leader first, with notes on any that are
+// not in-sync voters.
+func replicasText(p *protocol.DescribedPartition, short map[id.Node]string, d downBrokers) string {
 	if len(p.Members) == 0 { // a broker of an older version
 		var words []string
 		for _, n := range p.Replicas {
@@ -82,17 +85,17 @@ func replicasText(p *protocol.DescribedPartition, short map[id.Node]string, d do
 	return strings.Join(words, " ")
 }
 
-// stateText says how a replica that is not level is, and how much it lacks where that is known.
+// stateText describes a replica that is not in sync, with its lag if that is known.
 func stateText(m *protocol.DescribedReplica) string {
-	state, lacks := cmp.Or(stateLabels[m.State], m.State), ""
+	state, lag := cmp.Or(stateLabels[m.State], m.State), ""
 	if m.Lacks > 0 {
-		lacks = "lag " + humanize.Comma(m.Lacks)
+		lag = "lag " + humanize.Comma(m.Lacks)
 	}
 	switch {
-	case (m.State == "behind" || m.State == "probe") && lacks != "": // how it is sent entries is of no interest then
-		return lacks
-	case lacks != "":
-		return state + ", " + lacks
+	case (m.State == "behind" || m.State == "probe") && lag != "": // the lag says enough
+		return lag
+	case lag != "":
+		return state + ", " + lag
 	}
 	return state
 }
@@ -100,10 +103,10 @@ func stateText(m *protocol.DescribedReplica) string {
 // stateLabels are the words that tables use for the replica states of the protocol.
 var stateLabels = map[string]string{"away": "unreachable", "behind": "lagging"}
 
-// partitionState says in words how a partition is.
-func partitionState(p *protocol.DescribedPartition, d down) string {
+// partitionState describes a partition's state.
+func partitionState(p *protocol.DescribedPartition, d downBrokers) string {
 	state := p.Role
-	lost, of := d.in(p)
+	lost, of := d.count(p)
 	switch away, behind := membersIn(p, "away"), membersIn(p, "behind"); {
 	case p.Problem != "" && p.Role != "":
 		return state + ": " + strings.TrimPrefix(p.Problem, p.Role+", ")
@@ -135,12 +138,13 @@ func membersIn(p *protocol.DescribedPartition, state string) (n int) {
 	return n
 }
 
-// atRest tells that a partition is as it should be.
-func atRest(p *protocol.DescribedPartition) bool {
+// isSettled reports whether a partition has a leader, no problem, no reassignment, and no lagging
+// or unreachable replica.
+func isSettled(p *protocol.DescribedPartition) bool {
 	return p.Problem == "" && p.Leader != 0 && (p.Settled || len(p.Members) == 0) && membersIn(p, "away")+membersIn(p, "behind") == 0
 }
 
-// level tells that each replica has what its leader has, but for what is on its way.
-func level(p *protocol.DescribedPartition) bool {
+// allInSync reports whether every follower is in sync, apart from entries in flight.
+func allInSync(p *protocol.DescribedPartition) bool {
 	return !slices.ContainsFunc(p.Members, func(m protocol.DescribedReplica) bool { return m.Role != "leader" && m.State != "replicate" })
 }

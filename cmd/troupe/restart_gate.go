@@ -98,7 +98,7 @@ func countUnsettled(ctx context.Context, broker *client.Client) (int, error) {
 	}
 	for _, t := range append(topics, unlisted...) {
 		for i := range t.Partitions {
-			if p := &t.Partitions[i]; !atRest(p) || !level(p) {
+			if p := &t.Partitions[i]; !isSettled(p) || !allInSync(p) {
 				unsettled[partition{t.Topic, p.Partition}] = true
 			}
 		}

@@ -65,7 +65,7 @@ func restoreCommand(s *session) *cobra.Command {
 					return explainBackup(c, err)
 				}
 				return s.showRestore(m, done, written, o)
-			}, client.WithRequestTimeout(backupPatience))
+			}, client.WithRequestTimeout(backupRequestTimeout))
 		},
 	}
 	transferFlags(command, &o.Selection, &rate)

@@ -11,25 +11,25 @@ import (
 	"troupe/partitions"
 )
 
-// retryNotice tells whoever waits for a produce why it does not go on: after a moment, since most trouble is over by then, and
-// then now and again.
+// retryNotice tells the user why a produce is stalled. It waits briefly first, since most errors
+// are transient, and then repeats periodically.
 type retryNotice struct {
 	out    io.Writer
 	broker string
 	now    func() time.Time
 
-	mu    sync.Mutex
-	since time.Time // of the first failed attempt after the last success; zero: there was none
-	told  time.Time
+	mu          sync.Mutex
+	since       time.Time // the first failed attempt since the last success; zero if none
+	lastPrinted time.Time
 }
 
-// How long a failure lasts before it is told, and how long until it is told again.
+// How long a failure lasts before it is first reported, and the time between reports.
 const (
-	retryPatience = time.Second
-	retryInterval = 10 * time.Second
+	retryNoticeDelay = time.Second
+	retryInterval    = 10 * time.Second
 )
 
-// note takes a failed attempt that will be made again.
+// note records a failed attempt that will be retried.
 func (n *retryNotice) note(topic string, partition int32, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -37,10 +37,10 @@ func (n *retryNotice) note(topic string, partition int32, err error) {
 	if n.since.IsZero() {
 		n.since = now
 	}
-	if now.Sub(n.since) < retryPatience || now.Sub(n.told) < retryInterval {
+	if now.Sub(n.since) < retryNoticeDelay || now.Sub(n.lastPrinted) < retryInterval {
 		return
 	}
-	n.told = now
+	n.lastPrinted = now
 	reason := oneLine(err)
 	if errors.Is(err, client.ErrUnreachable) {
 		reason = "cannot reach a broker at " + n.broker
@@ -52,8 +52,8 @@ func (n *retryNotice) note(topic string, partition int32, err error) {
 	fmt.Fprintf(n.out, "%swaiting to write to partition %d of topic %s: %s\n", cause, partition, topic, reason)
 }
 
-// over takes a success.
-func (n *retryNotice) over() {
+// succeeded records a success.
+func (n *retryNotice) succeeded() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.since = time.Time{}

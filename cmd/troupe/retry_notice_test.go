@@ -23,18 +23,18 @@ func TestRetryNotice(t *testing.T) {
 		want  string
 	}{
 		{0, false, gone, ""},
-		{retryPatience, false, gone,
+		{retryNoticeDelay, false, gone,
 			"waiting to write to partition 3 of topic pets: cannot reach a broker at here:1\n"},
 		{retryInterval / 2, false, gone, ""},
 		{retryInterval / 2, false, errors.New("DISK_FULL: no room\nat all"), "waiting to write to partition 3 of topic pets: DISK_FULL: no room; at all\n"},
 		{retryInterval, true, gone, ""}, // the first after a success
-		{retryPatience / 2, false, gone, ""},
-		{retryPatience / 2, false, gone,
+		{retryNoticeDelay / 2, false, gone, ""},
+		{retryNoticeDelay / 2, false, gone,
 			"waiting to write to partition 3 of topic pets: cannot reach a broker at here:1\n"},
 	} {
 		now = now.Add(step.after)
 		if step.over {
-			n.over()
+			n.succeeded()
 		}
 		n.note("pets", 3, step.err)
 		if got := out.String(); got != step.want {

@@ -12,7 +12,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// TestSecretRotates runs brokers under a secret, and exchanges it while they serve. Whoever has one of those in use is the operator, at any broker.
+// TestSecretRotates rotates the secret while the brokers serve. Every secret in use logs in as the
+// operator at any broker.
 func TestSecretRotates(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -49,7 +50,7 @@ func TestSecretRotates(t *testing.T) {
 			m.awaitLog(t, i+1, "cluster credentials reloaded")
 			for secret, name := range alone {
 				r := troupe(t, "", "user", "list", "--broker", m.Gateway, "--secret-file", name, "--authority", authorities)
-				if (r.code == exitFine) != strings.Contains(secrets, secret) {
+				if (r.code == exitOK) != strings.Contains(secrets, secret) {
 					t.Errorf("change %d, with %s: exit %d, %s", i+1, filepath.Base(name), r.code, r.problems)
 				}
 			}
@@ -76,7 +77,7 @@ func TestSecretRotates(t *testing.T) {
 	if err := os.WriteFile(strange, []byte(old), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), testPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	from, to := io.Pipe()
 	go func() {
@@ -97,7 +98,7 @@ func TestSecretRotates(t *testing.T) {
 	if line := says("waiting for a cluster"); !strings.Contains(line, "different cluster secret") {
 		t.Error(line)
 	}
-	if err := os.WriteFile(strange, []byte(young), 0o600); err != nil { // whoever started it sees the mistake
+	if err := os.WriteFile(strange, []byte(young), 0o600); err != nil { // the operator corrects the mistake
 		t.Fatal(err)
 	}
 	says(terminal.ReadyMessage)

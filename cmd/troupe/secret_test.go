@@ -28,7 +28,8 @@ func TestSecretNew(t *testing.T) {
 	}
 }
 
-// TestSecretIsKeptFromOthers runs the README's line that makes a cluster's secret: nobody else may read the file.
+// TestSecretIsKeptFromOthers runs the README's command that creates a cluster secret, and checks
+// that only the owner can read the file.
 func TestSecretIsKeptFromOthers(t *testing.T) {
 	text, err := os.ReadFile("../../README.md")
 	if err != nil {

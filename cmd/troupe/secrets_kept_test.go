@@ -91,11 +91,11 @@ func execute(ctx context.Context, arguments []string, in io.Reader, out, problem
 	return code
 }
 
-// learnFile keeps the secrets of a file that nobody but its owner may read.
+// learnFile records the secrets in a file that only its owner may read.
 func learnFile(name string) {
-	const most = 64 << 10
+	const maxBytes = 64 << 10
 	info, err := os.Stat(name)
-	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 != 0 || info.Size() > most {
+	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 != 0 || info.Size() > maxBytes {
 		return
 	}
 	text, err := os.ReadFile(name)

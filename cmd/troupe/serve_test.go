@@ -43,7 +43,8 @@ func TestServeRefusals(t *testing.T) {
 	}
 }
 
-// TestTakenPortIsNamedAsItWasGiven: whoever has set a port in a file or in the environment looks for it there.
+// TestTakenPortIsNamedAsItWasGiven checks that the error for a port in use names the file or
+// variable that set it.
 func TestTakenPortIsNamedAsItWasGiven(t *testing.T) {
 	taken := startBroker(t).Gateway
 	file := filepath.Join(t.TempDir(), "troupe.yaml")

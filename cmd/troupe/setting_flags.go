@@ -36,13 +36,13 @@ func (f *settingFlags) register(c *cobra.Command) {
 	}
 }
 
-// settingValue is a flag that keeps what it was given until the table of settings reads it.
+// settingValue is a flag that stores its text for package config to parse.
 type settingValue struct {
 	text string
 	kind config.Kind
 }
 
-// Set keeps a text. A repeated list of listeners adds to the earlier ones.
+// Set stores the text. A repeated list of listeners adds to the earlier ones.
 func (v *settingValue) Set(text string) error {
 	if v.kind == config.Listeners && v.text != "" && text != "" {
 		text = v.text + "," + text
@@ -54,15 +54,15 @@ func (v *settingValue) Set(text string) error {
 // String returns the text; before Set, the default.
 func (v *settingValue) String() string { return v.text }
 
-// Type returns the word that the help shows.
+// Type returns the placeholder that the help shows.
 func (v *settingValue) Type() string {
 	if v.kind == config.Switch {
-		return "bool" // for which the help shows none
+		return "bool" // for which the help shows no placeholder
 	}
 	return string(v.kind)
 }
 
-// load reads the configuration that a command line, the environment and a file make together.
+// load reads the configuration from the flags, the environment and the file.
 func (f *settingFlags) load(c *cobra.Command) (*config.Effective, error) {
 	sources := config.Sources{File: f.file, Environment: os.Environ()}
 	for _, pair := range f.set {

@@ -56,7 +56,7 @@ func collect(t *testing.T) func() []*spans.Span {
 
 // TestSpansReachTheCollector produces within a trace, and looks at what a collector is told of it.
 func TestSpansReachTheCollector(t *testing.T) {
-	told := collect(t)
+	collected := collect(t)
 	p := startBroker(t)
 	must(t, "", "topic", "create", "pets", "--broker", p.Gateway)
 
@@ -76,7 +76,7 @@ func TestSpansReachTheCollector(t *testing.T) {
 	if err := p.Drain(); err != nil {
 		t.Error(err)
 	}
-	got := told()
+	got := collected()
 	at := slices.IndexFunc(got, func(s *spans.Span) bool { return s.Name == "Produce" })
 	if at < 0 {
 		t.Fatalf("no span of the produce among %v", got)
@@ -104,7 +104,7 @@ func TestSpansReachTheCollector(t *testing.T) {
 // trace to the time that the client measured: the broker's spans account for 95 % of it.
 func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 	const traces, tries, covered, pause = 2, 5, 0.95, 400 * time.Millisecond // a busy machine may take some time between the two, once
-	told := collect(t)
+	collected := collect(t)
 	members := cluster(t, 3)
 	must(t, "", "topic", "create", "pets", "--replicas", "3", "--broker", members[0].Gateway)
 	leader := ledBy(t, members[0].Gateway, "pets", members)
@@ -147,7 +147,7 @@ func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 		t.Error(err)
 	}
 	spanned := map[string]time.Duration{}
-	for _, s := range told() {
+	for _, s := range collected() {
 		if s.Name == "Produce" {
 			spanned[hex.EncodeToString(s.TraceId)] += time.Duration(s.EndTimeUnixNano - s.StartTimeUnixNano)
 		}

@@ -38,7 +38,7 @@ func TestCommandSurface(t *testing.T) {
 		}
 	}
 	walk(rootCommand(&session{}))
-	for _, code := range []int{exitFine, exitFailed, exitUsage, exitUnhealthy} {
+	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnhealthy} {
 		lines = append(lines, fmt.Sprintf("exit-code-%d", code))
 	}
 	surface.Hold(t, "commands", lines)
@@ -87,13 +87,13 @@ func TestJSONSurface(t *testing.T) {
 		say("", line+data)
 	}
 	// What only a loss or a move brings.
-	for name, told := range map[string]any{
+	for name, value := range map[string]any{
 		"partition/recover.recovery": jsonRecoveryOf(&protocol.Recovery{GivenUp: []id.Replica{1}, Nodes: []id.Node{2}}),
-		"log/repair.logs[].lost[]":   lost{},
+		"log/repair.logs[].lost[]":   lostRange{},
 		"log/verify.findings[]":      finding{File: "f", At: 1, Index: 1},
 		"cluster/rebalance.moves[]":  plannedMove{From: []string{"a"}, To: []string{"b"}},
 	} {
-		text, err := json.Marshal(told)
+		text, err := json.Marshal(value)
 		if err != nil {
 			t.Fatal(err)
 		}

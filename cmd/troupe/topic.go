@@ -61,7 +61,7 @@ func parseSettings(pairs []string) (map[string]string, error) {
 	return settings, nil
 }
 
-// oneTopic demands the name of a topic, and nothing else.
+// oneTopic requires exactly one argument, a topic name.
 func oneTopic(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("expected one topic name, got %d arguments; usage: %s", len(arguments), c.UseLine())
@@ -69,8 +69,9 @@ func oneTopic(c *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// clusterAsTold describes the cluster to whoever has that right. Others know their topics without.
-func clusterAsTold(ctx context.Context, broker *client.Client) (*client.DescribeClusterResponse, error) {
+// describeClusterIfAllowed describes the cluster, or returns an empty description if the user lacks
+// that permission. Topic commands work without it.
+func describeClusterIfAllowed(ctx context.Context, broker *client.Client) (*client.DescribeClusterResponse, error) {
 	cluster, err := broker.DescribeCluster(ctx)
 	if errors.Is(err, client.CodeNotAuthorized) {
 		return new(client.DescribeClusterResponse), nil

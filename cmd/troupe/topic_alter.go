@@ -16,7 +16,7 @@ import (
 func topicAlterCommand(s *session) *cobra.Command {
 	var settings, unset []string
 	var partitions int32
-	var rehearse bool
+	var dryRun bool
 	command := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Change a topic's settings or add partitions",
@@ -46,7 +46,7 @@ Settings:
 					"run two separate commands")
 			case add:
 				return s.with(c.Context(), func(broker *client.Client) error {
-					return s.addPartitions(c.Context(), broker, arguments[0], partitions, rehearse)
+					return s.addPartitions(c.Context(), broker, arguments[0], partitions, dryRun)
 				})
 			case len(chosen)+len(unset) == 0:
 				return terminal.Usagef("no change specified; use --set name=value, --unset name or --partitions N")
@@ -56,14 +56,14 @@ Settings:
 				return asUsageError(err)
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
-				return s.alterTopic(c.Context(), broker, arguments[0], command, rehearse)
+				return s.alterTopic(c.Context(), broker, arguments[0], command, dryRun)
 			})
 		},
 	}
 	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")
 	command.Flags().StringArrayVar(&unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
 	command.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions (can only increase)")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "show the changes without applying them")
+	command.Flags().BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
 	return command
 }
 
@@ -77,8 +77,8 @@ type changedSetting struct {
 	After  string `json:"after"`
 }
 
-// alterTopic changes a topic's settings, or tells how it would.
-func (s *session) alterTopic(ctx context.Context, broker *client.Client, name string, command catalog.AlterTopic, rehearse bool) error {
+// alterTopic changes a topic's settings, or prints what would change.
+func (s *session) alterTopic(ctx context.Context, broker *client.Client, name string, command catalog.AlterTopic, dryRun bool) error {
 	described, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
 		return err
@@ -86,12 +86,12 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 	before := settingsOf(described)
 	after, err := before.Altered(command.Set, command.Unset)
 	switch {
-	case err != nil && described.SettingsHidden && !rehearse:
+	case err != nil && described.SettingsHidden && !dryRun:
 		after = settingsOf(described) // the change may be valid with the hidden values: the broker decides
 	case err != nil:
 		return asUsageError(err)
 	}
-	if !rehearse {
+	if !dryRun {
 		after.Settings, err = broker.AlterTopic(ctx, name, command.Set, command.Unset)
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 		}
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": changes,
+		return s.JSON(map[string]any{"topic": name, "altered": !dryRun, "settings": changes,
 			"settings_hidden": described.SettingsHidden})
 	}
 	if len(changes) == 0 {
@@ -119,7 +119,7 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 		return err
 	}
 	done := "altered"
-	if rehearse {
+	if dryRun {
 		done = "would alter"
 	}
 	fmt.Fprintf(s.Out, "%s topic %s\n\n", done, name)
@@ -130,8 +130,8 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 	return s.Table([]string{"SETTING", "OLD VALUE", "NEW VALUE"}, rows)
 }
 
-// addPartitions gives a topic more partitions, or tells that it would.
-func (s *session) addPartitions(ctx context.Context, broker *client.Client, name string, wanted int32, rehearse bool) error {
+// addPartitions increases a topic's partition count, or prints what would change.
+func (s *session) addPartitions(ctx context.Context, broker *client.Client, name string, wanted int32, dryRun bool) error {
 	described, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
 		return err
@@ -142,19 +142,19 @@ func (s *session) addPartitions(ctx context.Context, broker *client.Client, name
 		return asUsageError(err)
 	}
 	after := wanted
-	if !rehearse {
+	if !dryRun {
 		if after, err = broker.AddPartitions(ctx, name, wanted); err != nil {
 			return err
 		}
 	}
 	switch {
 	case s.Output == "json":
-		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": []changedSetting{},
+		return s.JSON(map[string]any{"topic": name, "altered": !dryRun, "settings": []changedSetting{},
 			"partitions": map[string]int{"before": before, "after": int(after)}})
 	case int(after) == before:
 		_, err = fmt.Fprintf(s.Out, "topic %s already has %s; nothing changed\n", name,
 			terminal.Plural(int64(before), "partition"))
-	case rehearse:
+	case dryRun:
 		_, err = fmt.Fprintf(s.Out, "would increase topic %s from %d to %d partitions\n", name, before, after)
 	default:
 		_, err = fmt.Fprintf(s.Out,

@@ -40,7 +40,7 @@ func TestCompactedTopics(t *testing.T) {
 func quietly(t *testing.T, line string) string {
 	t.Helper()
 	r := troupe(t, "", strings.Fields(line)...)
-	if r.code != exitFine || r.problems != "" {
+	if r.code != exitOK || r.problems != "" {
 		t.Fatalf("troupe %s: exit %d\n%s", line, r.code, r.problems)
 	}
 	return r.out
@@ -77,10 +77,10 @@ func testAccessLogCompacts(t *testing.T, at string) {
 		p.Compaction.LastPass == nil || p.Members[0].Compaction.End != p.HighWatermark {
 		t.Errorf("described as %+v with %+v", described, p.Compaction)
 	}
-	expectExit(t, "topic describe visits"+at, exitFine, "1,753 records", "COMPACTED END", "idle")
-	expectExit(t, "topic delete visits --dry-run"+at, exitFine, "1,753 records")
-	expectExit(t, "topic trim visits --before end --dry-run"+at, exitFine, "up to 10,000 records", "OFFSETS")
-	expectExit(t, "topic compact visits -p 1"+at, exitFine, "compacted topic visits", "RECORDS AFTER")
+	expectExit(t, "topic describe visits"+at, exitOK, "1,753 records", "COMPACTED END", "idle")
+	expectExit(t, "topic delete visits --dry-run"+at, exitOK, "1,753 records")
+	expectExit(t, "topic trim visits --before end --dry-run"+at, exitOK, "up to 10,000 records", "OFFSETS")
+	expectExit(t, "topic compact visits -p 1"+at, exitOK, "compacted topic visits", "RECORDS AFTER")
 }
 
 // The sizes before and after count the same files, so they differ only by what the pass changes.
@@ -157,16 +157,16 @@ func testTopicGet(t *testing.T, at string) {
 		code          int
 		out, problems string
 	}{
-		{"cat", exitFine, "2\n", ""},
-		{"empty", exitFine, "\n", ""},
-		{"stray", exitFine, "4\n", ""},
-		{"moved -p 1", exitFine, "old\n", ""},
+		{"cat", exitOK, "2\n", ""},
+		{"empty", exitOK, "\n", ""},
+		{"stray", exitOK, "4\n", ""},
+		{"moved -p 1", exitOK, "old\n", ""},
 		{"moved -p 0", exitKeyMissing, "", `key "moved" not found in partition 0 of topic pets`},
-		{"moved", exitFine, "new\n", "is in 2 partitions; using partition 2"},
+		{"moved", exitOK, "new\n", "is in 2 partitions; using partition 2"},
 		{"dog", exitKeyDeleted, "", `key "dog" was deleted`},
 		{"fish", exitKeyMissing, "", "not found in topic pets"},
-		{"ff00 --key-encoding hex --format %v", exitFine, "\xfe\x01", ""},
-		{"/wA= --key-encoding base64", exitFine, "\xfe\x01\n", ""},
+		{"ff00 --key-encoding hex --format %v", exitOK, "\xfe\x01", ""},
+		{"/wA= --key-encoding base64", exitOK, "\xfe\x01\n", ""},
 		{"f --key-encoding hex", exitUsage, "", "invalid hex key"},
 		{"cat -p 3", exitFailed, "", "partition 3 of topic pets does not exist"},
 		{"cat -p -2", exitUsage, "", "--partition"},
@@ -181,11 +181,11 @@ func testTopicGet(t *testing.T, at string) {
 	if got := must(t, "", "topic", "get", "pets", "", at[1:]); got != "keyless\n" {
 		t.Errorf("the empty key has the value %q", got)
 	}
-	expectExit(t, "topic get pets ff00 --key-encoding hex --output json"+at, exitFine, `"status": "found"`, `"value_base64": "/gE="`)
-	expectExit(t, "topic get pets moved --output json"+at, exitFine, `"value": "new"`, `"value": "old"`)
+	expectExit(t, "topic get pets ff00 --key-encoding hex --output json"+at, exitOK, `"status": "found"`, `"value_base64": "/gE="`)
+	expectExit(t, "topic get pets moved --output json"+at, exitOK, `"value": "new"`, `"value": "old"`)
 	expectExit(t, "topic get pets dog --output json"+at, exitKeyDeleted, `"status": "deleted"`, `"value": null`)
 	expectExit(t, "topic get pets fish --output json"+at, exitKeyMissing, `"status": "missing"`, `"record": null`)
-	expectExit(t, "consume pets --until end --format %k=%v, --null-value NULL"+at, exitFine, "dog=NULL,", "empty=,")
+	expectExit(t, "consume pets --until end --format %k=%v, --null-value NULL"+at, exitOK, "dog=NULL,", "empty=,")
 }
 
 func testCompactErrors(t *testing.T, at string) {
@@ -198,7 +198,7 @@ func testCompactErrors(t *testing.T, at string) {
 	}
 	must(t, "", strings.Fields("topic alter plain --set cleanup.policy=compact --set min.compaction.lag.ms=1h"+at)...)
 	expectExit(t, "topic compact plain -p 1"+at, exitFailed, "the partition does not exist")
-	expectExit(t, "topic compact plain"+at, exitFine, "2 to 2 records", "2 records not compacted yet because of min.compaction.lag.ms")
+	expectExit(t, "topic compact plain"+at, exitOK, "2 to 2 records", "2 records not compacted yet because of min.compaction.lag.ms")
 }
 
 func TestSizeAfterCompaction(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 
 func topicCreateCommand(s *session) *cobra.Command {
 	var (
-		partitions            int32
-		replicas              int
-		settings              []string
-		ifNotExists, rehearse bool
+		partitions          int32
+		replicas            int
+		settings            []string
+		ifNotExists, dryRun bool
 	)
 	command := &cobra.Command{
 		Use:   "create TOPIC",
@@ -47,7 +47,7 @@ func topicCreateCommand(s *session) *cobra.Command {
 				return asUsageError(err)
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
-				return s.createTopic(c.Context(), broker, wanted, ifNotExists, rehearse)
+				return s.createTopic(c.Context(), broker, wanted, ifNotExists, dryRun)
 			})
 		},
 	}
@@ -56,13 +56,13 @@ func topicCreateCommand(s *session) *cobra.Command {
 		"replication factor: 1, 3 or 5 (default 3, or 1 with fewer than 3 brokers)")
 	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")
 	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the topic already exists")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "validate the request without creating the topic")
+	command.Flags().BoolVar(&dryRun, "dry-run", false, "validate the request without creating the topic")
 	return command
 }
 
-// createTopic creates a topic, or tells that it would.
-func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted catalog.CreateTopic, ifNotExists, rehearse bool) error {
-	if rehearse {
+// createTopic creates a topic, or prints that it would.
+func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted catalog.CreateTopic, ifNotExists, dryRun bool) error {
+	if dryRun {
 		_, err := broker.DescribeTopic(ctx, string(wanted.Name))
 		switch {
 		case err == nil && !ifNotExists:
@@ -70,33 +70,34 @@ func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted
 		case err != nil && !errors.Is(err, protocol.CodeUnknownTopic):
 			return err
 		}
-		return s.createdTopic(wanted, "would create", "", "", err == nil)
+		return s.printCreatedTopic(wanted, "would create", "", "", err == nil)
 	}
 	created, err := broker.CreateTopic(ctx, string(wanted.Name), wanted.Partitions, wanted.Settings)
 	if ifNotExists && errors.Is(err, protocol.CodeTopicExists) {
-		return s.createdTopic(wanted, "", "", "", true)
+		return s.printCreatedTopic(wanted, "", "", "", true)
 	}
 	if err != nil {
 		return err
 	}
-	return s.createdTopic(wanted, "created", created.TopicID.String(), whyNotWritable(ctx, broker, string(wanted.Name)), false)
+	return s.printCreatedTopic(wanted, "created", created.TopicID.String(), whyNotWritable(ctx, broker, string(wanted.Name)), false)
 }
 
-// whyNotWritable says what a topic that was just created lacks for being written; "" where it lacks nothing. The broker has waited for
-// leaders already.
+// whyNotWritable returns why a new topic is not writable yet, or "" if it is. The broker has
+// already waited for leaders.
 func whyNotWritable(ctx context.Context, broker *client.Client, name string) string {
 	topic, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
 		return "cannot check whether the topic is writable yet: " + oneLine(err)
 	}
-	cluster, err := clusterAsTold(ctx, broker)
+	cluster, err := describeClusterIfAllowed(ctx, broker)
 	if err != nil {
 		return "cannot check whether the topic is writable yet: " + oneLine(err)
 	}
 	return leaderlessText(topic, cluster)
 }
 
-// leaderlessText says how many of a topic's partitions have no leader, and why as far as that is known; "" where all have one.
+// leaderlessText returns how many of a topic's partitions have no leader, with the cause if it is
+// known, or "" if all have one.
 func leaderlessText(topic *protocol.DescribeTopicResponse, cluster *protocol.DescribeClusterResponse) string {
 	n, d := 0, downIn(cluster)
 	for i := range topic.Partitions {
@@ -118,18 +119,18 @@ func leaderlessText(topic *protocol.DescribeTopicResponse, cluster *protocol.Des
 	return fmt.Sprintf("%d of %s %s no leader yet: %s", n, terminal.Plural(int64(len(topic.Partitions)), "partition"), have, why)
 }
 
-// createdTopic reports what became of a creation, and what the topic still lacks.
-func (s *session) createdTopic(wanted catalog.CreateTopic, done, topicID, lacks string, existed bool) error {
+// printCreatedTopic prints the result of creating a topic, and why it is not writable yet.
+func (s *session) printCreatedTopic(wanted catalog.CreateTopic, done, topicID, problem string, existed bool) error {
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": wanted.Name, "id": topicID, "partitions": wanted.Partitions, "created": topicID != "", "lacks": lacks})
+		return s.JSON(map[string]any{"topic": wanted.Name, "id": topicID, "partitions": wanted.Partitions, "created": topicID != "", "lacks": problem})
 	}
 	if existed {
 		_, err := fmt.Fprintf(s.Out, "topic %s already exists; nothing changed\n", wanted.Name)
 		return err
 	}
-	if lacks != "" {
-		lacks = "; " + lacks
+	if problem != "" {
+		problem = "; " + problem
 	}
-	_, err := fmt.Fprintf(s.Out, "%s topic %s with %s%s\n", done, wanted.Name, terminal.Plural(int64(wanted.Partitions), "partition"), lacks)
+	_, err := fmt.Fprintf(s.Out, "%s topic %s with %s%s\n", done, wanted.Name, terminal.Plural(int64(wanted.Partitions), "partition"), problem)
 	return err
 }

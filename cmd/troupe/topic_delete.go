@@ -12,7 +12,7 @@ import (
 )
 
 func topicDeleteCommand(s *session) *cobra.Command {
-	var ifExists, rehearse bool
+	var ifExists, dryRun bool
 	command := &cobra.Command{
 		Use:               "delete TOPIC",
 		Aliases:           []string{"rm"},
@@ -22,18 +22,18 @@ func topicDeleteCommand(s *session) *cobra.Command {
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
-				return s.deleteTopic(c.Context(), broker, arguments[0], ifExists, rehearse)
+				return s.deleteTopic(c.Context(), broker, arguments[0], ifExists, dryRun)
 			})
 		},
 	}
 	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the topic does not exist")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "show what would be deleted without deleting it")
+	command.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
 	return command
 }
 
-func (s *session) deleteTopic(ctx context.Context, broker *client.Client, name string, ifExists, rehearse bool) error {
+func (s *session) deleteTopic(ctx context.Context, broker *client.Client, name string, ifExists, dryRun bool) error {
 	topic, err := broker.DescribeTopic(ctx, name)
-	if err == nil && !rehearse {
+	if err == nil && !dryRun {
 		err = broker.DeleteTopic(ctx, name)
 	}
 	absent := errors.Is(err, protocol.CodeUnknownTopic)
@@ -41,14 +41,14 @@ func (s *session) deleteTopic(ctx context.Context, broker *client.Client, name s
 		return err
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": name, "deleted": !absent && !rehearse})
+		return s.JSON(map[string]any{"topic": name, "deleted": !absent && !dryRun})
 	}
 	if absent {
 		_, err = fmt.Fprintf(s.Out, "topic %s does not exist; nothing changed\n", name)
 		return err
 	}
 	done := "deleted"
-	if rehearse {
+	if dryRun {
 		done = "would delete"
 	}
 	_, err = fmt.Fprintf(s.Out, "%s topic %s with %s\n", done, name, recordsText(topic))

@@ -48,7 +48,7 @@ The number of records includes transaction markers and aborted records.`,
 						topicMonitoring
 					}{jsonTopicOf(topic), s.monitorTopic(c.Context(), broker, topic)})
 				}
-				cluster, err := clusterAsTold(c.Context(), broker)
+				cluster, err := describeClusterIfAllowed(c.Context(), broker)
 				if err != nil {
 					return err
 				}
@@ -63,7 +63,7 @@ The number of records includes transaction markers and aborted records.`,
 	return command
 }
 
-// recordsText counts a topic's records, as far as somebody could be asked about its partitions.
+// recordsText formats a topic's record count, as a lower bound if a partition is offline.
 func recordsText(topic *protocol.DescribeTopicResponse) string {
 	count := terminal.Plural(jsonTopicOf(topic).Records, "record")
 	if slices.ContainsFunc(topic.Partitions, func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }) {
@@ -77,8 +77,8 @@ func settingsHiddenText(topic string) string {
 	return "settings hidden: requires the describe-configs permission on topic:" + topic
 }
 
-// describeTopic prints a topic for people.
-func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) error {
+// describeTopic prints a topic as text.
+func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d downBrokers) error {
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
 		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))

@@ -57,19 +57,19 @@ type jsonPartition struct {
 	jsonPartitionTransactions
 }
 
-// jsonMember is one replica of a partition: assigned, or still a member.
+// jsonMember is one replica of a partition that is assigned or still a member.
 type jsonMember struct {
 	Replica uint64 `json:"replica"`
 	Node    string `json:"node"`
 	Role    string `json:"role"`
 	State   string `json:"state,omitempty"`
 	Match   uint64 `json:"match,omitempty"`
-	Lacks   *int64 `json:"lacks"` // records; null: not known
+	Lacks   *int64 `json:"lacks"` // the lag in records; null if unknown
 
 	Compaction *jsonCompaction `json:"compaction,omitempty"`
 }
 
-// settingsOf is what the catalog's table of settings needs to know of a topic.
+// settingsOf returns a catalog.Topic with the fields that are needed to list its settings.
 func settingsOf(topic *protocol.DescribeTopicResponse) *catalog.Topic {
 	t := &catalog.Topic{Settings: topic.Settings, Inherited: topic.Inherited, LegacyPolicy: topic.LegacyPolicy, Level: topic.Level}
 	for _, p := range topic.Partitions {

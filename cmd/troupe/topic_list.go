@@ -66,7 +66,7 @@ func topicSizes(ctx context.Context, broker *client.Client, topics []protocol.Me
 	described := make([]*protocol.DescribeTopicResponse, len(topics))
 	var next atomic.Int64
 	var workers sync.WaitGroup
-	for range min(len(topics), describedAtOnce) {
+	for range min(len(topics), describeConcurrency) {
 		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(topics) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
 				if t, err := broker.DescribeTopic(ctx, topics[i].Topic); err == nil {
@@ -101,7 +101,7 @@ func (s *session) listTopics(topics []protocol.MetadataTopic, sizes map[string]i
 	var rows [][]string
 	for _, t := range topics {
 		replicas := 0
-		for _, p := range t.Partitions { // the most that one has: while it grows, others may be behind
+		for _, p := range t.Partitions { // the maximum, because partitions may differ while the factor is raised
 			replicas = max(replicas, len(p.Replicas))
 		}
 		one, size := listedTopic{t.Topic, t.TopicID.String(), len(t.Partitions), replicas, nil}, "-"
@@ -115,12 +115,12 @@ func (s *session) listTopics(topics []protocol.MetadataTopic, sizes map[string]i
 	case s.Output == "json":
 		return s.JSON(listed)
 	case len(rows) == 0:
-		said := "No topics found. Create one with `troupe topic create NAME`."
-		if s.user != nil && s.user.User != "" && !s.user.Operator() { // others are left out as if they were not there
-			said = fmt.Sprintf("No topics are visible to user %[1]s. Create one with `troupe topic create NAME`, "+
+		message := "No topics found. Create one with `troupe topic create NAME`."
+		if s.user != nil && s.user.User != "" && !s.user.Operator() { // topics that the user may not describe are omitted
+			message = fmt.Sprintf("No topics are visible to user %[1]s. Create one with `troupe topic create NAME`, "+
 				"or grant access with `troupe acl allow %[1]s describe topic:NAME`.", printable(s.user.User))
 		}
-		_, err := fmt.Fprintln(s.Problems, said)
+		_, err := fmt.Fprintln(s.Problems, message)
 		return err
 	}
 	return terminal.WriteList(s.Out, []string{"TOPIC", "ID", "PARTITIONS", "REPLICAS", "SIZE"}, rows, s.Rows(), "topic")

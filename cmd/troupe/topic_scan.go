@@ -16,53 +16,54 @@ import (
 
 // topicScan reads a topic once, from a position until a bound.
 type topicScan struct {
-	each  func(*client.Record)
-	rest  func() error // called when nothing more is there to read at once
-	tell  func(f *client.Fetched, lost client.Gap)
-	most  int64               // records; 0: no bound
-	until map[int32]id.Offset // by partition, exclusive; those that are through are taken out
+	each       func(*client.Record)
+	onIdle     func() error // called after each poll's records have been delivered
+	onGap      func(f *client.Fetched, lost client.Gap)
+	maxRecords int64               // 0 for no limit
+	until      map[int32]id.Offset // by partition, exclusive; finished partitions are removed
 	// awaited has the partitions whose bound was above the last stable offset, each with the offset
 	// that has been reached. Markers and aborted records can pass the bound without waking Poll.
 	awaited map[int32]id.Offset
 	topic   string
 	// blocked has the partitions in which an open transaction keeps the scan from the log end.
 	blocked []client.BlockedPartition
-	// endless passes have no partition that stops of itself.
+	// endless is set if the scan has no bound.
 	endless bool
 	records int64 // read so far
-	damaged error // of partitions that were given up: what came before the damage was read
+	damaged error // of abandoned partitions; the records before the damage were read
 }
 
-// newTopicScan returns a scan that hands every record to each, which may keep it.
+// newTopicScan returns a scan that passes every record to each, which may keep it.
 func newTopicScan(each func(*client.Record)) *topicScan {
 	return &topicScan{
-		each: each, rest: func() error { return nil }, tell: func(*client.Fetched, client.Gap) {}, until: map[int32]id.Offset{},
+		each: each, onIdle: func() error { return nil }, onGap: func(*client.Fetched, client.Gap) {}, until: map[int32]id.Offset{},
 		awaited: map[int32]id.Offset{},
 	}
 }
 
-// begin finds out where each partition begins and stops, and starts to read those that have something in between. No
-// partitions chosen: all of them.
+// begin resolves each partition's start and stop offsets, and starts consuming those with records
+// in between. If chosen is nil, it reads all partitions.
 func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic string, from position.Position, until bound, chosen []int32) error {
 	if scan.endless = until.never; scan.endless && chosen == nil && from.Kind != position.Offset {
-		return broker.Consume(ctx, topic, from.Client()) // and whatever partitions the topic gets meanwhile
+		return broker.Consume(ctx, topic, from.Client()) // includes partitions that are added later
 	}
 	partitions, err := broker.ListOffsets(ctx, topic, from.Client(), chosen...)
 	if err != nil {
 		return err
 	}
 	if chosen == nil && from.Kind == position.Offset {
-		if err := reached(topic, from.Offset, partitions); err != nil {
+		if err := checkOffsetReached(topic, from.Offset, partitions); err != nil {
 			return err
 		}
 	}
 	scan.topic = topic
-	// Partitions that begin at one offset are read together: they share their fetches.
+	// Partitions that start at the same offset are consumed together, so that they share fetches.
 	together := map[id.Offset][]int32{}
 	for _, l := range partitions {
 		first := l.Offset
 		if from.Kind == position.Offset {
-			// Partitions have different lengths: read together, each gives what it has of the range.
+			// Partitions differ in length. When all are read, each contributes its part of the
+			// range.
 			first = from.Offset
 			if chosen == nil {
 				if first = max(first, l.LogStart); first > l.LogEnd {
@@ -137,28 +138,30 @@ func (scan *topicScan) poll(ctx context.Context, broker *client.Client) client.F
 	return client.Fetches{}
 }
 
-// reached demands that one partition at least has come to an offset: else nothing there is what was meant.
-func reached(topic string, offset id.Offset, partitions []protocol.ListedOffset) error {
-	var longest id.Offset
+// checkOffsetReached returns an error unless at least one partition has reached an offset.
+// Otherwise the offset is probably a mistake.
+func checkOffsetReached(topic string, offset id.Offset, partitions []protocol.ListedOffset) error {
+	var maxEnd id.Offset
 	for _, l := range partitions {
-		longest = max(longest, l.LogEnd)
+		maxEnd = max(maxEnd, l.LogEnd)
 	}
-	if offset > longest {
+	if offset > maxEnd {
 		return fmt.Errorf("--from %d is out of range: the highest end offset in topic %s is %d; "+
 			"use --from end to wait for new records, or give a time such as 2015-05-17T10:05:03Z",
-			offset, topic, longest)
+			offset, topic, maxEnd)
 	}
 	return nil
 }
 
-// run reads until the bound is reached. An interrupt is how endless reading usually ends, and no error. A quarantined
-// partition is read as far as it verifies; the others go on, and the error comes at the end.
+// run reads until the bound is reached. An interrupt is the normal end of an endless scan, and not
+// an error. A quarantined partition is read as far as it is intact; the others continue, and its
+// error is returned at the end.
 func (scan *topicScan) run(ctx context.Context, broker *client.Client) error {
 	for scan.endless || len(scan.until) > 0 {
 		fetches := scan.poll(ctx, broker)
 		for i := range fetches.Partitions {
 			f := &fetches.Partitions[i]
-			if done := scan.take(f); done {
+			if done := scan.deliver(f); done {
 				return nil
 			}
 			if scan.endless || !errors.Is(f.Err, protocol.CodeDamaged) {
@@ -168,9 +171,9 @@ func (scan *topicScan) run(ctx context.Context, broker *client.Client) error {
 				scan.damaged = errors.Join(scan.damaged, f.Err)
 				delete(scan.until, f.Partition)
 			}
-			f.Err = nil // more of it may verify
+			f.Err = nil // more of it may be intact
 		}
-		if err := scan.rest(); err != nil {
+		if err := scan.onIdle(); err != nil {
 			return err
 		}
 		if ctx.Err() != nil && scan.endless {
@@ -183,12 +186,12 @@ func (scan *topicScan) run(ctx context.Context, broker *client.Client) error {
 	return scan.damaged
 }
 
-// take hands out the records of one partition and tells whether these were enough.
-func (scan *topicScan) take(f *client.Fetched) (done bool) {
+// deliver passes on the records of one partition, and reports whether the record limit was reached.
+func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
 	until, bounded := scan.until[f.Partition]
 	end := f.Next // of what was read, including markers and aborted records
 	for _, lost := range f.Gaps {
-		scan.tell(f, lost)
+		scan.onGap(f, lost)
 		end = max(end, lost.Next)
 	}
 	for i := range f.Records {
@@ -198,7 +201,7 @@ func (scan *topicScan) take(f *client.Fetched) (done bool) {
 		}
 		scan.each(r)
 		scan.records++
-		if scan.records == scan.most {
+		if scan.records == scan.maxRecords {
 			return true
 		}
 	}

@@ -24,40 +24,40 @@ func TestTopicLife(t *testing.T) {
 		out      string // part of what is printed
 		problems string // part of what goes to standard error
 	}{
-		{"nothing there", "topic list", exitFine, "", "No topics found"},
+		{"nothing there", "topic list", exitOK, "", "No topics found"},
 		{"nothing to describe", "topic describe pets", exitFailed, "", "troupe topic create"},
 		{"nothing to delete", "topic delete pets", exitFailed, "", "troupe topic list"},
-		{"that is fine if wanted", "topic delete pets --if-exists", exitFine, "topic pets does not exist", ""},
-		{"rehearsal", "topic create pets --partitions 6 --dry-run", exitFine, "would create topic pets with 6 partitions", ""},
-		{"creates nothing", "topic list", exitFine, "", "No topics found"},
-		{"creation", "topic create pets --partitions 6 --set max.message.bytes=2MiB", exitFine, "created topic pets with 6 partitions", ""},
+		{"that is fine if wanted", "topic delete pets --if-exists", exitOK, "topic pets does not exist", ""},
+		{"rehearsal", "topic create pets --partitions 6 --dry-run", exitOK, "would create topic pets with 6 partitions", ""},
+		{"creates nothing", "topic list", exitOK, "", "No topics found"},
+		{"creation", "topic create pets --partitions 6 --set max.message.bytes=2MiB", exitOK, "created topic pets with 6 partitions", ""},
 		{"more replicas than brokers", "topic create many --replicas 3", exitFailed, "", "TOO_FEW_BROKERS: topic \"many\": replication factor 3 is larger"},
 		{"a number of replicas that cannot be", "topic create many --replicas 2", exitUsage, "", "1, 3 or 5"},
 		{"replicas said twice", "topic create many --replicas 1 --set replicas=1", exitUsage, "",
 			"cannot be used together"},
-		{"as many replicas as brokers", "topic create solo --replicas 1 --dry-run", exitFine, "would create topic solo", ""},
+		{"as many replicas as brokers", "topic create solo --replicas 1 --dry-run", exitOK, "would create topic solo", ""},
 		{"an alteration to more replicas than brokers", "topic alter pets --set replicas=3", exitFailed, "", "TOO_FEW_BROKERS"},
 		{"a second time", "topic create pets", exitFailed, "", "--if-not-exists"},
 		{"rehearsed a second time", "topic create pets --dry-run", exitFailed, "", "--if-not-exists"},
-		{"that is fine if wanted", "topic create pets --if-not-exists", exitFine, "already exists", ""},
-		{"list", "topic list", exitFine, "pets", ""},
-		{"describe", "topic describe pets", exitFine, "set for this topic", ""},
+		{"that is fine if wanted", "topic create pets --if-not-exists", exitOK, "already exists", ""},
+		{"list", "topic list", exitOK, "pets", ""},
+		{"describe", "topic describe pets", exitOK, "set for this topic", ""},
 		{"alter nothing", "topic alter pets", exitUsage, "", "--set"},
-		{"a rehearsed alteration", "topic alter pets --set max.message.bytes=4MiB --dry-run", exitFine, "would alter topic pets", ""},
-		{"an alteration", "topic alter pets --set max.message.bytes=4MiB", exitFine, "2097152", ""},
-		{"the same again", "topic alter pets --set max.message.bytes=4MiB", exitFine, "nothing changed", ""},
-		{"back to the default", "topic alter pets --unset max.message.bytes --output json", exitFine, "\"after\": \"1048588 (default)\"", ""},
+		{"a rehearsed alteration", "topic alter pets --set max.message.bytes=4MiB --dry-run", exitOK, "would alter topic pets", ""},
+		{"an alteration", "topic alter pets --set max.message.bytes=4MiB", exitOK, "2097152", ""},
+		{"the same again", "topic alter pets --set max.message.bytes=4MiB", exitOK, "nothing changed", ""},
+		{"back to the default", "topic alter pets --unset max.message.bytes --output json", exitOK, "\"after\": \"1048588 (default)\"", ""},
 		{"an alteration of what is not there", "topic alter dogs --unset replicas", exitFailed, "", "dogs"},
 		{"an alteration of the broker's own", "topic alter __catalog --unset replicas", exitFailed, "", "internal and read-only"},
 		{"fewer partitions", "topic alter pets --partitions 5", exitUsage, "", "from 6 partitions to 5, because records would be lost"},
 		{"partitions with a setting", "topic alter pets --partitions 8 --unset replicas", exitUsage, "",
 			"run two separate commands"},
-		{"more partitions rehearsed", "topic alter pets --partitions 8 --dry-run", exitFine,
+		{"more partitions rehearsed", "topic alter pets --partitions 8 --dry-run", exitOK,
 			"would increase topic pets from 6 to 8 partitions", ""},
-		{"more partitions", "topic alter pets --partitions 8", exitFine, "increased topic pets from 6 to 8 partitions",
+		{"more partitions", "topic alter pets --partitions 8", exitOK, "increased topic pets from 6 to 8 partitions",
 			""},
-		{"as many again", "topic alter pets --partitions 8", exitFine, "nothing changed", ""},
-		{"more partitions for a program", "topic alter pets --partitions 9 --output json", exitFine, "\"after\": 9", ""},
+		{"as many again", "topic alter pets --partitions 8", exitOK, "nothing changed", ""},
+		{"more partitions for a program", "topic alter pets --partitions 9 --output json", exitOK, "\"after\": 9", ""},
 		{"more partitions of the broker's own", "topic alter __catalog --partitions 2", exitFailed, "", "internal and read-only"},
 		{"an alteration that cannot take effect", "topic alter pets --set remote.storage.enable=true", exitUsage, "", "tiered storage is not supported"},
 		{"a flag that is nearly one", "topic create odd --partition 3", exitUsage, "", "did you mean --partitions?"},
@@ -66,12 +66,12 @@ func TestTopicLife(t *testing.T) {
 		{"a number that cannot be", "topic create many --partitions 0", exitUsage, "", "invalid partition count 0"},
 		{"a setting nobody knows", "topic create odd --set max.mesage.bytes=1", exitUsage, "", "closest match: max.message.bytes"},
 		{"a setting that cannot take effect", "topic create odd --set remote.storage.enable=true", exitUsage, "", "tiered storage is not supported"},
-		{"a cluster default", "cluster settings --set num.partitions=6", exitFine, "set for the cluster", ""},
+		{"a cluster default", "cluster settings --set num.partitions=6", exitOK, "set for the cluster", ""},
 		{"a cluster default out of range", "cluster settings --set num.partitions=0", exitUsage, "", "must be 1 to 10000"},
 		{"a misspelled cluster default", "cluster settings --set num.partition=6", exitUsage, "", "closest match: num.partitions"},
 		{"a setting that is none", "topic create odd --set pets", exitUsage, "", "name=value"},
-		{"rehearsed deletion", "topic delete pets --dry-run", exitFine, "would delete topic pets with 0 records", ""},
-		{"deletion", "topic delete pets", exitFine, "deleted topic pets", ""},
+		{"rehearsed deletion", "topic delete pets --dry-run", exitOK, "would delete topic pets with 0 records", ""},
+		{"deletion", "topic delete pets", exitOK, "deleted topic pets", ""},
 		{"gone", "topic describe pets", exitFailed, "", "pets"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -98,13 +98,13 @@ func TestTopicTrim(t *testing.T) {
 		{"without a place", "topic trim pets", exitUsage, "", "--before"},
 		{"a place that is none", "topic trim pets --before noon", exitUsage, "", "--before"},
 		{"beyond an end", "topic trim pets --before 2", exitFailed, "", "partition 0 ends at offset 0"},
-		{"rehearsal", "topic trim pets --before 2 --partition 1 --dry-run", exitFine,
+		{"rehearsal", "topic trim pets --before 2 --partition 1 --dry-run", exitOK,
 			"would delete 2 records from topic pets", ""},
-		{"by offset", "topic trim pets --before 2 --partition 1", exitFine, "deleted 2 records from topic pets", ""},
-		{"again", "topic trim pets --before 1 --partition 1", exitFine, "deleted 0 records", ""},
-		{"what is left", "consume pets --from start --until end", exitFine, "c", ""},
-		{"older than an hour", "topic trim pets --before -1h", exitFine, "deleted 0 records", ""},
-		{"everything", "topic trim pets --before end --output json", exitFine, "\"log_start\": 3", ""},
+		{"by offset", "topic trim pets --before 2 --partition 1", exitOK, "deleted 2 records from topic pets", ""},
+		{"again", "topic trim pets --before 1 --partition 1", exitOK, "deleted 0 records", ""},
+		{"what is left", "consume pets --from start --until end", exitOK, "c", ""},
+		{"older than an hour", "topic trim pets --before -1h", exitOK, "deleted 0 records", ""},
+		{"everything", "topic trim pets --before end --output json", exitOK, "\"log_start\": 3", ""},
 		{"an internal topic", "topic trim __catalog --before end", exitFailed, "", "internal and read-only"},
 		{"no topic", "topic trim dogs --before end", exitFailed, "", "dogs"},
 	} {
@@ -163,7 +163,7 @@ func TestCreatedIsNotUsable(t *testing.T) {
 	}
 	var out strings.Builder
 	s := &session{Session: terminal.Session{Out: &out, Output: "table"}}
-	if err := s.createdTopic(catalog.CreateTopic{Name: "pets", Partitions: 3}, "created", "t16", "2 of 3 partitions have no leader yet", false); err != nil ||
+	if err := s.printCreatedTopic(catalog.CreateTopic{Name: "pets", Partitions: 3}, "created", "t16", "2 of 3 partitions have no leader yet", false); err != nil ||
 		out.String() != "created topic pets with 3 partitions; 2 of 3 partitions have no leader yet\n" {
 		t.Errorf("%v %q", err, &out)
 	}
@@ -208,7 +208,7 @@ func TestTimesHitTheRecord(t *testing.T) {
 		{"topic trim pets --before 2015-05-17T10:04:00Z", "deleted 2 records"},
 		{"consume pets --until end --from 2015-05-17T10:02:00Z", "dog\n"},
 	} {
-		if got := troupe(t, "", append(strings.Fields(step.line), at)...); got.code != exitFine || !strings.HasPrefix(got.out, step.want) {
+		if got := troupe(t, "", append(strings.Fields(step.line), at)...); got.code != exitOK || !strings.HasPrefix(got.out, step.want) {
 			t.Errorf("troupe %s: exit %d\n%s%s\nwant %q", step.line, got.code, got.out, got.problems, step.want)
 		}
 	}

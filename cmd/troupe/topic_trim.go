@@ -17,15 +17,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// trimming is what the flags of topic trim say.
-type trimming struct {
+// trimFlags holds the flags of topic trim.
+type trimFlags struct {
 	before    string
 	partition int32 // -1: all
-	rehearse  bool
+	dryRun    bool
 }
 
 func topicTrimCommand(s *session) *cobra.Command {
-	var t trimming
+	var t trimFlags
 	command := &cobra.Command{
 		Use:   "trim TOPIC",
 		Short: "Delete a topic's oldest records",
@@ -55,11 +55,11 @@ to free space.`,
 	command.Flags().StringVar(&t.before, "before", "",
 		"delete records before this offset, time or relative time (such as -7d); use 'end' to delete all records")
 	command.Flags().Int32VarP(&t.partition, "partition", "p", -1, "partition to trim; -1 trims all partitions")
-	command.Flags().BoolVar(&t.rehearse, "dry-run", false, "show what would be deleted without deleting it")
+	command.Flags().BoolVar(&t.dryRun, "dry-run", false, "show what would be deleted without deleting it")
 	return command
 }
 
-// trimmedPartition is what becomes of one partition.
+// trimmedPartition is the result for one partition.
 type trimmedPartition struct {
 	Partition int32     `json:"partition"`
 	Before    id.Offset `json:"log_start_before"`
@@ -68,8 +68,8 @@ type trimmedPartition struct {
 	Deleted   id.Offset `json:"deleted"`
 }
 
-// trimTopic finds where each partition is to begin, and has it begin there.
-func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic string, at position.Position, t trimming) error {
+// trimTopic resolves each partition's new log start offset, and deletes the records before it.
+func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic string, at position.Position, t trimFlags) error {
 	var chosen []int32
 	if t.partition >= 0 {
 		chosen = []int32{t.partition}
@@ -89,17 +89,17 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 			start = at.Offset
 		}
 		if start > p.LogEnd { // before anything is deleted
-			refusal := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, "+
+			outOfRange := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, "+
 				"so --before %d is out of range; use a lower offset, another --partition or a time",
 				topic, p.Partition, p.LogEnd, start)
-			refusal.Details = protocol.Details{Asked: start, LogStart: p.LogStart, LogEnd: p.LogEnd}
-			return refusal
+			outOfRange.Details = protocol.Details{Asked: start, LogStart: p.LogStart, LogEnd: p.LogEnd}
+			return outOfRange
 		}
 		start = max(start, p.LogStart)
 		starts[p.Partition] = start
 		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.LogEnd, start - p.LogStart})
 	}
-	if !t.rehearse {
+	if !t.dryRun {
 		deleted, err := broker.DeleteRecords(ctx, topic, starts)
 		if err != nil {
 			return err
@@ -117,14 +117,14 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 	sparse := slices.ContainsFunc(described.Partitions, func(p protocol.DescribedPartition) bool {
 		return p.Compaction != nil && p.Compaction.End > p.LogStart
 	})
-	return s.trimmedTopic(topic, report, t.rehearse, sparse)
+	return s.printTrimmed(topic, report, t.dryRun, sparse)
 }
 
-// trimmedTopic tells what was deleted, or would be. In a sparse topic, compaction has left offsets
+// printTrimmed prints what was deleted, or would be. In a sparse topic, compaction has left offsets
 // without records.
-func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearsed, sparse bool) error {
+func (s *session) printTrimmed(topic string, report []trimmedPartition, dryRun, sparse bool) error {
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": topic, "trimmed": !rehearsed, "partitions": report})
+		return s.JSON(map[string]any{"topic": topic, "trimmed": !dryRun, "partitions": report})
 	}
 	var records id.Offset
 	var rows [][]string
@@ -134,7 +134,7 @@ func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearse
 			strconv.FormatInt(int64(p.Start), 10), humanize.Comma(int64(p.Deleted))})
 	}
 	done := "deleted"
-	if rehearsed {
+	if dryRun {
 		done = "would delete"
 	}
 	counted := "RECORDS"

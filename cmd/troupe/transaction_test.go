@@ -24,7 +24,7 @@ func TestTransactions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := transactionTest{t, broker}
-			c.run("", "topic create "+name+" --partitions 1", exitFine)
+			c.run("", "topic create "+name+" --partitions 1", exitOK)
 			test(t, c)
 		})
 	}
@@ -53,30 +53,30 @@ func (c transactionTest) run(in, line string, code int, texts ...string) string 
 
 func (c transactionTest) prints(line, want string) {
 	c.t.Helper()
-	if got := c.run("", line, exitFine); got != want {
+	if got := c.run("", line, exitOK); got != want {
 		c.t.Errorf("troupe %s printed %q, want %q", line, got, want)
 	}
 }
 
 func testProduceTransaction(t *testing.T, c transactionTest) {
-	c.run("a\nb\n", "produce commit --transaction import", exitFine, "wrote 2 records")
-	c.run("c\n", "produce commit --transaction import --output json", exitFine, `"acknowledged": 1`)
+	c.run("a\nb\n", "produce commit --transaction import", exitOK, "wrote 2 records")
+	c.run("c\n", "produce commit --transaction import --output json", exitOK, `"acknowledged": 1`)
 	c.prints(`consume commit --until end --format %o=%v,`, "0=a,1=b,3=c,")
 	c.prints("consume commit --until 5", "a\nb\nc\n") // offset 4 is a marker
 	c.prints("consume commit --from 4 --until 5", "")
 	c.prints("consume commit --partition 0 --from 5 --until end", "")
 	c.prints("consume commit --until end --uncommitted", "a\nb\nc\n")
 	c.prints("consume commit --group readers -n 3", "a\nb\nc\n")
-	c.run("", "group describe readers", exitFine, "total lag is 0 records")
-	c.run("", "topic describe commit --output json", exitFine, `"last_stable_offset": 5`, `"readable_end": 4`)
-	c.run("", "transaction list", exitFine, "import CompleteCommit - 1m0s producer")
+	c.run("", "group describe readers", exitOK, "total lag is 0 records")
+	c.run("", "topic describe commit --output json", exitOK, `"last_stable_offset": 5`, `"readable_end": 4`)
+	c.run("", "transaction list", exitOK, "import CompleteCommit - 1m0s producer")
 	c.run("", "transaction abort import", exitFailed)
 	c.prints("consume commit --until end", "a\nb\nc\n")
-	c.run("", "topic trim commit --before 5 --dry-run", exitFine)
+	c.run("", "topic trim commit --before 5 --dry-run", exitOK)
 }
 
 func testOpenTransaction(t *testing.T, c transactionTest) {
-	c.run("before\n", "produce open", exitFine)
+	c.run("before\n", "produce open", exitOK)
 	producer, err := client.New(client.WithBroker(c.broker), client.WithTransactionalID("payments"),
 		client.WithTransactionTimeout(time.Hour))
 	if err != nil {
@@ -106,8 +106,8 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 				}()
 			}
 			c.run("", "transaction abort --number 999999 "+abort, exitFailed)
-			c.run("", "transaction abort "+abort, exitFine, "aborted transaction", "of payments")
-			c.run("", "transaction describe payments", exitFine, "an operator aborted it")
+			c.run("", "transaction abort "+abort, exitOK, "aborted transaction", "of payments")
+			c.run("", "transaction describe payments", exitOK, "an operator aborted it")
 			return nil
 		})
 		if err == nil {
@@ -116,23 +116,23 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 	}
 	c.prints("consume open --until end", "before\nbehind\n")
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\naborted\n")
-	if out := c.run("", "topic describe open", exitFine); strings.Contains(out, "HELD BY") {
+	if out := c.run("", "topic describe open", exitOK); strings.Contains(out, "HELD BY") {
 		t.Errorf("no transaction is open:\n%s", out)
 	}
 }
 
 func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) {
-	c.run("behind\n", "produce open", exitFine)
+	c.run("behind\n", "produce open", exitOK)
 	c.prints("consume open --until end", "before\n")
 	const blocked = `the open transaction of "payments" holds back partition 0 at offset 1`
-	c.run("", "consume open --until end", exitFine, "warning: newer records were not read: "+blocked)
+	c.run("", "consume open --until end", exitOK, "warning: newer records were not read: "+blocked)
 	c.run("", "topic get open ann --output json", exitKeyMissing, "warning: the result may be outdated: "+blocked,
 		`"transactional_id": "payments"`)
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\n")
-	c.run("", "topic describe open", exitFine, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
-	c.run("", "transaction list --open", exitFine, "payments Ongoing")
-	c.run("", "transaction describe payments", exitFine, "has been open for", "TOPIC PARTITION open 0")
-	c.run("", "transaction describe payments --output json", exitFine, `"timeout_ms": 3600000`, `"topic": "open"`)
+	c.run("", "topic describe open", exitOK, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
+	c.run("", "transaction list --open", exitOK, "payments Ongoing")
+	c.run("", "transaction describe payments", exitOK, "has been open for", "TOPIC PARTITION open 0")
+	c.run("", "transaction describe payments --output json", exitOK, `"timeout_ms": 3600000`, `"topic": "open"`)
 	notices := func(after time.Duration) string {
 		return strings.Join(transactionNotices(t.Context(), broker, int64(catalog.Transactions), time.Now().Add(after)), "\n")
 	}
@@ -159,7 +159,7 @@ func testTransactionInput(t *testing.T, c transactionTest) {
 		if code != exitFailed || !strings.Contains(problems.String(), "no records were committed") {
 			t.Errorf("exit %d: %s", code, &problems)
 		}
-		c.run("after\n", "produce input", exitFine)
+		c.run("after\n", "produce input", exitOK)
 	}
 	c.prints("consume input --until end", "after\nafter\n")
 }
@@ -186,8 +186,8 @@ func testTransactionErrors(t *testing.T, c transactionTest) {
 	}
 	c.run("a\n", "produce errors --transaction x --transaction-timeout 2h", exitFailed, "timeout")
 	c.run("a\n", "produce missing --transaction x", exitFailed, "missing")
-	c.run("", "topic create elsewhere", exitFine)
-	c.run("a\n", "produce elsewhere --transaction somebody", exitFine) // so that coordinators exist
+	c.run("", "topic create elsewhere", exitOK)
+	c.run("a\n", "produce elsewhere --transaction somebody", exitOK) // so that coordinators exist
 	if r := troupe(t, "", "transaction", "describe", "nobody", "--broker="+c.broker); r.code != exitFailed ||
 		strings.Count(r.problems, "nobody") != 1 {
 		t.Errorf("the error must name the id once; exit %d: %s", r.code, r.problems)

@@ -12,21 +12,22 @@ import (
 	"troupe/cmd/troupe/local"
 )
 
-// TestBrokersOutliveTheReader: the reader of a command's output and log ends, as `tee` does at Ctrl-C. Brokers go on, and end in
-// order when they are told to; a demo that nobody watches any more ends, and leaves nothing behind.
+// TestBrokersOutliveTheReader ends the reader of a command's output and log, as Ctrl-C does to
+// `tee`. Brokers keep running and shut down gracefully on a signal. A demo without a reader ends
+// and leaves nothing behind.
 func TestBrokersOutliveTheReader(t *testing.T) {
 	if !besideOthers(t) {
 		return
 	}
 	for _, c := range []struct {
 		name, until string
-		told        bool // to end, by SIGTERM
+		terminated  bool // to end, by SIGTERM
 		code        int
 		arguments   []string
 	}{
-		{"serve", `"msg":"ready"`, true, exitFine, []string{"serve", "--gateway", "127.0.0.1:0", "--data"}},
-		{"dev", "Ctrl-C to stop", true, exitFine, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
-		{"demo --keep", "Ctrl-C to stop", true, exitFine, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
+		{"serve", `"msg":"ready"`, true, exitOK, []string{"serve", "--gateway", "127.0.0.1:0", "--data"}},
+		{"dev", "Ctrl-C to stop", true, exitOK, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
+		{"demo --keep", "Ctrl-C to stop", true, exitOK, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
 		{"demo", "2. Create", false, exitFailed, []string{"demo", "--length", "10m"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -41,7 +42,7 @@ func TestBrokersOutliveTheReader(t *testing.T) {
 				t.Log(lines.Text())
 			}
 			from.Close()
-			if c.told {
+			if c.terminated {
 				if err := command.Process.Signal(syscall.SIGTERM); err != nil {
 					t.Fatal(err)
 				}

@@ -22,7 +22,7 @@ func userCommand(s *session) *cobra.Command {
 		userCreateCommand(s), userListCommand(s), userPasswordCommand(s), userDeleteCommand(s))
 }
 
-// oneUser demands the name of a user, and nothing else.
+// oneUser requires exactly one argument, a user name.
 func oneUser(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
 		return fmt.Errorf("`%s` requires exactly one user name, got %d arguments", c.UseLine(), len(arguments))
@@ -30,7 +30,7 @@ func oneUser(c *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// passwordFlags are how somebody gets a new password.
+// passwordFlags select where a new password comes from and where it is saved.
 type passwordFlags struct {
 	file string
 	save string
@@ -81,7 +81,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 	if err != nil {
 		return err
 	}
-	if err := s.givePassword(ctx, broker, name, flags, func(credentials []client.Credential) (string, error) {
+	if err := s.setPassword(ctx, broker, name, flags, func(credentials []client.Credential) (string, error) {
 		if !admin {
 			return "created user " + name, broker.PutUser(ctx, name, credentials)
 		}
@@ -131,7 +131,7 @@ connections, delete the user, then create the user and its ACLs again.`,
 					return fmt.Errorf("user %s does not exist; create it with `troupe user create %s`",
 						arguments[0], arguments[0])
 				}
-				return s.givePassword(c.Context(), broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
+				return s.setPassword(c.Context(), broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
 					return "changed the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
 				})
 			})
@@ -141,12 +141,13 @@ connections, delete the user, then create the user and its ACLs again.`,
 	return command
 }
 
-// givePassword finds a new password for a user, has put tell the brokers, and tells the person, or a file, what it is. put returns what it did.
-func (s *session) givePassword(ctx context.Context, broker *client.Client, name string, flags passwordFlags,
+// setPassword generates or reads a new password, calls put to store its credentials, and prints or
+// saves the password. put returns a description of what it did.
+func (s *session) setPassword(ctx context.Context, broker *client.Client, name string, flags passwordFlags,
 	put func([]client.Credential) (string, error)) (err error) {
 	password, iterations := rand.Text(), client.LeastIterations
 	if flags.file != "" {
-		iterations = client.MostIterations // it may be one that can be guessed
+		iterations = client.MostIterations // a chosen password may be weak
 		if password, err = s.readNewPassword(flags.file); err != nil {
 			return err
 		}
@@ -155,7 +156,7 @@ func (s *session) givePassword(ctx context.Context, broker *client.Client, name 
 	if err != nil {
 		return err
 	}
-	if flags.save != "" { // first: a password that cannot be kept is lost
+	if flags.save != "" { // first, so that a failed save does not lose the password
 		if err := s.saveLogin(ctx, broker, flags.save, name, password); err != nil {
 			return fmt.Errorf("--save: %w; nothing was changed", err)
 		}
@@ -167,12 +168,12 @@ func (s *session) givePassword(ctx context.Context, broker *client.Client, name 
 		}
 		return err
 	}
-	switch made := flags.file == "" && flags.save == ""; {
-	case s.Output == "json" && made:
+	switch generated := flags.file == "" && flags.save == ""; {
+	case s.Output == "json" && generated:
 		return s.JSON(map[string]string{"user": name, "password": password})
 	case s.Output == "json":
 		return s.JSON(map[string]string{"user": name})
-	case made:
+	case generated:
 		_, err = fmt.Fprintf(s.Out, "%s; password (shown only once):\n%s\n", done, password)
 	case flags.save == login.Default():
 		_, err = fmt.Fprintf(s.Out, "%s; saved as your default login\n", done)
@@ -201,20 +202,20 @@ func userListCommand(s *session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return s.listedUsers(users, rules)
+				return s.printUsers(users, rules)
 			})
 		},
 	}
 }
 
-// userRow is a user as programs are told of it.
+// userRow is a user in JSON output.
 type userRow struct {
 	User       string   `json:"user"`
 	Mechanisms []string `json:"mechanisms"`
 	Rules      int      `json:"rules"`
 }
 
-func (s *session) listedUsers(users []client.ListedUser, rules []client.Rule) error {
+func (s *session) printUsers(users []client.ListedUser, rules []client.Rule) error {
 	about := map[string]int{}
 	for _, r := range rules {
 		about[r.User]++
@@ -250,11 +251,11 @@ func rulesAbout(ctx context.Context, broker *client.Client, name string) ([]clie
 }
 
 // userNames completes the name of a user.
-func (s *session) userNames(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (s *session) userNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(arguments) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		users, err := broker.ListUsers(ctx)
 		for _, u := range users {
 			names = append(names, u.User)

@@ -23,7 +23,7 @@ func privateFile(t *testing.T, name string, data []byte) string {
 func expectOutput(t *testing.T, line string, ok bool, want ...string) result {
 	t.Helper()
 	r := troupe(t, "", strings.Fields(line)...)
-	if (r.code == exitFine) != ok {
+	if (r.code == exitOK) != ok {
 		t.Fatalf("troupe %s: exit %d\n%s%s", line, r.code, r.out, r.problems)
 	}
 	for _, text := range want {

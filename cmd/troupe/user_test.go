@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Users and rules from the first administrator on. Nobody but whoever has the broker's secret can do without a login then.
+// Users and ACLs, starting with the first administrator. From then on, only the broker's secret
+// replaces a login.
 func TestUsersAndRules(t *testing.T) {
 	directory := t.TempDir()
 	b := processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0")

@@ -12,21 +12,23 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// repeat calls show at every interval until enough is true of its error, or the context ends. On a terminal each output replaces the last one, elsewhere
-// it follows. A usage error ends it, too. With news, for the log of a script, it prints only changes of the error, and the last output.
-func (s *session) repeat(ctx context.Context, interval time.Duration, news bool, show func(context.Context, io.Writer) error, enough func(error) bool) error {
-	return s.WhileRead(ctx, func(ctx context.Context) error { return s.repeating(ctx, interval, news, show, enough) })
+// repeat calls show at every interval until done returns true for its error, show returns a usage
+// error, or the context ends. On a terminal each output replaces the previous one; elsewhere it is
+// appended. With changesOnly, which suits a script's log, it prints only when the error changes,
+// and the final output.
+func (s *session) repeat(ctx context.Context, interval time.Duration, changesOnly bool, show func(context.Context, io.Writer) error, done func(error) bool) error {
+	return s.WhileRead(ctx, func(ctx context.Context) error { return s.repeating(ctx, interval, changesOnly, show, done) })
 }
 
-func (s *session) repeating(ctx context.Context, interval time.Duration, news bool, show func(context.Context, io.Writer) error, enough func(error) bool) error {
+func (s *session) repeating(ctx context.Context, interval time.Duration, changesOnly bool, show func(context.Context, io.Writer) error, done func(error) bool) error {
 	wait := time.NewTicker(interval)
 	defer wait.Stop()
-	told, untold := "", ""
+	lastProblem, pending := "", ""
 	for {
 		var shown strings.Builder
 		err := show(ctx, &shown)
-		var wrong *terminal.UsageError
-		if errors.As(err, &wrong) {
+		var usage *terminal.UsageError
+		if errors.As(err, &usage) {
 			return err
 		}
 		problem := ""
@@ -35,23 +37,23 @@ func (s *session) repeating(ctx context.Context, interval time.Duration, news bo
 		if err != nil && ctx.Err() == nil && (!limited || time.Now().Before(deadline)) {
 			problem = fmt.Sprintf("troupe: %v\n", explain(err, s.broker))
 		}
-		if news && err != nil && (problem == told || problem == "") {
-			untold = cmp.Or(shown.String(), untold)
+		if changesOnly && err != nil && (problem == lastProblem || problem == "") {
+			pending = cmp.Or(shown.String(), pending)
 		} else {
 			if terminal.IsTerminal(s.Out) {
 				fmt.Fprint(s.Out, clearScreen)
 			}
 			fmt.Fprint(s.Out, shown.String())
 			fmt.Fprint(s.Problems, problem)
-			told, untold = problem, ""
+			lastProblem, pending = problem, ""
 		}
-		if enough(err) {
+		if done(err) {
 			return nil
 		}
 		select {
 		case <-wait.C:
 		case <-ctx.Done():
-			fmt.Fprint(s.Out, untold)
+			fmt.Fprint(s.Out, pending)
 			return ctx.Err()
 		}
 	}

@@ -57,7 +57,7 @@ func startWriters(t *testing.T, gateway string) *writers {
 			w.mu.Unlock()
 		})
 	}
-	t.Cleanup(func() { // after a failure nobody waits for answers that cannot come
+	t.Cleanup(func() { // after a failure, do not wait for responses that cannot come
 		for _, c := range clients {
 			c.Close()
 		}
@@ -76,7 +76,7 @@ func (w *writers) write(ctx context.Context, c *client.Client, producer int, che
 		w.mu.Unlock()
 		err := c.Produce(context.WithoutCancel(ctx), crashRecord(producer, number), func(_ *client.Record, err error) {
 			w.mu.Lock()
-			check.answer(number, err)
+			check.result(number, err)
 			w.answered++
 			now := time.Now()
 			w.gap, w.last = max(w.gap, now.Sub(w.last)), now
