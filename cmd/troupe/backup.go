@@ -243,7 +243,8 @@ func backupListCommand(s *session) *cobra.Command {
 			all, rows := []backupSummary{}, [][]string{}
 			for _, number := range numbers {
 				m, err := d.Manifest(number)
-				if failed = errors.Join(failed, err); err != nil {
+				failed = errors.Join(failed, err)
+				if err != nil {
 					continue
 				}
 				b := summarizeBackup(m)

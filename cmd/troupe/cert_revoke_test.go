@@ -138,7 +138,8 @@ func TestCertificateRevocation(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, _ = io.Copy(io.Discard, resp.Body)
-			if resp.Body.Close(); resp.StatusCode != want {
+			resp.Body.Close()
+			if resp.StatusCode != want {
 				t.Errorf("GET %s: status %d, want %d", path, resp.StatusCode, want)
 			}
 		}
@@ -193,7 +194,8 @@ func TestCertificateRevocation(t *testing.T) {
 		}
 	}
 	p.Kill()
-	if p = processAt(t, directory, "127.0.0.1:0", append(flags, "--kafka", "")...); p == nil {
+	p = processAt(t, directory, "127.0.0.1:0", append(flags, "--kafka", "")...)
+	if p == nil {
 		t.FailNow()
 	}
 	expectOutput(t, "topic list --broker "+p.Gateway, false, "LOGIN_REQUIRED")

@@ -165,7 +165,8 @@ func TestPartitionsAreWatched(t *testing.T) {
 	shown := 0
 	for lines := bufio.NewScanner(from); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "pets") {
-			if shown++; shown == 2 {
+			shown++
+			if shown == 2 {
 				interrupt()
 			}
 		}

@@ -145,7 +145,8 @@ func describeEach(ctx context.Context, broker *client.Client, names []string, ig
 	for range min(len(names), describeConcurrency) {
 		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(names) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				if topics[i], errs[i] = broker.DescribeTopic(ctx, names[i]); errs[i] != nil && !ignore(errs[i]) {
+				topics[i], errs[i] = broker.DescribeTopic(ctx, names[i])
+				if errs[i] != nil && !ignore(errs[i]) {
 					cancel(errs[i])
 				}
 			}

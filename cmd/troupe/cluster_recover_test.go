@@ -179,7 +179,8 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	survivor.again(t)
 	for _, m := range others {
 		must(t, "", "cluster", "adopt", m.data(), "--epoch", epoch)
-		if m.again(t); m.Process == nil {
+		m.again(t)
+		if m.Process == nil {
 			t.FailNow()
 		}
 	}

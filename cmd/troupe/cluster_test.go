@@ -40,7 +40,8 @@ func TestUnhealthy(t *testing.T) {
 	}
 	out.Reset()
 	cluster.Nodes[4].Alive = true
-	if _ = s.clusterStatus(&out, cluster, 0); !strings.Contains(out.String(), "gone") {
+	_ = s.clusterStatus(&out, cluster, 0)
+	if !strings.Contains(out.String(), "gone") {
 		t.Errorf("the table omits a decommissioned broker that still runs:\n%s", &out)
 	}
 	cluster.Nodes[4].Alive = false

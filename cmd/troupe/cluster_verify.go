@@ -168,7 +168,8 @@ func (s *session) verify(ctx context.Context, r *verifier, names []partitionName
 			p.finish()
 			return err
 		}
-		if all = append(all, v); !v.ok() {
+		all = append(all, v)
+		if !v.ok() {
 			bad++
 		}
 	}
@@ -193,7 +194,8 @@ func (r *verifier) verifyPartition(ctx context.Context, name partitionName) (ver
 		if err != nil {
 			return v, err
 		}
-		if v.add(piece, end == 0); end == 0 {
+		v.add(piece, end == 0)
+		if end == 0 {
 			counted = max(v.LogStart, piece.CompactedEnd)
 		}
 		reached := max(counted, piece.Offset)

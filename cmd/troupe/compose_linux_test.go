@@ -164,7 +164,8 @@ func startContainer(t *testing.T, name string, service composeService, address, 
 		_ = command.Process.Kill()
 		for range ready {
 		}
-		if _ = command.Wait(); t.Failed() {
+		_ = command.Wait()
+		if t.Failed() {
 			t.Logf("log of %s:\n%s", name, &log)
 		}
 	})

@@ -44,7 +44,8 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 				line = print(line[:0], r)
 				_, _ = out.Write(line) // the error comes back from Flush
 				printed = append(printed, r)
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					break
 				}
 			}

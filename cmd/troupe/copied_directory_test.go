@@ -63,7 +63,8 @@ func againTogether(t *testing.T, members ...*member) {
 	for _, m := range members {
 		starting.Go(func() { m.again(t) })
 	}
-	if starting.Wait(); t.Failed() {
+	starting.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 }
@@ -105,7 +106,8 @@ func TestCopiedDirectory(t *testing.T) {
 	if err := os.Rename(original.data(), moved.data()); err != nil {
 		t.Fatal(err)
 	}
-	if moved.Process = processAt(t, moved.directory, "127.0.0.1:0", "--join", others[0].Gossip); t.Failed() {
+	moved.Process = processAt(t, moved.directory, "127.0.0.1:0", "--join", others[0].Gossip)
+	if t.Failed() {
 		t.FailNow()
 	}
 	awaitTopic(t, others[0].Gateway, "pets", "whole with the original", whole)
@@ -122,7 +124,8 @@ func TestCopiedDirectory(t *testing.T) {
 		t.Errorf("readmit without --accept-loss: %+v", r)
 	}
 	must(t, "", "cluster", "readmit", unseen.data(), "--accept-loss")
-	if unseen.Process = processAt(t, unseen.directory, "127.0.0.1:0", "--join", others[0].Gossip); t.Failed() {
+	unseen.Process = processAt(t, unseen.directory, "127.0.0.1:0", "--join", others[0].Gossip)
+	if t.Failed() {
 		t.FailNow()
 	}
 	awaitTopic(t, unseen.Gateway, "pets", "whole with the copy", whole)
@@ -249,7 +252,8 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 		t.Errorf("it ended, and did not say why: %v", restored.Outcome)
 	}
 	keeps.again(t, "--join", behind.Gossip)
-	if starting.Wait(); t.Failed() {
+	starting.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 	c, err := client.New(client.WithBroker(keeps.Gateway))

@@ -114,7 +114,8 @@ func TestOwnCertificates(t *testing.T) {
 	trustOnly(t, trusted, ours)
 	start := func(more []string) *member {
 		m := &member{directory: t.TempDir()}
-		if m.Process = processAt(t, m.directory, "127.0.0.1:0", more...); m.Process == nil {
+		m.Process = processAt(t, m.directory, "127.0.0.1:0", more...)
+		if m.Process == nil {
 			t.FailNow()
 		}
 		return m

@@ -45,7 +45,8 @@ func TestDiskReallyFull(t *testing.T) {
 	produce := func() error { return writer.ProduceSync(t.Context(), &client.Record{Topic: "pets", Value: line}) }
 	acknowledged := 0
 	for ; err == nil; err = produce() {
-		if acknowledged++; acknowledged > 60 {
+		acknowledged++
+		if acknowledged > 60 {
 			t.Fatal("the disk does not fill")
 		}
 	}
@@ -103,7 +104,8 @@ func TestTrimFreesAFullFollower(t *testing.T) {
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	members := cluster(t, 2)
 	full := &member{directory: smallDisk(t)}
-	if full.Process = processAt(t, full.directory, "127.0.0.1:0", "--join", members[0].Gossip); full.Process == nil {
+	full.Process = processAt(t, full.directory, "127.0.0.1:0", "--join", members[0].Gossip)
+	if full.Process == nil {
 		t.FailNow()
 	}
 	at := "--broker=" + members[0].Gateway

@@ -27,7 +27,8 @@ type lineCount struct {
 }
 
 func (c *lineCount) add(at linePosition) {
-	if c.count++; c.count == 1 {
+	c.count++
+	if c.count == 1 {
 		c.first = at
 	}
 }

@@ -152,7 +152,8 @@ func TestLonelyBrokerStops(t *testing.T) {
 	used.Process = processAt(t, used.directory, "127.0.0.1:0", open...)
 	must(t, "", "topic", "create", "pets", "--broker", used.Gateway)
 	used.Kill()
-	if used.Process = processAt(t, used.directory, "127.0.0.1:0", append(open, "--join", lonely.Gossip)...); used.Process == nil {
+	used.Process = processAt(t, used.directory, "127.0.0.1:0", append(open, "--join", lonely.Gossip)...)
+	if used.Process == nil {
 		t.FailNow()
 	}
 	<-lonely.Exited

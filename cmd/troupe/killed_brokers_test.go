@@ -100,7 +100,8 @@ func TestKillsUnderLoad(t *testing.T) {
 		if moments.IntN(2) == 0 {
 			w.awaitAcknowledged(t, 1+moments.IntN(maxBetweenKills))
 		}
-		if m.again(t); m.Process == nil {
+		m.again(t)
+		if m.Process == nil {
 			t.FailNow()
 		}
 	}

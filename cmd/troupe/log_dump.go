@@ -190,7 +190,8 @@ func (d dumpedFrame) row() []string {
 	case d.Compaction != nil:
 		span = d.Compaction.String()
 	case d.Queue != nil:
-		if span = d.Queue.Change; len(span) > maxDumpedChange {
+		span = d.Queue.Change
+		if len(span) > maxDumpedChange {
 			span = span[:maxDumpedChange] + "..."
 		}
 	case d.Transaction != nil:

@@ -98,7 +98,8 @@ func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(dumpedCompacted) e
 	var scanner batch.Scanner
 	rows, segment := 0, 0
 	emit := func(row dumpedCompacted) error {
-		if rows++; d.limit > 0 && rows > d.limit {
+		rows++
+		if d.limit > 0 && rows > d.limit {
 			return errEnoughRows
 		}
 		return visit(row)
@@ -143,7 +144,8 @@ func (s *session) dumpCompacted(i *wal.Inspection, d dumpFlags) error {
 	for _, c := range i.Checkpoints {
 		if p := c.Checkpoint; p != nil && (p.Compaction.Through > 0 || p.RequiredEnd > 0) {
 			fmt.Fprintf(s.Out, "%s%s: compaction point %v", separator, c.Name, new(dumpedPoint(p.Compaction.CompactionPoint)))
-			if separator = ""; p.RequiredEnd > 0 {
+			separator = ""
+			if p.RequiredEnd > 0 {
 				fmt.Fprintf(s.Out, "; requires compacted end %d", p.RequiredEnd)
 			}
 			fmt.Fprintln(s.Out)
@@ -207,7 +209,8 @@ type chunkedTable struct {
 }
 
 func (t *chunkedTable) add(row []string) error {
-	if t.rows = append(t.rows, row); len(t.rows) == tableChunkRows {
+	t.rows = append(t.rows, row)
+	if len(t.rows) == tableChunkRows {
 		return t.flush()
 	}
 	return nil

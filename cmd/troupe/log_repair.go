@@ -262,7 +262,8 @@ func (p *repairedLog) loss() string {
 			entries = fmt.Sprintf("entries %d to %d", h.First, h.Last)
 		}
 		empty := h.From == h.Next
-		switch h.From = max(h.From, p.compactedEnd()); {
+		h.From = max(h.From, p.compactedEnd())
+		switch {
 		case empty:
 			entries += " (no records)"
 		case h.From >= h.Next:

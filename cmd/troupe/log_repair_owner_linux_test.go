@@ -60,7 +60,8 @@ func TestRootsRepairLocksNobodyOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := start(hardState + " is owned by root with mode -rw-------, so nobody cannot use it; run `chown -R nobody " + data + "`")
-	if c.Wait(); c.ProcessState.ExitCode() != exitFailed {
+	c.Wait()
+	if c.ProcessState.ExitCode() != exitFailed {
 		t.Errorf("it ended with %v", c.ProcessState)
 	}
 }

@@ -24,7 +24,8 @@ func TestServeNotifies(t *testing.T) {
 
 	until := systemd(t)
 	t.Setenv("WATCHDOG_USEC", "2000000")
-	if p = processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0"); p == nil {
+	p = processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0")
+	if p == nil {
 		t.FailNow()
 	}
 	if said := until("READY=1"); !slices.Contains(said, "STATUS=the broker is opening its data directory") { // the watchdog may hear from it before

@@ -42,7 +42,8 @@ func TestOffLoopback(t *testing.T) {
 	if err := p.Drain(); err != nil {
 		t.Fatal(err)
 	}
-	if p = processAt(t, directory, "0.0.0.0:0", "--insecure"); p == nil {
+	p = processAt(t, directory, "0.0.0.0:0", "--insecure")
+	if p == nil {
 		t.FailNow()
 	}
 	asks(nil)

@@ -13,7 +13,8 @@ func TestRecoverAllSkipsPartitionWithFullerReplica(t *testing.T) {
 	if why := p.skipped(); why != "" {
 		t.Errorf("skipped: %s", why)
 	}
-	if p.Fuller = 2; !strings.Contains(p.skipped(), "pets/0 --accept-loss --from") {
+	p.Fuller = 2
+	if !strings.Contains(p.skipped(), "pets/0 --accept-loss --from") {
 		t.Errorf("with a fuller replica, skipped() = %q", p.skipped())
 	}
 }

@@ -251,14 +251,16 @@ func (p *production) sendExpected(ctx context.Context, s *session, broker *clien
 	var records []*client.Record
 	size := 0
 	err := lines.each(func(key, value []byte) error {
-		if size += len(key) + len(value); size > maxExpectBytes {
+		size += len(key) + len(value)
+		if size > maxExpectBytes {
 			return fmt.Errorf("input exceeds the batch limit of %d bytes, and --expect-end must send all lines as "+
 				"one batch; send fewer lines at a time", maxExpectBytes)
 		}
 		records = append(records, &client.Record{Topic: topic, Key: bytes.Clone(key), Value: bytes.Clone(value), Headers: headers})
 		return ctx.Err()
 	})
-	if p.input = lines; err != nil {
+	p.input = lines
+	if err != nil {
 		return err
 	}
 	if len(records) > 0 {

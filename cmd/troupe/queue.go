@@ -73,7 +73,8 @@ func rejectQueue(ctx context.Context, broker *client.Client, name, verb string) 
 
 // topicsText lists topics in a sentence.
 func topicsText(topics []string) string {
-	switch topics = slices.Compact(slices.Sorted(slices.Values(topics))); len(topics) {
+	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
+	switch len(topics) {
 	case 0:
 		return "no topics"
 	case 1:

@@ -85,7 +85,8 @@ func (w *workReport) writeLine(o jsonOutcome) {
 	if err == nil || w.err != nil {
 		return
 	}
-	if w.err = err; errors.Is(err, syscall.EPIPE) {
+	w.err = err
+	if errors.Is(err, syscall.EPIPE) {
 		w.err = terminal.ErrUnread
 	}
 	w.stop(w.err)

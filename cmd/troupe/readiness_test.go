@@ -56,7 +56,8 @@ func growToThree(t *testing.T) []*member {
 	must(t, "", "topic", "create", "pets", "--partitions", "3", "--broker", members[0].Gateway)
 	for range 2 {
 		m := &member{directory: t.TempDir()}
-		if m.Process = processAt(t, m.directory, "127.0.0.1:0", "--join", members[0].Gossip, "--http", "127.0.0.1:0"); m.Process == nil {
+		m.Process = processAt(t, m.directory, "127.0.0.1:0", "--join", members[0].Gossip, "--http", "127.0.0.1:0")
+		if m.Process == nil {
 			t.FailNow()
 		}
 		members = append(members, m)
@@ -80,13 +81,15 @@ func TestReadyOnlyWithAllVoters(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "", "init", filepath.Join(third.directory, "data"))
-	if third.Process = processAt(t, third.directory, "127.0.0.1:0", "--join", first.Gossip, "--http", "127.0.0.1:0"); third.Process == nil {
+	third.Process = processAt(t, third.directory, "127.0.0.1:0", "--join", first.Gossip, "--http", "127.0.0.1:0")
+	if third.Process == nil {
 		t.FailNow()
 	}
 	advice := "troupe cluster decommission " + lost + "` if its data is lost"
 	awaitUnready(t, third.HTTP, advice)
 	third.Kill()
-	if third.again(t, "--join", first.Gossip, "--http", "127.0.0.1:0"); third.Process == nil {
+	third.again(t, "--join", first.Gossip, "--http", "127.0.0.1:0")
+	if third.Process == nil {
 		t.FailNow()
 	}
 	awaitUnready(t, third.HTTP, advice)

@@ -192,7 +192,8 @@ func (r *replay) send(ctx context.Context, broker *client.Client, key, value []b
 		}
 		r.acknowledged++
 		if f := r.kill; f != nil && number >= f.first && f.waiting[sent.Partition] {
-			if delete(f.waiting, sent.Partition); len(f.waiting) == 0 {
+			delete(f.waiting, sent.Partition)
+			if len(f.waiting) == 0 {
 				r.failover = time.Since(f.at)
 				close(f.over)
 			}

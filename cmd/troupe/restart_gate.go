@@ -36,7 +36,8 @@ func (g *restartGate) ask(ctx context.Context, out io.Writer, wanted int) error 
 			return err
 		}
 		h := health.Assess(cluster)
-		if h.Want(wanted); !h.Healthy {
+		h.Want(wanted)
+		if !h.Healthy {
 			return g.session.clusterStatus(out, cluster, wanted)
 		}
 		if slices.ContainsFunc(cluster.Nodes, func(n protocol.ClusterNode) bool { return n.State == "" }) && h.Brokers > 1 {

@@ -88,7 +88,8 @@ func TestRequireInitialized(t *testing.T) {
 	if r := troupe(t, "", "init", m.data()); r.code != exitFailed || !strings.Contains(r.problems, "already") {
 		t.Errorf("a second init: %+v", r)
 	}
-	if m.Process = processAt(t, m.directory, "127.0.0.1:0", "--require-initialized"); m.Process == nil {
+	m.Process = processAt(t, m.directory, "127.0.0.1:0", "--require-initialized")
+	if m.Process == nil {
 		t.FailNow()
 	}
 	if !strings.Contains(out, m.Node) {

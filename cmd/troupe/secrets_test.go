@@ -60,7 +60,8 @@ func TestLeaksAreFound(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(kept, keptSecret), text, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if plant(); leaked(kept) == nil {
+			plant()
+			if leaked(kept) == nil {
 				t.Errorf("%s: nobody sees that %s prints it", what, how)
 			}
 		}

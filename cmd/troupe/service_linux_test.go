@@ -68,7 +68,8 @@ func TestStartCompletesOnFullDisk(t *testing.T) {
 	must(t, "", "topic", "create", "pets", "--broker", p.Gateway)
 	p.Kill()
 	until := systemd(t)
-	if p = processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0", "--set", "data.reserve_bytes=1000000GiB"); p == nil {
+	p = processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0", "--set", "data.reserve_bytes=1000000GiB")
+	if p == nil {
 		t.FailNow()
 	}
 	until("READY=1")

@@ -158,7 +158,8 @@ func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 			trace := fmt.Sprintf("%032x", first+n)
 			parts = append(parts, spanned[trace].Seconds()/saw[trace].Seconds())
 		}
-		if t.Log(parts); slices.Max(parts) < covered {
+		t.Log(parts)
+		if slices.Max(parts) < covered {
 			t.Errorf("the spans cover %.3f of what the client saw", parts)
 		}
 	}

@@ -231,7 +231,8 @@ func TestCompactionMeter(t *testing.T) {
 		for _, seconds := range []time.Duration{1, 10, 11} {
 			m.show(all, m.began.Add(seconds*time.Second))
 		}
-		if m.clear(); out.String() != want {
+		m.clear()
+		if out.String() != want {
 			t.Errorf("on a terminal %v: got %q, want %q", live, out.String(), want)
 		}
 	}

@@ -44,7 +44,8 @@ func newTopicScan(each func(*client.Record)) *topicScan {
 // begin resolves each partition's start and stop offsets, and starts consuming those with records
 // in between. If chosen is nil, it reads all partitions.
 func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic string, from position.Position, until bound, chosen []int32) error {
-	if scan.endless = until.never; scan.endless && chosen == nil && from.Kind != position.Offset {
+	scan.endless = until.never
+	if scan.endless && chosen == nil && from.Kind != position.Offset {
 		return broker.Consume(ctx, topic, from.Client()) // includes partitions that are added later
 	}
 	partitions, err := broker.ListOffsets(ctx, topic, from.Client(), chosen...)
@@ -66,7 +67,8 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			// range.
 			first = from.Offset
 			if chosen == nil {
-				if first = max(first, l.LogStart); first > l.LogEnd {
+				first = max(first, l.LogStart)
+				if first > l.LogEnd {
 					first = l.HighWatermark
 				}
 			} else if first < l.LogStart || first > l.LogEnd {
@@ -109,7 +111,8 @@ func (scan *topicScan) bound(l protocol.ListedOffset, next, until id.Offset) boo
 	if next >= until {
 		return false
 	}
-	if scan.until[l.Partition] = until; !decided {
+	scan.until[l.Partition] = until
+	if !decided {
 		scan.awaited[l.Partition] = next
 	}
 	return true

@@ -117,7 +117,8 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 		}
 		switch {
 		case p.missedTombstones(c):
-			if restarts++; restarts > maxRestarts {
+			restarts++
+			if restarts > maxRestarts {
 				return fmt.Errorf("%v: compaction keeps removing tombstones before they are copied; "+
 					"raise the topic's delete.retention.ms, or the backup's --rate", p.partitionRef)
 			}
@@ -127,7 +128,8 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 				return err
 			}
 		case end > bounds.End: // otherwise only markers and aborted records lie below the point
-			if extensions++; extensions > maxExtensions {
+			extensions++
+			if extensions > maxExtensions {
 				return fmt.Errorf("%v: records are written and compacted faster than they are copied; "+
 					"raise the topic's min.compaction.lag.ms, or the backup's --rate", p.partitionRef)
 			}

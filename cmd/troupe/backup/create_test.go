@@ -239,7 +239,8 @@ func TestDamagedBackupIsRefusedByName(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "copy")
 			check(os.CopyFS(dir, os.DirFS(original)))
 			path := filepath.Join(dir, name)
-			if check(os.Remove(path)); change != nil {
+			check(os.Remove(path))
+			if change != nil {
 				check(os.WriteFile(path, change(content), 0o600))
 			} else if strings.HasPrefix(name, manifestsDir) {
 				path = filepath.Dir(path)

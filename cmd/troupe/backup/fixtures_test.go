@@ -28,7 +28,8 @@ type recorder struct {
 func (r *recorder) Begin(step string, _ int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.step = step; r.records == nil {
+	r.step = step
+	if r.records == nil {
 		r.records = map[string]int64{}
 	}
 }
@@ -36,7 +37,8 @@ func (r *recorder) Begin(step string, _ int64) {
 func (r *recorder) Add(records, _ int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.records[r.step] += records; r.onAdd != nil {
+	r.records[r.step] += records
+	if r.onAdd != nil {
 		r.onAdd(r.step, r.records[r.step])
 	}
 }

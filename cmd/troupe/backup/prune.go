@@ -60,7 +60,8 @@ func (d *Directory) PruneContext(ctx context.Context, keep int, o Observer) (Pru
 		if kept[selection] == keep {
 			successors = append(successors, latest[selection])
 		}
-		if kept[selection]++; kept[selection] > keep {
+		kept[selection]++
+		if kept[selection] > keep {
 			old = append(old, f)
 		} else if err := d.markUsed(m, used); err != nil {
 			return Pruned{}, err

@@ -60,7 +60,8 @@ func TestRestoreIntoAClusterThatLosesABroker(t *testing.T) {
 	}
 	// This producer has the id of the one that wrote the restored batches.
 	next := (&client.Record{Topic: "orders", Value: []byte("new")}).ToPartition(0)
-	if check(to.ProduceSync(ctx, next)); next.Offset != 300 {
+	check(to.ProduceSync(ctx, next))
+	if next.Offset != 300 {
 		t.Errorf("the next record has offset %d", next.Offset)
 	}
 }

@@ -40,7 +40,8 @@ func (p *Partition) emptyEnd() id.Offset {
 // position converts the offset of a group or queue to one in the restored partition. A reader that has
 // read all records moves past the empty batches, so that it has no lag.
 func (p *Partition) position(offset id.Offset) id.Offset {
-	if offset = max(offset, p.Start); offset < p.End {
+	offset = max(offset, p.Start)
+	if offset < p.End {
 		return offset
 	}
 	return min(max(offset, p.emptyEnd()), p.logEnd())

@@ -27,7 +27,8 @@ func restoreNew(t *testing.T, dir string, m *Manifest) (*client.Client, *recorde
 func continuesAt(t *testing.T, c *client.Client, want id.Offset, wantGaps int) {
 	t.Helper()
 	next := &client.Record{Topic: "t", Key: []byte("next"), Value: []byte("next")}
-	if check(c.ProduceSync(t.Context(), next)); next.Offset != want {
+	check(c.ProduceSync(t.Context(), next))
+	if next.Offset != want {
 		t.Fatalf("the next record has offset %d, want %d", next.Offset, want)
 	}
 	check(c.Consume(t.Context(), "t", client.FromStart()))

@@ -81,7 +81,8 @@ func forEach[T any](ctx context.Context, items []T, f func(context.Context, T) e
 	var running sync.WaitGroup
 	slots := make(chan struct{}, workers)
 	for _, item := range items {
-		if slots <- struct{}{}; ctx.Err() != nil {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
 			break
 		}
 		running.Go(func() {

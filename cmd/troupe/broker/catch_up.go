@@ -293,7 +293,8 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 				continue
 			}
 			b.http.wait(why)
-			if ready = why == ""; ready && decided {
+			ready = why == ""
+			if ready && decided {
 				member.finish()
 				return
 			}

@@ -226,7 +226,8 @@ func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
 		}
 	}
 	status := http.StatusOK
-	if r.Ready = len(r.Reasons) == 0; !r.Ready {
+	r.Ready = len(r.Reasons) == 0
+	if !r.Ready {
 		status = http.StatusServiceUnavailable
 	}
 	writeJSON(w, status, r)

@@ -117,10 +117,12 @@ func TestPeerReservations(t *testing.T) {
 // A copy may link to a peer that has been down since the copy was made before another refuses it.
 func TestRefusedStartStopsReserving(t *testing.T) {
 	b := &service{stop: func(err error) { t.Errorf("a linked broker stopped: %v", err) }}
-	if b.linked.Store(true); !b.mayReserve() {
+	b.linked.Store(true)
+	if !b.mayReserve() {
 		t.Error("an accepted start may not reserve")
 	}
-	if b.onNewerIncarnation(errors.New("outdated")); b.mayReserve() {
+	b.onNewerIncarnation(errors.New("outdated"))
+	if b.mayReserve() {
 		t.Error("a refused start may reserve")
 	}
 }

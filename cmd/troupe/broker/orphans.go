@@ -63,7 +63,8 @@ func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.
 		if _, queried := answers[t.ID]; !queried {
 			answers[t.ID] = describe(t.ID)
 		}
-		if suspects[key] = isUnknown(t, answers[t.ID]); suspects[key] && o.suspects[key] {
+		suspects[key] = isUnknown(t, answers[t.ID])
+		if suspects[key] && o.suspects[key] {
 			name := fmt.Sprintf("%s/%d", topic.Name, s.Partition.Number)
 			found = append(found, fmt.Sprintf("transaction %d of %q has blocked read_committed consumers of "+
 				"partition %s for %v, and its coordinator has no record of it; "+

@@ -36,7 +36,8 @@ func TestOrphans(t *testing.T) {
 	} {
 		var o orphans
 		describe := func(string) *transactions.Described { return c.writeJSON }
-		if o.check(open, state, now, describe); o.problems() != nil {
+		o.check(open, state, now, describe)
+		if o.problems() != nil {
 			t.Errorf("%s: reported at the first check: %q", name, o.problems())
 		}
 		o.check(open, state, now, describe)
@@ -46,7 +47,8 @@ func TestOrphans(t *testing.T) {
 			c.orphan != strings.Contains(got, "abort --partition orders/3 --number 7") {
 			t.Errorf("%s: problems %q", name, got)
 		}
-		if o.check(nil, state, now, describe); o.problems() != nil {
+		o.check(nil, state, now, describe)
+		if o.problems() != nil {
 			t.Errorf("%s: reported after it has ended: %q", name, o.problems())
 		}
 	}

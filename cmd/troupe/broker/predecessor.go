@@ -83,7 +83,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 func (m *newMember) check(c clusterSource, refresh func() error) (why string, decided bool) {
 	why, decided = m.waits(c.Catalog(), c.Cluster().Nodes)
 	if decided && m != nil && !m.finished && refresh() == nil {
-		if why, decided = m.waits(c.Catalog(), c.Cluster().Nodes); decided {
+		why, decided = m.waits(c.Catalog(), c.Cluster().Nodes)
+		if decided {
 			m.finish()
 		}
 	}

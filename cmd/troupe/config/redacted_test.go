@@ -18,7 +18,8 @@ func TestRedacted(t *testing.T) {
 	e.Gateway.Limits.InflightBytesInAll = 100 << 20
 	got := map[string]string{}
 	for _, v := range e.Redacted() {
-		if got[v.Name] = v.Text; strings.Contains(v.Text, "private") {
+		got[v.Name] = v.Text
+		if strings.Contains(v.Text, "private") {
 			t.Errorf("%s is shown as %q", v.Name, v.Text)
 		}
 	}

@@ -56,12 +56,14 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 	for i := range topics {
 		t := &topics[i]
 		if v.compacted(t.Name) || hasGap[t.Name] { // its offsets do not count its records
-			if t.Records = -1; budget > 0 && !leaderless[t.Name] {
+			t.Records = -1
+			if budget > 0 && !leaderless[t.Name] {
 				row := topicRow{Name: t.Name}
 				if err := v.measure(&row); err != nil {
 					return nil, 0, false, err
 				}
-				if budget -= row.Partitions; row.Known {
+				budget -= row.Partitions
+				if row.Known {
 					t.Records = row.Records
 				}
 			}

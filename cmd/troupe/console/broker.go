@@ -59,7 +59,8 @@ func (v *visit) describeBroker() error {
 	if err := v.listReplicas(p); err != nil {
 		return err
 	}
-	if p.SettingsHidden = !v.identity.MayCluster(state.Security, catalog.OperationDescribeConfigs); !p.SettingsHidden {
+	p.SettingsHidden = !v.identity.MayCluster(state.Security, catalog.OperationDescribeConfigs)
+	if !p.SettingsHidden {
 		v.listSettings(p, state)
 	}
 	return v.show("broker", &pageData{Title: "Broker " + p.Short, Section: "cluster", Command: "cluster status", Live: true, Data: p})

@@ -65,7 +65,8 @@ func compactionOf(t *protocol.DescribeTopicResponse) *compactionSection {
 	if len(section.Rows) == 0 {
 		return nil
 	}
-	if section.More = max(0, len(section.Rows)-maxRows); section.More > 0 {
+	section.More = max(0, len(section.Rows)-maxRows)
+	if section.More > 0 {
 		slices.SortStableFunc(section.Rows, func(a, b compactionRow) int { return cmp.Compare(b.rank, a.rank) })
 		section.Rows = section.Rows[:maxRows]
 	}

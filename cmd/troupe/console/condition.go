@@ -179,7 +179,8 @@ func parseDecimal(text string) (d decimal, ok bool) {
 	}
 	trimmed := strings.TrimLeft(digits, "0")
 	d.exponent += int64(len(whole) - (len(digits) - len(trimmed)))
-	if d.digits = strings.TrimRight(trimmed, "0"); d.digits == "" {
+	d.digits = strings.TrimRight(trimmed, "0")
+	if d.digits == "" {
 		return decimal{}, true
 	}
 	d.negative = negative

@@ -94,7 +94,8 @@ func request(t testing.TB, method, address, form string, header ...string) (stat
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	for i := 0; i < len(header); i += 2 {
-		if r.Header.Set(header[i], header[i+1]); header[i] == "Host" {
+		r.Header.Set(header[i], header[i+1])
+		if header[i] == "Host" {
 			r.Host = header[i+1]
 		}
 	}
@@ -126,7 +127,8 @@ func TestEveryPageIsSafe(t *testing.T) {
 	markup := regexp.MustCompile(`(?i)<(script>|img src=x|iframe|svg onload|b>)|<[^>]*\son(error|load|focus)=|[\x00\x{202e}\x{2066}\x{200b}]`)
 	for len(waiting) > 0 && len(seen) < 200 {
 		address := strings.ReplaceAll(waiting[0], "&amp;", "&")
-		if waiting = waiting[1:]; seen[address] || strings.HasSuffix(address, "/delete") {
+		waiting = waiting[1:]
+		if seen[address] || strings.HasSuffix(address, "/delete") {
 			continue
 		}
 		seen[address] = true
@@ -266,7 +268,8 @@ func TestGroupReset(t *testing.T) {
 			t.Errorf("%s: %d, want %d with %q\n%s", step.form, status, step.status, step.want, got)
 		}
 		offsets, err := c.GroupOffsets(t.Context(), "the vets", nil)
-		if must(t, err); offsets[0].Offset != step.offset {
+		must(t, err)
+		if offsets[0].Offset != step.offset {
 			t.Errorf("%s: the group is at %d, want %d", step.form, offsets[0].Offset, step.offset)
 		}
 	}

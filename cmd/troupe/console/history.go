@@ -50,7 +50,8 @@ func (h *history) add(now time.Time, values map[seriesKey]float64, complete bool
 		if _, listed := values[key]; listed {
 			continue
 		}
-		if ring[at] = math.NaN(); complete || kept == maxSeries {
+		ring[at] = math.NaN()
+		if complete || kept == maxSeries {
 			delete(h.series, key)
 		} else {
 			kept++

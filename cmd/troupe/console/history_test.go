@@ -64,7 +64,8 @@ func TestHistoryIsBounded(t *testing.T) {
 	if h.add(time.Now(), many("a", maxSeries+1), true) || len(h.series) > 0 || !newChart("", "", &h, everySeries).OverLimit {
 		t.Errorf("beyond the limit there are %d series", len(h.series))
 	}
-	if h.add(time.Now(), many("a", 1), true); newChart("", "", &h, everySeries).OverLimit {
+	h.add(time.Now(), many("a", 1), true)
+	if newChart("", "", &h, everySeries).OverLimit {
 		t.Error("the history does not recover")
 	}
 }

@@ -102,7 +102,8 @@ func TestRights(t *testing.T) {
 	r.SetBasicAuth("ann", "secret word")
 	script, err := http.DefaultClient.Do(r)
 	must(t, err)
-	if script.Body.Close(); script.StatusCode != http.StatusOK {
+	script.Body.Close()
+	if script.StatusCode != http.StatusOK {
 		t.Errorf("a script that sends the password is told %d", script.StatusCode)
 	}
 	change(t, b, catalog.PutCredentials{User: "bob", Credentials: credentials("x")})

@@ -58,7 +58,8 @@ func followPath(raw []byte, path string) ([]byte, bool) {
 			return nil, false
 		}
 		for one := range elements(raw) {
-			if at--; at < 0 {
+			at--
+			if at < 0 {
 				return followPath(one, rest)
 			}
 		}

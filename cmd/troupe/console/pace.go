@@ -74,7 +74,8 @@ func (p *pace) end(ctx context.Context) {
 // yield sleeps if a full slice of work has been done. It is cheap to call often.
 func (p *pace) yield(ctx context.Context) {
 	now := time.Now()
-	if p.spent, p.began = p.spent+now.Sub(p.began), now; p.spent < p.now.piece {
+	p.spent, p.began = p.spent+now.Sub(p.began), now
+	if p.spent < p.now.piece {
 		return
 	}
 	p.chooseStride(now)
@@ -108,7 +109,8 @@ func (p *pace) chooseStride(now time.Time) {
 		}
 		p.count = count
 	}
-	if p.at, p.now = now, idle; now.Sub(p.wrote) < busyTime {
+	p.at, p.now = now, idle
+	if now.Sub(p.wrote) < busyTime {
 		p.now = busy
 	}
 }

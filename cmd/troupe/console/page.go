@@ -109,7 +109,8 @@ func (c *Console) servePage(ctx context.Context, w http.ResponseWriter, r *http.
 		}
 		return
 	}
-	if v.identity = c.authenticate(v.broker, r); v.identity == nil {
+	v.identity = c.authenticate(v.broker, r)
+	if v.identity == nil {
 		v.requireLogin()
 		return
 	}

@@ -47,7 +47,8 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 		if topic != "" && p.Topic != topic {
 			continue
 		}
-		if s.Partitions++; p.Err != nil {
+		s.Partitions++
+		if p.Err != nil {
 			s.Offline++
 			continue
 		}
@@ -211,7 +212,8 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	if p.More = max(0, len(p.Rows)-maxRows); p.More > 0 {
+	p.More = max(0, len(p.Rows)-maxRows)
+	if p.More > 0 {
 		slices.SortStableFunc(p.Rows, func(a, b queueSum) int {
 			return cmp.Or(cmp.Compare(b.State().rank, a.State().rank), cmp.Compare(b.Waiting, a.Waiting))
 		})
@@ -228,7 +230,8 @@ func queueSettings(q *protocol.DescribeQueueResponse) (rows []queueSetting) {
 	maps.Copy(all, q.Settings)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		row := queueSetting{Name: name, Value: all[name], Shown: cmp.Or(all[name], "none")}
-		if _, row.Set = q.Settings[name]; strings.HasSuffix(name, ".ms") {
+		_, row.Set = q.Settings[name]
+		if strings.HasSuffix(name, ".ms") {
 			row.Shown = settingText(catalog.Value{Value: row.Value})
 		}
 		rows = append(rows, row)

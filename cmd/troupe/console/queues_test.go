@@ -25,7 +25,8 @@ func fillQueue(t testing.TB, c *client.Client, name, topic string) (finish func(
 	var taken []*client.Delivery
 	for len(taken) < 4 {
 		more, err := q.Acquire(t.Context(), 4-len(taken), testTimeout)
-		if must(t, err); len(more) == 0 {
+		must(t, err)
+		if len(more) == 0 {
 			t.Fatalf("the queue delivers only %d records", len(taken))
 		}
 		taken = append(taken, more...)

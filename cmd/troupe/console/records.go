@@ -264,7 +264,8 @@ func (v *visit) filter(ctx context.Context, s *search, total int64) (found int, 
 			if err != nil {
 				return found, "", err
 			}
-			if found += len(rows); len(rows) > 0 {
+			found += len(rows)
+			if len(rows) > 0 {
 				err = v.sendFragment("rows", rows)
 			}
 			if now := time.Now(); err == nil && now.Sub(lastProgress) > progressInterval {

@@ -58,7 +58,8 @@ func partOf(b []byte, limit int) part {
 	d := decode(b)
 	p := part{Kind: d.Kind, Size: len(b), Line: oneLine(strings.TrimSpace(d.Text), lineCharacters)}
 	text := d.pretty()
-	if p.Cut = len(text) > limit; p.Cut {
+	p.Cut = len(text) > limit
+	if p.Cut {
 		for limit > 0 && !utf8.RuneStart(text[limit]) {
 			limit--
 		}

@@ -123,7 +123,8 @@ func (s *sampler) sampleLag(ctx context.Context, b exchange.Broker, now time.Tim
 	for _, g := range resp.Groups {
 		for _, t := range g.Topics {
 			key := seriesKey{g.Group, t.Topic}
-			if lags[key] = float64(t.Lag); t.Unknown > 0 {
+			lags[key] = float64(t.Lag)
+			if t.Unknown > 0 {
 				lags[key] = math.NaN()
 			}
 		}

@@ -210,7 +210,8 @@ func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, un
 	next = from
 	seen := 0
 	err = s.inflate.Walk(b, searchedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
-		if seen++; seen%yieldEvery == 0 {
+		seen++
+		if seen%yieldEvery == 0 {
 			s.pace.yield(ctx)
 		}
 		if r.Offset < from || r.Offset >= until {

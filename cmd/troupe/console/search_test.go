@@ -99,7 +99,8 @@ func TestSearchFindsEveryRecord(t *testing.T) {
 				t.Errorf("found %d records, %d of them once, want %d", len(found), len(once), c.want)
 			}
 			if backwards := slices.Clone(found); c.ordered && !slices.IsSorted(found) {
-				if slices.Reverse(backwards); !slices.IsSorted(backwards) {
+				slices.Reverse(backwards)
+				if !slices.IsSorted(backwards) {
 					t.Errorf("the records are not in the order of their times: %v", found[:50])
 				}
 			}

@@ -108,7 +108,8 @@ func (v *visit) topic() error {
 		}
 		p.Rows = append(p.Rows, partitionRow{DescribedPartition: *one, state: stateOf(one), Records: records})
 	}
-	if p.More = max(0, len(p.Rows)-maxRows); p.More > 0 {
+	p.More = max(0, len(p.Rows)-maxRows)
+	if p.More > 0 {
 		slices.SortStableFunc(p.Rows, func(a, b partitionRow) int { return cmp.Compare(b.rank, a.rank) })
 		p.Rows = p.Rows[:maxRows]
 	}

@@ -82,7 +82,8 @@ func (v *visit) listTopics(form topicForm) error {
 		for _, one := range page[i].Partitions {
 			row.Replicas = max(row.Replicas, len(one.Replicas))
 		}
-		if measured += row.Partitions; measured <= maxMeasured || i == 0 {
+		measured += row.Partitions
+		if measured <= maxMeasured || i == 0 {
 			if err := v.measure(&row); err != nil {
 				return err
 			}
@@ -253,7 +254,8 @@ func (e *formError) Error() string { return e.text }
 func parseSettings(text string) (map[string]string, error) {
 	settings := map[string]string{}
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		name, value, ok := strings.Cut(line, "=")

@@ -131,7 +131,8 @@ func (v *visit) openTransactions() (open []protocol.Transaction, complete bool, 
 		if err := v.request(v.r.Context(), req, resp); err != nil {
 			return nil, false, err
 		}
-		if open = append(open, resp.Transactions...); !resp.More {
+		open = append(open, resp.Transactions...)
+		if !resp.More {
 			return open, true, nil
 		}
 		req.After = open[len(open)-1].ID

@@ -31,7 +31,8 @@ func TestTransactions(t *testing.T) {
 				next++
 			}
 			must(t, tx.Flush(t.Context()))
-			if whileOpen(); !commit {
+			whileOpen()
+			if !commit {
 				return errAbort
 			}
 			return nil

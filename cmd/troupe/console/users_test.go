@@ -48,7 +48,8 @@ func TestUserLife(t *testing.T) {
 	if !strings.Contains(body, `href="/users"`) {
 		t.Error("no link leads to the users of a cluster that has none")
 	}
-	if _, body, _ = get(t, s.URL+"/users"); !strings.Contains(body, "first user, every client must log in") {
+	_, body, _ = get(t, s.URL+"/users")
+	if !strings.Contains(body, "first user, every client must log in") {
 		t.Errorf("nothing says what the first user changes:\n%s", body)
 	}
 	status, body, _ := request(t, http.MethodPost, s.URL+"/users", "name=ann&admin=1")
@@ -98,7 +99,8 @@ func TestUserLife(t *testing.T) {
 	if status, _, _ := request(t, http.MethodPost, s.URL+"/users/rules/remove", "rule="+url.QueryEscape(rule[1][1]), ann...); status != http.StatusSeeOther {
 		t.Errorf("a rule is not removed: %d", status)
 	}
-	if _, body, _ = get(t, s.URL+"/users?user=ben", ann...); len(ruleIDs.FindAllString(body, -1)) != 2 || strings.Contains(body, rule[1][1]) {
+	_, body, _ = get(t, s.URL+"/users?user=ben", ann...)
+	if len(ruleIDs.FindAllString(body, -1)) != 2 || strings.Contains(body, rule[1][1]) {
 		t.Errorf("another rule was removed:\n%s", body)
 	}
 	if status, body, _ := request(t, http.MethodPost, s.URL+"/users/delete?name=ben", "typed=ben", ann...); status != http.StatusSeeOther {

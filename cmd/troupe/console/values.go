@@ -97,7 +97,8 @@ func (d decoded) tokens(text string) []token {
 		switch c := text[0]; {
 		case c == '"':
 			n = quoted(text)
-			if kind = "string"; n < len(text) && text[n] == ':' {
+			kind = "string"
+			if n < len(text) && text[n] == ':' {
 				kind = "name"
 			}
 		case c == '-' || c >= '0' && c <= '9':

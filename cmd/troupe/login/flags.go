@@ -85,7 +85,8 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, prompt Prompt) (err 
 		return nil
 	case f.passwordFile != "":
 		var trimmed bool
-		if l.Password, trimmed, err = ReadPassword("--password-file", f.passwordFile); trimmed {
+		l.Password, trimmed, err = ReadPassword("--password-file", f.passwordFile)
+		if trimmed {
 			l.Hint = "the spaces around the password in " + f.passwordFile + " were ignored; to keep them, " +
 				"pass the password in " + passwordVariable
 		}

@@ -98,7 +98,8 @@ func TestAddBrokers(t *testing.T) {
 		{Login{Broker: "localhost:1", Authority: []byte("CA")}, "localhost:1,10.0.0.5:1,127.0.0.1:2,b.example:5"},
 		{Login{Broker: "localhost:1"}, "localhost:1,127.0.0.1:2"},
 	} {
-		if c.login.AddBrokers(advertised); c.login.Broker != c.want {
+		c.login.AddBrokers(advertised)
+		if c.login.Broker != c.want {
 			t.Errorf("got %s, want %s", c.login.Broker, c.want)
 		}
 	}

@@ -42,7 +42,8 @@ type tightDisk struct {
 
 func (d tightDisk) Space() (partitions.Space, error) {
 	space, err := d.Directory.Space()
-	if space.Total, space.Free = 100<<30, 50<<30; d.tight.Load() {
+	space.Total, space.Free = 100<<30, 50<<30
+	if d.tight.Load() {
 		space.Free = 1<<30 + 8<<20
 	}
 	return space, err

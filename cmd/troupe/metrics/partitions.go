@@ -180,7 +180,8 @@ func (c *partitionsCollector) collectPerPartition(all []partitions.Status, state
 		if topic == nil || topic.ID < catalog.FirstUserTopic {
 			continue // an internal topic, or one that was just deleted
 		}
-		if shown++; shown > c.series {
+		shown++
+		if shown > c.series {
 			omitted++
 			continue
 		}

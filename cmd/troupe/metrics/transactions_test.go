@@ -38,7 +38,8 @@ func TestTransactionGauges(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	got = nil
-	if collectTransactions(slices.Repeat(all, 100), state, time.UnixMilli(100_000), send); len(got) != 2+maxHeldSeries {
+	collectTransactions(slices.Repeat(all, 100), state, time.UnixMilli(100_000), send)
+	if len(got) != 2+maxHeldSeries {
 		t.Errorf("%d series for 200 held partitions", len(got))
 	}
 }

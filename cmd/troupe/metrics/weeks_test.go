@@ -254,7 +254,8 @@ func (w *weeks) values(name string) string {
 		default:
 			value += now - last
 		}
-		if before = second; now != absent {
+		before = second
+		if now != absent {
 			last = now
 		}
 		if n%60 > 0 {

@@ -57,7 +57,8 @@ func Explain(text []byte, err error) (line int, cause string) {
 		return lineAt(text, offset), "invalid YAML: a value that starts with * must be quoted"
 	}
 	line, _ = strconv.Atoi(parts[1])
-	if cause = causes[parts[2]]; cause == "" {
+	cause = causes[parts[2]]
+	if cause == "" {
 		return line, ""
 	}
 	return max(line, 1), "invalid YAML: " + cause // the parser does not number the first line
