@@ -81,13 +81,13 @@ func (c securedCluster) kafka(t *testing.T, options ...kgo.Opt) *kgo.Client {
 }
 
 // killWhen starts a command, and kills its process as soon as a condition holds.
-func (c securedCluster) killWhen(t *testing.T, what string, so func() bool, arguments ...string) {
+func (c securedCluster) killWhen(t *testing.T, what string, condition func() bool, arguments ...string) {
 	command := exec.CommandContext(t.Context(), os.Args[0], c.line(arguments...)...)
 	command.SysProcAttr = local.ChildAttributes()
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, c.members[0].Gateway, what, func(*client.Client) (bool, error) { return so(), nil })
+	await(t, c.members[0].Gateway, what, func(*client.Client) (bool, error) { return condition(), nil })
 	_ = command.Process.Kill()
 	if command.Wait() == nil {
 		t.Fatalf("troupe %s finished before it was killed", arguments[0])

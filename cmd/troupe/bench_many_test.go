@@ -7,8 +7,8 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 )
 
-// manyAnswer is what bench many tells programs, as far as the test looks at it.
-type manyAnswer struct {
+// manyOutput is the part of the JSON output of bench many that the test checks.
+type manyOutput struct {
 	Results []struct {
 		Part, Problem string
 		Figures       struct {
@@ -30,7 +30,7 @@ type manyAnswer struct {
 // TestBenchMany measures a few of everything, for people and for programs.
 func TestBenchMany(t *testing.T) {
 	const few = "bench many --partitions 3 --topics 5 --clients 4 --pairs 1 --duration 100ms --rest 0s --in "
-	var got manyAnswer
+	var got manyOutput
 	decode(t, must(t, "", strings.Fields(few+t.TempDir()+" --output json")...), &got)
 	if len(got.Results) != len(experiment.Parts) {
 		t.Fatalf("%d results of %d parts", len(got.Results), len(experiment.Parts))
@@ -75,9 +75,9 @@ func TestBenchMany(t *testing.T) {
 			}
 		}
 	}
-	said := must(t, "", strings.Fields(few+t.TempDir()+" requests")...)
-	if !strings.Contains(said, "4 connections") || !strings.Contains(said, "times that of Ping requests") || strings.Contains(said, "kill") {
-		t.Errorf("requests alone:\n%s", said)
+	output := must(t, "", strings.Fields(few+t.TempDir()+" requests")...)
+	if !strings.Contains(output, "4 connections") || !strings.Contains(output, "times that of Ping requests") || strings.Contains(output, "kill") {
+		t.Errorf("requests alone:\n%s", output)
 	}
 }
 

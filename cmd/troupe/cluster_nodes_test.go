@@ -24,7 +24,7 @@ func TestTransfer(t *testing.T) {
 	for _, topic := range []string{"__catalog", "pets"} {
 		awaitTopic(t, members[0].Gateway, topic, "settled", func(p *protocol.DescribedPartition) bool {
 			first[topic] = p.Replicas[0]
-			return whole(p)
+			return fullyInSync(p)
 		})
 	}
 	for _, m := range members {
@@ -107,11 +107,11 @@ func TestNodeOperations(t *testing.T) {
 	if got := troupe(t, "", "cluster", "decommission", last.Node, at); got.code == exitOK {
 		t.Error("who is gone is let go again")
 	}
-	last.again(t)
+	last.restart(t)
 	last.awaitLog(t, 1, "this broker was decommissioned")
 	w.awaitAcknowledged(t, 500)
 	w.finish()
-	w.judge(t, members[2].Gateway)
+	w.verify(t, members[2].Gateway)
 }
 
 // TestLostBrokerIsNotMissed lets a broker go that will never come back. Gossip remembers it as down for long; what operators watch does not.

@@ -17,8 +17,8 @@ import (
 // data is a member's data directory.
 func (m *member) data() string { return filepath.Join(m.directory, "data") }
 
-// loses copies a member's data directory away, and empties it.
-func (m *member) loses(t *testing.T) (copied string) {
+// loseData moves a member's data directory to a temporary directory, and returns the latter.
+func (m *member) loseData(t *testing.T) (copied string) {
 	t.Helper()
 	copied = t.TempDir()
 	if err := os.CopyFS(filepath.Join(copied, "data"), os.DirFS(m.data())); err != nil {
@@ -30,12 +30,12 @@ func (m *member) loses(t *testing.T) (copied string) {
 	return copied
 }
 
-// lostCatalog is a cluster of three with records in two topics of three replicas, of whose stopped brokers the first led what there
-// is; it returns the epoch into which the catalog was recovered from it.
+// lostCatalog creates a cluster of three with a replicated topic, kills all brokers, and recovers
+// the catalog from the first. It returns the members and the new epoch.
 func lostCatalog(t *testing.T) (members []*member, epoch string) {
 	members = cluster(t, 3)
 	at := members[0].Gateway
-	awaitTopic(t, at, "__catalog", "a catalog on all three", whole)
+	awaitTopic(t, at, "__catalog", "a catalog on all three", fullyInSync)
 	must(t, "", "topic", "create", "pets", "--partitions", "2", "--replicas", "3", "--broker", at)
 	must(t, "cat\ndog\nowl\nbee\n", "produce", "pets", "--broker", at)
 	awaitTopic(t, at, "pets", "three replicas with all of it", func(p *protocol.DescribedPartition) bool {
@@ -44,7 +44,7 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 				return false
 			}
 		}
-		return whole(p)
+		return fullyInSync(p)
 	})
 	for _, m := range members {
 		m.Kill()
@@ -72,8 +72,8 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 	return members, epoch
 }
 
-// consumed compares the records of a topic, whatever their order among partitions.
-func consumed(t *testing.T, gateway, topic string, want ...string) {
+// checkConsumed compares a topic's records with want, ignoring the order between partitions.
+func checkConsumed(t *testing.T, gateway, topic string, want ...string) {
 	t.Helper()
 	got := strings.Fields(must(t, "", "consume", topic, "--until", "end", "--broker", gateway))
 	slices.Sort(got)
@@ -83,8 +83,8 @@ func consumed(t *testing.T, gateway, topic string, want ...string) {
 	}
 }
 
-// stops starts a broker that must end by itself, and returns what it says.
-func (m *member) stops(t *testing.T, why string) {
+// expectExit starts a broker, and checks that it fails and that its log contains why.
+func (m *member) expectExit(t *testing.T, why string) {
 	t.Helper()
 	p, err := local.StartProcess(t.Context(), m.data(), m.Gateway, filepath.Join(m.directory, "broker.log"), "--peer", m.Peer, "--gossip", m.Gossip)
 	if err == nil {
@@ -108,7 +108,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	}
 	members, epoch := lostCatalog(t)
 	survivor, back := members[0], members[1]
-	survivor.again(t)
+	survivor.restart(t)
 	if survivor.Process == nil {
 		t.FailNow()
 	}
@@ -121,7 +121,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 		}
 	}
 
-	back.stops(t, "cluster adopt")
+	back.expectExit(t, "cluster adopt")
 	awaitCluster(t, survivor.Gateway, "without the old broker", func(c *protocol.DescribeClusterResponse) bool {
 		return c.Epoch == epoch && !slices.ContainsFunc(c.Nodes, func(n protocol.ClusterNode) bool { return n.Alive && n.Node.String() == back.Node })
 	})
@@ -136,16 +136,16 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	}
 	must(t, "", "cluster", "adopt", back.data(), "--epoch", epoch)
 
-	back.again(t)
+	back.restart(t)
 	awaitTopic(t, survivor.Gateway, "pets", "led again", func(p *protocol.DescribedPartition) bool { return p.Ready })
-	consumed(t, back.Gateway, "pets", "cat", "dog", "owl", "bee")
+	checkConsumed(t, back.Gateway, "pets", "cat", "dog", "owl", "bee")
 	must(t, "elk\n", "produce", "pets", "--broker", back.Gateway)
-	members[2].stops(t, "cluster adopt")
+	members[2].expectExit(t, "cluster adopt")
 	must(t, "", "cluster", "adopt", members[2].data(), "--epoch", epoch)
-	members[2].again(t)
-	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", whole)
-	awaitTopic(t, members[2].Gateway, "pets", "whole", whole)
-	consumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
+	members[2].restart(t)
+	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", fullyInSync)
+	awaitTopic(t, members[2].Gateway, "pets", "whole", fullyInSync)
+	checkConsumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
 	must(t, "", "topic", "create", "new", "--partitions", "1", "--replicas", "3", "--broker", back.Gateway)
 	must(t, "ant\n", "produce", "new", "--broker", back.Gateway)
 	if got := must(t, "", "topic", "describe", "__catalog", "--broker", back.Gateway); !strings.Contains(got, "lost its quorum") {
@@ -165,7 +165,7 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	}
 	members := cluster(t, 3)
 	survivor, others := members[0], members[1:]
-	awaitTopic(t, survivor.Gateway, "__catalog", "a catalog on all three", whole)
+	awaitTopic(t, survivor.Gateway, "__catalog", "a catalog on all three", fullyInSync)
 	survivor.Kill()
 	await(t, others[0].Gateway, "a topic that the survivor never hears of", func(*client.Client) (bool, error) {
 		got := troupe(t, "", "topic", "create", "late", "--partitions", "6", "--replicas", "1", "--if-not-exists", "--broker", others[0].Gateway)
@@ -176,10 +176,10 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	}
 	done := must(t, "", "cluster", "recover", "--from", survivor.data(), "--accept-loss")
 	epoch := regexp.MustCompile(`--epoch (\S+)`).FindStringSubmatch(done)[1]
-	survivor.again(t)
+	survivor.restart(t)
 	for _, m := range others {
 		must(t, "", "cluster", "adopt", m.data(), "--epoch", epoch)
-		m.again(t)
+		m.restart(t)
 		if m.Process == nil {
 			t.FailNow()
 		}
@@ -191,8 +191,8 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	})
 	must(t, "", "topic", "create", "late", "--partitions", "1", "--replicas", "3", "--broker", survivor.Gateway)
 	must(t, "elk\n", "produce", "late", "--broker", others[0].Gateway)
-	consumed(t, others[1].Gateway, "late", "elk")
-	awaitTopic(t, others[0].Gateway, "__catalog", "a catalog on all three", whole)
+	checkConsumed(t, others[1].Gateway, "late", "elk")
+	awaitTopic(t, others[0].Gateway, "__catalog", "a catalog on all three", fullyInSync)
 }
 
 // TestRecoveredCatalogOfAWipedCluster loses two of three data directories for good. Empty brokers come in their place, the lost ones
@@ -204,14 +204,14 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	members, epoch := lostCatalog(t)
 	survivor := members[0]
 	lost := []string{members[1].Node, members[2].Node}
-	old := &member{directory: members[1].loses(t), Process: members[1].Process}
-	members[2].loses(t)
-	survivor.again(t)
+	old := &member{directory: members[1].loseData(t), Process: members[1].Process}
+	members[2].loseData(t)
+	survivor.restart(t)
 	if survivor.Process == nil {
 		t.FailNow()
 	}
 	for _, m := range members[1:] {
-		m.again(t, "--join", survivor.Gossip)
+		m.restart(t, "--join", survivor.Gossip)
 		if m.Process == nil {
 			t.FailNow()
 		}
@@ -219,7 +219,7 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	for n := range 2 {
 		must(t, "", "partition", "recover", "pets/"+string(rune('0'+n)), "--accept-loss", "--wait", "--broker", survivor.Gateway)
 	}
-	consumed(t, members[1].Gateway, "pets", "cat", "dog", "owl", "bee")
+	checkConsumed(t, members[1].Gateway, "pets", "cat", "dog", "owl", "bee")
 	must(t, "elk\n", "produce", "pets", "--broker", members[2].Gateway)
 	for _, node := range lost {
 		await(t, survivor.Gateway, "let go of "+node, func(*client.Client) (bool, error) {
@@ -227,10 +227,10 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 			return got.code == exitOK, errors.New(got.problems)
 		})
 	}
-	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", whole)
-	awaitTopic(t, members[2].Gateway, "pets", "whole", whole)
-	consumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
+	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", fullyInSync)
+	awaitTopic(t, members[2].Gateway, "pets", "whole", fullyInSync)
+	checkConsumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
 
 	members[1].Kill()
-	old.stops(t, epoch)
+	old.expectExit(t, epoch)
 }

@@ -116,8 +116,8 @@ func TestHealthyWithAllReplicas(t *testing.T) {
 	}
 	members := cluster(t, 3)
 	must(t, "", "topic", "create", "pets", "--replicas", "3", "--broker", members[0].Gateway)
-	awaitTopic(t, members[0].Gateway, "pets", "settled", whole)
-	awaitTopic(t, members[0].Gateway, "__catalog", "settled", whole)
+	awaitTopic(t, members[0].Gateway, "pets", "settled", fullyInSync)
+	awaitTopic(t, members[0].Gateway, "__catalog", "settled", fullyInSync)
 	leader, governs := ledBy(t, members[0].Gateway, "pets", members), ledBy(t, members[0].Gateway, "__catalog", members)
 	dead := members[slices.IndexFunc(members, func(m *member) bool { return m != leader && m != governs })]
 	dead.Kill()
@@ -126,7 +126,7 @@ func TestHealthyWithAllReplicas(t *testing.T) {
 	if got := troupe(t, "", append(wait, "--timeout", "100ms")...); got.code != exitUnhealthy {
 		t.Errorf("without a replica: exit %d\n%s", got.code, got.out)
 	}
-	dead.again(t)
+	dead.restart(t)
 	must(t, "", wait...)
 }
 

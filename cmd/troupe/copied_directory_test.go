@@ -61,7 +61,7 @@ func againTogether(t *testing.T, members ...*member) {
 	t.Helper()
 	var starting sync.WaitGroup
 	for _, m := range members {
-		starting.Go(func() { m.again(t) })
+		starting.Go(func() { m.restart(t) })
 	}
 	starting.Wait()
 	if t.Failed() {
@@ -78,8 +78,8 @@ func TestCopiedDirectory(t *testing.T) {
 	members := cluster(t, 3)
 	must(t, "", "topic", "create", "pets", "--replicas", "3", "--broker", members[0].Gateway)
 	must(t, "", "topic", "create", "solo", "--partitions", "1", "--replicas", "1", "--broker", members[0].Gateway)
-	awaitTopic(t, members[0].Gateway, "pets", "settled", whole)
-	awaitTopic(t, members[0].Gateway, string(catalog.Name), "settled", whole)
+	awaitTopic(t, members[0].Gateway, "pets", "settled", fullyInSync)
+	awaitTopic(t, members[0].Gateway, string(catalog.Name), "settled", fullyInSync)
 	original := ledBy(t, members[0].Gateway, "solo", members)
 	others := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m == original })
 	beside, unseen := original.snapshot(t), original.snapshot(t)
@@ -110,7 +110,7 @@ func TestCopiedDirectory(t *testing.T) {
 	if t.Failed() {
 		t.FailNow()
 	}
-	awaitTopic(t, others[0].Gateway, "pets", "whole with the original", whole)
+	awaitTopic(t, others[0].Gateway, "pets", "whole with the original", fullyInSync)
 	if out := must(t, "", "consume", "solo", "--until", "end", "--broker", others[0].Gateway); out != "cat\n" {
 		t.Errorf("consumed %q", out)
 	}
@@ -128,7 +128,7 @@ func TestCopiedDirectory(t *testing.T) {
 	if t.Failed() {
 		t.FailNow()
 	}
-	awaitTopic(t, unseen.Gateway, "pets", "whole with the copy", whole)
+	awaitTopic(t, unseen.Gateway, "pets", "whole with the copy", fullyInSync)
 	must(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "50ms", "--timeout", "1m",
 		"--broker", unseen.Gateway)
 	if out := must(t, "", "consume", "pets", "--until", "end", "--broker", unseen.Gateway); out != "dog\n" {
@@ -140,7 +140,7 @@ func TestCopiedDirectory(t *testing.T) {
 		m.Kill()
 	}
 	againTogether(t, cold...)
-	awaitTopic(t, cold[1].Gateway, "pets", "whole after a restore", whole)
+	awaitTopic(t, cold[1].Gateway, "pets", "whole after a restore", fullyInSync)
 	if out := must(t, "", "consume", "solo", "--until", "end", "--broker", cold[1].Gateway); out != "cat\n" {
 		t.Errorf("consumed %q", out)
 	}
@@ -178,12 +178,12 @@ func TestCopiesStartedTogether(t *testing.T) {
 				case <-ctx.Done():
 				}
 			}
-			said, _ := os.ReadFile(log)
-			ended <- string(said)
+			output, _ := os.ReadFile(log)
+			ended <- string(output)
 		})
 	}
-	if said := <-ended; !strings.Contains(said, "run the broker on its most recent directory only") {
-		t.Errorf("the one that ended does not say what to do:\n%s", said)
+	if output := <-ended; !strings.Contains(output, "run the broker on its most recent directory only") {
+		t.Errorf("the one that ended does not say what to do:\n%s", output)
 	}
 	awaitCluster(t, members[0].Gateway, "whole with the other", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 2) })
 	must(t, "", "topic", "create", "pets", "--broker", members[0].Gateway)
@@ -219,7 +219,7 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
 		t.Fatal(err)
 	}
-	restored.again(t, "--join", keeps.Gossip)
+	restored.restart(t, "--join", keeps.Gossip)
 	awaitCluster(t, behind.Gateway, "back", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 3) })
 	awaitTopic(t, behind.Gateway, "acked", "followed again by all", func(p *protocol.DescribedPartition) bool {
 		return p.Ready && followedByAll(p)
@@ -240,18 +240,18 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(copied))); err != nil {
 		t.Fatal(err)
 	}
-	restored.again(t)
+	restored.restart(t)
 	var starting sync.WaitGroup
-	starting.Go(func() { behind.again(t) }) // which takes seconds: it has no majority until keeps is back
+	starting.Go(func() { behind.restart(t) }) // which takes seconds: it has no majority until keeps is back
 	<-restored.Exited
 	log, err := os.ReadFile(filepath.Join(restored.directory, "broker.log"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if said := string(log); !strings.Contains(said, "this data directory is a copy or is out of date") {
+	if output := string(log); !strings.Contains(output, "this data directory is a copy or is out of date") {
 		t.Errorf("it ended, and did not say why: %v", restored.Outcome)
 	}
-	keeps.again(t, "--join", behind.Gossip)
+	keeps.restart(t, "--join", behind.Gossip)
 	starting.Wait()
 	if t.Failed() {
 		t.FailNow()

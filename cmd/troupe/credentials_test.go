@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// authority is what an operator signs brokers' certificates with.
+// authority is an operator's CA for broker certificates.
 type authority struct {
 	key         ed25519.PrivateKey
 	certificate *x509.Certificate
@@ -50,7 +50,8 @@ func (a authority) sign(t *testing.T, c *x509.Certificate, key ed25519.PrivateKe
 	return signed
 }
 
-// issue writes a certificate for this machine and its key, and returns what serve is told of them.
+// issue writes a certificate and key for this machine, and returns the flags that pass them to
+// serve.
 func (a authority) issue(t *testing.T, trusted string) (line []string) {
 	t.Helper()
 	_, key, err := ed25519.GenerateKey(rand.Reader)
@@ -77,7 +78,7 @@ func (a authority) issue(t *testing.T, trusted string) (line []string) {
 	return append(line, "--set", "cluster.authority_file="+trusted)
 }
 
-// trustOnly has a file name these authorities, all at once.
+// trustOnly atomically replaces a file with these CA certificates.
 func trustOnly(t *testing.T, file string, all ...authority) {
 	t.Helper()
 	var text []byte

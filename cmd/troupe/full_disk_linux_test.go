@@ -113,13 +113,13 @@ func TestTrimFreesAFullFollower(t *testing.T) {
 		return len(c.Nodes) == 3 && c.Nodes[0].State == "active" && c.Nodes[1].State == "active" && c.Nodes[2].State == "active"
 	})
 	must(t, "", "topic", "create", "pets", "--replicas", "3", at)
-	awaitTopic(t, members[0].Gateway, "pets", "three replicas", whole)
+	awaitTopic(t, members[0].Gateway, "pets", "three replicas", fullyInSync)
 	lines := strings.Repeat(strings.Repeat("x", 1000)+"\n", 5000)
 	must(t, lines, "produce", "pets", "--compression", "none", at)
-	awaitTopic(t, members[0].Gateway, "pets", "three replicas that have caught up", whole)
+	awaitTopic(t, members[0].Gateway, "pets", "three replicas that have caught up", fullyInSync)
 	fill(t, full.directory)
 	must(t, lines, "produce", "pets", "--compression", "none", at)
 	must(t, "", "topic", "trim", "pets", "--before", "end", at)
-	awaitTopic(t, members[0].Gateway, "pets", "the third has caught up", whole)
+	awaitTopic(t, members[0].Gateway, "pets", "the third has caught up", fullyInSync)
 	must(t, "more\n", "produce", "pets", at)
 }

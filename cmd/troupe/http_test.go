@@ -58,13 +58,13 @@ func serving(t *testing.T, arguments ...string) (ready local.ReadyEvent, stop fu
 	return ready, stop
 }
 
-// readyAnswer is what /readyz answers.
-type readyAnswer struct {
+// readyResponse is the response of /readyz.
+type readyResponse struct {
 	Ready             bool
 	Reasons, Problems []string
 }
 
-// get asks a broker over HTTP.
+// get sends an HTTP GET request to a broker.
 func get(t *testing.T, address, path string) (status int, body string) {
 	t.Helper()
 	answer, err := http.Get("http://" + address + path)
@@ -85,7 +85,7 @@ func TestHealth(t *testing.T) {
 	if status, body := get(t, broker.HTTP, "/healthz"); status != http.StatusOK || !strings.Contains(body, `"alive": true`) {
 		t.Errorf("/healthz: %d %s", status, body)
 	}
-	var r readyAnswer
+	var r readyResponse
 	status, body := get(t, broker.HTTP, "/readyz")
 	decode(t, body, &r)
 	if status != http.StatusOK || !r.Ready || len(r.Reasons)+len(r.Problems) > 0 {
@@ -147,7 +147,7 @@ func TestNotReadyWhenFull(t *testing.T) {
 	for status == http.StatusOK && t.Context().Err() == nil { // until the disk was looked at for the first time
 		status, body = get(t, broker.HTTP, "/readyz")
 	}
-	var r readyAnswer
+	var r readyResponse
 	decode(t, body, &r)
 	if status != http.StatusServiceUnavailable || r.Ready || len(r.Reasons) != 1 || !strings.Contains(r.Reasons[0], "topic trim") {
 		t.Errorf("%d %s", status, body)

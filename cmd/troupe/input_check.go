@@ -86,16 +86,16 @@ func (c *inputCheck) warnings() (all []string) {
 // explain adds the line to the error of a rejected record. The broker's message counts the records
 // of a batch, which the user never sees.
 func (c *inputCheck) explain(err error, topic string) error {
-	var refusal *protocol.Error
+	var brokerErr *protocol.Error
 	switch {
-	case !errors.As(err, &refusal):
-	case refusal.Details.MissingKey && c.keylessIsBlank:
+	case !errors.As(err, &brokerErr):
+	case brokerErr.Details.MissingKey && c.keylessIsBlank:
 		return fmt.Errorf("%v is blank and so has no key, but topic %s is compacted; remove the line (%v)",
-			c.keyless, topic, refusal.Code)
-	case refusal.Details.MissingKey && c.keyless.number > 0:
+			c.keyless, topic, brokerErr.Code)
+	case brokerErr.Details.MissingKey && c.keyless.number > 0:
 		return fmt.Errorf("%v has no key, but topic %s is compacted; give every line a key with --key-delimiter "+
-			"or --key-regex (%v)", c.keyless, topic, refusal.Code)
-	case refusal.Code == protocol.CodeBatchTooLarge && c.longestBytes > 0:
+			"or --key-regex (%v)", c.keyless, topic, brokerErr.Code)
+	case brokerErr.Code == protocol.CodeBatchTooLarge && c.longestBytes > 0:
 		return fmt.Errorf("%w; the longest record is %v (%s)", err, c.longest,
 			terminal.BytesText(int64(c.longestBytes)))
 	}

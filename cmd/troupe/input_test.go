@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wide saves a text as Windows PowerShell does: UTF-16, its mark first.
+// wide encodes a text as Windows PowerShell does: UTF-16 with a byte-order mark.
 func wide(text string) string {
 	saved := []byte("\xff\xfe")
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -20,7 +20,8 @@ func wide(text string) string {
 	return string(saved)
 }
 
-// records reads texts as files of their own, and returns key=value of each record; a missing value is null.
+// records reads each text as a separate file, and returns key=value for each record. A nil value
+// appears as null.
 func records(t *testing.T, i input, texts ...string) ([]string, error) {
 	t.Helper()
 	for _, text := range texts {

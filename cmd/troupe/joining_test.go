@@ -99,7 +99,7 @@ func TestOneAfterTheOther(t *testing.T) {
 	}
 }
 
-// awaitReady asks a broker until it is ready, and returns what it says then.
+// awaitReady polls a broker until it is ready, and returns its last response.
 func awaitReady(t *testing.T, address string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -126,7 +126,7 @@ func TestForeigners(t *testing.T) {
 	here, there := startBroker(t), &member{directory: t.TempDir()}
 	there.Process = processAt(t, there.directory, "127.0.0.1:0")
 	there.Kill()
-	there.again(t, "--join", here.Gossip)
+	there.restart(t, "--join", here.Gossip)
 	there.awaitLog(t, 1, "different cluster")
 	for _, gateway := range []string{here.Gateway, there.Gateway} {
 		awaitCluster(t, gateway, "alone", func(c *protocol.DescribeClusterResponse) bool { return len(c.Nodes) == 1 })

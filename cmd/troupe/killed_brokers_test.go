@@ -35,7 +35,7 @@ func TestCrashes(t *testing.T) {
 	}
 	w.awaitAcknowledged(t, 1)
 	w.finish()
-	for number, s := range w.judge(t, gateway) {
+	for number, s := range w.verify(t, gateway) {
 		if s.failed > 0 || s.acknowledged != s.sent {
 			t.Errorf("producer %d: of %d records %d were acknowledged and %d failed; restarts are short, so none should fail",
 				number, s.sent, s.acknowledged, s.failed)
@@ -61,12 +61,12 @@ func TestThreeBrokers(t *testing.T) {
 	leader.Kill()
 	w.awaitAcknowledged(t, 500+4*500) // more than was under way
 	t.Logf("writes went on %v after a SIGKILL", time.Since(began).Round(time.Millisecond))
-	leader.again(t)
-	awaitTopic(t, rest.Gateway, "crash", "caught up", whole)
+	leader.restart(t)
+	awaitTopic(t, rest.Gateway, "crash", "caught up", fullyInSync)
 
 	leader = ledBy(t, rest.Gateway, "crash", members)
 	rest = other(members, leader)
-	slowest := w.slowest(func() {
+	slowest := w.longestGap(func() {
 		if err := leader.Drain(); err != nil {
 			t.Errorf("SIGTERM: %v", err)
 		}
@@ -74,10 +74,11 @@ func TestThreeBrokers(t *testing.T) {
 	})
 	t.Logf("an orderly stop of the leader kept a write waiting for at most %v", slowest.Round(time.Millisecond))
 	w.finish()
-	w.judge(t, rest.Gateway)
+	w.verify(t, rest.Gateway)
 }
 
-// maxBetweenKills is how many records are acknowledged at most between two kills, or a kill and the start that follows.
+// maxBetweenKills limits the records that are acknowledged between two kills, or between a kill and
+// the next start.
 const maxBetweenKills = 5000
 
 // TestKillsUnderLoad kills one broker after the other with SIGKILL at random moments, whatever it leads and whether or not the
@@ -100,15 +101,15 @@ func TestKillsUnderLoad(t *testing.T) {
 		if moments.IntN(2) == 0 {
 			w.awaitAcknowledged(t, 1+moments.IntN(maxBetweenKills))
 		}
-		m.again(t)
+		m.restart(t)
 		if m.Process == nil {
 			t.FailNow()
 		}
 	}
 	w.awaitAcknowledged(t, 1)
 	w.finish()
-	awaitTopic(t, members[1].Gateway, "crash", "caught up", whole)
-	w.judge(t, members[2].Gateway)
+	awaitTopic(t, members[1].Gateway, "crash", "caught up", fullyInSync)
+	w.verify(t, members[2].Gateway)
 }
 
 // TestRestartOfAll kills every broker and restarts them without --join. They must use the saved
@@ -125,13 +126,13 @@ func TestRestartOfAll(t *testing.T) {
 	}
 	var starting sync.WaitGroup
 	for _, m := range members { // at once: one alone has no quorum to get ready with
-		starting.Go(func() { m.again(t) })
+		starting.Go(func() { m.restart(t) })
 	}
 	starting.Wait()
 	if t.Failed() {
 		return
 	}
-	awaitTopic(t, members[2].Gateway, "pets", "whole again", whole)
+	awaitTopic(t, members[2].Gateway, "pets", "whole again", fullyInSync)
 	if got := must(t, "", "consume", "pets", "--until", "end", "--broker", members[0].Gateway); got != "cat\ndog\n" {
 		t.Errorf("after the restart: %q", got)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestLogCommandsOnQueueEntries(t *testing.T) {
-	data := filepath.Join(hurtLog(t), "data")
+	data := filepath.Join(damagedLog(t), "data")
 	segment := filepath.Join(data, "replicas", "t16-p0-r2", fmt.Sprintf("%020d", 2))
 	content, err := os.ReadFile(segment)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 func TestLogCommandsOnTransactions(t *testing.T) {
-	data := filepath.Join(hurtLog(t), "data")
+	data := filepath.Join(damagedLog(t), "data")
 	segment := filepath.Join(data, "replicas", "t16-p0-r2", fmt.Sprintf("%020d", 2))
 	content, err := os.ReadFile(segment)
 	if err != nil {

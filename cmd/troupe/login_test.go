@@ -64,7 +64,7 @@ func TestLoginFileCoversTheCluster(t *testing.T) {
 	members := cluster(t, 3, "--secret-file", secret)
 	a, b, c := members[0].Gateway, members[1].Gateway, members[2].Gateway
 	for _, at := range []string{a, b, c} {
-		awaitTopic(t, at, "__catalog", "a catalog on all three", whole)
+		awaitTopic(t, at, "__catalog", "a catalog on all three", fullyInSync)
 	}
 	awaitCluster(t, b, "three live brokers", func(d *protocol.DescribeClusterResponse) bool { return allAlive(d, 3) })
 	path := filepath.Join(t.TempDir(), "ann.yaml")

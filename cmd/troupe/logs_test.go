@@ -23,7 +23,8 @@ import (
 
 var update = flag.Bool("update", false, "write testdata/log.txt anew; read the difference before committing it")
 
-// transcript runs the commands of a story and remembers what a user sees, without what differs from run to run.
+// transcript runs a sequence of commands and records their output, without the parts that vary
+// between runs.
 type transcript struct {
 	t    *testing.T
 	data string
@@ -60,8 +61,8 @@ func (s *transcript) masked() string {
 	return text
 }
 
-// hurtLog makes a data directory with a topic of four records, and damages the file of the second.
-func hurtLog(t *testing.T) (directory string) {
+// damagedLog creates a data directory with a topic of four records, and corrupts the second.
+func damagedLog(t *testing.T) (directory string) {
 	t.Helper()
 	directory = t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
@@ -80,7 +81,7 @@ func hurtLog(t *testing.T) (directory string) {
 
 // TestLogCommands shows a flipped bit to each command, in words that are pinned.
 func TestLogCommands(t *testing.T) {
-	directory := hurtLog(t)
+	directory := damagedLog(t)
 	s := &transcript{t: t, data: filepath.Join(directory, "data")}
 	replica := filepath.Join(s.data, "replicas", "t16-p0-r2")
 	s.run(exitOK, "log", "verify", s.data)
@@ -130,7 +131,7 @@ func TestLogCommands(t *testing.T) {
 // TestLossAtTheEnd: damage of every kind; after it was accepted the broker takes records again, at offsets never used, and a
 // reader gets past a gap that nothing follows.
 func TestLossAtTheEnd(t *testing.T) {
-	directory := hurtLog(t)
+	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
 	replica := filepath.Join(data, "replicas", "t16-p0-r2")
 	saved := filepath.Join(t.TempDir(), "saved")
@@ -187,8 +188,8 @@ func TestLossAtTheEnd(t *testing.T) {
 	}
 }
 
-// knowing returns a catalog with these topics.
-func knowing(topics ...*catalog.Topic) *catalog.State {
+// catalogWith returns a catalog with these topics.
+func catalogWith(topics ...*catalog.Topic) *catalog.State {
 	s := &catalog.State{}
 	for _, t := range topics {
 		s.Topics = s.Topics.With(t.ID, t)
@@ -202,7 +203,7 @@ func TestPeersAreAskedFirst(t *testing.T) {
 	stored := wal.Stored{Partition: id.Partition{Topic: 16}, Replica: 2}
 	own, other := partitions.Placed{Replica: 2, Node: 1}, partitions.Placed{Replica: 3, Node: 2}
 	state := func(a catalog.Assignment) *catalog.State {
-		return knowing(&catalog.Topic{ID: 16, Partitions: []catalog.Assignment{a}})
+		return catalogWith(&catalog.Topic{ID: 16, Partitions: []catalog.Assignment{a}})
 	}
 	alone := state(catalog.Assignment{Replicas: []partitions.Placed{own}})
 	for want, l := range map[string]*logs{
@@ -223,7 +224,7 @@ func TestPeersAreAskedFirst(t *testing.T) {
 // TestNamesAreUnknownWithoutCatalog: a broker that holds no replica of the catalog knows its logs by their topics' ids alone.
 func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
-	knows := knowing(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
+	knows := catalogWith(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
 	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog " +
 		"(cluster metadata); use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
 	for _, c := range []struct {
@@ -257,7 +258,7 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 	must(t, "", "topic", "create", "pets", "--replicas", "3", at)
 	must(t, "cat\n", "produce", "pets", at)
 	for _, topic := range []string{"__catalog", "pets"} {
-		awaitTopic(t, members[0].Gateway, topic, "three replicas that have caught up", whole)
+		awaitTopic(t, members[0].Gateway, topic, "three replicas that have caught up", fullyInSync)
 	}
 	hurt := members[2]
 	if err := hurt.Drain(); err != nil {
@@ -276,7 +277,7 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 
 // TestCatalogIsNotGivenUp: ids that its lost commands gave could be given twice.
 func TestCatalogIsNotGivenUp(t *testing.T) {
-	directory := hurtLog(t)
+	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
 	log := filepath.Join(data, "replicas", "t1-p0-r1")
 	if err := os.Truncate(filepath.Join(log, fmt.Sprintf("%020d", 2)), 50); err != nil {

@@ -85,7 +85,7 @@ func processAt(t *testing.T, directory, gateway string, more ...string) *local.P
 	return p
 }
 
-// result is what one command left.
+// result is the exit code and output of one command.
 type result struct {
 	code          int
 	out, problems string
@@ -99,7 +99,7 @@ func troupe(t *testing.T, in string, arguments ...string) result {
 	return result{code: code, out: out.String(), problems: problems.String()}
 }
 
-// must runs one command line that has to succeed, and returns what it printed.
+// must runs one command line that must succeed, and returns its output.
 func must(t *testing.T, in string, arguments ...string) string {
 	t.Helper()
 	r := troupe(t, in, arguments...)

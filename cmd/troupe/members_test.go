@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// member is a broker process of a cluster, on addresses that it keeps when it is started again.
+// member is a broker process of a cluster. It keeps its addresses across restarts.
 type member struct {
 	*local.Process
 	directory string
@@ -51,13 +51,13 @@ func cluster(t *testing.T, n int, more ...string) []*member {
 	return members
 }
 
-// again restarts a broker at its previous addresses.
-func (m *member) again(t *testing.T, more ...string) {
+// restart starts a broker again at its previous addresses.
+func (m *member) restart(t *testing.T, more ...string) {
 	t.Helper()
 	m.Process = processAt(t, m.directory, m.Gateway, append([]string{"--peer", m.Peer, "--gossip", m.Gossip}, more...)...)
 }
 
-// awaitLog waits until a broker has logged something so many times.
+// awaitLog waits until a broker has logged text the given number of times.
 func (m *member) awaitLog(t *testing.T, times int, text string) {
 	t.Helper()
 	await(t, m.Gateway, fmt.Sprintf("%q logged %d times", text, times), func(*client.Client) (bool, error) {
@@ -66,20 +66,20 @@ func (m *member) awaitLog(t *testing.T, times int, text string) {
 	})
 }
 
-// testTimeout is when a test gives up waiting for what must come; nothing is measured by it.
+// testTimeout is when a test gives up waiting. It is not a performance limit.
 const testTimeout = time.Minute
 
-// awaitCluster asks a broker about its cluster until something is so.
-func awaitCluster(t *testing.T, gateway, what string, so func(*protocol.DescribeClusterResponse) bool) {
+// awaitCluster polls a broker until its description of the cluster meets a condition.
+func awaitCluster(t *testing.T, gateway, what string, condition func(*protocol.DescribeClusterResponse) bool) {
 	t.Helper()
 	await(t, gateway, what, func(c *client.Client) (bool, error) {
 		answer, err := c.DescribeCluster(t.Context())
-		return err == nil && so(answer), err
+		return err == nil && condition(answer), err
 	})
 }
 
-// awaitTopic asks a broker about a topic until something is so of each of its partitions.
-func awaitTopic(t *testing.T, gateway, topic, what string, so func(*protocol.DescribedPartition) bool) {
+// awaitTopic polls a broker until every partition of a topic meets a condition.
+func awaitTopic(t *testing.T, gateway, topic, what string, condition func(*protocol.DescribedPartition) bool) {
 	t.Helper()
 	await(t, gateway, what, func(c *client.Client) (bool, error) {
 		answer, err := c.DescribeTopic(t.Context(), topic)
@@ -87,7 +87,7 @@ func awaitTopic(t *testing.T, gateway, topic, what string, so func(*protocol.Des
 			return false, err
 		}
 		for i := range answer.Partitions {
-			if !so(&answer.Partitions[i]) {
+			if !condition(&answer.Partitions[i]) {
 				return false, fmt.Errorf("partition %d: %+v", i, answer.Partitions[i])
 			}
 		}
@@ -95,7 +95,7 @@ func awaitTopic(t *testing.T, gateway, topic, what string, so func(*protocol.Des
 	})
 }
 
-func await(t *testing.T, gateway, what string, so func(*client.Client) (bool, error)) {
+func await(t *testing.T, gateway, what string, condition func(*client.Client) (bool, error)) {
 	t.Helper()
 	c, err := client.New(client.WithBroker(gateway))
 	if err != nil {
@@ -107,7 +107,7 @@ func await(t *testing.T, gateway, what string, so func(*client.Client) (bool, er
 	deadline := time.NewTimer(testTimeout)
 	defer deadline.Stop()
 	for {
-		fine, err := so(c)
+		fine, err := condition(c)
 		if fine {
 			return
 		}
@@ -133,8 +133,8 @@ func ledBy(t *testing.T, gateway, topic string, members []*member) *member {
 	return nil
 }
 
-// whole reports whether all replicas of a partition are present and in sync.
-func whole(p *protocol.DescribedPartition) bool {
+// fullyInSync reports whether all replicas of a partition are present and in sync.
+func fullyInSync(p *protocol.DescribedPartition) bool {
 	caught := len(p.Members) == 3
 	for _, r := range p.Members {
 		caught = caught && (r.Role == "leader" || r.Role == "voter" && r.State == "replicate")

@@ -39,7 +39,7 @@ func startLaggingCluster(t *testing.T) []*member {
 		return true, nil
 	})
 	for _, topic := range []string{"orders", "__groups", "__catalog"} {
-		awaitTopic(t, members[0].Gateway, topic, "replicated", whole)
+		awaitTopic(t, members[0].Gateway, topic, "replicated", fullyInSync)
 	}
 	return members
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inNetwork is no variable of a broker: those begin with TROUPE_.
+// inNetwork has no TROUPE_ prefix, so that brokers do not take it for a setting.
 const inNetwork = "TEST_IN_OWN_NETWORK"
 
 // ownNetwork reruns the test in its own network namespace, where only the test can reach wildcard
@@ -37,8 +37,9 @@ func ownNetwork(t *testing.T) bool {
 	return false
 }
 
-// besideOthers is ownNetwork for tests that mostly wait for elections and for brokers that are given up: they run at the same time, and no
-// other test takes the ports of a broker that is down for a while. Where the system permits no such network the test runs here, alone.
+// besideOthers is ownNetwork for tests that mostly wait for elections and failure detection. They
+// run in parallel, and no other test can take the ports of a broker that is temporarily down.
+// Without network namespaces, the test runs in this process, alone.
 func besideOthers(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(inNetwork) == "" {
@@ -53,7 +54,7 @@ func besideOthers(t *testing.T) bool {
 // networks returns an error if the system cannot give a test its own network namespace.
 var networks = sync.OnceValue(func() error { return inOwnNetwork("-test.run=^$").Run() })
 
-// inOwnNetwork is this test binary in a network of its own.
+// inOwnNetwork returns a command that runs this test binary in a new network namespace.
 func inOwnNetwork(arguments ...string) *exec.Cmd {
 	c := exec.Command(os.Args[0], arguments...)
 	c.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, asTroupe+"=") }), inNetwork+"=1")
@@ -66,7 +67,7 @@ func inOwnNetwork(arguments ...string) *exec.Cmd {
 	return c
 }
 
-// raise turns a network interface on.
+// raise brings a network interface up.
 func raise(t *testing.T, name string) {
 	t.Helper()
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)

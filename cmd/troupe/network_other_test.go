@@ -4,5 +4,5 @@ package main
 
 import "testing"
 
-// besideOthers tells that the test is to run here: there is no network of its own for it.
+// besideOthers reports that the test must run in this process, which has no network namespaces.
 func besideOthers(*testing.T) bool { return true }

@@ -28,8 +28,8 @@ func TestServeNotifies(t *testing.T) {
 	if p == nil {
 		t.FailNow()
 	}
-	if said := until("READY=1"); !slices.Contains(said, "STATUS=the broker is opening its data directory") { // the watchdog may hear from it before
-		t.Errorf("heard %q before it was ready", said)
+	if output := until("READY=1"); !slices.Contains(output, "STATUS=the broker is opening its data directory") { // the watchdog may hear from it before
+		t.Errorf("heard %q before it was ready", output)
 	}
 	answer, err := http.Get("http://" + p.HTTP + "/readyz")
 	if err != nil {
@@ -46,8 +46,8 @@ func TestServeNotifies(t *testing.T) {
 	until("STOPPING=1")
 }
 
-// systemd listens for what the brokers say that the test starts from now on. The function returned waits for a message that has a line, or
-// begins one so, and returns all lines up to it.
+// systemd listens for the notifications of brokers that the test starts from now on. The returned
+// function waits for a line with a given prefix, and returns all lines received.
 func systemd(t *testing.T) (until func(line string) []string) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "notify")
@@ -58,17 +58,17 @@ func systemd(t *testing.T) (until func(line string) []string) {
 	t.Cleanup(func() { socket.Close() })
 	_ = socket.SetReadDeadline(time.Now().Add(time.Minute))
 	t.Setenv("NOTIFY_SOCKET", name)
-	return func(line string) (said []string) {
+	return func(line string) (output []string) {
 		t.Helper()
 		buffer := make([]byte, 4096)
-		for !slices.ContainsFunc(said, func(s string) bool { return strings.HasPrefix(s, line) }) {
+		for !slices.ContainsFunc(output, func(s string) bool { return strings.HasPrefix(s, line) }) {
 			n, err := socket.Read(buffer)
 			if err != nil {
-				t.Fatalf("%v; heard %q, want %s", err, said, line)
+				t.Fatalf("%v; heard %q, want %s", err, output, line)
 			}
-			said = append(said, strings.Split(string(buffer[:n]), "\n")...)
+			output = append(output, strings.Split(string(buffer[:n]), "\n")...)
 		}
-		return said
+		return output
 	}
 }
 
@@ -98,14 +98,14 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 		}
 	})
 	until := systemd(t)
-	hurt.again(t, "--join", members[0].Gossip)
-	said := until("READY=1")
+	hurt.restart(t, "--join", members[0].Gossip)
+	output := until("READY=1")
 	enough()
 	writer.Wait()
-	if !slices.ContainsFunc(said, func(s string) bool {
+	if !slices.ContainsFunc(output, func(s string) bool {
 		return strings.HasPrefix(s, "STATUS=") && strings.Contains(s, "on this broker not yet in sync since startup, including ")
 	}) {
-		t.Errorf("while a log was mended systemd heard %q", said)
+		t.Errorf("while a log was mended systemd heard %q", output)
 	}
 	if got := must(t, "", "consume", "hurt", "-n", "1", "--broker", hurt.Gateway); got != "second\n" {
 		t.Errorf("it reads %q", got)

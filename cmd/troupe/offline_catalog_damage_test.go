@@ -53,7 +53,7 @@ func TestRecoverDamagedCatalog(t *testing.T) {
 
 			p = brokerAt(t, directory, "127.0.0.1:0")
 			must(t, "dog\n", "produce", "early", "--broker", p.Gateway)
-			consumed(t, p.Gateway, "early", "cat", "dog")
+			checkConsumed(t, p.Gateway, "early", "cat", "dog")
 			must(t, "", "topic", "create", "new", "--broker", p.Gateway)
 			if crash {
 				await(t, p.Gateway, "the lost topics' replicas are reported", func(*client.Client) (bool, error) {
@@ -61,7 +61,7 @@ func TestRecoverDamagedCatalog(t *testing.T) {
 					return strings.Contains(got.out+got.problems, "does not list"), nil
 				})
 			} else {
-				consumed(t, p.Gateway, "corrupted", "cat")
+				checkConsumed(t, p.Gateway, "corrupted", "cat")
 			}
 			kept, err := os.ReadFile(filepath.Join(data, "aside", "t1-p0-r1-recovered", "00000000000000000002"))
 			if err != nil || !bytes.Contains(kept, []byte("borrupted")) {

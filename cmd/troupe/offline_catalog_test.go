@@ -18,8 +18,8 @@ import (
 	"troupe/wal"
 )
 
-// catalogOf makes the data directory of a broker that is one of the catalog's voters, the first of them, and knows that two brokers
-// more are voters. Its last command is not known to be committed.
+// catalogOf creates the data directory of the first of the given number of catalog voters. Its last
+// command is not known to be committed.
 func catalogOf(t *testing.T, voters int) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "data")

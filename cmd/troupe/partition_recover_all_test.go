@@ -43,7 +43,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	}
 	var starting sync.WaitGroup
 	for _, m := range members[:2] {
-		starting.Go(func() { m.again(t, "--join", members[0].Gossip+","+members[1].Gossip) })
+		starting.Go(func() { m.restart(t, "--join", members[0].Gossip+","+members[1].Gossip) })
 	}
 	starting.Wait()
 	awaitCluster(t, at, "a catalog leader", func(c *protocol.DescribeClusterResponse) bool { return c.CatalogLeader != 0 })
@@ -53,7 +53,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 		t.Fatalf("with a broker down: exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 
-	members[2].again(t, "--join", members[0].Gossip)
+	members[2].restart(t, "--join", members[0].Gossip)
 	awaitCluster(t, at, "three brokers that report damage", func(c *protocol.DescribeClusterResponse) bool {
 		for _, n := range c.Nodes {
 			if !n.Alive || !strings.Contains(strings.Join(n.Problems, ""), "quarantined") {

@@ -27,7 +27,7 @@ func TestPartitionRecover(t *testing.T) {
 	must(t, "", "topic", "create", "pets", "--partitions", "1", "--replicas", "3", "--broker", at)
 	must(t, "", "topic", "create", "single", "--partitions", "1", "--replicas", "1", "--broker", at)
 	must(t, "cat\ndog\n", "produce", "pets", "--broker", at)
-	awaitTopic(t, at, "pets", "three replicas that have caught up", whole)
+	awaitTopic(t, at, "pets", "three replicas that have caught up", fullyInSync)
 	var has, lacks []*member
 	var described *protocol.DescribeTopicResponse
 	await(t, at, "described", func(c *client.Client) (done bool, err error) {
@@ -82,9 +82,9 @@ func TestPartitionRecover(t *testing.T) {
 		t.Errorf("described:\n%s", text)
 	}
 	for _, m := range lost {
-		m.again(t)
+		m.restart(t)
 	}
-	awaitTopic(t, lacks[0].Gateway, "pets", "three replicas again", whole)
+	awaitTopic(t, lacks[0].Gateway, "pets", "three replicas again", fullyInSync)
 	for _, m := range members {
 		read(m)
 	}
@@ -95,15 +95,15 @@ func TestPartitionRecover(t *testing.T) {
 	}
 }
 
-// awaitRecovery asks until the brokers that were killed are known to be away.
-func awaitRecovery(t *testing.T, ask func() result) result {
+// awaitRecovery retries a recovery until the killed brokers are known to be down.
+func awaitRecovery(t *testing.T, attempt func() result) result {
 	t.Helper()
 	pause := time.NewTicker(200 * time.Millisecond)
 	defer pause.Stop()
 	deadline := time.NewTimer(testTimeout)
 	defer deadline.Stop()
 	for {
-		got := ask()
+		got := attempt()
 		switch {
 		case got.code == exitOK:
 			return got

@@ -60,13 +60,13 @@ func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
-	said, problems := io.Pipe()
+	output, problems := io.Pipe()
 	go func() {
 		_ = new(production).flush(ctx, &session{Session: terminal.Session{Problems: problems}}, broker)
 		problems.Close()
 	}()
 	time.AfterFunc(20*time.Millisecond, interrupt) // whenever it comes, it is told of; that late, flush waits already
-	line, _ := bufio.NewReader(said).ReadString('\n')
+	line, _ := bufio.NewReader(output).ReadString('\n')
 	if !strings.HasPrefix(line, "interrupted; waiting up to 10s for pending acknowledgements") {
 		t.Errorf("%q", line)
 	}

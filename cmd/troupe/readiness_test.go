@@ -88,7 +88,7 @@ func TestReadyOnlyWithAllVoters(t *testing.T) {
 	advice := "troupe cluster decommission " + lost + "` if its data is lost"
 	awaitUnready(t, third.HTTP, advice)
 	third.Kill()
-	third.again(t, "--join", first.Gossip, "--http", "127.0.0.1:0")
+	third.restart(t, "--join", first.Gossip, "--http", "127.0.0.1:0")
 	if third.Process == nil {
 		t.FailNow()
 	}

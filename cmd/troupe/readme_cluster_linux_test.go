@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine is an address of the README's machines.
+// machine matches the addresses of the README's machines.
 var machine = regexp.MustCompile(`10\.0\.0\.\d+`)
 
 // TestReadmeCluster executes what the README shows of a cluster on several machines, word for word but for one: they are addresses of one machine

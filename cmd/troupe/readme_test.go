@@ -62,7 +62,7 @@ func (s step) run(t *testing.T, directory string, environment []string) {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", s.command, err, printed)
 	}
-	want, got := loosely(s.output), loosely(strings.Split(string(printed), "\n"))
+	want, got := normalize(s.output), normalize(strings.Split(string(printed), "\n"))
 	for _, line := range want {
 		if !slices.Contains(got, line) {
 			t.Errorf("%s\nthe page shows, somewhere in the output:\n%s\nbut it printed:\n%s", s.command, line, printed)
@@ -140,8 +140,8 @@ var (
 	spaces = regexp.MustCompile(`\s+`)
 )
 
-// loosely returns lines without what differs from run to run: numbers, units, spacing, empty lines, and elisions.
-func loosely(lines []string) []string {
+// normalize removes what varies between runs: numbers, units, spacing, empty lines, and elisions.
+func normalize(lines []string) []string {
 	var kept []string
 	for _, line := range lines {
 		line = units.ReplaceAllString(digits.ReplaceAllString(line, "0"), "0")

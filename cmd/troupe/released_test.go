@@ -232,7 +232,8 @@ func users(t *testing.T, gateway string, login ...string) string {
 	return accountOf(t, released.Users, gateway, login)
 }
 
-// accountOf is an account that commands give which ask one broker.
+// accountOf calls account with a function that runs commands against one broker, and returns its
+// text.
 func accountOf(t *testing.T, account func(func(...string) (string, error)) (string, error), gateway string, login []string) string {
 	t.Helper()
 	text, err := account(func(arguments ...string) (string, error) {
@@ -248,7 +249,8 @@ func accountOf(t *testing.T, account func(func(...string) (string, error)) (stri
 	return text
 }
 
-// sendAgain sends the newest batch of a topic once more, as its producer would that never heard of its fate: it must be recognised.
+// sendAgain resends a topic's newest batch, as a producer does that got no response. It must be
+// recognized as a duplicate.
 func sendAgain(t *testing.T, gateway string) {
 	t.Helper()
 	connection, err := net.Dial("tcp", gateway)

@@ -22,7 +22,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 		t.Skip("it starts broker processes")
 	}
 	members := cluster(t, 3)
-	awaitTopic(t, members[0].Gateway, "__catalog", "on all three", whole)
+	awaitTopic(t, members[0].Gateway, "__catalog", "on all three", fullyInSync)
 	for _, m := range members[1:] {
 		await(t, m.Gateway, "both peers remembered", func(*client.Client) (bool, error) {
 			text, err := os.ReadFile(filepath.Join(m.data(), "members"))
@@ -34,7 +34,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 	}
 	web := freeAddress(t)
 	empty := &member{Process: members[0].Process, directory: t.TempDir()}
-	empty.again(t, "--http", web)
+	empty.restart(t, "--http", web)
 	must(t, "", "topic", "create", "orders", "--partitions", "1", "--broker", empty.Gateway)
 	must(t, "paid\n", "produce", "orders", "--broker", empty.Gateway)
 	againTogether(t, members[1:]...)
@@ -62,14 +62,14 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 
 	// On another gossip port no notice arrives, so the fence must come from the directory.
 	empty.Kill()
-	empty.again(t, "--http", web, "--gossip", "127.0.0.1:0")
+	empty.restart(t, "--http", web, "--gossip", "127.0.0.1:0")
 	checkFenced()
 
 	empty.Kill()
-	empty.again(t, "--gossip", members[0].Gossip, "--new-cluster")
+	empty.restart(t, "--gossip", members[0].Gossip, "--new-cluster")
 	must(t, "shipped\n", "produce", "orders", "--broker", empty.Gateway)
 	empty.Kill()
-	empty.again(t)
+	empty.restart(t)
 	must(t, "billed\n", "produce", "orders", "--broker", empty.Gateway)
 }
 

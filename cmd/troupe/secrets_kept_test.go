@@ -30,17 +30,20 @@ import (
 	"troupe/wal"
 )
 
-// No password, key or token is printed. All that the brokers and commands of a test run print is kept until its end, in this process and in
-// others, and all secrets that they were given or made. Then everything is held against every secret. Tests have to do nothing for it.
+// This file checks that no password, key or token is ever printed. It records everything that the
+// brokers and commands of a test run print, in this process and in others, and every secret that
+// they were given or generated. At the end it searches the output for each secret. Tests need not
+// opt in.
 
-// keptIn names in the environment the directory of what is kept: files that begin with these words.
+// keptIn is the environment variable that names the directory of the records. The others are the
+// prefixes of its files.
 const (
 	keptIn     = "TEST_KEPT_IN"
 	keptText   = "printed-"
 	keptSecret = "secret-"
 )
 
-// keep makes a file for something that is kept.
+// keep creates a file in that directory.
 func keep(kind string) *os.File {
 	directory := os.Getenv(keptIn)
 	if directory == "" {
@@ -53,20 +56,22 @@ func keep(kind string) *os.File {
 	return f
 }
 
-// learn keeps a secret. what names it.
+// learn records a secret. what names it.
 func learn(what string, secret []byte) {
 	f := keep(keptSecret)
 	defer f.Close()
 	fmt.Fprintf(f, "%s\n%s", what, secret)
 }
 
-// shown finds in the output of the commands that are there to print a secret what that is.
+// showing matches the commands whose purpose is to print a secret, and shown the secret in their
+// output.
 var (
 	showing = regexp.MustCompile(`\b(secret new|cert client|user create|user password)\b`)
 	shown   = regexp.MustCompile(`\b[A-Z2-7]{26}\b|[A-Za-z0-9+/]{43}=|(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----`)
 )
 
-// execute is run for tests: it keeps what the command line prints and the secrets that it was given or made.
+// execute is run for tests. It also records the command's output, and the secrets that it was given
+// or generated.
 func execute(ctx context.Context, arguments []string, in io.Reader, out, problems io.Writer) int {
 	line, printed := strings.Join(arguments, " "), keep(keptText)
 	defer printed.Close()
@@ -121,7 +126,7 @@ func learnFile(name string) {
 	}
 }
 
-// learnKeys keeps what a broker that has ended knows of its users' passwords.
+// learnKeys records the stored credentials of a stopped broker's users.
 func learnKeys(data string) {
 	l, err := openLogs("dump", data, "")
 	if err != nil {
@@ -149,7 +154,7 @@ func learnKeys(data string) {
 	}
 }
 
-// keepMetrics keeps what a broker tells Prometheus, if it has a port for that.
+// keepMetrics records a broker's metrics, if it serves them.
 func keepMetrics(t *testing.T, p *local.Process) {
 	if p.HTTP == "" {
 		return
@@ -167,13 +172,13 @@ func keepMetrics(t *testing.T, p *local.Process) {
 	}
 }
 
-// kept writes to a second place, too.
+// kept is a writer that also copies to a second one.
 type kept struct {
 	io.Writer
 	second io.Writer
 }
 
-// keptFile is kept, and still seen to be a file.
+// keptFile is a kept that can still be recognized as a file.
 type keptFile struct {
 	kept
 	file
@@ -191,7 +196,8 @@ func keeping(w, second io.Writer) io.Writer {
 	return kept{w, second}
 }
 
-// Write implements io.Writer. A broker that is ready has a secret, if it was given none.
+// Write implements io.Writer. When a broker logs that it is ready, Write records the secret that it
+// may have generated.
 func (k kept) Write(text []byte) (int, error) {
 	_, _ = k.second.Write(text)
 	var ready local.ReadyEvent
@@ -201,7 +207,8 @@ func (k kept) Write(text []byte) (int, error) {
 	return k.Writer.Write(text)
 }
 
-// keepAll has all processes keep what they print until the end of a test run, which fails if there is a secret in it. It returns the exit code.
+// keepAll runs the tests while all processes record their output, and fails if that contains a
+// secret. It returns the exit code.
 func keepAll(run func() int) int {
 	directory, err := os.MkdirTemp("", "troupe-printed-")
 	if err == nil {
@@ -249,7 +256,8 @@ func leaked(directory string) (all error) {
 	return all
 }
 
-// asTroupeItself makes this process behave as troupe, and keeps what it prints, with a crash and what libraries log by themselves.
+// asTroupeItself runs this process as troupe and records its output, including crashes and the logs
+// of libraries.
 func asTroupeItself() {
 	unasked := keep(keptText)
 	fmt.Fprintln(unasked, "a crash, or the log of a library, in troupe", strings.Join(os.Args[1:], " "))

@@ -23,7 +23,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// collect has brokers that the test starts send their spans to a collector, and returns what tells those that it has got.
+// collect starts a collector for the spans of the test's brokers, and returns a function that lists
+// the spans received.
 func collect(t *testing.T) func() []*spans.Span {
 	t.Helper()
 	var mu sync.Mutex

@@ -57,7 +57,8 @@ func TestBrokersOutliveTheReader(t *testing.T) {
 	}
 }
 
-// foreground runs a command as a shell does, as another user if one is given, and returns what reads its output and its log.
+// foreground runs a command as a shell does, as another user if one is given, and returns a reader
+// of its output and log.
 func foreground(t *testing.T, user *syscall.Credential, arguments ...string) (*exec.Cmd, io.ReadCloser) {
 	t.Helper()
 	from, to, err := os.Pipe()

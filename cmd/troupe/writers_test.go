@@ -19,18 +19,18 @@ const (
 	headerProducer  = "producer"
 )
 
-// writers are producers that write as fast as they can until told to finish.
+// writers are producers that write as fast as they can until finish is called.
 type writers struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	mu       sync.Mutex
-	checks   []*deliveryCheck // by producer
-	answered int
-	last     time.Time     // when the last answer came
-	gap      time.Duration // the longest time without one since slowest began
-	changed  *sync.Cond    // broadcast when answered grows or a producer ends
-	ended    int
+	mu        sync.Mutex
+	checks    []*deliveryCheck // by producer
+	completed int
+	last      time.Time     // when the last answer came
+	gap       time.Duration // the longest time without one since slowest began
+	changed   *sync.Cond    // broadcast when answered grows or a producer ends
+	ended     int
 }
 
 func startWriters(t *testing.T, gateway string) *writers {
@@ -66,23 +66,24 @@ func startWriters(t *testing.T, gateway string) *writers {
 	return w
 }
 
-// write sends records until the context ends, at most as many at a time as keeps the log small, and waits for all answers.
+// write sends records until the context ends, and waits for all results. It limits the records in
+// flight to keep the log small.
 func (w *writers) write(ctx context.Context, c *client.Client, producer int, check *deliveryCheck) error {
-	flying := make(chan struct{}, 500)
+	inFlight := make(chan struct{}, 500)
 	for ctx.Err() == nil {
-		flying <- struct{}{}
+		inFlight <- struct{}{}
 		w.mu.Lock()
 		number := check.send()
 		w.mu.Unlock()
 		err := c.Produce(context.WithoutCancel(ctx), crashRecord(producer, number), func(_ *client.Record, err error) {
 			w.mu.Lock()
 			check.result(number, err)
-			w.answered++
+			w.completed++
 			now := time.Now()
 			w.gap, w.last = max(w.gap, now.Sub(w.last)), now
 			w.changed.Broadcast()
 			w.mu.Unlock()
-			<-flying
+			<-inFlight
 		})
 		if err != nil {
 			return err
@@ -91,37 +92,38 @@ func (w *writers) write(ctx context.Context, c *client.Client, producer int, che
 	return c.Flush(context.WithoutCancel(ctx))
 }
 
-// awaitAcknowledged returns when n more records were answered.
+// awaitAcknowledged returns when n more records have completed.
 func (w *writers) awaitAcknowledged(t *testing.T, n int) {
 	t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for target := w.answered + n; w.answered < target; w.changed.Wait() {
+	for target := w.completed + n; w.completed < target; w.changed.Wait() {
 		if w.ended > 0 {
 			t.Fatal("a producer gave up")
 		}
 	}
 }
 
-// slowest returns for how long at most no answer came while something happened.
-func (w *writers) slowest(happens func()) time.Duration {
+// longestGap returns the longest time without a completed record while action ran.
+func (w *writers) longestGap(action func()) time.Duration {
 	w.mu.Lock()
 	w.gap, w.last = 0, time.Now()
 	w.mu.Unlock()
-	happens()
+	action()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.gap
 }
 
-// finish lets the producers end, with all their answers.
+// finish stops the producers and waits for their pending records.
 func (w *writers) finish() {
 	w.stop()
 	w.running.Wait()
 }
 
-// judge reads all back and demands that nothing acknowledged is missing, doubled or out of order. It returns what became of each producer's.
-func (w *writers) judge(t *testing.T, gateway string) (all []deliverySummary) {
+// verify reads everything back and checks that no acknowledged record is missing, duplicated or out
+// of order. It returns each producer's summary.
+func (w *writers) verify(t *testing.T, gateway string) (all []deliverySummary) {
 	t.Helper()
 	readBack(t, gateway, w.checks)
 	for number, check := range w.checks {
@@ -135,7 +137,8 @@ func (w *writers) judge(t *testing.T, gateway string) (all []deliverySummary) {
 	return all
 }
 
-// crashRecord makes the record of a number: its bytes follow from producer and number, so that a reader can check them.
+// crashRecord returns a record whose bytes are derived from producer and number, so that a reader
+// can check them.
 func crashRecord(producer, number int) *client.Record {
 	return &client.Record{
 		Topic: "crash",
@@ -170,7 +173,7 @@ func readBack(t *testing.T, gateway string, checks []*deliveryCheck) {
 	}
 }
 
-// readAll hands every record that a topic holds now to each.
+// readAll passes every record that is currently in a topic to each.
 func readAll(ctx context.Context, broker *client.Client, topic string, each func(*client.Record)) error {
 	scan := newTopicScan(each)
 	if err := scan.begin(ctx, broker, topic, position.Position{Kind: position.Start}, bound{end: true}, nil); err != nil {
@@ -179,7 +182,8 @@ func readAll(ctx context.Context, broker *client.Client, topic string, each func
 	return scan.run(ctx, broker)
 }
 
-// writeNumbered has the numbers from one to below another acknowledged, each a record.
+// writeNumbered produces one record for each number in [from, to), and waits for the
+// acknowledgements.
 func writeNumbered(t *testing.T, gateway string, from, to int) {
 	t.Helper()
 	c, err := client.New(client.WithBroker(gateway))

@@ -166,9 +166,9 @@ func (p *partitionCopy) extend(ctx context.Context) error {
 
 // deletedUpTo returns the log start offset in a fetch's OFFSET_OUT_OF_RANGE, or 0 for other errors.
 func deletedUpTo(err error) id.Offset {
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) && refusal.Code == protocol.CodeOffsetOutOfRange {
-		return refusal.Details.LogStart
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) && brokerErr.Code == protocol.CodeOffsetOutOfRange {
+		return brokerErr.Details.LogStart
 	}
 	return 0
 }

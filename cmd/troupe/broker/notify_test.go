@@ -15,7 +15,7 @@ import (
 	"troupe/wal"
 )
 
-// listener is what systemd is to a broker.
+// listener plays systemd's side of the notify socket.
 type listener struct {
 	*net.UnixConn
 	name string
@@ -32,18 +32,19 @@ func listenForNotes(t *testing.T) listener {
 	return listener{socket, name}
 }
 
-// until returns everything that is said, up to and with the first message that has a line, or nothing within so long.
-func (l listener) until(line string, within time.Duration) (said []string) {
+// until returns all lines received up to and including the first message that contains line, or
+// until the time has passed.
+func (l listener) until(line string, within time.Duration) (lines []string) {
 	_ = l.SetReadDeadline(time.Now().Add(within))
 	buffer := make([]byte, 4096)
 	for {
 		n, err := l.Read(buffer)
 		if err != nil {
-			return said
+			return lines
 		}
-		said = append(said, strings.Split(string(buffer[:n]), "\n")...)
+		lines = append(lines, strings.Split(string(buffer[:n]), "\n")...)
 		if strings.Contains("\n"+string(buffer[:n])+"\n", "\n"+line+"\n") {
-			return said
+			return lines
 		}
 	}
 }
@@ -58,21 +59,21 @@ func TestNotify(t *testing.T) {
 	n.begin(s)
 	for _, reason := range []string{openingData, "still opening 2 of 7 partitions on this broker"} {
 		s.wait(reason)
-		if said := systemd.until("STATUS="+reason, time.Minute); len(said) == 0 || strings.Contains(strings.Join(said, " "), "READY=1") {
-			t.Fatalf("while %s: %q", reason, said)
+		if lines := systemd.until("STATUS="+reason, time.Minute); len(lines) == 0 || strings.Contains(strings.Join(lines, " "), "READY=1") {
+			t.Fatalf("while %s: %q", reason, lines)
 		}
 	}
 	s.wait("")
-	if said := systemd.until("READY=1", time.Minute); len(said) == 0 || said[len(said)-1] != "READY=1" {
-		t.Errorf("ready: %q", said)
+	if lines := systemd.until("READY=1", time.Minute); len(lines) == 0 || lines[len(lines)-1] != "READY=1" {
+		t.Errorf("ready: %q", lines)
 	}
 	n.stopping(time.Minute)
-	if said := systemd.until("STOPPING=1", time.Minute); len(said) != 3 || said[2] != "EXTEND_TIMEOUT_USEC=60000000" {
-		t.Errorf("at the end: %q", said)
+	if lines := systemd.until("STOPPING=1", time.Minute); len(lines) != 3 || lines[2] != "EXTEND_TIMEOUT_USEC=60000000" {
+		t.Errorf("at the end: %q", lines)
 	}
 }
 
-// gate holds what it is given while it is shut.
+// gate defers work while it is closed.
 type gate struct {
 	mu   sync.Mutex
 	shut bool
@@ -100,7 +101,7 @@ func (g *gate) set(shut bool) {
 	}
 }
 
-// gatedCrew runs actors, and gatedPool what they have disks do, unless their gates are shut.
+// gatedCrew runs actors, and gatedPool their disk jobs, unless their gates are closed.
 type gatedCrew struct {
 	*actors.Crew
 	gate
@@ -156,17 +157,17 @@ func TestWatchdog(t *testing.T) {
 	defer n.stopping(0)
 	pool.set(true)
 	for range 10 { // each after a quarter of the watchdog's time
-		if said := systemd.until("WATCHDOG=1", time.Minute); len(said) == 0 {
+		if lines := systemd.until("WATCHDOG=1", time.Minute); len(lines) == 0 {
 			t.Fatal("the watchdog hears nothing while the disk hangs")
 		}
 	}
 	pool.set(false)
 	crew.set(true)
-	if said := systemd.until("nothing", time.Second); len(said) > 1 { // one answer may have been under way
-		t.Errorf("the watchdog hears %q while no actor runs", said)
+	if lines := systemd.until("nothing", time.Second); len(lines) > 1 { // one answer may have been under way
+		t.Errorf("the watchdog hears %q while no actor runs", lines)
 	}
 	crew.set(false)
-	if said := systemd.until("WATCHDOG=1", time.Minute); len(said) == 0 {
+	if lines := systemd.until("WATCHDOG=1", time.Minute); len(lines) == 0 {
 		t.Error("the watchdog hears nothing though actors run again")
 	}
 }

@@ -26,8 +26,8 @@ func TestOrphans(t *testing.T) {
 		return &transactions.Described{Outcome: transactions.Outcome{Err: err}}
 	}
 	for name, c := range map[string]struct {
-		writeJSON *transactions.Described
-		orphan    bool
+		response *transactions.Described
+		orphan   bool
 	}{
 		"open": {in(transactions.Ongoing, 7), false}, "decided": {in(transactions.PrepareCommit, 7), false},
 		"offline": {failed(partitions.ErrNotReady), false}, "silent": {nil, false},
@@ -35,7 +35,7 @@ func TestOrphans(t *testing.T) {
 		"unknown id": {failed(transactions.ErrUnknownID), true},
 	} {
 		var o orphans
-		describe := func(string) *transactions.Described { return c.writeJSON }
+		describe := func(string) *transactions.Described { return c.response }
 		o.check(open, state, now, describe)
 		if o.problems() != nil {
 			t.Errorf("%s: reported at the first check: %q", name, o.problems())

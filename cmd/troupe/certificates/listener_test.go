@@ -24,7 +24,7 @@ func TestListenTakesBoth(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: anyone()}}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: insecureClient()}}
 	for scheme, want := range map[string]string{"http": "false", "https": "true"} {
 		answer, err := client.Get(scheme + "://" + socket.Addr().String())
 		if err != nil {

@@ -22,7 +22,7 @@ import (
 	"troupe/gateway/certfile"
 )
 
-// fixture is a store over files of a test, under a clock of its own.
+// fixture is a store with temporary files and a fake clock.
 type fixture struct {
 	t      *testing.T
 	store  *Store
@@ -50,8 +50,9 @@ func open(t *testing.T, files Files) *fixture {
 
 var start = time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 
-// shakes connects a client, and returns the certificate that it was shown, and what the broker knows of the client.
-func (f *fixture) shakes(client *tls.Config) (shown *x509.Certificate, known tls.ConnectionState) {
+// handshake connects a client, and returns the broker's certificate and the broker's connection
+// state.
+func (f *fixture) handshake(client *tls.Config) (shown *x509.Certificate, known tls.ConnectionState) {
 	f.t.Helper()
 	here, there := net.Pipe()
 	defer here.Close()
@@ -68,10 +69,10 @@ func (f *fixture) shakes(client *tls.Config) (shown *x509.Certificate, known tls
 	return conn.ConnectionState().PeerCertificates[0], broker.ConnectionState()
 }
 
-// anyone is a client that looks only.
-func anyone() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
+// insecureClient returns a client configuration that accepts any certificate.
+func insecureClient() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 
-// authority signs certificates as an operator's own does.
+// authority is an operator's own CA.
 type authority struct {
 	t           *testing.T
 	key         *ecdsa.PrivateKey
@@ -102,7 +103,7 @@ func sign(t *testing.T, by *authority, name string, until time.Time, isAuthority
 	return a
 }
 
-// write writes the certificate, and its key where a file is named for it.
+// write writes the certificate, and its key if a file is given for it.
 func (a *authority) write(certificate, key string) {
 	a.t.Helper()
 	text, err := remote.EncodePEM(&tls.Certificate{Certificate: [][]byte{a.certificate.Raw}, PrivateKey: a.key})
@@ -136,23 +137,23 @@ func TestMadeCertificates(t *testing.T) {
 	}
 	trusts := x509.NewCertPool()
 	trusts.AddCert(own.Certificate())
-	first, known := f.shakes(&tls.Config{RootCAs: trusts, ServerName: "10.0.0.5", Time: func() time.Time { return f.now }, Certificates: []tls.Certificate{*login}})
+	first, known := f.handshake(&tls.Config{RootCAs: trusts, ServerName: "10.0.0.5", Time: func() time.Time { return f.now }, Certificates: []tls.Certificate{*login}})
 	if len(known.VerifiedChains) == 0 || known.PeerCertificates[0].Subject.CommonName != "ann" {
 		t.Error("the broker does not know the client")
 	}
 	f.store.Review()
-	if same, _ := f.shakes(anyone()); !same.Equal(first) {
+	if same, _ := f.handshake(insecureClient()); !same.Equal(first) {
 		t.Error("another certificate for no reason")
 	}
 	f.hosts = []string{"10.0.0.5", "10.0.0.6"}
 	f.store.Review()
-	second, _ := f.shakes(anyone())
+	second, _ := f.handshake(insecureClient())
 	if second.VerifyHostname("10.0.0.6") != nil {
 		t.Errorf("the certificate is for %v", second.IPAddresses)
 	}
 	f.now = f.now.Add(renewAfter)
 	f.store.Review()
-	if third, _ := f.shakes(anyone()); third.Equal(second) || !third.NotAfter.After(second.NotAfter) {
+	if third, _ := f.handshake(insecureClient()); third.Equal(second) || !third.NotAfter.After(second.NotAfter) {
 		t.Error("the certificate was not renewed")
 	}
 	if !f.store.Ends().IsZero() || len(f.store.Problems()) > 0 || f.log.Len() > 0 {
@@ -175,7 +176,7 @@ func TestASecretThatComesLate(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.store = late
-	f.shakes(anyone())
+	f.handshake(insecureClient())
 }
 
 // An operator's certificate is replaced while the broker runs; one that cannot load TLS certificate changes nothing, and is complained of once.
@@ -188,7 +189,7 @@ func TestReplacedCertificates(t *testing.T) {
 		t.Helper()
 		f.store.Review()
 		f.store.Review()
-		if c, _ := f.shakes(anyone()); c.Subject.CommonName != name {
+		if c, _ := f.handshake(insecureClient()); c.Subject.CommonName != name {
 			t.Errorf("it shows %v, want %s", c.Subject, name)
 		}
 		if got := strings.Join(f.store.Problems(), "\n"); !strings.Contains(got, problem) || (got == "") != (problem == "") {
@@ -232,7 +233,7 @@ func TestFileFormats(t *testing.T) {
 	chain := certfile.EncodeAuthorities([]*x509.Certificate{ca.certificate, two.certificate})
 	write(t, files.Certificate, slices.Concat([]byte("\ufeff"), chain, chain[:100]))
 	f.store.Review()
-	if c, _ := f.shakes(anyone()); !c.Equal(two.certificate) || !strings.Contains(f.log.String(), "END line is missing") {
+	if c, _ := f.handshake(insecureClient()); !c.Equal(two.certificate) || !strings.Contains(f.log.String(), "END line is missing") {
 		t.Errorf("the broker presents %v and logged:\n%s", c.Subject, &f.log)
 	}
 

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// wide saves a text as UTF-16.
+// wide encodes a text as UTF-16.
 func wide(order binary.AppendByteOrder, text string) string {
 	var saved []byte
 	for _, unit := range utf16.Encode([]rune(text)) {

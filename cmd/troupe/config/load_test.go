@@ -16,7 +16,7 @@ import (
 	"troupe/gateway"
 )
 
-// write makes a configuration file.
+// write creates a configuration file.
 func write(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "troupe.yaml")
@@ -26,7 +26,7 @@ func write(t *testing.T, text string) string {
 	return name
 }
 
-// load reads sources that have to be right.
+// load loads sources that must be valid.
 func load(t *testing.T, sources Sources) *Effective {
 	t.Helper()
 	e, err := Load(sources)

@@ -19,20 +19,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// axeFile is where make tools puts axe-core, which knows what keeps people from using a page: https://github.com/dequelabs/axe-core
+// axeFile is where make tools installs axe-core, an accessibility checker:
+// https://github.com/dequelabs/axe-core
 const axeFile = "../../../bin/node_modules/axe-core/axe.min.js"
 
-// barriers lists what axe-core finds in a page with all of its forms open, by all of its rules or by some.
+// barriers is a script that lists axe-core's findings, for all rules or some, with all of a page's
+// forms open.
 const barriers = `(async rules => {
 	for (const e of document.querySelectorAll("details")) e.open = true;
 	const found = await axe.run(document, rules ? { runOnly: rules } : {});
 	return found.violations.map(v => v.id + ": " + v.nodes.slice(0, 3).map(n => n.html.slice(0, 160) + " " + n.any.concat(n.all).map(c => c.message).join(" ").slice(0, 200)).join(" | ")).join("\n");
 })(%s)`
 
-// minContrast is what WCAG 2.1 asks of text at level AA.
+// minContrast is the text contrast ratio that WCAG 2.1 requires at level AA.
 const minContrast = `4.5`
 
-// unreadable lists the texts of a page that stand out too little from what is behind them. axe-core leaves those open that have a sign before them.
+// unreadable is a script that lists text with too little contrast. axe-core does not decide on text
+// that has an icon before it.
 const unreadable = `(() => {
 	const parts = color => color.match(/[\d.]+/g).map(Number);
 	const light = color => { const [r, g, b] = parts(color).map(c => (c /= 255) <= 0.03928 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
@@ -46,7 +49,8 @@ const unreadable = `(() => {
 	return [...new Set(bad)].join("; ");
 })()`
 
-// What tab.tour runs in a page: before it begins and at the end. Meanwhile the page is not renewed, so that its elements stay the same.
+// The scripts that tab.tour runs before and after. Live updates are stopped, so that the elements
+// stay the same.
 const (
 	tourBegins = `(() => {
 		if (typeof events != "undefined") events?.close();
@@ -61,7 +65,8 @@ const (
 	tourEnds = `[...usable].map(e => e.outerHTML.slice(0, 120)).join("\n")`
 )
 
-// tour goes through a page by the Tab key alone, and returns what can be used there and was not reached, or did not show that it was.
+// tour moves through a page with the Tab key, and returns the controls that it did not reach or
+// that showed no focus outline.
 func (p *tab) tour() (missed string) {
 	p.t.Helper()
 	stops, err := strconv.Atoi(p.eval(tourBegins))
@@ -73,20 +78,20 @@ func (p *tab) tour() (missed string) {
 	return p.eval(tourEnds)
 }
 
-// inspector looks for barriers in one page after the other, and remembers which routes they came from.
+// inspector checks pages for accessibility problems, and records which routes it has covered.
 type inspector struct {
 	*tab
 	address, axe string
 	toured       map[string]bool // pages
 
-	mu          sync.Mutex
-	clusterView map[string]bool // patterns of routes
+	mu   sync.Mutex
+	seen map[string]bool // patterns of routes
 }
 
-// inspect begins with a new tab and a console of a broker.
+// inspect returns an inspector with a new tab and a console for the broker.
 func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen map[string]bool) *inspector {
 	t.Helper()
-	i := &inspector{axe: axe, toured: map[string]bool{}, clusterView: seen}
+	i := &inspector{axe: axe, toured: map[string]bool{}, seen: seen}
 	c := New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler), Settings: []Setting{
 		{Name: "cluster.rack", Value: "zone-a", Source: "flag --rack"}, {Name: "log.level", Value: "info", Source: "default"},
 	}})
@@ -98,7 +103,7 @@ func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen 
 		pages.ServeHTTP(w, r)
 		i.mu.Lock()
 		defer i.mu.Unlock()
-		i.clusterView[r.Pattern] = true
+		i.seen[r.Pattern] = true
 	}))
 	t.Cleanup(func() {
 		s.CloseClientConnections()
@@ -127,7 +132,7 @@ func (i *inspector) look(name string) {
 			i.t.Errorf("%s: the Tab key does not reach, or not visibly:\n%s", name, missed)
 		}
 	}
-	for _, text := range i.complaints() {
+	for _, text := range i.takeErrors() {
 		if !strings.Contains(text, "the server responded with a status of 4") { // of pages that tell what is wrong
 			i.t.Errorf("%s: %s", name, text)
 		}
@@ -142,7 +147,7 @@ func (i *inspector) pages(pages ...string) {
 	}
 }
 
-// submit fills a form of the open page in and looks at where it leads.
+// submit fills in a form on the open page, submits it, and inspects the result.
 func (i *inspector) submit(action string, fields ...string) {
 	i.t.Helper()
 	for n := 0; n < len(fields); n += 2 {

@@ -17,7 +17,8 @@ import (
 	"time"
 )
 
-// browser is a Chromium without a window, steered through two pipes in the DevTools protocol: https://chromedevtools.github.io/devtools-protocol/
+// browser is a headless Chromium, controlled through two pipes with the DevTools protocol:
+// https://chromedevtools.github.io/devtools-protocol/
 type browser struct {
 	to   *os.File
 	from *os.File
@@ -88,7 +89,7 @@ func browse(t *testing.T, extraFlags ...string) *browser {
 	return b
 }
 
-// read hands out answers and events until the browser has ended.
+// read dispatches responses and events until the browser exits.
 func (b *browser) read() {
 	lines := bufio.NewReader(b.from)
 	for {
@@ -111,7 +112,7 @@ func (b *browser) read() {
 			delete(b.answers, a.ID)
 			waits <- a
 		} else if tab := b.tabs[a.Session]; tab != nil {
-			tab.happened(a.Method, a.Params)
+			tab.onEvent(a.Method, a.Params)
 		}
 		b.mu.Unlock()
 	}
@@ -119,7 +120,7 @@ func (b *browser) read() {
 
 var errEnded = errors.New("the browser has ended")
 
-// request has the browser do something, and waits until it is done.
+// request sends a command to the browser and waits for its result.
 func (b *browser) request(session, method string, params, result any) error {
 	b.mu.Lock()
 	if b.answers == nil {
@@ -162,7 +163,7 @@ func (b *browser) request(session, method string, params, result any) error {
 	}
 }
 
-// tab is one page, and what went wrong in it.
+// tab is one page and its errors.
 type tab struct {
 	*browser
 	t       testing.TB
@@ -172,7 +173,7 @@ type tab struct {
 	wrong []string // under browser.mu: errors of scripts, violations of the policy, dialogs
 }
 
-// open opens a tab. When the test ends, whatever went wrong in it fails the test.
+// open opens a tab. Any errors that it has at the end of the test fail the test.
 func (b *browser) open(t testing.TB) *tab {
 	t.Helper()
 	p := &tab{browser: b, t: t, loaded: make(chan struct{}, 1)}
@@ -190,10 +191,10 @@ func (b *browser) open(t testing.TB) *tab {
 	t.Cleanup(func() {
 		if t.Failed() {
 			path := filepath.Join(os.TempDir(), strings.ReplaceAll(t.Name(), "/", "-")+".png")
-			p.picture(path)
+			p.screenshot(path)
 			t.Logf("what the page looked like: %s", path)
 		}
-		for _, text := range p.complaints() {
+		for _, text := range p.takeErrors() {
 			t.Errorf("in the browser: %s", text)
 		}
 		_ = p.request("", "Target.closeTarget", map[string]any{"targetId": target.TargetID}, nil) // before the broker goes
@@ -208,8 +209,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// happened notes an event. browser.mu is held.
-func (p *tab) happened(method string, params json.RawMessage) {
+// onEvent records an event. browser.mu must be held.
+func (p *tab) onEvent(method string, params json.RawMessage) {
 	switch method {
 	case "Page.loadEventFired":
 		select {
@@ -229,8 +230,8 @@ func (p *tab) happened(method string, params json.RawMessage) {
 	}
 }
 
-// complaints returns what went wrong since it was last called.
-func (p *tab) complaints() []string {
+// takeErrors returns the errors since the last call.
+func (p *tab) takeErrors() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := p.wrong
@@ -243,7 +244,7 @@ func (p *tab) do(method string, params, result any) {
 	must(p.t, p.request(p.session, method, params, result))
 }
 
-// visit loads a page, and returns when all of it has.
+// visit navigates to a page and waits until it has loaded.
 func (p *tab) visit(address string) {
 	p.t.Helper()
 	select {
@@ -254,7 +255,7 @@ func (p *tab) visit(address string) {
 	p.load()
 }
 
-// load waits for a page that was asked for.
+// load waits for a requested page to load.
 func (p *tab) load() {
 	p.t.Helper()
 	select {
@@ -264,7 +265,7 @@ func (p *tab) load() {
 	}
 }
 
-// eval returns what an expression comes to in the page.
+// eval evaluates an expression in the page.
 func (p *tab) eval(expression string) string {
 	p.t.Helper()
 	var got struct {
@@ -293,13 +294,13 @@ func (p *tab) until(condition string) {
 	}
 }
 
-// focus goes to an element, as the Tab key would in the end.
+// focus focuses an element.
 func (p *tab) focus(selector string) {
 	p.t.Helper()
 	p.until(fmt.Sprintf(`(document.querySelector(%q)?.focus(), document.activeElement == document.querySelector(%[1]q))`, selector))
 }
 
-// press types keys into whatever has the focus: a text, or Enter.
+// press types text, or Enter, into the focused element.
 func (p *tab) press(text string) {
 	p.t.Helper()
 	switch text {
@@ -315,18 +316,18 @@ func (p *tab) size(width, height int) {
 	p.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
 }
 
-// scheme has pages see a wish for light or dark.
+// scheme sets the preferred color scheme, light or dark.
 func (p *tab) scheme(name string) {
 	p.do("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": name}}}, nil)
 }
 
-// scripts allows scripts, or does not.
+// scripts enables or disables scripts.
 func (p *tab) scripts(run bool) {
 	p.do("Emulation.setScriptExecutionDisabled", map[string]any{"value": !run}, nil)
 }
 
-// picture writes the whole page to a file.
-func (p *tab) picture(path string) {
+// screenshot writes an image of the whole page to a file.
+func (p *tab) screenshot(path string) {
 	var got struct{ Data string }
 	if err := p.request(p.session, "Page.captureScreenshot", map[string]any{"captureBeyondViewport": true}, &got); err != nil {
 		p.t.Logf("no picture: %v", err)

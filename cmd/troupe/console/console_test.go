@@ -77,7 +77,7 @@ func fill(t testing.TB, b *troupetest.Broker, topic string) {
 	}
 }
 
-// get asks as a browser does.
+// get requests a page as a browser does.
 func get(t testing.TB, address string, header ...string) (status int, body string, resp *http.Response) {
 	t.Helper()
 	return request(t, http.MethodGet, address, "", header...)
@@ -111,7 +111,7 @@ func request(t testing.TB, method, address, form string, header ...string) (stat
 	return resp.StatusCode, string(text), resp
 }
 
-// links finds the addresses that a page leads to.
+// links matches the URLs of a page's links and forms.
 var links = regexp.MustCompile(`(?:href|action)="(/[^"#]*)"`)
 
 // TestEveryPageIsSafe follows every link from the first page on, through a cluster full of hostile texts. It reads each page as a browser's

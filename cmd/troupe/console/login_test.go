@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// change has the cluster take over a change of its users or rules.
+// change applies a change of users or ACLs to the cluster.
 func change(t testing.TB, b *troupetest.Broker, c catalog.SecurityCommand) {
 	t.Helper()
 	done := make(chan error, 1)

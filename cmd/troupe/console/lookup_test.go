@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// slowly is what within does, by taking everything apart.
-func slowly(raw json.RawMessage, path string) (json.RawMessage, bool) {
+// referenceLookup is a simple implementation of followPath that parses everything.
+func referenceLookup(raw json.RawMessage, path string) (json.RawMessage, bool) {
 	raw = bytes.TrimSpace(raw)
 	if path == "" || len(raw) == 0 {
 		return raw, len(raw) > 0
@@ -19,7 +19,7 @@ func slowly(raw json.RawMessage, path string) (json.RawMessage, bool) {
 	if json.Unmarshal(raw, &fields) == nil {
 		for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
 			if field, ok := fields[path[:end]]; ok {
-				if found, ok := slowly(field, strings.TrimPrefix(path[end:], ".")); ok {
+				if found, ok := referenceLookup(field, strings.TrimPrefix(path[end:], ".")); ok {
 					return found, true
 				}
 			}
@@ -32,7 +32,7 @@ func slowly(raw json.RawMessage, path string) (json.RawMessage, bool) {
 	if err != nil || json.Unmarshal(raw, &elements) != nil || at < 0 || at >= len(elements) {
 		return nil, false
 	}
-	return slowly(elements[at], rest)
+	return referenceLookup(elements[at], rest)
 }
 
 // FuzzWithin finds the same fields of a text as encoding/json does.
@@ -49,7 +49,7 @@ func FuzzWithin(f *testing.F) {
 			return
 		}
 		found, ok := followPath([]byte(text), path)
-		want, there := slowly(json.RawMessage(text), path)
+		want, there := referenceLookup(json.RawMessage(text), path)
 		if ok != there || !bytes.Equal(found, want) {
 			t.Errorf("%s in %s: %q %v, want %q %v", path, text, found, ok, want, there)
 		}

@@ -120,7 +120,7 @@ func TestBehindNginx(t *testing.T) {
 			p.press("Enter")
 			p.load()
 			p.until(`location.pathname == "/login"`)
-			for _, text := range p.complaints() {
+			for _, text := range p.takeErrors() {
 				if !strings.Contains(text, "Cross-Origin-Opener-Policy header has been ignored") { // without TLS
 					t.Error(text)
 				}

@@ -71,7 +71,7 @@ func TestHostileTextsInABrowser(t *testing.T) {
 		if strange := p.eval(`document.querySelectorAll("iframe, img:not([src='/icon.svg']), script:not([src='/console.js']), b, [onload], [onerror], [onfocus]").length`); strange != "0" {
 			t.Errorf("%s has %s elements that no template has drawn", page, strange)
 		}
-		for _, text := range p.complaints() {
+		for _, text := range p.takeErrors() {
 			if !strings.Contains(text, "the server responded with a status of 4") { // of pages that tell what is wrong
 				t.Errorf("%s: %s", page, text)
 			}

@@ -22,7 +22,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// write writes n records over the partitions of a topic: every so many have the key rare.
+// write produces n records across a topic's partitions. One in every has the key "rare".
 func write(t testing.TB, b *troupetest.Broker, topic string, n, every int, with ...client.Option) {
 	t.Helper()
 	c := b.Client(t, with...)
@@ -142,7 +142,7 @@ func TestClosedPageEndsSearch(t *testing.T) {
 	}
 }
 
-// damagedBroker cannot read some records, and answers with one batch at a time.
+// damagedBroker cannot read some records, and returns one batch per fetch.
 type damagedBroker struct {
 	exchange.Broker
 	from, until id.Offset

@@ -25,7 +25,7 @@ var (
 	ruleIDs       = regexp.MustCompile(`name="rule" value="([^"]*)"`)
 )
 
-// logIn returns the header by which a browser is known once it has logged in.
+// logIn logs in and returns the header with the session cookie.
 func logIn(t *testing.T, s *httptest.Server, name, password string) []string {
 	t.Helper()
 	status, body, resp := request(t, http.MethodPost, s.URL+"/login", url.Values{"user": {name}, "password": {password}}.Encode())

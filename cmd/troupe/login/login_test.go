@@ -37,7 +37,7 @@ func wide(text string) string {
 	return string(b)
 }
 
-// home gives the test's user an empty place for configuration, and no login in the environment.
+// home gives the test an empty configuration directory, and no login in the environment.
 func home(t *testing.T) {
 	t.Helper()
 	directory := t.TempDir()

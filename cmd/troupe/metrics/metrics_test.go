@@ -28,7 +28,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite METRICS.md's table")
 
-// page is where every name stands.
+// page is the page that lists every metric.
 const page = "../../../docs/METRICS.md"
 
 // scrape returns every sample by its name and labels, and every family's comment lines.
@@ -239,7 +239,7 @@ func (r row) String() string {
 	return fmt.Sprintf("| `%s` | %s | %s | %s |", r.name, r.kind, r.labels, r.help)
 }
 
-// rows reads the registry of a broker that has something to show of everything, libraries' families aside.
+// rows lists the metrics of a broker that exports all of them, without those of libraries.
 func rows(t *testing.T) []row {
 	t.Helper()
 	m := New("test", 3)

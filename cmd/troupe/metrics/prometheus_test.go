@@ -11,14 +11,15 @@ import (
 	"testing"
 )
 
-// The files that Prometheus and Grafana take.
+// The configuration files for Prometheus and Grafana.
 const (
 	alerts      = "alerts.yml"
 	alertsTests = "alerts_test.yml"
 	dashboard   = "dashboard.json"
 )
 
-// seriesName finds names of metrics; those of the Prometheus library stand on the page by their beginnings only.
+// seriesName matches Troupe's metric names. The page lists the Prometheus library's metrics only by
+// prefix.
 var seriesName = regexp.MustCompile(`\btroupe_[a-z_]+`)
 
 func text(t *testing.T, name string) string {

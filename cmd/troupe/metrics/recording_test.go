@@ -18,12 +18,12 @@ import (
 	"troupe/simulation/real"
 )
 
-// recorded holds what brokers counted while `make torture` harmed them; see recording.
+// recorded is the file with the brokers' metrics during `make torture`; see recording.
 const recorded = "testdata/torture.json.gz"
 
 var record = flag.Bool("record", false, "torture brokers for seven minutes, and write what they count to "+recorded)
 
-// recording is what three brokers counted, second by second, of all that alerts.yml asks for.
+// recording holds three brokers' values, second by second, of every metric that alerts.yml uses.
 type recording struct {
 	Phases []phase
 	Series map[string][]float64 // by name and labels, as Prometheus has them; absent where a broker did not answer
@@ -35,10 +35,11 @@ type phase struct {
 	From          int    // the first second
 }
 
-// absent stands for a value that there is not. No metric of a broker is negative.
+// absent marks a missing value. No metric of a broker is negative.
 const absent = -1
 
-// timestamp ends the names of series that hold a time. Of those the recording has how many seconds ahead it is; 0: there is none.
+// timestamp is the suffix of series that hold a time. The recording stores how many seconds ahead
+// that time is, or 0 if there is none.
 const timestamp = "_timestamp_seconds"
 
 // TestRecord makes the recording, when it is told to.
@@ -78,7 +79,7 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// recorder asks brokers once a second what they count.
+// recorder scrapes the brokers once a second.
 type recorder struct {
 	wanted map[string]bool
 	over   chan struct{}
@@ -89,7 +90,7 @@ type recorder struct {
 	seconds int
 }
 
-// moment notes that a fault begins, or is over.
+// moment records the start or end of a fault.
 func (r *recorder) moment(m real.Moment) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +116,7 @@ func (r *recorder) scrape() {
 		}
 		var asking sync.WaitGroup
 		for name, address := range brokers {
-			asking.Go(func() { r.ask(&client, name, address) })
+			asking.Go(func() { r.scrapeBroker(&client, name, address) })
 		}
 		asking.Wait()
 		r.mu.Lock()
@@ -124,8 +125,8 @@ func (r *recorder) scrape() {
 	}
 }
 
-// ask notes what one broker says, or that it says nothing.
-func (r *recorder) ask(client *http.Client, name, address string) {
+// scrapeBroker records one broker's metrics, or that it did not respond.
+func (r *recorder) scrapeBroker(client *http.Client, name, address string) {
 	values := map[string]float64{"up{job=\"troupe\",instance=\"" + name + "\"}": 0}
 	if response, err := client.Get("http://" + address + "/metrics"); err == nil {
 		defer response.Body.Close()

@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// held tells which alerts have to fire while a fault of the torture lasts and lasts. Faults that are not here are over at once, such as a
-// restart.
+// held lists the alerts that must fire while a fault persists. Faults that are not listed, such as
+// a restart, end immediately.
 var held = map[string][]string{
 	"kill":              {"TroupeBrokerDown", "TroupeMemberDown"},
 	"pause":             {"TroupeBrokerDown", "TroupeMemberDown"},
@@ -109,7 +109,7 @@ func TestTwoWeeks(t *testing.T) {
 	}
 }
 
-// weeks are the recorded seconds, in the order in which they happen.
+// weeks is a long timeline that is assembled from recorded seconds.
 type weeks struct {
 	recording *recording
 	random    *rand.Rand
@@ -117,7 +117,7 @@ type weeks struct {
 	expected  []expectation
 }
 
-// expectation is a query of promtool's tests and its answer.
+// expectation is a query of a promtool test and its expected result.
 type expectation struct {
 	Expr    string   `json:"expr"`
 	At      string   `json:"eval_time"`
@@ -129,7 +129,7 @@ type sample struct {
 	Value  int    `json:"value"`
 }
 
-// layOut has one fault after the other happen, in any order, for so many days.
+// layOut fills the given number of days with faults in random order.
 func (w *weeks) layOut(days int) {
 	var faults []int
 	for i, p := range w.recording.Phases {
@@ -148,7 +148,7 @@ func (w *weeks) layOut(days int) {
 		if want, lasts := held[fault]; lasts && (n < len(faults) || w.random.IntN(2) == 0) {
 			until := min(from+heldTo, to)
 			w.play(from, from+heldFrom)
-			w.again(from+heldFrom, until, longest*60)
+			w.loop(from+heldFrom, until, longest*60)
 			w.expect(fmt.Sprintf("group by (alertname) (ALERTS{alertstate=\"firing\",alertname=~%q}) # while %s", strings.Join(want, "|"), fault), want)
 			w.play(until, to)
 		} else {
@@ -159,44 +159,47 @@ func (w *weeks) layOut(days int) {
 	w.decay(days)
 }
 
-// decay has a byte on a disk flip, which the scrubber finds. That is felt for two days, and tried in the long form alone.
+// decay plays a flipped byte on a disk, which the scrub finds. Its alert lasts two days, so only
+// the long run checks that it clears.
 func (w *weeks) decay(days int) {
 	i := slices.IndexFunc(w.recording.Phases, func(p phase) bool { return p.Fault == rot })
 	from, to := w.recording.Phases[i].From, w.recording.Phases[i+2].From
 	w.play(from, to)
-	w.again(to-calmest, to, 3600)
+	w.loop(to-calmest, to, 3600)
 	w.expect("group by (alertname) (ALERTS{alertstate=\"firing\"}) # after "+rot, []string{rotAlert})
 	if days > short {
-		w.again(to-calmest, to, 48*3600)
+		w.loop(to-calmest, to, 48*3600)
 		w.expect("group by (alertname) (ALERTS{alertstate=\"firing\"}) # long after "+rot, nil)
 	}
 }
 
-// play has recorded seconds happen.
+// play appends a range of recorded seconds.
 func (w *weeks) play(from, to int) {
 	for second := from; second < to; second++ {
 		w.seconds = append(w.seconds, second)
 	}
 }
 
-// again has them happen until so many have, each time from another on: Prometheus looks once a minute, and is not to see the same one always.
-func (w *weeks) again(from, to, length int) {
+// loop repeats a range for at least length seconds. Each repetition starts at a random point, so
+// that Prometheus, which samples once a minute, does not always see the same second.
+func (w *weeks) loop(from, to, length int) {
 	for end := len(w.seconds) + length; len(w.seconds) < end; {
 		w.play(from+w.random.IntN(to-from), to)
 	}
 }
 
-// calm is some hours after a fault: what was recorded then, and from then on the end of that. No alert may fire in it.
+// calm appends a few quiet hours after a fault: the recorded phase, and then its end in a loop. No
+// alert may fire in that time.
 func (w *weeks) calm(i int, after string) {
 	begun := len(w.seconds)
 	from, to := w.recording.Phases[i].From, w.recording.Phases[i+1].From
 	w.play(from, to)
-	w.again(to-calmest, to, (1+w.random.IntN(3))*3600)
+	w.loop(to-calmest, to, (1+w.random.IntN(3))*3600)
 	minutes := len(w.seconds)/60 - begun/60 - noticed
 	w.expect(fmt.Sprintf("group by (alertname, instance) (count_over_time(ALERTS{alertstate=\"firing\"}[%dm])) # after %s", minutes, after), nil)
 }
 
-// expect demands that a query has these alerts for an answer now.
+// expect requires that a query returns these alerts at the current time.
 func (w *weeks) expect(query string, names []string) {
 	e := expectation{Expr: query, At: fmt.Sprintf("%dm", len(w.seconds)/60), Samples: []sample{}}
 	for _, name := range names {
@@ -205,7 +208,7 @@ func (w *weeks) expect(query string, names []string) {
 	w.expected = append(w.expected, e)
 }
 
-// series is what Prometheus would have seen, once a minute.
+// series returns the input series for promtool, with one sample per minute.
 func (w *weeks) series() (all []map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(w.recording.Series)) {
 		if !slices.ContainsFunc(w.recording.Series[name], func(value float64) bool { return value > 0 }) {
@@ -216,7 +219,8 @@ func (w *weeks) series() (all []map[string]string) {
 	return all
 }
 
-// values are those of one series as promtool reads them. What a counter counted goes on from where it was, whichever second comes next.
+// values returns one series in promtool's notation. A counter continues from its previous value,
+// whichever recorded second comes next.
 func (w *weeks) values(name string) string {
 	family, _, _ := strings.Cut(name, "{")
 	counts := slices.ContainsFunc([]string{"_total", "_bucket", "_sum", "_count"}, func(end string) bool { return strings.HasSuffix(family, end) })
