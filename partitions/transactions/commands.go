@@ -12,10 +12,10 @@ import (
 
 // A command is the value of one record in __transactions, in the format of message_codec.go. Init,
 // Enlist, End and Abort are their own commands. Retries are written too, which proves that the
-// replica that answers them still leads.
+// responding replica still leads.
 
-// command changes the fold. apply gets the command's offset, and changes nothing if its answer has
-// an error.
+// command changes the state machine. apply gets the command's offset, and changes nothing if its
+// response has an error.
 type command interface {
 	message
 	apply(f *StateMachine, at id.Offset) Answer
@@ -99,7 +99,7 @@ func (q *Enlist) apply(f *StateMachine, at id.Offset) Answer {
 	return &Enlisted{Number: r.open.number}
 }
 
-// check answers an Enlist without Add.
+// check responds to an Enlist without Add.
 func (q *Enlist) check(f *StateMachine) Answer {
 	r, err := f.owned(q.ID, q.Writer)
 	if err != nil {
@@ -150,7 +150,8 @@ func (q *End) apply(f *StateMachine, at id.Offset) Answer {
 	return r.last.ended()
 }
 
-// repeat answers an End whose writer has no open transaction. notOwner is nil for the current writer.
+// repeat responds to an End whose writer has no open transaction. notOwner is nil for the current
+// writer.
 func (q *End) repeat(r *record, notOwner error) Answer {
 	if r != nil && r.last.cause != 0 && r.last.writer == q.Writer {
 		d := &r.last

@@ -20,10 +20,10 @@ import (
 // Invariants:
 //   - A coordinator that does not lead has no calls, proposals, deadlines or markings.
 //   - Each call has a command in flight or waits in a marking.
-//   - After sync, an id has a deadline if it has an open transaction, and a marking if the fold has
-//     markers due for it.
+//   - After sync, an id has a deadline if it has an open transaction, and a marking if the state
+//     machine has markers due for it.
 type Coordinator struct {
-	fold    *StateMachine
+	machine *StateMachine
 	limits  Limits
 	now     partitions.Moment
 	term    id.Term // 0 if the replica does not lead
@@ -39,13 +39,13 @@ type Coordinator struct {
 	evictions evictions
 }
 
-// call is a request that has no answer yet.
+// call is a request that has no response yet.
 type call struct {
 	number  partitions.Request
 	request Request
 	// deadline is the monotonic time after which the call no longer waits for markers.
 	deadline time.Duration
-	// result is the answer that waits for markers, or nil if the request must be handled again.
+	// result is the response that waits for markers, or nil if the request must be handled again.
 	result Answer
 }
 
@@ -69,7 +69,7 @@ type Delivery struct {
 	Marker    partitions.Marker
 }
 
-// Answered is the answer to a request.
+// Answered is the response to a request.
 type Answered struct {
 	Request partitions.Request
 	Answer  Answer
@@ -83,7 +83,7 @@ type Counts struct {
 	Fenced    int64 // aborted because their id was initialized again
 }
 
-// Since returns what was added to the totals since they were earlier.
+// Since returns the increase of the totals over earlier.
 func (c Counts) Since(earlier Counts) Counts {
 	return Counts{c.Committed - earlier.Committed, c.Aborted - earlier.Aborted,
 		c.TimedOut - earlier.TimedOut, c.Fenced - earlier.Fenced}
@@ -102,9 +102,9 @@ func (c *Counts) add(d *decision) {
 	}
 }
 
-// NewCoordinator returns the coordinator of a fold. It refuses all requests until Lead.
+// NewCoordinator returns the coordinator of a state machine. It rejects all requests until Lead.
 func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
-	c := &Coordinator{fold: f, limits: l.orDefaults()}
+	c := &Coordinator{machine: f, limits: l.orDefaults()}
 	c.clear()
 	return c
 }
@@ -130,7 +130,7 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	}
 	c.now, c.term = now, term
 	counts := c.counts
-	for _, name := range c.fold.ids() {
+	for _, name := range c.machine.ids() {
 		c.sync(name)
 	}
 	c.counts = counts // earlier leaders have counted these decisions
@@ -139,18 +139,18 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	c.timeouts.nextExpiry = now.Elapsed + min(expiryInterval, c.limits.Expiry)
 }
 
-// Resign is called when the replica no longer leads. It answers all requests: with
+// Resign is called when the replica no longer leads. It responds to all requests, with
 // partitions.ErrOutcomeUnknown if their commands may still commit.
 func (c *Coordinator) Resign(why error) {
 	for p := range c.log.proposed.Commands() {
 		if p.call != nil {
-			c.refuse(p.call, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
+			c.reject(p.call, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
 		}
 	}
 	for _, n := range sorted(c.calls) {
 		x := c.calls[n]
 		if _, initialized := x.result.(*Initialized); initialized {
-			c.refuse(x, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
+			c.reject(x, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
 		}
 		c.abandon(x, why)
 	}
@@ -160,13 +160,13 @@ func (c *Coordinator) Resign(why error) {
 // Know passes the newest catalog state, which has the cluster settings and the deleted topics.
 func (c *Coordinator) Know(s *catalog.State) { c.catalog = s }
 
-// Ask passes a request. A later Outbox has its answer.
+// Ask passes a request. A later Outbox has its response.
 func (c *Coordinator) Ask(n partitions.Request, q Request, now partitions.Moment) {
 	c.now = now
 	x := &call{number: n, request: q, deadline: now.Elapsed + MaxWait}
 	c.calls[n] = x
 	if err := c.validate(q); err != nil {
-		c.refuse(x, err)
+		c.reject(x, err)
 		return
 	}
 	c.handle(x)
@@ -224,28 +224,28 @@ func idOf(m message) string {
 func (c *Coordinator) handle(x *call) {
 	switch q := x.request.(type) {
 	case *Describe:
-		c.answer(x, c.describe(q))
+		c.respond(x, c.describe(q))
 	case *List:
-		c.answer(x, c.list(q))
+		c.respond(x, c.list(q))
 	case *Enlist:
 		if q.Add {
 			c.log.gather(q, x)
 		} else {
 			c.sync(q.ID)
-			c.conclude(x, q.check(c.fold))
+			c.conclude(x, q.check(c.machine))
 		}
 	case command:
 		c.log.gather(q, x)
 	}
 }
 
-// conclude answers a call with the fold's answer, or lets it wait for markers first.
+// conclude completes a call with the state machine's response, or lets it wait for markers first.
 func (c *Coordinator) conclude(x *call, a Answer) {
 	end, ends := x.request.(*End)
 	switch err := a.Refused(); {
 	case errors.Is(err, errMarking):
 	case err != nil || ends && !end.AwaitMarkers:
-		c.answer(x, a)
+		c.respond(x, a)
 		return
 	default:
 		x.result = a
@@ -262,7 +262,7 @@ func (c *Coordinator) resume(x *call) {
 	switch {
 	case c.calls[x.number] != x:
 	case x.result != nil:
-		c.answer(x, x.result)
+		c.respond(x, x.result)
 	default:
 		c.handle(x)
 	}
@@ -272,10 +272,10 @@ func (c *Coordinator) resume(x *call) {
 // markers are still due.
 func (c *Coordinator) abandon(x *call, why error) {
 	if _, decided := x.result.(*Ended); decided {
-		c.answer(x, x.result)
+		c.respond(x, x.result)
 		return
 	}
-	c.refuse(x, why)
+	c.reject(x, why)
 }
 
 // GiveUp is called when a client stops waiting.
@@ -285,19 +285,19 @@ func (c *Coordinator) GiveUp(n partitions.Request) {
 	}
 }
 
-// answer does nothing if the call has been answered.
-func (c *Coordinator) answer(x *call, a Answer) {
+// respond completes a call. It does nothing if the call already has a response.
+func (c *Coordinator) respond(x *call, a Answer) {
 	if c.calls[x.number] == x {
 		delete(c.calls, x.number)
 		c.answers = append(c.answers, Answered{Request: x.number, Answer: a})
 	}
 }
 
-func (c *Coordinator) refuse(x *call, err error) { c.answer(x, x.request.Refuse(err)) }
+func (c *Coordinator) reject(x *call, err error) { c.respond(x, x.request.Refuse(err)) }
 
-// sync starts and stops an id's deadline and markers to match the fold.
+// sync starts and stops an id's deadline and markers to match the state machine.
 func (c *Coordinator) sync(transactionalID string) {
-	if r := c.fold.records[transactionalID]; r != nil {
+	if r := c.machine.records[transactionalID]; r != nil {
 		c.timeouts.sync(r, c.now.Elapsed)
 		c.syncMarkers(r)
 	}
@@ -312,7 +312,7 @@ func (c *Coordinator) Tick(now partitions.Moment) {
 }
 
 // Idle reports whether the coordinator needs no ticks.
-func (c *Coordinator) Idle() bool { return c.term == 0 || len(c.fold.records) == 0 }
+func (c *Coordinator) Idle() bool { return c.term == 0 || len(c.machine.records) == 0 }
 
 // Outbox returns and clears the work that has accumulated.
 func (c *Coordinator) Outbox() Outbox {

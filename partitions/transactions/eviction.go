@@ -47,8 +47,8 @@ type evictions struct {
 func (c *Coordinator) makeRoom(transactionalID string) error {
 	e := &c.evictions
 	excess := func() (ids, bytes int) {
-		return len(c.fold.records) - e.ids + 1 - c.limits.IDs,
-			c.fold.idBytes - e.bytes + len(transactionalID) - maxTotalIDBytes
+		return len(c.machine.records) - e.ids + 1 - c.limits.IDs,
+			c.machine.idBytes - e.bytes + len(transactionalID) - maxTotalIDBytes
 	}
 	ids, bytes := excess()
 	evicts := c.catalog != nil && c.catalog.Level >= catalog.Expiry
@@ -97,13 +97,13 @@ func (e *evictions) concluded(k *evict, failed bool, now time.Duration) {
 // evictable returns the ids that may be evicted, in the order of eviction.
 func (c *Coordinator) evictable() []*record {
 	idleFor := func(r *record) time.Duration {
-		if c.timeouts.doubted {
+		if c.timeouts.clockSuspect {
 			return 0
 		}
 		return millis(c.now.Time - r.updated)
 	}
 	var unused, old, starting []*record
-	for _, r := range c.fold.records { // any order: sorted below
+	for _, r := range c.machine.records { // any order: sorted below
 		switch began := r.last.cause != 0; {
 		case !r.idle():
 		case !began && idleFor(r) >= startupTime:

@@ -36,7 +36,7 @@ func (h *harness) transact(name string) {
 
 func (h *harness) expectIDs(want ...string) {
 	h.t.Helper()
-	if got := h.fold.ids(); !slices.Equal(got, want) {
+	if got := h.machine.ids(); !slices.Equal(got, want) {
 		h.t.Fatalf("got ids %q, want %q", got, want)
 	}
 }
@@ -52,9 +52,9 @@ func TestEvictionOrder(t *testing.T) {
 	h.pass(startupTime)
 	h.start("starting", nil)
 	for i, victim := range []string{"unused2", "unused1", "old2", "old1", "starting"} {
-		before := h.fold.ids()
+		before := h.machine.ids()
 		h.transact(fmt.Sprint("new", i))
-		if after := h.fold.ids(); len(after) != 6 || !slices.Contains(before, victim) || slices.Contains(after, victim) {
+		if after := h.machine.ids(); len(after) != 6 || !slices.Contains(before, victim) || slices.Contains(after, victim) {
 			t.Fatalf("%q became %q, want %s evicted", before, after, victim)
 		}
 	}
@@ -117,7 +117,7 @@ func TestEvictionDoesNotReviveFencedProducer(t *testing.T) {
 		t.Errorf("the new producer %+v does not follow %+v", w, zombie)
 	}
 
-	// Nobody can take over a temporary id, so its producer continues.
+	// A temporary id cannot be taken over, so its producer continues.
 	w := h.start(TemporaryPrefix+"1", nil)
 	h.start("other", nil)
 	h.start("another", nil)
@@ -129,12 +129,12 @@ func TestEvictionInBatches(t *testing.T) {
 	h := newEvictingHarness(t, limit)
 	searches := 0
 	for i := range 3 * limit {
-		before := len(h.fold.records)
+		before := len(h.machine.records)
 		h.start(fmt.Sprint("id", i), nil)
-		if len(h.fold.records) <= before {
+		if len(h.machine.records) <= before {
 			searches++
 		}
-		if n := len(h.fold.records); n > limit || h.fold.records[fmt.Sprint("id", max(0, i-limit/2))] == nil {
+		if n := len(h.machine.records); n > limit || h.machine.records[fmt.Sprint("id", max(0, i-limit/2))] == nil {
 			t.Fatalf("after %d ids: %d are stored, or a recent one was evicted", i, n)
 		}
 	}
@@ -159,11 +159,11 @@ func TestEvictionAtTheLimitOfBytes(t *testing.T) {
 	name := func(i int) string { return fmt.Sprintf("%08d", i) + strings.Repeat("x", MaxIDBytes-8) }
 	const fit = maxTotalIDBytes / MaxIDBytes
 	for i := range fit {
-		h.fold.insert(&record{id: name(i), current: Writer{Producer: FirstProducer + id.Producer(i)}})
+		h.machine.insert(&record{id: name(i), current: Writer{Producer: FirstProducer + id.Producer(i)}})
 	}
 	h.start(name(fit), nil)
-	if h.fold.idBytes > maxTotalIDBytes || h.fold.records[name(0)] != nil {
-		t.Errorf("the ids have %d bytes, or the oldest was kept", h.fold.idBytes)
+	if h.machine.idBytes > maxTotalIDBytes || h.machine.records[name(0)] != nil {
+		t.Errorf("the ids have %d bytes, or the oldest was kept", h.machine.idBytes)
 	}
 }
 

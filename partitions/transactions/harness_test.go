@@ -19,7 +19,7 @@ var (
 type harness struct {
 	t         testing.TB
 	limits    Limits
-	fold      *StateMachine
+	machine   *StateMachine
 	c         *Coordinator
 	now       partitions.Moment
 	term      id.Term
@@ -31,7 +31,7 @@ type harness struct {
 }
 
 func newHarness(t testing.TB, l Limits) *harness {
-	h := &harness{t: t, limits: l, fold: NewStateMachine(l.FirstEpoch), answers: map[partitions.Request]Answer{}}
+	h := &harness{t: t, limits: l, machine: NewStateMachine(l.FirstEpoch), answers: map[partitions.Request]Answer{}}
 	h.now = partitions.Moment{Time: 1_700_000_000_000, Elapsed: time.Second}
 	h.failOver()
 	return h
@@ -44,11 +44,11 @@ func (h *harness) failOver() {
 		h.collect()
 	}
 	restored := NewStateMachine(h.limits.FirstEpoch)
-	if err := restored.Restore(h.fold.Snapshot()); err != nil {
+	if err := restored.Restore(h.machine.Snapshot()); err != nil {
 		h.t.Fatal(err)
 	}
-	h.fold, h.proposals, h.markers = restored, nil, nil
-	h.c = NewCoordinator(h.fold, h.limits)
+	h.machine, h.proposals, h.markers = restored, nil, nil
+	h.c = NewCoordinator(h.machine, h.limits)
 	h.term++
 	h.c.Lead(h.term, h.now)
 	h.collect()
@@ -70,7 +70,7 @@ func (h *harness) apply() (uint64, any) {
 	p := h.proposals[0]
 	h.proposals = h.proposals[1:]
 	batch.Stamp(p.Batch, h.end, h.term)
-	result := h.fold.Apply(h.end, p.Batch)
+	result := h.machine.Apply(h.end, p.Batch)
 	h.end += id.Offset(len(result.([]Answer)))
 	return p.Number, result
 }

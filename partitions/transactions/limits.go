@@ -30,7 +30,7 @@ const (
 // Limits bound one coordinator. A zero field has its default.
 type Limits struct {
 	IDs     int           // transactional ids; 100,000
-	Waiting int           // unanswered requests; 10,000
+	Waiting int           // pending requests; 10,000
 	Expiry  time.Duration // after which an unused id is forgotten, unless the cluster sets that; DefaultExpiry
 	// FirstEpoch is passed to NewStateMachine. Only tests set it, and then on every broker.
 	FirstEpoch int16
@@ -66,7 +66,7 @@ func (c *Coordinator) admit(q *Init) error {
 		return fmt.Errorf("transaction.timeout.ms is %d, but must be from 1 to %d: %w",
 			q.TimeoutMillis, MaxTimeout.Milliseconds(), ErrInvalidTimeout)
 	}
-	if c.fold.records[q.ID] != nil {
+	if c.machine.records[q.ID] != nil {
 		return nil
 	}
 	return c.makeRoom(q.ID)
@@ -79,10 +79,10 @@ func (c *Coordinator) AppendLimitUsage(all []partitions.LimitUsage) []partitions
 	}
 	return append(all,
 		partitions.LimitUsage{
-			Limit: partitions.LimitTransactionalIDs, Used: int64(len(c.fold.records)), Max: int64(c.limits.IDs),
+			Limit: partitions.LimitTransactionalIDs, Used: int64(len(c.machine.records)), Max: int64(c.limits.IDs),
 		},
 		partitions.LimitUsage{
-			Limit: partitions.LimitTransactionalIDBytes, Used: int64(c.fold.idBytes), Max: maxTotalIDBytes,
+			Limit: partitions.LimitTransactionalIDBytes, Used: int64(c.machine.idBytes), Max: maxTotalIDBytes,
 		})
 }
 

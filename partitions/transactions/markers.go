@@ -29,7 +29,8 @@ type markers struct {
 	last    partitions.Request
 }
 
-// marking is the progress of one decision. It stays until the fold has applied its done command.
+// marking is the progress of one decision. It stays until the state machine has applied its done
+// command.
 type marking struct {
 	id         string
 	marker     partitions.Marker
@@ -52,7 +53,8 @@ func (c *Coordinator) syncMarkers(r *record) {
 	if m := c.markers.byID[r.id]; m != nil && m.marker.Number == d.number && len(d.unmarked) > 0 {
 		return
 	}
-	// The fold replaces a decision only after a done command, so no call waits for the old marking.
+	// The state machine replaces a decision only after a done command, so no call waits for the old
+	// marking.
 	delete(c.markers.byID, r.id)
 	if len(d.unmarked) == 0 {
 		return

@@ -8,15 +8,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// Requests and answers travel between brokers as a kind and the fields, in the order of the code
-// methods below. An answer's error travels separately. testdata/formats.txt pins the bytes.
+// Requests and responses travel between brokers as a kind and the fields, in the order of the code
+// methods below. A response's error travels separately. testdata/formats.txt pins the bytes.
 //
 //	+------+--------+
 //	| kind | fields |
 //	| u8   |        |
 //	+------+--------+
 
-// kind identifies a request, an answer or a command. A number is never reused.
+// kind identifies a request, a response or a command. A number is never reused.
 type kind uint8
 
 const (
@@ -75,12 +75,12 @@ func DecodeRequest(b []byte) (Request, error) {
 	return nil, fmt.Errorf("transactions: missing or unknown request: %w", partitions.ErrMalformed)
 }
 
-// EncodeAnswer returns the bytes of an answer, without its error.
+// EncodeAnswer returns the bytes of a response, without its error.
 func EncodeAnswer(a Answer) []byte { return encode(a) }
 
-// DecodeAnswer reads the answer to a request, and sets its error to refused.
-func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
-	a := q.Refuse(refused)
+// DecodeAnswer decodes the response to a request, and sets its error to respErr.
+func DecodeAnswer(q Request, b []byte, respErr error) (Answer, error) {
+	a := q.Refuse(respErr)
 	return a, decode(a, b)
 }
 

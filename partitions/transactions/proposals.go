@@ -21,7 +21,7 @@ type commandLog struct {
 	proposed proposals.Tracker[proposed]
 }
 
-// proposed is a command, with the call that it answers or nil.
+// proposed is a command, with the call that waits for it or nil.
 type proposed struct {
 	command command
 	call    *call
@@ -76,7 +76,7 @@ func (l *commandLog) build(all []Proposal, commands []proposed, reserve bool,
 func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswer, now partitions.Moment) {
 	commands, known := c.log.proposed.Take(proposal)
 	if !known {
-		return // from an earlier term; Resign has answered its calls
+		return // from an earlier term; Resign has responded to its calls
 	}
 	c.now = now
 	answers, _ := outcome.Result.([]Answer)
@@ -95,7 +95,7 @@ func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswe
 			c.log.gatherDone(k, now.Elapsed)
 		case p.call == nil: // timeouts and expiry are retried by their timers
 		case outcome.Err != nil:
-			c.refuse(p.call, outcome.Err)
+			c.reject(p.call, outcome.Err)
 		default:
 			c.conclude(p.call, answers[i])
 		}

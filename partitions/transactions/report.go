@@ -6,7 +6,7 @@ import (
 )
 
 func (c *Coordinator) describe(q *Describe) Answer {
-	r := c.fold.records[q.ID]
+	r := c.machine.records[q.ID]
 	if r == nil {
 		return q.Refuse(errNoRecord)
 	}
@@ -19,11 +19,11 @@ const listedBytes = 64
 
 func (c *Coordinator) list(q *List) Answer {
 	page, bytes := new(Listed), 0
-	for _, name := range c.fold.ids() {
+	for _, name := range c.machine.ids() {
 		if name <= q.After {
 			continue
 		}
-		t := c.fold.records[name].describe(c.markers.byID[name].unmarked())
+		t := c.machine.records[name].describe(c.markers.byID[name].unmarked())
 		if len(q.States) > 0 && !slices.Contains(q.States, t.State) {
 			continue
 		}

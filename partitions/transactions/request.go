@@ -26,7 +26,7 @@ const MaxWait = 3 * time.Second
 type Request interface {
 	// At returns the partition whose leader serves the request.
 	At() id.Partition
-	// Refuse returns the request's answer with an error.
+	// Refuse returns the request's response with an error.
 	Refuse(err error) Answer
 	kind() kind
 	code(c *codec.Coder)
@@ -49,17 +49,17 @@ const AnyNumber partitions.TransactionNumber = -1
 
 type (
 	// Init starts a producer session: it aborts the open transaction and raises the epoch, which
-	// fences earlier sessions. The answer is Initialized.
+	// fences earlier sessions. The response is Initialized.
 	Init struct {
 		ID            string
 		TimeoutMillis int32
 		// Writer is NoWriter for a new session. A session that recovers from an error names its own,
-		// and is refused if another producer has taken over the id. Only such an Init is idempotent.
+		// and is rejected if another producer has taken over the id. Only such an Init is idempotent.
 		Writer
 	}
 
 	// Enlist adds partitions to the open transaction, and opens one if necessary. Without Add, it
-	// only checks that the open transaction has the partitions. The answer is Enlisted.
+	// only checks that the open transaction has the partitions. The response is Enlisted.
 	Enlist struct {
 		ID string
 		Writer
@@ -67,24 +67,24 @@ type (
 		Add        bool
 	}
 
-	// End commits or aborts a transaction. It is idempotent. The answer is Ended.
+	// End commits or aborts a transaction. It is idempotent. The response is Ended.
 	End struct {
 		ID string
 		Writer
 		Commit bool
 		// Bump gives the producer a new epoch for its next transaction (Kafka's v2).
 		Bump bool
-		// Stamp applies only without Bump. It is the number in the last answer for this id on the
+		// Stamp applies only without Bump. It is the number in the last response for this id on the
 		// client's connection, as of when the request was read, or 0. If the request could be meant for
 		// an earlier transaction of its epoch, it fails with partitions.ErrTransactionBusy and
 		// Ended.Number has the stamp for a retry. So a delayed request from an abandoned connection
 		// cannot end the next transaction.
 		Stamp partitions.TransactionNumber
-		// AwaitMarkers delays the answer until all markers are applied, for at most MaxWait.
+		// AwaitMarkers delays the response until all markers are applied, for at most MaxWait.
 		AwaitMarkers bool
 	}
 
-	// Abort aborts the open transaction for an operator, and raises the epoch. The answer is Ended,
+	// Abort aborts the open transaction for an operator, and raises the epoch. The response is Ended,
 	// once the markers are applied or after MaxWait. If there is no such transaction, the error is
 	// partitions.ErrTransactionState or ErrUnknownID. Then no marker with that number is due, and a
 	// partition in which it is still open has an orphan.
@@ -93,11 +93,11 @@ type (
 		Number partitions.TransactionNumber // 0 for any
 	}
 
-	// Describe returns the state of a transactional id. The answer is Described.
+	// Describe returns the state of a transactional id. The response is Described.
 	Describe struct{ ID string }
 
 	// List returns the transactional ids of one partition in order, without their partitions. The
-	// answer is Listed.
+	// response is Listed.
 	List struct {
 		Number int32
 		States []State // empty for all
@@ -105,7 +105,7 @@ type (
 	}
 )
 
-// Answer is the answer to a Request.
+// Answer is the response to a Request.
 type Answer interface {
 	// Refused returns nil, or the reason why the request failed.
 	Refused() error

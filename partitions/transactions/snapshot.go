@@ -10,7 +10,7 @@ import (
 // A snapshot has all records, ordered by id. testdata/formats.txt pins the bytes.
 //
 //	+---------+--------+-------------------+--------------------------+--------------------------+
-//	| version | clock  | number of records | records, see record.code | StateMachine.evicted             |
+//	| version | clock  | number of records | records, see record.code | StateMachine.evicted     |
 //	| u8      | varint | uvarint           |                          | varint, from version 2   |
 //	+---------+--------+-------------------+--------------------------+--------------------------+
 //
@@ -18,7 +18,7 @@ import (
 
 const snapshotVersion = 2
 
-// Snapshot encodes the fold. Equal states have equal encodings.
+// Snapshot encodes the state. Equal states have equal encodings.
 func (f *StateMachine) Snapshot() []byte {
 	all := make([]*record, 0, len(f.records))
 	for _, name := range f.ids() {

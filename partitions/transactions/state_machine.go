@@ -14,11 +14,12 @@ import (
 // MaxBatchBytes limits a batch of commands.
 const MaxBatchBytes = 4 << 20
 
-// StateMachine is the state machine of one partition of __transactions. It is not safe for concurrent use.
+// StateMachine is the replicated state of one partition of __transactions. It is not safe for
+// concurrent use.
 type StateMachine struct {
 	records map[string]*record
 	idBytes int          // total length of the keys of records
-	clock   id.Timestamp // the newest time of a command; it never falls
+	clock   id.Timestamp // the newest time of a command; it never decreases
 	// evicted is the highest producer id that an evicted transactional id had. It is 0 below feature
 	// level catalog.Expiry.
 	evicted id.Producer
@@ -28,12 +29,13 @@ type StateMachine struct {
 
 var _ partitions.StateMachine = (*StateMachine)(nil)
 
-// NewStateMachine returns an empty fold. firstEpoch is 0, except in tests of epoch exhaustion.
+// NewStateMachine returns an empty state machine. firstEpoch is 0, except in tests of epoch
+// exhaustion.
 func NewStateMachine(firstEpoch int16) *StateMachine {
 	return &StateMachine{records: map[string]*record{}, firstEpoch: firstEpoch}
 }
 
-// Apply applies the commands of a committed batch in order, and returns an []Answer with one answer
+// Apply applies the commands of a committed batch in order, and returns an []Answer with one response
 // for each. If a newer version wrote one of them, it applies none and returns partitions.ErrNewer.
 func (f *StateMachine) Apply(_ id.Offset, bytes []byte) any {
 	records, err := batch.Decode(nil, bytes, MaxBatchBytes)
@@ -110,7 +112,7 @@ func (f *StateMachine) decide(r *record, at id.Offset, cause Cause, commit, bump
 	return nil
 }
 
-// errMarking refuses a command that the coordinator proposes again once the markers are applied.
+// errMarking rejects a command that the coordinator proposes again once the markers are applied.
 var errMarking = fmt.Errorf("some transaction markers are not written yet: %w", partitions.ErrTransactionBusy)
 
 // owned returns the record of an id if w is its current writer.
@@ -123,11 +125,11 @@ func (f *StateMachine) owned(transactionalID string, w Writer) (*record, error) 
 	case w == r.current:
 		return r, nil
 	}
-	return nil, r.refuse(w)
+	return nil, r.writerError(w)
 }
 
-// refuse returns the error for a writer that is not the current one.
-func (r *record) refuse(w Writer) error {
+// writerError returns the error for a writer that is not the current one.
+func (r *record) writerError(w Writer) error {
 	ran := r.last.cause != 0 && w.Producer == r.last.writer.Producer
 	switch {
 	case w == r.last.writer && r.last.cause == ByTimeout:

@@ -23,9 +23,9 @@ type timeouts struct {
 	next time.Duration
 	// inherited is set until the deadlines from earlier terms are reduced by the time already spent.
 	inherited bool
-	// doubted is set while the brokers' wall clocks disagree.
-	doubted    bool
-	nextExpiry time.Duration
+	// clockSuspect is set while the brokers' wall clocks disagree.
+	clockSuspect bool
+	nextExpiry   time.Duration
 }
 
 type deadline struct {
@@ -53,19 +53,19 @@ func (t *timeouts) inherit() {
 
 // DoubtClock is called before each Tick, with true if the brokers' wall clocks disagree. Then no id
 // expires, and transactions from earlier terms keep their full timeout.
-func (c *Coordinator) DoubtClock(doubted bool) { c.timeouts.doubted = doubted }
+func (c *Coordinator) DoubtClock(doubted bool) { c.timeouts.clockSuspect = doubted }
 
 // tickTimeouts proposes the abort of each transaction that is past its deadline.
 func (c *Coordinator) tickTimeouts() {
 	t, now := &c.timeouts, c.now.Elapsed
-	adjust := t.inherited && !t.doubted
+	adjust := t.inherited && !t.clockSuspect
 	if now < t.next && !adjust {
 		return
 	}
 	t.inherited, t.next = t.inherited && !adjust, now+MaxTimeout
 	var late []string
 	for name, d := range t.byID { // any order: sorted below
-		if r := c.fold.records[name]; adjust && d.inherited {
+		if r := c.machine.records[name]; adjust && d.inherited {
 			d.at = min(d.at, now+millis(r.timeoutMillis)-millis(max(0, c.now.Time-r.open.started)))
 		}
 		if d.at <= now {
@@ -75,7 +75,8 @@ func (c *Coordinator) tickTimeouts() {
 	}
 	slices.Sort(late)
 	for _, name := range late {
-		// While the previous transaction has markers due, the fold would refuse the command.
+		// While the previous transaction has markers due, the state machine would reject the
+		// command.
 		if m := c.markers.byID[name]; m == nil || m.due == 0 {
 			c.log.gather(&timeout{target{name, t.byID[name].number}}, nil)
 		}
@@ -85,13 +86,13 @@ func (c *Coordinator) tickTimeouts() {
 // expireIDs proposes the removal of ids that have been unused for too long.
 func (c *Coordinator) expireIDs() {
 	t := &c.timeouts
-	if t.doubted || c.now.Elapsed < t.nextExpiry {
+	if t.clockSuspect || c.now.Elapsed < t.nextExpiry {
 		return
 	}
 	expiry := c.expiry()
 	t.nextExpiry = c.now.Elapsed + min(expiryInterval, max(expiry, searchPause))
 	var unused []string
-	for name, r := range c.fold.records { // any order: sorted below
+	for name, r := range c.machine.records { // any order: sorted below
 		idleFor := millis(c.now.Time - r.updated)
 		if r.idle() && (idleFor >= expiry || idleFor >= TemporaryExpiry && temporary(name)) {
 			unused = append(unused, name)
@@ -99,6 +100,6 @@ func (c *Coordinator) expireIDs() {
 	}
 	slices.Sort(unused)
 	for _, name := range unused[:min(len(unused), maxExpired)] {
-		c.log.gather(&expire{name, c.fold.records[name].updated}, nil)
+		c.log.gather(&expire{name, c.machine.records[name].updated}, nil)
 	}
 }
