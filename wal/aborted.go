@@ -96,7 +96,7 @@ func (o *opening) checkAborted() (rebuild bool, damage *partitions.Damage, err e
 	return true, nil, nil
 }
 
-// inspectAborted is checkAborted for a log at rest.
+// inspectAborted is checkAborted for an offline log.
 func (i *Inspection) inspectAborted() error {
 	name, err := verifyAborted(i.Stored.Path, i.newest, i.dropped())
 	if !errors.Is(err, partitions.ErrAbortedFile) {

@@ -20,7 +20,7 @@ import (
 // TestCommittedReads mixes transactions with restarts, lost files, trims and compaction.
 func TestCommittedReads(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(thoroughly(6, 2)) {
+	for seed := range uint64(repetitions(6, 2)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			k := newTransactionLog(t, Options{}, seed)

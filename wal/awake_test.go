@@ -9,29 +9,29 @@ import (
 	"troupe/partitions/id"
 )
 
-// many is a bench with so many logs, all open, and what was written to each.
-type many struct {
+// multiLog is a bench with many open logs, and what was written to each.
+type multiLog struct {
 	*bench
 	logs    []*Log
 	stories []*story
 }
 
-func newMany(t *testing.T, n int, options Options) *many {
-	m := &many{bench: newBench(t, options)}
+func newMultiLog(t *testing.T, n int, options Options) *multiLog {
+	m := &multiLog{bench: newBench(t, options)}
 	for i := range n {
 		p, r := m.names(i)
-		must(t, m.directory.Create(p, r, born(), partitions.HardState{Term: 1, Commit: 1}))
+		must(t, m.directory.Create(p, r, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 		m.stories = append(m.stories, newStory())
 	}
 	m.openAll()
 	return m
 }
 
-func (m *many) names(i int) (id.Partition, id.Replica) {
+func (m *multiLog) names(i int) (id.Partition, id.Replica) {
 	return id.Partition{Topic: 4, Number: int32(i)}, id.Replica(100 + i)
 }
 
-func (m *many) openAll() {
+func (m *multiLog) openAll() {
 	m.t.Helper()
 	m.logs = nil
 	for i := range m.stories {
@@ -41,12 +41,12 @@ func (m *many) openAll() {
 	}
 }
 
-func (m *many) write(i int) {
+func (m *multiLog) write(i int) {
 	m.t.Helper()
 	m.stories[i].commit(m.t, m.logs[i], m.stories[i].batches(2, 100)...)
 }
 
-func (m *many) awake() (awake []int) {
+func (m *multiLog) awake() (awake []int) {
 	for i, l := range m.logs {
 		if l.lruElement != nil {
 			awake = append(awake, i)
@@ -57,19 +57,19 @@ func (m *many) awake() (awake []int) {
 
 func atMost(n int) func() int { return func() int { return n } }
 
-// TestMakeRoom: where others need files logs rest at once, and may have them again later.
+// TestMakeRoom: logs close their files at once when others are needed, and may reopen them later.
 func TestMakeRoom(t *testing.T) {
-	most, displaced := 3, 0
-	m := newMany(t, 5, Options{AwakeLogs: func() int { return most }, Displaced: func() { displaced++ }})
+	limit, displaced := 3, 0
+	m := newMultiLog(t, 5, Options{AwakeLogs: func() int { return limit }, Displaced: func() { displaced++ }})
 	for i := range m.logs {
 		m.write(i)
 	}
-	most = 1
+	limit = 1
 	m.directory.MakeRoom()
 	if got := m.awake(); len(got) != 1 || got[0] != 4 || displaced != 4 {
 		t.Fatalf("awake: %v, want 4 alone; %d were displaced, want 4", got, displaced)
 	}
-	most = 5
+	limit = 5
 	for i, l := range m.logs {
 		m.write(i)
 		m.stories[i].check(t, l)
@@ -79,9 +79,10 @@ func TestMakeRoom(t *testing.T) {
 	}
 }
 
-// TestAwakeLogsAreBounded: of many logs that are written to in turn a few hold files, those written to last, and nothing is lost.
+// TestAwakeLogsAreBounded: when many logs are written in turn, only the most recent keep their
+// files open, and nothing is lost.
 func TestAwakeLogsAreBounded(t *testing.T) {
-	m := newMany(t, 10, Options{AwakeLogs: atMost(3)})
+	m := newMultiLog(t, 10, Options{AwakeLogs: atMost(3)})
 	for round := range 3 {
 		for i := range m.logs {
 			m.write(i)
@@ -93,7 +94,7 @@ func TestAwakeLogsAreBounded(t *testing.T) {
 			}
 		}
 	}
-	m.write(7) // used again: 8 is the idlest now
+	m.write(7) // now 8 is the least recently used
 	m.write(0)
 	if got := m.awake(); len(got) != 3 || got[0] != 0 || got[1] != 7 || got[2] != 9 {
 		t.Fatalf("awake: %v, want 0, 7 and 9", got)
@@ -113,9 +114,9 @@ func TestAwakeLogsAreBounded(t *testing.T) {
 	}
 }
 
-// TestAwakeLogInUseIsLeftAlone: who finds every other log in use waits until one is not.
+// TestAwakeLogInUseIsLeftAlone: a log that finds all others in use waits until one is idle.
 func TestAwakeLogInUseIsLeftAlone(t *testing.T) {
-	m := newMany(t, 3, Options{AwakeLogs: atMost(1)})
+	m := newMultiLog(t, 3, Options{AwakeLogs: atMost(1)})
 	m.write(0)
 	m.logs[0].writing.Lock() // its owner writes
 	done := make(chan struct{})
@@ -136,9 +137,9 @@ func TestAwakeLogInUseIsLeftAlone(t *testing.T) {
 	}
 }
 
-// TestAwakeLogsAtOnce: logs take files from each other while all are written to and read.
+// TestAwakeLogsAtOnce: logs evict each other while all are written and read.
 func TestAwakeLogsAtOnce(t *testing.T) {
-	m := newMany(t, 24, Options{AwakeLogs: atMost(4)})
+	m := newMultiLog(t, 24, Options{AwakeLogs: atMost(4)})
 	var writers sync.WaitGroup
 	for w := range 6 {
 		writers.Go(func() {
@@ -173,11 +174,11 @@ func TestAwakeLogsAtOnce(t *testing.T) {
 	}
 }
 
-// TestAwakeLogFailsToRest: who has another log rest is not held up by its disk error; that one's owner is told with its next
-// write, and nothing that was reported is lost.
+// TestAwakeLogFailsToRest: a disk error during an eviction does not affect the evicting log. The
+// evicted log reports it on its next write, and nothing acknowledged is lost.
 func TestAwakeLogFailsToRest(t *testing.T) {
 	sys := &faulty{}
-	m := newMany(t, 2, Options{AwakeLogs: atMost(1), system: sys})
+	m := newMultiLog(t, 2, Options{AwakeLogs: atMost(1), system: sys})
 	m.write(0)
 	sys.failAt = sys.count + 1 // the closing of its segment
 	m.write(1)

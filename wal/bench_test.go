@@ -17,7 +17,7 @@ func realBench(b *testing.B) (*Log, *story) {
 	bench := newBench(b, Options{})
 	d, err := OpenDirectory(path+"/data", bench.options)
 	must(b, err)
-	must(b, d.Create(testPartition, testReplica, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(b, d.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	l, err := d.Open(testPartition, testReplica)
 	must(b, err)
 	b.Cleanup(func() { must(b, l.Close()); must(b, d.Close()) })
@@ -58,7 +58,7 @@ func BenchmarkManyLogs(b *testing.B) {
 		group.Go(func() {
 			r := id.Replica(1000 + i)
 			p := id.Partition{Topic: id.TopicID(r)}
-			must(b, d.Create(p, r, new(initial()), partitions.HardState{Term: 1, Commit: 1}))
+			must(b, d.Create(p, r, new(initialCheckpoint()), partitions.HardState{Term: 1, Commit: 1}))
 			l, err := d.Open(p, r)
 			must(b, err)
 			all[i] = l.(*Log)

@@ -11,10 +11,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// birthWatcher watches that no replica's directory gets its name before all of its files are durable.
-type birthWatcher struct {
+// creationWatcher checks that no replica's directory gets its final name before all its files are
+// durable.
+type creationWatcher struct {
 	t     *testing.T
-	fails bool // each syncfs
+	fails bool // every syncfs fails
 
 	mu       sync.Mutex
 	unsynced map[string]bool // paths
@@ -22,7 +23,7 @@ type birthWatcher struct {
 	own      int             // files with an fsync of their own
 }
 
-func (w *birthWatcher) Do(s Step, do func() error) error {
+func (w *creationWatcher) Do(s Step, do func() error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch s.Kind {
@@ -52,11 +53,12 @@ func (w *birthWatcher) Do(s Step, do func() error) error {
 	return do()
 }
 
-// TestManyBeginTogether: replicas that begin at one time share a syncfs, and each has its own fsyncs where that fails.
+// TestManyBeginTogether: concurrent creations share a syncfs, and fall back to their own fsyncs if
+// it fails.
 func TestManyBeginTogether(t *testing.T) {
 	const replicas = 40
 	for _, fails := range []bool{false, true} {
-		w := &birthWatcher{t: t, unsynced: map[string]bool{}}
+		w := &creationWatcher{t: t, unsynced: map[string]bool{}}
 		b := newBench(t, Options{Steps: w, SyncAllFrom: 1})
 		w.mu.Lock()
 		w.all, w.own, w.fails = 0, 0, fails
@@ -64,7 +66,7 @@ func TestManyBeginTogether(t *testing.T) {
 		var made sync.WaitGroup
 		for r := range id.Replica(replicas) {
 			made.Go(func() {
-				if err := b.directory.Create(id.Partition{Topic: 50, Number: int32(r)}, 100+r, born(), partitions.HardState{Term: 1, Commit: 1}); err != nil {
+				if err := b.directory.Create(id.Partition{Topic: 50, Number: int32(r)}, 100+r, newInitial(), partitions.HardState{Term: 1, Commit: 1}); err != nil {
 					t.Errorf("replica %d: %v", 100+r, err)
 				}
 			})

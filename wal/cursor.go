@@ -12,26 +12,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// cursor walks through a part of a segment file, reading ahead.
+// cursor reads the entries in part of a segment file, with read-ahead.
 type cursor struct {
 	walker
 	file *os.File
 	base int64 // position in the file of walker.bytes[0]
 	size int64 // where the segment ends
 	want int   // bytes to read at once; never negative
-	// short is set when the file ends before size: what is missing does not verify.
+	// short is set if the file ends before size. The missing bytes are damage.
 	short error
-	// shared is what fill reads into, where whoever walks keeps nothing of a frame beyond the next one; nil: memory of its own.
+	// shared, if it is set, is the buffer that fill reuses. The caller must then not keep a frame
+	// after it reads the next one.
 	shared *[]byte
 	// lease, if set, provides the memory of each fill.
 	lease *lease
 }
 
-// open begins at a place where an entry begins, and will read want bytes at once and what the sparse index may be off by.
-// A file that is missing is damage.
+// open returns a cursor at the start of an entry. Each read covers want bytes plus the imprecision
+// of the sparse index. A missing file is damage.
 func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 	if v.size == 0 {
-		return &cursor{walker: walk(l.owner, nil, from)}, nil // behind a snapshot it may not have its file yet
+		return &cursor{walker: walk(l.owner, nil, from)}, nil // after a snapshot, the file may not exist yet
 	}
 	f, err := os.Open(filepath.Join(l.directory, segmentName(v.first)))
 	if errors.Is(err, os.ErrNotExist) {
@@ -68,21 +69,22 @@ func (c *cursor) next() (step, bool, error) {
 		if err != nil || !st.bad || c.at < len(c.bytes) {
 			return st, ok, err
 		}
-		c.walker = mark // it does not go on within these bytes: look at all there are
+		c.walker = mark // no valid frame follows in the buffer: retry with the rest of the segment
 		if err := c.fill(int(c.size)); err != nil {
 			return step{}, false, err
 		}
 	}
 }
 
-// need tells how many bytes the next entry takes, by its length; more than there are if that is not known yet.
+// need returns the size of the next entry, from its length prefix. If the prefix is not buffered
+// yet, it returns more than the buffer has.
 func (c *cursor) need() int {
 	size, n := binary.Uvarint(c.bytes[c.at:])
 	if n == 0 {
 		return min(len(c.bytes)-c.at+1, int(c.size))
 	}
 	if n < 0 || size > uint64(c.size) {
-		return 0 // nonsense: let the walker say so
+		return 0 // invalid length: the walker reports it
 	}
 	return n + int(size)
 }

@@ -12,9 +12,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// wreck is a log of entries 2 to 14 in one segment, of which those up to 11 were reported durable, as it lies on the disk
-// after a kill. Tests damage it, open it, and put it back.
-type wreck struct {
+// crashedLog is a log as a kill left it on disk: entries 2 to 14 in one segment, acknowledged up to
+// 11. Tests damage it, open it, and restore it.
+type crashedLog struct {
 	*bench
 	story *story
 	files map[string][]byte
@@ -26,10 +26,10 @@ const (
 	wreckLast    = id.Index(14)
 )
 
-var wreckSegment = segmentName(bornAt + 1)
+var crashedSegment = segmentName(bornAt + 1)
 
-func newWreck(t testing.TB) *wreck {
-	w := &wreck{bench: newBench(t, Options{system: &faulty{}}), story: newStory(), ends: map[id.Index]int{bornAt: 0}}
+func newCrashedLog(t testing.TB) *crashedLog {
+	w := &crashedLog{bench: newBench(t, Options{system: &faulty{}}), story: newStory(), ends: map[id.Index]int{bornAt: 0}}
 	l := w.open()
 	w.story.commit(t, l, w.story.empty())
 	for range 3 {
@@ -38,7 +38,7 @@ func newWreck(t testing.TB) *wreck {
 	must(t, l.Append([]partitions.Write{{Entries: w.story.batches(3, 70)}}))
 	w.kill()
 	w.files = w.read()
-	walk := walk(testReplica, w.files[wreckSegment], bornAt+1)
+	walk := walk(testReplica, w.files[crashedSegment], bornAt+1)
 	for {
 		st, ok, err := walk.next()
 		must(t, err)
@@ -53,7 +53,7 @@ func newWreck(t testing.TB) *wreck {
 	return w
 }
 
-func (w *wreck) read() map[string][]byte {
+func (w *crashedLog) read() map[string][]byte {
 	files := make(map[string][]byte)
 	entries, err := os.ReadDir(w.replicaPath())
 	must(w.t, err)
@@ -65,14 +65,14 @@ func (w *wreck) read() map[string][]byte {
 }
 
 // with opens the log with some of its files replaced. nil removes a file.
-func (w *wreck) with(files map[string][]byte) (partitions.Log, error) {
+func (w *crashedLog) with(files map[string][]byte) (partitions.Log, error) {
 	w.t.Helper()
 	w.put(files)
 	w.restart()
 	return w.directory.Open(testPartition, testReplica)
 }
 
-func (w *wreck) put(files map[string][]byte) {
+func (w *crashedLog) put(files map[string][]byte) {
 	w.t.Helper()
 	must(w.t, os.RemoveAll(w.replicaPath()))
 	must(w.t, os.Mkdir(w.replicaPath(), 0o750))
@@ -86,7 +86,7 @@ func (w *wreck) put(files map[string][]byte) {
 }
 
 // served checks that what the log serves is what was written, and that it serves exactly the entries wanted.
-func (w *wreck) served(l partitions.Log, want func(id.Index) bool) {
+func (w *crashedLog) served(l partitions.Log, want func(id.Index) bool) {
 	w.t.Helper()
 	for i := bornAt + 1; i <= wreckLast; i++ {
 		written := w.story.entries[i-bornAt-1]
@@ -117,8 +117,8 @@ func (w *wreck) served(l partitions.Log, want func(id.Index) bool) {
 	}
 }
 
-// torn expects that the log was cut behind an entry and works on.
-func (w *wreck) torn(l partitions.Log, err error, last id.Index, bytes int) {
+// torn checks that the log was truncated after an entry and still works.
+func (w *crashedLog) torn(l partitions.Log, err error, last id.Index, bytes int) {
 	w.t.Helper()
 	must(w.t, err)
 	got := l.Recovered()
@@ -138,8 +138,8 @@ func (w *wreck) torn(l partitions.Log, err error, last id.Index, bytes int) {
 	must(w.t, l.Close())
 }
 
-// damaged expects that the log opens for reading, serves the entries wanted, and changes no byte.
-func (w *wreck) damaged(l partitions.Log, err error, kind partitions.DamageKind, index id.Index, want func(id.Index) bool) {
+// damaged checks that the log opens read-only, serves the wanted entries, and changes no byte.
+func (w *crashedLog) damaged(l partitions.Log, err error, kind partitions.DamageKind, index id.Index, want func(id.Index) bool) {
 	w.t.Helper()
 	must(w.t, err)
 	got := l.Recovered()
@@ -150,7 +150,7 @@ func (w *wreck) damaged(l partitions.Log, err error, kind partitions.DamageKind,
 	w.served(l, want)
 	wantErr(w.t, l.Append([]partitions.Write{{Entries: []partitions.Entry{{Index: got.Last + 1}}}}), partitions.ErrDamaged)
 	wantErr(w.t, l.Sync(), partitions.ErrDamaged)
-	c := initial()
+	c := initialCheckpoint()
 	wantErr(w.t, l.SaveCheckpoint(&c), partitions.ErrDamaged)
 	must(w.t, l.Close())
 	for name, b := range w.read() {
@@ -161,7 +161,7 @@ func (w *wreck) damaged(l partitions.Log, err error, kind partitions.DamageKind,
 }
 
 // lastBefore returns the last entry that ends at or before a position.
-func (w *wreck) lastBefore(at int) id.Index {
+func (w *crashedLog) lastBefore(at int) id.Index {
 	last := bornAt
 	for i, end := range w.ends {
 		if end <= at {
@@ -172,10 +172,10 @@ func (w *wreck) lastBefore(at int) id.Index {
 }
 
 func TestSegmentCutAtEveryByte(t *testing.T) {
-	w := newWreck(t)
-	whole := w.files[wreckSegment]
+	w := newCrashedLog(t)
+	whole := w.files[crashedSegment]
 	for at := w.ends[8]; at < len(whole); at++ {
-		l, err := w.with(map[string][]byte{wreckSegment: whole[:at]})
+		l, err := w.with(map[string][]byte{crashedSegment: whole[:at]})
 		last := w.lastBefore(at)
 		if last >= wreckDurable {
 			w.torn(l, err, last, at-w.ends[last])
@@ -186,12 +186,12 @@ func TestSegmentCutAtEveryByte(t *testing.T) {
 }
 
 func TestSegmentZeroFilledFromEveryByte(t *testing.T) {
-	w := newWreck(t)
-	whole := w.files[wreckSegment]
+	w := newCrashedLog(t)
+	whole := w.files[crashedSegment]
 	for at := w.ends[8]; at < len(whole); at++ {
-		zeroed := make([]byte, len(whole)+100) // and a tail of zeros behind, as a file that was extended
+		zeroed := make([]byte, len(whole)+100) // plus trailing zeros, as in a file that was extended
 		copy(zeroed, whole[:at])
-		l, err := w.with(map[string][]byte{wreckSegment: zeroed})
+		l, err := w.with(map[string][]byte{crashedSegment: zeroed})
 		last := w.lastBefore(at)
 		if last >= wreckDurable {
 			w.torn(l, err, last, len(zeroed)-w.ends[last])
@@ -202,13 +202,13 @@ func TestSegmentZeroFilledFromEveryByte(t *testing.T) {
 }
 
 func TestEveryByteFlipped(t *testing.T) {
-	w := newWreck(t)
-	whole := w.files[wreckSegment]
+	w := newCrashedLog(t)
+	whole := w.files[crashedSegment]
 	for _, index := range []id.Index{6, wreckDurable, 13, wreckLast} {
 		for at := w.ends[index-1]; at < w.ends[index]; at++ {
 			flipped := bytes.Clone(whole)
 			flipped[at] ^= 0xFF
-			l, err := w.with(map[string][]byte{wreckSegment: flipped})
+			l, err := w.with(map[string][]byte{crashedSegment: flipped})
 			if index > wreckDurable {
 				w.torn(l, err, index-1, len(whole)-w.ends[index-1])
 			} else {
@@ -218,10 +218,10 @@ func TestEveryByteFlipped(t *testing.T) {
 	}
 }
 
-// TestEveryBitFlipped asks the survey alone, about every bit of the segment.
+// TestEveryBitFlipped runs only the survey, for every bit of the segment.
 func TestEveryBitFlipped(t *testing.T) {
-	w := newWreck(t)
-	whole := w.files[wreckSegment]
+	w := newCrashedLog(t)
+	whole := w.files[crashedSegment]
 	for at := range whole {
 		index := w.lastBefore(at) + 1
 		for bit := range 8 {
@@ -240,16 +240,16 @@ func TestEveryBitFlipped(t *testing.T) {
 	}
 }
 
-// TestFramesAloneTellDurable: where no slot knows of the last group commits, the frames behind them do; the very last one
-// is the stated limit.
+// TestFramesAloneTellDurable: if no slot records the last group commits, later frames do. The very
+// last commit is the stated limit.
 func TestFramesAloneTellDurable(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	old := NewSlots(Slot{Sequence: 1, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 11}, Durable: 1})
-	whole := w.files[wreckSegment]
+	whole := w.files[crashedSegment]
 	for index := bornAt + 1; index <= wreckLast; index++ {
 		flipped := bytes.Clone(whole)
 		flipped[w.ends[index]-1] ^= 1
-		l, err := w.with(map[string][]byte{wreckSegment: flipped, hardStateName: old})
+		l, err := w.with(map[string][]byte{crashedSegment: flipped, hardStateName: old})
 		switch {
 		case index > wreckDurable:
 			w.torn(l, err, index-1, len(whole)-w.ends[index-1])
@@ -259,8 +259,8 @@ func TestFramesAloneTellDurable(t *testing.T) {
 			w.damaged(l, err, partitions.DamageHole, index, func(i id.Index) bool { return i != index })
 		}
 	}
-	cut := whole[:w.ends[10]] // frames of the last group commit say that 8 was durable, and nobody that 11 was
-	l, err := w.with(map[string][]byte{wreckSegment: cut, hardStateName: old})
+	cut := whole[:w.ends[10]] // the last group commit's frames record that 8 was durable; nothing records 11
+	l, err := w.with(map[string][]byte{crashedSegment: cut, hardStateName: old})
 	must(t, err)
 	if got := l.Recovered(); got.Damage != nil || got.Last != 10 || got.Durable != 8 {
 		t.Fatalf("recovered %+v, damage %+v", got, got.Damage)
@@ -268,14 +268,15 @@ func TestFramesAloneTellDurable(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestUncommittedHoleIsAmnesia: what was durable and not known committed may have been somebody's vote for a leader.
+// TestUncommittedHoleIsAmnesia: a durable entry that is not known to be committed may still have
+// counted towards a leader's quorum.
 func TestUncommittedHoleIsAmnesia(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	slots := NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 5}, Durable: 11})
 	for index := id.Index(3); index <= wreckDurable; index++ {
-		flipped := bytes.Clone(w.files[wreckSegment])
+		flipped := bytes.Clone(w.files[crashedSegment])
 		flipped[w.ends[index]-1] ^= 1
-		l, err := w.with(map[string][]byte{wreckSegment: flipped, hardStateName: slots})
+		l, err := w.with(map[string][]byte{crashedSegment: flipped, hardStateName: slots})
 		kind := partitions.DamageAmnesia
 		if index <= 5 {
 			kind = partitions.DamageHole
@@ -284,19 +285,20 @@ func TestUncommittedHoleIsAmnesia(t *testing.T) {
 	}
 }
 
-// TestNewerFrame: a checksum that verifies over something unknown is never repaired, wherever it stands.
+// TestNewerFrame: a frame with a valid checksum and an unknown format is never repaired, wherever
+// it is.
 func TestNewerFrame(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	for _, index := range []id.Index{6, wreckLast} {
 		for _, at := range []int{8, 9, 10} { // version, type, flags
-			newer := bytes.Clone(w.files[wreckSegment])
+			newer := bytes.Clone(w.files[crashedSegment])
 			frame := newer[w.ends[index-1]+1 : w.ends[index]]
 			frame[at] = 99
 			crc := checksum(testReplica, frame[8:])
 			frame[4], frame[5], frame[6], frame[7] = byte(crc), byte(crc>>8), byte(crc>>16), byte(crc>>24)
-			_, err := w.with(map[string][]byte{wreckSegment: newer})
+			_, err := w.with(map[string][]byte{crashedSegment: newer})
 			wantErr(t, err, partitions.ErrNewer)
-			if !bytes.Equal(newer, w.read()[wreckSegment]) {
+			if !bytes.Equal(newer, w.read()[crashedSegment]) {
 				t.Fatal("the segment was changed")
 			}
 		}
@@ -305,17 +307,17 @@ func TestNewerFrame(t *testing.T) {
 
 // TestForeignFrames: the segment of another replica does not verify, though every checksum in it is right.
 func TestForeignFrames(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	var foreign []byte
 	for _, e := range w.story.entries {
 		foreign = AppendEntry(foreign, testReplica+1, e, 1)
 	}
-	l, err := w.with(map[string][]byte{wreckSegment: foreign})
+	l, err := w.with(map[string][]byte{crashedSegment: foreign})
 	w.damaged(l, err, partitions.DamageAmnesia, 2, func(id.Index) bool { return false })
 }
 
 func TestHardStateTornAtEveryByte(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	whole := w.files[hardStateName]
 	stands, kept, err := ReadSlots(whole)
 	must(t, err)
@@ -334,7 +336,7 @@ func TestHardStateTornAtEveryByte(t *testing.T) {
 			must(t, err)
 			slot := torn[place*slotBlock:][:slotBytes]
 			if bytes.Equal(torn, whole) || bytes.Equal(slot, next) {
-				continue // what is missing was the same before: not torn
+				continue // the missing bytes were unchanged, so nothing is torn
 			}
 			if place != scratchPlace && got != stands {
 				t.Fatalf("place %d torn at byte %d: %+v, want %+v", place, n, got, stands)
@@ -350,7 +352,7 @@ func TestHardStateTornAtEveryByte(t *testing.T) {
 
 // TestHardStateCut: a file that has lost any of its end may have lost the newest vote with both its copies.
 func TestHardStateCut(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	whole := w.files[hardStateName]
 	for _, n := range []int{1, slotBytes, slotBlock - 1, slotBlock, 2217, 2 * slotBlock, len(whole) - 1} {
 		_, err := ParseSlots(whole[:n])
@@ -364,7 +366,7 @@ func TestHardStateCut(t *testing.T) {
 
 // TestHardStateFlipped: any one damaged slot of a closed log loses nothing; all of them are amnesia.
 func TestHardStateFlipped(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	l, err := w.with(nil)
 	must(t, err)
 	must(t, l.Append([]partitions.Write{{HardState: partitions.HardState{Term: 4, Vote: 3, Commit: 12}, Changed: true}}))
@@ -404,10 +406,10 @@ func TestHardStateFlipped(t *testing.T) {
 }
 
 func TestCheckpointDamaged(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	l, err := w.with(nil)
 	must(t, err)
-	c := initial()
+	c := initialCheckpoint()
 	c.Index, c.NextOffset = 9, 14
 	must(t, l.SaveCheckpoint(&c))
 	must(t, l.Close())
@@ -428,16 +430,16 @@ func TestCheckpointDamaged(t *testing.T) {
 	wantErr(t, err, partitions.ErrDamaged)
 	// A checkpoint says that its entries were durable.
 	l, err = w.with(map[string][]byte{
-		wreckSegment: w.files[wreckSegment][:w.ends[5]], hardStateName: NewSlots(Slot{Sequence: 1, Replica: testReplica}),
+		crashedSegment: w.files[crashedSegment][:w.ends[5]], hardStateName: NewSlots(Slot{Sequence: 1, Replica: testReplica}),
 	})
 	w.damaged(l, err, partitions.DamageAmnesia, 6, func(i id.Index) bool { return i <= 5 })
-	// The entries behind the only checkpoint that verifies are not all there.
-	l, err = w.with(map[string][]byte{wreckSegment: nil, segmentName(15): {}, name: nil})
+	// Some entries after the only valid checkpoint are missing.
+	l, err = w.with(map[string][]byte{crashedSegment: nil, segmentName(15): {}, name: nil})
 	must(t, err)
 	if got := l.Recovered(); got.Damage == nil || got.Damage.Kind != partitions.DamageAmnesia {
 		t.Fatalf("recovered %+v", got)
 	}
 	must(t, l.Close())
-	_, err = w.with(map[string][]byte{wreckSegment: nil})
+	_, err = w.with(map[string][]byte{crashedSegment: nil})
 	wantErr(t, err, partitions.ErrDamaged)
 }

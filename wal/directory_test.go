@@ -63,14 +63,15 @@ func TestReplicaClaims(t *testing.T) {
 	_, err = d.Open(testPartition, 99)
 	wantErr(t, err, ErrNotRegistered)
 	wantErr(t, d.Remove(testPartition, 99), ErrNotRegistered)
-	wantErr(t, d.Create(other, testReplica, born(), partitions.HardState{}), partitions.ErrMisplaced)
-	must(t, d.Create(testPartition, testReplica, born(), partitions.HardState{Term: 5}))
+	wantErr(t, d.Create(other, testReplica, newInitial(), partitions.HardState{}), partitions.ErrMisplaced)
+	must(t, d.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 5}))
 	if got := b.open().Recovered().HardState.Term; got != 1 {
 		t.Fatalf("creating what exists changed its term to %d", got)
 	}
 }
 
-// TestLivesAreRemembered: in which start others were met is known to the next start, and damage to it is told and does no more harm.
+// TestLivesAreRemembered: the peers' starts survive a restart. Damage to their file is reported and
+// otherwise harmless.
 func TestLivesAreRemembered(t *testing.T) {
 	b := newBench(t, Options{})
 	met := func(want ...PeerStart) error {
@@ -113,13 +114,13 @@ func TestRemove(t *testing.T) {
 		}
 		_, err := b.directory.Open(testPartition, testReplica)
 		wantErr(t, err, ErrRemoved)
-		wantErr(t, b.directory.Create(testPartition, testReplica, born(), partitions.HardState{}), ErrRemoved)
+		wantErr(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{}), ErrRemoved)
 		must(t, os.MkdirAll(filepath.Join(path, "half-deleted"), 0o750)) // a crash came before the deletion
 		b.restart()
 	}
 }
 
-// TestAmnesia: a registered replica whose directory is gone is reported and never begun anew.
+// TestAmnesia: a registered replica whose directory is gone is reported and never recreated.
 func TestAmnesia(t *testing.T) {
 	b := newBench(t, Options{})
 	must(t, os.RemoveAll(b.replicaPath()))
@@ -127,7 +128,7 @@ func TestAmnesia(t *testing.T) {
 		if !b.directory.Registered(testReplica) {
 			t.Fatal("the id was forgotten")
 		}
-		must(t, b.directory.Create(testPartition, testReplica, born(), partitions.HardState{Term: 1}))
+		must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1}))
 		_, err := b.directory.Open(testPartition, testReplica)
 		wantErr(t, err, partitions.ErrDamaged)
 		if _, err := os.Stat(b.replicaPath()); !errors.Is(err, os.ErrNotExist) {
@@ -137,10 +138,10 @@ func TestAmnesia(t *testing.T) {
 	}
 }
 
-// TestHalfDoneCreate stops Create behind each of its operations; doing it again succeeds.
+// TestHalfDoneCreate stops Create after each of its operations. Repeating it succeeds.
 func TestHalfDoneCreate(t *testing.T) {
 	for _, after := range []bool{false, true} {
-		for _, initial := range []*partitions.Checkpoint{born(), nil} {
+		for _, initial := range []*partitions.Checkpoint{newInitial(), nil} {
 			for failAt := 1; ; failAt++ {
 				if !halfDoneCreate(t, initial, failAt, after) {
 					break
@@ -150,7 +151,7 @@ func TestHalfDoneCreate(t *testing.T) {
 	}
 }
 
-// halfDoneCreate fails one operation of Create; false when it has fewer.
+// halfDoneCreate fails one operation of Create. It returns false if Create has fewer.
 func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, after bool) bool {
 	t.Helper()
 	sys := &faulty{after: after}
@@ -184,7 +185,7 @@ func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, af
 	return true
 }
 
-// TestHalfDoneDirectory stops the making of a data directory behind each of its operations.
+// TestHalfDoneDirectory stops the creation of a data directory after each of its operations.
 func TestHalfDoneDirectory(t *testing.T) {
 	for failAt := 1; ; failAt++ {
 		b := newBench(t, Options{})
@@ -201,7 +202,7 @@ func TestHalfDoneDirectory(t *testing.T) {
 		wantErr(t, err, errDisk)
 		d, err = OpenDirectory(path, b.options)
 		must(t, err)
-		must(t, d.Create(testPartition, 1, born(), partitions.HardState{}))
+		must(t, d.Create(testPartition, 1, newInitial(), partitions.HardState{}))
 		must(t, d.Close())
 	}
 }
@@ -209,7 +210,7 @@ func TestHalfDoneDirectory(t *testing.T) {
 func TestRegisterDamaged(t *testing.T) {
 	b := newBench(t, Options{})
 	for r := id.Replica(20); r < 23; r++ {
-		must(t, b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, born(), partitions.HardState{}))
+		must(t, b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, newInitial(), partitions.HardState{}))
 	}
 	b.kill()
 	path := filepath.Join(b.path, registerName)
@@ -221,10 +222,10 @@ func TestRegisterDamaged(t *testing.T) {
 		must(t, os.WriteFile(path, flipped, 0o640))
 		b.start()
 		wantLast := at >= 3*recordBytes // the last record: a tear
-		again := b.directory.Create(id.Partition{Topic: 22}, 22, born(), partitions.HardState{})
-		fresh := b.directory.Create(id.Partition{Topic: 30}, 30, born(), partitions.HardState{})
+		again := b.directory.Create(id.Partition{Topic: 22}, 22, newInitial(), partitions.HardState{})
+		fresh := b.directory.Create(id.Partition{Topic: 30}, 30, newInitial(), partitions.HardState{})
 		if wantLast {
-			must(t, again) // its directory is there: it is taken up as it is
+			must(t, again) // its existing directory is reused
 			must(t, fresh)
 			must(t, b.directory.Remove(id.Partition{Topic: 30}, 30))
 		} else {
@@ -235,7 +236,7 @@ func TestRegisterDamaged(t *testing.T) {
 			if !bytes.Equal(after, flipped) {
 				t.Fatal("a damaged register was changed")
 			}
-			l, err := b.directory.Open(id.Partition{Topic: 22}, 22) // what is registered goes on
+			l, err := b.directory.Open(id.Partition{Topic: 22}, 22) // registered replicas still work
 			must(t, err)
 			must(t, l.Close())
 		}
@@ -280,13 +281,13 @@ func TestDirectoryDamaged(t *testing.T) {
 	wantErr(t, err, partitions.ErrDamaged)
 }
 
-// TestCreateCosts: everything of a new replica is durable before the register names it, and that is durable at the end. Of a removal only
-// what the register says of it must be.
+// TestCreateCosts: a new replica's files are durable before the register names it, and the register
+// is durable at the end. For a removal, only the register must be.
 func TestCreateCosts(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{system: sys})
 	from := len(sys.trace)
-	must(t, b.directory.Create(id.Partition{Topic: 5}, 55, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, b.directory.Create(id.Partition{Topic: 5}, 55, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	want := "[write write fsync fsync fsync directory rename fsync directory write fsync]"
 	if got := fmt.Sprint(sys.trace[from:]); got != want {
 		t.Fatalf("got %s, want %s", got, want)
@@ -298,17 +299,17 @@ func TestCreateCosts(t *testing.T) {
 	}
 }
 
-// Replicas that begin at one time share the syncs of the directory that names them, and each is there after a restart.
+// Concurrent creations share the fsyncs of the parent directory, and all survive a restart.
 func TestManyBeginAtOnce(t *testing.T) {
 	b := newBench(t, Options{})
 	const many = 64
 	var group sync.WaitGroup
 	for r := id.Replica(1000); r < 1000+many; r++ {
 		group.Add(2)
-		for range 2 { // the second finds it registered, or being made
+		for range 2 { // the second finds it registered, or being created
 			go func() {
 				defer group.Done()
-				err := b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, new(initial()), partitions.HardState{Term: 1, Commit: 1})
+				err := b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, new(initialCheckpoint()), partitions.HardState{Term: 1, Commit: 1})
 				if err != nil && !errors.Is(err, ErrOpen) {
 					t.Errorf("replica %d: %v", r, err)
 				}

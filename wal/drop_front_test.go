@@ -16,9 +16,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// baseAt is the state behind an entry, as a trim makes it.
+// baseAt returns the checkpoint that a trim would take after an entry.
 func (s *story) baseAt(end id.Index) *partitions.Checkpoint {
-	c := initial()
+	c := initialCheckpoint()
 	for _, e := range s.entries {
 		if e.Index > end {
 			break
@@ -32,8 +32,8 @@ func (s *story) baseAt(end id.Index) *partitions.Checkpoint {
 	return &c
 }
 
-// checkBehind compares what the log holds with the story behind a base.
-func (s *story) checkBehind(t *testing.T, l *Log, base *partitions.Checkpoint) {
+// checkAfterBase compares the log with the part of the story after a base.
+func (s *story) checkAfterBase(t *testing.T, l *Log, base *partitions.Checkpoint) {
 	t.Helper()
 	first := base.Index + 1
 	var got []partitions.Entry
@@ -123,9 +123,9 @@ func TestDropFront(t *testing.T) {
 		if now := l.Size(); now.Segments >= before.Segments || now.Bytes >= before.Bytes {
 			t.Fatalf("%+v before, %+v after", before, now)
 		}
-		s.checkBehind(t, l, base)
+		s.checkAfterBase(t, l, base)
 		s.commit(t, l, s.batches(4, 400)...) // tidwall's handle does not mind
-		s.checkBehind(t, l, base)
+		s.checkAfterBase(t, l, base)
 		for _, end := range []func(){func() { must(t, l.Close()) }, b.restart} {
 			end()
 			l = b.open()
@@ -136,7 +136,7 @@ func TestDropFront(t *testing.T) {
 			if got.First != base.Index+1 || got.Last != s.next-1 || got.Damage != nil || got.Newest.Index < base.Index {
 				t.Fatalf("recovered %+v", got)
 			}
-			s.checkBehind(t, l, base)
+			s.checkAfterBase(t, l, base)
 		}
 		if names := checkpointFiles(t, b); len(names) != 2 || names[0] != baseName(base.Index) {
 			t.Fatalf("checkpoint files %v", names)
@@ -144,7 +144,7 @@ func TestDropFront(t *testing.T) {
 		if sum := size(t, b); l.Size().Bytes != sum {
 			t.Fatalf("the log says %d bytes, its files have %d", l.Size().Bytes, sum)
 		}
-		c := s.baseAt(s.next - 1) // as a replica does behind a new log start
+		c := s.baseAt(s.next - 1) // as a replica does after a new log start
 		must(t, l.SaveCheckpoint(c))
 	}
 }
@@ -173,8 +173,8 @@ func checkpointFiles(t *testing.T, b *bench) (names []string) {
 	return names
 }
 
-// TestDropFrontInterrupted leaves every state a crash inside DropFront can leave: the base with and without its name, any
-// subset of the segments behind it, the old checkpoints there or gone.
+// TestDropFrontInterrupted opens every state that a crash in DropFront can leave: the base renamed
+// or not, any subset of the obsolete segments, and the old checkpoints present or gone.
 func TestDropFrontInterrupted(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	before := readFiles(t, b.replicaPath())
@@ -195,7 +195,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 		if got.Damage != nil || got.First != base.Index+1 || cmp.Diff(base, got.Base) != "" {
 			t.Fatalf("%s: recovered %+v", what, got)
 		}
-		s.checkBehind(t, l, base)
+		s.checkAfterBase(t, l, base)
 		for _, seg := range front {
 			if _, err := os.Stat(l.path(seg)); base.Index != bornAt && err == nil {
 				t.Fatalf("%s: segment %d is still there", what, seg.first)
@@ -205,7 +205,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 	}
 	unnamed := maps.Clone(before)
 	unnamed[baseName(base.Index)+newSuffix] = after[baseName(base.Index)][:20]
-	born := initial()
+	born := initialCheckpoint()
 	open("base without a name", unnamed, &born)
 	for left := range 1 << len(front) {
 		for _, old := range []bool{true, false} {
@@ -221,7 +221,8 @@ func TestDropFrontInterrupted(t *testing.T) {
 			open(fmt.Sprintf("leftovers %b, old base %v", left, old), files, base)
 		}
 	}
-	// The base's bytes are damaged: its name still tells what is left over, and the newest checkpoint serves.
+	// The base is corrupt. Its name still identifies the leftovers, and the newest checkpoint is
+	// used.
 	files := maps.Clone(after)
 	files[baseName(base.Index)] = []byte("damaged")
 	files[segmentName(front[1].first)] = before[segmentName(front[1].first)]
@@ -235,7 +236,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 	if got.Base != nil || got.Damage != nil || got.First != base.Index+1 || got.Newest.Index != s.next-1 {
 		t.Fatalf("recovered %+v", got)
 	}
-	// A segment behind the base is gone: that is damage, and no leftover.
+	// A segment after the base is gone. That is damage, not a leftover.
 	delete(files, segmentName(base.Index+1))
 	must(t, os.Remove(filepath.Join(b.replicaPath(), segmentName(base.Index+1))))
 	b.restart()
@@ -291,23 +292,24 @@ func TestDropFrontFails(t *testing.T) {
 			}
 			wantErr(t, err, errDisk)
 			named := slices.Contains(checkpointFiles(t, b), baseName(base.Index))
-			// Nobody knows what a rename that failed has left.
+			// The state after a failed rename is unknown.
 			if err := l.Sync(); (named || sys.trace[failed-1] == "rename") != (err != nil) {
 				t.Fatalf("operation %d: the base has its name: %v; the next Sync returns %v", failAt, named, err)
 			}
 			_ = l.Close()
 			l = b.open()
 			if !named {
-				c := initial()
+				c := initialCheckpoint()
 				base = &c
 			}
-			s.checkBehind(t, l, base)
+			s.checkAfterBase(t, l, base)
 			must(t, l.Close())
 		}
 	}
 }
 
-// TestReadersBesideDropFront: whoever reads meets what there was, what there is, or the error that says it is gone.
+// TestReadersBesideDropFront: a concurrent reader gets the records, or the error that they were
+// deleted.
 func TestReadersBesideDropFront(t *testing.T) {
 	_, l, s := longLog(t, Options{})
 	stop := readBeside(t, l, s, partitions.ErrOffsetOutOfRange, func() {})

@@ -20,7 +20,7 @@ func newEmptyBench(t *testing.T, options Options) *bench {
 	return b
 }
 
-// TestEmpty: a replica without a checkpoint that never had one opens whole, and keeps its term and vote.
+// TestEmpty: a replica that never had a checkpoint opens undamaged, and keeps its term and vote.
 func TestEmpty(t *testing.T) {
 	b := newEmptyBench(t, Options{})
 	want := partitions.Recovered{Replica: testReplica, First: 1}
@@ -58,7 +58,8 @@ func TestEmpty(t *testing.T) {
 	_ = l.Append([]partitions.Write{{Entries: []partitions.Entry{{Index: 1, Term: 1, Type: partitions.EntryEmpty}}}})
 }
 
-// TestEmptyIsNotAmnesia: only a log that says so is empty; a replica that lost its checkpoint or entries has forgotten.
+// TestEmptyIsNotAmnesia: only a log in PhaseEmpty is empty. A replica that lost its checkpoint or
+// entries has amnesia.
 func TestEmptyIsNotAmnesia(t *testing.T) {
 	for what, spoil := range map[string]func(path string) error{
 		"its checkpoint is gone": func(path string) error { return os.Remove(filepath.Join(path, checkpointName(bornAt))) },

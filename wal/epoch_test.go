@@ -17,7 +17,8 @@ const (
 	secondEpoch = id.Epoch(2<<32 | 9)
 )
 
-// TestRecoveryKeepsBrokersOut: between the beginning of an epoch and its log nobody opens the directory by chance.
+// TestRecoveryKeepsBrokersOut: the directory cannot be opened by accident until the new epoch's log
+// is complete.
 func TestRecoveryKeepsBrokersOut(t *testing.T) {
 	b := newBench(t, Options{})
 	must(t, b.directory.BeginRecovery(firstEpoch))
@@ -73,12 +74,12 @@ func TestAdopt(t *testing.T) {
 	wantErr(t, err, ErrRemoved)
 	_, err = b.directory.Adopt(id.Epoch(3), testPartition)
 	wantErr(t, err, ErrEpoch)
-	_, err = b.directory.Adopt(firstEpoch+1, other) // of two recoveries that knew nothing of each other one yields
+	_, err = b.directory.Adopt(firstEpoch+1, other) // one of two independent recoveries yields
 	must(t, err)
 }
 
-// TestAdoptInterrupted has the disk fail at every step: the replica can be used in the old epoch as it was, or not at all, and
-// never in the new one. Then adopting goes on.
+// TestAdoptInterrupted fails the disk at every step. The replica is then unchanged in the old epoch
+// or unusable, and never usable in the new one. Adopt can be repeated.
 func TestAdoptInterrupted(t *testing.T) {
 	for failAt, done := 1, false; !done; failAt++ {
 		for _, after := range []bool{false, true} {

@@ -18,8 +18,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// wounded is a closed log of many segments and three terms that somebody damages and heals.
-type wounded struct {
+// damagedLog is a closed log of many segments and three terms, which tests damage and fill.
+type damagedLog struct {
 	*bench
 	story  *story
 	terms  []partitions.TermStart
@@ -27,12 +27,12 @@ type wounded struct {
 	files  map[string][]byte // before
 }
 
-func newWounded(t *testing.T, options Options, dropped bool) *wounded {
+func newDamagedLog(t *testing.T, options Options, dropped bool) *damagedLog {
 	t.Helper()
 	options.SegmentBytes = 2048
 	b := newBench(t, options)
 	l, s := b.open(), newStory()
-	w := &wounded{bench: b, story: s}
+	w := &damagedLog{bench: b, story: s}
 	for term := id.Term(1); term <= 3; term++ {
 		s.term = term
 		w.terms = append(w.terms, partitions.TermStart{Index: s.next, Term: term})
@@ -61,8 +61,8 @@ func newWounded(t *testing.T, options Options, dropped bool) *wounded {
 	return w
 }
 
-// damage puts the files back as they were and spoils some.
-func (w *wounded) damage(t *testing.T, spoil func(files map[string][]byte)) {
+// damage restores the files and then corrupts some.
+func (w *damagedLog) damage(t *testing.T, spoil func(files map[string][]byte)) {
 	t.Helper()
 	files := maps.Clone(w.files)
 	for name, b := range files {
@@ -77,13 +77,13 @@ func (w *wounded) damage(t *testing.T, spoil func(files map[string][]byte)) {
 	w.restart()
 }
 
-// entries are those of a range, as a peer has them.
-func (w *wounded) entries(first, last id.Index) []partitions.Entry {
+// entries returns a range of entries as a peer would have them.
+func (w *damagedLog) entries(first, last id.Index) []partitions.Entry {
 	return w.story.entries[first-bornAt-1 : last-bornAt]
 }
 
-// heal fills all holes, n entries at a time, and opens the log anew.
-func (w *wounded) heal(t *testing.T, what string, n int) {
+// heal fills all holes, n entries at a time, and reopens the log.
+func (w *damagedLog) heal(t *testing.T, what string, n int) {
 	t.Helper()
 	l := w.open()
 	for from := id.Offset(0); from < w.story.offset; from += 2 {
@@ -112,8 +112,8 @@ func (w *wounded) heal(t *testing.T, what string, n int) {
 	w.whole(t, what, l)
 }
 
-// whole demands that nothing is missing any more, in this log and when it is opened anew.
-func (w *wounded) whole(t *testing.T, what string, l *Log) {
+// whole checks that nothing is missing, both now and after reopening.
+func (w *damagedLog) whole(t *testing.T, what string, l *Log) {
 	t.Helper()
 	if holes, err := l.Holes(); err != nil || len(holes) > 0 {
 		t.Fatalf("%s: still missing: %v, %v", what, holes, err)
@@ -136,7 +136,7 @@ func (w *wounded) whole(t *testing.T, what string, l *Log) {
 	must(t, l.Close())
 }
 
-func (w *wounded) reads(t *testing.T, what string, l *Log) {
+func (w *damagedLog) reads(t *testing.T, what string, l *Log) {
 	t.Helper()
 	var got []partitions.Entry
 	for lo := w.firsts[0]; lo < w.story.next; {
@@ -163,17 +163,17 @@ func (w *wounded) reads(t *testing.T, what string, l *Log) {
 	}
 }
 
-// thoroughly is how often something is done that one goroutine does alone: again and again to find what is wrong, and a few times
-// for the race detector, which is slow and learns nothing new from it.
-func thoroughly(times, briefly int) int {
+// repetitions returns how often to repeat a single-goroutine test: many times normally, and a few
+// under the race detector, which is slow and gains nothing from it.
+func repetitions(times, briefly int) int {
 	if testing.Short() {
 		return briefly
 	}
 	return times
 }
 
-// wounds are what may be damaged without anything being forgotten.
-func (w *wounded) wounds() map[string]func(files map[string][]byte) {
+// holeCases returns kinds of damage that cause holes but no amnesia.
+func (w *damagedLog) holeCases() map[string]func(files map[string][]byte) {
 	at := func(i int) string { return segmentName(w.firsts[i]) }
 	last := len(w.firsts) - 1
 	mid := 4 // no term begins in it
@@ -213,9 +213,9 @@ func (w *wounded) wounds() map[string]func(files map[string][]byte) {
 
 func TestFill(t *testing.T) {
 	for _, dropped := range []bool{false, true} {
-		w := newWounded(t, Options{}, dropped)
-		for what, spoil := range w.wounds() {
-			for _, n := range []int{3, 1, 100}[:thoroughly(3, 1)] {
+		w := newDamagedLog(t, Options{}, dropped)
+		for what, spoil := range w.holeCases() {
+			for _, n := range []int{3, 1, 100}[:repetitions(3, 1)] {
 				w.damage(t, spoil)
 				w.heal(t, fmt.Sprintf("%s, %d at a time, dropped %v", what, n, dropped), n)
 			}
@@ -223,10 +223,10 @@ func TestFill(t *testing.T) {
 	}
 }
 
-// TestLostFront: the names of the checkpoints tell where a log begins, before there is a base and after.
+// TestLostFront: the checkpoints' names show where a log starts, with or without a base.
 func TestLostFront(t *testing.T) {
 	for _, dropped := range []bool{false, true} {
-		w := newWounded(t, Options{}, dropped)
+		w := newDamagedLog(t, Options{}, dropped)
 		w.damage(t, func(files map[string][]byte) { delete(files, segmentName(w.firsts[0])) })
 		l := w.open()
 		want := partitions.Damage{Kind: partitions.DamageHole, File: segmentName(w.firsts[1]), Index: w.firsts[0]}
@@ -242,9 +242,9 @@ func TestLostFront(t *testing.T) {
 	}
 }
 
-// TestFillKeepsTears: bytes behind the end that is believed are left to the next opening.
+// TestFillKeepsTears: bytes after the accepted end are left for the next open.
 func TestFillKeepsTears(t *testing.T) {
-	w := newWounded(t, Options{}, false)
+	w := newDamagedLog(t, Options{}, false)
 	end := w.firsts[len(w.firsts)-1]
 	torn := AppendEntry(nil, testReplica, partitions.Entry{Index: w.story.next, Term: 3, Type: partitions.EntryEmpty}, 1)[:20]
 	w.damage(t, func(files map[string][]byte) {
@@ -263,17 +263,17 @@ func TestFillKeepsTears(t *testing.T) {
 	}
 }
 
-// TestFillInterrupted opens every state that a kill between two steps of filling leaves, and fills what is missing still.
+// TestFillInterrupted opens every state that a kill during a fill can leave, and fills the rest.
 func TestFillInterrupted(t *testing.T) {
 	sys := &faulty{}
-	w := newWounded(t, Options{system: sys}, false)
-	for what, spoil := range w.wounds() {
+	w := newDamagedLog(t, Options{system: sys}, false)
+	for what, spoil := range w.holeCases() {
 		w.damage(t, spoil)
 		var states []map[string][]byte
 		sys.watch = func(string) { states = append(states, readFiles(t, w.replicaPath())) }
 		w.heal(t, what, 2)
 		sys.watch = nil
-		for i, files := range states[:thoroughly(len(states), min(1, len(states)))] {
+		for i, files := range states[:repetitions(len(states), min(1, len(states)))] {
 			w.damage(t, func(spoiled map[string][]byte) { clear(spoiled); maps.Copy(spoiled, files) })
 			w.heal(t, fmt.Sprintf("%s, step %d", what, i), 3)
 		}
@@ -283,10 +283,10 @@ func TestFillInterrupted(t *testing.T) {
 // TestFillFails: each operation of filling fails, in turn; in this process or the next one the rest is filled.
 func TestFillFails(t *testing.T) {
 	sys := &faulty{}
-	w := newWounded(t, Options{system: sys}, false)
-	wounds := w.wounds()
+	w := newDamagedLog(t, Options{system: sys}, false)
+	wounds := w.holeCases()
 	for _, what := range []string{"bits of one segment", "a cut one, the next gone", "the first two gone", "near the very end"} {
-		for mode := range thoroughly(4, 1) {
+		for mode := range repetitions(4, 1) {
 			sys.after = mode&1 != 0
 			for failAt := 1; ; failAt++ {
 				w.damage(t, wounds[what])
@@ -311,7 +311,7 @@ func TestFillFails(t *testing.T) {
 	}
 }
 
-func (w *wounded) fillOnce(l *Log) error {
+func (w *damagedLog) fillOnce(l *Log) error {
 	holes, err := l.Holes()
 	for i := 0; i < len(holes) && err == nil; i++ {
 		err = l.Fill(w.entries(holes[i].First, holes[i].Last))
@@ -319,9 +319,10 @@ func (w *wounded) fillOnce(l *Log) error {
 	return err
 }
 
-// TestFillRefuses: what is no hole, what does not fit, and what nobody may give back.
+// TestFillRefuses: Fill rejects entries that are not in a hole, are inconsistent, or cannot be
+// restored by a peer.
 func TestFillRefuses(t *testing.T) {
-	w := newWounded(t, Options{}, false)
+	w := newDamagedLog(t, Options{}, false)
 	end := len(w.firsts) - 1
 	hole := w.firsts[4] + 2 // of a batch between batches
 	w.damage(t, func(files map[string][]byte) {
@@ -391,7 +392,7 @@ func TestFillRefuses(t *testing.T) {
 	w.heal(t, "opened anew", 1)
 }
 
-// TestHolesAboveCommit: what is missing above the known commit index nobody has for certain.
+// TestHolesAboveCommit: no peer is certain to have an entry above the known commit index.
 func TestHolesAboveCommit(t *testing.T) {
 	b := newBench(t, Options{SegmentBytes: 2048})
 	l, s := b.open(), newStory()
@@ -415,9 +416,10 @@ func TestHolesAboveCommit(t *testing.T) {
 	s.check(t, l)
 }
 
-// TestReadersBesideFill: whoever reads meets what is there, or the error that says it is damaged; the writer goes on.
+// TestReadersBesideFill: a concurrent reader gets valid records or ErrDamaged, and the writer
+// continues.
 func TestReadersBesideFill(t *testing.T) {
-	w := newWounded(t, Options{}, false)
+	w := newDamagedLog(t, Options{}, false)
 	l := w.open()
 	for i, first := range w.firsts[:len(w.firsts)-1] {
 		b := bytes.Clone(w.files[segmentName(first)])
@@ -447,10 +449,11 @@ func TestReadersBesideFill(t *testing.T) {
 	grown.check(t, l)
 }
 
-// TestReadersBesideNewSegments: likewise where whole files were lost, and segments are put between others.
+// TestReadersBesideNewSegments is the same for lost files, whose segments are inserted between
+// others.
 func TestReadersBesideNewSegments(t *testing.T) {
-	w := newWounded(t, Options{}, false)
-	w.damage(t, w.wounds()["three segments gone"])
+	w := newDamagedLog(t, Options{}, false)
+	w.damage(t, w.holeCases()["three segments gone"])
 	l := w.open()
 	stop := make(chan struct{})
 	var group sync.WaitGroup
@@ -482,9 +485,9 @@ func TestReadersBesideNewSegments(t *testing.T) {
 
 // TestFillAnything: whatever is damaged, what is listed can be filled, and then nothing is missing.
 func TestFillAnything(t *testing.T) {
-	w := newWounded(t, Options{}, false)
+	w := newDamagedLog(t, Options{}, false)
 	healed, forgotten := 0, 0
-	for seed := range uint64(thoroughly(300, 20)) {
+	for seed := range uint64(repetitions(300, 20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		w.damage(t, func(files map[string][]byte) {
 			for range 1 + random.IntN(4) {

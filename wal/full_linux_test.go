@@ -25,15 +25,16 @@ func smallDisk(t *testing.T, options string) string {
 	return path
 }
 
-// TestDiskReallyFull writes until there is no room, on a real file system. The log says why it failed, keeps everything it
-// reported, and goes on once there is room; a checkpoint without room costs nothing but the checkpoint.
+// TestDiskReallyFull fills a real file system. The log reports why it failed, keeps everything
+// acknowledged, and continues once there is space. A checkpoint that does not fit costs only the
+// checkpoint.
 func TestDiskReallyFull(t *testing.T) {
 	path := smallDisk(t, "size=6m")
 	b := &bench{t: t, path: filepath.Join(path, "data"), options: newBench(t, Options{}).options}
 	b.options.SegmentBytes = 1 << 20
 	b.start()
 	t.Cleanup(func() { b.directory.lock.Close() })
-	must(t, b.directory.Create(testPartition, testReplica, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	ballast := filepath.Join(path, "ballast")
 	must(t, os.WriteFile(ballast, make([]byte, 3<<20), 0o600))
 	l, s := b.open(), newStory()
@@ -86,7 +87,8 @@ func TestDiskReallyFull(t *testing.T) {
 	must(t, l.Close())
 }
 
-// A syncfs does not tell of pages that a full disk had no room for, so there is none on a disk that others could fill meanwhile.
+// syncfs does not report pages that a full disk dropped, so it is not used on a disk that could
+// fill up meanwhile.
 func TestNoSyncfsNearlyFull(t *testing.T) {
 	f, err := os.Create(filepath.Join(smallDisk(t, "size=6m"), "file"))
 	must(t, err)
@@ -94,8 +96,8 @@ func TestNoSyncfsNearlyFull(t *testing.T) {
 	wantErr(t, syncFileSystem(f), ErrAlone)
 }
 
-// TestFullDiskIsFreed: on a disk that somebody else has filled to the last byte a log that rested takes a small entry, whether it
-// stayed open or not, and drops its front; and a snapshot replaces one.
+// TestFullDiskIsFreed: on a disk that another program has filled completely, a resting log,
+// reopened or not, can append a small entry and drop its prefix. A snapshot can be installed too.
 func TestFullDiskIsFreed(t *testing.T) {
 	for name, opensAgain := range map[string]bool{"a log at rest": false, "after a restart": true} {
 		t.Run(name, func(t *testing.T) {
@@ -104,7 +106,7 @@ func TestFullDiskIsFreed(t *testing.T) {
 			b.options.SegmentBytes = 1 << 20
 			b.start()
 			t.Cleanup(func() { b.directory.lock.Close() })
-			must(t, b.directory.Create(testPartition, testReplica, born(), partitions.HardState{Term: 1, Commit: 1}))
+			must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 			l, s := b.open(), newStory()
 			s.commit(t, l, s.empty())
 			for range 30 {

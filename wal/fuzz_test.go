@@ -150,7 +150,7 @@ func FuzzParseSlots(f *testing.F) {
 }
 
 func FuzzParseCheckpoint(f *testing.F) {
-	c := initial()
+	c := initialCheckpoint()
 	f.Add(AppendCheckpoint(nil, 7, &c))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := ParseCheckpoint(b, 7)

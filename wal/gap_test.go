@@ -7,7 +7,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestMendAroundGaps: what a peer gives back is held against gaps as against batches, and may be one.
+// TestMendAroundGaps: entries from a peer are checked against gaps as against batches, and may be
+// gaps themselves.
 func TestMendAroundGaps(t *testing.T) {
 	entry := func(i id.Index, kind partitions.EntryType, payload []byte) partitions.Entry {
 		return partitions.Entry{Index: i, Term: 1, Type: kind, AppendTime: 5, Payload: payload}

@@ -57,7 +57,7 @@ func TestGolden(t *testing.T) {
 	installing.Phase = PhaseInstalling
 	golden(t, "slot-installing", installing.AppendTo(nil))
 	golden(t, "hardstate", NewSlots(goldenSlot))
-	c := initial()
+	c := initialCheckpoint()
 	golden(t, "checkpoint", AppendCheckpoint(nil, 7, &c))
 	golden(t, "register", goldenRegistration.AppendTo(Registration{Replica: 1}.AppendTo(nil)))
 	golden(t, "identity", goldenIdentity.AppendTo(nil))

@@ -23,9 +23,9 @@ type groupBench struct {
 	mu      sync.Mutex
 }
 
-func newGroupBench(t *testing.T, most, from int) *groupBench {
+func newGroupBench(t *testing.T, maxSyncs, from int) *groupBench {
 	b := &groupBench{t: t, all: make(chan error), own: make(chan error), results: map[string]error{}}
-	b.groupSync = &groupSync{maxSyncs: most, syncAllFrom: from, all: func() error {
+	b.groupSync = &groupSync{maxSyncs: maxSyncs, syncAllFrom: from, all: func() error {
 		b.mu.Lock()
 		b.rounds++
 		b.mu.Unlock()
@@ -34,8 +34,8 @@ func newGroupBench(t *testing.T, most, from int) *groupBench {
 	return b
 }
 
-// come has somebody with one file ask for it to be made durable.
-func (b *groupBench) come(names ...string) {
+// submit starts a goroutine for each name, which syncs one file.
+func (b *groupBench) submit(names ...string) {
 	for _, name := range names {
 		go func() {
 			err := b.sync(1, func() bool { return true }, func() error {
@@ -52,7 +52,8 @@ func (b *groupBench) come(names ...string) {
 	}
 }
 
-// served demands that exactly these have been answered, and how much was begun for that.
+// served checks that exactly these callers have returned, and how many syncfs and fsync calls were
+// started.
 func (b *groupBench) served(rounds, fsyncs int, names ...string) {
 	b.t.Helper()
 	synctest.Wait()
@@ -69,7 +70,7 @@ func (b *groupBench) served(rounds, fsyncs int, names ...string) {
 func TestFewFilesAreSyncedEachAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 2, 3)
-		b.come("a", "b", "c", "d") // c and d wait for a place: too few for a syncfs
+		b.submit("a", "b", "c", "d") // c and d wait for a place: too few for a syncfs
 		b.served(0, 2)
 		b.own <- nil
 		b.own <- errDisk
@@ -87,7 +88,7 @@ func TestFewFilesAreSyncedEachAlone(t *testing.T) {
 func TestFilesThatComeDuringSyncfsWaitForTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 1, 2)
-		b.come("a", "b", "c", "d", "e") // b and c make a group
+		b.submit("a", "b", "c", "d", "e") // b and c make a group
 		b.served(1, 1)
 		b.all <- nil
 		b.served(2, 1, "b", "c")
@@ -102,12 +103,12 @@ func TestFilesThatComeDuringSyncfsWaitForTheNext(t *testing.T) {
 func TestFewFsyncsBesideSyncfs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 3, 2)
-		b.come("a", "b", "c", "d", "e") // d and e make a group
+		b.submit("a", "b", "c", "d", "e") // d and e make a group
 		b.served(1, 3)
 		for range 3 {
 			b.own <- nil
 		}
-		b.come("f", "g")
+		b.submit("f", "g")
 		b.served(1, 4, "a", "b", "c")
 		b.all <- nil
 		b.served(1, 5, "a", "b", "c", "d", "e")
@@ -117,11 +118,11 @@ func TestFewFsyncsBesideSyncfs(t *testing.T) {
 	})
 }
 
-// The kernel tells of an error once. Whoever comes after a failed syncfs may be the one that it concerns.
+// The kernel reports an error once, and it may concern a file that arrives after the failed syncfs.
 func TestNoSyncfsFollowsOneThatFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 1, 2)
-		b.come("a", "b", "c", "d", "e")
+		b.submit("a", "b", "c", "d", "e")
 		b.all <- errDisk
 		b.served(1, 1)
 		for range 4 {
@@ -144,13 +145,13 @@ func TestNoSyncfsFollowsOneThatFailed(t *testing.T) {
 func TestCrowdedDiskIsAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 1, 2)
-		b.come("a", "b", "c")
+		b.submit("a", "b", "c")
 		b.all <- ErrAlone
 		for range 3 {
 			b.own <- nil
 		}
 		b.served(1, 3, "a", "b", "c")
-		b.come("d", "e", "f")
+		b.submit("d", "e", "f")
 		b.all <- nil
 		b.own <- nil
 		b.served(2, 4, "a", "b", "c", "d", "e", "f")
@@ -175,7 +176,7 @@ func TestManyLogsSyncTogether(t *testing.T) {
 	for r := id.Replica(1000); r < 1000+logs; r++ {
 		group.Go(func() {
 			p := id.Partition{Topic: id.TopicID(r)}
-			must(t, b.directory.Create(p, r, new(initial()), partitions.HardState{Term: 1, Commit: 1}))
+			must(t, b.directory.Create(p, r, new(initialCheckpoint()), partitions.HardState{Term: 1, Commit: 1}))
 			l, err := b.directory.Open(p, r)
 			must(t, err)
 			s := newStory()

@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// cramped is a system without room for a new file, whose power fails in one of the next writes of a slot.
-type cramped struct {
+// fullDiskSystem has no space for a new file, and loses power during one of the next slot writes.
+type fullDiskSystem struct {
 	disk
 	durable []byte   // what the disk holds of the hard state
 	written []func() // and what is on its way there
@@ -21,7 +21,7 @@ type cramped struct {
 	torn    bool
 }
 
-func (c *cramped) writeAt(f *os.File, b []byte, at int64) error {
+func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
 	if filepath.Base(f.Name()) != hardStateName {
 		return &os.PathError{Op: "write", Path: f.Name(), Err: unix.ENOSPC}
 	}
@@ -37,8 +37,9 @@ func (c *cramped) writeAt(f *os.File, b []byte, at int64) error {
 	return nil
 }
 
-// syncBytes makes durable what was written. What was in the page cache before is marked clean there: an fsync of it has failed.
-func (c *cramped) syncBytes(*os.File) error {
+// syncBytes makes new writes durable. Earlier pages in the cache are marked clean, because their
+// fsync failed.
+func (c *fullDiskSystem) syncBytes(*os.File) error {
 	if !c.torn {
 		for _, write := range c.written {
 			write()
@@ -55,8 +56,9 @@ func slotOf(sequence uint64) Slot {
 	}
 }
 
-// TestNoRoomKeepsVote: where the old file must do, a torn write of it leaves the newest vote that is durable, in whichever place it stood.
-// That is the one read, even where it stood in the page cache only, before anything else is written over.
+// TestNoRoomKeepsVote: when the existing file must be reused, a torn write keeps the newest durable
+// vote, in whichever slot it was. The vote that was read is made durable before anything else is
+// overwritten, even if it was only in the page cache.
 func TestNoRoomKeepsVote(t *testing.T) {
 	next := slotOf(9)
 	next.Durable = 2
@@ -65,7 +67,7 @@ func TestNoRoomKeepsVote(t *testing.T) {
 			b := NewSlots(slotOf(7))
 			clear(b[scratchPlace*slotBlock:])
 			copy(b[(1-newest)*slotBlock:], slotOf(8).AppendTo(nil))
-			c := &cramped{durable: bytes.Clone(b), whole: whole}
+			c := &fullDiskSystem{durable: bytes.Clone(b), whole: whole}
 			copy(b[newest*slotBlock:], slotOf(9).AppendTo(nil)) // its fsync failed
 			directory := t.TempDir()
 			must(t, os.WriteFile(filepath.Join(directory, hardStateName), b, 0o640))

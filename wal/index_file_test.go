@@ -236,7 +236,7 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 		k.write(k.entries[from:])
 	case 4:
 		if i := r.IntN(len(l.segments)); i > 0 && l.segments[i].first <= k.commit {
-			base := initial()
+			base := initialCheckpoint()
 			base.Index, base.NextOffset = l.segments[i].first-1, l.front
 			for ; len(k.entries) > 0 && k.entries[0].Index <= base.Index; k.entries = k.entries[1:] {
 				base.Term = k.entries[0].Term
@@ -249,7 +249,7 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 		}
 	case 5:
 		if r.IntN(3) == 0 {
-			snapshot := initial()
+			snapshot := initialCheckpoint()
 			k.rewind(k.commit + 1)
 			snapshot.Index, snapshot.Term, snapshot.NextOffset, snapshot.LogStart = k.next, k.term, k.offset, k.offset
 			k.entries, k.commit, k.next = nil, k.next, k.next+1

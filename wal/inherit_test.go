@@ -20,8 +20,8 @@ func (b *bench) openHeir() *Log {
 	return l.(*Log)
 }
 
-// TestHeirIsUnfinishedUntilTheEnd makes an heir's log as partitions.Inheritance has it, with a kill after every step: until the
-// gap is durable the log says that it is unfinished, and from then on it holds all that it is to hold.
+// TestHeirIsUnfinishedUntilTheEnd builds the log of a partitions.Inheritance, with a kill after
+// every step. It is marked unfinished until the gap is durable, and is complete from then on.
 func TestHeirIsUnfinishedUntilTheEnd(t *testing.T) {
 	b, s := newBench(t, Options{SegmentBytes: 4 << 10}), newStory()
 	l := b.open()
@@ -63,7 +63,7 @@ func TestHeirIsUnfinishedUntilTheEnd(t *testing.T) {
 		unfinished(true)
 	}
 	put(partitions.Write{Entries: []partitions.Entry{gap}})
-	unfinished(false) // its term is above the one that the vote was of: the gap alone tells that everything is there
+	unfinished(false) // its term is above the vote's, so only the gap shows that it is complete
 	put(partitions.Write{HardState: last, Changed: true})
 	unfinished(false)
 

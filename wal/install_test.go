@@ -17,8 +17,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// succession is a log, the snapshot that replaces it, and what must be found before and after.
-type succession struct {
+// installCase is a log, the snapshot that replaces it, and what is expected before and after.
+type installCase struct {
 	*bench
 	log   *Log
 	story *story
@@ -26,14 +26,14 @@ type succession struct {
 	write partitions.Write
 }
 
-// successions are made anew for each test: a snapshot far ahead of the log, one within an end that no quorum has, just before
-// the name of a segment that exists, and one for a log that is empty.
-var successions = map[string]func(t *testing.T, options Options) *succession{
-	"ahead": func(t *testing.T, options Options) *succession {
+// installCases are built for each test: a snapshot far ahead of the log, one within an uncommitted
+// suffix, one just before the first index of an existing segment, and one for an empty log.
+var installCases = map[string]func(t *testing.T, options Options) *installCase{
+	"ahead": func(t *testing.T, options Options) *installCase {
 		b, l, s := longLog(t, options)
-		return succeed(b, l, s, s.next+500)
+		return newInstallCase(b, l, s, s.next+500)
 	},
-	"within": func(t *testing.T, options Options) *succession {
+	"within": func(t *testing.T, options Options) *installCase {
 		options.SegmentBytes = 2048
 		b := newBench(t, options)
 		l, s := b.open(), newStory()
@@ -47,26 +47,26 @@ var successions = map[string]func(t *testing.T, options Options) *succession{
 		committed.Term = 2
 		must(t, l.Append([]partitions.Write{{HardState: committed, Changed: true}}))
 		must(t, l.Sync())
-		return succeed(b, l, s, l.segments[4].first-1)
+		return newInstallCase(b, l, s, l.segments[4].first-1)
 	},
-	"empty": func(t *testing.T, options Options) *succession {
+	"empty": func(t *testing.T, options Options) *installCase {
 		b := newEmptyBench(t, options)
-		return succeed(b, b.open(), &story{next: 1}, 700)
+		return newInstallCase(b, b.open(), &story{next: 1}, 700)
 	},
 }
 
-func succeed(b *bench, l *Log, s *story, index id.Index) *succession {
-	c := initial()
+func newInstallCase(b *bench, l *Log, s *story, index id.Index) *installCase {
+	c := initialCheckpoint()
 	c.Index, c.Term, c.NextOffset, c.LogStart = index, 8, 3000, 2000
 	old := l.Recovered()
 	old.HardState, old.Last = l.state, l.last
-	return &succession{bench: b, log: l, story: s, old: old, write: partitions.Write{
+	return &installCase{bench: b, log: l, story: s, old: old, write: partitions.Write{
 		Snapshot: &c, HardState: partitions.HardState{Term: 9, Vote: 3, Commit: index}, Changed: true,
 	}}
 }
 
-// replaced demands that a log is the new one, and can be written and read.
-func (s *succession) replaced(t *testing.T, l *Log) {
+// checkReplaced checks that the log is the new one, and can be written and read.
+func (s *installCase) checkReplaced(t *testing.T, l *Log) {
 	t.Helper()
 	c := s.write.Snapshot
 	want := partitions.Recovered{
@@ -78,8 +78,8 @@ func (s *succession) replaced(t *testing.T, l *Log) {
 	s.continues(t, l)
 }
 
-// continues writes behind the snapshot and reads.
-func (s *succession) continues(t *testing.T, l *Log) {
+// continues writes after the snapshot and reads.
+func (s *installCase) continues(t *testing.T, l *Log) {
 	t.Helper()
 	c := s.write.Snapshot
 	behind := &story{next: c.Index + 1, term: 9, offset: c.NextOffset}
@@ -113,8 +113,8 @@ func (s *succession) continues(t *testing.T, l *Log) {
 	}
 }
 
-// stands demands that a log is the old one, and can be written.
-func (s *succession) stands(t *testing.T, l *Log) {
+// checkUnchanged checks that the log is the old one, and can be written.
+func (s *installCase) checkUnchanged(t *testing.T, l *Log) {
 	t.Helper()
 	got := l.Recovered()
 	got.Durable, got.Terms = s.old.Durable, s.old.Terms
@@ -141,7 +141,7 @@ func (s *succession) stands(t *testing.T, l *Log) {
 }
 
 func TestInstall(t *testing.T) {
-	for name, begin := range successions {
+	for name, begin := range installCases {
 		for _, end := range []string{"closed", "killed", "rested"} {
 			t.Run(name+" "+end, func(t *testing.T) {
 				s := begin(t, Options{})
@@ -156,7 +156,7 @@ func TestInstall(t *testing.T) {
 					must(t, s.log.Close())
 				}
 				l := s.open()
-				s.replaced(t, l)
+				s.checkReplaced(t, l)
 				must(t, l.Close())
 				must(t, s.open().Close())
 			})
@@ -180,10 +180,11 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestInstallOrder: nothing of the old log goes before the slot is durable, and the log has not begun before its names are.
+// TestInstallOrder: nothing of the old log is removed before the slot is durable, and PhaseBegun is
+// not set before the names are.
 func TestInstallOrder(t *testing.T) {
 	sys := &faulty{}
-	s := successions["ahead"](t, Options{system: sys})
+	s := installCases["ahead"](t, Options{system: sys})
 	sys.trace = nil
 	must(t, s.log.Append([]partitions.Write{s.write}))
 	want := []string{
@@ -201,7 +202,7 @@ func TestInstallOrder(t *testing.T) {
 
 // TestInstallAmongWrites: what the same call writes before is replaced, what it writes after follows the snapshot.
 func TestInstallAmongWrites(t *testing.T) {
-	for name, begin := range successions {
+	for name, begin := range installCases {
 		s := begin(t, Options{})
 		behind := &story{next: s.write.Snapshot.Index + 1, term: 9, offset: s.write.Snapshot.NextOffset}
 		s.write.Entries = behind.batches(3, 100)
@@ -229,7 +230,7 @@ func TestInstallAmongWrites(t *testing.T) {
 
 // TestInstallInterrupted opens every state that a kill between two steps leaves, and those that a power loss makes of them.
 func TestInstallInterrupted(t *testing.T) {
-	for name, begin := range successions {
+	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
 			sys := &faulty{}
 			s := begin(t, Options{system: sys})
@@ -259,8 +260,9 @@ func TestInstallInterrupted(t *testing.T) {
 	}
 }
 
-// openState opens a state of the directory, which must be the old log or the new one by what its hard state says.
-func (s *succession) openState(t *testing.T, what string, files map[string][]byte) Phase {
+// openState opens a state of the directory, which must be the old log or the new one, according to
+// its hard state.
+func (s *installCase) openState(t *testing.T, what string, files map[string][]byte) Phase {
 	t.Helper()
 	s.put(t, files)
 	slot, err := ParseSlots(files[hardStateName])
@@ -270,16 +272,16 @@ func (s *succession) openState(t *testing.T, what string, files map[string][]byt
 		t.Fatalf("%s: %v", what, err)
 	}
 	if slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState {
-		s.replaced(t, l.(*Log))
+		s.checkReplaced(t, l.(*Log))
 	} else {
-		s.stands(t, l.(*Log))
+		s.checkUnchanged(t, l.(*Log))
 	}
 	must(t, l.Close())
 	return slot.Phase
 }
 
-// put makes a state of the directory, as a process finds it that has just begun.
-func (s *succession) put(t *testing.T, files map[string][]byte) {
+// put creates a state of the directory, as a new process would find it.
+func (s *installCase) put(t *testing.T, files map[string][]byte) {
 	t.Helper()
 	must(t, os.RemoveAll(s.replicaPath()))
 	must(t, os.Mkdir(s.replicaPath(), 0o750))
@@ -289,9 +291,9 @@ func (s *succession) put(t *testing.T, files map[string][]byte) {
 	s.restart()
 }
 
-// tearSlots mixes, slot by slot, the hard state from before the installation with that which tells of it: old, new or torn.
-// The durable slot that stood before is never written to.
-func (s *succession) tearSlots(t *testing.T, before, during map[string][]byte) {
+// tearSlots combines the hard states from before and during the installation, with each slot old,
+// new or torn. The previous durable slot is never written.
+func (s *installCase) tearSlots(t *testing.T, before, during map[string][]byte) {
 	t.Helper()
 	old, fresh := before[hardStateName], during[hardStateName]
 	kinds := 1
@@ -317,8 +319,8 @@ func (s *succession) tearSlots(t *testing.T, before, during map[string][]byte) {
 	}
 }
 
-// undoNames undoes any of the changes of names that were not fsynced yet.
-func (s *succession) undoNames(t *testing.T, during map[string][]byte) {
+// undoNames undoes any subset of the name changes that were not fsynced yet.
+func (s *installCase) undoNames(t *testing.T, during map[string][]byte) {
 	t.Helper()
 	c := s.write.Snapshot
 	var old []string
@@ -352,11 +354,11 @@ func (s *succession) undoNames(t *testing.T, during map[string][]byte) {
 	}
 }
 
-// TestInstallDamaged: where the old log was given up and the snapshot does not verify nothing can be opened, and nothing is
-// changed.
+// TestInstallDamaged: if the old log was given up and the snapshot is corrupt, the open fails and
+// changes nothing.
 func TestInstallDamaged(t *testing.T) {
 	sys := &faulty{}
-	s := successions["ahead"](t, Options{system: sys})
+	s := installCases["ahead"](t, Options{system: sys})
 	var during map[string][]byte
 	sys.watch = func(string) {
 		files := readFiles(t, s.replicaPath())
@@ -385,7 +387,8 @@ func TestInstallDamaged(t *testing.T) {
 	}
 }
 
-// TestDamagedEndIsNoInstall: a checkpoint above the last entry alone says that the log was cut, never that it may be wiped.
+// TestDamagedEndIsNoInstall: a checkpoint beyond the last entry means that the log lost its end,
+// never that it may be erased.
 func TestDamagedEndIsNoInstall(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	must(t, l.Close())
@@ -404,8 +407,8 @@ func TestDamagedEndIsNoInstall(t *testing.T) {
 // TestInstallFails: each of its operations fails, in turn. Then the log is opened again in this process, or the next; any
 // operation of the finishing fails, too.
 func TestInstallFails(t *testing.T) {
-	for name, begin := range successions {
-		for mode := range thoroughly(8, 2) {
+	for name, begin := range installCases {
+		for mode := range repetitions(8, 2) {
 			after, restart, twice := mode&1 != 0, mode&2 != 0, mode&4 != 0
 			for failAt := 1; ; failAt++ {
 				sys := &faulty{after: after}
@@ -433,8 +436,8 @@ func TestInstallFails(t *testing.T) {
 	}
 }
 
-// reopen opens the log behind a failure, which may fail several times more at any operation.
-func (s *succession) reopen(t *testing.T, what string, sys *faulty, twice bool) {
+// reopen opens the log after a failure. The open itself may fail several times, at any operation.
+func (s *installCase) reopen(t *testing.T, what string, sys *faulty, twice bool) {
 	t.Helper()
 	slot, err := ParseSlots(readFiles(t, s.replicaPath())[hardStateName])
 	must(t, err)
@@ -455,16 +458,17 @@ func (s *succession) reopen(t *testing.T, what string, sys *faulty, twice bool) 
 		t.Fatalf("%s: %v", what, err)
 	}
 	if replaced {
-		s.replaced(t, l.(*Log))
+		s.checkReplaced(t, l.(*Log))
 	} else {
-		s.stands(t, l.(*Log))
+		s.checkUnchanged(t, l.(*Log))
 	}
 	must(t, l.Close())
 }
 
-// TestReadersBesideInstall: whoever reads meets what there was, or the error that says it is gone.
+// TestReadersBesideInstall: a concurrent reader gets the old records, or the error that they are
+// gone.
 func TestReadersBesideInstall(t *testing.T) {
-	s := successions["ahead"](t, Options{})
+	s := installCases["ahead"](t, Options{})
 	stop := readBeside(t, s.log, s.story, partitions.ErrOffsetOutOfRange, func() {})
 	must(t, s.log.Append([]partitions.Write{s.write}))
 	stop()

@@ -54,7 +54,7 @@ func benchmarkCommit(b *testing.B, options Options, logs, size int) {
 	var all []func()
 	for i := range logs {
 		p, r := rigReplica(i)
-		must(b, d.Create(p, r, born(), partitions.HardState{Term: 1, Commit: 1}))
+		must(b, d.Create(p, r, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 		opened, err := d.Open(p, r)
 		must(b, err)
 		writes := []partitions.Write{{Entries: newStory().batches(1, size)}}
@@ -106,7 +106,7 @@ func BenchmarkReplay(b *testing.B) {
 		jobs.Wait()
 	}
 	each(func(p id.Partition, r id.Replica) error {
-		return d.Create(p, r, born(), partitions.HardState{Term: 1, Commit: 1})
+		return d.Create(p, r, newInitial(), partitions.HardState{Term: 1, Commit: 1})
 	})
 	for b.Loop() {
 		b.StopTimer()

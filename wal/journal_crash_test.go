@@ -121,7 +121,7 @@ func (w *journalWorkload) nextWrite(m *modelledLog) (write partitions.Write) {
 	case n < 17:
 		next.entries = next.entries[:max(len(next.entries)-1-w.random.IntN(3), 0)]
 	case n < 20:
-		write.Snapshot = born()
+		write.Snapshot = newInitial()
 		write.Snapshot.Index, write.Snapshot.Term = next.base+1+id.Index(w.random.IntN(len(next.entries)+3)), next.state.Term
 		next.base, next.entries, next.state.Commit = write.Snapshot.Index, nil, write.Snapshot.Index
 	}

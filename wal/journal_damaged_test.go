@@ -52,7 +52,7 @@ func TestDamagedJournalIsKeptWhileAReplayFails(t *testing.T) {
 func TestKeptJournalDoesNotMarkNewReplicas(t *testing.T) {
 	r := withUnreplayedDamage(t)
 	p, replica := rigReplica(2)
-	must(t, r.directory.Create(p, replica, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	r = r.powerLoss()
 	if views, _ := viewOffline(t, r.path); views[0].Health != HealthAmnesia || views[2].Health != HealthWhole {
 		t.Errorf("offline, the old log is %v and the new one %v", views[0].Health, views[2].Health)

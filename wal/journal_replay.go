@@ -85,24 +85,24 @@ func (r *redo) writeEntries(sys system) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	stands, err := ParseSlots(b)
+	current, err := ParseSlots(b)
 	if errors.Is(err, partitions.ErrNewer) {
 		return err
 	}
-	if err != nil || stands.Replica != r.replica {
+	if err != nil || current.Replica != r.replica {
 		// The log opens as damaged. The records may be obsolete, so they only add to the segment.
 		return r.writeSegment(sys, true)
 	}
-	r.next = stands
-	if n := len(r.records); n > 0 && r.records[0].Sequence >= stands.Sequence {
+	r.next = current
+	if n := len(r.records); n > 0 && r.records[0].Sequence >= current.Sequence {
 		if err := r.writeSegment(sys, false); err != nil {
 			return err
 		}
 		r.next.HardState, r.next.Durable = r.records[n-1].HardState, r.records[n-1].Last
 	}
-	r.next.Sequence = max(stands.Sequence, r.sequence) + 1
-	r.slots = slotsOf(sys, r.directory, stands, NewestPlace(b))
-	return r.put(stands, scratchPlace, true)
+	r.next.Sequence = max(current.Sequence, r.sequence) + 1
+	r.slots = slotsOf(sys, r.directory, current, NewestPlace(b))
+	return r.put(current, scratchPlace, true)
 }
 
 func (r *redo) writeSlot() error {

@@ -150,7 +150,7 @@ func newJournalRig(t testing.TB, n int, options Options) *journalRig {
 	r.start()
 	for i := range n {
 		p, replica := rigReplica(i)
-		must(t, r.directory.Create(p, replica, born(), partitions.HardState{Term: 1, Commit: 1}))
+		must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 		r.stories = append(r.stories, newStory())
 	}
 	r.openAll(n)

@@ -279,7 +279,7 @@ func TestJournalDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newJournalRig(t, 3, Options{})
 			catalog := id.Partition{Topic: catalogTopic}
-			must(t, r.directory.Create(catalog, 1, born(), partitions.HardState{Term: 1, Commit: 1}))
+			must(t, r.directory.Create(catalog, 1, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 			r.directory.journal.flusher.busy = true
 			for i := range 9 {
 				r.commit(i/6, 100)
@@ -368,7 +368,7 @@ func TestJournalWithGoroutines(t *testing.T) {
 	stories := make([]*story, logs)
 	for i := range stories {
 		p, replica := rigReplica(i)
-		must(t, b.directory.Create(p, replica, born(), partitions.HardState{Term: 1, Commit: 1}))
+		must(t, b.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 		opened, err := b.directory.Open(p, replica)
 		must(t, err)
 		s, done := newStory(), make(chan error, 1)
@@ -440,7 +440,7 @@ func TestCheckpointsOfJournaledEntries(t *testing.T) {
 	r := newJournalRig(t, 1, Options{SegmentBytes: 1000})
 	l, s := r.logs[0], r.stories[0]
 	checkpoint := func() *partitions.Checkpoint {
-		c := born()
+		c := newInitial()
 		c.Index, c.NextOffset = s.next-1, s.offset
 		return c
 	}

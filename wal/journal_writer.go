@@ -130,12 +130,12 @@ func (w *journalWriter) write(g *journalGroup) error {
 }
 
 // grow durably extends a file to at least the given size.
-func (w *journalWriter) grow(file uint64, least int64) error {
+func (w *journalWriter) grow(file uint64, minSize int64) error {
 	size := w.sizes[file]
-	if size >= least {
+	if size >= minSize {
 		return nil
 	}
-	target := min(least+min(max(size, minJournalGrowth), maxJournalGrowth), w.fileBytes)
+	target := min(minSize+min(max(size, minJournalGrowth), maxJournalGrowth), w.fileBytes)
 	for size < target {
 		n := min(target-size, maxJournalGrowth)
 		if err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:n], size); err != nil {

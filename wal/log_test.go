@@ -41,7 +41,7 @@ func newBench(t testing.TB, options Options) *bench {
 	}
 	b := &bench{t: t, path: filepath.Join(fastDirectory(t), "data"), options: options}
 	b.start()
-	must(t, b.directory.Create(testPartition, testReplica, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	t.Cleanup(func() { b.directory.lock.Close() })
 	return b
 }
@@ -56,7 +56,7 @@ func fastDirectory(t testing.TB) string {
 	return path
 }
 
-func initial() partitions.Checkpoint {
+func initialCheckpoint() partitions.Checkpoint {
 	return partitions.Checkpoint{
 		Index: bornAt, Term: 1,
 		Configuration: partitions.Configuration{Voters: []id.Replica{testReplica}},
@@ -64,8 +64,8 @@ func initial() partitions.Checkpoint {
 	}
 }
 
-func born() *partitions.Checkpoint {
-	c := initial()
+func newInitial() *partitions.Checkpoint {
+	c := initialCheckpoint()
 	return &c
 }
 
@@ -208,7 +208,7 @@ func (s *story) check(t testing.TB, l *Log) {
 	}
 }
 
-// lines shows entries, an empty payload as an absent one.
+// lines formats entries, treating an empty payload as an absent one.
 func lines(entries []partitions.Entry) []string {
 	var all []string
 	for _, e := range entries {
@@ -221,7 +221,7 @@ func line(e partitions.Entry) string {
 	return fmt.Sprintf("%d/%d type %d at %d: %x", e.Term, e.Index, e.Type, e.AppendTime, e.Payload)
 }
 
-// recovered compares what an opening found, but for the checkpoint and the Damage's words.
+// recovered checks what an open found, except for the checkpoint and the Damage's text.
 func recovered(t testing.TB, l *Log, want partitions.Recovered) {
 	t.Helper()
 	got := l.Recovered()
@@ -256,8 +256,8 @@ func TestRoundTrip(t *testing.T) {
 	s.check(t, closed)
 }
 
-// TestAppendedAndNotSynced: what the operating system was given survives the process, and Durable says that it was not
-// reported.
+// TestAppendedAndNotSynced: unsynced writes survive a kill, and Durable shows that they were not
+// acknowledged.
 func TestAppendedAndNotSynced(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()
@@ -342,7 +342,7 @@ func TestCheckpoint(t *testing.T) {
 	s.commit(t, l, s.empty())
 	for range 3 {
 		s.commit(t, l, s.batches(5, 200)...)
-		c := initial()
+		c := initialCheckpoint()
 		c.Index, c.NextOffset, c.Fold = s.next-1, s.offset, []byte("state")
 		must(t, l.SaveCheckpoint(&c))
 		if diff := cmp.Diff([]id.Index{bornAt, c.Index}, l.checkpoints.indices); diff != "" {
@@ -358,7 +358,7 @@ func TestCheckpoint(t *testing.T) {
 
 func TestBeginAtIndex(t *testing.T) {
 	b := newBench(t, Options{})
-	c := initial()
+	c := initialCheckpoint()
 	c.Index, c.Term, c.NextOffset = 41, 5, 80
 	must(t, b.directory.Create(testPartition, 8, &c, partitions.HardState{Term: 5, Commit: 41}))
 	log, err := b.directory.Open(testPartition, 8)

@@ -57,7 +57,7 @@ func BenchmarkManySegments(b *testing.B) {
 	})
 	run("drop a segment", func(i int) {
 		write(i)
-		base := initial()
+		base := initialCheckpoint()
 		base.Index = k.log.segments[1].first - 1
 		base.NextOffset, base.LogStart = k.log.front+8, k.log.front+8
 		must(b, k.log.DropFront(&base))

@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// CompactedFound describes the compacted segments of a replica at rest.
+// CompactedFound describes the compacted segments of a replica that was inspected offline.
 type CompactedFound struct {
 	// Manifest is nil if the file is missing, corrupt or outdated, or belongs to another partition.
 	Manifest *compaction.Manifest

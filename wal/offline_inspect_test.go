@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// inspected looks at the bench's replica while nobody has it open.
+// inspected inspects the bench's replica offline.
 func inspected(t *testing.T, b *bench) (*Offline, *Inspection) {
 	t.Helper()
 	b.kill()
@@ -21,7 +21,7 @@ func inspected(t *testing.T, b *bench) (*Offline, *Inspection) {
 	return o, i
 }
 
-// TestInspectEmpty: a replica that waits for its first snapshot is whole, unless there is something in it.
+// TestInspectEmpty: a replica that waits for its first snapshot is healthy, unless it has content.
 func TestInspectEmpty(t *testing.T) {
 	b := newEmptyBench(t, Options{})
 	o, i := inspected(t, b)
@@ -44,7 +44,7 @@ func TestInspectEmpty(t *testing.T) {
 // TestInspectInstall: whatever a kill leaves of an installation is no damage, and a repair finishes it. A snapshot that does
 // not verify is.
 func TestInspectInstall(t *testing.T) {
-	for name, begin := range successions {
+	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
 			sys := &faulty{}
 			s := begin(t, Options{system: sys})
@@ -71,7 +71,7 @@ func TestInspectInstall(t *testing.T) {
 				interrupted++
 				s.restart()
 				l := s.open()
-				s.replaced(t, l)
+				s.checkReplaced(t, l)
 				must(t, l.Close())
 				for file, b := range files {
 					if file == snapshotName(s.write.Snapshot.Index) || file == baseName(s.write.Snapshot.Index) {
@@ -99,13 +99,13 @@ func TestInspectInstall(t *testing.T) {
 	}
 }
 
-// TestChangedVotersAreNotGivenUp: behind the newest checkpoint the log says that others came to vote.
+// TestChangedVotersAreNotGivenUp: an entry after the newest checkpoint adds voters.
 func TestChangedVotersAreNotGivenUp(t *testing.T) {
 	s := newScene(t)
 	change := partitions.Entry{Index: s.story.next, Term: s.story.term, Type: partitions.EntryConfiguration, Payload: []byte("raft's")}
 	end := s.segments()[len(s.segments())-1]
 	first := s.segments()[0]
-	for _, name := range s.names { // in the segment that was begun and holds nothing yet, or behind the last entry
+	for _, name := range s.names { // in the new, empty segment, or after the last entry
 		if name > end && name[0] == '0' {
 			end = name
 		}

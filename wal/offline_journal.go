@@ -72,10 +72,10 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return journalOverlay{}, err
 	}
-	switch stands, err := ParseSlots(b); {
-	case errors.Is(err, partitions.ErrNewer), err == nil && stands.Replica == s.Replica && stands.Sequence > v.sequence:
+	switch current, err := ParseSlots(b); {
+	case errors.Is(err, partitions.ErrNewer), err == nil && current.Replica == s.Replica && current.Sequence > v.sequence:
 		v.records = nil
-	case err != nil || stands.Replica != s.Replica:
+	case err != nil || current.Replica != s.Replica:
 		v.onlyExtend = true
 	}
 	return v, nil

@@ -16,15 +16,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// scene is a log of many segments at rest, as files. Tests damage it, look at it and repair it.
+// scene is the files of a closed log of many segments. Tests damage, inspect and repair it.
 type scene struct {
-	*wreck
+	*crashedLog
 	names []string // of its files
 }
 
 // newScene makes it: entries of two terms, a checkpoint in the middle, one at the end with last, or none.
 func newScene(t testing.TB, checkpoints ...id.Index) *scene {
-	w := &wreck{bench: newBench(t, Options{SegmentBytes: 2048}), story: newStory()}
+	w := &crashedLog{bench: newBench(t, Options{SegmentBytes: 2048}), story: newStory()}
 	l := w.open()
 	w.story.commit(t, l, w.story.empty())
 	for i := range 10 {
@@ -45,8 +45,8 @@ func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 	must(t, l.Close())
 	w.kill()
 	w.files = w.read()
-	w.options.SegmentBytes = 1 << 20 // whoever opens it would write to a segment that ended early
-	s := &scene{wreck: w}
+	w.options.SegmentBytes = 1 << 20 // otherwise an open would append to a segment that ended early
+	s := &scene{crashedLog: w}
 	for name := range w.files {
 		s.names = append(s.names, name)
 	}
@@ -54,7 +54,7 @@ func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 	return s
 }
 
-// look puts the files, with some replaced, and inspects them.
+// look writes the files, with some replaced, and inspects them.
 func (s *scene) look(files map[string][]byte) (*Offline, *Inspection) {
 	s.t.Helper()
 	s.put(files)
@@ -65,7 +65,8 @@ func (s *scene) look(files map[string][]byte) (*Offline, *Inspection) {
 	return o, i
 }
 
-// repair accepts the loss, checks what was kept and what came of it, and returns the new beginning of the offsets.
+// repair accepts the loss, checks the result and the files that were set aside, and returns the
+// loss and the replica's status.
 func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 	s.t.Helper()
 	before := s.read()
@@ -89,7 +90,7 @@ func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 		s.t.Fatalf("after the repair: %v, %+v", h, again.Findings)
 	}
 	must(s.t, o.Close())
-	status := s.starts()
+	status := s.checkUsable()
 	for name, b := range before { // what runs now must not write to what was kept
 		if kept, _ := os.ReadFile(filepath.Join(done.Aside, name)); !bytes.Equal(kept, b) {
 			s.t.Fatalf("%s was changed by who came after", name)
@@ -98,9 +99,9 @@ func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 	return l, status
 }
 
-// starts opens the log, has a replica lead it, checks everything that is left, and that new records get offsets that nobody
-// ever had.
-func (s *scene) starts() partitions.Status {
+// checkUsable opens the log, lets a replica lead it, and checks the remaining records and that new ones
+// get unused offsets.
+func (s *scene) checkUsable() partitions.Status {
 	s.t.Helper()
 	s.start()
 	opened, err := s.directory.Open(testPartition, testReplica)
@@ -112,7 +113,7 @@ func (s *scene) starts() partitions.Status {
 	for i := range s.story.entries {
 		want := &s.story.entries[i]
 		if found := log.Recovered(); want.Index < found.First || want.Index > found.Last {
-			continue // nothing tells any more that it was there
+			continue // no trace of it remains
 		}
 		if got, err := log.Entries(want.Index, want.Index+1, 1); err != nil ||
 			line(got[0]) != line(*want) && got[0].Type != partitions.EntryGap {
@@ -143,7 +144,7 @@ func (s *scene) starts() partitions.Status {
 	return status
 }
 
-// segments are those that hold something.
+// segments returns the non-empty segments.
 func (s *scene) segments() (names []string) {
 	for _, name := range s.names {
 		if name[0] == '0' && len(s.files[name]) > 0 {
@@ -153,7 +154,7 @@ func (s *scene) segments() (names []string) {
 	return names
 }
 
-// spoil changes a file as disks do.
+// spoil corrupts a file as a disk might.
 func spoil(what string, b []byte, at int) []byte {
 	out := bytes.Clone(b)
 	switch what {
@@ -198,7 +199,8 @@ func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 	}
 }
 
-// TestFrontGone: an opening that reads the end of a log only must see by the names that its front is missing.
+// TestFrontGone: an open reads only the end of a log, and must detect a missing prefix from the
+// file names.
 func TestFrontGone(t *testing.T) {
 	s := newScene(t, 31)
 	for n := range len(s.segments()) - 1 {
@@ -251,7 +253,7 @@ func TestSegmentsGone(t *testing.T) {
 	}
 }
 
-// TestExactLoss: what lies behind a hole tells which offsets were in it.
+// TestExactLoss: the entries after a hole determine its offsets.
 func TestExactLoss(t *testing.T) {
 	s := newScene(t, 17)
 	name := s.segments()[1]
@@ -265,7 +267,7 @@ func TestExactLoss(t *testing.T) {
 	if h.Offsets != want || want.First == want.Next {
 		t.Fatalf("%+v, want %+v", h, want)
 	}
-	s.start() // reads go on behind it
+	s.start() // reads continue after it
 	log, err := s.directory.Open(testPartition, testReplica)
 	must(t, err)
 	for from := want.First; from < want.Next; from++ {
@@ -275,7 +277,7 @@ func TestExactLoss(t *testing.T) {
 			t.Fatalf("from offset %d another batch than that at %d", from, want.Next)
 		}
 	}
-	// And what is trimmed ends in front of the gap, as long as the log start may lie in it.
+	// Trimming stops before the gap while the log start may be inside it.
 	for start := id.Offset(0); start < s.story.offset; start++ {
 		end, err := log.FrontEnd(start, s.story.next)
 		must(t, err)
@@ -286,7 +288,8 @@ func TestExactLoss(t *testing.T) {
 	must(t, log.Close())
 }
 
-// TestForgottenEnd: where nothing tells how far the offsets had come, they go on far behind all that can have been given.
+// TestForgottenEnd: if the last offset is unknown, new offsets start above all that can have been
+// assigned.
 func TestForgottenEnd(t *testing.T) {
 	s := newScene(t, 17)
 	segments := s.segments()
@@ -319,11 +322,11 @@ func TestForgottenEnd(t *testing.T) {
 	}
 }
 
-// TestBadFrameWithoutHardState: nothing tells what was durable, so everything that verifies is kept.
+// TestBadFrameWithoutHardState: the durable index is unknown, so everything that verifies is kept.
 func TestBadFrameWithoutHardState(t *testing.T) {
 	s := newScene(t)
 	end := s.segments()[len(s.segments())-1]
-	first := s.story.next - 3 // of the last group commit: no frame tells that it was durable
+	first := s.story.next - 3 // of the last group commit: no frame records that it was durable
 	at, err := bytesBeforeEntry(testReplica, SegmentBytes{First: segmentNames([]string{end})[0], Bytes: s.files[end]}, first)
 	must(t, err)
 	o, i := s.look(map[string][]byte{hardStateName: nil, end: spoil("flip", s.files[end], len(at)+60)})
@@ -336,12 +339,12 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 	}
 }
 
-// TestBeyondRepair is everything that is refused, with bytes as they were.
+// TestBeyondRepair checks every rejected repair, and that no byte changes.
 func TestBeyondRepair(t *testing.T) {
 	s := newScene(t, 17)
 	bad := s.segments()[0]
 	spoiled := spoil("flip", s.files[bad], 60)
-	peers := initial()
+	peers := initialCheckpoint()
 	peers.Configuration.Voters = append(peers.Configuration.Voters, 8, 9)
 	newer := bytes.Clone(s.files[hardStateName])
 	newer[8] = 99
@@ -389,7 +392,7 @@ func TestBeyondRepair(t *testing.T) {
 	must(t, o.Close())
 }
 
-// TestTearIsCutAndKept: what opening cuts in silence a repair keeps.
+// TestTearIsCutAndKept: a repair keeps a copy of what an open would silently truncate.
 func TestTearIsCutAndKept(t *testing.T) {
 	s := newScene(t, 17)
 	end := s.segments()[len(s.segments())-1]
@@ -407,7 +410,7 @@ func TestTearIsCutAndKept(t *testing.T) {
 		t.Fatalf("%d bytes are left of %d", len(got), len(s.files[end]))
 	}
 	must(t, o.Close())
-	s.starts()
+	s.checkUsable()
 }
 
 // TestRepairInterrupted: killed at any step, it leaves the damage or what can be finished.
@@ -441,7 +444,7 @@ func TestRepairInterrupted(t *testing.T) {
 		}
 	}
 	must(t, o.Close())
-	s.starts()
+	s.checkUsable()
 }
 
 // TestOfflineIsRefusedWhileABrokerRuns, and whatever is no log.
@@ -467,8 +470,8 @@ func TestOfflineIsRefusedWhileABrokerRuns(t *testing.T) {
 	wantErr(t, err, ErrBeyondRepair)
 }
 
-// FuzzRepair spoils any file in a few places; whatever a repair accepts to do must give a log that lives, without an offset
-// that was given before.
+// FuzzRepair corrupts any file in a few places. An accepted repair must give a working log that
+// reuses no offset.
 func FuzzRepair(f *testing.F) {
 	f.Add(uint64(1), uint8(1))
 	f.Add(uint64(2), uint8(3))

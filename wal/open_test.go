@@ -18,15 +18,15 @@ import (
 // TestMisnamedSegment: a segment under the name of another one of its log does not verify either. Its first frames are
 // taken for part of the damage: so few bytes cannot have held the entries that are missing.
 func TestMisnamedSegment(t *testing.T) {
-	w := newWreck(t)
-	whole := w.files[wreckSegment]
+	w := newCrashedLog(t)
+	whole := w.files[crashedSegment]
 	end := whole[w.ends[8]:]
-	l, err := w.with(map[string][]byte{wreckSegment: whole[:w.ends[5]], segmentName(6): end})
+	l, err := w.with(map[string][]byte{crashedSegment: whole[:w.ends[5]], segmentName(6): end})
 	w.damaged(l, err, partitions.DamageHole, 6, func(i id.Index) bool { return i < 6 || i > 10 })
 }
 
-// TestNameLost: a group commit that was never reported began several segments, and the name of one of them did not reach
-// the disk. The log ends in front of it.
+// TestNameLost: an unacknowledged group commit started several segments, and one's name did not
+// reach the disk. The log ends before it.
 func TestNameLost(t *testing.T) {
 	for lost := 1; lost <= 4; lost++ {
 		b := newBench(t, Options{SegmentBytes: 1000, system: &faulty{}})
@@ -58,7 +58,7 @@ func TestDurableFarBack(t *testing.T) {
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(40, 100)}}))
-	path := filepath.Join(b.replicaPath(), wreckSegment)
+	path := filepath.Join(b.replicaPath(), crashedSegment)
 	content, err := os.ReadFile(path)
 	must(t, err)
 	content[len(content)-1] ^= 1
@@ -74,9 +74,9 @@ func TestDurableFarBack(t *testing.T) {
 // TestCommitClamped: the hard state may know of more commits than the log has entries, when both were written and only
 // one of them reached the disk.
 func TestCommitClamped(t *testing.T) {
-	w := newWreck(t)
+	w := newCrashedLog(t)
 	slots := NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
-	l, err := w.with(map[string][]byte{hardStateName: slots, wreckSegment: w.files[wreckSegment][:w.ends[12]+5]})
+	l, err := w.with(map[string][]byte{hardStateName: slots, crashedSegment: w.files[crashedSegment][:w.ends[12]+5]})
 	must(t, err)
 	want := partitions.HardState{Term: 1, Vote: 3, Commit: 12}
 	if diff := cmp.Diff(want, l.Recovered().HardState); diff != "" {
@@ -85,13 +85,13 @@ func TestCommitClamped(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestTermOfTheLog: an entry of a later term than the hard state's was written together with a hard state that is lost.
-// Nobody was told of a vote in that term.
+// TestTermOfTheLog: an entry has a later term than the hard state, whose update was lost. No vote
+// in that term was ever sent.
 func TestTermOfTheLog(t *testing.T) {
-	w := newWreck(t)
-	segment := AppendEntry(bytes.Clone(w.files[wreckSegment]), testReplica,
+	w := newCrashedLog(t)
+	segment := AppendEntry(bytes.Clone(w.files[crashedSegment]), testReplica,
 		partitions.Entry{Index: 15, Term: 6, Type: partitions.EntryEmpty}, 11)
-	l, err := w.with(map[string][]byte{wreckSegment: segment})
+	l, err := w.with(map[string][]byte{crashedSegment: segment})
 	must(t, err)
 	got := l.Recovered()
 	if got.HardState != (partitions.HardState{Term: 6, Commit: 11}) || got.Last != 15 {
@@ -106,10 +106,10 @@ func TestTermOfTheLog(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestUnfinishedFiles: what a crash interrupted in the making is removed.
+// TestUnfinishedFiles: files that a crash left unfinished are removed.
 func TestUnfinishedFiles(t *testing.T) {
-	w := newWreck(t)
-	for _, name := range []string{checkpointName(9), hardStateName, wreckSegment} {
+	w := newCrashedLog(t)
+	for _, name := range []string{checkpointName(9), hardStateName, crashedSegment} {
 		l, err := w.with(map[string][]byte{name + newSuffix: []byte("half")})
 		w.torn(l, err, wreckLast, 0)
 		if _, err := os.Stat(filepath.Join(w.replicaPath(), name+newSuffix)); !errors.Is(err, os.ErrNotExist) {
@@ -143,7 +143,7 @@ func TestBrokenInvariants(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(4, 100)...)
-	above := initial()
+	above := initialCheckpoint()
 	above.Index = s.next
 	for name, f := range []func(){
 		func() { _ = l.SaveCheckpoint(&above) },                                                         // of what is not durable
@@ -176,7 +176,7 @@ func TestTornBeforeReported(t *testing.T) {
 	from := l.Size().Bytes - HardStateBytes - l.checkpoints.bytes.Load()
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
-	path := filepath.Join(b.replicaPath(), wreckSegment)
+	path := filepath.Join(b.replicaPath(), crashedSegment)
 	content, err := os.ReadFile(path)
 	must(t, err)
 	content[from+60] ^= 1
@@ -189,7 +189,8 @@ func TestTornBeforeReported(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestKeepSparesTheNewest: a crash tears the write of a new term and loses the scratch slot; the term before stands.
+// TestKeepSparesTheNewest: a crash tears the write of a new term and loses the scratch slot. The
+// previous term remains.
 func TestKeepSparesTheNewest(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l := b.open()
@@ -222,7 +223,7 @@ func TestKeepSparesTheNewest(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestReadersWaitForCut: no file shrinks while somebody may read it.
+// TestReadersWaitForCut: no file shrinks during a read.
 func TestReadersWaitForCut(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{SegmentBytes: 1000, system: sys})
@@ -248,8 +249,8 @@ func TestReadersWaitForCut(t *testing.T) {
 	must(t, l.Close())
 }
 
-// A write that began two segments and was torn leaves two in which nothing is believed. The terms of what lies in front of them
-// are known all the same.
+// A torn write that started two segments leaves no accepted entry in them. The terms before them
+// are still found.
 func TestTermsInFrontOfTornSegments(t *testing.T) {
 	b := newBench(t, Options{SegmentBytes: 1024})
 	l, s := b.open(), newStory()

@@ -13,8 +13,9 @@ import (
 // The broker's own user and group, where root runs the tests.
 const testUser, testGroup = 12345, 54321
 
-// giveAway makes a data directory the broker's own, with a mode of a file that has to last.
-func giveAway(t *testing.T, b *bench) {
+// chownAll gives a data directory to the broker's user, and gives one file a mode that must be
+// preserved.
+func chownAll(t *testing.T, b *bench) {
 	t.Helper()
 	must(t, filepath.WalkDir(b.path, func(name string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Chown(name, testUser, testGroup))
@@ -22,8 +23,8 @@ func giveAway(t *testing.T, b *bench) {
 	must(t, os.Chmod(filepath.Join(b.replicaPath(), hardStateName), 0o660))
 }
 
-// ownedStill demands that everything is the broker's own.
-func ownedStill(t *testing.T, b *bench) {
+// checkOwner checks that the broker's user still owns everything.
+func checkOwner(t *testing.T, b *bench) {
 	t.Helper()
 	must(t, filepath.WalkDir(b.path, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -47,7 +48,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 	}
 	t.Run("a broker runs", func(t *testing.T) {
 		b := newBench(t, Options{SegmentBytes: 2048})
-		giveAway(t, b)
+		chownAll(t, b)
 		b.restart()
 		l, s := b.open(), newStory()
 		s.commit(t, l, s.empty())
@@ -64,10 +65,10 @@ func TestRootLeavesTheOwner(t *testing.T) {
 		if info.Mode().Perm() != 0o660 {
 			t.Errorf("the hard state has the mode %v", info.Mode())
 		}
-		ownedStill(t, b)
+		checkOwner(t, b)
 		_, err = b.directory.Adopt(firstEpoch, testPartition)
 		must(t, err)
-		ownedStill(t, b)
+		checkOwner(t, b)
 	})
 	for name, spoiled := range map[string]func(b []byte) []byte{
 		"an end is cut off":  func(b []byte) []byte { return append(b, "torn"...) },
@@ -77,7 +78,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 			s := newScene(t)
 			last := s.segments()[len(s.segments())-1]
 			s.put(map[string][]byte{last: spoiled(s.files[last])})
-			giveAway(t, s.bench)
+			chownAll(t, s.bench)
 			o, err := OpenOffline(s.path, "a test")
 			must(t, err)
 			i, err := o.Inspect(o.Replicas[0])
@@ -93,7 +94,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 				t.Error("nothing was repaired")
 			}
 			must(t, o.Close())
-			ownedStill(t, s.bench)
+			checkOwner(t, s.bench)
 		})
 	}
 }

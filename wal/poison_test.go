@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestPoisoned: after a failed fsync the log refuses to write, and the next opening believes nothing above the durable
-// index, however well it reads, nor the file it was in.
+// TestPoisoned: after a failed fsync the log rejects writes. The next open trusts nothing above the
+// durable index, even if it verifies, and replaces the file.
 func TestPoisoned(t *testing.T) {
 	for _, failing := range []string{"append", "fsync tail"} {
 		for _, after := range []bool{false, true} {
@@ -38,7 +38,7 @@ func TestPoisoned(t *testing.T) {
 				}
 				wantErr(t, l.Append(write), partitions.ErrPoisoned)
 				wantErr(t, l.Sync(), partitions.ErrPoisoned)
-				c := initial()
+				c := initialCheckpoint()
 				wantErr(t, l.SaveCheckpoint(&c), partitions.ErrPoisoned)
 				must(t, l.Close())
 
@@ -61,13 +61,14 @@ func TestPoisoned(t *testing.T) {
 	}
 }
 
-// TestEveryOperationFails fails each write, fsync, open and close of a short life in turn, before or after it took
-// effect, and then opens the log again, in the same process or another one. Whatever was reported must be there.
+// TestEveryOperationFails fails each write, fsync, open and close of a short workload in turn,
+// before or after it takes effect. It then reopens the log, in the same process or another one.
+// Everything acknowledged must be there.
 func TestEveryOperationFails(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for _, restart := range []bool{false, true} {
 			for failAt := 1; ; failAt++ {
-				if !failingLife(t, failAt, after, restart) {
+				if !runUntilFailure(t, failAt, after, restart) {
 					if failAt < 25 {
 						t.Fatalf("only %d operations", failAt)
 					}
@@ -78,8 +79,8 @@ func TestEveryOperationFails(t *testing.T) {
 	}
 }
 
-// failingLife returns false when the life ended before the operation that was to fail.
-func failingLife(t *testing.T, failAt int, after, restart bool) bool {
+// runUntilFailure returns false if the workload ended before the operation that was to fail.
+func runUntilFailure(t *testing.T, failAt int, after, restart bool) bool {
 	sys := &faulty{after: after}
 	b := newBench(t, Options{system: sys, SegmentBytes: 1024})
 	begun := sys.count
@@ -88,7 +89,7 @@ func failingLife(t *testing.T, failAt int, after, restart bool) bool {
 	durable, vote, term := bornAt, id.Replica(0), id.Term(1)
 	offered := map[id.Index][]string{}
 	if err == nil {
-		durable, vote, term, err = live(l, offered)
+		durable, vote, term, err = workload(l, offered)
 	}
 	reached := sys.count >= sys.failAt
 	if reached != (err != nil) {
@@ -98,7 +99,7 @@ func failingLife(t *testing.T, failAt int, after, restart bool) bool {
 		t.Fatalf("operation %d (after: %v): %v", failAt, after, err)
 	}
 	if l != nil {
-		_ = l.Close() // it fails where the life ended by closing
+		_ = l.Close() // it fails if the workload already closed it
 	}
 	sys.failAt = 0
 	if restart {
@@ -124,9 +125,9 @@ func failingLife(t *testing.T, failAt int, after, restart bool) bool {
 	return reached
 }
 
-// live writes, rolls, cuts, votes and takes checkpoints until something fails. It tells what was reported durable, and
-// notes in offered what was handed over for each index.
-func live(l partitions.Log, offered map[id.Index][]string) (durable id.Index, vote id.Replica, term id.Term, err error) {
+// workload writes, rolls, truncates, votes and takes checkpoints until something fails. It returns
+// what was acknowledged, and records in offered what was written at each index.
+func workload(l partitions.Log, offered map[id.Index][]string) (durable id.Index, vote id.Replica, term id.Term, err error) {
 	s := newStory()
 	durable, term = bornAt, 1
 	step := func(entries []partitions.Entry, state partitions.HardState) bool {
@@ -146,12 +147,12 @@ func live(l partitions.Log, offered map[id.Index][]string) (durable id.Index, vo
 		!step(s.batches(20, 150), partitions.HardState{Term: 2, Vote: 5, Commit: 20}) {
 		return
 	}
-	c := initial()
+	c := initialCheckpoint()
 	c.Index = 15
 	if err = l.SaveCheckpoint(&c); err != nil {
 		return
 	}
-	// A new leader replaces everything behind 21: the old end is no longer promised.
+	// A new leader replaces everything after 21, so the old end is no longer guaranteed.
 	s.next, s.term, s.offset = 22, 3, 40
 	durable = 21
 	if !step(s.batches(8, 120), partitions.HardState{Term: 3, Vote: 7, Commit: 21}) {
@@ -165,8 +166,8 @@ func live(l partitions.Log, offered map[id.Index][]string) (durable id.Index, vo
 	return
 }
 
-// TestMendWritesAgain: another process cannot know that an fsync failed. It writes what it believes above the durable
-// index again before it fsyncs, and the hard state to a new file.
+// TestMendWritesAgain: another process cannot know that an fsync failed. It rewrites the accepted
+// entries above the durable index before it fsyncs, and writes the hard state to a new file.
 func TestMendWritesAgain(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{system: sys})
@@ -190,8 +191,9 @@ func TestMendWritesAgain(t *testing.T) {
 	}
 }
 
-// TestKilledLogOpens: what a killed process leaves whole is not written to new files. Its hard state may be in the page cache only, and is
-// made durable where it stands, in one place after the other; an opening that fails halfway loses no vote.
+// TestKilledLogOpens: an intact log from a killed process is not copied to new files. Its hard
+// state may be only in the page cache, and is made durable in place, one slot at a time. An open
+// that fails halfway loses no vote.
 func TestKilledLogOpens(t *testing.T) {
 	want := []string{"write", "fsync", "write", "fsync", "write", "fsync directory"}
 	for step := range len(want) + 1 { // 0: none fails
@@ -225,8 +227,9 @@ func TestKilledLogOpens(t *testing.T) {
 	}
 }
 
-// TestFailedOpeningCutsNothing: what a killed process has acknowledged may lie above the highest index known durable, and an
-// opening that fails must not cut it as a write that failed would be. Found by the simulator as sequence-forgotten.
+// TestFailedOpeningCutsNothing: a killed process may have acknowledged entries above the highest
+// index known durable. A failed open must not truncate them, as a failed write would. Found by the
+// simulator as sequence-forgotten.
 func TestFailedOpeningCutsNothing(t *testing.T) {
 	for step := 1; step <= 6; step++ { // the steps that TestMendWritesAgain lists
 		sys := &faulty{}

@@ -10,11 +10,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// What brokers keep of passwords stands in the catalog's log: only its owner reads the files, also those that an earlier program has made.
+// The catalog's log holds credentials, so only the owner can read its files, including those that
+// an older version created.
 func TestCatalogIsPrivate(t *testing.T) {
 	b := newBench(t, Options{})
 	catalog, replica := id.Partition{Topic: catalogTopic}, id.Replica(99)
-	must(t, b.directory.Create(catalog, replica, born(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, b.directory.Create(catalog, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	path := b.directory.replica(catalog, replica)
 	modes := func(directory string, want fs.FileMode) {
 		t.Helper()
@@ -40,7 +41,7 @@ func TestCatalogIsPrivate(t *testing.T) {
 	l, err := b.directory.Open(catalog, replica)
 	must(t, err)
 	modes(path, privateMode)
-	must(t, l.SaveCheckpoint(new(initial())))
+	must(t, l.SaveCheckpoint(new(initialCheckpoint())))
 	modes(path, privateMode)
 	must(t, l.Close())
 	modes(b.replicaPath(), logMode)

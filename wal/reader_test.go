@@ -63,7 +63,8 @@ func TestReadersBesideWriter(t *testing.T) {
 	}
 }
 
-// readEnd reads the end of the log, which is cut now and then: what it finds is there or it is not, but never damaged.
+// readEnd reads the end of the log, which is sometimes truncated. Entries may be missing, but never
+// damaged.
 func readEnd(t *testing.T, l *Log) {
 	for {
 		l.mu.Lock()
@@ -217,7 +218,8 @@ func TestFindTime(t *testing.T) {
 	}
 }
 
-// TestOldSegmentDamaged damages a segment that is not read at opening: reads tell, and serve what lies around it.
+// TestOldSegmentDamaged damages a segment that an open does not read. Reads report it, and serve
+// the entries around it.
 func TestOldSegmentDamaged(t *testing.T) {
 	for name, spoil := range map[string]func([]byte) []byte{
 		"flipped":   func(b []byte) []byte { b[len(b)/2] ^= 1; return b },
@@ -287,7 +289,8 @@ func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
 	must(t, l.Close())
 }
 
-// TestDamageInFrontOfAGap: damage is forgotten once a batch behind it lies in front of what is wanted.
+// TestDamageInFrontOfAGap: damage is ignored once a later batch still precedes the requested
+// offset.
 func TestDamageInFrontOfAGap(t *testing.T) {
 	q := query{from: 30, until: 52, left: 1, lost: partitions.ErrDamaged}
 	q.take(span{base: 0, next: 2}, nil)

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions"
 )
 
-// A log that rests is read as before, holds no descriptor for writing, and is written to again as if nothing had been.
+// A resting log can be read, holds no descriptor for writing, and can be written again.
 func TestRest(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()
@@ -124,7 +124,8 @@ func TestRestFails(t *testing.T) {
 	}
 }
 
-// TestRestHoldsNothing counts descriptors: a log that rests has none, and neither votes nor what is committed keep one.
+// TestRestHoldsNothing counts descriptors: a resting log has none, even after a vote or a new
+// commit index.
 func TestRestHoldsNothing(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()

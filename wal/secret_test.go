@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The secret is drawn once, stays through restarts, and only the broker's user reads it. What a crash left of one is not taken for it.
+// The secret is generated once, survives restarts, and is readable only by the broker's user. A
+// partial file from a crash is ignored.
 func TestDirectoryKeepsASecret(t *testing.T) {
 	b := newBench(t, Options{})
 	path := filepath.Join(b.path, secretName)

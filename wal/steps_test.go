@@ -26,14 +26,14 @@ func (r *recorder) Do(s Step, do func() error) error {
 	return do()
 }
 
-// A simulation sees every write and fsync of a log's life, in order, and what comes of it if it fails one.
+// A simulation sees every write and fsync of a log in order, and the effect of failing one.
 func TestStepsSeeEveryWriteAndSync(t *testing.T) {
 	r := &recorder{}
 	b := newBench(t, Options{Steps: r})
 	r.replica, r.taken = b.replicaPath(), nil
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.empty(), s.batch(100))
-	must(t, l.SaveCheckpoint(&partitions.Checkpoint{Index: 2, Term: 1, Configuration: initial().Configuration, Nodes: initial().Nodes}))
+	must(t, l.SaveCheckpoint(&partitions.Checkpoint{Index: 2, Term: 1, Configuration: initialCheckpoint().Configuration, Nodes: initialCheckpoint().Nodes}))
 	must(t, l.Close())
 	must(t, b.directory.Close())
 	want := []string{
