@@ -66,8 +66,8 @@ func TestAdmissionOfClusters(t *testing.T) {
 	}
 }
 
-// TestAdmissionOfEpochs: of two epochs of one cluster neither takes the other in, and who must stop is decided by their numbers,
-// unless the one that shows it may be a copy of a broker that lives.
+// TestAdmissionOfEpochs: two epochs of one cluster reject each other. Their numbers decide which
+// broker must stop, unless the evidence may come from a copy of a live broker.
 func TestAdmissionOfEpochs(t *testing.T) {
 	const one, two, other = id.Epoch(1 << 32), id.Epoch(2 << 32), id.Epoch(2<<32 | 1)
 	alive := Member{Node: 2, Incarnation: 5, Nonce: 50, Cluster: 1, Gossip: "here:1", Alive: true}

@@ -24,7 +24,7 @@ var quick = Timing{
 
 const ours id.Cluster = 0xc1
 
-// broker is one Cluster under test, with everything that it said.
+// broker is one Cluster under test, with everything that it reported.
 type broker struct {
 	*Cluster
 	t        *testing.T
@@ -45,7 +45,7 @@ func open(t *testing.T, o Options) *broker {
 	return b
 }
 
-// tryOpen is open for a test that goes on without.
+// tryOpen is like open, but returns the error.
 func tryOpen(t *testing.T, o Options) (*broker, error) {
 	b := &broker{t: t, views: make(chan *View, 1000), problems: make(chan Problem, 100)}
 	if o.Bind == "" {
@@ -89,7 +89,7 @@ func addresses(brokers []*broker) (all []string) {
 	return all
 }
 
-// await returns the first view that is as asked.
+// await returns the first view that satisfies is.
 func (b *broker) await(what string, is func(*View) bool) *View {
 	b.t.Helper()
 	limit := time.After(timeout)
@@ -105,7 +105,7 @@ func (b *broker) await(what string, is func(*View) bool) *View {
 				return v
 			}
 		case <-limit:
-			b.t.Fatalf("node %v never saw %s; the last view is\n%s", b.self.Node, what, updateLater(b.View()))
+			b.t.Fatalf("node %v never saw %s; the last view is\n%s", b.self.Node, what, describe(b.View()))
 		}
 	}
 }
@@ -163,7 +163,8 @@ func (b *broker) awaitJoined() id.Cluster {
 	return b.ID()
 }
 
-// unharmed fails if a broker was told that it must stop, or if any of its views ever held a member that is refused.
+// unharmed fails if the broker got a Stop problem, or if any of its views had a member that should
+// be rejected.
 func (b *broker) unharmed(refused func(Member) bool) {
 	b.t.Helper()
 	for len(b.problems) > 0 {
@@ -175,7 +176,7 @@ func (b *broker) unharmed(refused func(Member) bool) {
 	defer b.mu.Unlock()
 	for _, v := range b.seen {
 		if slices.ContainsFunc(v.Members(), refused) {
-			b.t.Fatalf("node %v saw\n%s", b.self.Node, updateLater(v))
+			b.t.Fatalf("node %v saw\n%s", b.self.Node, describe(v))
 		}
 	}
 }
@@ -183,7 +184,7 @@ func (b *broker) unharmed(refused func(Member) bool) {
 // isNode matches the members of one node.
 func isNode(node id.Node) func(Member) bool { return func(m Member) bool { return m.Node == node } }
 
-func updateLater(v *View) string {
+func describe(v *View) string {
 	var text strings.Builder
 	for _, m := range v.Members() {
 		fmt.Fprintf(&text, "%+v\n", m)

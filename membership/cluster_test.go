@@ -45,8 +45,8 @@ func TestThreeBrokersFindEachOther(t *testing.T) {
 	}
 }
 
-// TestLostNewsIsToldAgain has memberlist go back to what a broker said of itself before, as it does when a rumour about the broker
-// crosses a change.
+// TestLostNewsIsToldAgain makes memberlist revert to a broker's old tags, as it does when a rumor
+// about the broker races with a change.
 func TestLostNewsIsToldAgain(t *testing.T) {
 	a := member(t, 1)
 	b := member(t, 2, a)
@@ -79,12 +79,12 @@ func TestFailureLeavingAndReturn(t *testing.T) {
 	if err := b.Leave(); err != nil {
 		t.Fatal(err)
 	}
-	// Gossip promises nothing about a goodbye: where it is lost, or late, the one who left looks dead first.
+	// A leave message may be lost or late, and the broker then looks dead at first.
 	if m, found := a.awaitAlive(1).Member(2); !found || m.Alive {
 		t.Fatalf("a member that left is seen as %+v, %v", m, found)
 	}
 
-	// Both come back where they were, one without knowing anybody.
+	// Both come back at their addresses, one without seeds.
 	b = open(t, Options{Self: Member{Node: 2, Incarnation: 2, Cluster: ours}, Bind: b.Gossip()})
 	a.awaitAlive(1, 2)
 	c = open(t, Options{Self: Member{Node: 3, Incarnation: 2, Cluster: ours}, Bind: c.Gossip(), Seeds: []string{b.Gossip()}})
@@ -126,8 +126,8 @@ func TestRestartElsewhereIsLetInOnceTheOldStartIsDead(t *testing.T) {
 	moved.unharmed(func(m Member) bool { return m.Node == 2 && m.Incarnation != 2 })
 }
 
-// TestRestartElsewhereIsLetInAtOnce: where nothing listens at the old address, nobody waits until gossip finds that out. Here it
-// never does, since it probes nobody.
+// TestRestartElsewhereIsLetInAtOnce: if nothing listens at the old address, the broker is accepted
+// without waiting for gossip to detect that. Here probes are off, so gossip never would.
 func TestRestartElsewhereIsLetInAtOnce(t *testing.T) {
 	never := quick
 	never.Probe = time.Hour
@@ -222,8 +222,8 @@ func TestNewcomerAdoptsTheClusterItMeets(t *testing.T) {
 	}
 }
 
-// TestOneClusterIsAdopted: from the first word of a cluster on every other one is foreign, even while the disk does not take
-// the id.
+// TestOneClusterIsAdopted: once a cluster was seen, every other is rejected, even while storing its
+// id fails.
 func TestOneClusterIsAdopted(t *testing.T) {
 	a := member(t, 1)
 	full := errors.New("disk")
@@ -256,8 +256,8 @@ func TestForeignClusterIsRefused(t *testing.T) {
 	foreign.unharmed(func(m Member) bool { return m.Node != 3 })
 }
 
-// TestEpochsNeverMeet: brokers whose catalog was recovered elsewhere are not let in, and stop; who comes without a cluster adopts
-// the epoch with it.
+// TestEpochsNeverMeet: brokers whose catalog was recovered elsewhere are rejected, and stop. A
+// broker without a cluster adopts the epoch along with the cluster.
 func TestEpochsNeverMeet(t *testing.T) {
 	const recovered = id.Epoch(1<<32 | 7)
 	a := member(t, 1)
@@ -346,8 +346,9 @@ func TestCopiedDirectoryIsRefused(t *testing.T) {
 		met     error
 		timeout time.Duration
 	}{
-		// The copy of a running broker's directory counts one start more; that of one at rest has the same, and another nonce. The first ends when
-		// others have spoken of the original for as long as its patience, without a pause of half of that.
+		// A copy of a running broker's directory has the next incarnation. A copy of a stopped one
+		// has the same, with another nonce. The first ends once gossip has mentioned the original
+		// for Timing.Patience, without a pause of half that.
 		{Member{Node: 2, Incarnation: 6, Nonce: 60, Cluster: ours}, ErrContested, 2 * time.Second},
 		{Member{Node: 2, Incarnation: 5, Nonce: 51, Cluster: ours}, ErrTwin, time.Hour},
 	} {
@@ -370,7 +371,8 @@ func TestLowerIncarnationIsRefused(t *testing.T) {
 	a.awaitAlive(1, 2)
 	b.Close()
 	a.awaitAlive(1)
-	// A backup: elsewhere it is refused; where it was it learns that it has been here before.
+	// A restored backup is rejected at another address. At its old address, it learns of its later
+	// start.
 	elsewhere := open(t, Options{Self: Member{Node: 2, Incarnation: 4, Cluster: ours}, Seeds: []string{a.Gossip()}})
 	if p := a.awaitProblem(ErrTwin); p.Member.Gossip != elsewhere.Gossip() {
 		t.Fatalf("it is reported as %+v", p)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestCopyWaitsForTheOriginal: as long as the original lives, a copy of its directory is not let on. When it has ended, it is: then it
-// is as good as a start elsewhere.
+// TestCopyWaitsForTheOriginal: a copy of a directory cannot serve while the original is alive.
+// Afterwards it can, like a broker that has moved.
 func TestCopyWaitsForTheOriginal(t *testing.T) {
 	a := member(t, 1)
 	original := open(t, Options{Self: Member{Node: 2, Incarnation: 5, Nonce: 50, Cluster: ours}, Seeds: []string{a.Gossip()}})
@@ -27,7 +27,8 @@ func TestCopyWaitsForTheOriginal(t *testing.T) {
 	}
 }
 
-// TestStartsAreLetOn: one that knows nobody, one whom nobody answers, and one that is back where it was.
+// TestStartsAreLetOn covers a broker without seeds, one whose seeds do not respond, and one that is
+// back at its address.
 func TestStartsAreLetOn(t *testing.T) {
 	alone := member(t, 1)
 	if err := alone.AwaitUncontested(t.Context()); err != nil {
@@ -46,8 +47,9 @@ func TestStartsAreLetOn(t *testing.T) {
 	}
 }
 
-// TestCopiesThatBeginTogether starts two copies of one directory at the same moment, each of which is met first by another broker. The
-// higher nonce gives way; the other one comes as a later start, and both brokers take it for the node.
+// TestCopiesThatBeginTogether starts two copies of one directory at once, and each first meets a
+// different broker. The higher nonce yields. The other restarts with a higher incarnation, and both
+// brokers accept it.
 func TestCopiesThatBeginTogether(t *testing.T) {
 	a, b := member(t, 1), member(t, 2)
 	start := func(incarnation, nonce uint64, seed *broker, bind string) *broker {
@@ -88,7 +90,8 @@ func TestCopiesThatBeginTogether(t *testing.T) {
 	}
 }
 
-// TestCopyOfTheOnlyBroker starts a copy beside its original where nobody else is: the one that serves goes on, whatever the nonces are.
+// TestCopyOfTheOnlyBroker starts a copy beside the only broker. The one that serves continues,
+// whatever the nonces are.
 func TestCopyOfTheOnlyBroker(t *testing.T) {
 	self := Member{Node: 1, Incarnation: 5, Nonce: 51, Cluster: ours}
 	original := open(t, Options{Self: self})
@@ -101,7 +104,7 @@ func TestCopyOfTheOnlyBroker(t *testing.T) {
 	outcome := make(chan error, 1)
 	go func() { outcome <- twin.AwaitUncontested(ends) }()
 	original.awaitProblem(ErrTwin)
-	if err := original.SetAddresses("", "127.0.0.1:1"); err != nil { // it is linked a moment after it was let on
+	if err := original.SetAddresses("", "127.0.0.1:1"); err != nil { // it gets a peer address just after it may serve
 		t.Fatal(err)
 	}
 	twin.awaitStop(ErrTwin)

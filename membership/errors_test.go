@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestProblemsHaveANextStep tells operators what to do about what gossip met, and of one that ends the broker where that stands.
+// TestProblemsHaveANextStep checks that every problem has a remedy, and that a fatal one says where
+// to find it.
 func TestProblemsHaveANextStep(t *testing.T) {
 	for err, want := range map[error]string{
 		ErrSecret: "--secret-file", ErrForeign: "different cluster secrets", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "was copied",

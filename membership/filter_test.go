@@ -14,16 +14,16 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// said is a delegate that keeps what reaches it.
-type said struct {
+// recordingDelegate records the messages that reach it.
+type recordingDelegate struct {
 	memberlist.Delegate
 	messages [][]byte
 }
 
 // NotifyMsg implements memberlist.Delegate.
-func (s *said) NotifyMsg(message []byte) { s.messages = append(s.messages, message) }
+func (s *recordingDelegate) NotifyMsg(message []byte) { s.messages = append(s.messages, message) }
 
-// TestFilter lets pass what brokers say, and nothing else that serf would obey.
+// TestFilter checks that only the messages that brokers send reach serf.
 func TestFilter(t *testing.T) {
 	message := func(kind byte, content any) []byte {
 		b := bytes.NewBuffer([]byte{kind})
@@ -51,17 +51,17 @@ func TestFilter(t *testing.T) {
 	for kind := byte(joinMessage + 1); kind > joinMessage; kind++ { // to 255
 		refused = append(refused, message(kind, map[string]any{"Name": "_serf_use-key", "Node": node}))
 	}
-	var other said
+	var received recordingDelegate
 	for _, m := range append(refused, passes...) {
-		filter{&other}.NotifyMsg(m)
+		filter{&received}.NotifyMsg(m)
 	}
-	if d := cmp.Diff(passes, other.messages); d != "" {
+	if d := cmp.Diff(passes, received.messages); d != "" {
 		t.Fatalf("came through (-want +got):\n%s", d)
 	}
 }
 
-// TestUnlistedCallsAreRefused has somebody with the secret call all that serf offers and brokers never use. The keys stay what they
-// are, nobody is forgotten, and nobody answers.
+// TestUnlistedCallsAreRefused has a client with the secret use every serf feature that brokers do
+// not. The keys are unchanged, no member is forgotten, and no broker responds.
 func TestUnlistedCallsAreRefused(t *testing.T) {
 	key := newKey()
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Keys: [][]byte{key}})

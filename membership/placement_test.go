@@ -48,7 +48,7 @@ func moved(before, after []Assignment) int {
 	return count
 }
 
-// checkPlaced holds an assignment against what Place promises of any.
+// checkPlaced checks an assignment against the guarantees of Place.
 func checkPlaced(t *testing.T, sites []Site, placed []Assignment) {
 	t.Helper()
 	rack, sizes, open := map[id.Node]string{}, map[string]int{}, 0
@@ -80,14 +80,14 @@ func checkPlaced(t *testing.T, sites []Site, placed []Assignment) {
 			t.Fatalf("%v has two replicas on one node: %v", a.Partition, a.Nodes)
 		}
 		for name, held := range inRack {
-			if most := minRackLimit(ofRacks, len(a.Nodes)); held > most {
-				t.Fatalf("%v has %d replicas in %q, where %d would do", a.Partition, held, name, most)
+			if limit := minRackLimit(ofRacks, len(a.Nodes)); held > limit {
+				t.Fatalf("%v has %d replicas in %q, where %d would do", a.Partition, held, name, limit)
 			}
 		}
 	}
 }
 
-// checkEven demands loads within a tenth of the even share, or within one.
+// checkEven checks that loads are within 10% of the even share, or within one.
 func checkEven(t *testing.T, sites []Site, placed []Assignment) {
 	t.Helper()
 	replicas, leaders := map[id.Node]int{}, map[id.Node]int{}
@@ -152,7 +152,7 @@ func TestRacksOutrankEvenness(t *testing.T) {
 func TestPlacementDoesNotSeeTheOrderGiven(t *testing.T) {
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		sites, partitions := drawMess(r)
+		sites, partitions := drawChaotic(r)
 		want := Place(sites, partitions)
 		r.Shuffle(len(sites), func(i, j int) { sites[i], sites[j] = sites[j], sites[i] })
 		r.Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
@@ -165,7 +165,7 @@ func TestPlacementDoesNotSeeTheOrderGiven(t *testing.T) {
 func TestPlacingAgainChangesNothing(t *testing.T) {
 	for seed := range uint64(3 * seeds) {
 		r := rand.New(rand.NewPCG(seed, 5))
-		sites, partitions := drawMess(r)
+		sites, partitions := drawChaotic(r)
 		once := Place(sites, partitions)
 		if d := cmp.Diff(once, Place(sites, once)); d != "" {
 			t.Fatalf("seed %d (-once +twice):\n%s", seed, d)
@@ -173,9 +173,9 @@ func TestPlacingAgainChangesNothing(t *testing.T) {
 	}
 }
 
-// drawMess draws a cluster in which everything is out of order: racks uneven, sites draining and gone, replicas
+// drawChaotic generates a cluster with uneven racks, draining and lost sites, and replicas
 // anywhere.
-func drawMess(r *rand.Rand) ([]Site, []Assignment) {
+func drawChaotic(r *rand.Rand) ([]Site, []Assignment) {
 	sites := drawSites(r, 2+r.IntN(9), 0)
 	for i := range sites {
 		sites[i].Rack = fmt.Sprint(r.IntN(1 + r.IntN(4)))
@@ -196,8 +196,8 @@ func drawMess(r *rand.Rand) ([]Site, []Assignment) {
 	return sites, partitions
 }
 
-// TestJoiningMovesItsShare holds what a join moves against the bar of issue 5: at most 1.3/(N+1) of the replicas at the
-// median of 100 rings and 1.6/(N+1) at worst.
+// TestJoiningMovesItsShare checks that a join moves at most 1.3/(N+1) of the replicas at the median
+// of 100 rings, and 1.6/(N+1) at worst.
 func TestJoiningMovesItsShare(t *testing.T) {
 	for _, racks := range []int{0, 3} {
 		for _, partitions := range []int{48, 200} {
@@ -218,8 +218,8 @@ func TestJoiningMovesItsShare(t *testing.T) {
 	}
 }
 
-// joinOne lets one node join n that have a past: another one was among them, and topics came and grew. It returns what
-// moves, in units of 1/(N+1) of the replicas.
+// joinOne adds a node to n nodes with a history, in which one node left and topics were created and
+// grew. It returns what moves, in units of 1/(N+1) of the replicas.
 func joinOne(t *testing.T, r *rand.Rand, n, racks, partitions int) float64 {
 	t.Helper()
 	sites := drawSites(r, n+1, racks)
@@ -277,12 +277,13 @@ func TestDrainingKeepsWhatHasNowhereToGo(t *testing.T) {
 	}
 }
 
-// TestFullSitesAreGivenNothing has sites of a mess be full: what they have they may keep, and the others take the rest.
+// TestFullSitesAreGivenNothing marks some sites of a chaotic cluster full. They may keep their
+// replicas, and the others take the rest.
 func TestFullSitesAreGivenNothing(t *testing.T) {
 	kept := 0
 	for seed := range uint64(3 * seeds) {
 		r := rand.New(rand.NewPCG(seed, 11))
-		sites, partitions := drawMess(r)
+		sites, partitions := drawChaotic(r)
 		for i := range sites {
 			sites[i].Full = r.IntN(3) == 0
 		}

@@ -9,15 +9,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestRestartInPlaceIsSeenByWhoRemembersMore: of b's first start a has heard more than its next one has said yet, and meets that through
-// c alone, which has never known another. By itself a asks nobody.
+// TestRestartInPlaceIsSeenByWhoRemembersMore: a has seen more announcements from b's first start
+// than its second has made yet. It learns of the second only through c, which never knew the first.
+// a does not exchange state by itself.
 func TestRestartInPlaceIsSeenByWhoRemembersMore(t *testing.T) {
 	passive := quick
 	passive.Probe, passive.Exchange = time.Hour, time.Hour
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Timing: passive})
 	b := open(t, Options{Self: Member{Node: 2, Cluster: ours}, Timing: passive})
 	for range 10 {
-		if err := b.serf.SetTags(b.serf.LocalMember().Tags); err != nil { // a word more, which nobody hears yet
+		if err := b.serf.SetTags(b.serf.LocalMember().Tags); err != nil { // one more announcement, not yet gossiped
 			t.Fatal(err)
 		}
 	}
@@ -26,11 +27,11 @@ func TestRestartInPlaceIsSeenByWhoRemembersMore(t *testing.T) {
 	}
 	a.awaitAlive(1, 2)
 	b.Close()
-	_ = a.serf.SetTags(a.serf.LocalMember().Tags) // returns when a has sent it, and whatever it still had to pass on about b
+	_ = a.serf.SetTags(a.serf.LocalMember().Tags) // returns once a has sent it, along with its queued gossip about b
 	c := open(t, Options{Self: Member{Node: 3, Cluster: ours}, Timing: passive})
 	b = open(t, Options{Self: Member{Node: 2, Incarnation: 2, Cluster: ours}, Timing: passive, Bind: b.Gossip(), Seeds: addresses([]*broker{c})})
 	next := func(v *View) bool { m, _ := v.Member(2); return m.Alive && m.Incarnation == 2 }
-	c.await("b's next start", next) // and a too, now and then: what it still had to say may come to where b is again
+	c.await("b's next start", next) // sometimes a too: its queued gossip may reach b's new start
 	if _, err := a.serf.Join([]string{c.Gossip()}, true); err != nil {
 		t.Fatal(err)
 	}
@@ -45,8 +46,9 @@ func TestRestartInPlaceIsSeenByWhoRemembersMore(t *testing.T) {
 	}
 }
 
-// TestRestartsSettle restarts two of four brokers at a time without a word, one where it was and one elsewhere, and has them say where
-// they are reached as they come back. In the end everybody knows the last start of each, and takes it for the node.
+// TestRestartsSettle repeatedly kills and restarts two of four brokers, one at its address and one
+// elsewhere, which then announce their addresses. In the end every broker knows and accepts the
+// last start of each.
 func TestRestartsSettle(t *testing.T) {
 	const brokers, rounds = 4, 40
 	var all [brokers]*broker
@@ -74,7 +76,8 @@ func TestRestartsSettle(t *testing.T) {
 	}
 	for round := range rounds {
 		here := round % brokers
-		elsewhere := (here + 1 + round/brokers%(brokers-1)) % brokers // another one: a start that nobody ends would live on beside the next
+		// a different one, or a start would be left running beside its successor
+		elsewhere := (here + 1 + round/brokers%(brokers-1)) % brokers
 		all[here].Close()
 		all[elsewhere].Close()
 		start(here, uint64(round+2), all[here].Gossip())
@@ -85,7 +88,8 @@ func TestRestartsSettle(t *testing.T) {
 	}
 }
 
-// settles waits until a broker knows all as they are. Who was found dead now and then may be shown so for a while longer.
+// settles waits until a broker's view matches all. A flapping member may be shown as dead for a
+// while.
 func (b *broker) settles(all []Member) {
 	b.t.Helper()
 	views := make(chan *View, 1000)
@@ -102,7 +106,7 @@ func (b *broker) settles(all []Member) {
 				return
 			}
 		case <-limit:
-			b.t.Fatalf("node %v still sees\n%s", b.self.Node, updateLater(b.View()))
+			b.t.Fatalf("node %v still sees\n%s", b.self.Node, describe(b.View()))
 		}
 	}
 }

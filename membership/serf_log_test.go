@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestJoinErrorsSayWhy tells an operator in a line why a seed does not take a broker in, the address once.
+// TestJoinErrorsSayWhy checks that a failed join is explained in one line, which names the address
+// once.
 func TestJoinErrorsSayWhy(t *testing.T) {
 	const seed = "10.0.0.5:9642"
 	failed := "1 error occurred:\n\t* failed to join " + seed + ": "

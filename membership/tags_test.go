@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// most is a member of which nothing could be longer.
-func most() Member {
+// largestMember returns a member with the longest possible tags.
+func largestMember() Member {
 	address := strings.Repeat("h", MaxAddressBytes-len(":65535")) + ":65535"
 	return Member{Incarnation: math.MaxUint64, Nonce: math.MaxUint64, Cluster: math.MaxUint64, Epoch: math.MaxUint64, Gateway: address, Peer: address,
 		Rack: strings.Repeat("r", MaxRackBytes), Version: strings.Repeat("v", MaxVersionBytes), Catalog: true,
@@ -24,7 +24,7 @@ func TestTagsComeBack(t *testing.T) {
 	for _, want := range []Member{
 		{},
 		{Incarnation: 3, Nonce: 0xabc, Cluster: 7, Gateway: "[::1]:9642", Peer: "broker-1:9643", Rack: "r 1", Version: "v0.1", Catalog: true, Level: 2},
-		most(),
+		largestMember(),
 	} {
 		tags, err := encodeTags(want)
 		if err != nil {
@@ -50,7 +50,7 @@ func TestTagsGolden(t *testing.T) {
 }
 
 func TestLongestTagsFit(t *testing.T) {
-	tags, err := encodeTags(most())
+	tags, err := encodeTags(largestMember())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestLongestTagsFit(t *testing.T) {
 	if bytes > memberlist.MetaMaxSize {
 		t.Fatalf("the longest tags take %d bytes of %d", bytes, memberlist.MetaMaxSize)
 	}
-	m := most()
+	m := largestMember()
 	m.Node = 1
 	open(t, Options{Self: m}) // serf agrees
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// TestCrowd has a stranger open more connections than may be, and keep them. Who gossips goes on, and who comes later is let in.
+// TestCrowd has an outsider open and hold more connections than allowed. Gossip continues, and a
+// later broker can join.
 func TestCrowd(t *testing.T) {
 	keys := [][]byte{newKey()}
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Keys: keys})
@@ -37,7 +38,8 @@ func TestCrowd(t *testing.T) {
 	a.awaitAlive(1, 2, 3)
 }
 
-// TestUntakenTransportEnds closes a transport that nobody has ever taken anything from, twice, while somebody talks to it.
+// TestUntakenTransportEnds closes a transport twice that was never read from, while it receives
+// traffic.
 func TestUntakenTransportEnds(t *testing.T) {
 	m := Options{Self: Member{Node: 1}, Timing: quick}.serfConfig(net.IPv4(127, 0, 0, 1), 0, nil).MemberlistConfig
 	m.Logger = log.New(io.Discard, "", 0)
@@ -66,7 +68,8 @@ func TestUntakenTransportEnds(t *testing.T) {
 	}
 }
 
-// TestInventedStrangers has packets come from more hosts than there are: the log has a line of each of some, and one of all others.
+// TestInventedStrangers reports packets from too many hosts. The log has one line for each of the
+// first, and one for all others.
 func TestInventedStrangers(t *testing.T) {
 	a := member(t, 1)
 	for n := range 10 * maxStrangers {
@@ -85,7 +88,7 @@ func TestInventedStrangers(t *testing.T) {
 	}
 }
 
-// TestCrowdsAreCounted bounds what one host has open, and what all have.
+// TestCrowdsAreCounted checks the connection limits per host and in total.
 func TestCrowdsAreCounted(t *testing.T) {
 	c := &transport{hosts: map[string]int{}}
 	for n := range maxStreams + maxHostStreams {
@@ -111,7 +114,7 @@ func TestCrowdsAreCounted(t *testing.T) {
 	}
 }
 
-// TestLongStream reads as much of a connection as a broker says, and not a byte more.
+// TestLongStream checks that a connection is read up to the size limit, and no further.
 func TestLongStream(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
