@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestAnyRequest sends requests of all kinds that make sense or not, to groups of both kinds, while proposals fail and clients hang up: every
-// request is answered once, and nothing contradicts itself.
+// TestAnyRequest sends valid and invalid requests of all kinds to groups of both kinds, while
+// proposals fail and clients disconnect. Every request gets one response, and all invariants hold.
 func TestAnyRequest(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 var assignors = []string{AssignSticky, AssignRange, AssignRoundRobin}
 
-// evenly makes a division in which all members have the same subscription.
+// evenly returns an input in which all members have the same subscription.
 func evenly(members int, topics ...int32) *assignInput {
 	d := &assignInput{subscriptions: make([][]int32, 1), members: make([]subscriber, members)}
 	for t, n := range topics {
@@ -23,8 +23,9 @@ func evenly(members int, topics ...int32) *assignInput {
 	return d
 }
 
-// anyDivision draws members with different subscriptions, some of them to nothing, who had any partitions, or nothing.
-func anyDivision(r *rand.Rand, members, topics, partitions int) *assignInput {
+// randomInput generates members with different subscriptions, some empty, and arbitrary previous
+// partitions.
+func randomInput(r *rand.Rand, members, topics, partitions int) *assignInput {
 	d := &assignInput{members: make([]subscriber, r.IntN(members+1))}
 	for t := range r.IntN(topics + 1) {
 		d.topics = append(d.topics, topicInfo{id.TopicID(16 + 3*t), int32(r.IntN(partitions + 1))})
@@ -51,7 +52,7 @@ func anyDivision(r *rand.Rand, members, topics, partitions int) *assignInput {
 	return d
 }
 
-// reads tells whether a member is subscribed to a partition that there is.
+// reads reports whether a partition exists and a member subscribes to it.
 func (d *assignInput) reads(m int, p id.Partition) bool {
 	return slices.ContainsFunc(d.subscriptions[d.members[m].subscription], func(t int32) bool {
 		return d.topics[t].id == p.Topic && p.Number < d.topics[t].partitions
@@ -73,7 +74,7 @@ func (d *assignInput) kept(shares [][]id.Partition) (n int) {
 func TestEveryPartitionHasOneReader(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {
-		d := anyDivision(r, 8, 5, 9)
+		d := randomInput(r, 8, 5, 9)
 		for _, assignor := range assignors {
 			shares := d.assign(assignor)
 			if again := d.assign(assignor); !cmp.Equal(shares, again) {
@@ -111,9 +112,9 @@ func TestEveryPartitionHasOneReader(t *testing.T) {
 func TestStickyIsEven(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 1000 {
-		d := anyDivision(r, 8, 5, 9)
+		d := randomInput(r, 8, 5, 9)
 		shares := d.assign(AssignSticky)
-		// passes[a][b] tells whether a can get rid of a partition so that b ends with one more.
+		// passes[a][b] is set if a can give up a partition so that b ends with one more.
 		passes := make([][]bool, len(shares))
 		for a := range shares {
 			passes[a] = make([]bool, len(shares))
@@ -141,7 +142,7 @@ func TestStickyIsEven(t *testing.T) {
 func TestStickyMovesNoMoreThanItMust(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 500 {
-		d := anyDivision(r, 30, 5, 30)
+		d := randomInput(r, 30, 5, 30)
 		for m := range d.members {
 			d.members[m].subscription = 0
 		}
@@ -158,7 +159,8 @@ func TestStickyMovesNoMoreThanItMust(t *testing.T) {
 				}
 			}
 		}
-		// Everybody keeps up to the even share, and so many keep one more as partitions are odd.
+		// Every member keeps up to the even share, and one more for each partition of the
+		// remainder.
 		each, odd, want := total/len(shares), total%len(shares), 0
 		for _, n := range had {
 			want += min(n, each)
@@ -237,13 +239,13 @@ func BenchmarkDivide(b *testing.B) {
 	}
 }
 
-// TestStickyAgainstAllDivisions compares small divisions with every other there is: none is more even, and together they move hardly more than
-// they must.
+// TestStickyAgainstAllDivisions compares small assignments with all alternatives. None is more
+// balanced, and in total they move barely more than necessary.
 func TestStickyAgainstAllDivisions(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	stayed, could := 0, 0
 	for range 5000 {
-		d := anyDivision(r, 5, 3, 3)
+		d := randomInput(r, 5, 3, 3)
 		shares := d.assign(AssignSticky)
 		var given []id.Partition
 		squares := 0 // the fewer the squares of all shares add up to, the more even they are

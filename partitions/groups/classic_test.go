@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// joining returns the request of a consumer that has an id, or none yet.
+// joinRequest returns the join of a consumer, whose id may be empty.
 func joinRequest(member string, protocols ...string) *ClassicJoin {
 	q := &ClassicJoin{Group: "g", Member: member, Client: "c", Host: "h", Session: 10_000, Rebalance: 60_000, Type: "other", Named: true}
 	for _, p := range protocols {
@@ -23,7 +23,7 @@ func joinRequest(member string, protocols ...string) *ClassicJoin {
 	return q
 }
 
-// name has a new member given an id.
+// name obtains an id for a new member.
 func (h *host) name() string {
 	h.t.Helper()
 	a := ask[*ClassicJoined](h, joinRequest("", "range"))
@@ -135,7 +135,7 @@ func TestClassicMembersJoinAnew(t *testing.T) {
 	if follower.Epoch != 1 || h.state() != Stable {
 		t.Fatalf("%+v", follower)
 	}
-	leader := h.send(joinRequest(a, "range")) // which wants to assign anew
+	leader := h.send(joinRequest(a, "range")) // which requests a rebalance
 	if h.state() != Joining {
 		t.Fatal("the leader comes again, and nothing happens")
 	}
@@ -261,7 +261,7 @@ func TestBadJoins(t *testing.T) {
 	expect(t, "a third member", ask[*ClassicJoined](h, joinRequest("", "range")).Err, ErrGroupFull)
 }
 
-// TestStandstill has the broker do nothing for minutes, while its members go on.
+// TestStandstill stalls the broker for minutes, while its members keep running.
 func TestStandstill(t *testing.T) {
 	h := newHost(t, Limits{})
 	a := h.name()
@@ -296,7 +296,7 @@ func TestOffsetsThatAreRead(t *testing.T) {
 	}
 }
 
-// TestWhoGivesUp has clients hang up while they wait.
+// TestWhoGivesUp has clients disconnect while they wait.
 func TestWhoGivesUp(t *testing.T) {
 	h := newHost(t, Limits{})
 	a := h.name()

@@ -68,7 +68,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// everything is a fold that has something of each kind.
+// everything returns a state machine with something of each kind.
 func everything() *StateMachine {
 	f := NewStateMachine()
 	for _, k := range []command{
@@ -115,7 +115,8 @@ func TestSnapshotsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// FuzzCommands holds that a command that is read is written the same way again, and that applying it leaves groups that hold together.
+// FuzzCommands checks that a decoded command encodes to the same bytes, and that applying it keeps
+// the invariants.
 func FuzzCommands(f *testing.F) {
 	for _, k := range commands() {
 		f.Add(encodeCommand(k))
@@ -131,7 +132,7 @@ func FuzzCommands(f *testing.F) {
 	})
 }
 
-// FuzzSnapshot holds that what is restored holds together, and is written the same way again.
+// FuzzSnapshot checks that a restored state keeps the invariants, and encodes to the same bytes.
 func FuzzSnapshot(f *testing.F) {
 	f.Add(everything().Snapshot())
 	f.Add(everythingPending().Snapshot())

@@ -140,21 +140,21 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	}
 	c.stored, c.term = now, term
 	for _, name := range c.machine.names() {
-		now := c.machine.groups[name]
-		if len(now.Members) == 0 {
+		stored := c.machine.groups[name]
+		if len(stored.Members) == 0 {
 			continue
 		}
 		g := c.activeGroup(name)
-		for i := range now.Members {
-			c.startSession(g, &now.Members[i])
+		for i := range stored.Members {
+			c.startSession(g, &stored.Members[i])
 		}
-		switch now.Kind {
+		switch stored.Kind {
 		case Classic:
-			c.resumeClassic(g, now)
+			c.resumeClassic(g, stored)
 		case Share:
-			c.resumeShare(g, now)
+			c.resumeShare(g, stored)
 		default:
-			c.resumeHeartbeat(g, now)
+			c.resumeHeartbeat(g, stored)
 		}
 	}
 	c.startSweep()

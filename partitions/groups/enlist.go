@@ -11,26 +11,26 @@ import (
 
 // enlisting holds the transactional commits that wait for their transaction's coordinator.
 //
-// Every commit enlists, and is proposed with the number in the answer. No pend may follow its
+// Every commit enlists, and is proposed with the number in the response. No pend may follow its
 // marker in the log, because nothing would end it:
-//   - A marker that arrived before the enlist was sent follows the decision, so the answer cannot
+//   - A marker that arrived before the enlist was sent follows the decision, so the response cannot
 //     have its number.
 //   - A marker that arrives while the enlist is in flight is recorded in commitQueue.ended.
 //   - A marker that arrives later is proposed after the pend.
-//   - An answer to an enlist of an earlier term is ignored.
+//   - A response to an enlist of an earlier term is ignored.
 //
 // Invariant: queues and sent have the same values, and each has one enlist in flight.
 type enlisting struct {
 	queues map[id.Producer]*commitQueue
 	sent   map[partitions.Request]*commitQueue
-	last   partitions.Request // the number of the last enlist; it never falls
+	last   partitions.Request // the number of the last enlist; it never decreases
 	outbox []partitions.Enlist
 }
 
 // commitQueue keeps one producer's commits in order.
 type commitQueue struct {
 	producer id.Producer
-	// requests starts with the one whose enlist is in flight, even if it has been answered.
+	// requests starts with the one whose enlist is in flight, even if it has a response.
 	requests []*pendingRequest
 	ended    partitions.TransactionNumber // the highest number of a marker since the queue was created
 }
@@ -42,7 +42,7 @@ func (e *enlisting) clear() {
 	*e = enlisting{queues: map[id.Producer]*commitQueue{}, sent: map[partitions.Request]*commitQueue{}, last: e.last}
 }
 
-// send enlists for the first request of a queue that has no answer yet, or deletes the queue.
+// send enlists for the first request of a queue that has no response yet, or deletes the queue.
 func (e *enlisting) send(queue *commitQueue, open map[partitions.Request]*pendingRequest) {
 	queue.requests = slices.DeleteFunc(queue.requests, func(req *pendingRequest) bool { return open[req.number] != req })
 	if len(queue.requests) == 0 {
@@ -87,7 +87,7 @@ func (c *Coordinator) commitInTransaction(req *pendingRequest, q *CommitInTransa
 	c.enlisting.send(queue, c.open)
 }
 
-// Enlisted passes in the answer to an Enlist of the Outbox. The owner calls it once for each.
+// Enlisted passes in the response to an Enlist of the Outbox. The owner calls it once for each.
 func (c *Coordinator) Enlisted(a partitions.EnlistAnswer, now partitions.Moment) {
 	queue := c.enlisting.sent[a.Request]
 	if queue == nil {

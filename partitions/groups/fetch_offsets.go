@@ -21,7 +21,7 @@ type offsetReader struct {
 	deadline timer
 }
 
-// fetchOffsets answers with committed offsets.
+// fetchOffsets responds with committed offsets.
 func (c *Coordinator) fetchOffsets(req *pendingRequest, q *FetchOffsets) {
 	if err := c.limits.checkGroupName(q.Group); err != nil {
 		c.reject(req, err)
@@ -109,7 +109,7 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 	c.resumeReader(r)
 }
 
-// resumeReader answers a reader, or makes it wait for its next transaction that is still open.
+// resumeReader responds to a reader, or makes it wait for its next transaction that is still open.
 func (c *Coordinator) resumeReader(r *offsetReader) {
 	for ; len(r.awaited) > 0; r.awaited = r.awaited[1:] {
 		t := r.awaited[0]

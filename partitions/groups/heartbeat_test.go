@@ -39,7 +39,7 @@ func newHeartbeatHost(t testing.TB, l Limits, topics ...string) *host {
 	return h
 }
 
-// beats returns what a member of group g sends that reads topic t.
+// beats returns the heartbeat of a member of group g that reads topic t.
 func beats(member string, epoch int32, owned ...id.Partition) *Beat {
 	return &Beat{Group: "g", Member: member, Epoch: epoch, Session: 10_000, Rebalance: 20_000, Topics: []id.Topic{"t"}, Owned: owned, Wait: 60_000}
 }
@@ -53,8 +53,8 @@ func parts(numbers ...int32) []id.Partition {
 	return all
 }
 
-// told expects an answer with an epoch and partitions of the first topic.
-func (h *host) told(n partitions.Request, epoch int32, numbers ...int32) {
+// expectAssignment expects a response with an epoch and partitions of the first topic.
+func (h *host) expectAssignment(n partitions.Request, epoch int32, numbers ...int32) {
 	h.t.Helper()
 	a := answer[*Beaten](h, n)
 	if a.Err != nil || a.Epoch != epoch || !slices.Equal(a.Partitions, parts(numbers...)) {
@@ -71,56 +71,56 @@ func (h *host) waits(n partitions.Request) {
 
 func TestPartitionsMoveOneMemberAtATime(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:4")
-	h.told(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
 	a := h.send(beats("a", 1, parts(0, 1, 2, 3)...))
 	h.waits(a)
 
 	b := h.send(beats("b", 0))
-	h.told(b, 2) // nothing is free yet
-	h.told(a, 2, 0, 1)
+	h.expectAssignment(b, 2) // nothing is free yet
+	h.expectAssignment(a, 2, 0, 1)
 	b = h.send(beats("b", 2))
 	if h.state() != Assigning {
 		t.Errorf("%v", h.state())
 	}
 	a = h.send(beats("a", 2, parts(0, 1, 3)...)) // it has given up one of two
 	h.waits(a)
-	h.told(b, 3, 2)
+	h.expectAssignment(b, 3, 2)
 	b = h.send(beats("b", 3, parts(2)...))
 	h.waits(b)
 	a2 := h.send(beats("a", 2, parts(0, 1)...))
-	h.told(a, 2, 0, 1) // the older of two is answered as it is
-	h.told(b, 4, 2, 3)
+	h.expectAssignment(a, 2, 0, 1) // the older of two is answered as it is
+	h.expectAssignment(b, 4, 2, 3)
 	h.waits(a2)
 	if h.state() != Stable {
 		t.Errorf("%v", h.state())
 	}
-	h.pass(6 * time.Second) // patience ends
-	h.told(a2, 2, 0, 1)
+	h.pass(6 * time.Second) // the long poll times out
+	h.expectAssignment(a2, 2, 0, 1)
 
 	expect(t, "a leaves", ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}}).Err, nil)
 	b = h.send(beats("b", 4, parts(2, 3)...))
-	h.told(b, 5, 0, 1, 2, 3)
+	h.expectAssignment(b, 5, 0, 1, 2, 3)
 	expect(t, "a is fenced", ask[*Beaten](h, beats("a", 2, parts(0, 1)...)).Err, ErrFencedMember)
 }
 
 func TestWhoKeepsPartitionsTooLong(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:4")
-	h.told(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
-	h.told(h.send(beats("b", 0)), 2)
-	h.told(h.send(beats("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
+	h.expectAssignment(h.send(beats("b", 0)), 2)
+	h.expectAssignment(h.send(beats("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
 	b := h.send(beats("b", 2))
 	for range 3 { // a lives, and gives up nothing
 		h.send(beats("a", 2, parts(0, 1, 2, 3)...))
 		h.pass(5 * time.Second)
-		h.told(b, 2)
+		h.expectAssignment(b, 2)
 		b = h.send(beats("b", 2))
 	}
 	a := h.send(beats("a", 2, parts(0, 1, 3)...)) // now it does, and gets as long for the rest
-	h.told(b, 3, 2)
+	h.expectAssignment(b, 3, 2)
 	for range 3 {
 		h.send(beats("b", 3, parts(2)...))
 		h.pass(5 * time.Second)
-		h.told(a, 2, 0, 1)
+		h.expectAssignment(a, 2, 0, 1)
 		a = h.send(beats("a", 2, parts(0, 1, 3)...))
 	}
 	h.pass(3 * time.Second)
@@ -129,22 +129,22 @@ func TestWhoKeepsPartitionsTooLong(t *testing.T) {
 	h.waits(a)
 	h.pass(2 * time.Second)
 	expect(t, "the time to give up is over", answer[*Beaten](h, a).Err, ErrFencedMember)
-	h.told(b, 4, 0, 1, 2, 3)
+	h.expectAssignment(b, 4, 0, 1, 2, 3)
 }
 
 func TestSilentReadersAreOut(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:2")
-	h.told(h.send(beats("a", 0)), 1, 0, 1)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0, 1)
 	h.pass(9 * time.Second)
 	h.failOver()
 	h.c.Know(topicsNamed("t:2"))
 	h.pass(9 * time.Second) // a new coordinator gives everybody a full session
 	a := h.send(beats("a", 1, parts(0, 1)...))
 	h.pass(4 * time.Second)
-	h.told(a, 1, 0, 1) // a third of the session
+	h.expectAssignment(a, 1, 0, 1) // a third of the session
 	h.pass(7 * time.Second)
 	expect(t, "who was silent", ask[*Beaten](h, beats("a", 1, parts(0, 1)...)).Err, ErrFencedMember)
-	h.told(h.send(beats("a", 0)), 2, 0, 1)
+	h.expectAssignment(h.send(beats("a", 0)), 2, 0, 1)
 }
 
 func TestInstancesKeepTheirPartitions(t *testing.T) {
@@ -154,28 +154,28 @@ func TestInstancesKeepTheirPartitions(t *testing.T) {
 		q.Instance = "one"
 		return q
 	}
-	h.told(h.send(static("a", 0)), 1, 0, 1, 2, 3)
-	h.told(h.send(beats("b", 0)), 2)
-	h.told(h.send(static("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
+	h.expectAssignment(h.send(static("a", 0)), 1, 0, 1, 2, 3)
+	h.expectAssignment(h.send(beats("b", 0)), 2)
+	h.expectAssignment(h.send(static("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
 	a, b := h.send(static("a", 2, parts(0, 1)...)), h.send(beats("b", 2))
-	h.told(b, 3, 2, 3)
+	h.expectAssignment(b, 3, 2, 3)
 	b = h.send(beats("b", 3, parts(2, 3)...))
 
 	expect(t, "a second client with the same instance", ask[*Beaten](h, static("c", 0)).Err, ErrInstanceInUse)
 	h.c.GiveUp(a) // the first one's connection breaks
 	h.run()
-	h.told(h.send(static("c", 0)), 4, 0, 1)
+	h.expectAssignment(h.send(static("c", 0)), 4, 0, 1)
 	h.waits(b)
 	expect(t, "the first one", ask[*Beaten](h, static("a", 2, parts(0, 1)...)).Err, ErrFencedInstance)
 	expect(t, "its commit", ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Instance: "one", Epoch: 2}).Err, ErrFencedInstance)
 	expect(t, "another client", ask[*Beaten](h, static("d", 0)).Err, ErrInstanceInUse)
 	h.pass(7 * time.Second) // no heartbeat comes for so long that the client must be gone
-	h.told(h.send(static("d", 0)), 5, 0, 1)
+	h.expectAssignment(h.send(static("d", 0)), 5, 0, 1)
 }
 
 func TestSubscriptionsAndTopicsChange(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:1")
-	h.told(h.send(beats("a", 0)), 1, 0)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0)
 	know := func(topics ...string) {
 		h.c.Know(topicsNamed(topics...))
 		h.run()
@@ -184,7 +184,7 @@ func TestSubscriptionsAndTopicsChange(t *testing.T) {
 	know("t:1", "u:5")
 	h.waits(a)
 	know("t:3", "u:5")
-	h.told(a, 2, 0, 1, 2)
+	h.expectAssignment(a, 2, 0, 1, 2)
 
 	q := beats("a", 2, parts(0, 1, 2)...)
 	q.Topics, q.Pattern = nil, "u|more.*"
@@ -249,9 +249,9 @@ func TestBadBeats(t *testing.T) {
 	if h.machine.Group("g") != nil || len(h.c.groups) > 0 {
 		t.Error("something is left of what was refused")
 	}
-	h.told(h.send(beats("a", 0)), 1, 0)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0)
 	expect(t, "an epoch to come", ask[*Beaten](h, beats("a", 2)).Err, ErrFencedMember)
-	h.told(h.send(beats("b", 0)), 2)
+	h.expectAssignment(h.send(beats("b", 0)), 2)
 	expect(t, "a third member", ask[*Beaten](h, beats("c", 0)).Err, ErrGroupFull)
 	expect(t, "a classic member", ask[*ClassicJoined](h, joinRequest("", "range")).Err, ErrOtherProtocol)
 	ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}, {Member: "b"}}})
@@ -269,14 +269,14 @@ func TestCommitsToWhatAMemberKeeps(t *testing.T) {
 		q := &CommitOffsets{Group: "g", Member: member, Epoch: epoch, Offsets: []Commit{{Partition: p, Offset: 1}}}
 		return ask[*Committed](h, q).Err
 	}
-	h.told(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
-	h.told(h.send(beats("b", 0)), 2)
-	h.told(h.send(beats("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0, 1, 2, 3)
+	h.expectAssignment(h.send(beats("b", 0)), 2)
+	h.expectAssignment(h.send(beats("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
 	expect(t, "to what it keeps, before it has heard of the change", commit("a", 1, 0), nil)
 	expect(t, "to what it is to lose", commit("a", 2, 3), nil)
 	expect(t, "to what another is to lose", commit("b", 2, 3), ErrHeartbeatDue)
 	h.send(beats("a", 2, parts(0, 1)...))
-	h.told(h.send(beats("b", 2)), 3, 2, 3)
+	h.expectAssignment(h.send(beats("b", 2)), 3, 2, 3)
 	expect(t, "to what it has lost", commit("a", 2, 3), ErrHeartbeatDue)
 	expect(t, "to what it has got", commit("b", 3, 3), nil)
 	expect(t, "in an epoch before it had it", commit("b", 2, 3), ErrHeartbeatDue)
@@ -284,21 +284,22 @@ func TestCommitsToWhatAMemberKeeps(t *testing.T) {
 	expect(t, "to what nobody reads", commit("a", 2, 4), nil)
 	expect(t, "to what nobody reads, in an old epoch", commit("a", 1, 4), ErrHeartbeatDue)
 	ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "b"}}})
-	h.told(h.send(beats("a", 2, parts(0, 1)...)), 4, 0, 1, 2, 3)
+	h.expectAssignment(h.send(beats("a", 2, parts(0, 1)...)), 4, 0, 1, 2, 3)
 	expect(t, "from when it had it before", commit("a", 2, 3), ErrHeartbeatDue)
 	expect(t, "to what it always had", commit("a", 1, 0), nil)
 }
 
-// TestClientsThatWaitForNothing has members leave out what has not changed, and come again soon where partitions are on their way to them.
+// TestClientsThatWaitForNothing has members omit unchanged fields, and heartbeat sooner while
+// partitions are moving to them.
 func TestClientsThatWaitForNothing(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:2")
 	q := beats("a", 0)
 	q.Instance, q.Wait = "one", 0
-	h.told(h.send(q), 1, 0, 1)
+	h.expectAssignment(h.send(q), 1, 0, 1)
 	short := func(member string, epoch int32) *Beat {
 		return &Beat{Group: "g", Member: member, Instance: "one", Epoch: epoch, Session: 10_000, Same: SameTopics | SamePattern | SameAssignor | SameRebalance | SameOwned}
 	}
-	h.told(h.send(short("a", 1)), 1, 0, 1)
+	h.expectAssignment(h.send(short("a", 1)), 1, 0, 1)
 	if m := h.machine.Group("g").Member("a"); len(m.Topics) != 1 || m.Rebalance != 20_000 || len(m.Owned) != 2 {
 		t.Errorf("%+v", m)
 	}
@@ -306,8 +307,8 @@ func TestClientsThatWaitForNothing(t *testing.T) {
 	if len(b.Partitions) > 0 || b.Every != 500 {
 		t.Errorf("%+v", b)
 	}
-	h.told(h.send(short("a", 1)), 2, 0)
-	h.told(h.send(short("a", 2)), 2, 0) // it still reads both
+	h.expectAssignment(h.send(short("a", 1)), 2, 0)
+	h.expectAssignment(h.send(short("a", 2)), 2, 0) // it still reads both
 	h.waits(h.send(beats("b", 2)))
 
 	away := short("a", EpochAway)
@@ -316,5 +317,5 @@ func TestClientsThatWaitForNothing(t *testing.T) {
 	}
 	again := beats("c", 0)
 	again.Instance = "one"
-	h.told(h.send(again), 3, 0)
+	h.expectAssignment(h.send(again), 3, 0)
 }

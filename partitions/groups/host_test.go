@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// host is what a coordinator lives in: a log that takes everything, and a clock.
+// host runs a coordinator, with a clock and a log that accepts everything.
 type host struct {
 	t       testing.TB
 	limits  Limits
@@ -42,7 +42,7 @@ func (h *host) lead() {
 	h.run()
 }
 
-// failOver has another replica lead, that knows the log and nothing else.
+// failOver switches to a new leader, which has only the log.
 func (h *host) failOver() {
 	h.c.Resign(partitions.ErrNotLeader)
 	h.run()
@@ -56,7 +56,7 @@ func (h *host) failOver() {
 	h.lead()
 }
 
-// run takes outboxes until nothing comes any more.
+// run processes outboxes until they are empty.
 func (h *host) run() {
 	h.t.Helper()
 	for {
@@ -91,7 +91,7 @@ func (h *host) conclude() {
 	h.c.Concluded(p.Number, partitions.ProduceAnswer{Result: results}, h.now)
 }
 
-// send hands in a request, whose answer may come later.
+// send submits a request, whose response may come later.
 func (h *host) send(q Request) partitions.Request {
 	h.t.Helper()
 	h.request++
@@ -100,13 +100,13 @@ func (h *host) send(q Request) partitions.Request {
 	return h.request
 }
 
-// ask hands in a request that is answered at once.
+// ask submits a request that must get an immediate response.
 func ask[A Answer](h *host, q Request) A {
 	h.t.Helper()
 	return answer[A](h, h.send(q))
 }
 
-// answer returns the answer to a request, which must be there.
+// answer returns the response to a request, which must exist.
 func answer[A Answer](h *host, n partitions.Request) A {
 	h.t.Helper()
 	a, is := h.answers[n].(A)

@@ -17,7 +17,7 @@ var requests = []Request{
 	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction), new(ShareBeat),
 }
 
-// fill sets every field that is not an error, so that one which is forgotten by a codec is missed.
+// fill sets every field that is not an error, so that a codec that omits one is caught.
 func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -69,7 +69,7 @@ func TestMessagesSurviveTheirCodec(t *testing.T) {
 	}
 }
 
-// FuzzMessages holds that what is read is written the same way again.
+// FuzzMessages checks that a decoded message encodes to the same bytes.
 func FuzzMessages(f *testing.F) {
 	for _, q := range requests {
 		f.Add(EncodeRequest(q))

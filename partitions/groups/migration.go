@@ -39,7 +39,7 @@ func (g *activeGroup) classicActive(stored *Group) bool {
 }
 
 // upgrade proposes to convert a classic group that a consumer wants to join, and reports whether it
-// did. The heartbeats wait for the outcome. If the group cannot be converted, they are refused.
+// did. The heartbeats wait for the outcome. If the group cannot be converted, they are rejected.
 func (c *Coordinator) upgrade(g *activeGroup) bool {
 	stored := c.machine.Group(g.name)
 	if !g.classicActive(stored) {
@@ -240,12 +240,12 @@ func (r *revision) sharesProtocol(q *report) bool {
 	return len(shared) > 0
 }
 
-// joinedMixed returns the answer to a join that a heartbeat group has applied.
+// joinedMixed returns the response to a join that a heartbeat group has applied.
 func joinedMixed(m *Member) *ClassicJoined {
 	return &ClassicJoined{Member: m.ID, Epoch: m.Epoch, Type: consumerType, Protocol: m.Protocols[0].Name}
 }
 
-// syncMixed returns the answer to the sync of a classic member of a heartbeat group.
+// syncMixed returns the response to the sync of a classic member of a heartbeat group.
 func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 	switch {
 	case q.Type != "" && q.Type != consumerType || q.Protocol != "" && !offers(m.Protocols, q.Protocol):

@@ -69,7 +69,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 		h.c.Know(atNewestLevel("t:4"))
 		h.run()
 	}
-	h.told(h.send(joinBeat("new")), 2)
+	h.expectAssignment(h.send(joinBeat("new")), 2)
 	failOver()
 	expect(t, "a heartbeat after the upgrade", h.beat(c.member, c.generation), ErrRebalancing)
 	expect(t, "a sync of the old generation", ask[*ClassicSynced](h, &ClassicSync{Group: "g", Member: c.member, Epoch: c.generation}).Err, ErrRebalancing)
@@ -78,10 +78,10 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	c.sync(0, 1)
-	h.told(h.send(emptyBeat("new", 2)), 2) // the cooperative member still reads them
+	h.expectAssignment(h.send(emptyBeat("new", 2)), 2) // the cooperative member still reads them
 	c.joined(c.sendJoin(0, 1))
 	c.sync(0, 1)
-	h.told(h.send(emptyBeat("new", 2)), 3, 2, 3)
+	h.expectAssignment(h.send(emptyBeat("new", 2)), 3, 2, 3)
 	expect(t, "a heartbeat in the mixed group", h.beat(c.member, c.generation), nil)
 	expect(t, "a later generation", h.beat(c.member, c.generation+1), ErrStaleEpoch)
 
@@ -109,7 +109,7 @@ func TestStaticMemberChangesProtocol(t *testing.T) {
 	c := classicGroup(t, "one")
 	q := joinBeat("new")
 	q.Instance = "one"
-	c.told(c.send(q), 2, 0, 1, 2, 3)
+	c.expectAssignment(c.send(q), 2, 0, 1, 2, 3)
 	expect(t, "the replaced member", ask[*Done](c.host, &ClassicBeat{Group: "g", Member: c.member, Instance: "one", Epoch: 1}).Err, ErrFencedInstance)
 	c.member = ""
 	c.joined(c.sendJoin())

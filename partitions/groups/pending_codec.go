@@ -56,7 +56,8 @@ func (f *StateMachine) writePending(c *codec.Coder) {
 	codePending(c, &open, &offsets)
 }
 
-// readPending reads what writePending wrote, into a fold that has its groups and no transactions.
+// readPending reads what writePending wrote, into a state machine that has its groups and no
+// transactions.
 func (f *StateMachine) readPending(c *codec.Coder) {
 	var open []partitions.OpenTransaction
 	var offsets []storedOffset

@@ -14,7 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// consumer is a client of a classic group, as Kafka's are: it does one thing after the other, and begins anew where it is told to.
+// consumer models a Kafka client of a classic group. It has one request in flight, and rejoins when
+// an error requires it.
 type consumer struct {
 	number   int
 	instance string
@@ -34,7 +35,7 @@ type run struct {
 	*host
 	random    *rand.Rand
 	consumers []*consumer
-	// What was told in each epoch.
+	// What the members were sent in each epoch.
 	members map[int32][]Joined
 	owners  map[int32]map[id.Partition]string
 	// committed are acknowledged commits, which may never go back.
@@ -48,8 +49,9 @@ const (
 	seeds         = 15
 )
 
-// TestClassicGroupsKeepTheirWord has consumers join, leave and vanish while leaders change at any moment. In an epoch everybody is told of the
-// same members, and a partition has one reader; no commit that was acknowledged is lost, and none is undone by who reads no more.
+// TestClassicGroupsKeepTheirWord has consumers join, leave and crash while leaders change at any
+// moment. Within an epoch, all see the same members and a partition has one reader. No acknowledged
+// commit is lost, or undone by a former reader.
 func TestClassicGroupsKeepTheirWord(t *testing.T) {
 	progress := 0
 	for seed := range uint64(seeds) {
@@ -86,41 +88,42 @@ func (r *run) step() {
 		if len(r.taken) > 0 {
 			r.conclude()
 			r.run()
-			r.look()
+			r.checkCommits()
 		}
 	case p < 600:
 		r.host.pass(time.Duration(r.random.IntN(8)) * 50 * time.Millisecond)
 	case p < 604:
-		r.moves()
+		r.changeLeader()
 	case p < 606:
 		r.host.pass(time.Duration(r.random.IntN(20)) * time.Second)
 	case p < 610:
 		c.vanish(r)
 	case p < 612 && c.alive && c.asks == 0 && c.member != "":
-		r.asked(c, &Leave{Group: "g", Members: []Leaving{{Member: c.member}}}, func(Answer) { *c = consumer{number: c.number, instance: c.instance} })
+		r.call(c, &Leave{Group: "g", Members: []Leaving{{Member: c.member}}}, func(Answer) { *c = consumer{number: c.number, instance: c.instance} })
 	default:
 		c.act(r)
 	}
-	r.hear()
+	r.deliverResponses()
 }
 
 // settle leaves the consumers alone: after two minutes every partition has a reader.
 func (r *run) settle() {
 	r.t.Helper()
-	if c := r.consumers[4]; c.asks == 0 && c.reads != nil { // somebody leaves, and whoever would have the others join anew dies
-		r.asked(c, &Leave{Group: "g", Members: []Leaving{{Member: c.member}}}, func(Answer) {})
+	// a member leaves, and the coordinator dies before it starts the rebalance
+	if c := r.consumers[4]; c.asks == 0 && c.reads != nil {
+		r.call(c, &Leave{Group: "g", Members: []Leaving{{Member: c.member}}}, func(Answer) {})
 		*c = consumer{number: c.number}
 		for len(r.taken) > 0 {
 			r.conclude()
 		}
 	}
-	r.moves()
+	r.changeLeader()
 	r.paused = false
 	r.consumers[0].alive = true
 	for range 1200 {
 		r.host.pass(100 * time.Millisecond)
 		for _, c := range r.consumers {
-			r.hear()
+			r.deliverResponses()
 			if c.alive {
 				c.act(r)
 			}
@@ -140,15 +143,15 @@ func (r *run) settle() {
 	}
 }
 
-// moves has another replica lead. What was on its way to the log may have arrived, or not.
-func (r *run) moves() {
+// changeLeader switches to a new leader. Proposals in flight may or may not have reached the log.
+func (r *run) changeLeader() {
 	for len(r.taken) > 0 && r.random.IntN(2) == 0 {
 		b := r.taken[0].Batch
 		r.taken = r.taken[1:]
 		results := r.machine.Apply(r.ends, b).([]error)
 		r.log = append(r.log, b)
 		r.ends += id.Offset(len(results))
-		r.look()
+		r.checkCommits()
 	}
 	before, twice := r.machine.Snapshot(), NewStateMachine()
 	for _, b := range r.log {
@@ -162,11 +165,11 @@ func (r *run) moves() {
 	if diff := cmp.Diff(r.machine.groups, twice.groups); diff != "" {
 		r.t.Fatalf("a command that is applied twice changes something twice: %s", diff)
 	}
-	r.look()
+	r.checkCommits()
 }
 
-// look holds that commits never go back.
-func (r *run) look() {
+// checkCommits checks that commits never go back.
+func (r *run) checkCommits() {
 	g := r.machine.Group("g")
 	for p, offset := range r.applied {
 		o, _ := g.Commit(p)
@@ -181,13 +184,13 @@ func (r *run) look() {
 	}
 }
 
-// asked sends a request; then is called with the answer, unless the consumer has vanished.
-func (r *run) asked(c *consumer, q Request, then func(a Answer)) {
+// call sends a request. then gets the response, unless the consumer has vanished.
+func (r *run) call(c *consumer, q Request, then func(a Answer)) {
 	c.then = then
 	c.asks = r.send(q)
 }
 
-func (r *run) hear() {
+func (r *run) deliverResponses() {
 	for _, c := range r.consumers {
 		if a := r.answers[c.asks]; a != nil && c.asks != 0 {
 			c.asks = 0
@@ -196,7 +199,7 @@ func (r *run) hear() {
 	}
 }
 
-// vanish ends a consumer without a word; the broker may notice that its connection is gone.
+// vanish ends a consumer without leaving. The broker may notice that its connection is gone.
 func (c *consumer) vanish(r *run) {
 	if c.asks != 0 && r.random.IntN(2) == 0 {
 		r.c.GiveUp(c.asks)
@@ -210,7 +213,7 @@ func (c *consumer) act(r *run) {
 	switch {
 	case c.asks != 0:
 	case c.late != nil && c.late.Epoch < c.epoch:
-		r.asked(c, c.late, func(a Answer) {
+		r.call(c, c.late, func(a Answer) {
 			if a.Refused() == nil {
 				r.t.Fatalf("%s is at epoch %d, and commits for %d", c.member, c.epoch, c.late.Epoch)
 			}
@@ -224,14 +227,14 @@ func (c *consumer) act(r *run) {
 		c.wants++ // another subscription
 		c.reads = nil
 	case r.random.IntN(2) == 0:
-		r.asked(c, &ClassicBeat{Group: "g", Member: c.member, Instance: c.instance, Epoch: c.epoch}, func(a Answer) { c.told(a.Refused()) })
+		r.call(c, &ClassicBeat{Group: "g", Member: c.member, Instance: c.instance, Epoch: c.epoch}, func(a Answer) { c.handleError(a.Refused()) })
 	default:
 		c.commit(r)
 	}
 }
 
-// told begins anew where an answer says so.
-func (c *consumer) told(err error) {
+// handleError rejoins if an error requires it.
+func (c *consumer) handleError(err error) {
 	switch {
 	case err == nil:
 		return
@@ -249,13 +252,13 @@ func (c *consumer) told(err error) {
 func (c *consumer) join(r *run) {
 	q := joinRequest(c.member, fmt.Sprint("range:", c.wants), "sticky")
 	q.Instance = c.instance
-	r.asked(c, q, func(a Answer) {
+	r.call(c, q, func(a Answer) {
 		joined := a.(*ClassicJoined)
 		if errors.Is(joined.Err, ErrMemberNamed) {
 			c.member = joined.Member
 			return
 		}
-		c.told(joined.Err)
+		c.handleError(joined.Err)
 		if joined.Err != nil {
 			return
 		}
@@ -264,11 +267,12 @@ func (c *consumer) join(r *run) {
 		if joined.Leader == c.member && !joined.Keeps {
 			sync.Assignments = r.assigns(joined)
 		}
-		r.asked(c, sync, func(a Answer) { c.synced(r, a.(*ClassicSynced)) })
+		r.call(c, sync, func(a Answer) { c.synced(r, a.(*ClassicSynced)) })
 	})
 }
 
-// assigns is what a leader does. Whoever leads an epoch is told of the same members, but for those that have left or were replaced.
+// assigns acts as the group's leader. Every leader of an epoch must see the same members, except
+// those that left or were replaced.
 func (r *run) assigns(joined *ClassicJoined) []Assigned {
 	if before := r.members[joined.Epoch]; before != nil && len(joined.Members) > len(before) {
 		r.t.Fatalf("epoch %d has had the members %v, and gained some: %v", joined.Epoch, before, joined.Members)
@@ -289,7 +293,7 @@ func (r *run) assigns(joined *ClassicJoined) []Assigned {
 }
 
 func (c *consumer) synced(r *run, a *ClassicSynced) {
-	c.told(a.Err)
+	c.handleError(a.Err)
 	if a.Err != nil {
 		return
 	}
@@ -314,8 +318,8 @@ func (c *consumer) synced(r *run, a *ClassicSynced) {
 		}
 		owners[p] = who
 	}
-	r.asked(c, &FetchOffsets{Group: "g", Partitions: parts}, func(a Answer) {
-		c.told(a.Refused())
+	r.call(c, &FetchOffsets{Group: "g", Partitions: parts}, func(a Answer) {
+		c.handleError(a.Refused())
 		if a.Refused() != nil {
 			return
 		}
@@ -347,8 +351,8 @@ func (c *consumer) commit(r *run) {
 		c.late = q
 		return
 	}
-	r.asked(c, q, func(a Answer) {
-		c.told(a.Refused())
+	r.call(c, q, func(a Answer) {
+		c.handleError(a.Refused())
 		if a.Refused() != nil {
 			return
 		}

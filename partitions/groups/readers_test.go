@@ -14,8 +14,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// network is a coordinator with its clients, in virtual time. A batch is applied one tick after it was proposed, and everything that travels
-// takes a tick at least. Where faults are set, requests and answers get lost, come late or twice, and coordinators fail.
+// network is a coordinator with its clients, in virtual time. A batch is applied one tick after it
+// was proposed, and every message takes at least a tick. With faults, requests and responses are
+// lost, delayed or duplicated, and coordinators fail.
 type network struct {
 	*host
 	random  *rand.Rand
@@ -26,18 +27,19 @@ type network struct {
 	topics  []*catalog.State // as they followed one another
 	known   int              // which of them the coordinator knows
 	named   int
-	stops   int                        // how often somebody stopped reading a partition
+	stops   int                        // how often a client stopped reading a partition
 	come    map[id.Partition]id.Offset // how far
 }
 
-// client is a member as it should be: it reads what it is told, gives up the rest, and stops when it has been without an answer for a session.
+// client is a well-behaved member. It reads its assignment, releases the rest, and stops after a
+// session timeout without a response.
 type client struct {
 	name, instance string
 	topics         []id.Topic
 	epoch          int32
 	reads          []id.Partition
 	attempt        int           // of a heartbeat: answers to older ones do not count
-	heard          time.Duration // when the last heartbeat was sent that was answered
+	lastAcked      time.Duration // when the last heartbeat was sent that was answered
 	stopped        bool
 	next           map[id.Partition]id.Offset // to be read
 	commits        int                        // sent
@@ -57,7 +59,7 @@ func newNetwork(t testing.TB, seed uint64, topics ...string) *network {
 	return w
 }
 
-// know tells the coordinator of topics, unless it knows newer ones.
+// know passes a catalog state to the coordinator, unless it has a newer one.
 func (w *network) know(topics int) {
 	if topics >= w.known {
 		w.known = topics
@@ -69,7 +71,7 @@ func (w *network) after(d time.Duration, f func()) {
 	w.events.start(&timer{call: f}, w.now.Elapsed+d)
 }
 
-// travel has something arrive, or not.
+// travel delivers a message, or loses it.
 func (w *network) travel(arrive func()) {
 	delay := time.Millisecond
 	if w.faults {
@@ -89,7 +91,7 @@ func (w *network) travel(arrive func()) {
 // join starts a client.
 func (w *network) join(instance string, topics ...id.Topic) *client {
 	w.named++
-	m := &client{name: fmt.Sprint("m", w.named), instance: instance, topics: topics, heard: w.now.Elapsed}
+	m := &client{name: fmt.Sprint("m", w.named), instance: instance, topics: topics, lastAcked: w.now.Elapsed}
 	w.readers = append(w.readers, m)
 	w.beat(m)
 	return m
@@ -125,7 +127,7 @@ func (w *network) beat(m *client) {
 
 func (w *network) answered(m *client, sent time.Duration, a *Beaten) {
 	switch {
-	case errors.Is(a.Err, ErrFencedInstance): // whoever runs it starts it anew
+	case errors.Is(a.Err, ErrFencedInstance): // its operator restarts it
 		w.stop(m)
 		w.join(m.instance, m.topics...)
 	case errors.Is(a.Err, ErrFencedMember):
@@ -135,7 +137,7 @@ func (w *network) answered(m *client, sent time.Duration, a *Beaten) {
 		m.attempt++
 		w.after(200*time.Millisecond, func() { w.beat(m) })
 	default:
-		m.heard, m.epoch = sent, a.Epoch
+		m.lastAcked, m.epoch = sent, a.Epoch
 		gives := without(m.reads, a.Partitions)
 		w.stops += len(gives)
 		m.reads = slices.Concat(a.Partitions, gives)
@@ -155,7 +157,8 @@ func (w *network) answered(m *client, sent time.Duration, a *Beaten) {
 	}
 }
 
-// read has a client read a record of each partition, from where the group has come when it gets one, and commit.
+// read has a client read and commit a record of each partition, starting from the group's offset in
+// a new one.
 func (w *network) read(m *client) {
 	next := map[id.Partition]id.Offset{}
 	q := CommitOffsets{Group: "g", Member: m.name, Instance: m.instance, Epoch: m.epoch}
@@ -179,7 +182,8 @@ func (w *network) read(m *client) {
 	})
 }
 
-// checkCommits holds that no group goes back: whoever gets a partition begins where the last one has committed, and that one commits no more.
+// checkCommits checks that offsets never go back: a partition's new owner starts at the last
+// owner's commit, and the last owner commits no more.
 func (w *network) checkCommits() {
 	g := w.machine.Group("g")
 	if g == nil {
@@ -198,7 +202,7 @@ func (w *network) stop(m *client) {
 	w.readers = slices.DeleteFunc(w.readers, func(other *client) bool { return other == m })
 }
 
-// tick lets everything happen that is due, and checks that nobody reads what another one reads.
+// tick runs everything that is due, and checks that no partition has two readers.
 func (w *network) tick() {
 	w.t.Helper()
 	w.pass(partitions.TickMillis * time.Millisecond)
@@ -217,7 +221,7 @@ func (w *network) tick() {
 	w.checkCommits()
 	readers := map[id.Partition]*client{}
 	for _, m := range w.readers {
-		if w.now.Elapsed-m.heard >= session {
+		if w.now.Elapsed-m.lastAcked >= session {
 			m.reads, m.epoch = nil, 0
 		}
 		maps.DeleteFunc(m.next, func(p id.Partition, _ id.Offset) bool { return !slices.Contains(m.reads, p) })
@@ -233,7 +237,7 @@ func (w *network) tick() {
 	}
 }
 
-// settled returns why not everybody reads what he is to read; nil if he does.
+// settled returns an error unless every client reads its target.
 func (w *network) settled() error {
 	g, read := w.machine.Group("g"), 0
 	if g == nil || len(g.Members) != len(w.readers) || g.moving() {
@@ -257,14 +261,14 @@ func (w *network) settled() error {
 	return nil
 }
 
-// settle lets time pass until everybody reads what he is to read, and returns how much.
-func (w *network) settle(most time.Duration) time.Duration {
+// settle advances time until every client reads its target, and returns how long that took.
+func (w *network) settle(limit time.Duration) time.Duration {
 	w.t.Helper()
 	start := w.now.Elapsed
 	for w.settled() != nil {
 		w.tick()
-		if w.now.Elapsed-start > most {
-			w.t.Fatalf("after %v: %v", most, w.settled())
+		if w.now.Elapsed-start > limit {
+			w.t.Fatalf("after %v: %v", limit, w.settled())
 		}
 	}
 	return w.now.Elapsed - start
@@ -307,7 +311,7 @@ func TestAChangeSettlesSoon(t *testing.T) {
 	}
 }
 
-// fault does one thing that happens to groups.
+// fault injects one random fault.
 func (w *network) fault() {
 	any := func() *client { return w.readers[w.random.IntN(len(w.readers))] }
 	switch n := w.random.IntN(12); {
@@ -346,7 +350,8 @@ func (w *network) fault() {
 	}
 }
 
-// TestNobodyReadsWhatAnotherReads has clients come and go, answers get lost and coordinators fail. When it is quiet again everything is read.
+// TestNobodyReadsWhatAnotherReads has clients come and go, responses get lost and coordinators
+// fail. Once the faults stop, every partition is read.
 func TestNobodyReadsWhatAnotherReads(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

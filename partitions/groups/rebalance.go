@@ -16,15 +16,15 @@ func (c *Coordinator) startJoining(g *activeGroup) {
 	if k.joining {
 		return
 	}
-	now := c.machine.Group(g.name)
+	stored := c.machine.Group(g.name)
 	k.joining, k.missing, k.initialDeadline = true, 0, 0
-	if now == nil || len(now.Members) == 0 {
+	if stored == nil || len(stored.Members) == 0 {
 		k.initialDeadline = c.stored.Elapsed + maxJoinPause
 		c.timers.start(&k.deadline, c.stored.Elapsed+joinPause)
 		return
 	}
-	for i := range now.Members {
-		a := g.members[now.Members[i].ID]
+	for i := range stored.Members {
+		a := g.members[stored.Members[i].ID]
 		a.classic.next = nil
 		c.failWaiting(a, ErrRebalancing)
 	}

@@ -10,7 +10,7 @@ import (
 // in. It is a copy, because the request may still be redirected to another coordinator.
 type report struct {
 	Beat
-	// req is the request to answer.
+	// req is the request to respond to.
 	req *pendingRequest
 	// incremental is set for Kafka's consumers, which leave the session timeout to the coordinator.
 	// They have one heartbeat in flight, omit unchanged fields, and send all fields after an error.

@@ -43,11 +43,11 @@ func atNewestLevel(topics ...string) *catalog.State {
 // sharedGroup returns a group in which a reads partition 0 and b partition 1, both at epoch 3.
 func sharedGroup(t *testing.T) *host {
 	h := newHeartbeatHost(t, Limits{}, "t:2")
-	h.told(h.send(joinBeat("a")), 1, 0, 1)
-	h.told(h.send(joinBeat("b")), 2)
-	h.told(h.send(emptyBeat("a", 1)), 2, 0)
-	h.told(h.send(ackBeat("a", 2, 0)), 3, 0)
-	h.told(h.send(emptyBeat("b", 2)), 3, 1)
+	h.expectAssignment(h.send(joinBeat("a")), 1, 0, 1)
+	h.expectAssignment(h.send(joinBeat("b")), 2)
+	h.expectAssignment(h.send(emptyBeat("a", 1)), 2, 0)
+	h.expectAssignment(h.send(ackBeat("a", 2, 0)), 3, 0)
+	h.expectAssignment(h.send(emptyBeat("b", 2)), 3, 1)
 	return h
 }
 
@@ -70,30 +70,30 @@ func TestUnseenPartitionIsFreed(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		h := sharedGroup(t)
 		h.leave("b") // a is granted partition 1, and loses it to c before its next heartbeat
-		h.told(h.send(joinBeat("c")), 5)
+		h.expectAssignment(h.send(joinBeat("c")), 5)
 		if failover {
 			h.failOver()
 		}
-		h.told(h.send(emptyBeat("a", 3)), 6, 0)
-		h.told(h.send(emptyBeat("c", 5)), 6, 1)
+		h.expectAssignment(h.send(emptyBeat("a", 3)), 6, 0)
+		h.expectAssignment(h.send(emptyBeat("c", 5)), 6, 1)
 	}
 }
 
 func TestSeenPartitionIsKeptUntilAcknowledged(t *testing.T) {
 	h := sharedGroup(t)
 	h.leave("b")
-	h.told(h.send(emptyBeat("a", 3)), 4, 0, 1)
-	h.told(h.send(emptyBeat("a", 4)), 4, 0, 1)
-	h.told(h.send(joinBeat("c")), 5)
-	h.told(h.send(ackBeat("a", 3, 0)), 5, 0) // a delayed request
-	h.told(h.send(emptyBeat("a", 4)), 5, 0)
-	h.told(h.send(emptyBeat("a", 5)), 5, 0)
-	h.told(h.send(emptyBeat("c", 5)), 5)
+	h.expectAssignment(h.send(emptyBeat("a", 3)), 4, 0, 1)
+	h.expectAssignment(h.send(emptyBeat("a", 4)), 4, 0, 1)
+	h.expectAssignment(h.send(joinBeat("c")), 5)
+	h.expectAssignment(h.send(ackBeat("a", 3, 0)), 5, 0) // a delayed request
+	h.expectAssignment(h.send(emptyBeat("a", 4)), 5, 0)
+	h.expectAssignment(h.send(emptyBeat("a", 5)), 5, 0)
+	h.expectAssignment(h.send(emptyBeat("c", 5)), 5)
 
 	h.leave("c") // a regains the partition and loses it again while its acknowledgement is in flight
-	h.told(h.send(joinBeat("d")), 7)
-	h.told(h.send(ackBeat("a", 5, 0)), 8, 0)
-	h.told(h.send(emptyBeat("d", 7)), 8, 1)
+	h.expectAssignment(h.send(joinBeat("d")), 7)
+	h.expectAssignment(h.send(ackBeat("a", 5, 0)), 8, 0)
+	h.expectAssignment(h.send(emptyBeat("d", 7)), 8, 1)
 }
 
 // The heartbeat and the join that revokes the unseen partition are written in one change.
@@ -110,8 +110,8 @@ func TestUnseenPartitionIsFreedInTheSameChange(t *testing.T) {
 	a, c := h.send(emptyBeat("a", 3)), h.send(joinBeat("c"))
 	h.paused = false
 	h.run()
-	h.told(a, 6, 0)
-	h.told(c, 6, 1)
+	h.expectAssignment(a, 6, 0)
+	h.expectAssignment(c, 6, 1)
 }
 
 func TestInstanceReturnsAfterFailover(t *testing.T) {
@@ -121,13 +121,13 @@ func TestInstanceReturnsAfterFailover(t *testing.T) {
 		q.Instance = "one"
 		return q
 	}
-	h.told(h.send(static("a")), 1, 0)
+	h.expectAssignment(h.send(static("a")), 1, 0)
 	expect(t, "a second client", ask[*Beaten](h, static("b")).Err, ErrInstanceInUse)
-	h.told(h.send(emptyBeat("a", EpochAway)), EpochAway)
+	h.expectAssignment(h.send(emptyBeat("a", EpochAway)), EpochAway)
 	h.failOver()
 	expect(t, "the new coordinator", ask[*Beaten](h, static("b")).Err, partitions.ErrNotReady)
 	h.pass(10 * time.Second)
-	h.told(h.send(static("b")), 2, 0)
+	h.expectAssignment(h.send(static("b")), 2, 0)
 	late := &CommitOffsets{Group: "g", Member: "a", Instance: "one", Epoch: 1}
 	expect(t, "a commit of the predecessor", ask[*Committed](h, late).Err, ErrUnknownMember)
 }
@@ -135,7 +135,7 @@ func TestInstanceReturnsAfterFailover(t *testing.T) {
 func TestHeartbeatsOfNonMembers(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:1")
 	expect(t, "no group", ask[*Beaten](h, emptyBeat("a", 1)).Err, ErrUnknownGroup)
-	h.told(h.send(joinBeat("a")), 1, 0)
+	h.expectAssignment(h.send(joinBeat("a")), 1, 0)
 	expect(t, "no member", ask[*Beaten](h, emptyBeat("b", 1)).Err, ErrUnknownMember)
 	expect(t, "a later epoch", ask[*Beaten](h, emptyBeat("a", 2)).Err, ErrFencedMember)
 }
@@ -172,6 +172,6 @@ func TestCommitWithoutJoining(t *testing.T) {
 			t.Errorf("committed %d, stored %d", offset, got)
 		}
 	}
-	h.told(h.send(joinBeat("a")), 1, 0)
+	h.expectAssignment(h.send(joinBeat("a")), 1, 0)
 	expect(t, "to a group with members", commit(-1, 7), ErrUnknownMember)
 }

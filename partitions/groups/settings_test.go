@@ -39,12 +39,12 @@ func TestSessionTimeoutAndHeartbeatIntervalSettings(t *testing.T) {
 func TestAssignmentIntervalSetting(t *testing.T) {
 	h := newHost(t, Limits{})
 	h.configure(map[string]string{catalog.GroupAssignmentInterval: "3000"})
-	h.told(h.send(joinBeat("a")), 1, 0, 1)
-	h.told(h.send(joinBeat("b")), 2)
+	h.expectAssignment(h.send(joinBeat("a")), 1, 0, 1)
+	h.expectAssignment(h.send(joinBeat("b")), 2)
 	h.pass(2 * time.Second)
-	h.told(h.send(emptyBeat("a", 1)), 1, 0, 1)
+	h.expectAssignment(h.send(emptyBeat("a", 1)), 1, 0, 1)
 	h.pass(2 * time.Second)
-	h.told(h.send(emptyBeat("a", 1)), 3, 0)
+	h.expectAssignment(h.send(emptyBeat("a", 1)), 3, 0)
 }
 
 func (h *host) configureCluster(settings map[string]string) {

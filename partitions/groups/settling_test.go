@@ -8,8 +8,8 @@ import (
 	"troupe/partitions"
 )
 
-// TestClassicGroupSettlesSoon has a member more join a hundred that send a heartbeat every 3 s: one interval and a second later everybody has what
-// he is to have.
+// TestClassicGroupSettlesSoon adds a member to a hundred that send a heartbeat every 3 s. One
+// interval and a second later, all have their assignments.
 func TestClassicGroupSettlesSoon(t *testing.T) {
 	const every = 3 * time.Second
 	h := newHost(t, Limits{})
@@ -53,10 +53,11 @@ func TestClassicGroupSettlesSoon(t *testing.T) {
 	}
 }
 
-// A log that refuses at once, as one on a full disk does, is asked once in a while, and not for ever in one turn.
+// A log that rejects proposals at once, as on a full disk, is retried periodically and not in a
+// loop.
 func TestRefusedChangeIsTriedAgainLater(t *testing.T) {
 	h := newHeartbeatHost(t, Limits{}, "t:1")
-	h.told(h.send(beats("a", 0)), 1, 0)
+	h.expectAssignment(h.send(beats("a", 0)), 1, 0)
 	waits := h.send(beats("a", 1, parts(0)...))
 	h.paused = true
 	h.c.Know(topicsNamed("t:2"))
@@ -82,5 +83,5 @@ func TestRefusedChangeIsTriedAgainLater(t *testing.T) {
 	h.waits(waits)
 	h.paused = false
 	h.pass(retryAfter)
-	h.told(waits, 2, 0, 1)
+	h.expectAssignment(waits, 2, 0, 1)
 }

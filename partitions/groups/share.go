@@ -20,8 +20,8 @@ import (
 //
 // A name belongs to a consumer group or to a queue, never to both: see Coordinator.isQueue.
 
-// sharing is what only the coordinator knows of a share group. It also uses heartbeat.divide and
-// heartbeat.again.
+// sharing is the coordinator's in-memory state of a share group, which also uses
+// heartbeat.needsAssignment and heartbeat.retry.
 type sharing struct {
 	// active is set if the group is a share group, or its first member is joining.
 	active bool
@@ -87,7 +87,7 @@ func notShareGroup(name string) error {
 }
 
 // shareBeat handles the heartbeat of a share group's member. Unless it changes the group, it is
-// answered without a write.
+// handled without a write.
 func (c *Coordinator) shareBeat(req *pendingRequest, q *ShareBeat) {
 	stored := c.machine.Group(q.Group)
 	if err := c.checkShareBeat(stored, q); err != nil {
@@ -316,7 +316,7 @@ func (c *Coordinator) answerShareBeats(beats []*pendingRequest, err error) {
 	}
 }
 
-// resumeShare continues a group that another coordinator has led. Topics may have changed meanwhile.
+// resumeShare takes over a group from an earlier coordinator. Topics may have changed meanwhile.
 func (c *Coordinator) resumeShare(g *activeGroup, stored *Group) {
 	g.share.active, g.heartbeat.needsAssignment = true, true
 	c.attendShareMembers(g, stored.Members)
