@@ -11,15 +11,15 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// answerer is a peer that is dialed and answers as a test says.
-type answerer struct {
+// fakePeer is a dialed peer that responds as a test says.
+type fakePeer struct {
 	remote.UnimplementedRemotingServer
 	hello   string // "": none
 	answers []*remote.RemoteMessage
 }
 
 // Receive implements remote.RemotingServer.
-func (a *answerer) Receive(s remote.Remoting_ReceiveServer) error {
+func (a *fakePeer) Receive(s remote.Remoting_ReceiveServer) error {
 	if a.hello != "" {
 		if err := s.SendHeader(metadata.Pairs(helloKey, a.hello)); err != nil {
 			return err
@@ -34,7 +34,8 @@ func (a *answerer) Receive(s remote.Remoting_ReceiveServer) error {
 	return nil
 }
 
-// TestAnswersRefused dials peers that answer with every wrong hello, and with more or else than an answer.
+// TestAnswersRefused dials peers that respond with every wrong hello, and with extra or wrong
+// messages.
 func TestAnswersRefused(t *testing.T) {
 	var minutes atomic.Int64 // no pause between attempts
 	p := newPair(t, func(o *Options) {
@@ -68,7 +69,7 @@ func TestAnswersRefused(t *testing.T) {
 			}
 			server := grpc.NewServer()
 			defer server.Stop()
-			remote.RegisterRemotingServer(server, &answerer{hello: c.hello, answers: c.answers})
+			remote.RegisterRemotingServer(server, &fakePeer{hello: c.hello, answers: c.answers})
 			go server.Serve(listener)
 			p.move(guest.Node, listener.Addr().String())
 			p.a.fails(t, guest.Node)

@@ -18,7 +18,7 @@ func BenchmarkThroughput(b *testing.B) {
 }
 
 func throughput(b *testing.B, size int, secured bool) {
-	w := newTown()
+	w := newDirectory()
 	var change []func(*Options)
 	if secured {
 		change = append(change, withSecrets(first))
@@ -51,7 +51,7 @@ func throughput(b *testing.B, size int, secured bool) {
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, mode := range []string{"plain", "tls"} {
 		b.Run(mode, func(b *testing.B) {
-			w := newTown()
+			w := newDirectory()
 			var change []func(*Options)
 			if mode == "tls" {
 				change = append(change, withSecrets(first))
@@ -76,7 +76,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 func BenchmarkSmallBehindBulk(b *testing.B) {
 	for _, bulk := range []int{1, 4, 16} {
 		b.Run(fmt.Sprintf("%dx1MiB", bulk), func(b *testing.B) {
-			w := newTown()
+			w := newDirectory()
 			back := make(chan struct{}, 1)
 			from := w.open(b, 1, withSecrets(first), func(o *Options) {
 				o.Receive = func(id.Node, []byte) { back <- struct{}{} }

@@ -21,7 +21,8 @@ func clientAuthority(t *testing.T, secret string) *ClientAuthority {
 	return a
 }
 
-// TestClientKeysStay holds what clients are given against what other versions derive from the same secret.
+// TestClientKeysStay checks that the client CA matches what other versions derive from the same
+// secret.
 func TestClientKeysStay(t *testing.T) {
 	s, a := Secret{first}, clientAuthority(t, first)
 	public, err := a.key.PublicKey.Bytes()
@@ -46,7 +47,7 @@ func TestClientKeysStay(t *testing.T) {
 	}
 }
 
-// TestClientCertificates has each kind of certificate verified for what it is for, and for nothing else.
+// TestClientCertificates checks that each kind of certificate is valid only for its purpose.
 func TestClientCertificates(t *testing.T) {
 	a, now := clientAuthority(t, first), time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	broker, err := a.MintBroker([]string{"kafka.example", "10.0.0.5", "::1"}, now, now.Add(time.Hour))

@@ -14,8 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestForeignMessagesRefused sends an admitted peer's messages with each thing that is not a link's. Without the guard most
-// of them end this process.
+// TestForeignMessagesRefused has an admitted peer send every kind of invalid message. Without the
+// guard, most would crash this process.
 func TestForeignMessagesRefused(t *testing.T) {
 	p := newPair(t)
 	batch := func(spoil func(*remote.MessageBatch)) *remote.RemoteMessage {
@@ -91,7 +91,7 @@ func TestForeignMessagesRefused(t *testing.T) {
 			for _, m := range c.messages {
 				_ = s.Send(m) // it may end at any of them
 			}
-			if err := fate(s); status.Code(err) != codes.PermissionDenied && status.Code(err) != codes.ResourceExhausted {
+			if err := streamError(s); status.Code(err) != codes.PermissionDenied && status.Code(err) != codes.ResourceExhausted {
 				t.Errorf("it ends with %v", err)
 			} else if strings.Contains(err.Error(), "runtime error") {
 				t.Errorf("the library stumbled over it: %v", err)

@@ -26,14 +26,14 @@ import (
 
 // pair is two brokers that behave, for hostile tests to disturb.
 type pair struct {
-	*town
+	*directory
 	a, b *broker
 	sent uint64
 }
 
 func newPair(t testing.TB, change ...func(*Options)) *pair {
-	w := newTown()
-	p := &pair{town: w, a: w.open(t, 1, change...), b: w.open(t, 2, change...)}
+	w := newDirectory()
+	p := &pair{directory: w, a: w.open(t, 1, change...), b: w.open(t, 2, change...)}
 	p.undisturbed(t)
 	return p
 }
@@ -85,7 +85,7 @@ func dial(t testing.TB, address string, c credentials.TransportCredentials) *str
 	return &stranger{remote.NewRemotingClient(conn), conn}
 }
 
-// credentialsOf makes what a broker with a secret would show.
+// credentialsOf returns the credentials of a broker with a secret.
 func credentialsOf(t testing.TB, i Identity, secret string) credentials.TransportCredentials {
 	t.Helper()
 	k := &keyring{self: i, now: time.Now}
@@ -112,8 +112,8 @@ func (s *stranger) stream(t testing.TB, hello string) remote.Remoting_ReceiveCli
 	return r
 }
 
-// fate is the error that ends a stream.
-func fate(s remote.Remoting_ReceiveClient) error {
+// streamError returns the error that ends a stream.
+func streamError(s remote.Remoting_ReceiveClient) error {
 	for {
 		if _, err := s.Recv(); err != nil {
 			return err
@@ -182,7 +182,7 @@ func TestHellosRefused(t *testing.T) {
 					}
 					creds = credentialsOf(t, claimed, first)
 				}
-				err := fate(dial(t, p.a.Addr(), creds).stream(t, c.hello))
+				err := streamError(dial(t, p.a.Addr(), creds).stream(t, c.hello))
 				if code := status.Code(err); code != codes.PermissionDenied && (code != twinCode || c.cause != "copied directory") {
 					t.Errorf("it ends with %v", err)
 				}
@@ -206,7 +206,7 @@ func TestOlderLifeRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	instance.Incarnation = 2
-	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
+	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
 		t.Errorf("start 2 ends with %v", err)
 	}
 	p.open(t, guest.Node, func(o *Options) { o.Identity = instance }) // now the broker dials it
@@ -215,11 +215,11 @@ func TestOlderLifeRefused(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestLivesBeforeTheStart refuses what is older than what an earlier start of the broker has met, and tells it so; and remembers
-// whom this one meets, once each.
+// TestLivesBeforeTheStart checks that a peer older than one seen before a restart is rejected and
+// notified, and that each new instance is remembered once.
 func TestLivesBeforeTheStart(t *testing.T) {
 	var met []Identity
-	w := newTown()
+	w := newDirectory()
 	a := w.open(t, 1, func(o *Options) {
 		o.Met = []Identity{{Node: 2, Incarnation: 7, Nonce: 14}}
 		o.Remember = func(i Identity) { met = append(met, i) }
@@ -237,7 +237,7 @@ func TestLivesBeforeTheStart(t *testing.T) {
 		t.Error(err)
 	}
 	backup.Close()
-	p := &pair{town: w, a: a, b: w.open(t, 2, instance(8))}
+	p := &pair{directory: w, a: a, b: w.open(t, 2, instance(8))}
 	p.undisturbed(t)
 	a.known.mu.Lock()
 	defer a.known.mu.Unlock()
@@ -246,7 +246,8 @@ func TestLivesBeforeTheStart(t *testing.T) {
 	}
 }
 
-// TestCopiedDirectory starts a broker over a copy of another's data directory: it is told so too.
+// TestCopiedDirectory starts a broker on a copy of another's data directory. It is rejected and
+// notified.
 func TestCopiedDirectory(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	original := p.b.Addr()
@@ -270,7 +271,7 @@ func TestNotTheStartThatGossipShows(t *testing.T) {
 	})
 	instance := guest
 	instance.Incarnation++
-	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != codes.PermissionDenied {
+	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("the later start ends with %v", err)
 	}
 	p.a.log.says(t, "not this start", "its earlier start lives")
@@ -284,8 +285,9 @@ func TestNotTheStartThatGossipShows(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestMeantAnother finds another node at the address of the one it means, as a wiped broker's successor is. The links of those
-// two must not suffer: the mistake is repeated for as long as the dead node is looked for.
+// TestMeantAnother finds another node at the intended node's address, such as the successor of a
+// wiped broker. Their links must not suffer, because the mistake repeats for as long as the dead
+// node is dialed.
 func TestMeantAnother(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	p.move(7, p.b.Addr())
@@ -313,7 +315,7 @@ func TestMeantAnother(t *testing.T) {
 func TestImpostor(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	claimed := Identity{Cluster: testCluster, Node: 2, Incarnation: 5}
-	err := fate(dial(t, p.a.Addr(), credentialsOf(t, guest, first)).stream(t, helloOf(claimed)))
+	err := streamError(dial(t, p.a.Addr(), credentialsOf(t, guest, first)).stream(t, helloOf(claimed)))
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("it ends with %v", err)
 	}
@@ -358,7 +360,7 @@ func TestWithoutTheSecret(t *testing.T) {
 	})
 }
 
-// TestGarbageOnThePort sends what is no broker's: without TLS, cut handshakes, HTTP, silence.
+// TestGarbageOnThePort sends what no broker would: plain text, truncated handshakes, HTTP, silence.
 func TestGarbageOnThePort(t *testing.T) {
 	for _, mode := range []string{"plain", "secret"} {
 		var change []func(*Options)
@@ -439,7 +441,7 @@ func TestNewestStreamWins(t *testing.T) {
 		t.Fatalf("got %q of node %v", got.frame, got.from)
 	}
 	newer := open()
-	if err := fate(older); status.Code(err) != codes.Unavailable {
+	if err := streamError(older); status.Code(err) != codes.Unavailable {
 		t.Fatalf("the older stream ends with %v", err)
 	}
 	if err := newer.Send(frame("newer")); err != nil {
@@ -454,7 +456,7 @@ func TestNewestStreamWins(t *testing.T) {
 // TestUnsecuredOffLoopback refuses to listen where others could come in.
 func TestUnsecuredOffLoopback(t *testing.T) {
 	for _, listen := range []string{":0", "0.0.0.0:0", "[::]:0", "192.0.2.1:0", "broker.invalid:0"} {
-		_, err := Open(Options{Listen: listen, Identity: guest, Address: newTown().address, Receive: func(id.Node, []byte) {}})
+		_, err := Open(Options{Listen: listen, Identity: guest, Address: newDirectory().address, Receive: func(id.Node, []byte) {}})
 		if !errors.Is(err, ErrUnsecured) || !strings.Contains(err.Error(), "--secret-file") {
 			t.Errorf("%s: %v", listen, err)
 		}
@@ -472,7 +474,7 @@ func TestPlainStaysHere(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestCrowd opens more connections than may be, which say nothing, and then none.
+// TestCrowd opens more silent connections than allowed, and then closes them.
 func TestCrowd(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	var crowd []net.Conn

@@ -19,7 +19,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestHelloStays holds a hello against the bytes that brokers of other versions say.
+// TestHelloStays pins the bytes of a hello, which brokers of other versions read.
 func TestHelloStays(t *testing.T) {
 	i := Identity{Cluster: 0x0102030405060708, Node: 0x1112131415161718, Incarnation: 3, Nonce: 0xF1F2F3F4F5F6F7F8}
 	const want = "f554524c" + "01000000" + "0102030405060708" + "1112131415161718" + "0000000000000003" + "f1f2f3f4f5f6f7f8"
@@ -52,7 +52,8 @@ func FuzzParseHello(f *testing.F) {
 	})
 }
 
-// FuzzGuard has whatever is a message of the library's pass or not; what passes must have but one form.
+// FuzzGuard passes arbitrary library messages to the guard. Those that it accepts must have the one
+// valid form.
 func FuzzGuard(f *testing.F) {
 	whole, _ := frameMessage([]byte("frame"))
 	for _, m := range []*remote.RemoteMessage{connectRequest(), whole, {}} {
@@ -87,7 +88,7 @@ func FuzzGuard(f *testing.F) {
 	})
 }
 
-// TestAcquaintances tells lives of nodes apart.
+// TestAcquaintances distinguishes the instances of nodes.
 func TestAcquaintances(t *testing.T) {
 	k := &knownPeers{self: Identity{Cluster: 1, Node: 1, Incarnation: 1, Epoch: 7}, remember: func(Identity) {}, lastSeen: map[id.Node]Identity{}}
 	for i, c := range []struct {
@@ -122,7 +123,8 @@ func TestAcquaintances(t *testing.T) {
 	}
 }
 
-// TestCertificateNames reads the broker's name in a certificate, and takes malformed ones for nobody's.
+// TestCertificateNames parses the broker's name in a certificate. A malformed one matches no
+// broker.
 func TestCertificateNames(t *testing.T) {
 	type name struct {
 		cluster id.Cluster
@@ -243,7 +245,8 @@ func TestWarningsAreTakenBack(t *testing.T) {
 
 func recordSecret(log *memory, s Secret) { slog.New(log).Info("secret", "it", s, "them", []Secret{s}) }
 
-// TestReview looks again at a link that is a month old, after the keys have changed: only an authority that is believed no more ends it.
+// TestReview reverifies a month-old link after the keys have changed. It ends only if its CA is no
+// longer trusted.
 func TestReview(t *testing.T) {
 	now := time.Now()
 	k := &keyring{self: guest, now: func() time.Time { return now }}
@@ -257,7 +260,8 @@ func TestReview(t *testing.T) {
 	}
 	conn := &secureConn{chain: []*x509.Certificate{own.Leaf}, began: now}
 	now = now.Add(30 * 24 * time.Hour)
-	// roots are an operator's, with another certificate for the same key, of which a year begins then.
+	// roots are an operator's, with a renewed certificate for the same key that is valid for a year
+	// from begins.
 	roots := func(s string, begins time.Time) func() error {
 		return func() error {
 			a, err := newAuthority(Secret{s})
@@ -300,7 +304,7 @@ func TestReview(t *testing.T) {
 	}
 }
 
-// TestReturnIsTold: the log says that a broker is back, however soon after it has left.
+// TestReturnIsTold: the log reports that a broker is back, however soon after it left.
 func TestReturnIsTold(t *testing.T) {
 	log := newMemory()
 	r := &peerLog{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}

@@ -52,7 +52,7 @@ func TestEmptyFrame(t *testing.T) {
 	p.passes(t, p.a, p.b, nil)
 }
 
-// TestFarewell has a broker leave that has said so: nobody is warned, then or for as long as it is away.
+// TestFarewell has a broker leave gracefully. No warning is logged, then or while it is away.
 func TestFarewell(t *testing.T) {
 	var minutes atomic.Int64 // no pause between attempts
 	p := newPair(t, func(o *Options) {
@@ -209,7 +209,7 @@ func TestCertificateIsRenewed(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestPeerRestarts ends a broker and starts it again on the same address, in its next life.
+// TestPeerRestarts restarts a broker on the same address, with the next incarnation.
 func TestPeerRestarts(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	address := p.b.Addr()
@@ -225,7 +225,8 @@ func TestPeerRestarts(t *testing.T) {
 	p.a.log.says(t, "peer connected", "0000000000000002")
 }
 
-// TestAnswersLost ends the other direction of a link alone: whoever waits for an answer is told.
+// TestAnswersLost ends only the inbound direction of a link. Reachable reports that responses may
+// be lost.
 func TestAnswersLost(t *testing.T) {
 	p := newPair(t)
 	p.a.reaches(t, reached{2, true})
@@ -247,8 +248,8 @@ func TestPeerMoves(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestWhoComesInIsReachedAtOnce has a broker come back elsewhere, in its next life, where the clock stands still: the pause before
-// the next attempt to reach it never ends.
+// TestWhoComesInIsReachedAtOnce restarts a broker elsewhere while the clock is stopped, so that the
+// backoff would never end by itself.
 func TestWhoComesInIsReachedAtOnce(t *testing.T) {
 	still := time.Now()
 	begin := func(t *testing.T) *pair {
@@ -294,7 +295,7 @@ func TestWhoComesInIsReachedAtOnce(t *testing.T) {
 func TestBudget(t *testing.T) {
 	const frames = 8
 	p := newPair(t, func(o *Options) { o.PeerBytes = frames * charge(MaxFrame) })
-	mute := listenMutely(t, p)
+	mute := listenSilently(t, p)
 	for i := range frames {
 		if !p.a.Send(mutely, make([]byte, MaxFrame)) {
 			t.Fatalf("frame %d was not taken", i)
@@ -358,7 +359,7 @@ func TestSilentPeer(t *testing.T) {
 		t.Skip("it takes as long as a connection may")
 	}
 	p := newPair(t)
-	listenMutely(t, p)
+	listenSilently(t, p)
 	p.a.Send(mutely, []byte("hello?"))
 	p.a.reaches(t, reached{mutely, false})
 	p.a.log.says(t, "no answer", mutely.String())
@@ -367,8 +368,8 @@ func TestSilentPeer(t *testing.T) {
 
 const mutely id.Node = 6
 
-// listenMutely has node mutely listen, and no more.
-func listenMutely(t *testing.T, p *pair) net.Listener {
+// listenSilently accepts connections for a node, and never responds.
+func listenSilently(t *testing.T, p *pair) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -390,7 +391,7 @@ func (p *peer) held() int {
 
 // TestSlowReceiverHoldsPeersBack blocks Receive: the sender's budget fills, and nothing grows without bound.
 func TestSlowReceiverHoldsPeersBack(t *testing.T) {
-	w := newTown()
+	w := newDirectory()
 	a := w.open(t, 1, func(o *Options) { o.PeerBytes = 2 * charge(MaxFrame) })
 	gate := make(chan struct{})
 	var got atomic.Int64
@@ -412,8 +413,8 @@ func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 			t.Fatalf("%d MiB were taken for a peer that handles nothing", taken)
 		}
 	}
-	if most := (2*windowBytes + mergedFrames*size + 2*MaxFrame) / size * 2; taken > most {
-		t.Errorf("%d MiB are under way, expected below %d", taken, most)
+	if limit := (2*windowBytes + mergedFrames*size + 2*MaxFrame) / size * 2; taken > limit {
+		t.Errorf("%d MiB are under way, expected below %d", taken, limit)
 	}
 	close(gate)
 	for got.Load() != int64(taken) {
@@ -423,7 +424,7 @@ func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 
 // TestPanicInReceive costs one frame and a line of the log.
 func TestPanicInReceive(t *testing.T) {
-	w := newTown()
+	w := newDirectory()
 	a := w.open(t, 1)
 	b := w.open(t, 2, func(o *Options) {
 		inner := o.Receive
@@ -446,7 +447,7 @@ func TestPanicInReceive(t *testing.T) {
 
 // TestCloseReleasesThePort closes and opens on one port, again and again.
 func TestCloseReleasesThePort(t *testing.T) {
-	w := newTown()
+	w := newDirectory()
 	a := w.open(t, 1)
 	b := w.open(t, 2)
 	address := b.Addr()
@@ -464,7 +465,7 @@ func TestCloseReleasesThePort(t *testing.T) {
 // TestListenEverywhere listens where other machines come in, and on the other loopback.
 func TestListenEverywhere(t *testing.T) {
 	for _, listen := range []string{":0", "0.0.0.0:0", "[::1]:0", "localhost:0"} {
-		w := newTown()
+		w := newDirectory()
 		if l, err := net.Listen("tcp", listen); err != nil {
 			t.Logf("%s cannot be had on this machine: %v", listen, err)
 			continue
@@ -481,13 +482,13 @@ func TestListenEverywhere(t *testing.T) {
 			host = "::1"
 		}
 		w.move(2, net.JoinHostPort(host, port))
-		(&pair{town: w, a: a, b: b}).undisturbed(t)
+		(&pair{directory: w, a: a, b: b}).undisturbed(t)
 	}
 }
 
 // TestPortTaken is an error, not the library's panic.
 func TestPortTaken(t *testing.T) {
-	w := newTown()
+	w := newDirectory()
 	a := w.open(t, 1)
 	_, err := Open(Options{Listen: a.Addr(), Identity: guest, Address: w.address, Receive: func(id.Node, []byte) {}})
 	if err == nil {
@@ -498,7 +499,7 @@ func TestPortTaken(t *testing.T) {
 
 // TestOptions refuses what cannot be meant.
 func TestOptions(t *testing.T) {
-	fine := Options{Listen: "127.0.0.1:0", Identity: guest, Address: newTown().address, Receive: func(id.Node, []byte) {}}
+	fine := Options{Listen: "127.0.0.1:0", Identity: guest, Address: newDirectory().address, Receive: func(id.Node, []byte) {}}
 	for name, change := range map[string]func(*Options){
 		"no node":       func(o *Options) { o.Identity.Node = 0 },
 		"no life":       func(o *Options) { o.Identity.Incarnation = 0 },

@@ -28,29 +28,29 @@ type received struct {
 	frame []byte
 }
 
-// town knows where brokers are.
-type town struct {
+// directory has the brokers' addresses.
+type directory struct {
 	mu        sync.Mutex
 	addresses map[id.Node]string
 }
 
-func newTown() *town { return &town{addresses: map[id.Node]string{}} }
+func newDirectory() *directory { return &directory{addresses: map[id.Node]string{}} }
 
-func (w *town) address(n id.Node) (string, bool) {
+func (w *directory) address(n id.Node) (string, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	a, ok := w.addresses[n]
 	return a, ok
 }
 
-func (w *town) move(n id.Node, address string) {
+func (w *directory) move(n id.Node, address string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.addresses[n] = address
 }
 
 // open opens a broker on a free port of loopback, and makes its address known.
-func (w *town) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
+func (w *directory) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
 	if racing {
 		t.Skip("two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
@@ -59,7 +59,7 @@ func (w *town) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 }
 
 // openAlone is open for the only link of this process.
-func (w *town) openAlone(t testing.TB, n id.Node, change ...func(*Options)) *broker {
+func (w *directory) openAlone(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
 	b := &broker{node: n, frames: make(chan received, 1<<16), reach: make(chan reached, 1<<10), log: newMemory(),
 		repeated: map[string]bool{}}
@@ -120,7 +120,7 @@ func (b *broker) next(t testing.TB) received {
 	}
 }
 
-// strays takes the frames that came and were sent once.
+// strays drains the received frames that were sent only once.
 func (b *broker) strays() (frames []string) {
 	for len(b.frames) > 0 {
 		if r := <-b.frames; !b.repeated[string(r.frame)] {
@@ -172,7 +172,7 @@ func TestFramesArriveInOrder(t *testing.T) {
 		change []func(*Options)
 	}{{"plain", nil}, {"secret", []func(*Options){withSecrets(first)}}} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newTown()
+			w := newDirectory()
 			a, b := w.open(t, 1, c.change...), w.open(t, 2, c.change...)
 			for i := range uint64(2000) {
 				if !a.Send(2, numbered(i, 100)) || !b.Send(1, numbered(i, 100)) {

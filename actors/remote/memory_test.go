@@ -19,7 +19,7 @@ type memory struct {
 type lines struct {
 	mu   sync.Mutex
 	text bytes.Buffer
-	more chan struct{} // told after a line
+	more chan struct{} // signaled after each line
 }
 
 func newMemory() *memory {
@@ -47,7 +47,7 @@ func (m *memory) String() string {
 // Enabled implements slog.Handler.
 func (m *memory) Enabled(c context.Context, l slog.Level) bool { return m.Handler.Enabled(c, l) }
 
-// says waits until a line holds all of these words.
+// says waits until a line contains all of these words.
 func (m *memory) says(t testing.TB, words ...string) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)

@@ -42,7 +42,7 @@ func beThePeer(given string) error {
 	if err != nil {
 		return err
 	}
-	w := newTown()
+	w := newDirectory()
 	w.move(1, os.Getenv(asPeer+"_OF"))
 	var link *Link
 	opened := make(chan struct{})
@@ -97,7 +97,7 @@ func startPeer(t *testing.T, of *broker, address string, incarnation int) (at st
 // stranger misbehaves and secrets change. It is the one test that runs under the race detector: the library's Start replaces
 // gRPC's logger, which every other link of its process reads.
 func TestBesideAnotherProcess(t *testing.T) {
-	w := newTown()
+	w := newDirectory()
 	a := w.openAlone(t, 1, withSecrets(first))
 	at, kill := startPeer(t, a, "127.0.0.1:0", 1)
 	w.move(peerNode, at)
@@ -131,7 +131,7 @@ func TestBesideAnotherProcess(t *testing.T) {
 		m, b := frameMessage([]byte("frame"))
 		b.Envelopes[0].Target = 7
 		_, _ = s.Send(connectRequest()), s.Send(m) // it may end at any of them
-		if err := fate(s); status.Code(err) != codes.PermissionDenied {
+		if err := streamError(s); status.Code(err) != codes.PermissionDenied {
 			t.Errorf("a bad index ends with %v", err)
 		}
 	}
