@@ -22,9 +22,8 @@ var plantedInJournal = []bug{
 			{"wal/journal_format.go", "known[0].Sequence != r.Sequence", "known[0].Segment != r.Segment"},
 			{"wal/journal_replay.go", "todo.sequence = todo.records[0].Sequence",
 				"todo.sequence = todo.records[len(todo.records)-1].Sequence"},
-			{"wal/journal_replay.go", "if n := len(r.records); n > 0 && r.records[0].Sequence >= stands.Sequence {",
-				"if err := r.writeSegment(sys, false); err != nil {\nreturn err\n}\n" +
-					"if n := len(r.records); n > 0 && r.records[n-1].Sequence >= stands.Sequence {"},
+			{"wal/journal_replay.go", "if n := len(r.records); n > 0 && r.records[0].Sequence >= current.Sequence {",
+				"if err := r.writeSegment(sys, false); err != nil {\nreturn err\n}\nif n := len(r.records); n > 0 && r.records[n-1].Sequence >= current.Sequence {"},
 		},
 		// The old entry takes the place of the new one, or of a part of it.
 		found: []string{"entry-forgotten", "false-damage"},
@@ -32,7 +31,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "replay obsolete records",
-		changes: []change{{"wal/journal_replay.go", "n > 0 && r.records[0].Sequence >= stands.Sequence", "n > 0"}},
+		changes: []change{{"wal/journal_replay.go", "n > 0 && r.records[0].Sequence >= current.Sequence", "n > 0"}},
 		found:   []string{"term-forgotten", "vote-forgotten"},
 		nodes:   "3", disk: "real",
 	},

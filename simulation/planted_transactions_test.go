@@ -5,21 +5,9 @@ package simulation
 // alters the runs, a later seed finds it.
 var plantedInTransactions = []bug{
 	{
-		name: "a marker is sent before the decision",
-		changes: []change{{"partitions/transactions/coordinator.go", "	case command:\n", `	case command:
-		if end, ok := x.request.(*End); ok && c.fold.records[end.ID] != nil {
-			r := c.fold.records[end.ID]
-			m := &marking{due: 1 << 30, marker: partitions.Marker{
-				Producer: r.current.Producer, Epoch: r.current.Epoch, Number: r.open.number, Commit: end.Commit,
-			}}
-			for _, p := range r.open.partitions {
-				if end.Writer == r.current {
-					c.markers.send(&delivery{marking: m, partition: p})
-				}
-			}
-		}
-`}},
-		found: []string{"transaction-outcome"}, transactions: true, nodes: "1", faults: "late-request",
+		name:    "a marker is sent before the decision",
+		changes: []change{{"partitions/transactions/coordinator.go", "	case command:\n", "\tcase command:\n\t\tif end, ok := x.request.(*End); ok && c.machine.records[end.ID] != nil {\n\t\t\tr := c.machine.records[end.ID]\n\t\t\tm := &marking{due: 1 << 30, marker: partitions.Marker{\n\t\t\t\tProducer: r.current.Producer, Epoch: r.current.Epoch, Number: r.open.number, Commit: end.Commit,\n\t\t\t}}\n\t\t\tfor _, p := range r.open.partitions {\n\t\t\t\tif end.Writer == r.current {\n\t\t\t\t\tc.markers.send(&delivery{marking: m, partition: p})\n\t\t\t\t}\n\t\t\t}\n\t\t}\n"}},
+		found:   []string{"transaction-outcome"}, transactions: true, nodes: "1", faults: "late-request",
 	},
 	{
 		name: "a marker's number is ignored",

@@ -12,7 +12,7 @@ import (
 
 // A round in which nothing has changed does not look at the partitions, also while a broker is away.
 func TestUnchangedClusterIsNotPlannedAgain(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4)
+	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
 	w.create("many", 500, nil)
 	w.settle()
@@ -26,11 +26,11 @@ func TestUnchangedClusterIsNotPlannedAgain(t *testing.T) {
 	}
 }
 
-// Whatever happens to a cluster, a planner that has seen all of it decides what a new one does.
+// Whatever happens to a cluster, a planner that has seen all of it decides the same as a new one.
 func TestPlannerDecidesTheSameWithoutItsMemory(t *testing.T) {
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		w := newPaperCluster(t, 1, 2, 3)
+		w := newModelCluster(t, 1, 2, 3)
 		w.settle()
 		w.create("t", 6, nil)
 		for round := range 100 {
@@ -69,7 +69,7 @@ func TestPlannerDecidesTheSameWithoutItsMemory(t *testing.T) {
 
 // A link that comes back is enough of a change: fewer than a third are away then, and the dead broker is replaced.
 func TestPlannerSeesThatFewerAreAway(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 20, nil)
 	w.settle()

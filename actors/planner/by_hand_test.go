@@ -13,7 +13,7 @@ import (
 func TestBalanceLeavesWhatWasAssignedByHand(t *testing.T) {
 	for _, replicas := range []string{"1", "3"} {
 		for number := range int32(8) {
-			w := newPaperCluster(t, 1, 2, 3, 4)
+			w := newModelCluster(t, 1, 2, 3, 4)
 			w.settle()
 			w.create("t", 8, map[string]string{"replicas": replicas})
 			w.settle()

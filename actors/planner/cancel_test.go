@@ -13,13 +13,13 @@ import (
 )
 
 // at returns the assignment of the first user topic's first partition.
-func (w *paperCluster) at() catalog.Assignment {
+func (w *modelCluster) at() catalog.Assignment {
 	a, _ := w.fold.State().Assignment(id.Partition{Topic: catalog.FirstUserTopic})
 	return a
 }
 
 // assign moves that partition by hand.
-func (w *paperCluster) assign(nodes ...id.Node) {
+func (w *modelCluster) assign(nodes ...id.Node) {
 	w.t.Helper()
 	r := w.apply(catalog.Assign{Partition: id.Partition{Topic: catalog.FirstUserTopic}, Nodes: nodes, If: catalog.AnyVersion})
 	if r.Err != nil {
@@ -27,8 +27,8 @@ func (w *paperCluster) assign(nodes ...id.Node) {
 	}
 }
 
-// round plans once, applies it, and tells what was planned.
-func (w *paperCluster) round() string {
+// round plans once, applies the result, and returns a description of it.
+func (w *modelCluster) round() string {
 	w.t.Helper()
 	s := ""
 	for _, i := range w.planner.Next(w.input()) {
@@ -40,8 +40,8 @@ func (w *paperCluster) round() string {
 	return s
 }
 
-// places lists where it is to live, in the order of brokers.
-func (w *paperCluster) places() string {
+// places lists the partition's assigned brokers, in order.
+func (w *modelCluster) places() string {
 	s := ""
 	for _, n := range slices.Sorted(slices.Values(nodesOf(w.at().Replicas))) {
 		s += fmt.Sprintf(" %d", uint64(n))
@@ -51,7 +51,7 @@ func (w *paperCluster) places() string {
 
 // A broker that gossip still has alive is given nothing once its link has ended.
 func TestNothingMovesToABrokerWithoutALink(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4)
+	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
 	w.create("t", 8, nil)
 	w.settle()
@@ -74,9 +74,9 @@ func TestNothingMovesToABrokerWithoutALink(t *testing.T) {
 	}
 }
 
-// A move whose target dies is taken back when the target has been away for a while, and the rest is as it was.
+// A move is cancelled once its dead target has been away for a while, and nothing else changes.
 func TestMoveToADeadBrokerIsTakenBack(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 1, nil)
 	w.settle()
@@ -101,9 +101,10 @@ func TestMoveToADeadBrokerIsTakenBack(t *testing.T) {
 	w.settle()
 }
 
-// A drain does not wait for what is still to come to the drained broker: such a move is taken back, and nothing of it stays there.
+// A drain does not wait for a move to the drained broker. That move is cancelled, and leaves
+// nothing there.
 func TestMoveToADrainedBrokerIsTakenBack(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 1, nil)
 	w.settle()
@@ -113,7 +114,7 @@ func TestMoveToADrainedBrokerIsTakenBack(t *testing.T) {
 	if r := w.apply(catalog.Drain{Node: 4, On: true}); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	w.round() // its replica on 4 does not get there: only who takes it back has the drain end
+	w.round() // its replica on 4 never catches up, so the drain ends only if the move is cancelled
 	if w.places() != "1 2 3" {
 		t.Fatalf("it is to live on %s", w.places())
 	}
@@ -123,9 +124,10 @@ func TestMoveToADrainedBrokerIsTakenBack(t *testing.T) {
 	}
 }
 
-// A move whose target has no room is taken back when its disk has been full for a while, in all, and does not begin again at once.
+// A move is cancelled once its target's disk has been full for long enough in total, and does not
+// restart at once.
 func TestMoveToAFullDiskIsTakenBack(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 1, nil)
 	w.settle()
@@ -150,10 +152,10 @@ func TestMoveToAFullDiskIsTakenBack(t *testing.T) {
 	}
 }
 
-// A growth is taken back likewise, by the two replicas at least that it adds.
+// An increase of the replication factor, which adds at least two replicas, is cancelled likewise.
 func TestGrowthOntoADeadBrokerIsTakenBack(t *testing.T) {
 	for dead, want := range map[id.Node]string{2: "1", 3: "1"} {
-		w := newPaperCluster(t, 1)
+		w := newModelCluster(t, 1)
 		w.settle()
 		w.create("t", 1, nil)
 		w.come(2, 3)
@@ -171,10 +173,10 @@ func TestGrowthOntoADeadBrokerIsTakenBack(t *testing.T) {
 	}
 }
 
-// A growth that moves away from where the partition was is taken back, too, whichever of its targets dies.
+// An increase that also moves the partition is cancelled too, whichever of its targets dies.
 func TestGrowthElsewhereIsTakenBack(t *testing.T) {
 	for dead := id.Node(2); dead <= 4; dead++ {
-		w := newPaperCluster(t, 1)
+		w := newModelCluster(t, 1)
 		w.settle()
 		w.create("t", 1, nil)
 		w.come(2, 3, 4)
@@ -192,16 +194,16 @@ func TestGrowthElsewhereIsTakenBack(t *testing.T) {
 	}
 }
 
-// Where an old replica is away too, or may have lost its log, or it cannot be told which were the old ones, the move stays.
+// The move stays if an old replica is away too, may have lost its log, or cannot be identified.
 func TestMoveStaysWhereTheOldReplicasAreNotWhole(t *testing.T) {
-	for name, harm := range map[string]func(w *paperCluster){
-		"another is away":            func(w *paperCluster) { w.goes(2) },
-		"another is dying":           func(w *paperCluster) { w.dies(3) },
-		"another has lost its log":   func(w *paperCluster) { w.lost[w.at().Replicas[0].Replica] = true },
-		"one that votes is away":     func(w *paperCluster) { w.come(4); w.goes(2) },
-		"the move was already taken": func(w *paperCluster) { w.assign(1, 2, 3); w.come(4); w.goes(3) },
+	for name, harm := range map[string]func(w *modelCluster){
+		"another is away":            func(w *modelCluster) { w.goes(2) },
+		"another is dying":           func(w *modelCluster) { w.dies(3) },
+		"another has lost its log":   func(w *modelCluster) { w.lost[w.at().Replicas[0].Replica] = true },
+		"one that votes is away":     func(w *modelCluster) { w.come(4); w.goes(2) },
+		"the move was already taken": func(w *modelCluster) { w.assign(1, 2, 3); w.come(4); w.goes(3) },
 	} {
-		w := newPaperCluster(t, 1, 2, 3, 4, 5)
+		w := newModelCluster(t, 1, 2, 3, 4, 5)
 		w.settle()
 		w.create("t", 1, nil)
 		w.settle()

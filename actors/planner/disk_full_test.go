@@ -11,7 +11,7 @@ import (
 
 // A broker whose disk is full is given nothing, whatever else moves; it takes its share when it has room.
 func TestFullDisksAreGivenNothing(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4)
+	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
 	w.create("t", 12, map[string]string{"replicas": "3"})
 	w.settle()
@@ -37,9 +37,9 @@ func TestFullDisksAreGivenNothing(t *testing.T) {
 	}
 }
 
-// Nor does a drain that passes by who is away go to who has no room.
+// A drain that avoids missing brokers also avoids full disks.
 func TestDrainPassesByFullDisks(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 6)
+	w := newModelCluster(t, 1, 2, 3, 4, 6)
 	w.settle()
 	w.create("t", 12, nil)
 	w.settle()
@@ -60,9 +60,9 @@ func TestDrainPassesByFullDisks(t *testing.T) {
 	}
 }
 
-// A new topic passes by who has no room, unless there are too few others.
+// A new topic avoids full disks, unless there are too few other brokers.
 func TestNewTopicPassesByFullDisks(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4)
+	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
 	w.disks[2] = DiskFull{}
 	for _, replicas := range []string{"1", "3"} {
@@ -79,7 +79,7 @@ func TestNewTopicPassesByFullDisks(t *testing.T) {
 	}
 }
 
-// Room for a moment does not end a time in which a disk is full; room for longer does.
+// Brief free space does not reset the time for which a disk is full, but lasting free space does.
 func TestFullnessOutlastsAMoment(t *testing.T) {
 	d := DiskFull{}
 	for i, step := range []struct {

@@ -8,9 +8,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// Who is away, and what the catalog remembers of them.
+// Brokers that are away block a level, depending on what the catalog records about them.
 func TestWhoHoldsALevelBack(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3)
+	w := newModelCluster(t, 1, 2, 3)
 	say := func(n id.Node, l id.Level) {
 		m := w.members[n]
 		m.Level = l

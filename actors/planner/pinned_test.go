@@ -10,15 +10,15 @@ import (
 )
 
 // newPinnedCluster returns a cluster whose first topic is pinned to the given placements.
-func newPinnedCluster(t *testing.T, brokers []id.Node, placements ...[]id.Node) *paperCluster {
-	w := newPaperCluster(t, brokers...)
+func newPinnedCluster(t *testing.T, brokers []id.Node, placements ...[]id.Node) *modelCluster {
+	w := newModelCluster(t, brokers...)
 	w.settle()
 	w.must(catalog.Raise{Level: catalog.NewestLevel})
 	w.must(catalog.CreateTopic{Name: "pinned", Partitions: int32(len(placements)), Placements: placements, Pinned: true})
 	return w
 }
 
-func (w *paperCluster) must(c catalog.Command) {
+func (w *modelCluster) must(c catalog.Command) {
 	w.t.Helper()
 	if r := w.apply(c); r.Err != nil {
 		w.t.Fatal(r.Err)
@@ -27,7 +27,7 @@ func (w *paperCluster) must(c catalog.Command) {
 
 // pinnedPlacements settles the cluster and returns the placements of its first topic, as they are
 // after a restart from a snapshot.
-func (w *paperCluster) pinnedPlacements() (all [][]id.Node) {
+func (w *modelCluster) pinnedPlacements() (all [][]id.Node) {
 	w.t.Helper()
 	restored := catalog.NewStateMachine()
 	if err := restored.Restore(w.fold.Snapshot()); err != nil {

@@ -14,8 +14,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// paperCluster is a cluster on paper: a catalog that the planner's commands are applied to, and who is there.
-type paperCluster struct {
+// modelCluster models a cluster: a catalog to which the planner's commands are applied, and which
+// brokers are up.
+type modelCluster struct {
 	t       *testing.T
 	fold    *catalog.StateMachine
 	next    id.Offset
@@ -28,8 +29,8 @@ type paperCluster struct {
 	planner Planner
 }
 
-func newPaperCluster(t *testing.T, brokers ...id.Node) *paperCluster {
-	w := &paperCluster{
+func newModelCluster(t *testing.T, brokers ...id.Node) *modelCluster {
+	w := &modelCluster{
 		t: t, fold: catalog.NewStateMachine(), members: map[id.Node]membership.Member{}, away: map[id.Node]id.Timestamp{},
 		lost: map[id.Replica]bool{}, disks: map[id.Node]DiskFull{}, unheard: map[id.Node]bool{},
 		planner: Planner{Moves: 4, CancelAfter: 15 * time.Second, ReplaceAfter: time.Minute},
@@ -39,7 +40,7 @@ func newPaperCluster(t *testing.T, brokers ...id.Node) *paperCluster {
 	return w
 }
 
-func (w *paperCluster) come(brokers ...id.Node) {
+func (w *modelCluster) come(brokers ...id.Node) {
 	for _, n := range brokers {
 		w.members[n] = membership.Member{Node: n, Alive: true, Level: catalog.NewestLevel}
 		delete(w.away, n)
@@ -47,22 +48,22 @@ func (w *paperCluster) come(brokers ...id.Node) {
 	}
 }
 
-// goes has a broker be away, as gossip and links agree; dies, one that gossip has not noticed yet.
-func (w *paperCluster) goes(broker id.Node) {
+// goes takes a broker down in both gossip and links. dies takes it down before gossip has noticed.
+func (w *modelCluster) goes(broker id.Node) {
 	w.dies(broker)
 	w.members[broker] = membership.Member{Node: broker}
 	w.away[broker] = w.now
 }
 
-func (w *paperCluster) dies(broker id.Node) { w.unheard[broker] = true }
+func (w *modelCluster) dies(broker id.Node) { w.unheard[broker] = true }
 
-func (w *paperCluster) apply(c catalog.Command) catalog.Result {
+func (w *modelCluster) apply(c catalog.Command) catalog.Result {
 	result := w.fold.Apply(w.next, catalog.Batch(c, w.now)).(catalog.Result)
 	w.next++
 	return result
 }
 
-func (w *paperCluster) input() *Input {
+func (w *modelCluster) input() *Input {
 	var members []membership.Member
 	for _, m := range w.members {
 		members = append(members, m)
@@ -75,7 +76,7 @@ func (w *paperCluster) input() *Input {
 		Linked: func(n id.Node) bool { return !w.unheard[n] }}
 }
 
-func (w *paperCluster) create(name id.Topic, partitions int32, settings map[string]string) {
+func (w *modelCluster) create(name id.Topic, partitions int32, settings map[string]string) {
 	w.t.Helper()
 	c := catalog.CreateTopic{Name: name, Partitions: partitions, Settings: settings, At: w.now}
 	places, err := w.input().PlaceTopic(c)
@@ -88,8 +89,8 @@ func (w *paperCluster) create(name id.Topic, partitions int32, settings map[stri
 	}
 }
 
-// arrive lets every leader whose assignment can be reached report it.
-func (w *paperCluster) arrive() {
+// arrive completes every assignment whose brokers are reachable.
+func (w *modelCluster) arrive() {
 	for _, at := range w.fold.State().Partitions() {
 		a, _ := w.fold.State().Assignment(at)
 		if a.Moving() && !slices.ContainsFunc(nodesOf(a.Replicas), func(n id.Node) bool { return !w.input().available(n) }) {
@@ -98,9 +99,9 @@ func (w *paperCluster) arrive() {
 	}
 }
 
-// settle plans and arrives until nothing is left to do, and returns how many assignments were made. At no time is more on
-// the move than may be.
-func (w *paperCluster) settle() (assigned int) {
+// settle plans and completes moves until nothing is left to do, and returns the number of
+// assignments. It checks the limit on concurrent moves.
+func (w *modelCluster) settle() (assigned int) {
 	w.t.Helper()
 	for range 1000 {
 		intents := w.planner.Next(w.input())
@@ -125,7 +126,7 @@ func (w *paperCluster) settle() (assigned int) {
 }
 
 // holds counts the replicas of each node, those of the catalog left out, and the partitions that each is to lead.
-func (w *paperCluster) holds() (replicas, leaders map[id.Node]int) {
+func (w *modelCluster) holds() (replicas, leaders map[id.Node]int) {
 	replicas, leaders = map[id.Node]int{}, map[id.Node]int{}
 	for _, at := range w.fold.State().Partitions() {
 		a, _ := w.fold.State().Assignment(at)
@@ -140,13 +141,13 @@ func (w *paperCluster) holds() (replicas, leaders map[id.Node]int) {
 	return replicas, leaders
 }
 
-func (w *paperCluster) catalogHas() int {
+func (w *modelCluster) catalogHas() int {
 	a, _ := w.fold.State().Assignment(catalog.Partition())
 	return len(a.Replicas)
 }
 
 func TestClusterGrowsAndShrinksAgain(t *testing.T) {
-	w := newPaperCluster(t, 1)
+	w := newModelCluster(t, 1)
 	w.settle()
 	w.create("early", 6, nil)
 	w.come(2)
@@ -192,7 +193,7 @@ func TestClusterGrowsAndShrinksAgain(t *testing.T) {
 }
 
 func TestDeadBrokerIsReplacedAfterAWhile(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4)
+	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
 	w.create("t", 8, nil)
 	w.settle()
@@ -218,7 +219,7 @@ func TestDeadBrokerIsReplacedAfterAWhile(t *testing.T) {
 }
 
 func TestNothingIsRebuiltWhileATooLargePartIsGone(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 8, nil)
 	w.settle()
@@ -240,7 +241,7 @@ func TestNothingIsRebuiltWhileATooLargePartIsGone(t *testing.T) {
 // The topic that groups live in has three copies as soon as there are three brokers, also while one of them is dead, and one when an operator
 // has let a broker go: it has no setting for that.
 func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
-	w := newPaperCluster(t, 1)
+	w := newModelCluster(t, 1)
 	w.settle()
 	w.apply(catalog.Raise{Level: catalog.Groups})
 	placements, err := w.input().Place(groups.TopicName, groups.TopicID, 0, groups.Partitions, 0)
@@ -274,7 +275,7 @@ func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
 }
 
 func TestRacksAreKeptApart(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5, 6)
+	w := newModelCluster(t, 1, 2, 3, 4, 5, 6)
 	stand := func(racks map[id.Node]string) {
 		for n, rack := range racks {
 			w.members[n] = membership.Member{Node: n, Alive: true, Rack: rack}
@@ -307,7 +308,7 @@ func TestRacksAreKeptApart(t *testing.T) {
 }
 
 func TestLostReplicaIsReplacedOnItsNode(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3)
+	w := newModelCluster(t, 1, 2, 3)
 	w.settle()
 	w.create("t", 1, nil)
 	w.settle()
@@ -325,7 +326,7 @@ func TestLostReplicaIsReplacedOnItsNode(t *testing.T) {
 }
 
 func TestPlacementsOfANewTopic(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3)
+	w := newModelCluster(t, 1, 2, 3)
 	w.settle()
 	w.goes(2)
 	c := catalog.CreateTopic{Name: "t", Partitions: 4, Settings: map[string]string{"replicas": "3"}}
@@ -351,7 +352,7 @@ func TestPlacementsOfANewTopic(t *testing.T) {
 
 func TestPlanIsTheSameWhoeverPlans(t *testing.T) {
 	plan := func() string {
-		w := newPaperCluster(t, 5, 3, 9, 1)
+		w := newModelCluster(t, 5, 3, 9, 1)
 		w.settle()
 		w.create("a", 7, nil)
 		w.create("b", 5, map[string]string{"replicas": "1"})
@@ -370,9 +371,10 @@ func TestPlanIsTheSameWhoeverPlans(t *testing.T) {
 	}
 }
 
-// What only dead brokers could decide waits for them: no replica is ruined that a majority needs, or that is the only one.
+// A decision that needs dead brokers waits for them. No replica is discarded that a majority needs,
+// or that is the only one.
 func TestLostMajorityWaits(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5, 6, 7)
+	w := newModelCluster(t, 1, 2, 3, 4, 5, 6, 7)
 	w.settle()
 	w.create("single", 14, map[string]string{"replicas": "1"})
 	w.create("three", 14, map[string]string{"replicas": "3"})
@@ -411,7 +413,7 @@ func TestLostMajorityWaits(t *testing.T) {
 
 // A replica is not written off while another is away that may be needed to do so: it may come back itself.
 func TestNothingIsWrittenOffWithoutAMajorityHere(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
 	w.create("t", 1, nil)
 	w.settle()
@@ -431,9 +433,9 @@ func TestNothingIsWrittenOffWithoutAMajorityHere(t *testing.T) {
 	}
 }
 
-// A drain goes to those that are here, though placement would rather have it go to one that came and is away.
+// A drain moves replicas to available brokers, even if placement prefers a new broker that is away.
 func TestDrainDoesNotWaitForWhoIsAway(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 6)
+	w := newModelCluster(t, 1, 2, 3, 4, 6)
 	w.settle()
 	w.create("t", 12, nil)
 	w.settle()
@@ -456,7 +458,7 @@ func TestDrainDoesNotWaitForWhoIsAway(t *testing.T) {
 
 // Nor does it go to one that is dead, and nothing else stops for it.
 func TestDrainBesideADeadBroker(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3, 4, 6, 7, 8)
+	w := newModelCluster(t, 1, 2, 3, 4, 6, 7, 8)
 	w.settle()
 	w.create("t", 24, map[string]string{"replicas": "3"})
 	w.settle()

@@ -13,9 +13,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// The preview shows the whole plan, does nothing, and tells what is held back and for whom.
+// The preview shows the whole plan, changes nothing, and reports what is held back and for which
+// brokers.
 func TestPreviewShowsWhatIsToMove(t *testing.T) {
-	w := newPaperCluster(t, 1, 2, 3)
+	w := newModelCluster(t, 1, 2, 3)
 	w.settle()
 	w.create("t", 24, map[string]string{"replicas": "1"})
 	w.settle()
