@@ -47,7 +47,8 @@ func runFlink(ctx context.Context, t *trial) (string, error) {
 		aborted = 0
 		for _, topic := range flinkSinks {
 			n, err := source.requireCopy(ctx, topic)
-			if aborted += n; err != nil {
+			aborted += n
+			if err != nil {
 				return err
 			}
 		}

@@ -162,7 +162,8 @@ func (w *workers) await(ctx context.Context, timeout time.Duration, check func(c
 	var fatal error
 	err := retry(ctx, timeout, func(ctx context.Context) error {
 		h, err := w.history()
-		if fatal = errors.Join(err, w.checkRunning(), w.cluster.checkRunning()); fatal != nil {
+		fatal = errors.Join(err, w.checkRunning(), w.cluster.checkRunning())
+		if fatal != nil {
 			return nil
 		}
 		return check(ctx, h)

@@ -102,7 +102,8 @@ func (t *trial) countWithQuix(ctx context.Context, run string, lines []logLine, 
 	got := map[string]int{}
 	for _, r := range output {
 		address := string(r.Key)
-		if got[address]++; string(r.Value) != strconv.Itoa(got[address]) {
+		got[address]++
+		if string(r.Value) != strconv.Itoa(got[address]) {
 			return fmt.Errorf("output record %d for address %s has the count %s", got[address], address, r.Value)
 		}
 	}

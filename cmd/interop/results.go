@@ -35,7 +35,8 @@ func loadResults(dirs directories, system string) (results, error) {
 	}
 	r := results{}
 	for _, c := range clients {
-		if r[c.title()] = recorded[c.title()]; r[c.title()] == nil {
+		r[c.title()] = recorded[c.title()]
+		if r[c.title()] == nil {
 			r[c.title()] = map[string]verdict{}
 		}
 	}

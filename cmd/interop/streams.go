@@ -67,7 +67,8 @@ func (t *trial) aggregate(ctx context.Context, run string, lines []logLine, want
 	var records []*kgo.Record
 	for _, line := range lines {
 		records = append(records, &kgo.Record{Topic: streamsInput, Key: []byte(line.address), Value: []byte(line.text)})
-		if want[line.address]++; line.notFound() {
+		want[line.address]++
+		if line.notFound() {
 			delete(want, line.address)
 		}
 	}

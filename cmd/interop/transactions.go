@@ -29,7 +29,8 @@ func (c *copier) apply(line string) error {
 	defer c.mu.Unlock()
 	switch event, rest, _ := strings.Cut(line, " "); event {
 	case "prepared":
-		if c.prepared++; c.prepared%abortEvery == 0 {
+		c.prepared++
+		if c.prepared%abortEvery == 0 {
 			c.command("abort")
 		} else if c.held = c.holding; !c.held {
 			c.command("commit")

@@ -97,7 +97,8 @@ func (r *Report) conditions(size int) string {
 	if len(disks) > 0 {
 		text += fmt.Sprintf("; fsync p50 %.2f ms, p99 %.2f ms", median(disks, fsyncP50), median(disks, fsyncP99))
 	}
-	if disks = slices.DeleteFunc(disks, func(d Disk) bool { return d.BytesPerSecond == 0 }); len(disks) > 0 {
+	disks = slices.DeleteFunc(disks, func(d Disk) bool { return d.BytesPerSecond == 0 })
+	if len(disks) > 0 {
 		text += fmt.Sprintf("; synced disk bandwidth %.0f MB/s", median(disks, bandwidth)/1e6)
 	}
 	if len(cold) > 0 {

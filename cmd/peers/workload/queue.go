@@ -107,7 +107,8 @@ func (t Topic) CheckLag(ctx context.Context, seeds []string, group string, finis
 			err = errors.Join(err, kerr.ErrorForCode(g.ErrorCode))
 			for _, t := range g.Topics {
 				for _, p := range t.Partitions {
-					if err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode)); p.Lag >= 0 {
+					err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
+					if p.Lag >= 0 {
 						got += ends[p.Partition] - p.Lag
 					}
 				}

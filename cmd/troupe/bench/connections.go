@@ -157,7 +157,8 @@ func (c *connection) repeat(r *run, first int) error {
 		r.mu.Lock()
 		record(r.latency, now.Sub(sent))
 		r.mu.Unlock()
-		if sent = now; !now.Before(r.until) && at+r.step >= len(r.requests) {
+		sent = now
+		if !now.Before(r.until) && at+r.step >= len(r.requests) {
 			return nil
 		}
 	}

@@ -54,7 +54,8 @@ func TestConnections(t *testing.T) {
 		}
 		written := int64(0)
 		for p := range after {
-			if written += int64(after[p].HighWatermark); after[p].HighWatermark == 0 {
+			written += int64(after[p].HighWatermark)
+			if after[p].HighWatermark == 0 {
 				t.Errorf("%s: partition %d got nothing", at.protocol.Name, p)
 			}
 		}

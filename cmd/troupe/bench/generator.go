@@ -180,7 +180,8 @@ func (g *generator) answered(r *client.Record, err error) {
 			l.first = err
 		}
 	}
-	if l.freed = append(l.freed, r); len(l.freed) == chunk {
+	l.freed = append(l.freed, r)
+	if len(l.freed) == chunk {
 		select {
 		case g.free <- l.freed:
 		default: // more are on their way than ever come back at once: the collector takes them

@@ -65,7 +65,8 @@ func (c *keyedClient) call(request []byte) ([]byte, error) {
 func (c *keyedClient) produceAll(n int64, build func(i int64) ([]byte, error)) error {
 	failed := make(chan error, 2) // the first error is the cause: closing the connection ends the other side
 	finish := func(err error) {
-		if failed <- err; err != nil {
+		failed <- err
+		if err != nil {
 			c.Conn.Close()
 		}
 	}

@@ -184,7 +184,8 @@ func (l KeyedLog) Restore(ctx context.Context, address string) (r Restored, err 
 				return
 			}
 			r.Records++
-			if key = l.appendKey(key[:0], offset); string(key) != string(record.Key) {
+			key = l.appendKey(key[:0], offset)
+			if string(key) != string(record.Key) {
 				wrong++
 			} else if latest.has(offset) {
 				found++

@@ -35,7 +35,8 @@ func ticks() (stolen, all float64) {
 		if _, err := fmt.Sscan(words[i], &n); err != nil {
 			return 0, 0
 		}
-		if all += n; i == stolenField {
+		all += n
+		if i == stolenField {
 			stolen = n
 		}
 	}

@@ -39,7 +39,8 @@ func (p *Payload) Next() (key, value []byte) {
 	p.at = (p.at + p.step) % ringBytes
 	if len(p.keys) > 0 {
 		key = p.keys[p.next]
-		if p.next++; p.next == len(p.keys) {
+		p.next++
+		if p.next == len(p.keys) {
 			p.next = 0
 		}
 	}
