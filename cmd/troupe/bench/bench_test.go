@@ -62,26 +62,26 @@ func TestProduce(t *testing.T) {
 func TestLatencyCountsFromTheTimeDue(t *testing.T) {
 	l := smallLoad(troupetest.Start(t))
 	l.Topic = "late"
-	s, err := set(t.Context(), &l)
+	s, err := setUp(t.Context(), &l)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.strike(t.Context())
+	defer s.tearDown(t.Context())
 	g := s.generators(time.Time{})[0]
 	schedule := Schedule{Rate: 100, Records: 500} // the last was due five seconds ago
 	sent, err := g.run(t.Context(), schedule, time.Now().Add(-10*time.Second))
 	if err != nil || sent != 500 {
 		t.Fatalf("sent %d, %v", sent, err)
 	}
-	least, records := int64(longest), int64(0)
-	for _, lane := range g.lanes {
-		records += lane.latency.TotalCount()
-		if lane.latency.TotalCount() > 0 {
-			least = min(least, lane.latency.Min())
+	minLatency, records := int64(longest), int64(0)
+	for _, partitionStats := range g.partitions {
+		records += partitionStats.latency.TotalCount()
+		if partitionStats.latency.TotalCount() > 0 {
+			minLatency = min(minLatency, partitionStats.latency.Min())
 		}
 	}
-	if records != 500 || least < 4_900_000 {
-		t.Errorf("%d records, the fastest after %d µs; it was due 5 s before the run began", records, least)
+	if records != 500 || minLatency < 4_900_000 {
+		t.Errorf("%d records, the fastest after %d µs; it was due 5 s before the run began", records, minLatency)
 	}
 }
 
@@ -175,11 +175,11 @@ func TestFailedRecordsAreCounted(t *testing.T) {
 	b := troupetest.Start(t)
 	l := smallLoad(b)
 	l.Topic, l.Linger = "doomed", time.Minute // nothing is sent before the flush
-	s, err := set(t.Context(), &l)
+	s, err := setUp(t.Context(), &l)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.strike(t.Context())
+	defer s.tearDown(t.Context())
 	g := s.generators(time.Time{})[0]
 	for range 10 {
 		if err := g.send(t.Context(), 0); err != nil {

@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// longestBeside bounds what records can be written beside.
-const longestBeside = time.Hour
+// maxBesideDuration bounds the background load of Beside.
+const maxBesideDuration = time.Hour
 
-// Beside writes records at the load's rate for as long as something else happens: what those feel who have no part in it. The load's own end
-// does not count. A record that was due meanwhile is in the result however late its acknowledgement came.
-func Beside(ctx context.Context, l Load, happens func(context.Context) error) (*Result, error) {
-	l.Records, l.Duration = 0, longestBeside
+// Beside produces at the load's rate while event runs, to measure the event's effect on unrelated
+// producers. It ignores the load's record count and duration. The result includes every record that
+// was due during the event, however late it was acknowledged.
+func Beside(ctx context.Context, l Load, event func(context.Context) error) (*Result, error) {
+	l.Records, l.Duration = 0, maxBesideDuration
 	if err := l.Check(); err != nil {
 		return nil, err
 	}
 	if l.Rate <= 0 {
 		return nil, fmt.Errorf("the rate of the background load must be above 0: %w", ErrLoad)
 	}
-	s, err := set(ctx, &l)
+	s, err := setUp(ctx, &l)
 	if err != nil {
 		return nil, err
 	}
@@ -27,23 +28,23 @@ func Beside(ctx context.Context, l Load, happens func(context.Context) error) (*
 	for _, g := range generators {
 		g.over = over
 	}
-	happening, cancel := context.WithCancel(ctx)
+	eventCtx, cancel := context.WithCancel(ctx)
 	began := false
 	o, err := s.produce(ctx, generators, func() {
 		began = true
 		go func() {
 			defer close(over)
-			ended <- happens(happening)
+			ended <- event(eventCtx)
 		}()
 	})
 	cancel()
 	if began {
 		if failed := <-ended; failed != nil {
-			err = failed // it ended the writing
+			err = failed // the event's failure ended the load
 		}
 	}
-	if struck := s.strike(ctx); err == nil {
-		err = struck
+	if tearDownErr := s.tearDown(ctx); err == nil {
+		err = tearDownErr
 	}
 	if err != nil {
 		return nil, err

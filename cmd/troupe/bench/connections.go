@@ -12,37 +12,37 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Connections are many connections to one broker. Each has one request under way at a time, as a small client has that waits for the
-// acknowledgement of a record before it sends the next one. Their requests are made once: a client library would take more of a small machine's
-// processors than the broker that is measured.
+// Connections is a set of connections to one broker. Each has one request in flight, like a small
+// client that waits for each acknowledgement. Requests are encoded only once, because on a small
+// machine a client library would use more CPU than the measured broker.
 type Connections struct {
 	protocol Protocol
 	all      []*connection
 }
 
-// connection is one of them.
+// connection is a member of Connections.
 type connection struct {
 	net.Conn
 	from *bufio.Reader
 }
 
-// Request is sent over and over.
+// Request is an encoded request that is sent repeatedly.
 type Request struct {
 	Frame []byte
-	Check func(answer []byte) error // whether the broker did what it was asked
+	Check func(resp []byte) error // returns an error if the request failed
 }
 
-// Answered sums up the requests of a run.
+// Answered summarizes the requests of a run.
 type Answered struct {
 	Requests  int64    `json:"requests"`
 	PerSecond float64  `json:"per_second"`
 	Latency   *Latency `json:"latency"`
 }
 
-// connectionBytes is the buffer for answers of a connection: those that say what became of a record are far smaller.
+// connectionBytes is the size of a connection's read buffer. Produce responses are far smaller.
 const connectionBytes = 4 << 10
 
-// Connect opens so many connections. Whoever gets them closes them.
+// Connect opens n connections. The caller must close them.
 func Connect(ctx context.Context, p Protocol, address string, n int) (*Connections, error) {
 	c := &Connections{protocol: p}
 	for range n {
@@ -62,7 +62,7 @@ func Connect(ctx context.Context, p Protocol, address string, n int) (*Connectio
 	return c, nil
 }
 
-// Close closes all of them.
+// Close closes all connections.
 func (c *Connections) Close() error {
 	var errs []error
 	for _, one := range c.all {
@@ -71,55 +71,57 @@ func (c *Connections) Close() error {
 	return errors.Join(errs...)
 }
 
-// Ping is the request that asks a broker for nothing but an answer.
+// Ping returns a request that costs the broker almost nothing.
 func (c *Connections) Ping() []Request {
 	return []Request{{Frame: c.protocol.ping(), Check: c.protocol.pinged}}
 }
 
-// Writes are requests that each write the same batch to another partition of a topic.
+// Writes returns one request per partition of a topic, each of which produces the same batch.
 func (c *Connections) Writes(topic string, partitions int32, batch []byte) []Request {
 	all := make([]Request, partitions)
 	for i := range all {
-		all[i] = Request{Frame: c.protocol.produce(topic, int32(i), batch), Check: func(answer []byte) error {
-			_, err := c.protocol.written(answer)
+		all[i] = Request{Frame: c.protocol.produce(topic, int32(i), batch), Check: func(resp []byte) error {
+			_, err := c.protocol.written(resp)
 			return err
 		}}
 	}
 	return all
 }
 
-// answerTime bounds the wait for the last answers of a run.
-const answerTime = 30 * time.Second
+// responseTimeout bounds the wait for the last responses of a run.
+const responseTimeout = 30 * time.Second
 
-// Create is the request that makes a topic.
+// Create returns a request that creates a topic.
 func (c *Connections) Create(topic string, partitions int32) []Request {
 	return []Request{{Frame: c.protocol.create(topic, partitions), Check: c.protocol.created}}
 }
 
-// run is what the connections have in common while they send requests.
+// run is the state that the connections share while they send requests.
 type run struct {
 	requests []Request
-	step     int // from one request of a connection to its next
+	step     int // the distance in requests between one connection's consecutive sends
 	until    time.Time
 	read     func(*bufio.Reader) ([]byte, error)
-	mu       sync.Mutex // guards latency; some requests in a millisecond do not wait for it
+	mu       sync.Mutex // guards latency; barely contended at these request rates
 	latency  *hdrhistogram.Histogram
 }
 
-// Run has each connection send one request after the other for so long, and returns when all are answered, or the first one badly. Of n connections
-// the first sends the requests 0, n, 2n and so on, and then these again: each request is sent at least once, and each connection sends one.
+// Run sends requests in a closed loop on every connection for the given duration. It returns after
+// the last response or the first error. Of n connections, the first sends requests 0, n, 2n and so
+// on, wrapping around. Every request is sent at least once, and every connection sends at least
+// one.
 func (c *Connections) Run(ctx context.Context, requests []Request, duration time.Duration) (Answered, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	began := time.Now()
-	c.until(began.Add(duration + answerTime))
-	defer context.AfterFunc(ctx, func() { c.until(began) })() // what waits for an answer returns
+	c.until(began.Add(duration + responseTimeout))
+	defer context.AfterFunc(ctx, func() { c.until(began) })() // interrupts pending reads
 	r := &run{requests: requests, step: len(c.all), until: began.Add(duration), read: c.protocol.Read, latency: newHistogram()}
 	var running sync.WaitGroup
 	for first, one := range c.all {
 		running.Go(func() {
 			if err := one.repeat(r, first); err != nil {
-				cancel(fmt.Errorf("%s: %w", c.protocol.Name, err)) // only the first counts
+				cancel(fmt.Errorf("%s: %w", c.protocol.Name, err)) // only the first error is kept
 			}
 		})
 	}
@@ -131,14 +133,14 @@ func (c *Connections) Run(ctx context.Context, requests []Request, duration time
 	return Answered{Requests: summary.Count, PerSecond: float64(summary.Count) / took.Seconds(), Latency: &summary}, nil
 }
 
-// until sets when whatever the connections wait for ends with an error.
+// until sets the I/O deadline of all connections.
 func (c *Connections) until(deadline time.Time) {
 	for _, one := range c.all {
-		_ = one.SetDeadline(deadline) // fails only for one that is closed
+		_ = one.SetDeadline(deadline) // fails only if the connection is closed
 	}
 }
 
-// repeat sends one connection's part of the requests until the run is over.
+// repeat sends one connection's share of the requests until the run ends.
 func (c *connection) repeat(r *run, first int) error {
 	sent := time.Now()
 	for at := first; ; at += r.step {
@@ -146,9 +148,9 @@ func (c *connection) repeat(r *run, first int) error {
 		if _, err := c.Write(request.Frame); err != nil {
 			return err
 		}
-		answer, err := r.read(c.from)
+		resp, err := r.read(c.from)
 		if err == nil {
-			err = request.Check(answer)
+			err = request.Check(resp)
 		}
 		if err != nil {
 			return err

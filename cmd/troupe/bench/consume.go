@@ -8,17 +8,17 @@ import (
 	"troupe/gateway/client"
 )
 
-// Consume reads a topic from its start to the end it has now, several times, and measures the rate. Reading begins when the
-// partitions are known, so connecting is not measured.
+// Consume reads a topic from its start to its current end several times, and reports the throughput
+// of each pass. The clock starts once the partitions are known, so connecting is not measured.
 //
-// A topic that is not there, or is empty, is filled first with the load's records. What was just written may still lie in
-// the broker's memory; a topic kept from before a restart of the broker is read from the files on the first pass, which the
-// file system may have cached: nothing but the machine's administrator can empty that cache.
-func Consume(ctx context.Context, l Load, tell func(*Result)) error {
+// A missing or empty topic is first filled with the load's records, which may then still be in the
+// broker's memory. After a broker restart, the first pass reads from the files. They may be in the
+// page cache, which only an administrator can drop.
+func Consume(ctx context.Context, l Load, onResult func(*Result)) error {
 	if err := l.Check(); err != nil {
 		return err
 	}
-	s, err := set(ctx, &l)
+	s, err := setUp(ctx, &l)
 	if err != nil {
 		return err
 	}
@@ -31,18 +31,18 @@ func Consume(ctx context.Context, l Load, tell func(*Result)) error {
 		var r *Result
 		if r, err = s.consume(ctx); err == nil {
 			r.Note = note
-			tell(r)
+			onResult(r)
 			note = fmt.Sprintf("pass %d", pass+1)
 		}
 	}
-	if struck := s.strike(ctx); err == nil {
-		err = struck
+	if tearDownErr := s.tearDown(ctx); err == nil {
+		err = tearDownErr
 	}
 	return err
 }
 
-// fill writes what is to be read, as fast as possible.
-func (s *scene) fill(ctx context.Context) error {
+// fill produces the records to be read, as fast as possible.
+func (s *fixture) fill(ctx context.Context) error {
 	generators := s.generators(time.Time{})
 	o, err := runAll(ctx, generators, func(i int) Schedule {
 		part := s.load.share(i)
@@ -56,14 +56,14 @@ func (s *scene) fill(ctx context.Context) error {
 	return err
 }
 
-// reading is what one client of several has read.
+// reading is what one client has consumed.
 type reading struct {
 	records, bytes int64
 	last           time.Time
 }
 
-// consume reads everything once. Each client reads its part of the partitions.
-func (s *scene) consume(ctx context.Context) (*Result, error) {
+// consume reads the topic once. The partitions are divided among the clients.
+func (s *fixture) consume(ctx context.Context) (*Result, error) {
 	readers := min(len(s.clients), int(s.load.Partitions))
 	counts, failed := make([]reading, readers), make([]error, readers)
 	bounds, err := s.clients[0].ListOffsets(ctx, s.topic, client.FromEnd())
@@ -105,7 +105,7 @@ func (s *scene) consume(ctx context.Context) (*Result, error) {
 
 // read polls until each partition has reached its end offset. A compacted partition has fewer
 // records than offsets.
-func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32,
+func (s *fixture) read(ctx context.Context, c *client.Client, numbers []int32,
 	ends map[int32]client.Offset) (reading, error) {
 	got := reading{last: time.Now()}
 	if len(numbers) == 0 {

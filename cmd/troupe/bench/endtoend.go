@@ -14,19 +14,19 @@ import (
 	"troupe/gateway/client"
 )
 
-// EndToEnd writes records at the load's rate and reads them beside it, in the same process, so that one clock measures both:
-// every value carries the time it was due. The reader is a client of its own.
+// EndToEnd produces at the load's rate and consumes the records with a separate client in the same
+// process, so that one clock measures both. Every value carries the time at which it was due.
 func EndToEnd(ctx context.Context, l Load) (*Result, error) {
 	if err := l.Check(); err != nil {
 		return nil, err
 	}
-	s, err := set(ctx, &l)
+	s, err := setUp(ctx, &l)
 	if err != nil {
 		return nil, err
 	}
 	o, arrived, err := s.endToEnd(ctx)
-	if struck := s.strike(ctx); err == nil {
-		err = struck
+	if tearDownErr := s.tearDown(ctx); err == nil {
+		err = tearDownErr
 	}
 	if err != nil {
 		return nil, err
@@ -37,39 +37,39 @@ func EndToEnd(ctx context.Context, l Load) (*Result, error) {
 	return r, nil
 }
 
-func (s *scene) endToEnd(ctx context.Context) (outcome, *hdrhistogram.Histogram, error) {
-	a, err := s.attend(ctx)
+func (s *fixture) endToEnd(ctx context.Context) (outcome, *hdrhistogram.Histogram, error) {
+	a, err := s.startReader(ctx)
 	if err != nil {
 		return outcome{}, nil, err
 	}
-	defer a.leave()
+	defer a.stop()
 	o, err := s.produce(ctx, s.generators(a.epoch), a.begin)
 	if err == nil {
 		err = a.await(ctx, o.latency.TotalCount())
 	}
-	a.leave()
+	a.stop()
 	return o, a.latency, err
 }
 
-// arrivalTime bounds the wait for records that were acknowledged and are not read yet.
-const arrivalTime = 30 * time.Second
+// arrivalTimeout bounds the wait for acknowledged records to be consumed.
+const arrivalTimeout = 30 * time.Second
 
-// attendance is a reader that is there before the first record comes.
-type attendance struct {
+// tailReader is a consumer that starts before the first record is produced.
+type tailReader struct {
 	client  *client.Client
 	topic   string
-	epoch   time.Time     // what stamps count from
-	from    atomic.Int64  // stamps below belong to the warm-up
+	epoch   time.Time     // the origin of the values' timestamps
+	from    atomic.Int64  // earlier timestamps belong to the warm-up
 	seen    atomic.Int64  // records of the measured run that arrived
 	arrival chan struct{} // capacity 1: seen has grown
 	ended   chan struct{}
-	err     error                   // once ended
-	latency *hdrhistogram.Histogram // once ended
+	err     error                   // valid once ended is closed
+	latency *hdrhistogram.Histogram // valid once ended is closed
 	cancel  context.CancelFunc
 }
 
-// attend begins to read at the end of the scene's topic.
-func (s *scene) attend(ctx context.Context) (*attendance, error) {
+// startReader starts consuming at the end of the topic.
+func (s *fixture) startReader(ctx context.Context) (*tailReader, error) {
 	c, err := s.load.connect()
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (s *scene) attend(ctx context.Context) (*attendance, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	a := &attendance{client: c, topic: s.topic, epoch: time.Now(), arrival: make(chan struct{}, 1), ended: make(chan struct{}),
+	a := &tailReader{client: c, topic: s.topic, epoch: time.Now(), arrival: make(chan struct{}, 1), ended: make(chan struct{}),
 		latency: newHistogram(), cancel: cancel}
 	a.from.Store(math.MaxInt64)
 	go func() {
@@ -89,10 +89,10 @@ func (s *scene) attend(ctx context.Context) (*attendance, error) {
 	return a, nil
 }
 
-// begin is called when the measured run begins.
-func (a *attendance) begin() { a.from.Store(int64(time.Since(a.epoch))) }
+// begin marks the start of the measured run.
+func (a *tailReader) begin() { a.from.Store(int64(time.Since(a.epoch))) }
 
-func (a *attendance) read(ctx context.Context) error {
+func (a *tailReader) read(ctx context.Context) error {
 	for {
 		fetches := a.client.Poll(ctx)
 		now := time.Since(a.epoch)
@@ -119,9 +119,9 @@ func (a *attendance) read(ctx context.Context) error {
 	}
 }
 
-// await returns when so many records of the measured run have arrived.
-func (a *attendance) await(ctx context.Context, records int64) error {
-	ctx, cancel := context.WithTimeout(ctx, arrivalTime)
+// await waits until the given number of the measured run's records have arrived.
+func (a *tailReader) await(ctx context.Context, records int64) error {
+	ctx, cancel := context.WithTimeout(ctx, arrivalTimeout)
 	defer cancel()
 	for a.seen.Load() < records {
 		select {
@@ -136,8 +136,8 @@ func (a *attendance) await(ctx context.Context, records int64) error {
 	return nil
 }
 
-// leave ends the reader; calling it again does nothing.
-func (a *attendance) leave() {
+// stop stops the reader. It is idempotent.
+func (a *tailReader) stop() {
 	a.cancel()
 	<-a.ended
 	a.client.Close()

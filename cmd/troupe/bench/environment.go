@@ -13,24 +13,25 @@ import (
 	"time"
 )
 
-// Environment is what figures depend on beside the program. What a system does not tell is empty.
+// Environment describes the machine of a measurement. Fields that the system does not report are
+// empty.
 type Environment struct {
 	CPU         string `json:"cpu"`
-	Cores       int    `json:"cores"` // that this process may use
+	Cores       int    `json:"cores"` // available to this process
 	Kernel      string `json:"kernel"`
 	OS          string `json:"os"`
 	Go          string `json:"go"`
 	MemoryBytes int64  `json:"memory_bytes"`
-	// FilesystemOf is the directory whose file system Filesystem is: the broker's data if that is on this machine.
+	// FilesystemOf is the directory that Filesystem describes: the broker's data, if it is local.
 	FilesystemOf string  `json:"filesystem_of,omitempty"`
 	Filesystem   string  `json:"filesystem,omitempty"`
 	Fsync        *Probe  `json:"fsync,omitempty"`
-	LoadAverage  float64 `json:"load_average_1m"` // before the run: others on the machine
+	LoadAverage  float64 `json:"load_average_1m"` // before the run, so it shows other programs
 }
 
-// Probe is the measured latency of appending to a file and fsyncing it, again and again, each time as much as a log writes for one
-// record of 100 bytes with its batch and frame. The file grows, as a log does: writing over what is there would be faster by a third,
-// because nothing of the file but its data has to become durable then.
+// Probe is the measured latency of appending to a file and calling fsync. Each write is the size of
+// one 100-byte record with its batch and frame. The file grows as a log does. Overwriting would be
+// a third faster, because it changes no file metadata.
 type Probe struct {
 	Directory string  `json:"directory"`
 	Writes    int     `json:"writes"`
@@ -38,7 +39,7 @@ type Probe struct {
 	P99MS     float64 `json:"p99_ms"`
 }
 
-// Observe looks at this machine. data is the broker's data directory, or empty.
+// Observe describes this machine. data is the broker's data directory, or empty.
 func Observe(data string) Environment {
 	e := Environment{Cores: runtime.GOMAXPROCS(0), OS: runtime.GOOS + "/" + runtime.GOARCH, Go: runtime.Version()}
 	e.CPU = field("/proc/cpuinfo", "model name")
@@ -47,7 +48,7 @@ func Observe(data string) Environment {
 	if _, err := fmt.Sscan(field("/proc/meminfo", "MemTotal"), &kilobytes); err == nil {
 		e.MemoryBytes = kilobytes << 10
 	}
-	_, _ = fmt.Sscan(string(readSome("/proc/loadavg")), &e.LoadAverage) // stays 0 where nothing is told
+	_, _ = fmt.Sscan(string(readSome("/proc/loadavg")), &e.LoadAverage) // stays 0 without /proc
 	if data != "" {
 		if path, err := filepath.Abs(data); err == nil {
 			e.FilesystemOf, e.Filesystem = data, filesystem(string(readSome("/proc/mounts")), path)
@@ -56,7 +57,7 @@ func Observe(data string) Environment {
 	return e
 }
 
-// readSome reads a small file; nothing if it cannot be read.
+// readSome returns the contents of a small file, or nil if it cannot be read.
 func readSome(name string) []byte {
 	f, err := os.Open(name)
 	if err != nil {
@@ -67,7 +68,7 @@ func readSome(name string) []byte {
 	return text
 }
 
-// field finds "name : value" in a file of such lines.
+// field returns the value of a "name : value" line in a file.
 func field(file, name string) string {
 	lines := bufio.NewScanner(bytes.NewReader(readSome(file)))
 	for lines.Scan() {
@@ -78,8 +79,9 @@ func field(file, name string) string {
 	return ""
 }
 
-// filesystem finds the type of the file system that holds a path, in the format of /proc/mounts (fstab(5)): the mount point
-// that is the longest prefix counts, and of equal ones the last, which covers the others.
+// filesystem returns the type of the file system that holds path. mounts is in the format of
+// /proc/mounts (fstab(5)). The longest matching mount point wins, and the last of equal ones, which
+// hides the others.
 func filesystem(mounts, path string) string {
 	best, kind := -1, ""
 	for line := range strings.Lines(mounts) {
@@ -96,17 +98,18 @@ func filesystem(mounts, path string) string {
 	return kind
 }
 
-// The probe writes as often as gives a steady median, and ends early on a slow disk.
+// The probe writes enough for a steady median, and stops early on a slow disk.
 const (
 	probeWrites = 1000
 	probeTime   = 3 * time.Second
 	probeBytes  = 256
 )
 
-// ProbeFsync measures fsync in a directory. The error says why it could not.
+// ProbeFsync measures fsync latency in a directory.
 func ProbeFsync(directory string) (*Probe, error) { return probeFsync(directory, probeWrites) }
 
-// ProbeFsync measures fsync in a directory, with no more writes than the load has records: few of them are not to wait for many fsyncs.
+// ProbeFsync measures fsync latency in a directory. It writes at most as often as the load has
+// records, to keep small runs short.
 func (l *Load) ProbeFsync(directory string) (*Probe, error) {
 	if l.Records > 0 {
 		return probeFsync(directory, int(min(l.Records, probeWrites)))

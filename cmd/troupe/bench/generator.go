@@ -12,71 +12,74 @@ import (
 	"troupe/gateway/client"
 )
 
-// generator sends one client's part of a run: one goroutine calls send, the client's goroutines answered.
+// generator sends one client's share of a run. One goroutine calls send, and the client's
+// goroutines call onAck.
 //
-// A record's Timestamp is the time it was due: what the callback needs to know, in the only field that travels with it, so
-// that no closure is allocated. Records come back through free, a chunk at a time, once they are answered.
+// A record's Timestamp is the time at which it was due. That is all the callback needs, so no
+// closure is allocated. Acknowledged records return through free, a chunk at a time.
 type generator struct {
 	client  *client.Client
 	topic   string
 	payload *Payload
 	began   time.Time
-	// epoch, if not zero, asks for the nanoseconds from it to the due time in the first stampBytes of every value.
-	epoch   time.Time
-	scratch []byte // the value being stamped
-	lanes   []lane // by partition
-	late    *hdrhistogram.Histogram
-	free    chan []*client.Record
-	held    []*client.Record            // out of free, ours to send
-	settle  func(*client.Record, error) // answered, made a value once instead of for every record
-	// strict reads the clock for every answer. Without a rate records only wait in the client's full buffer, whose length
-	// nobody wants to the microsecond: then one look at the clock does for several answers.
+	// If epoch is not zero, the first stampBytes of every value hold the nanoseconds from epoch to
+	// the due time.
+	epoch      time.Time
+	scratch    []byte           // the value being stamped
+	partitions []partitionStats // indexed by partition
+	late       *hdrhistogram.Histogram
+	free       chan []*client.Record
+	held       []*client.Record            // taken from free and ready to send
+	callback   func(*client.Record, error) // onAck, bound once instead of per record
+	// strict reads the clock for every acknowledgement. Without a rate, latency is mostly time in
+	// the client's full buffer and need not be precise, so several acknowledgements share one clock
+	// read.
 	strict bool
-	// over, once closed, ends a run before its schedule does, when all is sent that was due; nil: nothing does.
+	// Closing over ends the run early, once all due records are sent. It may be nil.
 	over <-chan struct{}
 }
 
-// lane is what is known of one partition's answers. Only that partition's callbacks touch it, and they come one at a time;
-// Flush ends before anybody else looks.
-type lane struct {
+// partitionStats holds one partition's results. Only that partition's callbacks access it, one at a
+// time, until Flush returns.
+type partitionStats struct {
 	latency *hdrhistogram.Histogram
 	failed  int64
-	first   error     // of those that failed
-	last    time.Time // of the answers
+	first   error     // the first failure
+	last    time.Time // of the latest acknowledgement
 	freed   []*client.Record
-	looks   int      // answers since the clock was looked at
-	_       [64]byte // keeps two lanes off one cache line
+	acks    int      // counted to space out clock reads
+	_       [64]byte // prevents false sharing
 }
 
 const (
 	// chunk is how many records move between callbacks and the sender at once.
 	chunk = 256
-	// burst is how many records are sent, when as fast as possible, for one look at the clock.
+	// burst is how many records are sent per clock read when there is no rate.
 	burst = 64
-	// answersPerLook is the same for answers.
-	answersPerLook = 16
-	// napFrom is the time between two records from which the generator naps between them. With less the process is so busy that Go's
-	// own timers are on time, and they cost less.
+	// acksPerClockRead is the same for acknowledgements.
+	acksPerClockRead = 16
+	// napFrom is the minimum interval between records at which the generator uses nap. At higher
+	// rates the process is busy enough for Go's cheaper timers to be accurate.
 	napFrom = 200 * time.Microsecond
-	// stampBytes is the room a value has for its due time.
+	// stampBytes is the size of the due time in a value.
 	stampBytes = 8
 )
 
 func newGenerator(c *client.Client, topic string, l *Load, epoch time.Time) *generator {
 	g := &generator{client: c, topic: topic, payload: NewPayload(l.RecordBytes, l.Random, l.Keys), epoch: epoch,
-		lanes: make([]lane, l.Partitions), late: newHistogram(), free: make(chan []*client.Record, 1<<16)}
-	for i := range g.lanes {
-		g.lanes[i].latency = newLaneHistogram(len(g.lanes))
+		partitions: make([]partitionStats, l.Partitions), late: newHistogram(), free: make(chan []*client.Record, 1<<16)}
+	for i := range g.partitions {
+		g.partitions[i].latency = newPartitionHistogram(len(g.partitions))
 	}
-	g.settle, g.strict = g.answered, l.Rate > 0
+	g.callback, g.strict = g.onAck, l.Rate > 0
 	if !epoch.IsZero() {
 		g.scratch = make([]byte, max(l.RecordBytes, stampBytes))
 	}
 	return g
 }
 
-// run sends a schedule's records at their times and returns when all are answered. It returns how many were handed over, and
-// the error of a record that could not be.
+// run sends a schedule's records at their due times and waits for all results. It returns how many
+// records the client accepted, and the error if it rejected one.
 func (g *generator) run(ctx context.Context, s Schedule, began time.Time) (sent int64, err error) {
 	g.began = began
 	wait := time.Sleep
@@ -90,7 +93,7 @@ func (g *generator) run(ctx context.Context, s Schedule, began time.Time) (sent 
 			break
 		}
 		if err = ctx.Err(); err != nil {
-			break // a client whose buffer never fills would not say so
+			break // Produce checks ctx only when its buffer is full
 		}
 		due := s.Due(elapsed)
 		if due <= sent && g.isOver() {
@@ -113,13 +116,13 @@ func (g *generator) run(ctx context.Context, s Schedule, began time.Time) (sent 
 			err = g.send(ctx, at)
 		}
 		if err != nil {
-			sent-- // the last was not taken
+			sent-- // the last record was rejected
 		}
 	}
 	return sent, errors.Join(err, g.client.Flush(ctx))
 }
 
-// isOver tells that nothing more is to be sent, whatever the schedule says.
+// isOver reports whether the run was ended early.
 func (g *generator) isOver() bool {
 	select {
 	case <-g.over:
@@ -129,12 +132,12 @@ func (g *generator) isOver() bool {
 	}
 }
 
-// send hands over the record that was due at a time.
+// send produces the record that is due at the given time.
 func (g *generator) send(ctx context.Context, at time.Duration) error {
-	return g.client.Produce(ctx, g.fill(at), g.settle)
+	return g.client.Produce(ctx, g.fill(at), g.callback)
 }
 
-// fill makes the record that was due at a time.
+// fill builds the record that is due at the given time.
 func (g *generator) fill(at time.Duration) *client.Record {
 	r := g.take()
 	r.Topic, r.Timestamp = g.topic, g.began.Add(at)
@@ -147,7 +150,7 @@ func (g *generator) fill(at time.Duration) *client.Record {
 	return r
 }
 
-// take returns a record that nobody uses.
+// take returns an unused record.
 func (g *generator) take() *client.Record {
 	if len(g.held) == 0 {
 		select {
@@ -165,13 +168,13 @@ func (g *generator) take() *client.Record {
 	return r
 }
 
-// answered is every record's callback.
-func (g *generator) answered(r *client.Record, err error) {
-	l := &g.lanes[r.Partition]
-	if g.strict || l.looks%answersPerLook == 0 {
+// onAck is the callback of every record.
+func (g *generator) onAck(r *client.Record, err error) {
+	l := &g.partitions[r.Partition]
+	if g.strict || l.acks%acksPerClockRead == 0 {
 		l.last = time.Now()
 	}
-	l.looks++
+	l.acks++
 	if err == nil {
 		record(l.latency, l.last.Sub(r.Timestamp))
 	} else {
@@ -184,32 +187,33 @@ func (g *generator) answered(r *client.Record, err error) {
 	if len(l.freed) == chunk {
 		select {
 		case g.free <- l.freed:
-		default: // more are on their way than ever come back at once: the collector takes them
+		default: // the free list is full; leave these to the garbage collector
 		}
 		l.freed = make([]*client.Record, 0, chunk)
 	}
 }
 
-// forget drops what was measured.
-func (g *generator) forget() {
+// reset discards the measurements so far.
+func (g *generator) reset() {
 	g.late.Reset()
-	for i := range g.lanes {
-		l := &g.lanes[i]
+	for i := range g.partitions {
+		l := &g.partitions[i]
 		l.latency.Reset()
-		l.failed, l.first, l.last, l.looks = 0, nil, time.Time{}, 0
+		l.failed, l.first, l.last, l.acks = 0, nil, time.Time{}, 0
 	}
 }
 
-// outcome is what several generators' runs came to.
+// outcome is the combined result of several generators.
 type outcome struct {
 	latency, late *hdrhistogram.Histogram
 	sent, failed  int64
-	first         error // of the records that failed
+	first         error // the first failure
 	took          time.Duration
 	machine       Machine
 }
 
-// runAll lets generators run at once, each its part of a schedule, and adds up.
+// runAll runs the generators concurrently, each with its share of the schedule, and combines the
+// results.
 func runAll(ctx context.Context, generators []*generator, part func(i int) Schedule) (outcome, error) {
 	var (
 		wait   sync.WaitGroup
@@ -222,7 +226,7 @@ func runAll(ctx context.Context, generators []*generator, part func(i int) Sched
 	}
 	wait.Wait()
 	if err := errors.Join(failed...); err != nil {
-		return outcome{}, err // some records are still on their way: their callbacks own the lanes
+		return outcome{}, err // callbacks of records in flight still own the statistics
 	}
 	o := tally(generators, began)
 	for _, n := range sent {
@@ -231,14 +235,14 @@ func runAll(ctx context.Context, generators []*generator, part func(i int) Sched
 	return o, nil
 }
 
-// tally adds up what generators counted since they began, all of whose records are answered.
+// tally combines the generators' statistics. No record may be in flight.
 func tally(generators []*generator, began time.Time) outcome {
 	o := outcome{latency: newHistogram(), late: newHistogram()}
 	last := began
 	for _, g := range generators {
 		o.late.Merge(g.late)
-		for k := range g.lanes {
-			l := &g.lanes[k]
+		for k := range g.partitions {
+			l := &g.partitions[k]
 			o.latency.Merge(l.latency)
 			o.failed += l.failed
 			if o.first == nil {
@@ -253,7 +257,8 @@ func tally(generators []*generator, began time.Time) outcome {
 	return o
 }
 
-// sleep waits, unless the context ends before. short is how it waits for less than anybody notices after an interrupt.
+// sleep waits for d or until ctx ends. It uses short for waits too brief to delay an interrupt
+// noticeably.
 func sleep(ctx context.Context, d time.Duration, short func(time.Duration)) error {
 	if d < 20*time.Millisecond {
 		short(d)

@@ -35,11 +35,11 @@ func dialKeyed(ctx context.Context, address string) (*keyedClient, error) {
 	c := &keyedClient{Conn: conn, from: bufio.NewReaderSize(conn, 64<<10)}
 	c.stop = context.AfterFunc(ctx, func() { conn.Close() })
 	for began := time.Now(); ; {
-		answer, err := c.call(fetchKafka(KeyedTopic, 0, 1))
+		resp, err := c.call(fetchKafka(KeyedTopic, 0, 1))
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
-		if _, err = fetchedKafka(answer); err == nil {
+		if _, err = fetchedKafka(resp); err == nil {
 			return c, nil
 		}
 		if time.Since(began) > leaderTimeout || wait(ctx, 20*time.Millisecond) != nil {
@@ -86,9 +86,9 @@ func (c *keyedClient) produceAll(n int64, build func(i int64) ([]byte, error)) e
 	}()
 	var err error
 	for i := int64(0); i < n && err == nil; i++ {
-		var answer []byte
-		if answer, err = readFrame(c.from); err == nil {
-			_, err = writtenKafka(answer)
+		var resp []byte
+		if resp, err = readFrame(c.from); err == nil {
+			_, err = writtenKafka(resp)
 		}
 	}
 	finish(err)
@@ -97,12 +97,12 @@ func (c *keyedClient) produceAll(n int64, build func(i int64) ([]byte, error)) e
 
 // fetch visits the records of one fetch response and returns the offset after its last batch.
 func (c *keyedClient) fetch(offset int64, maxBytes int32, visit func(*batch.Record)) (next int64, err error) {
-	answer, err := c.call(fetchKafka(KeyedTopic, offset, maxBytes))
+	resp, err := c.call(fetchKafka(KeyedTopic, offset, maxBytes))
 	if err != nil {
 		return 0, err
 	}
 	r := kmsg.NewPtrFetchResponse()
-	if err := decodeKafka(answer, kafkaFetchVersion, r); err != nil {
+	if err := decodeKafka(resp, kafkaFetchVersion, r); err != nil {
 		return 0, err
 	}
 	p := &r.Topics[0].Partitions[0]
@@ -136,12 +136,12 @@ func (c *keyedClient) alter(pairs ...string) error {
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Version, request.Resources = version, append(request.Resources, resource)
-	answer, err := c.call(kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, request, 1))
+	resp, err := c.call(kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, request, 1))
 	if err != nil {
 		return err
 	}
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	if err := decodeKafka(answer, version, response); err != nil {
+	if err := decodeKafka(resp, version, response); err != nil {
 		return err
 	}
 	if err := kafkaError(response.Resources[0].ErrorCode); err != nil {

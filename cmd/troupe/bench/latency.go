@@ -6,7 +6,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// The range of latencies kept: from a microsecond to ten minutes, with three digits.
+// Histograms cover one microsecond to ten minutes, with three significant digits.
 const (
 	shortest = 1
 	longest  = int64(10 * time.Minute / time.Microsecond)
@@ -15,26 +15,26 @@ const (
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(shortest, longest, digits) }
 
-// Histograms of three digits for thousands of partitions would take gigabytes: from manyLanes on two have to do.
+// Thousands of three-digit histograms would take gigabytes, so above manyPartitions they have two.
 const (
-	manyLanes   = 100
-	fewerDigits = 2
+	manyPartitions = 100
+	fewerDigits    = 2
 )
 
-// newLaneHistogram makes one of those that a generator has for so many partitions.
-func newLaneHistogram(partitions int) *hdrhistogram.Histogram {
-	if partitions > manyLanes {
+// newPartitionHistogram returns the histogram for one of the given number of partitions.
+func newPartitionHistogram(partitions int) *hdrhistogram.Histogram {
+	if partitions > manyPartitions {
 		return hdrhistogram.New(shortest, longest, fewerDigits)
 	}
 	return newHistogram()
 }
 
-// record notes one latency. What is out of range is brought to its edge.
+// record adds a latency, clamped to the histogram's range.
 func record(h *hdrhistogram.Histogram, d time.Duration) {
-	_ = h.RecordValue(min(max(int64(d/time.Microsecond), shortest), longest)) // in range, so there is no error
+	_ = h.RecordValue(min(max(int64(d/time.Microsecond), shortest), longest)) // cannot fail in range
 }
 
-// Latency sums up a histogram; all but Count and Histogram in milliseconds.
+// Latency summarizes a histogram. All fields except Count and Histogram are in milliseconds.
 type Latency struct {
 	Count int64   `json:"count"`
 	Mean  float64 `json:"mean_ms"`
@@ -45,12 +45,12 @@ type Latency struct {
 	P999  float64 `json:"p99_9_ms"`
 	P9999 float64 `json:"p99_99_ms"`
 	Max   float64 `json:"max_ms"`
-	// Histogram is the whole of it, in microseconds: HdrHistogram's V2 encoding, compressed, base64. Any HdrHistogram
-	// library reads it.
+	// Histogram is the full distribution in microseconds, in HdrHistogram's compressed V2 encoding
+	// and base64. Any HdrHistogram library can read it.
 	Histogram string `json:"hdr_histogram_us"`
 }
 
-// Summarize sums up a histogram of microseconds.
+// Summarize summarizes a histogram of microseconds.
 func Summarize(h *hdrhistogram.Histogram) Latency {
 	l := Latency{Count: h.TotalCount(), Mean: h.Mean() / 1000, Max: float64(h.Max()) / 1000}
 	for _, q := range []struct {

@@ -71,7 +71,7 @@ func TestNothingIsAllocatedForARecord(t *testing.T) {
 	l.Keys, l.Rate = 1000, 1
 	g := newGenerator(nil, "t", &l, time.Now())
 	g.began = time.Now()
-	round := func() { g.answered(g.fill(time.Millisecond), nil) }
+	round := func() { g.onAck(g.fill(time.Millisecond), nil) }
 	for range 4 * chunk { // until the first chunk comes back
 		round()
 	}

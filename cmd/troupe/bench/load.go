@@ -11,22 +11,22 @@ import (
 	"troupe/partitions/batch"
 )
 
-// ErrLoad is wrapped by the error for a load that makes no sense.
+// ErrLoad is wrapped by the error for an invalid load.
 var ErrLoad = errors.New("bench: invalid load")
 
-// Load says what to do to a broker.
+// Load describes a benchmark's workload.
 type Load struct {
-	Broker     string  `json:"broker"` // HOST:PORT, several with commas
-	Topic      string  `json:"topic"`  // empty: a name of its own
+	Broker     string  `json:"broker"` // comma-separated HOST:PORT
+	Topic      string  `json:"topic"`  // generated if empty
 	Partitions int32   `json:"partitions"`
 	Rate       float64 `json:"rate"` // records per second of all clients together; 0: as fast as possible
-	// Records ends the measured run after so many, Duration after that time; Records, if above 0, decides.
+	// The measured run ends after Records records or, if that is 0, after Duration.
 	Records     int64         `json:"records"`
 	Duration    time.Duration `json:"duration_ns"`
 	Warmup      time.Duration `json:"warmup_ns"` // runs before, unmeasured, at the same rate
 	RecordBytes int           `json:"record_bytes"`
 	Random      bool          `json:"random"` // incompressible values; otherwise zeros
-	Keys        int           `json:"keys"`   // distinct keys; 0: none, the client spreads records a batch at a time
+	Keys        int           `json:"keys"`   // distinct keys; 0: no keys, and batches rotate over partitions
 	Clients     int           `json:"clients"`
 	BatchBytes  int           `json:"batch_bytes"`
 	Linger      time.Duration `json:"linger_ns"`
@@ -34,12 +34,12 @@ type Load struct {
 	Compression string        `json:"compression"`
 	Acks        string        `json:"acks"`
 	Passes      int           `json:"passes"` // of consume
-	Keep        bool          `json:"keep"`   // leave the topic there
-	// Login has what clients need where a broker asks who they are.
+	Keep        bool          `json:"keep"`   // do not delete the topic
+	// Login holds the clients' TLS and authentication options.
 	Login []client.Option `json:"-"`
 }
 
-// DefaultLoad is what the command line begins with.
+// DefaultLoad returns the command line's defaults.
 func DefaultLoad() Load {
 	return Load{
 		Broker: client.DefaultBroker, Partitions: 6, Duration: 10 * time.Second, Warmup: 2 * time.Second, RecordBytes: 100,
@@ -52,7 +52,7 @@ var acksByName = map[string]protocol.Acks{
 	"none": protocol.AcksNone, "leader": protocol.AcksLeader, "quorum": protocol.AcksQuorum,
 }
 
-// Check returns an error that wraps ErrLoad and names the value that cannot be meant.
+// Check returns an error that wraps ErrLoad and names the invalid value, if any.
 func (l *Load) Check() error {
 	_, codecErr := batch.ParseCodec(l.Compression)
 	_, acksKnown := acksByName[l.Acks]
@@ -81,7 +81,7 @@ func (l *Load) Check() error {
 	return nil
 }
 
-// connect makes one client as the load wants it.
+// connect creates a client with the load's settings.
 func (l *Load) connect() (*client.Client, error) {
 	codec, err := batch.ParseCodec(l.Compression)
 	if err != nil {
@@ -92,7 +92,7 @@ func (l *Load) connect() (*client.Client, error) {
 		client.WithFetchBytes(l.FetchBytes)}, l.Login...)...)
 }
 
-// share is one client's part of the load: rate and number of records are divided, the first clients take what is left over.
+// share returns one client's share of the rate and records. The first clients take the remainder.
 func (l *Load) share(of int) Load {
 	part := *l
 	part.Rate = l.Rate / float64(l.Clients)
@@ -103,10 +103,10 @@ func (l *Load) share(of int) Load {
 	return part
 }
 
-// measured is the schedule of the run that counts.
+// measured returns the schedule of the measured run.
 func (l *Load) measured() Schedule {
 	return Schedule{Rate: l.Rate, Records: l.Records, Duration: l.Duration}
 }
 
-// warmup is the schedule of the run that does not.
+// warmup returns the schedule of the warm-up.
 func (l *Load) warmup() Schedule { return Schedule{Rate: l.Rate, Duration: l.Warmup} }

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Machine is what a machine did during a measurement, all its programs together.
+// Machine describes the load of the whole machine during a measurement.
 type Machine struct {
-	Load   float64 `json:"load_average_1m"` // at the end, the measurement's own part included
-	Stolen float64 `json:"stolen_share"`    // of the processors' time, by other machines on the same hardware; 0 where that is not told
+	Load   float64 `json:"load_average_1m"` // at the end, including the benchmark itself
+	Stolen float64 `json:"stolen_share"`    // CPU steal as a share of all CPU time; 0 if not reported
 }
 
-// Watch begins to look at the machine; what it returns ends that.
+// Watch starts observing the machine. The returned function reports on the time since.
 func Watch() func() Machine {
 	stolen, all := ticks()
 	return func() Machine {
@@ -20,15 +20,15 @@ func Watch() func() Machine {
 	}
 }
 
-// String is for people.
+// String formats the load average and CPU steal.
 func (m Machine) String() string {
 	return fmt.Sprintf("load average %.1f, CPU steal %.1f %%", m.Load, 100*m.Stolen)
 }
 
-// ticks reads the processors' time since the machine started: what was stolen, and all.
+// ticks returns the stolen and the total CPU time since boot.
 func ticks() (stolen, all float64) {
-	line, _, _ := strings.Cut(string(readSome("/proc/stat")), "\n") // nothing on other systems
-	const first, stolenField, fields = 1, 8, 9                      // behind the word "cpu"; what follows them is counted in them already
+	line, _, _ := strings.Cut(string(readSome("/proc/stat")), "\n") // empty without /proc
+	const first, stolenField, fields = 1, 8, 9                      // later fields are already included in these
 	words := strings.Fields(line)
 	for i := first; i < min(len(words), fields); i++ {
 		var n float64

@@ -4,8 +4,8 @@ package bench
 
 import "time"
 
-// punctual has the naps of the calling goroutine end on time, as far as Go's own timers do.
+// punctual does nothing here: naps are as accurate as Go's timers.
 func punctual() (release func()) { return func() {} }
 
-// nap waits for about as long as it is told.
+// nap sleeps for about d.
 func nap(d time.Duration) { time.Sleep(d) }

@@ -5,21 +5,22 @@ import (
 	"math/rand/v2"
 )
 
-// ringBytes is how much randomness values are cut from: above what a compressor looks back over within one batch, small
-// enough to leave most of a processor's cache to others.
+// ringBytes is the size of the buffer that values are cut from. It exceeds a compressor's window
+// within one batch, and is small enough to leave most of the CPU cache free.
 const ringBytes = 1 << 20
 
-// Payload gives the keys and values of one client's records without allocating.
+// Payload generates the keys and values of one client's records without allocating.
 type Payload struct {
 	ring []byte
 	size int
 	at   int
-	step int // between two values; odd, so that values begin everywhere before they come again
+	step int // between values; odd, so that every start position is used before one repeats
 	keys [][]byte
 	next int
 }
 
-// NewPayload returns values of size bytes, random or zero, and as many distinct keys.
+// NewPayload returns a generator of random or zero values of the given size, with that many
+// distinct keys.
 func NewPayload(size int, random bool, keys int) *Payload {
 	p := &Payload{size: size, step: size | 1, ring: make([]byte, ringBytes+size)}
 	if random {
@@ -32,8 +33,8 @@ func NewPayload(size int, random bool, keys int) *Payload {
 	return p
 }
 
-// Next returns the next key, nil if there are none, and value. Both are valid until the ring has turned: whoever takes
-// them copies them at once.
+// Next returns the next key (nil without keys) and value. Both alias the Payload's buffers, so the
+// caller must not modify them.
 func (p *Payload) Next() (key, value []byte) {
 	value = p.ring[p.at : p.at+p.size : p.at+p.size]
 	p.at = (p.at + p.step) % ringBytes

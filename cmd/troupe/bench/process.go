@@ -7,17 +7,19 @@ import (
 	"strings"
 )
 
-// Process is what a process takes.
+// Process is the resource usage of a process.
 type Process struct {
-	Seconds float64 `json:"cpu_seconds"` // of processor time since it started
+	Seconds float64 `json:"cpu_seconds"` // CPU time since it started
 	Bytes   int64   `json:"resident_bytes"`
 	Files   int     `json:"open_files"`
 }
 
-// LookAt tells what a process takes. It costs that process nothing, unlike its own metrics. It returns false where the system does not tell.
-func LookAt(process int) (p Process, told bool) {
+// LookAt returns a process's resource usage, or false if the system does not report it. Unlike
+// scraping its metrics, this costs the process nothing.
+func LookAt(process int) (p Process, ok bool) {
 	text := readSome(fmt.Sprintf("/proc/%d/stat", process))
-	// The fields are those of proc(5) behind the process's name, which is in brackets: times in hundredths of a second, memory in pages.
+	// These are the fields of proc(5) after the parenthesized name. Times are in hundredths of a
+	// second, and memory is in pages.
 	const user, system, resident = 11, 12, 21
 	words := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	if len(words) <= resident {

@@ -11,14 +11,14 @@ func TestLookAt(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has /proc")
 	}
-	p, told := LookAt(os.Getpid())
-	for told && p.Seconds == 0 { // a hundredth of a second passes
-		p, told = LookAt(os.Getpid())
+	p, ok := LookAt(os.Getpid())
+	for ok && p.Seconds == 0 { // a hundredth of a second passes
+		p, ok = LookAt(os.Getpid())
 	}
-	if !told || p.Bytes < 1<<20 || p.Files < 3 {
-		t.Errorf("%+v, %v", p, told)
+	if !ok || p.Bytes < 1<<20 || p.Files < 3 {
+		t.Errorf("%+v, %v", p, ok)
 	}
-	if p, told := LookAt(-1); told {
+	if p, ok := LookAt(-1); ok {
 		t.Errorf("no process takes %+v", p)
 	}
 }

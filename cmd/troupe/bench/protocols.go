@@ -13,22 +13,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// Protocol is one of those that a broker speaks, as far as a load needs it that sends one request over and over.
+// Protocol encodes and decodes the few requests of a client protocol that repeated loads need.
 type Protocol struct {
 	Name string
-	// Read returns the next answer, without what frames it.
+	// Read returns the next response without its length prefix.
 	Read    func(from *bufio.Reader) ([]byte, error)
-	greet   func() []byte // the first request; nil: there is none
-	ping    func() []byte // asks for an answer that costs a broker next to nothing
+	greet   func() []byte // the handshake request; nil if there is none
+	ping    func() []byte // a request that costs the broker almost nothing
 	produce func(topic string, partition int32, records []byte) []byte
-	fetch   func(topic string, from int64, most int32) []byte
-	// Both take an answer without its length: written returns the offset of the batch, fetched how many bytes of batches were read.
-	written, fetched func(answer []byte) (int64, error)
+	fetch   func(topic string, from int64, maxBytes int32) []byte
+	// written returns the batch's offset from a produce response, and fetched the number of batch
+	// bytes in a fetch response. Both take the response without its length prefix.
+	written, fetched func(resp []byte) (int64, error)
 	create           func(topic string, partitions int32) []byte
-	pinged, created  func(answer []byte) error
+	pinged, created  func(resp []byte) error
 }
 
-// Protocols are the two, in the order in which they are told.
+// Protocols returns the native protocol and Kafka's, in that order.
 func Protocols() [2]Protocol {
 	return [2]Protocol{
 		{Name: "msgpack", Read: readFrame, create: createMsgpack, created: createdMsgpack, greet: greetMsgpack, ping: pingMsgpack, produce: produceMsgpack, fetch: fetchMsgpack,
@@ -38,7 +39,7 @@ func Protocols() [2]Protocol {
 	}
 }
 
-// readFrame reads an answer that begins with its length, as those of both protocols do.
+// readFrame reads a length-prefixed response of either protocol.
 func readFrame(from *bufio.Reader) ([]byte, error) {
 	return protocol.ReadFrame(from, protocol.MaxFrameBytes)
 }
@@ -51,16 +52,16 @@ func pingMsgpack() []byte {
 	return joined(protocol.EncodeRequest(1, &protocol.PingRequest{}))
 }
 
-func pingedMsgpack(answer []byte) error {
-	return decodeMsgpack(answer, new(protocol.PingResponse))
+func pingedMsgpack(resp []byte) error {
+	return decodeMsgpack(resp, new(protocol.PingResponse))
 }
 
 func createMsgpack(topic string, partitions int32) []byte {
 	return joined(protocol.EncodeRequest(1, &protocol.CreateTopicRequest{Topic: topic, Partitions: partitions}))
 }
 
-func createdMsgpack(answer []byte) error {
-	return decodeMsgpack(answer, new(protocol.CreateTopicResponse))
+func createdMsgpack(resp []byte) error {
+	return decodeMsgpack(resp, new(protocol.CreateTopicResponse))
 }
 
 func produceMsgpack(topic string, partition int32, records []byte) []byte {
@@ -68,20 +69,20 @@ func produceMsgpack(topic string, partition int32, records []byte) []byte {
 		Partitions: []protocol.ProducePartition{{Partition: partition, Batch: records, ExpectEnd: protocol.NoOffset}}}))
 }
 
-func fetchMsgpack(topic string, from int64, most int32) []byte {
-	return joined(protocol.EncodeRequest(1, &protocol.FetchRequest{MaxBytes: most,
+func fetchMsgpack(topic string, from int64, maxBytes int32) []byte {
+	return joined(protocol.EncodeRequest(1, &protocol.FetchRequest{MaxBytes: maxBytes,
 		Partitions: []protocol.FetchPartition{{Topic: topic, Offset: id.Offset(from)}}}))
 }
 
-// joined is a frame in one piece.
+// joined returns a frame as one slice.
 func joined(f protocol.Frame) []byte {
 	payload := f.Payload()
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(payload))), payload...)
 }
 
-// decodeMsgpack reads an answer that is no refusal.
-func decodeMsgpack(answer []byte, into protocol.Message) error {
-	header, body, err := protocol.ParseResponse(answer)
+// decodeMsgpack decodes a response, or returns the error that it carries.
+func decodeMsgpack(resp []byte, into protocol.Message) error {
+	header, body, err := protocol.ParseResponse(resp)
 	switch {
 	case err != nil:
 		return err
@@ -91,24 +92,24 @@ func decodeMsgpack(answer []byte, into protocol.Message) error {
 	return body.Decode(into)
 }
 
-func writtenMsgpack(answer []byte) (int64, error) {
+func writtenMsgpack(resp []byte) (int64, error) {
 	var r protocol.ProduceResponse
-	if err := decodeMsgpack(answer, &r); err != nil {
+	if err := decodeMsgpack(resp, &r); err != nil {
 		return 0, err
 	}
-	if refused := r.Partitions[0].Err; refused != nil {
-		return 0, refused
+	if rejection := r.Partitions[0].Err; rejection != nil {
+		return 0, rejection
 	}
 	return int64(r.Partitions[0].BaseOffset), nil
 }
 
-func fetchedMsgpack(answer []byte) (int64, error) {
+func fetchedMsgpack(resp []byte) (int64, error) {
 	var r protocol.FetchResponse
-	if err := decodeMsgpack(answer, &r); err != nil {
+	if err := decodeMsgpack(resp, &r); err != nil {
 		return 0, err
 	}
-	if refused := r.Partitions[0].Err; refused != nil {
-		return 0, refused
+	if rejection := r.Partitions[0].Err; rejection != nil {
+		return 0, rejection
 	}
 	bytes := 0
 	for _, b := range r.Partitions[0].Batches {
@@ -117,7 +118,7 @@ func fetchedMsgpack(answer []byte) (int64, error) {
 	return int64(bytes), nil
 }
 
-// The versions that clients of 2026 speak with this broker.
+// The versions that current clients negotiate with this broker.
 const (
 	kafkaProduceVersion  = 11
 	kafkaFetchVersion    = 12
@@ -125,29 +126,29 @@ const (
 	kafkaCreateVersion   = 7
 )
 
-// pingKafka asks for the brokers and no topic: Kafka has no request that asks for nothing.
+// pingKafka requests metadata for no topic, because Kafka has no ping request.
 func pingKafka() []byte {
 	r := kmsg.NewPtrMetadataRequest()
 	r.Version, r.Topics = kafkaMetadataVersion, []kmsg.MetadataRequestTopic{}
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, r, 1)
 }
 
-func pingedKafka(answer []byte) error {
-	return decodeKafka(answer, kafkaMetadataVersion, kmsg.NewPtrMetadataResponse())
+func pingedKafka(resp []byte) error {
+	return decodeKafka(resp, kafkaMetadataVersion, kmsg.NewPtrMetadataResponse())
 }
 
 func createKafka(topic string, partitions int32) []byte {
 	r := kmsg.NewPtrCreateTopicsRequest()
 	r.Version, r.TimeoutMillis = kafkaCreateVersion, 30_000
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, partitions, -1 // as the broker is set
+	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, partitions, -1 // the broker's default
 	r.Topics = append(r.Topics, t)
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, r, 1)
 }
 
-func createdKafka(answer []byte) error {
+func createdKafka(resp []byte) error {
 	r := kmsg.NewPtrCreateTopicsResponse()
-	if err := decodeKafka(answer, kafkaCreateVersion, r); err != nil {
+	if err := decodeKafka(resp, kafkaCreateVersion, r); err != nil {
 		return err
 	}
 	return kafkaError(r.Topics[0].ErrorCode)
@@ -160,37 +161,37 @@ func produceKafka(topic string, partition int32, records []byte) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, r, 1)
 }
 
-func fetchKafka(topic string, from int64, most int32) []byte {
+func fetchKafka(topic string, from int64, maxBytes int32) []byte {
 	r := kmsg.NewPtrFetchRequest()
-	r.Version, r.MaxBytes, r.SessionEpoch = kafkaFetchVersion, most, -1
+	r.Version, r.MaxBytes, r.SessionEpoch = kafkaFetchVersion, maxBytes, -1
 	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes = from, most
+	partition.FetchOffset, partition.PartitionMaxBytes = from, maxBytes
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("troupe bench")).AppendRequest(nil, r, 1)
 }
 
-// decodeKafka reads an answer, which begins with a correlation and no tagged fields.
-func decodeKafka(answer []byte, version int16, into kmsg.Response) error {
+// decodeKafka decodes a response whose header is a correlation ID and no tagged fields.
+func decodeKafka(resp []byte, version int16, into kmsg.Response) error {
 	const header = 5
-	if len(answer) < header {
-		return fmt.Errorf("invalid response size: %d bytes", len(answer))
+	if len(resp) < header {
+		return fmt.Errorf("invalid response size: %d bytes", len(resp))
 	}
 	into.SetVersion(version)
-	return into.ReadFrom(answer[header:])
+	return into.ReadFrom(resp[header:])
 }
 
-func writtenKafka(answer []byte) (int64, error) {
+func writtenKafka(resp []byte) (int64, error) {
 	r := kmsg.NewPtrProduceResponse()
-	if err := decodeKafka(answer, kafkaProduceVersion, r); err != nil {
+	if err := decodeKafka(resp, kafkaProduceVersion, r); err != nil {
 		return 0, err
 	}
 	p := &r.Topics[0].Partitions[0]
 	return p.BaseOffset, kafkaError(p.ErrorCode)
 }
 
-func fetchedKafka(answer []byte) (int64, error) {
+func fetchedKafka(resp []byte) (int64, error) {
 	r := kmsg.NewPtrFetchResponse()
-	if err := decodeKafka(answer, kafkaFetchVersion, r); err != nil {
+	if err := decodeKafka(resp, kafkaFetchVersion, r); err != nil {
 		return 0, err
 	}
 	p := &r.Topics[0].Partitions[0]
@@ -204,7 +205,7 @@ func kafkaError(code int16) error {
 	return fmt.Errorf("the response has error code %d", code)
 }
 
-// BatchOf makes an uncompressed batch of records as the payload gives them.
+// BatchOf builds an uncompressed batch of records from the payload.
 func BatchOf(p *Payload, records int) ([]byte, error) {
 	b := batch.NewBuilder(batch.None)
 	for range records {

@@ -11,30 +11,31 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Repeat is one request that is sent over and over on one connection, some of them under way at a time. It writes a batch to partition 0 of
-// a topic, or reads such batches from there.
+// Repeat sends one request repeatedly on one connection, with several in flight. The request either
+// produces Batch to partition 0 of a topic, or fetches such batches from it.
 type Repeat struct {
 	Protocol Protocol
 	Address  string
 	Topic    string
 	Batch    []byte
-	// MostBytes is what an answer may bring; one batch comes however large. 0: the request writes.
+	// MostBytes is the max size of a fetch, which always returns at least one batch. 0 means
+	// produce.
 	MostBytes int32
 	From      int64 // where to read
 	InFlight  int
-	// At least so many requests are sent, for at least so long; one if neither is said.
+	// Requests and Duration are lower bounds of the run. If both are 0, one request is sent.
 	Requests int
 	Duration time.Duration
 }
 
-// Repeated is what came of it.
+// Repeated is the result of a Repeat.
 type Repeated struct {
 	Requests int64
 	Batches  int64 // written or read
-	Offset   int64 // of the last that was written
+	Offset   int64 // of the last batch written
 }
 
-// Run sends the requests and returns when all are answered, or the first one badly.
+// Run sends the requests, and returns after the last response or the first error.
 func (r Repeat) Run(ctx context.Context) (got Repeated, err error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", r.Address)
 	if err != nil {
@@ -51,15 +52,15 @@ func (r Repeat) Run(ctx context.Context) (got Repeated, err error) {
 			return got, err
 		}
 	}
-	underWay, sent := make(chan struct{}, max(r.InFlight-1, 0)), make(chan error, 1)
+	inFlight, sent := make(chan struct{}, max(r.InFlight-1, 0)), make(chan error, 1)
 	go func() {
-		sent <- r.send(conn, underWay)
-		close(underWay)
+		sent <- r.send(conn, inFlight)
+		close(inFlight)
 	}()
-	for range underWay {
+	for range inFlight {
 		if err == nil {
 			if err = r.take(from, &got); err != nil {
-				conn.Close() // whoever sends is to end, too
+				conn.Close() // stops the sender
 			}
 		}
 	}
@@ -69,15 +70,16 @@ func (r Repeat) Run(ctx context.Context) (got Repeated, err error) {
 	return got, errors.Join(<-sent, ctx.Err())
 }
 
-// send writes requests. Each is under way from just before it is written until its answer is waited for.
-func (r Repeat) send(conn net.Conn, underWay chan<- struct{}) error {
+// send writes the requests. Each holds a place in inFlight from just before it is written until the
+// reader starts waiting for its response.
+func (r Repeat) send(conn net.Conn, inFlight chan<- struct{}) error {
 	request := r.Protocol.produce(r.Topic, 0, r.Batch)
 	if r.MostBytes > 0 {
 		request = r.Protocol.fetch(r.Topic, r.From, r.MostBytes)
 	}
 	began := time.Now()
 	for n := 0; n == 0 || n < r.Requests || time.Since(began) < r.Duration; n++ {
-		underWay <- struct{}{}
+		inFlight <- struct{}{}
 		if _, err := conn.Write(request); err != nil {
 			return err
 		}
@@ -85,19 +87,19 @@ func (r Repeat) send(conn net.Conn, underWay chan<- struct{}) error {
 	return nil
 }
 
-// take reads an answer and counts what it says.
+// take reads a response and counts its batches.
 func (r Repeat) take(from *bufio.Reader, got *Repeated) error {
-	answer, err := protocol.ReadFrame(from, protocol.MaxFrameBytes)
+	resp, err := protocol.ReadFrame(from, protocol.MaxFrameBytes)
 	if err != nil {
 		return err
 	}
 	got.Requests++
 	if r.MostBytes == 0 {
 		got.Batches++
-		got.Offset, err = r.Protocol.written(answer)
+		got.Offset, err = r.Protocol.written(resp)
 		return err
 	}
-	bytes, err := r.Protocol.fetched(answer)
+	bytes, err := r.Protocol.fetched(resp)
 	if err == nil && (bytes == 0 || bytes%int64(len(r.Batch)) != 0) {
 		err = fmt.Errorf("fetched %d bytes; expected whole batches of %d bytes each", bytes, len(r.Batch))
 	}

@@ -8,25 +8,25 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// Report is everything there is to tell of one command: what was asked, of what machine, and what came of it.
+// Report is the output of one command: the load, the machine and the results.
 type Report struct {
 	Version     string      `json:"version"`
 	Environment Environment `json:"environment"`
 	Load        Load        `json:"load"`
 	Results     []*Result   `json:"results"`
-	// Found is the rate that FindRate found, with the bound it looked for.
+	// Found is the result of FindRate.
 	Found *Found `json:"found,omitempty"`
 	// MedianFsyncs is the median produce latency of the first result as a multiple of the measured fsync.
 	MedianFsyncs float64 `json:"median_in_fsyncs,omitempty"`
 }
 
-// Found is the outcome of a search.
+// Found is the result of a rate search.
 type Found struct {
 	BoundMS float64 `json:"p99_bound_ms"`
-	Rate    float64 `json:"rate_per_second"` // 0: no rate that was tried stays below the bound
+	Rate    float64 `json:"rate_per_second"` // 0 if no tested rate stayed within the bound
 }
 
-// Finish fills in what follows from the rest.
+// Finish computes the derived fields.
 func (r *Report) Finish() {
 	fsync := r.Environment.Fsync
 	if len(r.Results) > 0 && r.Results[0].Produce != nil && fsync != nil && fsync.MedianMS > 0 {
@@ -34,7 +34,7 @@ func (r *Report) Finish() {
 	}
 }
 
-// WriteHead prints for people where and how it was measured.
+// WriteHead prints the machine and the load as text.
 func (r *Report) WriteHead(w io.Writer) {
 	l := &r.Load
 	r.Environment.Write(w)
@@ -51,7 +51,7 @@ func (r *Report) WriteHead(w io.Writer) {
 		humanize.IBytes(uint64(l.BatchBytes)), l.Linger, l.Warmup)
 }
 
-// Write tells people of the machine.
+// Write prints the machine's description as text.
 func (e *Environment) Write(w io.Writer) {
 	fmt.Fprintf(w, "machine   %s, %s, kernel %s, %s, load average %.1f\n", e.CPU, count(int64(e.Cores), "core"), e.Kernel, e.Go, e.LoadAverage)
 	if e.Fsync != nil {
@@ -63,10 +63,10 @@ func (e *Environment) Write(w io.Writer) {
 	}
 }
 
-// row is where a result's line stands in the table, however wide.
+// row is the format of one line of the results table.
 const row = "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n"
 
-// WriteResults prints for people what came out, a line for each result and kind of latency.
+// WriteResults prints a table with a line for each result and kind of latency.
 func (r *Report) WriteResults(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "partitions\toffered/s\tachieved/s\tMB/s\terrors\tp50 ms\tp90\tp99\tp99.9\tp99.99\tmax\t \n")
@@ -80,9 +80,9 @@ func (r *Report) WriteResults(w io.Writer) error {
 		}
 		fmt.Fprintf(t, row, fmt.Sprint(one.Partitions), offered, humanize.Comma(int64(one.Achieved)), fmt.Sprintf("%.1f", one.Megabytes),
 			humanize.Comma(one.Errors), ms(one.Produce, p50), ms(one.Produce, p90), ms(one.Produce, p99), ms(one.Produce, p999),
-			ms(one.Produce, p9999), ms(one.Produce, most), "  "+one.Kind+note(one.Note))
+			ms(one.Produce, p9999), ms(one.Produce, pMax), "  "+one.Kind+note(one.Note))
 		if e := one.EndToEnd; e != nil {
-			fmt.Fprintf(t, row, "", "", "", "", "", ms(e, p50), ms(e, p90), ms(e, p99), ms(e, p999), ms(e, p9999), ms(e, most),
+			fmt.Fprintf(t, row, "", "", "", "", "", ms(e, p50), ms(e, p90), ms(e, p99), ms(e, p999), ms(e, p9999), ms(e, pMax),
 				"  end-to-end latency")
 		}
 	}
@@ -104,7 +104,7 @@ func (r *Report) writeRest(w io.Writer) {
 		fmt.Fprintf(w, "delay between scheduled and actual send time: median %.3f ms, p99 %.3f ms\n",
 			late.P50, late.P99)
 	}
-	if stolen := r.stolen(); stolen >= toldStolen {
+	if stolen := r.stolen(); stolen >= stealWarning {
 		fmt.Fprintf(w, "CPU steal was %.0f %%: other virtual machines on this host slowed down the benchmark\n",
 			100*stolen)
 	}
@@ -117,18 +117,19 @@ func (r *Report) writeRest(w io.Writer) {
 	}
 }
 
-// toldStolen is the share of stolen time from which people are told. Stops of 15 ms that make up a fiftieth of the time are in every p99.
-const toldStolen = 0.02
+// stealWarning is the share of CPU steal that triggers a warning. Pauses of 15 ms that add up to 2
+// % of the time affect every p99.
+const stealWarning = 0.02
 
-// stolen is the share of the processors' time that other machines took, in the result that suffered most.
+// stolen returns the highest CPU steal of all results.
 func (r *Report) stolen() float64 {
-	most := 0.0
+	worst := 0.0
 	for _, one := range r.Results {
 		if one.Machine != nil {
-			most = max(most, one.Machine.Stolen)
+			worst = max(worst, one.Machine.Stolen)
 		}
 	}
-	return most
+	return worst
 }
 
 func p50(l *Latency) float64   { return l.P50 }
@@ -136,9 +137,9 @@ func p90(l *Latency) float64   { return l.P90 }
 func p99(l *Latency) float64   { return l.P99 }
 func p999(l *Latency) float64  { return l.P999 }
 func p9999(l *Latency) float64 { return l.P9999 }
-func most(l *Latency) float64  { return l.Max }
+func pMax(l *Latency) float64  { return l.Max }
 
-// ms prints one percentile with three digits or so.
+// ms formats one percentile with about three digits.
 func ms(l *Latency, pick func(*Latency) float64) string {
 	switch {
 	case l == nil:
@@ -156,7 +157,7 @@ func note(text string) string {
 	return ": " + text
 }
 
-// count prints a number of things.
+// count formats a number with a singular or plural noun.
 func count(n int64, thing string) string {
 	if n == 1 {
 		return "1 " + thing

@@ -7,13 +7,13 @@ import (
 
 // TestReportTellsOfStolenTime has people warned where the machine's own stops are in what was measured, and only there.
 func TestReportTellsOfStolenTime(t *testing.T) {
-	for stolen, told := range map[float64]string{0: "", 0.01: "", 0.084: "CPU steal was 8 %"} {
+	for stolen, ok := range map[float64]string{0: "", 0.01: "", 0.084: "CPU steal was 8 %"} {
 		r := Report{Results: []*Result{{Kind: produce, Machine: &Machine{}}, {Kind: produce, Machine: &Machine{Stolen: stolen}}, {Kind: consume}}}
 		var out strings.Builder
 		if err := r.WriteResults(&out); err != nil {
 			t.Fatal(err)
 		}
-		if has := strings.Contains(out.String(), "steal"); has != (told != "") || !strings.Contains(out.String(), told) {
+		if has := strings.Contains(out.String(), "steal"); has != (ok != "") || !strings.Contains(out.String(), ok) {
 			t.Errorf("%v stolen, told:\n%s", stolen, out.String())
 		}
 	}

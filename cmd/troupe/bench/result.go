@@ -1,6 +1,6 @@
 package bench
 
-// Result is what one run came to.
+// Result is the result of one run.
 type Result struct {
 	Kind       string  `json:"kind"` // produce, consume, end-to-end
 	Note       string  `json:"note,omitempty"`
@@ -14,17 +14,19 @@ type Result struct {
 	Seconds    float64 `json:"seconds"`
 	Errors     int64   `json:"errors"`
 	FirstError string  `json:"first_error,omitempty"`
-	// Produce counts from the time a record was due to its acknowledgement, EndToEnd to its arrival in a reader.
+	// Both latencies start when a record was due. Produce ends at its acknowledgement, and EndToEnd
+	// when it is consumed.
 	Produce  *Latency `json:"produce_latency,omitempty"`
 	EndToEnd *Latency `json:"end_to_end_latency,omitempty"`
-	// Late tells how far behind its schedule the load generator was when it woke up to send: its own part of the latencies.
+	// Late is how far behind schedule the generator woke up, which is its own share of the
+	// latencies.
 	Late *Latency `json:"generator_late,omitempty"`
-	// Machine tells what else may have held up what was measured; nil where only reading was.
+	// Machine shows other load that may have affected the run. It is nil for consume.
 	Machine *Machine `json:"machine,omitempty"`
 }
 
 // resultOf describes a run of generators.
-func resultOf(kind string, s *scene, o outcome) *Result {
+func resultOf(kind string, s *fixture, o outcome) *Result {
 	l := s.load
 	acknowledged := o.latency.TotalCount()
 	latency := Summarize(o.latency)

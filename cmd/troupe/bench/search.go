@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// Search looks for the highest rate that passes a test by halving the gap between the highest that passed and the lowest
-// that failed. A passing rate above a failing one would contradict itself and is never tried.
+// Search bisects for the highest rate that passes a test. It never tries a rate above one that
+// failed.
 type Search struct {
 	passed, failed float64
 	left           int
 }
 
-// searchClose is the relative gap at which the search ends: the noise of most machines is larger.
+// searchClose is the relative gap at which the search ends. Most machines are noisier than that.
 const searchClose = 0.04
 
-// NewSearch begins below a rate that is taken to fail: the most that was ever reached. It tries at most tries rates.
+// NewSearch returns a search below a rate that is assumed to fail, with at most the given number of
+// tries.
 func NewSearch(fails float64, tries int) *Search { return &Search{failed: fails, left: tries} }
 
 // Next returns the rate to try, or false when the search is over.
@@ -26,7 +27,7 @@ func (s *Search) Next() (rate float64, ok bool) {
 	return (s.passed + s.failed) / 2, true
 }
 
-// Tell takes the verdict on a rate that Next returned.
+// Tell records the result for a rate that Next returned.
 func (s *Search) Tell(rate float64, passed bool) {
 	s.left--
 	if passed {
@@ -36,25 +37,25 @@ func (s *Search) Tell(rate float64, passed bool) {
 	}
 }
 
-// Found returns the highest rate that passed; 0: none did.
+// Found returns the highest rate that passed, or 0.
 func (s *Search) Found() float64 { return s.passed }
 
-// searchTries bounds a search: with each try of some seconds a person still waits for it.
+// searchTries keeps a search short enough to wait for, at a few seconds per try.
 const searchTries = 8
 
-// FindRate looks for the highest rate at which the 99th percentile of produce stays below a bound, nothing fails and the
-// rate is kept up with. The rates tried lie below what the broker reaches without a schedule, which is measured first; every
-// run is told. It returns the run at the rate found; nil if no rate passed.
-func FindRate(ctx context.Context, l Load, p99 time.Duration, tell func(*Result)) (*Result, error) {
+// FindRate searches for the highest rate that is sustained without errors and with a p99 produce
+// latency within the bound. It first measures the max throughput, and tries rates below that. It
+// passes every run to onResult, and returns the best run, or nil if no rate passed.
+func FindRate(ctx context.Context, l Load, p99 time.Duration, onResult func(*Result)) (*Result, error) {
 	l.Rate = 0
-	most, err := Produce(ctx, l)
+	peak, err := Produce(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	most.Note = "as fast as possible"
-	tell(most)
+	peak.Note = "as fast as possible"
+	onResult(peak)
 	var best *Result
-	search := NewSearch(most.Achieved, searchTries)
+	search := NewSearch(peak.Achieved, searchTries)
 	for {
 		rate, ok := search.Next()
 		if !ok {
@@ -70,13 +71,13 @@ func FindRate(ctx context.Context, l Load, p99 time.Duration, tell func(*Result)
 		if passed {
 			best, r.Note = r, "fast enough"
 		}
-		tell(r)
+		onResult(r)
 		search.Tell(rate, passed)
 	}
 }
 
-// keptUp is the part of an offered rate that must be achieved. A broker that falls behind for good misses it, and one that
-// is still busy with the last records when a short run ends does not.
+// keptUp is the share of the offered rate that must be achieved. It tolerates the last records of a
+// short run, but not a broker that falls behind steadily.
 const keptUp = 0.98
 
 func (r *Result) keepsUp(p99 time.Duration) bool {

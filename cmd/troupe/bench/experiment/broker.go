@@ -28,8 +28,8 @@ const RecordBytes = 1000
 // measuredTopic is the name of the topic.
 const measuredTopic = "bench"
 
-// StartBroker starts a broker in a temporary directory below one that is named. The topic is made by whatever writes to it first. The caller
-// must call Remove.
+// StartBroker starts a broker in a new temporary directory under in. The first write creates the
+// topic. The caller must call Remove.
 func StartBroker(ctx context.Context, in string, partitions int32) (*Broker, error) {
 	return startCluster(ctx, in, 1, partitions)
 }
@@ -55,7 +55,7 @@ func startCluster(ctx context.Context, in string, brokers int, partitions int32)
 	return b, nil
 }
 
-// Remove ends the broker and deletes its data, unless the data show that a record was lost.
+// Remove kills the brokers and deletes their data, unless a record was lost.
 func (b *Broker) Remove() error {
 	if b.cluster != nil {
 		b.cluster.Kill()
@@ -66,14 +66,14 @@ func (b *Broker) Remove() error {
 	return os.RemoveAll(b.Temporary)
 }
 
-// Fill writes so many bytes to the topic.
+// Fill produces the given number of bytes to the topic.
 func (b *Broker) Fill(ctx context.Context, bytes int64) error {
 	load := b.load()
 	load.Records = bytes / RecordBytes
 	return b.write(ctx, load)
 }
 
-// load writes to the topic as fast as possible, and leaves the topic there.
+// load returns a load that produces as fast as possible and keeps the topic.
 func (b *Broker) load() bench.Load {
 	load := bench.DefaultLoad()
 	load.Broker, load.Topic, load.Partitions, load.Keep = b.Gateway, measuredTopic, b.Partitions, true
@@ -99,33 +99,34 @@ func allWritten(result *bench.Result) error {
 	return nil
 }
 
-// awaitRecords waits until every partition takes writes, and returns an error if an acknowledged record is missing. Records that were under way
-// when the broker died may be there, too: it counts them as written from then on.
+// awaitRecords waits until every partition accepts writes, and returns an error if an acknowledged
+// record is missing. Records that were in flight when the broker died may also be present, and
+// count as written from then on.
 func (b *Broker) awaitRecords(ctx context.Context) error {
-	var there int64
+	var found int64
 	err := b.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		topic, err := broker.DescribeTopic(ctx, measuredTopic)
 		if err != nil {
 			return false, err
 		}
-		there = 0
+		found = 0
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
 			if !p.Ready || p.Role != "leader" {
 				return false, nil
 			}
-			there += int64(p.HighWatermark - p.LogStart)
+			found += int64(p.HighWatermark - p.LogStart)
 		}
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
-	if there < b.Written {
+	if found < b.Written {
 		b.lost = true
 		return fmt.Errorf("data loss: only %d of %d acknowledged records were found; keep %s and report this as a bug",
-			there, b.Written, b.Temporary)
+			found, b.Written, b.Temporary)
 	}
-	b.Written = there
+	b.Written = found
 	return nil
 }

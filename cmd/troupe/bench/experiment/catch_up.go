@@ -13,28 +13,28 @@ import (
 	"troupe/gateway/client"
 )
 
-// CatchUp measures what writes feel of a follower that catches up. A pair is their latency while all brokers are level, and while one catches up
-// that was killed and missed what was written meanwhile.
+// CatchUp measures the effect of a lagging follower on produce latency. Each pair of runs measures
+// it with all replicas in sync, and while a killed broker catches up.
 type CatchUp struct {
 	Pairs    int
-	Rate     float64       // records a second whose latency is measured
-	Bulk     time.Duration // how long records are written as fast as possible while the broker is away
+	Rate     float64       // records per second of the measured load
+	Bulk     time.Duration // how long to produce at full speed while the broker is down
 	Duration time.Duration // of each measurement
 	Tell     func(number int, pair CatchUpPair)
 }
 
-// CatchUpPair is what came of one pair.
+// CatchUpPair is the result of one pair of runs.
 type CatchUpPair struct {
-	Missed     int64          `json:"missed_bytes"` // written while the broker was away
+	Missed     int64          `json:"missed_bytes"` // produced while the broker was down
 	Alone      *bench.Latency `json:"alone"`
 	CatchingUp *bench.Latency `json:"catching_up"`
 	Level      float64        `json:"level_seconds"` // from the broker's start until it had caught up
 }
 
-// Ratio is the 99th percentile while the broker catches up, as a multiple of what it is otherwise.
+// Ratio returns the p99 latency during catch-up as a multiple of the normal p99.
 func (p CatchUpPair) Ratio() float64 { return p.CatchingUp.P99 / max(p.Alone.P99, 0.001) }
 
-// Run measures all pairs on three brokers of its own.
+// Run measures all pairs on a new three-broker cluster.
 func (c CatchUp) Run(ctx context.Context) (pairs []CatchUpPair, err error) {
 	b, err := startCluster(ctx, "", 3, 1)
 	if err != nil {
@@ -52,12 +52,12 @@ func (c CatchUp) Run(ctx context.Context) (pairs []CatchUpPair, err error) {
 	return pairs, nil
 }
 
-// measure measures one pair, in a topic of its own.
+// measure runs one pair in a new topic.
 func (c CatchUp) measure(ctx context.Context, cluster *local.Cluster, topic string) (pair CatchUpPair, err error) {
 	load := bench.DefaultLoad()
 	load.Broker, load.Topic, load.Keep = strings.Join(cluster.Gateways(), ","), topic, true
 	load.Rate, load.Duration = c.Rate, c.Duration
-	awaitLevel := func() error {
+	awaitInSync := func() error {
 		return cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 			for _, name := range []string{topic, "__catalog"} {
 				if t, err := broker.DescribeTopic(ctx, name); err != nil || !local.FullyReplicated(t) {
@@ -75,7 +75,7 @@ func (c CatchUp) measure(ctx context.Context, cluster *local.Cluster, topic stri
 	if _, err := broker.CreateTopic(ctx, topic, load.Partitions, map[string]string{"replicas": "3"}); err != nil {
 		return pair, err
 	}
-	if err := awaitLevel(); err != nil {
+	if err := awaitInSync(); err != nil {
 		return pair, err
 	}
 	alone, err := bench.Produce(ctx, load)
@@ -97,7 +97,7 @@ func (c CatchUp) measure(ctx context.Context, cluster *local.Cluster, topic stri
 	if err != nil {
 		return pair, err
 	}
-	err = awaitLevel()
+	err = awaitInSync()
 	pair = CatchUpPair{Missed: missed.Bytes, Alone: alone.Produce, CatchingUp: catching.Produce, Level: time.Since(began).Seconds()}
 	return pair, errors.Join(err, broker.DeleteTopic(ctx, topic))
 }

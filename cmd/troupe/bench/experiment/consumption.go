@@ -12,8 +12,8 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// AtRest leaves the broker alone for a time, measures its process over another one, and returns what it takes in the end and its share of a
-// core.
+// AtRest leaves the broker idle for rest, and then observes it for over. It returns the final
+// resource usage, and the CPU use as a share of one core.
 func (b *Broker) AtRest(ctx context.Context, rest, over time.Duration) (after bench.Process, core float64, err error) {
 	if err := pause(ctx, rest); err != nil {
 		return after, 0, err
@@ -30,7 +30,7 @@ func (b *Broker) AtRest(ctx context.Context, rest, over time.Duration) (after be
 	return after, (after.Seconds - before.Seconds) / time.Since(began).Seconds(), err
 }
 
-// pause waits, unless the context ends before.
+// pause waits for d or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -40,7 +40,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// costOf returns the microseconds of processor time that the broker spends on each of the things that do counts.
+// costOf returns the broker's CPU time in microseconds per operation that do reports.
 func (b *Broker) costOf(ctx context.Context, do func() (count int64, err error)) (float64, error) {
 	before, err := b.consumption(ctx)
 	if err != nil {
@@ -54,10 +54,10 @@ func (b *Broker) costOf(ctx context.Context, do func() (count int64, err error))
 	return 1e6 * (after.Seconds - before.Seconds) / float64(max(count, 1)), err
 }
 
-// consumption returns what the broker's process takes. It asks the system where that tells: the broker's own metrics cost processor time that
-// would be measured, and the more of it the more partitions there are.
+// consumption returns the broker's resource usage. It prefers the operating system's figures,
+// because scraping metrics costs CPU time in proportion to the number of partitions.
 func (b *Broker) consumption(ctx context.Context) (p bench.Process, err error) {
-	if p, told := bench.LookAt(b.PID()); told {
+	if p, ok := bench.LookAt(b.PID()); ok {
 		return p, nil
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+b.HTTP+"/metrics", nil)

@@ -2,11 +2,11 @@ package experiment
 
 import "time"
 
-// countdown spaces the looks at a number of partitions that falls to zero. Counting thousands takes a processor for milliseconds: done many times a
-// second, it would be the 99th percentile of whatever is measured meanwhile.
+// countdown spaces out the polls of a partition count that falls to zero. Counting thousands of
+// partitions takes milliseconds of CPU time, so frequent polls would dominate the measured p99.
 type countdown struct {
-	at   time.Time // of the last look; zero before the first
-	left int64     // at that look
+	at   time.Time // of the last poll; zero before the first
+	left int64     // at that poll
 }
 
 const (
@@ -14,8 +14,8 @@ const (
 	longestPause  = 2 * time.Second
 )
 
-// next takes what is left now, and returns the pause until the next look: a third of the time that the rest takes at the latest rate. So looks are few,
-// and the end is still seen at once.
+// next takes the current count and returns the pause before the next poll: a third of the estimated
+// remaining time. This needs few polls and still detects the end promptly.
 func (c *countdown) next(now time.Time, left int64) time.Duration {
 	passed, done := now.Sub(c.at), c.left-left
 	c.at, c.left = now, left
@@ -23,5 +23,5 @@ func (c *countdown) next(now time.Time, left int64) time.Duration {
 		return shortestPause
 	}
 	rest := passed * time.Duration(left) / time.Duration(done)
-	return max(shortestPause, min(rest/3, 2*passed, longestPause)) // a rate of a short time says little about a long one
+	return max(shortestPause, min(rest/3, 2*passed, longestPause)) // a short sample predicts little
 }

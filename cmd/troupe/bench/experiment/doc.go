@@ -1,9 +1,12 @@
-// Package experiment measures what needs brokers of its own: how they start, stop, die, rest, and carry thousands of partitions. It runs them as
-// processes of this machine, on a temporary directory, and writes to them with the loads of package bench.
+// Package experiment runs the benchmarks that need their own brokers: startup, shutdown, failover,
+// idle cost and scaling to thousands of partitions. It starts brokers as local processes in a
+// temporary directory, and loads them with package bench.
 //
-// What holds:
-//   - Each experiment ends its brokers and deletes their data, however it ends.
-//   - Two things that are compared are measured in turns, and in each turn the other one goes first. The medians count.
+// Invariants:
+//   - An experiment always stops its brokers and deletes their data, unless it found data loss.
+//   - Comparisons run in interleaved rounds that alternate which side goes first, and report
+//     medians.
 //
-// Start reading at broker.go. The parts of `troupe bench many` are in the many_*.go files; each other file is an experiment of its own.
+// Start with broker.go. The many_*.go files are the parts of `troupe bench many`. Most other files
+// hold one experiment each.
 package experiment

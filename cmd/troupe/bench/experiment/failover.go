@@ -12,17 +12,18 @@ import (
 	"troupe/gateway/client"
 )
 
-// Failover measures how long writes to a partition with three replicas wait when its leader ends.
+// Failover measures how long writes to a partition with three replicas stall when its leader stops.
 type Failover struct {
 	Brokers, Kills, Stops int
-	// Tell is given what is known before all leaders have ended.
+	// Tell receives progress messages.
 	Tell func(format string, values ...any)
 }
 
 const failoverTopic = "failover"
 
-// Run ends leaders on brokers of its own, first with SIGKILL, then in order. It returns the longest time without an acknowledgement around each
-// end. A broker is started again, and everything has caught up, before the next leader ends.
+// Run starts a cluster and stops leaders, first with SIGKILL and then gracefully. It returns the
+// longest gap between acknowledgements for each stop. Each broker is restarted and in sync before
+// the next stop.
 func (f Failover) Run(ctx context.Context) (kills, stops []time.Duration, err error) {
 	b, err := startCluster(ctx, "", f.Brokers, 1)
 	if err != nil {
@@ -48,7 +49,7 @@ func (f Failover) Run(ctx context.Context) (kills, stops []time.Duration, err er
 	return kills, stops, err
 }
 
-// endLeaders ends leaders one after the other, and returns how long writes waited for each.
+// endLeaders stops n leaders in turn, and returns how long writes stalled each time.
 func (f Failover) endLeaders(ctx context.Context, cluster *local.Cluster, w *steadyWriters, how string, n int, end func(*local.Broker) error) ([]time.Duration, error) {
 	var all []time.Duration
 	for i := range n {
@@ -83,15 +84,15 @@ func settledLeader(ctx context.Context, cluster *local.Cluster) (leader *local.B
 	return leader, err
 }
 
-// steadyWriters write a record at a time each, and know when one was acknowledged last.
+// steadyWriters each produce one record at a time, and track the latest acknowledgement.
 type steadyWriters struct {
-	stop func() // ends them and waits for their end
+	stop func() // stops the writers and waits for them
 
 	mu           sync.Mutex // guards what follows
 	last         time.Time
 	gap          time.Duration // the longest time without an acknowledgement since measure began
 	acknowledged *sync.Cond    // broadcast with every acknowledgement
-	failure      error         // of a write; it ends the measurement
+	failure      error         // a failed write ends the measurement
 }
 
 const steadyWriterCount = 4
@@ -128,7 +129,8 @@ func (w *steadyWriters) write(ctx context.Context, broker *client.Client, writer
 	}
 }
 
-// measure returns for how long at most no record was acknowledged, from before a leader ends until records have been acknowledged after it.
+// measure calls end, and returns the longest gap between acknowledgements until writes have
+// resumed.
 func (w *steadyWriters) measure(end func() error) (time.Duration, error) {
 	w.mu.Lock()
 	w.gap, w.last = 0, time.Now()
@@ -138,7 +140,8 @@ func (w *steadyWriters) measure(end func() error) (time.Duration, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for after, seen := time.Now(), 0; seen < 2*steadyWriterCount && w.failure == nil; { // each writer has one on its way from before
+	// each writer may have an older record in flight
+	for after, seen := time.Now(), 0; seen < 2*steadyWriterCount && w.failure == nil; {
 		w.acknowledged.Wait()
 		if w.last.After(after) {
 			after, seen = w.last, seen+1

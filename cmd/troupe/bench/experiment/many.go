@@ -6,36 +6,36 @@ import (
 	"time"
 )
 
-// Many says how many of each thing the parts of `troupe bench many` measure with.
+// Many holds the options of `troupe bench many`.
 type Many struct {
 	In          string        // the directory for temporary directories
 	Partitions  int32         // of the topic; 0: each part has its own default
-	Topics      int           // that Topics creates
-	Brokers     int           // that it creates them on
-	Clients     int           // connections of Requests
-	Pairs       int           // rounds of the parts that compare two things
-	Rate        float64       // records a second beside the neighbours
+	Topics      int           // created by the part "topics"
+	Brokers     int           // the cluster size of that part
+	Clients     int           // connections of the part "requests"
+	Pairs       int           // rounds of each comparison
+	Rate        float64       // records per second in the part "neighbours"
 	RecordBytes int           // of a value
-	Duration    time.Duration // of a measurement that nothing else ends
-	Rest        time.Duration // before the broker is looked at
-	Patience    time.Duration // for partitions to be created, opened or deleted
-	// Tell is given what is known before a part has ended.
+	Duration    time.Duration // of a timed measurement
+	Rest        time.Duration // idle time before resource usage is measured
+	Patience    time.Duration // timeout for creating, opening or deleting partitions
+	// Tell receives progress messages.
 	Tell func(format string, values ...any)
 }
 
-// Part is one of the questions that `troupe bench many` answers, each with a broker of its own.
+// Part is one measurement of `troupe bench many`. Each starts its own broker.
 type Part struct {
 	Name    string
 	Measure func(context.Context, *Many) (Figures, error)
 }
 
-// Figures are the answer. Programs get them as JSON.
+// Figures are the results of a part. They can be marshaled as JSON.
 type Figures interface {
-	// Write prints them for people.
+	// Write prints the figures as text.
 	Write(w io.Writer)
 }
 
-// Parts are all of them, in the order in which they are measured.
+// Parts lists all parts in the order in which they run.
 var Parts = []Part{
 	{"start", measureStart},
 	{"neighbours", measureNeighbours},
@@ -44,7 +44,7 @@ var Parts = []Part{
 	{"requests", measureRequests},
 }
 
-// partitionsOr returns the number of partitions that was asked for, or else the part's own.
+// partitionsOr returns the configured partition count, or else the part's default.
 func (m *Many) partitionsOr(own int32) int32 {
 	if m.Partitions > 0 {
 		return m.Partitions

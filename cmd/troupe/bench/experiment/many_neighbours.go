@@ -12,16 +12,17 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// NeighbourFigures tell how long writes to a small topic take while the partitions of another one keep the broker busy.
+// NeighbourFigures hold the produce latency of a small topic while a large one keeps the broker
+// busy.
 type NeighbourFigures struct {
 	Partitions int32   `json:"partitions"`
 	Rate       float64 `json:"rate"`
-	// First is how long it took after kill -9 until the small topic had taken a record again.
+	// First is the time from a restart after kill -9 until the small topic accepted a record.
 	First  float64        `json:"first_write_seconds"`
 	Beside []Interference `json:"beside"`
 }
 
-// Interference is what the writes feel of one thing that happens to all partitions of the other topic.
+// Interference is the effect on the small topic of one event on all partitions of the large one.
 type Interference struct {
 	Event   string         `json:"event"`
 	Seconds float64        `json:"seconds"`
@@ -30,7 +31,7 @@ type Interference struct {
 	Errors  int64          `json:"errors"`
 }
 
-// Write prints them for people.
+// Write prints the figures as text.
 func (f *NeighbourFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
 		"  write latency of a small topic at %g writes/s, on a broker that also has a large topic with %s\n",
@@ -45,7 +46,7 @@ func (f *NeighbourFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  after kill -9, the small topic accepted its first record in %.2f s\n", f.First)
 }
 
-// neighbourTopic is the small one; it has a single partition.
+// neighbourTopic is the small topic, with a single partition.
 const neighbourTopic = "neighbour"
 
 func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
@@ -61,8 +62,8 @@ func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
 	all := int64(f.Partitions) + 1 // with the neighbour
 	others := 0                    // replicas on the disk that are not of the measured topic
 	for _, event := range []struct {
-		name            string
-		prepare, happen func(context.Context) error
+		name         string
+		prepare, run func(context.Context) error
 	}{
 		{"created", func(context.Context) (err error) { others, err = b.replicas(); return err }, func(ctx context.Context) error {
 			return errors.Join(b.createTopic(ctx), b.awaitLeaders(ctx, all))
@@ -75,7 +76,7 @@ func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
 		}, func(ctx context.Context) error { return b.awaitLeaders(ctx, all) }},
 		{"deleted", func(context.Context) error { return nil }, func(ctx context.Context) error { return b.deleteTopic(ctx, others) }},
 	} {
-		one, err := m.beside(ctx, load, event.prepare, event.happen)
+		one, err := m.beside(ctx, load, event.prepare, event.run)
 		if err != nil {
 			return nil, fmt.Errorf("while partitions were being %s: %w", event.name, err)
 		}
@@ -86,8 +87,8 @@ func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
 	return f, nil
 }
 
-// beside measures the load alone, and then while something happens that was prepared between the two.
-func (m *Many) beside(ctx context.Context, load bench.Load, prepare, happen func(context.Context) error) (i Interference, err error) {
+// beside measures the load alone, calls prepare, and measures it again during run.
+func (m *Many) beside(ctx context.Context, load bench.Load, prepare, run func(context.Context) error) (i Interference, err error) {
 	alone := load
 	alone.Warmup = time.Second
 	quiet, err := bench.Produce(ctx, alone)
@@ -101,7 +102,7 @@ func (m *Many) beside(ctx context.Context, load bench.Load, prepare, happen func
 	}
 	busy, err := bench.Beside(ctx, load, func(context.Context) error {
 		began := time.Now()
-		err := happen(bounded)
+		err := run(bounded)
 		i.Seconds = time.Since(began).Seconds()
 		return err
 	})

@@ -13,7 +13,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// PartitionFigures tell how many records a second one client writes to many partitions, and to a few: medians of all rounds.
+// PartitionFigures compare one client's throughput to many and to few partitions, as medians of all
+// rounds.
 type PartitionFigures struct {
 	Partitions  int32   `json:"partitions"`
 	RecordBytes int     `json:"record_bytes"`
@@ -23,7 +24,7 @@ type PartitionFigures struct {
 	Ratio       float64 `json:"many_to_few"` // of their rates, in the same round
 }
 
-// Write prints them for people.
+// Write prints the figures as text.
 func (f *PartitionFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  max throughput (%d-byte records): %s records/s with %s, versus %s records/s with %d partitions; "+
 		"ratio %.2f\n",
@@ -31,12 +32,12 @@ func (f *PartitionFigures) Write(w io.Writer) {
 		terminal.Plural(int64(f.Partitions), "partition"), humanize.Comma(int64(f.FewSecond)), f.Few, f.Ratio)
 }
 
-// fewPartitions is what many are compared with: enough for all processors of a machine and its disk.
+// fewPartitions is the baseline. It is enough to keep all CPUs and the disk busy.
 const fewPartitions = 16
 
-// Batches leave when they are full, whether they go to many partitions or a few: with a short wait those to a thousand would leave nearly empty,
-// and it would be their number that is measured. fillBytes is what Kafka's clients fill by default; a thousand such batches take a quarter of what
-// a client keeps.
+// A long linger sends only full batches in both cases. With a short one, batches to a thousand
+// partitions would be nearly empty, and the benchmark would measure their number. fillBytes is
+// Kafka's default batch size. A thousand such batches take a quarter of the client's buffer.
 const (
 	fillBytes = 16 << 10
 	fillTime  = 2 * time.Second
@@ -59,7 +60,7 @@ func measurePartitions(ctx context.Context, m *Many) (_ Figures, err error) {
 	many.Topic, many.Partitions = measuredTopic, f.Partitions
 	loads := [2]bench.Load{many, few}
 	var rates [2][]float64
-	err = inTurns(0, m.Pairs, func(_, which int) error {
+	err = interleave(0, m.Pairs, func(_, which int) error {
 		got, err := bench.Produce(ctx, loads[which])
 		if err != nil {
 			return err

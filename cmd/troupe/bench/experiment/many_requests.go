@@ -12,7 +12,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// RequestFigures tell what clients get that wait for each answer before they send the next request: medians of all rounds.
+// RequestFigures hold the results for clients with one request in flight, as medians of all rounds.
 type RequestFigures struct {
 	Clients     int         `json:"clients"`
 	Partitions  int32       `json:"partitions"`
@@ -22,15 +22,15 @@ type RequestFigures struct {
 	Ratio       float64     `json:"records_to_pings"` // of their rates, in the same round
 }
 
-// RequestCost is what one kind of request takes.
+// RequestCost is the rate, latency and CPU cost of one kind of request.
 type RequestCost struct {
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_ms"`
 	P99       float64 `json:"p99_ms"`
-	CPU       float64 `json:"broker_cpu_us"` // processor time of the broker for each
+	CPU       float64 `json:"broker_cpu_us"` // per request
 }
 
-// Write prints them for people.
+// Write prints the figures as text.
 func (f *RequestFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  %s, each with one request in flight, producing %d-byte records to %s\n",
 		terminal.Plural(int64(f.Clients), "connection"), f.RecordBytes,
@@ -68,7 +68,7 @@ func measureRequests(ctx context.Context, m *Many) (_ Figures, err error) {
 	defer connections.Close()
 	kinds := [2][]bench.Request{connections.Writes(measuredTopic, f.Partitions, batch), connections.Ping()}
 	var costs [2]requestCosts
-	err = inTurns(1, m.Pairs, func(round, which int) error {
+	err = interleave(1, m.Pairs, func(round, which int) error {
 		one, err := b.requestCost(ctx, connections, kinds[which], m.Duration)
 		if round >= 0 {
 			costs[which] = append(costs[which], one)
@@ -96,7 +96,7 @@ func (b *Broker) requestCost(ctx context.Context, c *bench.Connections, kind []b
 	return cost, err
 }
 
-// requestCosts are those of one kind of request, round by round.
+// requestCosts holds one RequestCost per round.
 type requestCosts []RequestCost
 
 func perSecond(c RequestCost) float64 { return c.PerSecond }

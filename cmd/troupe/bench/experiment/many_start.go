@@ -10,26 +10,26 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// StartFigures tell how long many partitions take until they can be written to, and what they take at rest. Times count from the request that
-// creates the topic, and from the start of the process.
+// StartFigures hold the time until many partitions accept writes, and their idle cost. Times count
+// from the create request or from the start of the process.
 type StartFigures struct {
 	Partitions int32      `json:"partitions"`
 	Created    ReadyTimes `json:"created"`
-	First      float64    `json:"first_asked_for_seconds"` // after kill -9, until a partition that is asked for at once has taken a record
+	First      float64    `json:"first_asked_for_seconds"` // after kill -9, until the first write succeeds
 	Restarted  ReadyTimes `json:"restarted"`               // after kill -9
 	Resident   int64      `json:"resident_bytes"`
 	Core       float64    `json:"core_share"`
 	Files      int        `json:"open_files"`
-	Rest       float64    `json:"rest_seconds"` // before these three were looked at
+	Rest       float64    `json:"rest_seconds"` // idle time before the three fields above
 }
 
-// ReadyTimes are how long all partitions took, in seconds.
+// ReadyTimes holds the seconds until all partitions had a leader, and until all accepted a record.
 type ReadyTimes struct {
 	Led     float64 `json:"led_seconds"`
-	Written float64 `json:"written_seconds"` // until each has taken a record, too
+	Written float64 `json:"written_seconds"`
 }
 
-// Write prints them for people.
+// Write prints the figures as text.
 func (f *StartFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  %s created: all had a leader after %.1f s, and all had accepted a record after %.1f s\n",
 		terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
@@ -70,7 +70,7 @@ func measureStart(ctx context.Context, m *Many) (_ Figures, err error) {
 	return f, err
 }
 
-// readyTimes creates or opens the partitions, and returns how long it takes until all have leaders, and until each has taken a record.
+// readyTimes calls begin to create or open the partitions, and measures their ReadyTimes.
 func (m *Many) readyTimes(ctx context.Context, b *Broker, begin func(context.Context) error) (times ReadyTimes, err error) {
 	ctx, cancel := context.WithTimeout(ctx, m.Patience)
 	defer cancel()

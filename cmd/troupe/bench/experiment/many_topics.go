@@ -13,19 +13,19 @@ import (
 	"troupe/gateway/client"
 )
 
-// TopicFigures tell at which rate topics of one partition are created.
+// TopicFigures hold the rate at which single-partition topics are created.
 type TopicFigures struct {
 	Topics  int       `json:"topics"`
 	Brokers int       `json:"brokers"`
 	Created float64   `json:"created_seconds"`
-	Led     float64   `json:"led_seconds"`          // until the partitions of all were led, too
-	Stretch int       `json:"stretch"`              // how many topics the following are rates of
-	Rates   []float64 `json:"rates"`                // a second, of one stretch after the other
+	Led     float64   `json:"led_seconds"`          // until all also had a leader
+	Stretch int       `json:"stretch"`              // topics per interval of Rates
+	Rates   []float64 `json:"rates"`                // topics per second, by interval
 	Ratio   float64   `json:"last_to_first"`        // of these rates
-	Slowest float64   `json:"slowest_answer_in_ms"` // to one creation
+	Slowest float64   `json:"slowest_answer_in_ms"` // of one create request
 }
 
-// Write prints them for people.
+// Write prints the figures as text.
 func (f *TopicFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
 		"  created %s (one partition each) on %s in %.1f s, using %d concurrent requests\n  all topics had a leader "+
@@ -38,9 +38,9 @@ func (f *TopicFigures) Write(w io.Writer) {
 }
 
 const (
-	// topicCreators is how many topics are under way at a time: a program that sets a cluster up does not wait for each.
+	// topicCreators is the number of concurrent create requests, as a provisioning tool would send.
 	topicCreators = 16
-	// topicStretch is how many topics a rate is of, where there are twice as many.
+	// topicStretch is the number of topics per rate interval, if there are at least twice as many.
 	topicStretch = 1000
 )
 
@@ -54,17 +54,17 @@ func measureTopics(ctx context.Context, m *Many) (_ Figures, err error) {
 	ctx, cancel := context.WithTimeout(ctx, m.Patience)
 	defer cancel()
 	began := time.Now()
-	made, slowest, err := b.createTopics(ctx, f.Topics)
+	created, slowest, err := b.createTopics(ctx, f.Topics)
 	if err != nil {
-		return nil, fmt.Errorf("after %s: %w", terminal.Plural(int64(len(made)), "topic"), err)
+		return nil, fmt.Errorf("after %s: %w", terminal.Plural(int64(len(created)), "topic"), err)
 	}
-	f.Created, f.Slowest = made[len(made)-1].Seconds(), float64(slowest)/float64(time.Millisecond)
+	f.Created, f.Slowest = created[len(created)-1].Seconds(), float64(slowest)/float64(time.Millisecond)
 	if err := b.awaitLeaders(ctx, int64(f.Topics)); err != nil {
 		return nil, err
 	}
 	f.Led = time.Since(began).Seconds()
-	for last, from := time.Duration(0), 0; from+f.Stretch <= len(made); from += f.Stretch {
-		now := made[from+f.Stretch-1]
+	for last, from := time.Duration(0), 0; from+f.Stretch <= len(created); from += f.Stretch {
+		now := created[from+f.Stretch-1]
 		f.Rates = append(f.Rates, float64(f.Stretch)/max(now-last, time.Microsecond).Seconds())
 		last = now
 	}
@@ -72,15 +72,16 @@ func measureTopics(ctx context.Context, m *Many) (_ Figures, err error) {
 	return f, nil
 }
 
-// createTopics creates topics of one partition, several at a time, and returns when each was there, in order, and how long the slowest took.
-func (b *Broker) createTopics(ctx context.Context, n int) (made []time.Duration, slowest time.Duration, err error) {
+// createTopics creates n single-partition topics concurrently. It returns their sorted completion
+// times, and the highest latency.
+func (b *Broker) createTopics(ctx context.Context, n int) (created []time.Duration, slowest time.Duration, err error) {
 	broker, err := client.New(client.WithBroker(b.cluster.Gateways()...))
 	if err != nil {
 		return nil, 0, err
 	}
 	defer broker.Close()
 	var (
-		mu       sync.Mutex // guards what is returned
+		mu       sync.Mutex // guards the results
 		creating sync.WaitGroup
 		numbers  = make(chan int)
 		began    = time.Now()
@@ -90,12 +91,12 @@ func (b *Broker) createTopics(ctx context.Context, n int) (made []time.Duration,
 	for range min(topicCreators, n) {
 		creating.Go(func() {
 			for number := range numbers {
-				asked := time.Now()
+				sent := time.Now()
 				_, failed := broker.CreateTopic(ctx, fmt.Sprintf("topic-%05d", number), 1, nil)
 				now := time.Now()
 				mu.Lock()
 				if failed == nil {
-					made, slowest = append(made, now.Sub(began)), max(slowest, now.Sub(asked))
+					created, slowest = append(created, now.Sub(began)), max(slowest, now.Sub(sent))
 				} else if err == nil {
 					err = failed
 					cancel()
@@ -109,9 +110,9 @@ func (b *Broker) createTopics(ctx context.Context, n int) (made []time.Duration,
 	}
 	close(numbers)
 	creating.Wait()
-	slices.Sort(made)
+	slices.Sort(created)
 	if err == nil {
 		err = ctx.Err()
 	}
-	return made, slowest, err
+	return created, slowest, err
 }

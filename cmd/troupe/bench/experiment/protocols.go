@@ -11,15 +11,16 @@ import (
 	"troupe/gateway/client"
 )
 
-// Protocols compares what a record costs the broker through msgpack and through Kafka's protocol.
+// Protocols compares the broker's CPU cost per record for the native protocol and Kafka's.
 type Protocols struct {
 	RecordBytes int
-	Pairs       int // how often both are measured
-	InFlight    int // requests under way at a time, on one connection
+	Pairs       int // rounds
+	InFlight    int // requests, on one connection
 	Duration    time.Duration
 }
 
-// ProtocolCost is what the broker's process spends on one kind of request, for each record: medians of all pairs.
+// ProtocolCost is the broker's CPU time per record for one kind of request, as medians of all
+// pairs.
 type ProtocolCost struct {
 	Operation string  `json:"operation"`
 	Records   int     `json:"records_per_batch"`
@@ -32,13 +33,13 @@ type ProtocolCost struct {
 
 // ProtocolOperations are the kinds of requests whose cost is compared.
 var ProtocolOperations = []struct {
-	Name      string
-	mostBytes int32 // of an answer; 0: the request writes
+	Name     string
+	maxBytes int32 // of a fetch; 0 means produce
 }{
 	{"produce a batch", 0}, {"fetch a batch", 1}, {"fetch up to 1 MiB", 1 << 20},
 }
 
-// CompareProtocols measures each kind of request with batches of so many records.
+// CompareProtocols measures each kind of request, with the given number of records per batch.
 func (b *Broker) CompareProtocols(ctx context.Context, p Protocols, records int) ([]ProtocolCost, error) {
 	batch, err := bench.BatchOf(bench.NewPayload(p.RecordBytes, true, 0), records)
 	if err != nil {
@@ -46,7 +47,7 @@ func (b *Broker) CompareProtocols(ctx context.Context, p Protocols, records int)
 	}
 	var costs []ProtocolCost
 	for _, operation := range ProtocolOperations {
-		cost, err := b.compareProtocols(ctx, p, operation.mostBytes, batch, records)
+		cost, err := b.compareProtocols(ctx, p, operation.maxBytes, batch, records)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", operation.Name, err)
 		}
@@ -56,8 +57,8 @@ func (b *Broker) CompareProtocols(ctx context.Context, p Protocols, records int)
 	return costs, nil
 }
 
-// compareProtocols measures one kind of request in a topic made for it.
-func (b *Broker) compareProtocols(ctx context.Context, p Protocols, mostBytes int32, batch []byte, records int) (cost ProtocolCost, err error) {
+// compareProtocols measures one kind of request in a new topic.
+func (b *Broker) compareProtocols(ctx context.Context, p Protocols, maxBytes int32, batch []byte, records int) (cost ProtocolCost, err error) {
 	broker, err := client.New(client.WithBroker(b.Gateway))
 	if err != nil {
 		return cost, err
@@ -70,13 +71,13 @@ func (b *Broker) compareProtocols(ctx context.Context, p Protocols, mostBytes in
 
 	protocols, addresses := bench.Protocols(), [2]string{b.Gateway, b.Kafka}
 	repeat := bench.Repeat{Address: b.Gateway, Protocol: protocols[0], Topic: measuredTopic, Batch: batch, InFlight: p.InFlight,
-		Requests: int(mostBytes)/len(batch) + 1}
-	if _, err := repeat.Run(ctx); err != nil { // what is read later, at offset 0
+		Requests: int(maxBytes)/len(batch) + 1}
+	if _, err := repeat.Run(ctx); err != nil { // writes the batches to be fetched
 		return cost, err
 	}
-	repeat.MostBytes, repeat.Requests = mostBytes, 0
-	var spent [2][]float64 // microseconds for a record
-	err = inTurns(1, p.Pairs, func(round, which int) error {
+	repeat.MostBytes, repeat.Requests = maxBytes, 0
+	var spent [2][]float64 // microseconds per record
+	err = interleave(1, p.Pairs, func(round, which int) error {
 		repeat.Protocol, repeat.Address, repeat.Duration = protocols[which], addresses[which], p.Duration
 		if round < 0 {
 			repeat.Duration /= 4

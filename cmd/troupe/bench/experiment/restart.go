@@ -10,8 +10,8 @@ import (
 	"troupe/gateway/client"
 )
 
-// StopAndStart stops the broker in order and starts it again. It returns the time from its start until every partition takes writes, with
-// everything that was acknowledged.
+// StopAndStart stops the broker gracefully and restarts it. It returns the time from the start
+// until every partition accepts writes and has all acknowledged records.
 func (b *Broker) StopAndStart(ctx context.Context) (time.Duration, error) {
 	if err := b.Drain(); err != nil {
 		return 0, err
@@ -19,7 +19,7 @@ func (b *Broker) StopAndStart(ctx context.Context) (time.Duration, error) {
 	return b.startAgain(ctx)
 }
 
-// KillAndStart is StopAndStart for a broker that is killed while it is written to.
+// KillAndStart is like StopAndStart, but kills the broker under load.
 func (b *Broker) KillAndStart(ctx context.Context) (time.Duration, error) {
 	b.killWhileWriting(ctx)
 	return b.startAgain(ctx)
@@ -34,7 +34,7 @@ func (b *Broker) startAgain(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// writeBeforeKill is how long the broker is written to before it is killed: long enough for every log to be in the midst of it.
+// writeBeforeKill is long enough for every log to have writes in progress.
 const writeBeforeKill = 2 * time.Second
 
 func (b *Broker) killWhileWriting(ctx context.Context) {
@@ -44,7 +44,7 @@ func (b *Broker) killWhileWriting(ctx context.Context) {
 	go func() {
 		defer close(ended)
 		load := b.load()
-		load.Duration = local.StartTimeout // the context ends it before
+		load.Duration = local.StartTimeout // the context ends the load sooner
 		_ = b.write(writing, load)
 	}()
 	<-writing.Done()
@@ -52,8 +52,8 @@ func (b *Broker) killWhileWriting(ctx context.Context) {
 	<-ended
 }
 
-// startAndWrite starts the broker again and returns how long it took until a partition had taken a record. The record is offered from the first
-// moment at which the broker answers.
+// startAndWrite restarts the broker and returns the time until a partition accepts a record. It
+// sends the record as soon as the broker responds.
 func (b *Broker) startAndWrite(ctx context.Context, topic string, partition int32) (time.Duration, error) {
 	began := time.Now()
 	ctx, cancel := context.WithCancelCause(ctx)

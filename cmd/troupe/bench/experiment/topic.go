@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// createTopic creates the measured topic. The answer may come before its partitions take writes.
+// createTopic creates the measured topic. It may return before the partitions accept writes.
 func (b *Broker) createTopic(ctx context.Context) error {
 	broker, err := client.New(client.WithBroker(b.Gateway))
 	if err != nil {
@@ -24,16 +24,16 @@ func (b *Broker) createTopic(ctx context.Context) error {
 	defer broker.Close()
 	_, err = broker.CreateTopic(ctx, measuredTopic, b.Partitions, nil)
 	if errors.Is(err, client.ErrOutcomeUnknown) {
-		return nil // whoever waits for the partitions sees what came of it
+		return nil // the caller's wait for the partitions shows the outcome
 	}
 	return err
 }
 
-// awaitLeaders waits until the broker has so many partitions, of all topics, and each has a leader. The broker counts them: a question for each
-// would cost more than having them.
+// awaitLeaders waits until the broker has the given total of partitions, each with a leader. It
+// uses the broker's counts, because describing every partition would distort the measurement.
 func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 	var has, leaderless int64
-	var looks countdown
+	var polls countdown
 	err := b.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		c, err := broker.DescribeCluster(ctx)
 		if err != nil {
@@ -43,7 +43,7 @@ func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 		if has == partitions && leaderless == 0 {
 			return true, nil
 		}
-		return false, pause(ctx, looks.next(time.Now(), partitions-has+leaderless))
+		return false, pause(ctx, polls.next(time.Now(), partitions-has+leaderless))
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return fmt.Errorf("only %s of %s had a leader before the timeout (--patience)",
@@ -86,20 +86,20 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 	if err := broker.DeleteTopic(ctx, measuredTopic); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
-	var looks countdown
+	var polls countdown
 	for {
 		left, err := b.replicas()
 		if err != nil || left <= others {
 			return err
 		}
-		if pause(ctx, looks.next(time.Now(), int64(left-others))) != nil {
+		if pause(ctx, polls.next(time.Now(), int64(left-others))) != nil {
 			return fmt.Errorf("%s of the deleted topic remained on disk after the timeout (--patience)",
 				terminal.Plural(int64(left-others), "replica"))
 		}
 	}
 }
 
-// replicas counts those that the broker has on its disk.
+// replicas counts the replicas on the broker's disk.
 func (b *Broker) replicas() (int, error) {
 	all, err := os.ReadDir(filepath.Join(b.Data, "replicas"))
 	return len(all), err

@@ -10,25 +10,25 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// scene is a topic and the clients that use it, for as long as a measurement lasts.
-type scene struct {
+// fixture holds the topic and the clients of one measurement.
+type fixture struct {
 	load    *Load
 	topic   string
 	created bool
 	clients []*client.Client
-	records int64 // in the topic when the scene was set
+	records int64 // in the topic at setup
 }
 
-// cleanupTime bounds the deletion of a topic after a measurement that was interrupted.
-const cleanupTime = 30 * time.Second
+// cleanupTimeout bounds the deletion of the topic, which also runs after an interrupt.
+const cleanupTimeout = 30 * time.Second
 
-// set connects the clients and creates the topic, unless the load names one that there is: then the load's number of
-// partitions becomes that topic's.
-func set(ctx context.Context, l *Load) (_ *scene, err error) {
-	s := &scene{load: l, topic: l.Topic}
+// setUp connects the clients and creates the topic. If the load names an existing topic, it sets
+// the load's partition count to that topic's instead.
+func setUp(ctx context.Context, l *Load) (_ *fixture, err error) {
+	s := &fixture{load: l, topic: l.Topic}
 	defer func() {
 		if err != nil {
-			s.strike(ctx)
+			s.tearDown(ctx)
 		}
 	}()
 	for range l.Clients {
@@ -49,13 +49,13 @@ func set(ctx context.Context, l *Load) (_ *scene, err error) {
 		s.topic = fmt.Sprintf("bench-%d", time.Now().UnixNano())
 	}
 	_, err = s.clients[0].CreateTopic(ctx, s.topic, l.Partitions, nil)
-	s.created = err == nil || errors.Is(err, client.ErrOutcomeUnknown) // an interrupt may have come between
+	s.created = err == nil || errors.Is(err, client.ErrOutcomeUnknown) // an interrupt leaves the outcome unknown
 	return s, err
 }
 
-// find takes a topic that there is. It is looked for, not made and found to be there: of a creation that meets the death of a
-// broker nobody can say whether it was done.
-func (s *scene) find(ctx context.Context) (found bool, err error) {
+// find looks for an existing topic. It does not try to create it, because a broker failure would
+// leave it unknown whether this run created the topic.
+func (s *fixture) find(ctx context.Context) (found bool, err error) {
 	topic, err := s.clients[0].DescribeTopic(ctx, s.topic)
 	if errors.Is(err, protocol.CodeUnknownTopic) {
 		return false, nil
@@ -70,11 +70,11 @@ func (s *scene) find(ctx context.Context) (found bool, err error) {
 	return true, nil
 }
 
-// strike closes the clients and deletes the topic if the scene created it and nobody wants it kept.
-func (s *scene) strike(ctx context.Context) error {
+// tearDown closes the clients, and deletes the topic if setUp created it and Keep is not set.
+func (s *fixture) tearDown(ctx context.Context) error {
 	var err error
 	if s.created && !s.load.Keep {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		err = s.clients[0].DeleteTopic(ctx, s.topic)
 		cancel()
 	}
@@ -84,8 +84,8 @@ func (s *scene) strike(ctx context.Context) error {
 	return err
 }
 
-// generators makes one for each client; for epoch see generator.
-func (s *scene) generators(epoch time.Time) []*generator {
+// generators returns a generator for each client. See generator.epoch.
+func (s *fixture) generators(epoch time.Time) []*generator {
 	var all []*generator
 	for _, c := range s.clients {
 		all = append(all, newGenerator(c, s.topic, s.load, epoch))
