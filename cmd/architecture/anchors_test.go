@@ -39,7 +39,7 @@ func TestAnchors(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && slices.Contains(notOurs, name):
+		case entry.IsDir() && slices.Contains(ignoredAtRoot, name):
 			return fs.SkipDir
 		case path.Ext(name) != ".md":
 			return nil

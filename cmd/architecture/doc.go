@@ -1,12 +1,12 @@
-// Package architecture holds no code, only the tests that keep the house in order: who may import whom, which statements a
-// room may not contain, and how large, how documented and how named things are. They read the source with go/parser and
-// need nothing but the standard library.
+// Package architecture tests the structure of the repository: which packages may import which,
+// which statements a package must not contain, and the size, documentation and vocabulary of the
+// code. It has no code of its own, and its tests need only the standard library.
 //
-//	cmd/troupe, gateway/troupetest ──► every room but simulation      simulation, cmd/troupe-sim ──► every room
+//	cmd/troupe, gateway/troupetest ──► all but simulation      simulation, cmd/troupe-sim ──► all
 //
 //	gateway/client ──► gateway/protocol ◄── gateway ──► partitions ◄── actors ──► membership
 //	                                                        ▲
 //	                                                       wal
 //
-// Start reading at rooms_test.go: its table is the one place to change when the architecture is changed on purpose.
+// The table in layers_test.go is the one place to edit when the architecture changes on purpose.
 package architecture

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestGuardsBite shows every check a file that breaks it: a guard that cannot fail guards nothing.
+// TestGuardsBite gives every check a file that violates it, to show that the check can fail.
 func TestGuardsBite(t *testing.T) {
 	long := "package p\nfunc f() {\n" + strings.Repeat("\t_ = 0\n", maxFunctionLines) + "}\n"
 	for _, c := range []struct {
@@ -20,8 +20,8 @@ func TestGuardsBite(t *testing.T) {
 		{"foreign door", "gateway/exchange/x.go", "package p\nimport _ \"go.etcd.io/raft/v3\"", wrongImports, "third parties {}"},
 		{"own door", "partitions/x.go", "package p\nimport _ \"go.etcd.io/raft/v3/raftpb\"", wrongImports, ""},
 		{"banned package", "partitions/x.go", "package p\nimport _ \"sync/atomic\"", wrongImports, "sync/atomic"},
-		{"tests may use what rooms may not", "partitions/x_test.go", "package p\nimport _ \"os\"", wrongImports, ""},
-		{"unknown room", "utilities/x.go", "package p", wrongImports, "no room"},
+		{"tests may use what layers may not", "partitions/x_test.go", "package p\nimport _ \"os\"", wrongImports, ""},
+		{"unknown room", "utilities/x.go", "package p", wrongImports, "no layer"},
 		{"clock", "actors/x.go", "package p\nimport \"time\"\nvar _ = time.Now()", wrongStatements, "time.Now"},
 		{"renamed clock", "wal/x.go", "package p\nimport c \"time\"\nvar _ = c.After(1)", wrongStatements, "time.After"},
 		{"duration", "actors/x.go", "package p\nimport \"time\"\nvar _ = time.Second", wrongStatements, ""},
@@ -43,7 +43,11 @@ func TestGuardsBite(t *testing.T) {
 		{"time of a bubble", "wal/x_test.go", "package p\nimport (\n\"testing/synctest\"\n\"time\")\nfunc f() { synctest.Wait(); <-time.After(1) }", sleeps, ""},
 		{"dead reference", "wal/x.go", "package p\n// see nowhere.md", deadReferences, "nowhere.md"},
 		{"living reference", "wal/x.go", "package p\n// see log.go and partitions/log.go, https://example.org/spec.md", deadReferences, ""},
-		{"promise", "wal/x.go", "package p\n// TO" + "DO write it", leftForLater, "write it"},
+		{"dialect name", "wal/x.go", "package p\nvar mostBytes, atMost, Most int", nonstandardWords, "mostBytes"},
+		{"dialect in a test", "wal/x_test.go", "package p\nfunc f(told int) {}", nonstandardWords, "told"},
+		{"dialect comment", "wal/x.go", "package p\n// f tells\n// whether it is.", nonstandardWords, "in a comment"},
+		{"vague package comment", "wal/doc.go", "// Package p remembers.\npackage p", nonstandardWords, "what the package does"},
+		{"promise", "wal/x.go", "package p\n// TO" + "DO write it", todoComments, "write it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f, err := parse(token.NewFileSet(), c.path, c.path, c.text)
@@ -60,7 +64,7 @@ func TestGuardsBite(t *testing.T) {
 	}
 }
 
-// TestMapGuardBites shows the check of map orders what it must find and what it must let pass.
+// TestMapGuardBites gives the map order check cases that it must report and cases that it must accept.
 func TestMapGuardBites(t *testing.T) {
 	const text = `package p
 

@@ -19,19 +19,19 @@ import (
 // orderComment on the line of a range over a map, or on the one above, says why its order cannot be seen.
 const orderComment = "any order:"
 
-// listed is what `go list` tells about a package.
+// listed is a package in the output of `go list`.
 type listed struct {
 	ImportPath, Export, Dir string
 	GoFiles                 []string
 }
 
-// TestMapOrder finds ranges over maps, whose order differs from run to run, in rooms that must be deterministic.
+// TestMapOrder finds ranges over maps in layers that must be deterministic.
 func TestMapOrder(t *testing.T) {
 	packages := list(t, "./partitions/...")
 	set := token.NewFileSet()
 	for _, p := range packages {
 		folder := strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")
-		if r := roomOf(folder); !within(p.ImportPath, module) || r == nil || !r.ordered {
+		if r := layerOf(folder); !within(p.ImportPath, module) || r == nil || !r.ordered {
 			continue
 		}
 		var files []*file
@@ -42,18 +42,18 @@ func TestMapOrder(t *testing.T) {
 			}
 			files = append(files, f)
 		}
-		complaints, err := mapRanges(p.ImportPath, files, packages)
+		problems, err := mapRanges(p.ImportPath, files, packages)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, complaint := range complaints {
-			t.Error(complaint)
+		for _, problem := range problems {
+			t.Error(problem)
 		}
 	}
 }
 
-// mapRanges type-checks one package and returns the ranges over maps, and the iterators over maps that are not sorted on
-// the spot, for which no comment answers.
+// mapRanges type-checks one package, and returns its map ranges and unsorted map iterators that
+// lack an orderComment.
 func mapRanges(path string, files []*file, packages map[string]listed) ([]string, error) {
 	set := files[0].set
 	config := types.Config{Importer: importer.ForCompiler(set, "gc", func(target string) (io.ReadCloser, error) {
@@ -71,17 +71,17 @@ func mapRanges(path string, files []*file, packages map[string]listed) ([]string
 	if _, err := config.Check(path, set, trees, info); err != nil {
 		return nil, err
 	}
-	var complaints []string
+	var problems []string
 	for _, f := range files {
 		for _, p := range unordered(f, info) {
-			complaints = append(complaints, fmt.Sprintf("%s: the order of a map can be seen; sort it, or say why not in a comment that begins with %q",
+			problems = append(problems, fmt.Sprintf("%s: the order of a map can be seen; sort it, or say why not in a comment that begins with %q",
 				f.at(p), orderComment))
 		}
 	}
-	return complaints, nil
+	return problems, nil
 }
 
-// unordered returns where a file lets a map's order out.
+// unordered returns the places where a file depends on a map's order.
 func unordered(f *file, info *types.Info) []token.Pos {
 	answered := map[int]bool{}
 	for _, group := range f.tree.Comments {
@@ -113,7 +113,7 @@ func unordered(f *file, info *types.Info) []token.Pos {
 	return found
 }
 
-// calls names the package function that a call goes to, or nothing.
+// calls returns the name of the package-level function that a call invokes, or "".
 func calls(c *ast.CallExpr, info *types.Info) string {
 	selector, ok := c.Fun.(*ast.SelectorExpr)
 	if !ok {

@@ -30,7 +30,7 @@ var anyFile = []string{"doc.go", "_test.go"}
 
 // TestReferences demands that every file exists that a comment or a document names.
 func TestReferences(t *testing.T) {
-	complain(t, deadReferences)
+	checkAll(t, deadReferences)
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -40,7 +40,7 @@ func TestReferences(t *testing.T) {
 			return err
 		}
 		switch {
-		case entry.IsDir() && slices.Contains(notOurs, filepath.ToSlash(relative)):
+		case entry.IsDir() && slices.Contains(ignoredAtRoot, filepath.ToSlash(relative)):
 			return fs.SkipDir
 		case !strings.HasSuffix(name, ".md"):
 			return nil
@@ -49,8 +49,8 @@ func TestReferences(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		for _, complaint := range deadLinks(filepath.ToSlash(relative), string(text)) {
-			t.Error(complaint)
+		for _, problem := range deadLinks(filepath.ToSlash(relative), string(text)) {
+			t.Error(problem)
 		}
 		return nil
 	})
@@ -61,22 +61,22 @@ func TestReferences(t *testing.T) {
 
 // deadReferences returns the files that a Go file's comments name and that do not exist relative to its folder, the root or docs.
 func deadReferences(f *file) []string {
-	var complaints []string
+	var problems []string
 	for _, group := range f.tree.Comments {
 		for _, comment := range group.List {
 			for _, name := range fileName.FindAllString(address.ReplaceAllString(comment.Text, ""), -1) {
 				if !found(f.folder(), name) {
-					complaints = append(complaints, fmt.Sprintf("%s: the comment names %s, and there is no such file", f.at(comment.Pos()), name))
+					problems = append(problems, fmt.Sprintf("%s: the comment names %s, and there is no such file", f.at(comment.Pos()), name))
 				}
 			}
 		}
 	}
-	return complaints
+	return problems
 }
 
 // deadLinks does the same for a document: what it links to, and what it names.
 func deadLinks(name, text string) []string {
-	var complaints []string
+	var problems []string
 	for number, line := range strings.Split(text, "\n") {
 		targets := fileName.FindAllString(link.ReplaceAllString(address.ReplaceAllString(line, ""), ""), -1)
 		for _, match := range link.FindAllStringSubmatch(line, -1) {
@@ -89,11 +89,11 @@ func deadLinks(name, text string) []string {
 		}
 		for _, target := range targets {
 			if !found(path.Dir(name), target) {
-				complaints = append(complaints, fmt.Sprintf("%s:%d: names %s, and there is no such file", name, number+1, target))
+				problems = append(problems, fmt.Sprintf("%s:%d: names %s, and there is no such file", name, number+1, target))
 			}
 		}
 	}
-	return complaints
+	return problems
 }
 
 func found(folder, name string) bool {

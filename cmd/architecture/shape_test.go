@@ -12,13 +12,13 @@ import (
 	"testing"
 )
 
-// The sizes at which a file or function is taken to hold two things. Tests may be longer.
+// A longer file or function probably does two jobs. Tests may be longer.
 const (
 	maxFileLines     = 500
 	maxFunctionLines = 70
 )
 
-// TestTopLevel holds the repository's root against the list of what may lie there.
+// TestTopLevel checks the repository's root against the list of permitted entries.
 func TestTopLevel(t *testing.T) {
 	entries, err := os.ReadDir(root)
 	if err != nil {
@@ -26,7 +26,7 @@ func TestTopLevel(t *testing.T) {
 	}
 	for _, entry := range entries {
 		name := entry.Name()
-		if slices.Contains(notOurs, name) || strings.HasSuffix(name, ".prof") || strings.HasSuffix(name, ".test") {
+		if slices.Contains(ignoredAtRoot, name) || strings.HasSuffix(name, ".prof") || strings.HasSuffix(name, ".test") {
 			continue
 		}
 		if !slices.Contains(topLevel, name) {
@@ -35,16 +35,16 @@ func TestTopLevel(t *testing.T) {
 	}
 }
 
-// TestPackagesHaveDoc demands a doc.go with a package comment of every package.
+// TestPackagesHaveDoc requires a doc.go with a package comment in every package.
 func TestPackagesHaveDoc(t *testing.T) {
 	described := map[string]bool{}
-	for _, f := range ourFiles(t) {
+	for _, f := range moduleFiles(t) {
 		if path.Base(f.path) == "doc.go" && f.tree.Doc != nil {
 			described[f.folder()] = true
 		}
 	}
 	reported := map[string]bool{}
-	for _, f := range ourFiles(t) {
+	for _, f := range moduleFiles(t) {
 		if folder := f.folder(); !described[folder] && !reported[folder] {
 			reported[folder] = true
 			t.Errorf("%s has no doc.go that says what the package is for", folder)
@@ -52,39 +52,39 @@ func TestPackagesHaveDoc(t *testing.T) {
 	}
 }
 
-// TestDocumented demands a comment on everything exported.
-func TestDocumented(t *testing.T) { complain(t, undocumented) }
+// TestDocumented requires a comment on everything exported.
+func TestDocumented(t *testing.T) { checkAll(t, undocumented) }
 
 func undocumented(f *file) []string {
 	if f.isTest() {
 		return nil
 	}
-	var complaints []string
-	demand := func(name *ast.Ident, docs ...*ast.CommentGroup) {
+	var problems []string
+	require := func(name *ast.Ident, docs ...*ast.CommentGroup) {
 		if name.IsExported() && !slices.ContainsFunc(docs, func(c *ast.CommentGroup) bool { return c != nil }) {
-			complaints = append(complaints, fmt.Sprintf("%s: %s has no comment", f.at(name.Pos()), name.Name))
+			problems = append(problems, fmt.Sprintf("%s: %s has no comment", f.at(name.Pos()), name.Name))
 		}
 	}
 	for _, d := range f.tree.Decls {
 		switch d := d.(type) {
 		case *ast.FuncDecl:
 			if d.Recv == nil || receiver(d).IsExported() {
-				demand(d.Name, d.Doc)
+				require(d.Name, d.Doc)
 			}
 		case *ast.GenDecl:
 			for _, s := range d.Specs {
 				switch s := s.(type) {
 				case *ast.TypeSpec:
-					demand(s.Name, d.Doc, s.Doc, s.Comment)
+					require(s.Name, d.Doc, s.Doc, s.Comment)
 				case *ast.ValueSpec:
 					for _, name := range s.Names {
-						demand(name, d.Doc, s.Doc, s.Comment)
+						require(name, d.Doc, s.Doc, s.Comment)
 					}
 				}
 			}
 		}
 	}
-	return complaints
+	return problems
 }
 
 // receiver returns the name of the type that a method belongs to.
@@ -107,49 +107,49 @@ func receiver(d *ast.FuncDecl) *ast.Ident {
 }
 
 // TestSizes finds files and functions that have grown too long.
-func TestSizes(t *testing.T) { complain(t, oversized) }
+func TestSizes(t *testing.T) { checkAll(t, oversized) }
 
 func oversized(f *file) []string {
 	if f.isTest() {
 		return nil
 	}
-	var complaints []string
+	var problems []string
 	if n := f.lines(); n > maxFileLines {
-		complaints = append(complaints, fmt.Sprintf("%s: %d lines, at most %d: which second noun lives in it?", f.path, n, maxFileLines))
+		problems = append(problems, fmt.Sprintf("%s: %d lines, at most %d: which second noun lives in it?", f.path, n, maxFileLines))
 	}
 	for _, d := range f.tree.Decls {
 		if d, ok := d.(*ast.FuncDecl); ok {
 			first, last := f.set.Position(d.Pos()).Line, f.set.Position(d.End()).Line
 			if n := last - first + 1; n > maxFunctionLines {
-				complaints = append(complaints, fmt.Sprintf("%s: %s has %d lines, at most %d", f.at(d.Pos()), d.Name.Name, n, maxFunctionLines))
+				problems = append(problems, fmt.Sprintf("%s: %s has %d lines, at most %d", f.at(d.Pos()), d.Name.Name, n, maxFunctionLines))
 			}
 		}
 	}
-	return complaints
+	return problems
 }
 
 // TestNames finds files and packages whose names say nothing.
-func TestNames(t *testing.T) { complain(t, badNames) }
+func TestNames(t *testing.T) { checkAll(t, badNames) }
 
 func badNames(f *file) []string {
-	var complaints []string
+	var problems []string
 	name := strings.TrimSuffix(strings.TrimSuffix(path.Base(f.path), ".go"), "_test")
 	for _, word := range append(strings.Split(name, "_"), strings.Split(f.folder(), "/")...) {
-		if slices.Contains(refusedWords, word) {
-			complaints = append(complaints, fmt.Sprintf("%s: %q says nothing about what is in it", f.path, word))
+		if slices.Contains(vagueWords, word) {
+			problems = append(problems, fmt.Sprintf("%s: %q says nothing about what is in it", f.path, word))
 		}
 	}
-	return complaints
+	return problems
 }
 
 // TestNoSleeps finds tests that wait for time to pass instead of for what they need.
-func TestNoSleeps(t *testing.T) { complain(t, sleeps) }
+func TestNoSleeps(t *testing.T) { checkAll(t, sleeps) }
 
 func sleeps(f *file) []string {
 	if !f.isTest() {
 		return nil
 	}
-	var complaints []string
+	var problems []string
 	names := importNames(f)
 	ofTime := func(n ast.Node, name string) bool {
 		s, ok := n.(*ast.SelectorExpr)
@@ -163,7 +163,7 @@ func sleeps(f *file) []string {
 	var limits []ast.Stmt // time.After as a case of a select; alone it is a sleep, which costs nothing in a synctest bubble only
 	ast.Inspect(f.tree, func(n ast.Node) bool {
 		if ofTime(n, "Sleep") {
-			complaints = append(complaints, fmt.Sprintf("%s: time.Sleep in a test; wait for the thing itself", f.at(n.Pos())))
+			problems = append(problems, fmt.Sprintf("%s: time.Sleep in a test; wait for the thing itself", f.at(n.Pos())))
 		}
 		if c, ok := n.(*ast.CommClause); ok {
 			limits = append(limits, c.Comm)
@@ -171,28 +171,28 @@ func sleeps(f *file) []string {
 		if wait, ok := n.(*ast.ExprStmt); ok && !bubbles && !slices.Contains(limits, ast.Stmt(wait)) {
 			if from, ok := wait.X.(*ast.UnaryExpr); ok && from.Op == token.ARROW {
 				if call, ok := from.X.(*ast.CallExpr); ok && ofTime(call.Fun, "After") {
-					complaints = append(complaints, fmt.Sprintf("%s: a test waits for time.After; use testing/synctest", f.at(n.Pos())))
+					problems = append(problems, fmt.Sprintf("%s: a test waits for time.After; use testing/synctest", f.at(n.Pos())))
 				}
 			}
 		}
 		return true
 	})
-	return complaints
+	return problems
 }
 
 // TestNothingLeftForLater finds notes that promise work instead of doing it.
-func TestNothingLeftForLater(t *testing.T) { complain(t, leftForLater) }
+func TestNothingLeftForLater(t *testing.T) { checkAll(t, todoComments) }
 
-func leftForLater(f *file) []string {
-	var complaints []string
+func todoComments(f *file) []string {
+	var problems []string
 	for _, group := range f.tree.Comments {
 		for _, c := range group.List {
 			for _, mark := range []string{"TO" + "DO", "FIX" + "ME", "XX" + "X:"} {
 				if strings.Contains(c.Text, mark) {
-					complaints = append(complaints, fmt.Sprintf("%s: %s", f.at(token.Pos(c.Pos())), c.Text))
+					problems = append(problems, fmt.Sprintf("%s: %s", f.at(token.Pos(c.Pos())), c.Text))
 				}
 			}
 		}
 	}
-	return complaints
+	return problems
 }

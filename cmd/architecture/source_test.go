@@ -27,7 +27,7 @@ func (f *file) folder() string { return path.Dir(f.path) }
 func (f *file) isTest() bool   { return strings.HasSuffix(f.path, "_test.go") }
 func (f *file) lines() int     { return f.set.File(f.tree.FileStart).LineCount() }
 
-// at names a place in the file as an editor understands it.
+// at formats a position as FILE:LINE.
 func (f *file) at(p token.Pos) string { return fmt.Sprintf("%s:%d", f.path, f.set.Position(p).Line) }
 
 // source parses every Go file of the module, once.
@@ -43,7 +43,7 @@ var source = sync.OnceValues(func() ([]*file, error) {
 		}
 		relative = filepath.ToSlash(relative)
 		if entry.IsDir() {
-			if entry.Name() == "testdata" || slices.Contains(notOurs, relative) {
+			if entry.Name() == "testdata" || slices.Contains(ignoredAtRoot, relative) {
 				return fs.SkipDir
 			}
 			return nil
@@ -69,8 +69,8 @@ func parse(set *token.FileSet, relative, name string, text any) (*file, error) {
 	return &file{path: relative, set: set, tree: tree}, nil
 }
 
-// ourFiles returns the module's files, or ends the test.
-func ourFiles(t *testing.T) []*file {
+// moduleFiles returns the module's files, or ends the test.
+func moduleFiles(t *testing.T) []*file {
 	t.Helper()
 	files, err := source()
 	if err != nil {
@@ -82,12 +82,12 @@ func ourFiles(t *testing.T) []*file {
 	return files
 }
 
-// complain fails the test with everything that check finds in the module.
-func complain(t *testing.T, check func(*file) []string) {
+// checkAll runs check on every file of the module, and reports its findings as errors.
+func checkAll(t *testing.T, check func(*file) []string) {
 	t.Helper()
-	for _, f := range ourFiles(t) {
-		for _, complaint := range check(f) {
-			t.Error(complaint)
+	for _, f := range moduleFiles(t) {
+		for _, problem := range check(f) {
+			t.Error(problem)
 		}
 	}
 }

@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// file is one thing that a package holds.
+// file is one entry of a package.
 type file struct {
-	path string // from the root, without a slash before it: usr/bin/troupe
+	path string // relative to the root, such as usr/bin/troupe
 	mode fs.FileMode
 	body []byte
-	// settings belong to who runs the broker: an upgrade leaves them as they are.
+	// settings marks a configuration file, which an upgrade does not overwrite.
 	settings bool
 	owner    int // user and group; 0: root
 }
@@ -30,10 +30,10 @@ const (
 	documentation = "usr/share/doc/troupe/"
 	licencesPath  = documentation + "licences"
 	shared        = "usr/share/troupe/"
-	home          = "var/lib/troupe" // where the settings and the image have the broker keep its data
+	home          = "var/lib/troupe" // the broker's data directory
 )
 
-// sources are the files that packages take from the checkout as they are.
+// sources are the files that packages copy unchanged from the checkout.
 var sources = []struct{ path, from string }{
 	{unitPath, "cmd/packages/system/troupe.service"},
 	{"usr/lib/sysusers.d/troupe.conf", "cmd/packages/system/sysusers.conf"},
@@ -45,7 +45,8 @@ var sources = []struct{ path, from string }{
 	{shared + "dashboard.json", "cmd/troupe/metrics/dashboard.json"},
 }
 
-// contents lists the files of all packages, sorted by path. installed is where `make install` has put its own.
+// contents lists the files of all packages, sorted by path. installed is the root that `make
+// install` wrote to.
 func contents(source, program, installed string, licences []byte) ([]file, error) {
 	binary, err := os.ReadFile(program)
 	if err != nil {
@@ -101,19 +102,19 @@ func manual(source string) ([]file, error) {
 	return files, nil
 }
 
-// compressed is what gzip makes of a text, without a name or a time.
+// compressed returns text in gzip format, without a name or time.
 func compressed(text []byte) []byte {
 	var out bytes.Buffer
 	w, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
 	if err != nil {
-		panic(fmt.Sprintf("packages: gzip: %v", err)) // the level is wrong
+		panic(fmt.Sprintf("packages: gzip: %v", err)) // only for an invalid level
 	}
-	_, _ = w.Write(text) // memory takes everything
+	_, _ = w.Write(text) // writes to a buffer cannot fail
 	_ = w.Close()
 	return out.Bytes()
 }
 
-// changelog says when a package was made from what, as Debian wants to read it.
+// changelog returns a Debian changelog entry for the release.
 func changelog(r release) []byte {
 	return fmt.Appendf(nil, "troupe (%s) stable; urgency=medium\n\n  * Commit %s.\n\n -- %s  %s\n", r.sortable(), cmp.Or(r.commit, "unknown"), maintainer,
 		r.time.UTC().Format(time.RFC1123Z))

@@ -35,8 +35,8 @@ func TestDashboard(t *testing.T) {
 	traffic := func() {
 		command := exec.CommandContext(t.Context(), "sh", "-ec", script)
 		command.Env = environment("PATH="+filepath.Dir(program)+":"+os.Getenv("PATH"), "TROUPE_BROKER="+brokers[0].Gateway)
-		if printed, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, printed)
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, output)
 		}
 	}
 	run(t, program, "topic", "create", "seen", "--partitions", "6", "--broker", brokers[0].Gateway)

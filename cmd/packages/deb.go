@@ -9,12 +9,12 @@ import (
 	"slices"
 )
 
-// scripts are what only one kind of package has: most run when it comes, changes or goes.
+// scripts holds the files that only one format needs, mostly install and removal scripts.
 //
 //go:embed system/deb system/rpm
 var scripts embed.FS
 
-// script returns one of them; they are there because the compiler found them.
+// script returns an embedded file. It panics if there is none with that name.
 func script(name string) []byte {
 	text, err := scripts.ReadFile("system/" + name)
 	if err != nil {
@@ -23,18 +23,19 @@ func script(name string) []byte {
 	return text
 }
 
-// What packages say of Troupe.
+// Package metadata.
 const (
-	maintainer = "Troupe <troupe@example.org>"
-	summary    = "Kafka-compatible distributed commit log"
-	about      = "Applications append records to partitioned topics and read them back in order. With acks=all, an " +
+	maintainer  = "Troupe <troupe@example.org>"
+	summary     = "Kafka-compatible distributed commit log"
+	description = "Applications append records to partitioned topics and read them back in order. With acks=all, an " +
 		"acknowledged " +
 		"record is on disk on a majority of its replicas. Kafka clients work unchanged."
 )
 
 func debName(r release) string { return "troupe_" + r.sortable() + "_" + r.architecture + ".deb" }
 
-// writeDeb makes Debian's format: an ar archive of a version, an archive about the package, and one of its files.
+// writeDeb builds a Debian package: an ar archive of a format version, a control archive and a data
+// archive.
 func writeDeb(r release, files []file) ([]byte, error) {
 	files = append(slices.Clone(files),
 		file{path: documentation + "changelog.gz", mode: 0o644, body: compressed(changelog(r))},
@@ -53,7 +54,7 @@ func writeDeb(r release, files []file) ([]byte, error) {
 	}
 	control := fmt.Appendf(nil, "Package: troupe\nVersion: %s\nArchitecture: %s\nMaintainer: %s\nInstalled-Size: %d\n"+
 		"Depends: systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles\nSection: net\nPriority: optional\nDescription: %s\n%s",
-		r.sortable(), r.architecture, maintainer, size, summary, folded(about))
+		r.sortable(), r.architecture, maintainer, size, summary, foldField(description))
 	data, err := writeTar("./", files, r.time)
 	if err != nil {
 		return nil, err
@@ -76,8 +77,8 @@ func writeDeb(r release, files []file) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// folded is a text as a control file continues a field: lines that begin with a space.
-func folded(text string) string {
+// foldField wraps text as the continuation lines of a control field, which start with a space.
+func foldField(text string) string {
 	var out, line []byte
 	for _, word := range bytes.Fields([]byte(text)) {
 		if len(line)+len(word) > 76 {

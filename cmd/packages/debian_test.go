@@ -19,8 +19,8 @@ func TestDebian(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "debian")
 	bootstrap := exec.CommandContext(t.Context(), "mmdebstrap", "--quiet", "--variant=essential",
 		"--include=systemd-standalone-sysusers,systemd-standalone-tmpfiles", "bookworm", root)
-	if printed, err := bootstrap.CombinedOutput(); err != nil {
-		t.Skipf("no mirror gives a fresh Debian: %v\n%s", err, printed)
+	if output, err := bootstrap.CombinedOutput(); err != nil {
+		t.Skipf("no mirror gives a fresh Debian: %v\n%s", err, output)
 	}
 	inside := func(arguments ...string) string {
 		t.Helper()
@@ -67,8 +67,8 @@ func TestDebian(t *testing.T) {
 	expect(t, settings, edited)
 	inside("dpkg", "--remove", "troupe")
 	expect(t, settings, edited)
-	if said := inside("dpkg", "--purge", "troupe"); !strings.Contains(said, "rm -r /var/lib/troupe") {
-		t.Errorf("purge does not tell where the records are:\n%s", said)
+	if output := inside("dpkg", "--purge", "troupe"); !strings.Contains(output, "rm -r /var/lib/troupe") {
+		t.Errorf("purge does not tell where the records are:\n%s", output)
 	}
 	expect(t, record, "kept")
 	if _, err := os.Stat(settings); !os.IsNotExist(err) {

@@ -1,11 +1,12 @@
-// Command packages makes what people install Troupe from: for each architecture a tarball, a deb, an rpm and an OCI image, and SHA256SUMS
-// beside them. It needs Go, make and git, and neither root nor a container's daemon. INSTALL.md tells what to do with them.
+// Command packages builds Troupe's release packages: a tarball, a deb, an rpm and an OCI image for
+// each architecture, and SHA256SUMS. It needs Go, make and git, but neither root nor a container
+// daemon. docs/INSTALL.md explains how to use the packages.
 //
-// All hold the same files, which contents.go lists: what `make install` installs, the unit and the configuration that lie in system, and
-// the licences of all that is linked in.
+// contents.go lists their files: what `make install` installs, the systemd unit and configuration
+// from the system folder, the manual, and the licences of all linked code.
 //
-// The same commit, built by the same Go, gives the same bytes anywhere: files are sorted, their times are the commit's, and nothing of the
-// machine goes in. The tests hold it to that; `make check-packages` runs those that build the packages.
+// Builds are reproducible. The same commit and Go version give the same bytes on any machine,
+// because files are sorted and carry the commit's time. `make check-packages` tests that.
 //
-// Start reading at main.go; there is a file for each kind.
+// Start with main.go. Each package format has its own file.
 package main

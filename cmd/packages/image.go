@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// imageUser runs the broker in a container: a number that no system gives to anybody.
+// imageUser is the broker's user ID in a container. Distributions do not assign it.
 const imageUser = 65532
 
 func imageName(r release) string {
 	return "troupe-" + r.plain() + "-linux-" + r.architecture + ".oci.tar"
 }
 
-// descriptor is how blobs of an image name each other.
+// descriptor is an OCI reference to a blob.
 type descriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
@@ -33,38 +33,38 @@ const (
 	ociKind    = "application/vnd.oci.image."
 )
 
-// digest names bytes as registries do.
+// digest returns the OCI digest of body.
 func digest(body []byte) string { return fmt.Sprintf("%s%x", digestKind, sha256.Sum256(body)) }
 
-// layout is an image in a directory that is yet to be packed.
+// layout holds the files of an OCI image layout.
 type layout []file
 
-// blob adds what others name by its sum.
+// blob adds a blob and returns its descriptor.
 func (l *layout) blob(kind string, body []byte) descriptor {
 	d := descriptor{MediaType: ociKind + kind, Digest: digest(body), Size: len(body)}
 	*l = append(*l, file{path: d.path(), mode: 0o644, body: body})
 	return d
 }
 
-// encoded is a value made here as JSON.
+// encoded returns value as JSON.
 func encoded(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {
-		panic(fmt.Sprintf("packages: %v", err)) // it holds what JSON has no form for
+		panic(fmt.Sprintf("packages: %v", err)) // only for a type that JSON cannot encode
 	}
 	return text
 }
 
-// writeImage makes an OCI layout in an archive, of one layer that holds the broker and no system around it. Beside that stands
-// manifest.json, by which `docker load` finds the same blobs.
+// writeImage builds an OCI layout archive with one layer, which holds the broker and no base
+// system. It adds manifest.json, through which `docker load` finds the same blobs.
 func writeImage(r release, files []file) ([]byte, error) {
-	held := []file{{path: "tmp", mode: fs.ModeDir | fs.ModeSticky | 0o777}, {path: home, mode: fs.ModeDir | 0o750, owner: imageUser}}
+	layerFiles := []file{{path: "tmp", mode: fs.ModeDir | fs.ModeSticky | 0o777}, {path: home, mode: fs.ModeDir | 0o750, owner: imageUser}}
 	for _, f := range files {
 		if f.path == programPath || f.path == licencesPath {
-			held = append(held, f)
+			layerFiles = append(layerFiles, f)
 		}
 	}
-	archive, err := writeTar("", held, r.time)
+	archive, err := writeTar("", layerFiles, r.time)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func writeImage(r release, files []file) ([]byte, error) {
 	return writeTar("", l, r.time)
 }
 
-// imageConfig is what a container's engine does with the layer of that sum.
+// imageConfig returns the image's configuration. layer is the digest of the uncompressed layer.
 func imageConfig(r release, layer string) any {
 	at := r.time.UTC().Format(time.RFC3339)
 	ports := map[string]any{}

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// licences returns the terms of all that is linked into a program, each text once, behind the names of the modules that it is for. Who
-// passes the program on has to pass these on with it.
+// licences returns the licences of all linked modules, which redistribution requires. Each text
+// appears once, after the names of the modules that it covers.
 func licences(ctx context.Context, source string, r release) ([]byte, error) {
 	arguments := []string{"list", "-m", "-f", "{{.Path}} {{.Version}}\t{{.Dir}}"}
 	for _, m := range r.modules {

@@ -33,8 +33,8 @@ func main() {
 	}
 }
 
-// kinds are the forms in which people get the same files.
-var kinds = []struct {
+// formats lists the package formats.
+var formats = []struct {
 	name  func(release) string
 	write func(release, []file) ([]byte, error)
 }{
@@ -55,7 +55,7 @@ func makePackages(ctx context.Context, source, out string, architectures []strin
 	if err != nil {
 		return nil, err
 	}
-	made := map[string][]byte{}
+	created := map[string][]byte{}
 	for _, architecture := range architectures {
 		program := filepath.Join(work, "troupe-"+architecture)
 		if err := build(ctx, source, program, architecture); err != nil {
@@ -65,36 +65,36 @@ func makePackages(ctx context.Context, source, out string, architectures []strin
 		if err != nil {
 			return nil, err
 		}
-		terms, err := licences(ctx, source, r)
+		licenceText, err := licences(ctx, source, r)
 		if err != nil {
 			return nil, err
 		}
-		files, err := contents(source, program, installed, terms)
+		files, err := contents(source, program, installed, licenceText)
 		if err != nil {
 			return nil, err
 		}
-		for _, kind := range kinds {
-			if made[kind.name(r)], err = kind.write(r, files); err != nil {
+		for _, kind := range formats {
+			if created[kind.name(r)], err = kind.write(r, files); err != nil {
 				return nil, fmt.Errorf("%s: %w", kind.name(r), err)
 			}
 		}
 	}
-	return keep(out, made)
+	return writeAll(out, created)
 }
 
-// keep writes the packages and their sums, and nothing else is left in the directory of what an earlier run made.
-func keep(out string, made map[string][]byte) ([]string, error) {
+// writeAll writes the packages and their checksums, and removes the packages of earlier runs.
+func writeAll(out string, created map[string][]byte) ([]string, error) {
 	var names []string
 	var sums bytes.Buffer
-	for name := range made {
+	for name := range created {
 		names = append(names, name)
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(made[name]), name)
+		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(created[name]), name)
 	}
 	const sumsName = "SHA256SUMS"
-	made[sumsName] = sums.Bytes()
+	created[sumsName] = sums.Bytes()
 	names = append(names, sumsName)
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func keep(out string, made map[string][]byte) ([]string, error) {
 		err = errors.Join(err, os.Remove(path))
 	}
 	for _, name := range names {
-		err = errors.Join(err, os.WriteFile(filepath.Join(out, name), made[name], 0o644))
+		err = errors.Join(err, os.WriteFile(filepath.Join(out, name), created[name], 0o644))
 	}
 	return names, err
 }

@@ -15,8 +15,8 @@ import (
 // checkout is where the tests find Troupe's source.
 const checkout = "../.."
 
-// made is the directory of the packages for this machine's architecture, which most tests share; "" where they are not built.
-var made string
+// created is the directory of the packages for this machine's architecture, which most tests share; "" where they are not built.
+var created string
 
 // TestMain builds the packages if it is told to by TROUPE_PACKAGES: that takes a minute or two.
 func TestMain(m *testing.M) {
@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	}
 	directory, err := os.MkdirTemp("", "troupe-packages-test-")
 	if err == nil {
-		made = filepath.Join(directory, "packages")
-		_, err = makePackages(context.Background(), checkout, made, []string{runtime.GOARCH})
+		created = filepath.Join(directory, "packages")
+		_, err = makePackages(context.Background(), checkout, created, []string{runtime.GOARCH})
 	}
 	if err != nil {
 		println(err.Error())
@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 // built skips a test where the packages are not.
 func built(t *testing.T) {
 	t.Helper()
-	if made == "" {
+	if created == "" {
 		t.Skip("make check-packages runs this")
 	}
 }
@@ -49,9 +49,9 @@ func built(t *testing.T) {
 func one(t *testing.T, ending string) string {
 	t.Helper()
 	built(t)
-	found, err := filepath.Glob(filepath.Join(made, "*"+ending))
+	found, err := filepath.Glob(filepath.Join(created, "*"+ending))
 	if err != nil || len(found) != 1 {
-		t.Fatalf("%s has %d files *%s, %v", made, len(found), ending, err)
+		t.Fatalf("%s has %d files *%s, %v", created, len(found), ending, err)
 	}
 	return found[0]
 }
@@ -63,11 +63,11 @@ func run(t *testing.T, name string, arguments ...string) string {
 	var problems bytes.Buffer
 	command := exec.CommandContext(t.Context(), name, arguments...)
 	command.Env, command.Stderr = environment("LC_ALL=C.UTF-8"), &problems
-	printed, err := command.Output()
+	output, err := command.Output()
 	if err != nil {
-		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(arguments, " "), err, printed, problems.String())
+		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(arguments, " "), err, output, problems.String())
 	}
-	return string(printed)
+	return string(output)
 }
 
 // needs skips a test where a command is missing.
@@ -99,11 +99,11 @@ func TestSameBytes(t *testing.T) {
 		sums = append(sums, string(text))
 		command := exec.CommandContext(t.Context(), "sha256sum", "--check", "--strict", "SHA256SUMS")
 		command.Dir = out
-		if printed, err := command.CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, printed)
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, output)
 		}
 	}
-	if sums[0] != sums[1] || strings.Count(sums[0], "\n") != len(kinds) {
+	if sums[0] != sums[1] || strings.Count(sums[0], "\n") != len(formats) {
 		t.Errorf("the same commit gave\n%s\nand\n%s", sums[0], sums[1])
 	}
 }
@@ -137,11 +137,11 @@ func TestOtherArchitecture(t *testing.T) {
 		{3, []string{"skopeo", "inspect", "--format", "{{.Architecture}} {{.Os}}"}, "arm64 linux"},
 	} {
 		t.Run(c.command[0], func(t *testing.T) {
-			body, err := kinds[c.kind].write(r, files)
+			body, err := formats[c.kind].write(r, files)
 			if err != nil {
 				t.Fatal(err)
 			}
-			name := filepath.Join(t.TempDir(), kinds[c.kind].name(r))
+			name := filepath.Join(t.TempDir(), formats[c.kind].name(r))
 			if err := os.WriteFile(name, body, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -167,8 +167,8 @@ func TestUnit(t *testing.T) {
 	needs(t, "systemd-analyze", "dpkg-deb")
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
-	if printed := run(t, "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", "--root="+root, "/"+unitPath); printed != "" {
-		t.Error(printed)
+	if output := run(t, "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", "--root="+root, "/"+unitPath); output != "" {
+		t.Error(output)
 	}
 	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=30", filepath.Join(root, unitPath))
 }

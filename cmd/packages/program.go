@@ -12,31 +12,33 @@ import (
 	"time"
 )
 
-// release is what a package says of the program in it.
+// release is the build information of a packaged binary.
 type release struct {
-	architecture string // as Go calls it
-	version      string // as Go has it: v1.2.3, or between two of them v1.2.4-0.20260102150405-0123456789ab
+	architecture string // a GOARCH value
+	version      string // a Go module version, such as v1.2.3 or v1.2.4-0.20260102150405-0123456789ab
 	commit       string // "" outside a repository
 	time         time.Time
 	modules      []*debug.Module // linked in
 }
 
-// noCommit is the time of files that no commit dates. Tools warn of older ones.
+// noCommit is the file time for a build outside a repository. Tools warn about older times.
 var noCommit = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// plain is the version without its letter.
+// plain returns the version without its "v".
 func (r release) plain() string { return strings.TrimPrefix(r.version, "v") }
 
-// sortable is the version as dpkg and rpm compare it: what stands behind ~ comes before the release that it leads to.
+// sortable returns the version for dpkg and rpm, in which "~" sorts a pre-release before its
+// release.
 func (r release) sortable() string {
 	version := strings.Replace(r.plain(), "-", "~", 1)
 	return strings.ReplaceAll(version, "-", ".")
 }
 
-// tag is the version in the letters that an image's tag can have.
+// tag returns the version in the characters that an image tag allows.
 func (r release) tag() string { return strings.ReplaceAll(r.plain(), "+", "_") }
 
-// environment is this process's, without what would make another program of the same source, or other texts of the help.
+// environment returns this process's environment without the variables that would change the binary
+// or its help text.
 func environment(more ...string) []string {
 	var kept []string
 	for _, variable := range os.Environ() {
@@ -51,7 +53,7 @@ func environment(more ...string) []string {
 	return append(kept, more...)
 }
 
-// build makes a program for Linux that needs nothing of the system it runs on; for this machine where no architecture is named.
+// build builds a static Linux binary, or one for this machine if architecture is empty.
 func build(ctx context.Context, source, program, architecture string) error {
 	program, err := filepath.Abs(program)
 	if err != nil {
@@ -62,13 +64,13 @@ func build(ctx context.Context, source, program, architecture string) error {
 	if architecture != "" {
 		command.Env = append(command.Env, "GOOS=linux", "GOARCH="+architecture)
 	}
-	if printed, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build for %s: %w\n%s", architecture, err, printed)
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build for %s: %w\n%s", architecture, err, output)
 	}
 	return nil
 }
 
-// describe reads what the compiler has left in a program, for whatever machine it is.
+// describe reads the build information of a binary of any architecture.
 func describe(program, architecture string) (release, error) {
 	r := release{architecture: architecture, time: noCommit}
 	info, err := buildinfo.ReadFile(program)
@@ -92,8 +94,8 @@ func describe(program, architecture string) (release, error) {
 	return r, nil
 }
 
-// install runs `make install` with a program for this machine, which writes completions and manual pages, and returns the directory that
-// stands for the root.
+// install runs `make install` with a native binary, which generates the completions and man pages.
+// It returns the staging root.
 func install(ctx context.Context, source, work string) (string, error) {
 	program, root := filepath.Join(work, "troupe"), filepath.Join(work, "installed")
 	if err := build(ctx, source, program, ""); err != nil {
@@ -101,8 +103,8 @@ func install(ctx context.Context, source, work string) (string, error) {
 	}
 	command := exec.CommandContext(ctx, "make", "install", "BUILT="+program, "PREFIX=/usr", "DESTDIR="+root)
 	command.Dir, command.Env = source, environment()
-	if printed, err := command.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("make install: %w\n%s", err, printed)
+	if output, err := command.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("make install: %w\n%s", err, output)
 	}
 	return root, nil
 }

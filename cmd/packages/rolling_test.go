@@ -120,8 +120,8 @@ func (m *machine) settings(t *testing.T) string {
 	return string(text)
 }
 
-// configure edits the settings as INSTALL.md says for several brokers: the secret of the first, whom the others join. What a machine has to
-// itself stands at the end.
+// configure edits the settings for a cluster as INSTALL.md describes: all brokers share the first
+// one's secret, and join it. Each machine's own settings come last.
 func (m *machine) configure(t *testing.T, others []*machine) {
 	t.Helper()
 	secret := []byte(run(t, filepath.Join(m.root, programPath), "secret", "new"))
@@ -183,7 +183,7 @@ func (m *machine) says(t *testing.T, line string) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "sh", "-ec", line)
 	command.Env = environment("PATH="+filepath.Join(m.root, "usr/bin")+":"+os.Getenv("PATH"), "TROUPE_BROKER="+m.address+":9642")
-	if printed, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%s on %s: %v\n%s", line, m.address, err, printed)
+	if output, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%s on %s: %v\n%s", line, m.address, err, output)
 	}
 }

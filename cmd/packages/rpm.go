@@ -7,7 +7,7 @@ import (
 	"github.com/google/rpmpack"
 )
 
-// rpmArchitectures are the names that rpm has for Go's.
+// rpmArchitectures maps GOARCH values to rpm's names.
 var rpmArchitectures = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
 
 func rpmName(r release) string {
@@ -21,11 +21,11 @@ func rpmArchitecture(r release) string {
 	return r.architecture
 }
 
-// writeRPM makes the format of Fedora, Red Hat and openSUSE.
+// writeRPM builds a package for Fedora, Red Hat and openSUSE.
 func writeRPM(r release, files []file) ([]byte, error) {
 	p, err := rpmpack.NewRPM(rpmpack.RPMMetaData{
 		Name: "troupe", Version: r.sortable(), Release: "1", Arch: rpmArchitecture(r), Epoch: rpmpack.NoEpoch, BuildTime: r.time, BuildHost: "localhost",
-		Summary: strings.ToUpper(summary[:1]) + summary[1:], Description: strings.TrimSpace(folded(about)), Licence: "See /" + licencesPath,
+		Summary: strings.ToUpper(summary[:1]) + summary[1:], Description: strings.TrimSpace(foldField(description)), Licence: "See /" + licencesPath,
 		Group: "System Environment/Daemons", Compressor: "zstd",
 	})
 	if err != nil {

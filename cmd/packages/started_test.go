@@ -93,7 +93,8 @@ func started(t *testing.T, unit string) []string {
 	return strings.Fields(command)
 }
 
-// enclosure runs a command as a user that nobody else is, in a root directory of its own, of which it can write to /var/lib/troupe only.
+// enclosure runs a command as a dedicated user in its own root directory, where only
+// /var/lib/troupe is writable.
 const enclosure = `
 	root=$1 data=$2 chroot=$3; shift 3
 	mkdir -p "$root/proc" "$root/sys" "$root/var/lib/troupe"
@@ -137,9 +138,9 @@ func quickStart(t *testing.T, directory string, broker *exec.Cmd) {
 	for _, step := range readme(t) {
 		own := exec.CommandContext(t.Context(), "sh", "-c", step.command)
 		own.Env = environment("PATH="+directory+":"+os.Getenv("PATH"), "TROUPE_BROKER="+ready.Gateway)
-		printed, err := own.CombinedOutput()
-		if err != nil || !strings.Contains(string(printed), step.said) {
-			t.Errorf("%s: %v, got\n%s\nwant %q", step.command, err, printed, step.said)
+		output, err := own.CombinedOutput()
+		if err != nil || !strings.Contains(string(output), step.output) {
+			t.Errorf("%s: %v, got\n%s\nwant %q", step.command, err, output, step.output)
 		}
 	}
 	end(t, broker)
@@ -185,7 +186,7 @@ func end(t *testing.T, broker *exec.Cmd) {
 }
 
 // step is a command of the README, and a line that it prints anywhere.
-type step struct{ command, said string }
+type step struct{ command, output string }
 
 // quickStartTitle is above the README's commands for one broker on this machine. Those further down name other machines.
 const quickStartTitle = "\n## Quick start\n"
@@ -208,7 +209,7 @@ func readme(t *testing.T) (steps []step) {
 		case inside && isCommand && !strings.HasPrefix(command, "troupe serve"):
 			steps = append(steps, step{command: command})
 		case inside && !isCommand && !strings.ContainsAny(line, "0123456789…") && len(steps) > 0:
-			steps[len(steps)-1].said = line
+			steps[len(steps)-1].output = line
 		}
 	}
 	if len(steps) < 3 {

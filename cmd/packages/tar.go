@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// writeTar writes files and the directories above them, all of them of one time. Each path gets the prefix.
+// writeTar archives files and their parent directories, all with the same time and path prefix.
 func writeTar(prefix string, files []file, at time.Time) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
-	made := map[string]bool{".": true, "/": true}
+	created := map[string]bool{".": true, "/": true}
 	add := func(f file) error {
 		header := &tar.Header{Typeflag: tar.TypeReg, Name: prefix + f.path, Mode: int64(f.mode.Perm()), Size: int64(len(f.body)), Uid: f.owner, Gid: f.owner,
 			ModTime: at, Format: tar.FormatGNU}
@@ -32,22 +32,22 @@ func writeTar(prefix string, files []file, at time.Time) ([]byte, error) {
 		_, err := w.Write(f.body)
 		return err
 	}
-	var above func(string) error
-	above = func(name string) error {
-		if made[name] {
+	var addParents func(string) error
+	addParents = func(name string) error {
+		if created[name] {
 			return nil
 		}
-		made[name] = true
-		if err := above(path.Dir(name)); err != nil {
+		created[name] = true
+		if err := addParents(path.Dir(name)); err != nil {
 			return err
 		}
 		return add(file{path: name, mode: fs.ModeDir | 0o755})
 	}
 	for _, f := range files {
-		if err := above(path.Dir(f.path)); err != nil {
+		if err := addParents(path.Dir(f.path)); err != nil {
 			return nil, err
 		}
-		made[f.path] = true
+		created[f.path] = true
 		if err := add(f); err != nil {
 			return nil, err
 		}
@@ -60,12 +60,12 @@ func tarballName(r release) string {
 	return "troupe-" + r.plain() + "-linux-" + r.architecture + ".tar.gz"
 }
 
-// writeTarball makes what is unpacked below any prefix of the system's, such as /usr/local, where the unit looks for the program.
+// writeTarball builds an archive to unpack under a prefix. Its systemd unit assumes /usr/local.
 func writeTarball(r release, files []file) ([]byte, error) {
 	var below []file
 	for _, f := range files {
 		if f.settings {
-			continue // a later tarball would write over them; there is a copy to begin with
+			continue // an upgrade would overwrite it; share/troupe has a template
 		}
 		if f.path == unitPath {
 			f.body = bytes.ReplaceAll(f.body, []byte("/"+programPath), []byte("/usr/local/bin/troupe"))

@@ -8,7 +8,8 @@ import (
 	"os/exec"
 )
 
-// besideKafka runs a command while Kafka runs on an empty directory, which is removed. Its arguments have Kafka's address where they say KAFKA.
+// besideKafka runs a command while Kafka runs on a temporary directory. It replaces each argument
+// KAFKA with Kafka's address.
 func besideKafka(ctx context.Context, k *kafka, command []string, out io.Writer) (err error) {
 	if len(command) == 0 {
 		return errors.New("--beside-kafka requires a command to run")

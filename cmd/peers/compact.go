@@ -53,7 +53,7 @@ func compact(ctx context.Context, arguments []string, out io.Writer) error {
 	// The cleaner has its default settings, except that it looks for work every 100 ms instead of
 	// every 15 s. Otherwise that wait would count against it.
 	for i, system := range []framesServer{
-		&smallOurs{*troupe, 1}, &smallKafka{kafka{cache: *cache, extra: "log.cleaner.backoff.ms=100\n"}},
+		&smallTroupe{*troupe, 1}, &smallKafka{kafka{cache: *cache, extra: "log.cleaner.backoff.ms=100\n"}},
 	} {
 		row, err := measureCompaction(ctx, system, filepath.Join(directory, fmt.Sprint("compact-", i+1)), log, *limit)
 		if err != nil {

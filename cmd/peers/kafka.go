@@ -10,18 +10,18 @@ import (
 	"troupe/cmd/internal/launch"
 )
 
-// kafka is Apache Kafka from its published jars: one node, KRaft, no ZooKeeper.
+// kafka is a single Apache Kafka broker in KRaft mode, run from its published jars.
 type kafka struct {
-	cache   string // where the jars are, or will be
-	durable bool   // log.flush.interval.messages=1: an fsync for every append; otherwise the default, none
-	rules   bool   // it keeps ACLs, and everybody may do everything
+	cache   string // the directory of the jars
+	durable bool   // fsync on every append (log.flush.interval.messages=1)
+	rules   bool   // enables ACLs, with the anonymous user as a super user
 	extra   string // more lines for server.properties
 }
 
-// fetchTime bounds the fetching of the jars.
-const fetchTime = 4 * time.Minute
+// fetchTimeout bounds the download of the jars.
+const fetchTimeout = 4 * time.Minute
 
-// pom asks Maven for the jars.
+// pom lists the jars for Maven.
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>troupe</groupId><artifactId>peers</artifactId><version>1</version>
@@ -72,11 +72,11 @@ func (k *kafka) start(ctx context.Context, directory string) (*server, string, e
 	return s, b.Kafka, err
 }
 
-// fetch returns the class path, having Maven fill the cache if it is empty.
+// fetch returns the class path. It downloads the jars with Maven unless they are cached.
 func (k *kafka) fetch(ctx context.Context) (string, error) {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return "", missingf("%s is not installed; Kafka needs Java 17 or newer and Maven", tool)
+			return "", unavailablef("%s is not installed; Kafka needs Java 17 or newer and Maven", tool)
 		}
 	}
 	directory, err := filepath.Abs(filepath.Join(k.cache, "kafka-"+launch.KafkaVersion))
@@ -95,12 +95,12 @@ func (k *kafka) fetch(ctx context.Context) (string, error) {
 	if err := os.WriteFile(wanted, []byte(pom), 0o644); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	_, _, err = run(ctx, filepath.Join(k.cache, "mvn.log"), "mvn", "-q", "-B", "-f", wanted, "dependency:copy-dependencies",
 		"-DincludeScope=runtime", "-DoutputDirectory="+directory)
 	if err != nil {
-		return "", missingf("cannot download the Kafka jars: %v", err)
+		return "", unavailablef("cannot download the Kafka jars: %v", err)
 	}
 	return jars, os.Rename(wanted, complete)
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// librdkafkaSettings writes what kcat and Python's client are told.
+// librdkafkaSettings writes the properties file for kcat and the Python client.
 func (s *secured) librdkafkaSettings(l login) (string, error) {
 	lines := []string{"bootstrap.servers=" + s.kafka, "ssl.ca.location=" + s.file(authorityFile)}
 	if l.mechanism == certificate {
@@ -31,10 +31,10 @@ func (c *kcatLogin) name() string { return strings.TrimSpace("kcat " + c.version
 func (c *kcatLogin) prepare(ctx context.Context, s *secured) error {
 	c.secured = s
 	if _, err := exec.LookPath("kcat"); err != nil {
-		return missingf("not installed; install the Debian package kcat")
+		return unavailablef("not installed; install the Debian package kcat")
 	}
-	said, err := c.run(ctx, "", "kcat", "-V")
-	if _, after, found := strings.Cut(said, "Version "); found {
+	output, err := c.run(ctx, "", "kcat", "-V")
+	if _, after, found := strings.Cut(output, "Version "); found {
 		c.version, _, _ = strings.Cut(after, " ")
 	}
 	return err
@@ -60,16 +60,16 @@ func (c *kcatLogin) try(ctx context.Context, l login) (string, error) {
 	return c.write(ctx, l, "logins", "v")
 }
 
-// pythonPackage is librdkafka's newest, as Python's programs have it.
+// pythonPackage is the Python client, which bundles a current librdkafka.
 const pythonPackage = "confluent-kafka==2.16.2"
 
 //go:embed login.py
 var pythonProgram []byte
 
-// pythonLogin is Python's confluent-kafka, in a virtual environment of its own.
+// pythonLogin is Python's confluent-kafka, in its own virtual environment.
 type pythonLogin struct {
 	*secured
-	cache string // where the environment is, or will be
+	cache string // the directory of the virtual environment
 }
 
 func (c *pythonLogin) name() string { return "confluent-kafka" }
@@ -91,7 +91,7 @@ func (c *pythonLogin) prepare(ctx context.Context, s *secured) (err error) {
 		{"python3", "-m", "venv", filepath.Join(c.cache, "python")}, {c.python(), "-m", "pip", "install", "--quiet", pythonPackage},
 	} {
 		if _, err := c.run(ctx, "", line[0], line[1:]...); err != nil {
-			return missingf("cannot install %s: %v", pythonPackage, err)
+			return unavailablef("cannot install %s: %v", pythonPackage, err)
 		}
 	}
 	return nil

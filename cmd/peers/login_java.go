@@ -15,7 +15,7 @@ import (
 type javaLogin struct {
 	published kafka
 	*secured
-	jars string // "": they cannot be had
+	jars string // empty if they are unavailable
 }
 
 func (c *javaLogin) name() string { return "Java " + launch.KafkaVersion }
@@ -26,7 +26,7 @@ func (c *javaLogin) prepare(ctx context.Context, s *secured) (err error) {
 	return err
 }
 
-// settings writes what the Java client is told.
+// settings writes the Java client's properties file.
 func (c *javaLogin) settings(l login) (string, error) {
 	lines := []string{"bootstrap.servers=" + c.kafka, "ssl.truststore.type=PEM", "ssl.truststore.location=" + c.file(authorityFile)}
 	module := "scram.Scram"
@@ -42,7 +42,7 @@ func (c *javaLogin) settings(l login) (string, error) {
 	return c.properties("java.properties", lines...)
 }
 
-// tool runs one of Kafka's tools. option is how it calls its file of settings.
+// tool runs one of Kafka's tools. option is the tool's flag for the properties file.
 func (c *javaLogin) tool(ctx context.Context, l login, line, class, option string, arguments ...string) (string, error) {
 	settings, err := c.settings(l)
 	if err != nil {
@@ -60,15 +60,16 @@ func (c *javaLogin) read(ctx context.Context, l login, topic string) (string, er
 	return c.tool(ctx, l, "", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--consumer.config", "--topic", topic, "--from-beginning", "--max-messages", "1")
 }
 
-// try lists the topics: without a logging library, which the jars lack, the console producer does not tell why it fails.
+// try lists the topics. The jars lack a logging library, so the console producer would not report
+// why it fails.
 func (c *javaLogin) try(ctx context.Context, l login) (string, error) {
 	return c.tool(ctx, l, "", "org.apache.kafka.tools.TopicCommand", "--command-config", "--list")
 }
 
-// tools tries what Kafka's tools do about users and rules.
+// tools tests Kafka's tools for users, ACLs and topic settings.
 func (c *javaLogin) tools(ctx context.Context) error {
-	boss := login{scram512, "boss", c.password}
-	if err := c.admin(ctx, "user", "create", boss.user, "--admin", "--new-password-file", c.file("password")); err != nil {
+	admin := login{scram512, "boss", c.password}
+	if err := c.admin(ctx, "user", "create", admin.user, "--admin", "--new-password-file", c.file("password")); err != nil {
 		return err
 	}
 	const acls, configs, topics = "org.apache.kafka.tools.AclCommand", "kafka.admin.ConfigCommand", "org.apache.kafka.tools.TopicCommand"
@@ -77,7 +78,7 @@ func (c *javaLogin) tools(ctx context.Context) error {
 	for _, step := range []struct {
 		class     string
 		arguments []string
-		says      string
+		want      string
 	}{
 		{acls, append([]string{"--add"}, rule...), "Adding ACLs"},
 		{acls, []string{"--list", "--principal", "User:eve"}, "operation=WRITE"},
@@ -88,16 +89,16 @@ func (c *javaLogin) tools(ctx context.Context) error {
 		{configs, []string{"--alter", "--entity-type", "topics", "--entity-name", "logins-kept", "--delete-config", "retention.ms"}, "Completed"},
 		{configs, []string{"--describe", "--entity-type", "topics", "--entity-name", "logins-kept"}, "retention.ms=604800000"},
 	} {
-		said, err := c.tool(ctx, boss, "", step.class, "--command-config", step.arguments...)
-		if err != nil || !strings.Contains(said, step.says) {
-			return fmt.Errorf("%s %s: %w: %s", step.class, step.arguments[0], errors.Join(errors.New("not done"), err), lastLine(said))
+		output, err := c.tool(ctx, admin, "", step.class, "--command-config", step.arguments...)
+		if err != nil || !strings.Contains(output, step.want) {
+			return fmt.Errorf("%s %s: %w: %s", step.class, step.arguments[0], errors.Join(errors.New("not done"), err), lastLine(output))
 		}
 	}
-	if said, err := c.try(ctx, login{scram256, "eve", c.password}); err != nil {
-		return fmt.Errorf("the user created with kafka-configs cannot log in: %w: %s", err, lastLine(said))
+	if output, err := c.try(ctx, login{scram256, "eve", c.password}); err != nil {
+		return fmt.Errorf("the user created with kafka-configs cannot log in: %w: %s", err, lastLine(output))
 	}
-	said, err := c.tool(ctx, boss, "", acls, "--command-config", "--list")
-	if err == nil && strings.Contains(said, "User:eve") {
+	output, err := c.tool(ctx, admin, "", acls, "--command-config", "--list")
+	if err == nil && strings.Contains(output, "User:eve") {
 		err = errors.New("kafka-acls --remove did not remove all ACLs")
 	}
 	return err
@@ -106,7 +107,7 @@ func (c *javaLogin) tools(ctx context.Context) error {
 //go:embed words.java
 var wordsProgram []byte
 
-// words has Kafka Streams count the words of a line. It keeps the counts in a topic that it wants compacted.
+// words counts the words of a line with Kafka Streams, which keeps the counts in a compacted topic.
 func (c *javaLogin) words(ctx context.Context) error {
 	const topic, line = "logins-text", "a cat and a cat end"
 	l := login{scram512, "boss", c.password}
@@ -121,12 +122,12 @@ func (c *javaLogin) words(ctx context.Context) error {
 	if err := os.WriteFile(program, wordsProgram, 0o600); err != nil {
 		return err
 	}
-	said, err := c.run(ctx, "", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", c.jars, program, settings, topic, c.file("streams"))
-	if err == nil && (!strings.Contains(said, "cat=2") || !strings.Contains(said, "end=1")) {
+	output, err := c.run(ctx, "", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", c.jars, program, settings, topic, c.file("streams"))
+	if err == nil && (!strings.Contains(output, "cat=2") || !strings.Contains(output, "end=1")) {
 		err = errors.New("the word counts are wrong")
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s", err, lastLine(said))
+		return fmt.Errorf("%w: %s", err, lastLine(output))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The mechanisms by which clients log in. A certificate is one here: what differs is what the client is told.
+// The authentication mechanisms. A client certificate counts as one.
 const (
 	scram256    = "SCRAM-SHA-256"
 	scram512    = "SCRAM-SHA-512"
@@ -20,32 +20,32 @@ const (
 	certificate = "certificate"
 )
 
-// login is who a client logs in as, and how. Files are those of the directory in which clients run.
+// login is a mechanism and its credentials.
 type login struct{ mechanism, user, password string }
 
-// loginClient is a client of Kafka's that logs in. What its methods return is what it printed.
+// loginClient is a Kafka client that authenticates. Its methods return its output.
 type loginClient interface {
 	name() string
-	// prepare fetches what is missing; an error says what cannot be had.
+	// prepare installs the client, or returns why it is unavailable.
 	prepare(ctx context.Context, s *secured) error
 	// write writes one record to a topic, and read reads the first one there.
 	write(ctx context.Context, l login, topic, value string) (string, error)
 	read(ctx context.Context, l login, topic string) (string, error)
-	// try does something that cannot succeed without logging in, and tells why it did not.
+	// try sends a request that needs authentication, so that the output shows why it failed.
 	try(ctx context.Context, l login) (string, error)
 }
 
-// What a broker tells clients that it does not let in.
+// Parts of the broker's authentication errors.
 const (
-	saysWrong      = "invalid user name or password"
-	saysNonceTwice = "the client repeats its SCRAM nonce"
+	wrongPasswordText = "invalid user name or password"
+	repeatedNonceText = "the client repeats its SCRAM nonce"
 )
 
-// clientTime bounds one run of a client: a virtual machine takes seconds to begin where others use the processors.
-const clientTime = 2 * time.Minute
+// clientTimeout bounds one run of a client. A JVM takes seconds to start on a busy machine.
+const clientTimeout = 2 * time.Minute
 
-// logins has Kafka's clients log in at a broker by every mechanism, and use Kafka's tools for users and rules. It fails unless all of them
-// write and read a record, and are told why a wrong password lets nobody in.
+// logins tests every authentication mechanism with Kafka's clients, and Kafka's tools for users and
+// ACLs. Each client must produce and consume a record, and report why a wrong password is rejected.
 func logins(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	flags := flag.NewFlagSet("peers logins", flag.ContinueOnError)
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
@@ -74,17 +74,17 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 		}
 	}()
 	java := &javaLogin{published: kafka{cache: *cache}}
-	tell := func(client, by, did string, err error) {
+	report := func(client, by, result string, err error) {
 		if err != nil {
 			failed++
-			did = "FAILED: " + err.Error()
+			result = "FAILED: " + err.Error()
 		}
-		fmt.Fprintf(out, "%-16s %-31s %s\n", client, by, did)
+		fmt.Fprintf(out, "%-16s %-31s %s\n", client, by, result)
 	}
 	var clients []loginClient
 	for _, c := range []loginClient{java, &kcatLogin{}, &pythonLogin{cache: *cache}} {
 		if err := c.prepare(ctx, s); err != nil {
-			tell(c.name(), "skipped", err.Error(), nil)
+			report(c.name(), "skipped", err.Error(), nil)
 			continue
 		}
 		clients = append(clients, c)
@@ -94,18 +94,18 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	}
 	for _, c := range clients {
 		for _, mechanism := range []string{scram256, scram512, plain, certificate} {
-			did, err := s.roundTrip(ctx, c, login{mechanism, "ann", s.password})
-			tell(c.name(), mechanism, did, err)
+			result, err := s.roundTrip(ctx, c, login{mechanism, "ann", s.password})
+			report(c.name(), mechanism, result, err)
 		}
 	}
 	if java.jars != "" {
-		tell(java.name(), "kafka-acls, kafka-configs", "create and delete users and ACLs", java.tools(ctx))
-		tell(java.name(), "Kafka Streams", "counts words", java.words(ctx))
+		report(java.name(), "kafka-acls, kafka-configs", "create and delete users and ACLs", java.tools(ctx))
+		report(java.name(), "Kafka Streams", "counts words", java.words(ctx))
 	}
-	for _, c := range clients { // last: whoever fails often has to wait
+	for _, c := range clients { // last, because repeated failures are rate-limited
 		for _, mechanism := range []string{scram256, scram512, plain} {
-			did, err := refused(ctx, c, login{mechanism, "ann", "not " + s.password})
-			tell(c.name(), mechanism+", wrong password", did, err)
+			result, err := checkRejected(ctx, c, login{mechanism, "ann", "not " + s.password})
+			report(c.name(), mechanism+", wrong password", result, err)
 		}
 	}
 	if failed > 0 {
@@ -114,22 +114,22 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	return nil
 }
 
-// roundTrip has a client write a record to a topic of its own, and read it. It returns what the client did.
+// roundTrip has a client produce a record to a new topic and consume it. It returns a summary.
 func (s *secured) roundTrip(ctx context.Context, c loginClient, l login) (string, error) {
 	topic := "logins-" + strings.ReplaceAll(c.name(), " ", "-") + "-" + l.mechanism
 	value := "from " + c.name() + " by " + l.mechanism
 	if err := s.admin(ctx, "topic", "create", topic); err != nil {
 		return "", err
 	}
-	said, err := c.write(ctx, l, topic, value)
-	if strings.Contains(said, saysNonceTwice) {
+	output, err := c.write(ctx, l, topic, value)
+	if strings.Contains(output, repeatedNonceText) {
 		return "unsupported; the broker's error recommends another SASL mechanism or a newer librdkafka", nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("write: %w", err)
 	}
-	if said, err = c.read(ctx, l, topic); err == nil && !strings.Contains(said, value) {
-		err = fmt.Errorf("the client printed %q", lastLine(said))
+	if output, err = c.read(ctx, l, topic); err == nil && !strings.Contains(output, value) {
+		err = fmt.Errorf("the client printed %q", lastLine(output))
 	}
 	if err != nil {
 		return "", fmt.Errorf("read: %w", err)
@@ -137,14 +137,14 @@ func (s *secured) roundTrip(ctx context.Context, c loginClient, l login) (string
 	return "produces and consumes", nil
 }
 
-// refused has a client log in with a wrong password.
-func refused(ctx context.Context, c loginClient, l login) (string, error) {
-	switch said, err := c.try(ctx, l); {
-	case strings.Contains(said, saysNonceTwice):
+// checkRejected has a client log in with a wrong password, and checks the error that it prints.
+func checkRejected(ctx context.Context, c loginClient, l login) (string, error) {
+	switch output, err := c.try(ctx, l); {
+	case strings.Contains(output, repeatedNonceText):
 		return "rejected: repeated nonce", nil
-	case !strings.Contains(said, saysWrong):
+	case !strings.Contains(output, wrongPasswordText):
 		return "", fmt.Errorf("the client did not report the reason (%w): %s",
-			errors.Join(errors.New("wrong password"), err), lastLine(said))
+			errors.Join(errors.New("wrong password"), err), lastLine(output))
 	}
-	return "rejected: " + saysWrong, nil
+	return "rejected: " + wrongPasswordText, nil
 }

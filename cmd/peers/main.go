@@ -20,34 +20,34 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	does, arguments := compare, os.Args[1:]
+	command, arguments := compare, os.Args[1:]
 	if len(arguments) > 0 {
 		switch arguments[0] {
 		case "verify":
-			does, arguments = verify, arguments[1:]
+			command, arguments = verify, arguments[1:]
 		case "logins":
-			does, arguments = logins, arguments[1:]
+			command, arguments = logins, arguments[1:]
 		case "compact":
-			does, arguments = compact, arguments[1:]
+			command, arguments = compact, arguments[1:]
 		case "transactions":
-			does, arguments = transactions, arguments[1:]
+			command, arguments = transactions, arguments[1:]
 		case "queues":
-			does, arguments = queues, arguments[1:]
+			command, arguments = queues, arguments[1:]
 		case "kafka":
-			does, arguments = versus, arguments[1:]
+			command, arguments = versus, arguments[1:]
 		case "report":
-			does, arguments = rewrite, arguments[1:]
+			command, arguments = rewrite, arguments[1:]
 		case "small":
-			does, arguments = small, arguments[1:]
+			command, arguments = small, arguments[1:]
 		}
 	}
-	if err := does(ctx, arguments, os.Stdout); err != nil {
+	if err := command(ctx, arguments, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "peers:", err)
 		os.Exit(1)
 	}
 }
 
-// report is what is kept beside the raw results.
+// report is the content of peers.json.
 type report struct {
 	Environment bench.Environment `json:"environment"`
 	Rate        float64           `json:"rate_of_latencies_per_second"`
@@ -91,7 +91,7 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 		"acks=all, over loopback\n\n",
 		e.CPU, e.Cores, e.Kernel, directory, e.Filesystem, e.Fsync.MedianMS, e.LoadAverage)
 	var systems []system
-	for _, s := range []system{&ours{*troupe}, &jetStream{*nats, true}, &jetStream{*nats, false}} {
+	for _, s := range []system{&troupeSystem{*troupe}, &jetStream{*nats, true}, &jetStream{*nats, false}} {
 		if strings.HasPrefix(s.name(), "troupe") || strings.Contains(s.name(), *only) {
 			systems = append(systems, s)
 		}
@@ -115,11 +115,11 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	}
 	fmt.Fprintln(out)
 	return errors.Join(writeJSON(directory, "peers.json", r), writeTable(out, r.Outcomes, *rate),
-		tell(out, directory))
+		writeLegend(out, directory))
 }
 
-// tell says what the figures mean.
-func tell(out io.Writer, directory string) error {
+// writeLegend explains the table.
+func writeLegend(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
 OURS/THEIRS is Troupe's throughput divided by the throughput in the row. Each system has its own client, so the ratio
 also reflects the difference between the clients.
@@ -130,7 +130,7 @@ Raw results: %s
 	return err
 }
 
-// measure runs one system in a directory of its own and throws its data away, which may be large, but not its results.
+// measure runs one system in its own directory, and then deletes its data but not its results.
 func measure(ctx context.Context, s system, p plan) (outcome, error) {
 	if err := os.MkdirAll(p.directory, 0o755); err != nil {
 		return outcome{}, err
@@ -141,7 +141,7 @@ func measure(ctx context.Context, s system, p plan) (outcome, error) {
 	return got, errors.Join(err, os.RemoveAll(filepath.Join(p.directory, "data")), os.RemoveAll(filepath.Join(p.directory, "jetstream")))
 }
 
-// prepare makes the directory of the results.
+// prepare creates the results directory.
 func prepare(wanted string) (string, error) {
 	if wanted == "" {
 		return os.MkdirTemp("", "troupe-peers-")

@@ -21,7 +21,8 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// jetStream is nats-server with JetStream: a stream on disk for each partition. The load generator is this process.
+// jetStream is nats-server with JetStream, with one file-backed stream per partition. This process
+// generates the load.
 type jetStream struct {
 	binary  string
 	durable bool // sync_interval: always; otherwise the default, an fsync every two minutes
@@ -34,10 +35,10 @@ func (j *jetStream) name() string {
 	return "nats-default"
 }
 
-// What is in flight at most: enough that more changes nothing.
+// Limits on records in flight. Higher ones do not raise throughput.
 const (
 	natsPending = 16 << 10 // publishes without an acknowledgement
-	natsPull    = 10_000   // records a consumer asks for ahead
+	natsPull    = 10_000   // records that a consumer prefetches
 )
 
 func (j *jetStream) measure(ctx context.Context, p plan) (got outcome, err error) {
@@ -69,7 +70,7 @@ func (j *jetStream) settings() string {
 // start starts a server on an empty directory.
 func (j *jetStream) start(ctx context.Context, directory string) (*server, string, error) {
 	if _, err := os.Stat(j.binary); err != nil {
-		return nil, "", missingf("%s not found; run `make bench-peers` to install it", j.binary)
+		return nil, "", unavailablef("%s not found; run `make bench-peers` to install it", j.binary)
 	}
 	free, err := launch.FreeAddresses(1, 0)
 	if err != nil {
@@ -109,15 +110,15 @@ func (l *natsLoad) measure(ctx context.Context, got *outcome) error {
 			return err
 		}
 	}
-	// The warm-up is a tenth of the run, as `troupe bench` has one of its own.
+	// Warm up for a tenth of the run, since `troupe bench` also warms up.
 	if _, err := l.produce(ctx, bench.Schedule{Duration: l.plan.duration / 10}); err != nil {
 		return err
 	}
-	most, err := l.produce(ctx, bench.Schedule{Duration: l.plan.duration})
+	peak, err := l.produce(ctx, bench.Schedule{Duration: l.plan.duration})
 	if err != nil {
 		return err
 	}
-	got.Produce = most.Achieved
+	got.Produce = peak.Achieved
 	read, err := l.consume(ctx)
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func (l *natsLoad) measure(ctx context.Context, got *outcome) error {
 		return err
 	}
 	got.Achieved, got.P50, got.P99 = timed.Achieved, timed.Produce.P50, timed.Produce.P99
-	return l.keep(most, read, timed)
+	return l.keep(peak, read, timed)
 }
 
 // keep writes the raw results.
@@ -142,8 +143,8 @@ type published struct {
 	due    time.Time
 }
 
-// natsLane collects the acknowledgements of one stream, which come in order.
-type natsLane struct {
+// natsStream collects the acknowledgements of one stream, which arrive in order.
+type natsStream struct {
 	waiting chan published
 	latency *hdrhistogram.Histogram
 	failed  int64
@@ -151,8 +152,8 @@ type natsLane struct {
 	last    time.Time
 }
 
-func newNatsLane() *natsLane {
-	return &natsLane{waiting: make(chan published, natsPending), latency: natsHistogram()}
+func newNatsStream() *natsStream {
+	return &natsStream{waiting: make(chan published, natsPending), latency: natsHistogram()}
 }
 
 // natsHistogram keeps microseconds up to ten minutes with three digits, as `troupe bench` does.
@@ -160,7 +161,7 @@ func natsHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, int64(10*time.Minute/time.Microsecond), 3)
 }
 
-func (l *natsLane) collect() {
+func (l *natsStream) collect() {
 	for p := range l.waiting {
 		select {
 		case <-p.future.Ok():
@@ -175,16 +176,16 @@ func (l *natsLane) collect() {
 	}
 }
 
-// produce publishes by a schedule, from this goroutine, to the streams in turn. More in flight than natsPending makes the
-// publisher wait, which counts: the time due is the schedule's. A server that cannot keep up would take for ever: after twice
-// the time that the schedule has, nothing more is sent.
+// produce publishes to the streams in turn, on a schedule. The publisher blocks above natsPending,
+// and that wait counts as latency. It stops after twice the schedule's duration if the server
+// cannot keep up.
 func (l *natsLoad) produce(ctx context.Context, s bench.Schedule) (*bench.Result, error) {
 	payload := bench.NewPayload(l.plan.bytes, true, 0)
-	lanes := make([]*natsLane, len(l.streams))
+	streams := make([]*natsStream, len(l.streams))
 	var collectors sync.WaitGroup
-	for i := range lanes {
-		lanes[i] = newNatsLane()
-		collectors.Go(lanes[i].collect)
+	for i := range streams {
+		streams[i] = newNatsStream()
+		collectors.Go(streams[i].collect)
 	}
 	began := time.Now()
 	sent := int64(0)
@@ -199,40 +200,40 @@ func (l *natsLoad) produce(ctx context.Context, s bench.Schedule) (*bench.Result
 			time.Sleep(s.At(sent) - elapsed)
 			continue
 		}
-		due = min(due, sent+64) // then the clock is looked at again
+		due = min(due, sent+64) // then read the clock again
 		for ; sent < due && failed == nil; sent++ {
 			at := s.At(sent)
 			if s.Rate <= 0 {
 				at = elapsed
 			}
-			lane := int(sent) % len(lanes)
+			stream := int(sent) % len(streams)
 			_, value := payload.Next()
 			var future jetstream.PubAckFuture
-			future, failed = l.js.PublishMsgAsync(&nats.Msg{Subject: l.streams[lane], Data: value}, jetstream.WithStallWait(time.Minute))
+			future, failed = l.js.PublishMsgAsync(&nats.Msg{Subject: l.streams[stream], Data: value}, jetstream.WithStallWait(time.Minute))
 			if failed == nil {
-				lanes[lane].waiting <- published{future, began.Add(at)}
+				streams[stream].waiting <- published{future, began.Add(at)}
 			}
 		}
 	}
-	for _, lane := range lanes {
-		close(lane.waiting)
+	for _, stream := range streams {
+		close(stream.waiting)
 	}
 	collectors.Wait()
-	return natsResult(lanes, s, began, l.plan.bytes), errors.Join(failed, ctx.Err())
+	return natsResult(streams, s, began, l.plan.bytes), errors.Join(failed, ctx.Err())
 }
 
-// natsResult adds up.
-func natsResult(lanes []*natsLane, s bench.Schedule, began time.Time, bytes int) *bench.Result {
+// natsResult combines the streams' statistics.
+func natsResult(streams []*natsStream, s bench.Schedule, began time.Time, bytes int) *bench.Result {
 	all, last := natsHistogram(), began
-	r := &bench.Result{Kind: "produce", Note: "NATS JetStream", Partitions: int32(len(lanes)), Offered: s.Rate}
-	for _, lane := range lanes {
-		all.Merge(lane.latency)
-		r.Errors += lane.failed
-		if lane.first != nil {
-			r.FirstError = lane.first.Error()
+	r := &bench.Result{Kind: "produce", Note: "NATS JetStream", Partitions: int32(len(streams)), Offered: s.Rate}
+	for _, stream := range streams {
+		all.Merge(stream.latency)
+		r.Errors += stream.failed
+		if stream.first != nil {
+			r.FirstError = stream.first.Error()
 		}
-		if lane.last.After(last) {
-			last = lane.last
+		if stream.last.After(last) {
+			last = stream.last
 		}
 	}
 	latency := bench.Summarize(all)
@@ -243,7 +244,7 @@ func natsResult(lanes []*natsLane, s bench.Schedule, began time.Time, bytes int)
 	return r
 }
 
-// consume reads everything there is, every stream by an ordered consumer.
+// consume reads every stream to its end with an ordered consumer.
 func (l *natsLoad) consume(ctx context.Context) (*bench.Result, error) {
 	var left atomic.Int64
 	for _, name := range l.streams {

@@ -64,17 +64,17 @@ func TestMissingSystemsAreTold(t *testing.T) {
 // TestNatsResult adds up lanes as `troupe bench` does: records over the time to the last acknowledgement.
 func TestNatsResult(t *testing.T) {
 	began := time.Now()
-	lanes := []*natsLane{newNatsLane(), newNatsLane()}
-	for i, lane := range lanes {
+	streams := []*natsStream{newNatsStream(), newNatsStream()}
+	for i, stream := range streams {
 		for range 100 {
-			if err := lane.latency.RecordValue(1000 * int64(i+1)); err != nil {
+			if err := stream.latency.RecordValue(1000 * int64(i+1)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		lane.last = began.Add(time.Duration(i+1) * time.Second)
+		stream.last = began.Add(time.Duration(i+1) * time.Second)
 	}
-	lanes[0].failed, lanes[0].first = 1, errors.New("refused")
-	r := natsResult(lanes, bench.Schedule{Rate: 100}, began, 100)
+	streams[0].failed, streams[0].first = 1, errors.New("refused")
+	r := natsResult(streams, bench.Schedule{Rate: 100}, began, 100)
 	if r.Records != 200 || r.Achieved != 100 || r.Errors != 1 || r.FirstError != "refused" || r.Produce.P99 < 1.9 || r.Seconds != 2 {
 		t.Errorf("%+v", r)
 	}

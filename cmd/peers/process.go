@@ -47,13 +47,13 @@ func startBroker(ctx context.Context, sys launch.System, brokers []launch.Broker
 	return startServer(ctx, filepath.Dir(b.Data), cmp.Or(b.Kafka, b.Native), sys.Command(brokers, i))
 }
 
-// run carries out a command to its end and returns what it printed, and what it said of problems; all of it is kept in a file, too.
-func run(ctx context.Context, file, name string, arguments ...string) (printed, said string, err error) {
-	return feed(ctx, nil, file, name, arguments...)
+// run runs a command to its end and returns its output, which it also saves in file.
+func run(ctx context.Context, file, name string, arguments ...string) (stdout, stderr string, err error) {
+	return runWithInput(ctx, nil, file, name, arguments...)
 }
 
-// feed is run for a command that reads something.
-func feed(ctx context.Context, in io.Reader, file, name string, arguments ...string) (printed, said string, err error) {
+// runWithInput is run with standard input.
+func runWithInput(ctx context.Context, in io.Reader, file, name string, arguments ...string) (stdout, stderr string, err error) {
 	command := exec.CommandContext(ctx, name, arguments...)
 	command.Stdin = in
 	var out, problems bytes.Buffer
@@ -67,7 +67,7 @@ func feed(ctx context.Context, in io.Reader, file, name string, arguments ...str
 	return out.String(), problems.String(), kept
 }
 
-// lastLine is usually the one that tells what went wrong.
+// lastLine returns the last line of a program's output, which usually names the error.
 func lastLine(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return lines[len(lines)-1]

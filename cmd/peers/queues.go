@@ -313,9 +313,9 @@ func writeQueueComparisons(out io.Writer, systems []string, all []queueCompariso
 // ratio returns the median and the range of Troupe's throughput divided by a system's in the same round.
 func (c queueComparison) ratio(system string) string {
 	var all []float64
-	for i, ours := range c.Rounds[results.Troupe] {
-		if theirs := c.Rounds[system][i]; ours.rate() > 0 && theirs.rate() > 0 {
-			all = append(all, ours.rate()/theirs.rate())
+	for i, troupeSystem := range c.Rounds[results.Troupe] {
+		if theirs := c.Rounds[system][i]; troupeSystem.rate() > 0 && theirs.rate() > 0 {
+			all = append(all, troupeSystem.rate()/theirs.rate())
 		}
 	}
 	if system == results.Troupe || len(all) == 0 {

@@ -12,23 +12,23 @@ import (
 	"troupe/cmd/internal/launch"
 )
 
-// secured is a broker that asks for a login, and what its clients are told. They run in its directory, where the files are.
+// secured is a broker that requires authentication. Its directory holds the clients' files.
 type secured struct {
 	troupe, directory string
 	gateway, kafka    string
 	password          string // of the user ann
 	server            *server
-	runs              int // so far, for the names of their logs
+	runs              int // numbers the clients' logs
 }
 
-// The files that clients are given.
+// The credential files in the broker's directory.
 const (
 	secretFile    = "secret"
 	authorityFile = "authority.pem"
 	annFile       = "ann.pem"
 )
 
-// start starts the broker, and makes the user ann, who may use topics whose names begin with logins.
+// start starts the broker and creates the user ann, with access to topics that start with "logins".
 func (s *secured) start(ctx context.Context) error {
 	s.password = "ann and her horse"
 	free, err := launch.FreeAddresses(4, 0)
@@ -36,7 +36,7 @@ func (s *secured) start(ctx context.Context) error {
 		return err
 	}
 	s.gateway, s.kafka = free[0], free[1]
-	err = errors.Join(s.make(ctx, secretFile, "secret", "new"), os.WriteFile(s.file("password"), []byte(s.password), 0o600))
+	err = errors.Join(s.saveOutput(ctx, secretFile, "secret", "new"), os.WriteFile(s.file("password"), []byte(s.password), 0o600))
 	if err != nil {
 		return err
 	}
@@ -47,8 +47,8 @@ func (s *secured) start(ctx context.Context) error {
 		return err
 	}
 	err = errors.Join(
-		s.make(ctx, authorityFile, "cert", "authority", "--secret-file", s.file(secretFile)),
-		s.make(ctx, annFile, "cert", "client", "ann", "--secret-file", s.file(secretFile)),
+		s.saveOutput(ctx, authorityFile, "cert", "authority", "--secret-file", s.file(secretFile)),
+		s.saveOutput(ctx, annFile, "cert", "client", "ann", "--secret-file", s.file(secretFile)),
 		s.admin(ctx, "user", "create", "ann", "--new-password-file", s.file("password")),
 		s.admin(ctx, "acl", "allow", "ann", "read,write", "topic:logins*", "group:*"),
 	)
@@ -58,8 +58,9 @@ func (s *secured) start(ctx context.Context) error {
 	return err
 }
 
-// make writes what a command of Troupe's prints to a file that nobody else can read, and nowhere else: it may be secret.
-func (s *secured) make(ctx context.Context, name string, arguments ...string) error {
+// saveOutput writes the output of a troupe command only to a private file, because it may be
+// secret.
+func (s *secured) saveOutput(ctx context.Context, name string, arguments ...string) error {
 	text, err := exec.CommandContext(ctx, s.troupe, arguments...).Output()
 	if err != nil {
 		return fmt.Errorf("troupe %s: %w", strings.Join(arguments, " "), err)
@@ -69,19 +70,19 @@ func (s *secured) make(ctx context.Context, name string, arguments ...string) er
 
 func (s *secured) file(name string) string { return filepath.Join(s.directory, name) }
 
-// admin runs a command of Troupe's as the cluster's operator.
+// admin runs a troupe command as the cluster's operator.
 func (s *secured) admin(ctx context.Context, arguments ...string) error {
 	_, err := s.run(ctx, "", s.troupe, append(arguments, "--broker", s.gateway, "--secret-file", s.file(secretFile))...)
 	return err
 }
 
-// run runs a program for a limited time, has it read a line, and returns all that it prints.
+// run runs a program with a timeout and one line of input, and returns all its output.
 func (s *secured) run(ctx context.Context, line, name string, arguments ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, clientTime)
+	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	s.runs++
-	printed, said, err := feed(ctx, strings.NewReader(line+"\n"), s.file(fmt.Sprintf("%02d-%s.log", s.runs, filepath.Base(name))), name, arguments...)
-	return printed + said, err
+	stdout, stderr, err := runWithInput(ctx, strings.NewReader(line+"\n"), s.file(fmt.Sprintf("%02d-%s.log", s.runs, filepath.Base(name))), name, arguments...)
+	return stdout + stderr, err
 }
 
 // properties writes a client's settings to a file, and returns its name.

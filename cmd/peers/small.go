@@ -14,33 +14,33 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// smallFlags are what the command line of `peers small` says.
+// smallFlags are the flags of `peers small`.
 type smallFlags struct {
 	clients, partitions, bytes, rounds int
 	each                               time.Duration // of one measurement
 }
 
-// smallSystem is a system under many clients that each send one record and wait for its acknowledgement. All of them are the same Go program,
-// which sends bytes that it made before: what a client library takes would hide what the servers take.
+// smallSystem is a system under many clients with one record in flight each. This program sends
+// pre-encoded requests for all of them, because a client library's cost would hide the server's.
 type smallSystem interface {
-	// row says what stands before the figures. Its ratios are those to the first row of Troupe with the same protocol, or else to Troupe's first.
+	// row returns the labels of the system's row.
 	row() smallRow
 	// start starts a server on an empty directory.
 	start(ctx context.Context, directory string) (*server, error)
-	// create makes a topic; its partitions may serve later.
+	// create creates a topic. Its partitions may become ready later.
 	create(ctx context.Context, topic string, partitions int) error
 	connect(ctx context.Context, clients int) (*bench.Connections, error)
-	// writes are requests that each write a record to one partition; every partition has its turn.
+	// writes returns single-record produce requests that cover every partition.
 	writes(c *bench.Connections, clients int, topic string, partitions int, value []byte) ([]bench.Request, error)
 }
 
-// smallRow is what a system came to.
+// smallRow holds the results of one system.
 type smallRow struct {
 	System   string `json:"system"`
 	Protocol string `json:"protocol"`
 	Settings string `json:"settings"`
 	Durable  bool   `json:"durable"`
-	// Created is how long it took until each partition of a new topic had taken a record.
+	// Created is the time until every partition of a new topic had accepted a record.
 	Created float64       `json:"created_seconds"`
 	Few     []smallFigure `json:"few_partitions"` // round by round
 	Many    []smallFigure `json:"many_partitions"`
@@ -52,14 +52,14 @@ type smallFigure struct {
 	PerSecond float64       `json:"per_second"`
 	P50       float64       `json:"p50_ms"`
 	P99       float64       `json:"p99_ms"`
-	CPU       float64       `json:"server_cpu_us"` // processor time of the server's process for each record
+	CPU       float64       `json:"server_cpu_us"` // the server's CPU time per record
 	Machine   bench.Machine `json:"machine"`
 }
 
-// fewPartitions is what a topic has in the other comparison, too.
+// fewPartitions is the size of the small topic, as in compare.
 const fewPartitions = 6
 
-// small compares what systems do with small requests, and prints a table.
+// small compares the systems under small requests, and prints a table.
 func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	flags := flag.NewFlagSet("peers small", flag.ContinueOnError)
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
@@ -90,21 +90,21 @@ func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	}
 	var systems []smallSystem
 	for _, s := range []smallSystem{
-		&smallFrames{of: &smallOurs{*troupe, 0}}, &smallFrames{of: &smallOurs{*troupe, 1}},
+		&smallFrames{of: &smallTroupe{*troupe, 0}}, &smallFrames{of: &smallTroupe{*troupe, 1}},
 		&smallFrames{of: &smallKafka{kafka{cache: *cache, durable: false}}}, &smallFrames{of: &smallKafka{kafka{cache: *cache, durable: true}}},
 		&smallNats{jetStream: jetStream{*nats, false}}, &smallNats{jetStream: jetStream{*nats, true}},
 	} {
-		if r := s.row(); r.System == ours0 || strings.Contains(r.System+" "+r.Settings, *only) {
+		if r := s.row(); r.System == troupeName || strings.Contains(r.System+" "+r.Settings, *only) {
 			systems = append(systems, s)
 		}
 	}
-	rows, ended := f.measure(ctx, systems, directory, out) // an interrupt leaves what was measured before
+	rows, ended := f.measure(ctx, systems, directory, out) // partial results survive an interrupt
 	report := map[string]any{"environment": environment, "clients": f.clients, "partitions": f.partitions, "rows": rows}
 	return errors.Join(ended, writeJSON(directory, "small.json", report), f.writeTable(out, rows))
 }
 
-// smallContest is one system while all of them run.
-type smallContest struct {
+// smallRun is one running system.
+type smallRun struct {
 	system    smallSystem
 	row       *smallRow
 	server    *server
@@ -114,9 +114,10 @@ type smallContest struct {
 	writes  [2][]bench.Request
 }
 
-// measure starts all systems, and has one after the other work, again and again: what else the machine does meets all of them.
+// measure starts all systems and measures them in interleaved rounds, so that other load on the
+// machine affects them equally.
 func (f *smallFlags) measure(ctx context.Context, systems []smallSystem, directory string, out io.Writer) (rows []*smallRow, err error) {
-	var running []*smallContest
+	var running []*smallRun
 	defer func() {
 		for _, c := range running {
 			err = errors.Join(err, c.end())
@@ -126,7 +127,7 @@ func (f *smallFlags) measure(ctx context.Context, systems []smallSystem, directo
 		row := s.row()
 		rows = append(rows, &row)
 		fmt.Fprintf(out, "starting %s, %s, %s\n", row.System, row.Protocol, row.Settings)
-		c := &smallContest{system: s, row: &row, directory: filepath.Join(directory, fmt.Sprintf("small-%d", i+1))}
+		c := &smallRun{system: s, row: &row, directory: filepath.Join(directory, fmt.Sprintf("small-%d", i+1))}
 		running = append(running, c)
 		if err := c.begin(ctx, f); ctx.Err() != nil {
 			return rows, ctx.Err()
@@ -151,8 +152,8 @@ func (f *smallFlags) measure(ctx context.Context, systems []smallSystem, directo
 	return rows, nil
 }
 
-// begin starts the system's server, makes the topics and connects the clients.
-func (c *smallContest) begin(ctx context.Context, f *smallFlags) (err error) {
+// begin starts the server, creates the topics and connects the clients.
+func (c *smallRun) begin(ctx context.Context, f *smallFlags) (err error) {
 	if err := os.MkdirAll(c.directory, 0o755); err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (c *smallContest) begin(ctx context.Context, f *smallFlags) (err error) {
 		if err := c.create(ctx, topic.name, topic.partitions, value); err != nil {
 			return fmt.Errorf("topic with %d partitions: %w", topic.partitions, err)
 		}
-		c.row.Created = time.Since(began).Seconds() // the last one stays
+		c.row.Created = time.Since(began).Seconds() // the large topic's time is kept
 		if c.clients == nil {
 			if c.clients, err = c.system.connect(ctx, f.clients); err != nil {
 				return err
@@ -182,15 +183,15 @@ func (c *smallContest) begin(ctx context.Context, f *smallFlags) (err error) {
 }
 
 const (
-	// createTime bounds the wait for a topic whose partitions all take records.
-	createTime = 2 * time.Minute
+	// createTimeout bounds the wait for a topic whose partitions all take records.
+	createTimeout = 2 * time.Minute
 	// createClients write the first records to them.
 	createClients = 16
 )
 
-// create makes a topic and waits until each partition has taken a record.
-func (c *smallContest) create(ctx context.Context, topic string, partitions int, value []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, createTime)
+// create creates a topic and waits until each partition has accepted a record.
+func (c *smallRun) create(ctx context.Context, topic string, partitions int, value []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
 	if err := c.system.create(ctx, topic, partitions); err != nil {
 		return err
@@ -209,7 +210,7 @@ func (c *smallContest) create(ctx context.Context, topic string, partitions int,
 }
 
 // writeEach writes a record to each partition.
-func (c *smallContest) writeEach(ctx context.Context, topic string, partitions int, value []byte) error {
+func (c *smallRun) writeEach(ctx context.Context, topic string, partitions int, value []byte) error {
 	clients, err := c.system.connect(ctx, createClients)
 	if err != nil {
 		return err
@@ -224,7 +225,7 @@ func (c *smallContest) writeEach(ctx context.Context, topic string, partitions i
 }
 
 // round measures the small topic and the large one.
-func (c *smallContest) round(ctx context.Context, f *smallFlags, counts bool) error {
+func (c *smallRun) round(ctx context.Context, f *smallFlags, counts bool) error {
 	for i, into := range []*[]smallFigure{&c.row.Few, &c.row.Many} {
 		seen := bench.Watch()
 		before, _ := bench.LookAt(c.server.pid())
@@ -241,8 +242,8 @@ func (c *smallContest) round(ctx context.Context, f *smallFlags, counts bool) er
 	return nil
 }
 
-// end stops the server and throws its data away.
-func (c *smallContest) end() (err error) {
+// end stops the server and deletes its data.
+func (c *smallRun) end() (err error) {
 	if c.clients != nil {
 		err = c.clients.Close()
 	}

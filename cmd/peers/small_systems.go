@@ -18,8 +18,8 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// ours0 is what Troupe is called in the table.
-const ours0 = "Troupe"
+// troupeName is Troupe's name in the table.
+const troupeName = "Troupe"
 
 // framesServer is a server whose protocol `troupe bench` speaks.
 type framesServer interface {
@@ -28,7 +28,7 @@ type framesServer interface {
 	protocol() bench.Protocol
 }
 
-// smallFrames is one of them under small requests.
+// smallFrames adapts a framesServer to smallSystem.
 type smallFrames struct {
 	of      framesServer
 	address string
@@ -40,7 +40,7 @@ func (s *smallFrames) row() smallRow {
 	return r
 }
 
-// start returns when the server answers: it may listen before.
+// start waits until the server responds, which may be after it listens.
 func (s *smallFrames) start(ctx context.Context, directory string) (started *server, err error) {
 	if started, s.address, err = s.of.start(ctx, directory); err != nil {
 		return started, err
@@ -88,16 +88,18 @@ func (s *smallFrames) writes(c *bench.Connections, _ int, topic string, partitio
 	return c.Writes(topic, int32(partitions), batch), err
 }
 
-// smallOurs is Troupe by one of its protocols.
-type smallOurs struct {
+// smallTroupe is Troupe with one of its protocols.
+type smallTroupe struct {
 	binary string
-	which  int // of bench.Protocols
+	which  int // an index into bench.Protocols
 }
 
-func (o *smallOurs) row() smallRow            { return smallRow{System: ours0, Settings: always, Durable: true} }
-func (o *smallOurs) protocol() bench.Protocol { return bench.Protocols()[o.which] }
+func (o *smallTroupe) row() smallRow {
+	return smallRow{System: troupeName, Settings: troupeSettings, Durable: true}
+}
+func (o *smallTroupe) protocol() bench.Protocol { return bench.Protocols()[o.which] }
 
-func (o *smallOurs) start(ctx context.Context, directory string) (*server, string, error) {
+func (o *smallTroupe) start(ctx context.Context, directory string) (*server, string, error) {
 	return startTroupe(ctx, o.binary, directory, o.which == 1)
 }
 
@@ -124,7 +126,7 @@ func (n *smallNats) start(ctx context.Context, directory string) (started *serve
 	return started, err
 }
 
-// create makes the streams, several at a time.
+// create creates the streams concurrently.
 func (n *smallNats) create(ctx context.Context, topic string, partitions int) error {
 	conn, err := nats.Connect("nats://" + n.address)
 	if err != nil {
@@ -149,7 +151,7 @@ func (n *smallNats) create(ctx context.Context, topic string, partitions int) er
 	return errors.Join(errs...)
 }
 
-// natsInbox is where a client's acknowledgements go; the verb is its number.
+// natsInbox is the subject of a client's acknowledgements, formatted with the client's number.
 const natsInbox = "_INBOX.small.%d"
 
 func (n *smallNats) connect(ctx context.Context, clients int) (*bench.Connections, error) {
@@ -168,8 +170,8 @@ func (n *smallNats) connect(ctx context.Context, clients int) (*bench.Connection
 	return c, nil
 }
 
-// writes has a request for each client and partition that meet: a client sends every request whose number leaves its own when divided by the
-// number of clients.
+// writes returns requests that cover all partitions. Client i sends those whose index modulo the
+// number of clients is i, so each names that client's inbox.
 func (n *smallNats) writes(_ *bench.Connections, clients int, topic string, partitions int, value []byte) ([]bench.Request, error) {
 	all := make([]bench.Request, (partitions+clients-1)/clients*clients)
 	for i := range all {
@@ -178,8 +180,8 @@ func (n *smallNats) writes(_ *bench.Connections, clients int, topic string, part
 	return all, nil
 }
 
-// readNats reads lines of NATS's protocol until one answers a request: a message, which is its payload, or the answer to a PING. A server asks for
-// answers itself, but gives a client minutes for them.
+// readNats reads NATS protocol lines until a response arrives: a message's payload, a PONG or an
+// error. It ignores the server's own PINGs, which take minutes to time out.
 func readNats(from *bufio.Reader) ([]byte, error) {
 	for {
 		line, err := from.ReadBytes('\n')
@@ -203,11 +205,11 @@ func readNats(from *bufio.Reader) ([]byte, error) {
 	}
 }
 
-// checkNats wants an answer to contain a text.
+// checkNats returns a check that a response contains text.
 func checkNats(text string) func([]byte) error {
-	return func(answer []byte) error {
-		if !bytes.Contains(answer, []byte(text)) {
-			return fmt.Errorf("unexpected response %q", answer)
+	return func(resp []byte) error {
+		if !bytes.Contains(resp, []byte(text)) {
+			return fmt.Errorf("unexpected response %q", resp)
 		}
 		return nil
 	}

@@ -17,8 +17,8 @@ func TestSmallTable(t *testing.T) {
 	}
 	var out strings.Builder
 	err := (&smallFlags{clients: 500, partitions: 1000, bytes: 100}).writeTable(&out, []*smallRow{
-		{System: ours0, Protocol: "own", Settings: "always", Durable: true, Few: rates(10, 20, 30), Many: rates(5, 5, 5), Created: 1.25},
-		{System: ours0, Protocol: "theirs", Settings: "always", Durable: true, Few: rates(100, 200, 300), Many: rates(50)},
+		{System: troupeName, Protocol: "own", Settings: "always", Durable: true, Few: rates(10, 20, 30), Many: rates(5, 5, 5), Created: 1.25},
+		{System: troupeName, Protocol: "theirs", Settings: "always", Durable: true, Few: rates(100, 200, 300), Many: rates(50)},
 		{System: "Turtle", Protocol: "theirs", Settings: "default", Few: rates(50, 50, 50), Many: rates(100)},
 		{System: "Snail", Protocol: "slime", Settings: "default", Few: rates(10, 10)},
 		{System: "Ghost", Protocol: "none", Settings: "default", Problem: "java is not installed"},
@@ -46,12 +46,12 @@ func TestSmallTable(t *testing.T) {
 func TestReadNats(t *testing.T) {
 	from := bufio.NewReader(strings.NewReader("INFO {\"server_id\":\"x\"}\r\nPONG\r\nPING\r\nMSG _INBOX.small.1 1 26\r\n{\"stream\":\"few0\",\"seq\":1}\n\r\n-ERR 'no'\r\n"))
 	for _, want := range []string{"PONG", `"seq":`, "-ERR"} {
-		answer, err := readNats(from)
-		if err != nil || checkNats(want)(answer) != nil {
-			t.Errorf("%q, %v, want %s", answer, err, want)
+		resp, err := readNats(from)
+		if err != nil || checkNats(want)(resp) != nil {
+			t.Errorf("%q, %v, want %s", resp, err, want)
 		}
-		if checkNats("else")(answer) == nil {
-			t.Errorf("%q is taken for something else", answer)
+		if checkNats("else")(resp) == nil {
+			t.Errorf("%q is taken for something else", resp)
 		}
 	}
 	if _, err := readNats(from); err == nil {

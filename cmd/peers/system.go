@@ -8,12 +8,12 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// system is something to be measured.
+// system is a server to be measured.
 type system interface {
-	// name tells it and its settings apart.
+	// name identifies the system and its settings.
 	name() string
-	// measure starts a server on an empty directory, measures and stops it. What it returns is what it came to before an
-	// error, if any.
+	// measure starts a server on an empty directory, measures it and stops it. With an error, it
+	// also returns the partial results.
 	measure(ctx context.Context, p plan) (outcome, error)
 }
 
@@ -26,15 +26,15 @@ type plan struct {
 	rate       float64 // records per second, for latencies
 }
 
-// outcome is what a system came to. Rates are records per second; 0: not measured.
+// outcome holds one system's results. Rates are records per second, or 0 if not measured.
 type outcome struct {
 	System   string  `json:"system"`
-	Client   string  `json:"client"` // what the load came from: rates of different clients say little of the servers
+	Client   string  `json:"client"` // rates from different clients are barely comparable
 	Settings string  `json:"settings"`
 	Durable  bool    `json:"durable"` // an acknowledged record survives a power failure
 	Produce  float64 `json:"produce_per_second"`
 	Consume  float64 `json:"consume_per_second"`
-	// At the plan's rate: what was achieved and how long acknowledgements took.
+	// The achieved rate and produce latency at the plan's rate.
 	Achieved float64       `json:"achieved_per_second"`
 	P50      float64       `json:"p50_ms"`
 	P99      float64       `json:"p99_ms"`
@@ -42,10 +42,12 @@ type outcome struct {
 	Machine  bench.Machine `json:"machine"`
 }
 
-// missing tells that a system cannot be measured on this machine.
-type missing struct{ why string }
+// unavailableError means that a system cannot be measured on this machine.
+type unavailableError struct{ why string }
 
-// Error says why.
-func (m *missing) Error() string { return m.why }
+// Error returns the reason.
+func (m *unavailableError) Error() string { return m.why }
 
-func missingf(format string, values ...any) error { return &missing{fmt.Sprintf(format, values...)} }
+func unavailablef(format string, values ...any) error {
+	return &unavailableError{fmt.Sprintf(format, values...)}
+}

@@ -7,20 +7,20 @@ import (
 	"text/tabwriter"
 )
 
-// writeTable prints the medians of each system's rounds. The ratios say how many times as fast Troupe, the first system, is.
-// They are medians, too, of what was measured in the same round.
+// writeTable prints the medians of each system's rounds. A ratio is the median, over the rounds, of
+// Troupe's rate divided by the row's. Troupe is the first system.
 func writeTable(w io.Writer, systems [][]outcome, rate float64) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "SYSTEM\tCLIENT\tSETTINGS\tDURABLE\tPRODUCED/s\tOURS/THEIRS\tCONSUMED/s\tOURS/THEIRS\tAT %.0f/s\tp50 ms\tp99 ms\n", rate)
 	for _, rounds := range systems {
-		o, ours := rounds[0], systems[0]
+		o, baseline := rounds[0], systems[0]
 		durable := "no"
 		if o.Durable {
 			durable = "yes"
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.System, o.Client, o.Settings, durable,
-			figure(median(rounds, produced), 0), ratio(ours, rounds, produced),
-			figure(median(rounds, consumed), 0), ratio(ours, rounds, consumed),
+			figure(median(rounds, produced), 0), ratio(baseline, rounds, produced),
+			figure(median(rounds, consumed), 0), ratio(baseline, rounds, consumed),
 			figure(median(rounds, func(o outcome) float64 { return o.Achieved }), 0),
 			figure(median(rounds, func(o outcome) float64 { return o.P50 }), 2), figure(median(rounds, func(o outcome) float64 { return o.P99 }), 2))
 	}
@@ -40,7 +40,7 @@ func writeTable(w io.Writer, systems [][]outcome, rate float64) error {
 func produced(o outcome) float64 { return o.Produce }
 func consumed(o outcome) float64 { return o.Consume }
 
-// figure prints a number; what was not measured is a dash.
+// figure formats a number, or a dash if it was not measured.
 func figure(v float64, digits int) string {
 	if v == 0 {
 		return "-"
@@ -48,11 +48,11 @@ func figure(v float64, digits int) string {
 	return fmt.Sprintf("%.*f", digits, v)
 }
 
-// ratio compares rounds with ours that were measured with them.
-func ratio[T any](ours, theirs []T, of func(T) float64) string {
+// ratio formats the median ratio of two systems' results in the same round.
+func ratio[T any](baseline, theirs []T, of func(T) float64) string {
 	var all []float64
-	for i := range min(len(ours), len(theirs)) {
-		if a, b := of(ours[i]), of(theirs[i]); a > 0 && b > 0 {
+	for i := range min(len(baseline), len(theirs)) {
+		if a, b := of(baseline[i]), of(theirs[i]); a > 0 && b > 0 {
 			all = append(all, a/b)
 		}
 	}
@@ -66,7 +66,7 @@ func ratio[T any](ours, theirs []T, of func(T) float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// median is that of the rounds in which something was measured; 0: in none.
+// median returns the median of the rounds that have a value, or 0.
 func median[T any](rounds []T, of func(T) float64) float64 {
 	var all []float64
 	for _, o := range rounds {

@@ -153,12 +153,12 @@ type txnComparison struct {
 
 // compare runs both servers at once and measures them in turns.
 func (p *txnPlan) compare(ctx context.Context, out io.Writer) (all []txnComparison, err error) {
-	most := slices.Max(txnProducerCounts)
-	ours := &txnServer{frames: smallFrames{of: &smallOurs{p.troupe, 1}}, directory: filepath.Join(p.directory, "transactions-troupe")}
+	peak := slices.Max(txnProducerCounts)
+	troupeSystem := &txnServer{frames: smallFrames{of: &smallTroupe{p.troupe, 1}}, directory: filepath.Join(p.directory, "transactions-troupe")}
 	// The other comparisons use one state partition, but Kafka's default is 50.
 	kafka := &smallKafka{kafka{cache: p.cache, extra: "transaction.state.log.num.partitions=50\n"}}
 	theirs := &txnServer{frames: smallFrames{of: kafka}, directory: filepath.Join(p.directory, "transactions-kafka")}
-	defer func() { err = errors.Join(err, ours.close(), theirs.close()) }()
+	defer func() { err = errors.Join(err, troupeSystem.close(), theirs.close()) }()
 	each := func(order []*txnServer, do func(*txnServer) error) error {
 		for _, s := range order {
 			if err := do(s); err != nil {
@@ -167,12 +167,12 @@ func (p *txnPlan) compare(ctx context.Context, out io.Writer) (all []txnComparis
 		}
 		return nil
 	}
-	order, warmUp := []*txnServer{theirs, ours}, map[*txnServer]time.Duration{ours: p.warmUp / 4, theirs: p.warmUp}
+	order, warmUp := []*txnServer{theirs, troupeSystem}, map[*txnServer]time.Duration{troupeSystem: p.warmUp / 4, theirs: p.warmUp}
 	if err := each(order, func(s *txnServer) error {
-		if err := s.open(ctx, txnPartitions, most); err != nil {
+		if err := s.open(ctx, txnPartitions, peak); err != nil {
 			return err
 		}
-		_, err := s.measure(ctx, most, warmUp[s])
+		_, err := s.measure(ctx, peak, warmUp[s])
 		return err
 	}); err != nil {
 		return nil, err
@@ -188,7 +188,7 @@ func (p *txnPlan) compare(ctx context.Context, out io.Writer) (all []txnComparis
 			}); err != nil {
 				return nil, err
 			}
-			all[i] = txnComparison{producers, append(all[i].Troupe, got[ours]), append(all[i].Kafka, got[theirs])}
+			all[i] = txnComparison{producers, append(all[i].Troupe, got[troupeSystem]), append(all[i].Kafka, got[theirs])}
 		}
 	}
 	if err := each(order, func(s *txnServer) error { return s.producers.verify(ctx, s.frames.address) }); err != nil {

@@ -31,7 +31,7 @@ type txnSample struct {
 // followMemory runs transactions against one partition, which therefore keeps all aborted ranges. It
 // samples the broker at intervals, after a restart, and after a read of the whole partition.
 func (p *txnPlan) followMemory(ctx context.Context, out io.Writer) (samples []txnSample, err error) {
-	s := &txnServer{frames: smallFrames{of: &smallOurs{p.troupe, 1}}, directory: filepath.Join(p.directory, "transactions-memory")}
+	s := &txnServer{frames: smallFrames{of: &smallTroupe{p.troupe, 1}}, directory: filepath.Join(p.directory, "transactions-memory")}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if err := s.open(ctx, 1, memoryProducers); err != nil {
 		return nil, err

@@ -12,17 +12,17 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// ours is Troupe, by its own binary, which is both processes.
-type ours struct{ binary string }
+// troupeSystem runs Troupe's binary as both the broker and the load generator.
+type troupeSystem struct{ binary string }
 
-func (o *ours) name() string { return "troupe" }
+func (o *troupeSystem) name() string { return "troupe" }
 
-// always is Troupe's only setting.
-const always = "fsync before every ack (always)"
+// troupeSettings describes Troupe's durability, which is not configurable.
+const troupeSettings = "fsync before every ack (always)"
 
 func checkBuilt(binary string) error {
 	if _, err := os.Stat(binary); err != nil {
-		return missingf("%s not found; run `make build`", binary)
+		return unavailablef("%s not found; run `make build`", binary)
 	}
 	return nil
 }
@@ -45,14 +45,14 @@ func startTroupe(ctx context.Context, binary, directory string, kafka bool) (*se
 	return s, free[0], err
 }
 
-func (o *ours) measure(ctx context.Context, p plan) (got outcome, err error) {
-	got = outcome{System: "Troupe", Client: "troupe bench", Settings: always, Durable: true}
+func (o *troupeSystem) measure(ctx context.Context, p plan) (got outcome, err error) {
+	got = outcome{System: "Troupe", Client: "troupe bench", Settings: troupeSettings, Durable: true}
 	s, address, err := startTroupe(ctx, o.binary, p.directory, false)
 	if err != nil {
 		return got, err
 	}
 	defer s.Stop()
-	ask := func(verb string, more ...string) (*bench.Result, error) {
+	runBench := func(verb string, more ...string) (*bench.Result, error) {
 		arguments := append([]string{"bench", verb, "--broker", address, "--output", "json", "--fsync-dir", p.directory,
 			"--partitions", strconv.Itoa(p.partitions), "--record-bytes", strconv.Itoa(p.bytes), "--payload", "random",
 			"--duration", p.duration.String()}, more...)
@@ -66,17 +66,17 @@ func (o *ours) measure(ctx context.Context, p plan) (got outcome, err error) {
 		}
 		return r.Results[len(r.Results)-1], nil
 	}
-	most, err := ask("produce", "--topic", "load", "--keep")
+	peak, err := runBench("produce", "--topic", "load", "--keep")
 	if err != nil {
 		return got, err
 	}
-	got.Produce = most.Achieved
-	read, err := ask("consume", "--topic", "load", "--keep", "--passes", "1")
+	got.Produce = peak.Achieved
+	read, err := runBench("consume", "--topic", "load", "--keep", "--passes", "1")
 	if err != nil {
 		return got, err
 	}
 	got.Consume = read.Achieved
-	timed, err := ask("produce", "--rate", fmt.Sprint(p.rate))
+	timed, err := runBench("produce", "--rate", fmt.Sprint(p.rate))
 	if err != nil {
 		return got, err
 	}

@@ -12,11 +12,11 @@ import (
 	"troupe/simulation/real"
 )
 
-// errBroken: a promise was not kept.
+// errBroken means that a check of the history failed.
 var errBroken = errors.New("an invariant was violated")
 
-// verify has Kafka's own VerifiableProducer write to three brokers while they are killed one after the other, and fails if anything that was
-// acknowledged is lost, doubled or out of order.
+// verify runs Kafka's VerifiableProducer against three brokers that are killed in turn. It fails if
+// an acknowledged record is lost, duplicated or reordered.
 func verify(ctx context.Context, arguments []string, out io.Writer) error {
 	flags := flag.NewFlagSet("peers verify", flag.ContinueOnError)
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")

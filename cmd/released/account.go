@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// accountedTopic is what must stay of a topic, by the names that `troupe topic describe --output json` gives it.
+// accountedTopic holds the fields of `troupe topic describe --output json` that an upgrade must
+// preserve.
 type accountedTopic struct {
 	Topic      string             `json:"topic"`
 	ID         string             `json:"id"`
@@ -29,12 +30,13 @@ type accountedSetting struct {
 	Chosen bool   `json:"chosen"`
 }
 
-// accountedSettings are those that topics of the oldest release have. Later programs know more; of those, what was chosen counts.
+// accountedSettings are the topic settings of the oldest release. Newer settings are listed only if
+// they were set explicitly.
 var accountedSettings = []string{"max.message.bytes", "message.timestamp.type", "replicas"}
 
-// Account asks a cluster for all that its users have there: each topic with its id, settings, placement and log starts, and every
-// record with its key, headers, time and offset, a line for each. The function given runs a command line of troupe and returns what it
-// prints.
+// Account lists a cluster's contents, one item per line: each topic with its ID, settings,
+// placement and offsets, and every record with its key, headers, timestamp and offset. The function
+// troupe runs a command and returns its output.
 func Account(troupe func(arguments ...string) (string, error)) (string, error) {
 	listed, err := troupe("topic", "list", "--output", "json")
 	if err != nil {
@@ -73,12 +75,12 @@ func Account(troupe func(arguments ...string) (string, error)) (string, error) {
 	return account.String(), nil
 }
 
-// Users asks a cluster for its users and the rules about them, and returns a line for each.
+// Users lists a cluster's users and ACLs, one per line.
 func Users(troupe func(arguments ...string) (string, error)) (string, error) {
 	var account strings.Builder
 	for _, of := range []struct {
 		command string
-		keys    []string // of its JSON; later programs may have more
+		keys    []string // JSON keys to keep; later versions may add more
 	}{{"user", []string{"user", "mechanisms", "rules"}}, {"acl", []string{"user", "permission", "operation", "resource", "name", "prefixed", "host"}}} {
 		text, err := troupe(of.command, "list", "--output", "json")
 		if err != nil {

@@ -46,7 +46,7 @@ func TestSameCatalogFromOneLog(t *testing.T) {
 		got := strings.Split(strings.TrimSpace(string(out)), "\n")
 		for i := range want {
 			if i >= len(got) || got[i] != want[i] {
-				t.Fatalf("seed %d: after %s\nfirst release %s\n        today %s", seed, log.told[i], got[min(i, len(got)-1)], want[i])
+				t.Fatalf("seed %d: after %s\nfirst release %s\n        today %s", seed, log.history[i], got[min(i, len(got)-1)], want[i])
 			}
 		}
 		if log.taken[true] < 100 || log.taken[false] < 50 {
@@ -55,12 +55,12 @@ func TestSameCatalogFromOneLog(t *testing.T) {
 	}
 }
 
-// asked is set by `make released`, and so by `make rest`.
-const asked = "TROUPE_RELEASED"
+// releasedEnv is set by `make released`, and so by `make rest`.
+const releasedEnv = "TROUPE_RELEASED"
 
 // buildFold builds testdata/fold among the released sources.
 func buildFold(t *testing.T) string {
-	if os.Getenv(asked) == "" {
+	if os.Getenv(releasedEnv) == "" {
 		t.Skip("it builds a released program and folds for ten seconds: `make released` runs it")
 	}
 	source := filepath.Join(t.TempDir(), "source")
@@ -83,10 +83,10 @@ func buildFold(t *testing.T) string {
 
 // randomLog draws commands that a catalog may meet: most of them fit its state, some do not, and some are none.
 type randomLog struct {
-	random *rand.Rand
-	fold   *catalog.StateMachine
-	told   []string
-	taken  map[bool]int
+	random  *rand.Rand
+	fold    *catalog.StateMachine
+	history []string
+	taken   map[bool]int
 }
 
 func newLog(seed uint64) *randomLog {
@@ -99,7 +99,7 @@ func (l *randomLog) next() []byte {
 	for range 1 + l.random.IntN(8)/7 {
 		commands = append(commands, l.draw())
 	}
-	l.told = append(l.told, fmt.Sprintf("%#v", commands))
+	l.history = append(l.history, fmt.Sprintf("%#v", commands))
 	return catalog.Batch(commands[0], id.Timestamp(l.random.IntN(1000)), commands[1:]...)
 }
 

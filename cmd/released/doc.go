@@ -1,12 +1,12 @@
-// Package released knows the commits that count as released: what their users have on disk, in their programs and in their scripts
-// goes on working with every later one. Oldest is the first of them, Last the one before today's.
+// Package released lists the commits that count as releases, and builds them for compatibility
+// tests. Their data, and programs and scripts written against them, must keep working with every
+// later commit. Oldest is the first release, and Last the latest.
+//   - Program builds a release's broker from git. catalog_test.go compiles a small program against
+//     the oldest release's source. `make upgrade` replaces released brokers with current ones under
+//     load, and `make check-packages` does so with installed packages.
+//   - directories/ holds data directories that releases wrote, and a listing of their contents.
+//     kafkaview/ adds what Kafka clients see.
+//   - surface/ lists the public surface: names, commands, settings, metrics, JSON and the protocol.
 //
-//   - Program builds a release's broker from git, for tests that run it beside today's. catalog_test.go puts a small program of its own
-//     among the sources of the oldest; `make upgrade` replaces brokers of the oldest and of the last by today's under
-//     load, `make check-packages` those that the last release's packages installed.
-//   - directories/ holds data directories that they left, and an account of what was in them; kafkaview/ adds what
-//     Kafka clients see.
-//   - surface/ lists what users hold on to: names, commands, settings, metrics, JSON and the protocol.
-//
-// What is in directories/ and surface/ stays as it is when something breaks: the change that broke it is what has to be mended.
+// If a test of these files fails, fix the change that broke it. Do not edit the files.
 package released

@@ -17,22 +17,23 @@ import (
 type Release string
 
 const (
-	// Oldest is the first whose programs and data directories have to work with today's.
+	// Oldest is the first release.
 	Oldest Release = "e8a7c6d698b3745249ea2f06e39ea6248c78fd52"
-	// FirstWithUsers is the first with users, rules and packages.
+	// FirstWithUsers is the first commit with users, ACLs and packages.
 	FirstWithUsers Release = "128eeb90ae718cfed6047dc0330a1e2b5281a0dc"
 	// Level3 is the release at feature level 3, which has a Kafka port but no compaction or transactions.
 	Level3 Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
-	// Last is the one before today's.
+	// Last is the latest release.
 	Last Release = "dbe63c1183217b3e7570fafb957b8aa451e8f75a"
 )
 
-// ErrAbsent says that the repository's history does not reach back to a release: it is a shallow clone, or none. Tests skip with it.
+// ErrAbsent means that git does not have a release's commit, as in a shallow clone. Tests then
+// skip.
 var ErrAbsent = errors.New("the released commit is not here")
 
-// Program returns the path of the release's `troupe`. The first call on a machine builds it, which takes about a minute, and keeps
-// it in the user's cache; it must not be changed or removed. The working directory has to lie in the repository. It returns
-// ErrAbsent where git does not have the commit.
+// Program returns the path of the release's troupe binary, which the caller must not change. The
+// first call on a machine builds it into the user's cache directory, which takes about a minute.
+// The working directory must be in the repository. It returns ErrAbsent if git lacks the commit.
 func (r Release) Program(ctx context.Context) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -59,20 +60,20 @@ func (r Release) Program(ctx context.Context) (string, error) {
 	if err := r.build(ctx, source, "./cmd/troupe", built); err != nil {
 		return "", err
 	}
-	return program, os.Rename(built, program) // whole or not at all: others may build it at the same time
+	return program, os.Rename(built, program) // atomic, since builds may run concurrently
 }
 
 // build builds a command of the release's source into a file.
 func (r Release) build(ctx context.Context, source, command, file string) error {
 	builds := exec.CommandContext(ctx, "go", "build", "-C", source, "-buildvcs=false", "-o", file, command)
 	builds.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=")
-	if said, err := builds.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s of commit %.7s: %w: %s", command, r, err, said)
+	if output, err := builds.CombinedOutput(); err != nil {
+		return fmt.Errorf("building %s of commit %.7s: %w: %s", command, r, err, output)
 	}
 	return nil
 }
 
-// Repository returns the top of the repository that has the release, and in which the working directory lies; or ErrAbsent.
+// Repository returns the root of the current repository, or ErrAbsent if it lacks the release.
 func (r Release) Repository(ctx context.Context) (string, error) {
 	top, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
@@ -85,14 +86,15 @@ func (r Release) Repository(ctx context.Context) (string, error) {
 	return root, nil
 }
 
-// Extract writes the source of the release into a directory, which it makes. It returns ErrAbsent where git does not have the commit.
+// Extract writes the release's source into a directory, which it creates. It returns ErrAbsent if
+// git lacks the commit.
 func (r Release) Extract(ctx context.Context, directory string) error {
 	root, err := r.Repository(ctx)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends git where the archive is not read to its end
+	defer cancel() // stops git if the archive is not read to its end
 	archive := exec.CommandContext(ctx, "git", "-C", root, "archive", "--format=tar", string(r))
 	out, err := archive.StdoutPipe()
 	if err != nil {
@@ -109,12 +111,12 @@ func (r Release) Extract(ctx context.Context, directory string) error {
 	return archive.Wait()
 }
 
-// Unpack writes the files of a tar archive into a directory, which it makes.
+// Unpack extracts a tar archive into a directory, which it creates.
 func Unpack(archive io.Reader, directory string) error {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(directory) // no name leads out of it
+	root, err := os.OpenRoot(directory) // confines the archive's paths
 	if err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func Unpack(archive io.Reader, directory string) error {
 	for files := tar.NewReader(archive); ; {
 		header, err := files.Next()
 		if errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, archive) // what pads it
+			_, err = io.Copy(io.Discard, archive) // drains the padding
 			return err
 		}
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestProgram builds the released brokers and has them say who they are.
+// TestProgram builds the released brokers and checks their versions.
 func TestProgram(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it may have to build the broker")
@@ -20,9 +20,9 @@ func TestProgram(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		said, err := exec.Command(program, "version").CombinedOutput()
-		if err != nil || !strings.HasPrefix(string(said), "troupe ") {
-			t.Errorf("%v\n%s", err, said)
+		output, err := exec.Command(program, "version").CombinedOutput()
+		if err != nil || !strings.HasPrefix(string(output), "troupe ") {
+			t.Errorf("%v\n%s", err, output)
 		}
 	}
 }

@@ -27,7 +27,7 @@ type releasedCLI struct {
 }
 
 func newReleasedCLI(t *testing.T, r Release) *releasedCLI {
-	if os.Getenv(asked) == "" {
+	if os.Getenv(releasedEnv) == "" {
 		t.Skip("it builds released programs: `make released` runs it")
 	}
 	program, err := r.Program(t.Context())

@@ -16,37 +16,38 @@ import (
 	"time"
 )
 
-// cluster is brokers of the released program.
+// cluster is a set of brokers of a released binary.
 type cluster struct {
-	ctx       context.Context // of all that is done with it
-	program   string
-	directory string
-	told      *bytes.Buffer // every command
-	processes []*exec.Cmd
-	more      []string // of the brokers' command lines
-	kafka     bool     // the brokers serve Kafka clients
-	level     int      // the feature level that start waits for, if kafka is set
-	login     []string // with each command, once there are users
+	ctx        context.Context // bounds all commands
+	program    string
+	directory  string
+	transcript *bytes.Buffer // of every command
+	processes  []*exec.Cmd
+	flags      []string // added to the brokers' command lines
+	kafka      bool     // the brokers serve Kafka clients
+	level      int      // the feature level that start waits for, if kafka is set
+	login      []string // flags added to each command once there are users
 }
 
-// line is a command line, whose words hold no spaces, and what it reads.
+// line is a command's input and its space-separated arguments.
 type line struct{ in, words string }
 
 func (c *cluster) data(i int) string { return filepath.Join(c.directory, fmt.Sprint(i+1), "data") }
 
-// address is where a broker listens: for clients, brokers, gossip and Kafka clients on ports one after the other.
+// address returns a broker's address. Ports 0 to 3 are for clients, peers, gossip and Kafka
+// clients.
 func address(i, port int) string { return fmt.Sprintf("127.83.0.%d:%d", i+1, 9642+port) }
 
 // kafkaPort is the Kafka port's number for address.
 const kafkaPort = 3
 
-// tell writes a command into the transcript.
-func (c *cluster) tell(in string, arguments []string) {
+// record adds a command to the transcript.
+func (c *cluster) record(in string, arguments []string) {
 	text := "troupe " + strings.ReplaceAll(strings.Join(arguments, " "), c.directory+string(filepath.Separator), "")
 	if in != "" {
 		text = fmt.Sprintf("printf %q | %s", in, text)
 	}
-	fmt.Fprintln(c.told, text)
+	fmt.Fprintln(c.transcript, text)
 }
 
 // start starts all brokers, and returns when they are one healthy cluster.
@@ -57,14 +58,14 @@ func (c *cluster) start() error {
 	}
 	for i := range c.processes {
 		arguments := []string{"serve", "--data", c.data(i), "--gateway", address(i, 0), "--peer", address(i, 1), "--gossip", address(i, 2), "--http", ""}
-		arguments = append(arguments, c.more...)
+		arguments = append(arguments, c.flags...)
 		if c.kafka {
 			arguments = append(arguments, "--kafka", address(i, kafkaPort))
 		}
 		if len(seeds) > 1 {
 			arguments = append(arguments, "--join", strings.Join(seeds, ","), "--bootstrap-expect", fmt.Sprint(len(seeds)))
 		}
-		c.tell("", arguments)
+		c.record("", arguments)
 		if err := os.MkdirAll(filepath.Dir(c.data(i)), 0o755); err != nil {
 			return err
 		}
@@ -74,62 +75,62 @@ func (c *cluster) start() error {
 		}
 		c.processes[i] = p
 	}
-	for deadline := time.Now().Add(patience); ; {
-		said, err := c.run("", "cluster", "nodes", "--output", "json")
+	for deadline := time.Now().Add(commandTimeout); ; {
+		output, err := c.run("", "cluster", "nodes", "--output", "json")
 		switch {
-		case err == nil && strings.Count(said, `"state": "active"`) == len(seeds): // enlisted, which healthy does not say
-			said, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
-			if err != nil || !c.kafka || strings.Contains(said, fmt.Sprintf("\nfeature level %d\n", c.level)) { // groups and users need it
+		case err == nil && strings.Count(output, `"state": "active"`) == len(seeds): // registered, which health does not imply
+			output, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
+			if err != nil || !c.kafka || strings.Contains(output, fmt.Sprintf("\nfeature level %d\n", c.level)) { // groups and users need it
 				return err
 			}
 		case time.Now().After(deadline) || c.ctx.Err() != nil:
-			return fmt.Errorf("the brokers do not become a cluster: %s: %w", said, err)
+			return fmt.Errorf("the brokers do not become a cluster: %s: %w", output, err)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// run runs a command line that asks the first broker.
+// run runs a command against the first broker.
 func (c *cluster) run(in string, arguments ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	ctx, cancel := context.WithTimeout(c.ctx, commandTimeout)
 	defer cancel()
 	var problems bytes.Buffer
 	command := exec.CommandContext(ctx, c.program, arguments...)
 	command.Env = append(os.Environ(), "TROUPE_BROKER="+address(0, 0))
 	command.Stdin, command.Stderr = strings.NewReader(in), &problems
-	said, err := command.Output()
+	output, err := command.Output()
 	if err != nil {
-		err = fmt.Errorf("troupe %s: %w: %s%s", strings.Join(arguments, " "), err, said, &problems)
+		err = fmt.Errorf("troupe %s: %w: %s%s", strings.Join(arguments, " "), err, output, &problems)
 	}
-	return string(said), err
+	return string(output), err
 }
 
-// ask runs a command line and tells of it.
-func (c *cluster) ask(in string, arguments ...string) (string, error) {
+// runRecorded runs a command and adds it to the transcript.
+func (c *cluster) runRecorded(in string, arguments ...string) (string, error) {
 	arguments = slices.Concat(arguments, c.login)
-	c.tell(in, arguments)
+	c.record(in, arguments)
 	return c.run(in, arguments...)
 }
 
 func (c *cluster) each(lines ...line) error {
 	for _, l := range lines {
-		if _, err := c.ask(l.in, strings.Fields(l.words)...); err != nil {
+		if _, err := c.runRecorded(l.in, strings.Fields(l.words)...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// stop stops all brokers, in order but for some that are killed.
+// stop kills the given brokers, and stops the others gracefully.
 func (c *cluster) stop(killed ...int) error {
 	for _, i := range killed {
-		fmt.Fprintf(c.told, "# broker %d is killed with SIGKILL\n", i+1)
+		fmt.Fprintf(c.transcript, "# broker %d is killed with SIGKILL\n", i+1)
 		if err := c.processes[i].Process.Kill(); err != nil {
 			return err
 		}
-		_ = c.processes[i].Wait() // how it ended is known
+		_ = c.processes[i].Wait() // reports the kill
 	}
-	fmt.Fprintln(c.told, "# every broker stops")
+	fmt.Fprintln(c.transcript, "# every broker stops")
 	var errs []error
 	for _, p := range c.processes {
 		if p.ProcessState == nil {
@@ -144,7 +145,7 @@ func (c *cluster) stop(killed ...int) error {
 	return errors.Join(errs...)
 }
 
-// kill ends what still runs.
+// kill kills the brokers that are still running.
 func (c *cluster) kill() {
 	for _, p := range c.processes {
 		if p != nil && p.ProcessState == nil {
@@ -167,7 +168,7 @@ func (c *cluster) flip(broker int, text string) error {
 		}
 		if at := bytes.Index(b, []byte(text)); at >= 0 {
 			b[at] ^= 1
-			fmt.Fprintf(c.told, "# one bit of %q changes in %s\n", text, strings.TrimPrefix(path, c.directory+string(filepath.Separator)))
+			fmt.Fprintf(c.transcript, "# one bit of %q changes in %s\n", text, strings.TrimPrefix(path, c.directory+string(filepath.Separator)))
 			return os.WriteFile(path, b, 0o640)
 		}
 	}

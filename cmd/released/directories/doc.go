@@ -1,14 +1,18 @@
-// Command directories makes the data directories beside it with released programs: run it anywhere in the repository as
+// Command directories creates the data directory fixtures in this folder with released binaries.
+// Run it anywhere in the repository:
 //
 //	go run ./cmd/released/directories
 //
-// one.tar.gz is a broker alone, three.tar.gz a cluster of three, both of the oldest release; users.tar.gz is a broker that has users
-// and rules, with their passwords beside it. policies-one.tar.gz and policies-three.tar.gz are of feature level 3, with users, consumer
-// groups and every kind of cleanup.policy. features-one.tar.gz and features-three.tar.gz are of the last release, killed with SIGKILL, with
-// a compacted topic, transactions, a queue and a backup.
+// one.tar.gz is a single broker and three.tar.gz a cluster, both from the oldest release.
+// users.tar.gz is a broker with users and ACLs, and includes their passwords. policies-one.tar.gz
+// and policies-three.tar.gz are at feature level 3, with users, consumer groups and every
+// cleanup.policy. features-one.tar.gz and features-three.tar.gz are from the last release, killed
+// with SIGKILL, with a compacted topic, transactions, a queue and a backup.
 //
-// Each has an account of all that users have there. MADE.txt tells how they came to
-// be, command by command. Tests in cmd/troupe start today's brokers on them. Only what is missing is made: the others stay as they are.
+// Each archive has a listing of its contents, and MADE.txt records the commands that created it.
+// Tests in cmd/troupe start current brokers on the archives. The command creates only missing
+// archives.
 //
-// The brokers had addresses of 127.83.0.0/16, where nobody else listens: whoever starts them elsewhere meets no stranger.
+// The brokers use otherwise unused addresses in 127.83.0.0/16, so a broker that is started on a
+// fixture cannot contact an unrelated process.
 package main

@@ -11,15 +11,15 @@ import (
 	"troupe/cmd/released/kafkaview"
 )
 
-// liveWithFeatures creates a compacted topic, transactions, a half-finished queue and a backup. The
+// fillWithFeatures creates a compacted topic, transactions, a half-finished queue and a backup. The
 // last records are written after the backup, just before the brokers are killed, so they are in the
 // journal. Nothing in it expires.
-func liveWithFeatures(c *cluster) error {
+func fillWithFeatures(c *cluster) error {
 	file := filepath.Join(c.directory, adminUser)
 	if err := os.WriteFile(file, []byte(adminPassword+"\n"), 0o600); err != nil {
 		return err
 	}
-	if _, err := c.ask("", "user", "create", adminUser, "--admin", "--new-password-file", file); err != nil {
+	if _, err := c.runRecorded("", "user", "create", adminUser, "--admin", "--new-password-file", file); err != nil {
 		return err
 	}
 	c.login = []string{"--user", adminUser, "--password-file", file}
@@ -46,7 +46,7 @@ func liveWithFeatures(c *cluster) error {
 	}
 	work := append([]string{"queue", "work", "mail", "--until", "drained"}, c.login...)
 	work = append(work, "--", "grep", "-q", "ok")
-	c.tell("", work)
+	c.record("", work)
 	if _, err := c.run("", work...); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func liveWithFeatures(c *cluster) error {
 
 // abort writes a record in a transaction, and aborts it.
 func (c *cluster) abort(topic string) error {
-	fmt.Fprintf(c.told, "# Kafka port: write a record to %s in a transaction, and abort it\n", topic)
+	fmt.Fprintf(c.transcript, "# Kafka port: write a record to %s in a transaction, and abort it\n", topic)
 	client, err := kafkaview.Connect(address(0, kafkaPort), adminUser, adminPassword, kgo.TransactionalID("quitter"))
 	if err != nil {
 		return err

@@ -47,13 +47,13 @@ var policyTopics = []policyTopic{
 	{name: "compact-then-delete", settings: "cleanup.policy=compact retention.ms=-1", altered: "cleanup.policy=delete", expires: true},
 }
 
-// liveWithPolicies is the life of brokers with users, consumer groups, and every kind of retention.
-func liveWithPolicies(c *cluster) error {
+// fillWithPolicies is the life of brokers with users, consumer groups, and every kind of retention.
+func fillWithPolicies(c *cluster) error {
 	file := filepath.Join(c.directory, adminUser)
 	if err := os.WriteFile(file, []byte(adminPassword+"\n"), 0o600); err != nil {
 		return err
 	}
-	if _, err := c.ask("", "user", "create", adminUser, "--admin", "--new-password-file", file); err != nil {
+	if _, err := c.runRecorded("", "user", "create", adminUser, "--admin", "--new-password-file", file); err != nil {
 		return err
 	}
 	c.login = []string{"--user", adminUser, "--password-file", file}
@@ -90,7 +90,7 @@ func (c *cluster) createOverKafka(client *kgo.Client, t policyTopic) error {
 	if t.expires {
 		settings += " message.timestamp.after.max.ms=9223372036854775807"
 	}
-	fmt.Fprintf(c.told, "# Kafka port: create topic %s with %s\n", t.name, strings.TrimSpace(settings))
+	fmt.Fprintf(c.transcript, "# Kafka port: create topic %s with %s\n", t.name, strings.TrimSpace(settings))
 	topic := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: 2, ReplicationFactor: -1}
 	for setting := range strings.FieldsSeq(settings) {
 		name, value, _ := strings.Cut(setting, "=")
@@ -105,7 +105,7 @@ func (c *cluster) createOverKafka(client *kgo.Client, t policyTopic) error {
 	if err := kerr.ErrorForCode(created.Topics[0].ErrorCode); err != nil || t.altered == "" {
 		return err
 	}
-	fmt.Fprintf(c.told, "# Kafka port: set %s on topic %s\n", t.altered, t.name)
+	fmt.Fprintf(c.transcript, "# Kafka port: set %s on topic %s\n", t.altered, t.name)
 	name, value, _ := strings.Cut(t.altered, "=")
 	alter := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name,
@@ -124,7 +124,7 @@ func (c *cluster) fill(client *kgo.Client, topic string, future bool) error {
 	if future {
 		at = at.AddDate(200, 0, 0)
 	}
-	fmt.Fprintf(c.told, "# Kafka port: write three records of one key to %s, dated %d\n", topic, at.Year())
+	fmt.Fprintf(c.transcript, "# Kafka port: write three records of one key to %s, dated %d\n", topic, at.Year())
 	for _, value := range []string{"first", "second", "third"} {
 		record := &kgo.Record{Topic: topic, Key: []byte("key"), Value: []byte(value), Timestamp: at}
 		if err := client.ProduceSync(c.ctx, record).FirstErr(); err != nil {
@@ -138,7 +138,7 @@ func (c *cluster) fill(client *kgo.Client, topic string, future bool) error {
 // member never leaves: a group that was empty would expire seven days after the archive was made.
 func (c *cluster) joinClassic(client *kgo.Client) error {
 	const group = "classic"
-	fmt.Fprintln(c.told, "# Kafka port: a static member joins group classic, commits, and stays")
+	fmt.Fprintln(c.transcript, "# Kafka port: a static member joins group classic, commits, and stays")
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"compact"}}
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.InstanceID, join.ProtocolType, join.SessionTimeoutMillis = group, new("static"), "consumer", 600_000
@@ -161,7 +161,7 @@ func (c *cluster) joinClassic(client *kgo.Client) error {
 // joinConsumer is joinClassic for group.protocol=consumer.
 func (c *cluster) joinConsumer(client *kgo.Client) error {
 	const group, member = "incremental", "AAAAAAAAAAAAAAAAAAAAAQ"
-	fmt.Fprintln(c.told, "# Kafka port: a member joins group incremental with group.protocol=consumer, commits, and stays")
+	fmt.Fprintln(c.transcript, "# Kafka port: a member joins group incremental with group.protocol=consumer, commits, and stays")
 	heartbeat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	heartbeat.Group, heartbeat.MemberID, heartbeat.RebalanceTimeoutMillis = group, member, 600_000
 	heartbeat.SubscribedTopicNames, heartbeat.Topics = []string{"default"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}

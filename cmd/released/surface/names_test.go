@@ -149,7 +149,7 @@ func (n *names) values(o *types.TypeName) {
 	}
 }
 
-// text writes a type without the names of parameters, which nobody can hold on to.
+// text formats a type without parameter names, on which no program can depend.
 func (n *names) text(t types.Type) string {
 	switch t := t.(type) {
 	case *types.Alias:

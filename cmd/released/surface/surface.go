@@ -12,8 +12,8 @@ import (
 
 var record = flag.Bool("record", false, "write down the surface as it is now, at a release")
 
-// Hold fails the test for every line of a released list that is not among today's. The first word of a line names the thing, and
-// helps to tell what has become of it.
+// Hold fails the test for every line of a released list that is missing from today's. A line's
+// first word names the item, and is used to find its replacement.
 func Hold(t *testing.T, list string, today []string) {
 	t.Helper()
 	file := filepath.Join(directory(t), list+".txt")

@@ -1,0 +1,212 @@
+package architecture
+
+import "strings"
+
+// layer states what a folder and its subfolders may import. The longest matching folder applies.
+// Packages within one layer may import each other.
+type layer struct {
+	folder string
+	// imports lists the other folders of this module that it may import.
+	imports []string
+	// libraries lists the third-party import paths, with their subpackages, that it may import.
+	libraries []string
+	// tests lists further folders and libraries that its tests may import.
+	tests []string
+	// banned are packages of the standard library (with everything below them) that it may not import.
+	banned []string
+	// exempt lists the files to which banned and the statement rules do not apply.
+	exempt []string
+	// A clockless layer reads no clock and sets no timer. A sequential one has no go or select
+	// statement.
+	clockless, sequential bool
+	// An ordered layer ranges over a map only with a comment that says why the order does not
+	// matter.
+	ordered bool
+}
+
+const (
+	raft       = "go.etcd.io/raft/v3"
+	protoactor = "github.com/asynkron/protoactor-go"
+)
+
+var brokerPackages = []string{
+	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "wal", "membership", "actors",
+	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
+}
+
+var layers = []layer{
+	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues"}, libraries: []string{raft, "google.golang.org/protobuf/proto"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/id", banned: []string{"os", "net", "sync", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/batch", imports: []string{"partitions/id"},
+		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+		banned:    []string{"os", "net", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/catalog", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/queues", "partitions/sorted"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/codec", imports: []string{"partitions/id"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/compaction", imports: []string{"partitions/id", "partitions/batch"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/excerpt", imports: []string{"partitions/id", "partitions/batch", "partitions/queues"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/groups", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals", "partitions/queues"},
+		tests:     []string{"partitions/sorted"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/internal/proposals", imports: []string{"partitions", "partitions/batch"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/queues", imports: []string{"partitions/id", "partitions/batch", "partitions/codec"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/transactions", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/sorted", banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues"},
+		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
+		clockless: true, sequential: true},
+	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
+	{folder: "actors",
+		imports:   []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "membership"},
+		tests:     []string{"wal"},
+		libraries: []string{protoactor}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
+		exempt: []string{"actors/world.go", "actors/pool.go"}, clockless: true, sequential: true},
+	{folder: "actors/planner", imports: []string{"partitions", "partitions/id", "partitions/catalog", "membership"}, tests: []string{"partitions/groups"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	// It uses real sockets, clocks and goroutines, so the simulator replaces it. Only cmd connects
+	// it to actors.
+	{folder: "actors/remote", imports: []string{"partitions/id"},
+		libraries: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
+	{folder: "gateway", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
+		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange"}},
+	// It parses addresses, in one file, and connects to none.
+	{folder: "gateway/access", imports: []string{"partitions/id", "partitions/catalog", "partitions/sorted"}, libraries: []string{"github.com/xdg-go/scram"},
+		banned: []string{"os", "net"}, exempt: []string{"gateway/access/failures.go"}, clockless: true},
+	{folder: "gateway/certfile", banned: []string{"net", "os/exec"}, clockless: true, sequential: true},
+	{folder: "gateway/exchange",
+		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol"},
+		banned:  []string{"os", "net"}, exempt: []string{"gateway/exchange/rule_host.go"}, clockless: true}, // likewise
+	{folder: "gateway/kafka",
+		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange"},
+		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/troupetest"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/kafka/answers", tests: []string{"gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},
+	{folder: "gateway/protocol", imports: []string{"partitions/id", "partitions/batch"},
+		libraries: []string{"github.com/vmihailenco/msgpack/v5"}, banned: []string{"os", "net"}},
+	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram"},
+		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
+	{folder: "gateway/troupetest", imports: append([]string{"actors/remote"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
+	{folder: "simulation", imports: append([]string{"simulation/oracle"}, brokerPackages...),
+		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks"},
+		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
+	// It only formats and compares text, for tests of what processes print.
+	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "cmd/troupe",
+		imports: []string{"cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/internal/position", "cmd/troupe/local", "cmd/troupe/login",
+			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
+			"partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id", "wal"},
+		libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/backup", imports: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
+		tests: []string{"gateway/troupetest", "github.com/twmb/franz-go"}},
+	{folder: "cmd/troupe/bench", imports: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
+		libraries: []string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
+		tests:     []string{"gateway/troupetest"}},
+	{folder: "cmd/troupe/bench/experiment", imports: []string{"cmd/troupe/bench", "cmd/troupe/local", "cmd/troupe/terminal", "gateway/client"},
+		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
+	{folder: "cmd/troupe/broker",
+		imports: []string{"cmd/troupe/certificates", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/console", "cmd/troupe/health", "cmd/troupe/metrics", "cmd/troupe/terminal",
+			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/transactions", "wal"},
+		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
+	{folder: "cmd/troupe/certificates", imports: []string{"actors/remote", "gateway/certfile"}},
+	{folder: "cmd/troupe/charset", banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/config", imports: []string{"cmd/troupe/charset", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog"},
+		libraries: []string{"go.yaml.in/yaml/v3", "github.com/dustin/go-humanize"}, banned: []string{"os/exec", "net/http"}},
+	{folder: "cmd/troupe/console",
+		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/position", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
+			"partitions/catalog", "partitions/id", "partitions/transactions"},
+		tests: []string{"gateway/troupetest"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/health", imports: []string{"cmd/troupe/terminal", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: "cmd/troupe/internal/position", imports: []string{"gateway/client", "gateway/protocol", "partitions/id"},
+		banned: []string{"os", "net"}, clockless: true},
+	{folder: "cmd/troupe/internal/yamltext", libraries: []string{"go.yaml.in/yaml/v3"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/local", imports: []string{"cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
+	{folder: "cmd/troupe/metrics",
+		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
+		libraries: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"partitions/batch", "simulation/real", "wal"}},
+	{folder: "cmd/troupe/login", imports: []string{"actors/remote", "cmd/troupe/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
+		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"}},
+	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
+		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
+	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released"}, brokerPackages...), libraries: []string{"github.com/spf13/cobra"}},
+	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
+	// A separate module, so that the broker does not depend on its libraries.
+	{folder: "cmd/peers", imports: []string{"cmd/internal/launch", "cmd/troupe/bench", "simulation/real"}, tests: []string{"gateway/troupetest"},
+		libraries: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
+			"golang.org/x/sys/unix"}},
+	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
+	{folder: "cmd/interop", imports: []string{"cmd/internal/launch"}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
+	{folder: "cmd/internal/launch"},
+	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, brokerPackages...), banned: []string{"net"}},
+	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
+		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
+	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "cmd/architecture", banned: []string{"net"}},
+}
+
+// testLibraries may be imported by every test.
+var testLibraries = []string{"github.com/google/go-cmp", "github.com/cockroachdb/datadriven"}
+
+// topLevel lists what the repository's root may hold.
+var topLevel = []string{
+	".ci", ".gitignore", "Makefile", "README.md", "go.mod", "go.sum",
+	"actors", "cmd", "docs", "gateway", "membership", "partitions", "simulation", "wal",
+}
+
+// ignoredAtRoot lists what tools create at the root, and git ignores.
+var ignoredAtRoot = []string{".git", "bin", "troupe-data"}
+
+// vagueWords say nothing about what a file or package holds.
+var vagueWords = []string{
+	"util", "utils", "common", "helper", "helpers", "manager", "types", "impl", "misc", "v2", "new", "old", "fix", "stuff",
+}
+
+// layerOf returns the layer of a folder, or nil.
+func layerOf(folder string) *layer {
+	var best *layer
+	for i := range layers {
+		r := &layers[i]
+		if within(folder, r.folder) && (best == nil || len(r.folder) > len(best.folder)) {
+			best = r
+		}
+	}
+	return best
+}
+
+// within reports whether path is parent or is below it.
+func within(path, parent string) bool {
+	return path == parent || strings.HasPrefix(path, parent+"/")
+}
+
+// anyWithin reports whether path is within one of parents.
+func anyWithin(path string, parents []string) bool {
+	for _, parent := range parents {
+		if within(path, parent) {
+			return true
+		}
+	}
+	return false
+}
