@@ -10,7 +10,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// TestAddPartitions has a reader and a writer go on while their topic gets more partitions, which outlast a restart.
+// A consumer and a producer keep working while their topic gets more partitions, which survive a
+// restart.
 func TestAddPartitions(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("events", 2))
 	c := broker.Client(t)

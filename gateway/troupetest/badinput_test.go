@@ -20,7 +20,7 @@ import (
 // noise is what a broker and a client allocate by themselves while something else is measured.
 const noise = 4 << 20
 
-// Frames that are none cost what was sent, a few times over, get their answer and lose the connection.
+// A malformed frame costs a small multiple of its size, gets an error and closes the connection.
 func TestBadFrames(t *testing.T) {
 	broker := troupetest.Start(t)
 	deep := func(c string, n int) string { return strings.Repeat(c, n) }
@@ -52,7 +52,7 @@ func TestBadFrames(t *testing.T) {
 		{"version 9", "\x94\x02\x09\x07\x80", protocol.CodeUnsupportedVersion, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := greeted(t, broker)
+			h := connectWithHello(t, broker)
 			cost := allocated(func() {
 				h.frame(c.payload)
 				if _, e := h.receive(); (e == nil) != (c.code == 0) || e != nil && e.Code != c.code {
@@ -60,8 +60,8 @@ func TestBadFrames(t *testing.T) {
 				}
 			})
 			// The hostile side itself copies the payload once into its frame.
-			if most := 5*len(c.payload) + noise; cost > most {
-				t.Errorf("%d bytes sent made %d, at most %d", len(c.payload), cost, most)
+			if limit := 5*len(c.payload) + noise; cost > limit {
+				t.Errorf("%d bytes sent made %d, at most %d", len(c.payload), cost, limit)
 			}
 			if c.kept {
 				h.alive()
@@ -72,7 +72,7 @@ func TestBadFrames(t *testing.T) {
 	}
 }
 
-// Frames too long, and requests too early.
+// Oversized frames and requests before Hello are rejected.
 func TestFramesThatMayNotBe(t *testing.T) {
 	broker := troupetest.Start(t)
 	for _, c := range []struct {
@@ -91,10 +91,10 @@ func TestFramesThatMayNotBe(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			h := connect(t, broker)
 			if c.hello {
-				h = greeted(t, broker)
+				h = connectWithHello(t, broker)
 			}
 			h.write(c.bytes)
-			if e := h.refused(c.code); e.Details.Limit != c.limit {
+			if e := h.wantError(c.code); e.Details.Limit != c.limit {
 				t.Errorf("the limit is told as %q", e.Details.Limit)
 			}
 			h.closed()
@@ -102,7 +102,8 @@ func TestFramesThatMayNotBe(t *testing.T) {
 	}
 }
 
-// requestKeys reads from the protocol's page which keys each API's request has: "Produce" to "partitions[].batch" and so on.
+// requestKeys reads each request's keys from the protocol reference, such as "partitions[].batch"
+// for "Produce".
 func requestKeys(t *testing.T) map[string][]string {
 	page, err := os.ReadFile("../../docs/PROTOCOL.md")
 	if err != nil {
@@ -124,9 +125,9 @@ func requestKeys(t *testing.T) map[string][]string {
 	return keys
 }
 
-// Each key of each request of a wrong type is refused by name, and the connection goes on.
+// A value of the wrong type is rejected with the name of its key, and the connection stays open.
 func TestWrongTypesOfEveryKey(t *testing.T) {
-	h := greeted(t, troupetest.Start(t))
+	h := connectWithHello(t, troupetest.Start(t))
 	keys := requestKeys(t)
 	tried := 0
 	for _, a := range protocol.Versions() {
@@ -140,7 +141,7 @@ func TestWrongTypesOfEveryKey(t *testing.T) {
 			body += str(names[len(names)-1]) + "\xca\x3f\xc0\x00\x00"
 			path := strings.Join(names, "[0].")
 			h.frame(fmt.Sprintf("\x94%c\x01\x07%s", a.API, body))
-			if e := h.refused(protocol.CodeInvalidRequest); !strings.Contains(e.Message, "key "+path+":") {
+			if e := h.wantError(protocol.CodeInvalidRequest); !strings.Contains(e.Message, "key "+path+":") {
 				t.Errorf("%s %s: %v", a.Name, key, e)
 			}
 			tried++
@@ -152,34 +153,34 @@ func TestWrongTypesOfEveryKey(t *testing.T) {
 	}
 }
 
-// str is text in msgpack.
+// str encodes a string in msgpack.
 func str(s string) string { return string([]byte{0xd9, byte(len(s))}) + s }
 
 func TestNamesThatAreNone(t *testing.T) {
 	broker := troupetest.Start(t)
-	h := greeted(t, broker)
+	h := connectWithHello(t, broker)
 	for _, name := range []string{"", ".", "..", "../x", "../../etc/passwd", "a/b", "a\x00b", "tröupe", "\xff\xfe", "a b", "__groups", strings.Repeat("n", 250), strings.Repeat("n", 10_000)} {
 		h.request(&protocol.CreateTopicRequest{Topic: name, Partitions: 1})
-		h.refused(protocol.CodeInvalidTopicName)
+		h.wantError(protocol.CodeInvalidTopicName)
 		for _, m := range []protocol.Message{&protocol.DeleteTopicRequest{Topic: name}, &protocol.DescribeTopicRequest{Topic: name},
 			&protocol.ProduceRequest{Topic: name}} {
 			h.request(m)
-			if e := h.refused(protocol.CodeUnknownTopic); len(e.Message) > 1100 {
+			if e := h.wantError(protocol.CodeUnknownTopic); len(e.Message) > 1100 {
 				t.Errorf("%v of %.20q: a message of %d bytes", m.API(), name, len(e.Message))
 			}
 		}
 	}
 	h.request(&protocol.CreateTopicRequest{Topic: "many", Partitions: 10_001})
-	h.refused(protocol.CodeInvalidPartitions)
+	h.wantError(protocol.CodeInvalidPartitions)
 	h.request(&protocol.CreateTopicRequest{Topic: "odd", Partitions: 1, Settings: map[string]string{"../x": strings.Repeat("v", 10_000)}})
-	h.refused(protocol.CodeInvalidSetting)
+	h.wantError(protocol.CodeInvalidSetting)
 	topics, err := broker.Client(t).ListTopics(t.Context())
 	if err != nil || len(topics) != 0 {
 		t.Errorf("there are %d topics, %v", len(topics), err)
 	}
 }
 
-// built is a batch of one record.
+// built returns a batch of one record.
 func built(t testing.TB, codec batch.Codec, value []byte, headers int) []byte {
 	b := batch.NewBuilder(codec)
 	b.Append(1, nil, value, make([]batch.RecordHeader, headers))
@@ -190,7 +191,8 @@ func built(t testing.TB, codec batch.Codec, value []byte, headers int) []byte {
 	return bytes.Clone(data)
 }
 
-// change alters a batch and makes its checksum match again: magic 2 has it at 17, over all from 21 on.
+// change modifies a batch and fixes its checksum, which in magic 2 is at byte 17 and covers
+// everything from byte 21.
 func change(b []byte, f func([]byte)) []byte {
 	b = bytes.Clone(b)
 	f(b)
@@ -198,11 +200,11 @@ func change(b []byte, f func([]byte)) []byte {
 	return b
 }
 
-// Batches that contradict themselves, or that become too much, are refused at the door; nothing of them is appended, and a
-// bomb takes the decompressor's budget at most.
+// Inconsistent and oversized batches are rejected, and nothing is appended. A decompression bomb
+// uses at most the decompressor's budget.
 func TestBadBatches(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
-	h := greeted(t, broker)
+	h := connectWithHello(t, broker)
 	good := built(t, batch.None, []byte("value"), 0)
 	put := func(at int, v uint32) func([]byte) { return func(b []byte) { binary.BigEndian.PutUint32(b[at:], v) } }
 	for _, c := range []struct {
@@ -234,7 +236,7 @@ func TestBadBatches(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h.t = t
-			before := held()
+			before := heapInUse()
 			h.request(&protocol.ProduceRequest{Topic: "t", Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{
 				{Batch: c.data, ExpectEnd: protocol.NoOffset}}})
 			body, e := h.receive()
@@ -249,7 +251,7 @@ func TestBadBatches(t *testing.T) {
 				t.Errorf("got %v, want %v", e, c.code)
 			}
 			// One decompressor works; it keeps its window and a megabyte.
-			if kept := held() - before; kept > 4*len(c.data)+(32<<20)+noise {
+			if kept := heapInUse() - before; kept > 4*len(c.data)+(32<<20)+noise {
 				t.Errorf("%d bytes are kept", kept)
 			}
 		})
@@ -261,18 +263,18 @@ func TestBadBatches(t *testing.T) {
 	}
 }
 
-// N are served, N + 1 is told why not.
+// N connections are served, and the next one gets an error with the reason.
 func TestTheConnectionLimitIsReached(t *testing.T) {
-	const most = 20
-	broker := troupetest.Start(t, troupetest.WithLimits(gateway.Limits{Connections: most}))
+	const limit = 20
+	broker := troupetest.Start(t, troupetest.WithLimits(gateway.Limits{Connections: limit}))
 	var served []*hostile
-	for range most {
-		served = append(served, greeted(t, broker))
+	for range limit {
+		served = append(served, connectWithHello(t, broker))
 	}
 	for range 5 {
 		over := connect(t, broker)
 		over.request(&protocol.HelloRequest{})
-		e := over.refused(protocol.CodeThrottled)
+		e := over.wantError(protocol.CodeThrottled)
 		if !e.Retriable || e.Details.Limit != "connections" || e.Details.WaitMillis <= 0 {
 			t.Errorf("got %v, %+v", e, e.Details)
 		}
@@ -282,26 +284,27 @@ func TestTheConnectionLimitIsReached(t *testing.T) {
 		h.alive()
 	}
 	served[0].conn.Close()
-	// The library's client comes back until there is room.
+	// The Go client retries until a connection is free.
 	if _, err := broker.Client(t).ListTopics(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
 
-// Clients that vanish within a frame, that send a byte now and then, and that never begin, hold up nobody and are let go.
+// Clients that vanish in the middle of a frame, trickle bytes or never send anything block no other
+// client, and are disconnected.
 func TestSlowAndVanishingClients(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithLimits(gateway.Limits{
 		HandshakeTime: time.Second, FrameTime: time.Second, IdleTime: 3 * time.Second}))
-	before := held()
-	beside(t, broker, 300, func() {
-		for range 50 { // announce much, send half of little, and go
-			h := greeted(t, broker)
+	before := heapInUse()
+	withBackgroundClient(t, broker, 300, func() {
+		for range 50 { // announce a large frame, send a little, and disconnect
+			h := connectWithHello(t, broker)
 			h.write([]byte{0, 0x7f, 0xff, 0xff, 0x94, 0x15})
 			h.conn.Close()
 		}
 		var silent, slow []*hostile
 		for range 20 {
-			silent, slow = append(silent, connect(t, broker)), append(slow, greeted(t, broker))
+			silent, slow = append(silent, connect(t, broker)), append(slow, connectWithHello(t, broker))
 		}
 		for _, h := range slow {
 			h.write([]byte{0, 0x7f, 0xff, 0xff})
@@ -312,32 +315,33 @@ func TestSlowAndVanishingClients(t *testing.T) {
 			}
 		}
 		// While half of them still announce 8 MiB each: a connection has its buffers and the first piece of a frame.
-		if kept, most := held()-before, len(silent)*(64<<10)+len(slow)*(256<<10)+2*noise; kept > most {
-			t.Errorf("%d bytes are held, at most %d", kept, most)
+		if kept, limit := heapInUse()-before, len(silent)*(64<<10)+len(slow)*(256<<10)+2*noise; kept > limit {
+			t.Errorf("%d bytes are held, at most %d", kept, limit)
 		}
 		for _, h := range silent {
-			if e := h.refused(protocol.CodeTimedOut); e.Details.Limit != "handshake_ms" {
+			if e := h.wantError(protocol.CodeTimedOut); e.Details.Limit != "handshake_ms" {
 				t.Errorf("got %v", e)
 			}
 			h.closed()
 		}
 		for _, h := range slow {
-			if e := h.refused(protocol.CodeTimedOut); e.Details.Limit != "frame_ms" {
+			if e := h.wantError(protocol.CodeTimedOut); e.Details.Limit != "frame_ms" {
 				t.Errorf("got %v", e)
 			}
 			h.closed()
 		}
 	})
-	if kept := held() - before; kept > 2*noise {
+	if kept := heapInUse() - before; kept > 2*noise {
 		t.Errorf("%d bytes are kept", kept)
 	}
 }
 
-// Clients that ask for much and read nothing hold the budgets at most, and not for long when somebody else needs them.
+// Clients that request much and read nothing hold no more than the budgets, and not for long if
+// another client needs them.
 func TestClientsThatReadNothing(t *testing.T) {
 	limits := gateway.Limits{InflightBytesInAll: 48 << 20, InflightBytes: 16 << 20, LingerTime: 100 * time.Millisecond}
 	broker := troupetest.Start(t, troupetest.WithLimits(limits), troupetest.WithTopic("t", 2))
-	filler := greeted(t, broker)
+	filler := connectWithHello(t, broker)
 	value := bytes.Repeat([]byte("incompressible enough "), 40_000)
 	for i := range 16 {
 		filler.request(&protocol.ProduceRequest{Topic: "t", Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{
@@ -346,23 +350,23 @@ func TestClientsThatReadNothing(t *testing.T) {
 			t.Fatal(e)
 		}
 	}
-	before := held()
+	before := heapInUse()
 	for _, form := range []protocol.Form{protocol.FormBatch, protocol.FormRecords} {
 		t.Run(fmt.Sprint(form), func(t *testing.T) {
 			fetch := &protocol.FetchRequest{MinBytes: 1, MaxBytes: 6 << 20, WaitMillis: 60_000, Form: form,
 				Partitions: []protocol.FetchPartition{{Topic: "t"}, {Topic: "t", Partition: 1}}}
 			sent := 0
-			beside(t, broker, 200, func() {
+			withBackgroundClient(t, broker, 200, func() {
 				for range 12 {
-					h := greeted(t, broker)
+					h := connectWithHello(t, broker)
 					for range 40 {
 						h.request(fetch)
 					}
 					sent += h.sent
 				}
 			})
-			if kept, most := held()-before, 4*sent+limits.InflightBytesInAll+2*noise; kept > most {
-				t.Errorf("%d bytes are held, at most %d", kept, most)
+			if kept, limit := heapInUse()-before, 4*sent+limits.InflightBytesInAll+2*noise; kept > limit {
+				t.Errorf("%d bytes are held, at most %d", kept, limit)
 			}
 		})
 	}

@@ -12,8 +12,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// A topic that takes far less than the client's batches loses nothing under load. One record above the limit is refused alone, and
-// so is one with a time that no record has.
+// A topic whose limit is far below the client's batch size loses nothing under load. A record above
+// the limit is rejected alone, and so is one with an invalid timestamp.
 func TestTopicWithSmallBatches(t *testing.T) {
 	const records = 10_000
 	c := troupetest.Start(t).Client(t)

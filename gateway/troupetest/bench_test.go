@@ -47,7 +47,8 @@ func BenchmarkProduceSync(b *testing.B) {
 	}
 }
 
-// One operation is one record of 100 bytes, read by a consumer that begins anew at every end.
+// One operation is one record of 100 bytes, read by a consumer that restarts whenever it reaches
+// the end.
 func BenchmarkConsume(b *testing.B) {
 	const records = 500_000
 	c := troupetest.Start(b, troupetest.WithTopic("t", 6)).Client(b)

@@ -23,8 +23,8 @@ import (
 	"troupe/wal"
 )
 
-// patience bounds starting and stopping: a broker that takes longer is stuck.
-const patience = 30 * time.Second
+// startStopTimeout bounds starting and stopping. A broker that takes longer is stuck.
+const startStopTimeout = 30 * time.Second
 
 // syncs bounds how many fsyncs and cold reads run at once, as in cmd/troupe.
 const syncs = 8
@@ -35,9 +35,9 @@ const syncs = 8
 type Broker struct {
 	options options
 	data    string
-	address string // stays the same over restarts, as does kafka
-	kafka   string // where Kafka's clients connect
-	// cluster is nil for a broker alone; the founder of one begins it.
+	address string // unchanged by restarts, as is kafka
+	kafka   string // address of the Kafka listener
+	// cluster is nil for a standalone broker. The founder bootstraps the cluster.
 	cluster  *Cluster
 	founder  bool
 	security *security
@@ -108,7 +108,7 @@ func Start(t testing.TB, with ...Option) *Broker {
 			t.Errorf("cannot stop the broker: %v", err)
 		}
 	})
-	if err := b.furnish(); err != nil {
+	if err := b.provision(); err != nil {
 		t.Fatal(err)
 	}
 	return b
@@ -125,7 +125,7 @@ func Open(with ...Option) (*Broker, error) {
 	if err := b.start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot start the broker: %w", err), os.RemoveAll(data))
 	}
-	if err := b.furnish(); err != nil {
+	if err := b.provision(); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	return b, nil
@@ -151,7 +151,7 @@ func (b *Broker) KafkaAddr() string { return b.kafka }
 // Client returns a client configured for the broker. The client is closed when the test ends.
 func (b *Broker) Client(t testing.TB, with ...client.Option) *client.Client {
 	t.Helper()
-	c, err := client.New(append(b.reach(), with...)...)
+	c, err := client.New(append(b.clientOptions(), with...)...)
 	if err != nil {
 		t.Fatalf("cannot create a client: %v", err)
 	}
@@ -171,14 +171,15 @@ func (b *Broker) Restart(t testing.TB) {
 	}
 }
 
-// start joins the rooms. A cluster of one takes its broker's id, as cmd/troupe explains.
+// start opens the listeners and the data directory, and starts the node. A new cluster takes its
+// first broker's id, as in cmd/troupe.
 func (b *Broker) start() (err error) {
 	if b.security == nil {
 		if b.security, err = newSecurity(b.options); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), startStopTimeout)
 	defer cancel()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", b.address)
 	if err != nil {
@@ -258,9 +259,9 @@ func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Ad
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
 	sessions := kafka.NewFetchSessions(b.options.limits, rand.Uint64)
-	language := kafka.Protocol{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
-	language.ShareSessions = kafka.NewShareSessions(b.options.limits, rand.Uint64)
-	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, language)) }()
+	kafkaProtocol := kafka.Protocol{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
+	kafkaProtocol.ShareSessions = kafka.NewShareSessions(b.options.limits, rand.Uint64)
+	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, kafkaProtocol)) }()
 }
 
 // advertise returns how the broker presents the cluster to the Kafka clients of a listener.
@@ -273,7 +274,8 @@ func (b *Broker) advertise(l net.Listener) kafka.Advertised {
 	return kafka.Advertised{Here: catalog.Listener{Host: at.IP.String(), Port: uint16(at.Port)}, Setup: setup}
 }
 
-// stop hands leadership over, drains the broker and closes its data. Stopping one that is stopped does nothing.
+// stop transfers leadership, shuts the broker down and closes its data directory. It does nothing
+// if the broker is stopped.
 func (b *Broker) stop() error {
 	if b.node == nil {
 		return nil
@@ -281,7 +283,7 @@ func (b *Broker) stop() error {
 	handOver, cancel := context.WithTimeout(context.Background(), actors.HandOverTime)
 	defer cancel()
 	_ = b.node.HandOver(handOver) // after a timeout the other brokers hold elections
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), startStopTimeout)
 	defer cancel()
 	err := errors.Join(b.server.Close(ctx), b.node.Shutdown(ctx))
 	if b.cluster != nil {
@@ -290,12 +292,13 @@ func (b *Broker) stop() error {
 	return errors.Join(err, b.close())
 }
 
-// cut ends the broker as if its process were killed: connections are cut, and what is under way is not waited for.
-func (b *Broker) cut() error {
+// kill stops the broker as if its process had been killed: it closes the connections without
+// waiting for pending requests.
+func (b *Broker) kill() error {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = b.server.Close(now) // says that it did not wait
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	_ = b.server.Close(now) // the error only says that it did not wait
+	ctx, cancel := context.WithTimeout(context.Background(), startStopTimeout)
 	defer cancel()
 	return errors.Join(b.node.Shutdown(ctx), b.close())
 }
@@ -312,14 +315,14 @@ func (b *Broker) close() error {
 	return err
 }
 
-// furnish makes the topics and users that the options ask for.
-func (b *Broker) furnish() error {
+// provision creates the topics and users in the options.
+func (b *Broker) provision() error {
 	if len(b.options.topics)+len(b.options.users) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), startStopTimeout)
 	defer cancel()
-	c, err := client.New(b.reach()...)
+	c, err := client.New(b.clientOptions()...)
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func TestRoundTripWithEveryCodec(t *testing.T) {
 	}
 }
 
-// Records produced while the broker restarts again and again are there once, in order per key.
+// Records produced during repeated restarts are stored once, in order per key.
 func TestRestartsLoseAndRepeatNothing(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 4))
 	c := broker.Client(t, client.WithLinger(0))
@@ -100,7 +100,8 @@ func TestRestartsLoseAndRepeatNothing(t *testing.T) {
 	}
 }
 
-// lossy opens connections that break when an answer arrives, each after a few more answers than the one before.
+// lossy opens connections that break when a response arrives, each after a few more responses than
+// the one before.
 func lossy() client.Dialer {
 	var opened atomic.Int64
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -114,7 +115,7 @@ type lossyConn struct {
 	reads int64
 }
 
-// Read throws away what the last permitted read brings.
+// Read discards the data of the last permitted read.
 func (c *lossyConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.reads--
@@ -124,7 +125,7 @@ func (c *lossyConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Answers get lost between append and acknowledgement; what was appended is recognised.
+// If responses are lost after the append, the retries are detected as duplicates.
 func TestLostAnswersNeitherDuplicateNorReorder(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 2))
 	c := broker.Client(t, client.WithDialer(lossy()), client.WithBatchBytes(1))
@@ -153,7 +154,7 @@ func TestLostAnswersNeitherDuplicateNorReorder(t *testing.T) {
 	}
 }
 
-// Without idempotence records are acknowledged too, and AcksNone tells no offset.
+// Records are also acknowledged without idempotence, and AcksNone returns no offset.
 func TestOtherAcks(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	for i, acks := range []protocol.Acks{protocol.AcksLeader, protocol.AcksNone} {
@@ -163,7 +164,7 @@ func TestOtherAcks(t *testing.T) {
 			if err := c.ProduceSync(t.Context(), r); err != nil {
 				t.Fatal(err)
 			}
-			if told := r.Offset != client.NoOffset; told != (acks == protocol.AcksLeader) {
+			if hasOffset := r.Offset != client.NoOffset; hasOffset != (acks == protocol.AcksLeader) {
 				t.Errorf("acks %d: offset %d", acks, r.Offset)
 			}
 		}
@@ -174,7 +175,7 @@ func TestOtherAcks(t *testing.T) {
 	}
 }
 
-// A consumer that waits at the end goes on where it was after a restart.
+// A consumer that waits at the end of the log resumes there after a restart.
 func TestConsumerOutlivesARestart(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 2))
 	reader, writer := broker.Client(t), broker.Client(t)
@@ -261,11 +262,11 @@ func TestOffsetOutOfRangeTellsBothBounds(t *testing.T) {
 	if err := c.Consume(t.Context(), "t", client.FromOffset(9)); err != nil {
 		t.Fatal(err)
 	}
-	var told *client.Error
-	if err := c.Poll(t.Context()).Err(); !errors.As(err, &told) || told.Code() != protocol.CodeOffsetOutOfRange {
+	var e *client.Error
+	if err := c.Poll(t.Context()).Err(); !errors.As(err, &e) || e.Code() != protocol.CodeOffsetOutOfRange {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(protocol.Details{Asked: 9, LogStart: 0, LogEnd: 1}, told.Cause.Details); d != "" {
+	if d := cmp.Diff(protocol.Details{Asked: 9, LogStart: 0, LogEnd: 1}, e.Cause.Details); d != "" {
 		t.Error(d)
 	}
 }

@@ -22,14 +22,15 @@ type Cluster struct {
 	mu      sync.Mutex
 	version uint64 // of the view
 	members map[id.Node]membership.Member
-	nodes   map[id.Node]*actors.Node // those that are up
+	nodes   map[id.Node]*actors.Node // the running brokers
 	links   map[[2]id.Node]*link
 }
 
-// linkFrames is how many frames may be on their way over one link; what is more is refused, as by a full socket.
+// linkFrames is how many frames may be in transit on one link. Further ones are rejected, as by a
+// full socket.
 const linkFrames = 4096
 
-// link carries frames from one broker to another, in order, until one of them goes.
+// link carries frames from one broker to another, in order, until one of them stops.
 type link struct {
 	frames chan []byte
 	closed chan struct{}
@@ -60,25 +61,25 @@ func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 	if err := c.await(n); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.brokers[0].furnish(); err != nil {
+	if err := c.brokers[0].provision(); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// await returns when every broker knows n brokers that take replicas, and their Kafka addresses.
+// await returns when every broker's catalog has the Kafka addresses of n brokers.
 func (c *Cluster) await(n int) error {
-	patience, look := time.NewTimer(patience), time.NewTicker(10*time.Millisecond)
-	defer patience.Stop()
-	defer look.Stop()
+	deadline, ticker := time.NewTimer(startStopTimeout), time.NewTicker(10*time.Millisecond)
+	defer deadline.Stop()
+	defer ticker.Stop()
 	for {
 		ready := !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return len(b.node.Router().Catalog().Kafka.Setups) < n })
 		if ready {
 			return nil
 		}
 		select {
-		case <-look.C:
-		case <-patience.C:
+		case <-ticker.C:
+		case <-deadline.C:
 			return fmt.Errorf("timed out waiting for all %d brokers to join the cluster", n)
 		}
 	}
@@ -108,7 +109,7 @@ func (c *Cluster) Client(t testing.TB, with ...client.Option) *client.Client {
 func (c *Cluster) Kill(t testing.TB, i int) {
 	t.Helper()
 	c.leave(c.brokers[i].identity)
-	if err := c.brokers[i].cut(); err != nil {
+	if err := c.brokers[i].kill(); err != nil {
 		t.Fatalf("cannot kill broker %d: %v", i, err)
 	}
 }
@@ -121,7 +122,7 @@ func (c *Cluster) Start(t testing.TB, i int) {
 	}
 }
 
-// join makes a broker known, and its links.
+// join adds a broker to the membership, and links it to the others.
 func (c *Cluster) join(m membership.Member, n *actors.Node) {
 	c.mu.Lock()
 	others := make(map[id.Node]*actors.Node, len(c.nodes))
@@ -139,7 +140,7 @@ func (c *Cluster) join(m membership.Member, n *actors.Node) {
 	}
 }
 
-// connect begins a link. c.mu is held.
+// connect starts a link. The caller holds c.mu.
 func (c *Cluster) connect(from, to id.Node, n *actors.Node) {
 	l := &link{frames: make(chan []byte, linkFrames), closed: make(chan struct{})}
 	c.links[[2]id.Node{from, to}] = l
@@ -155,7 +156,7 @@ func (c *Cluster) connect(from, to id.Node, n *actors.Node) {
 	}()
 }
 
-// leave ends a broker's links, and tells everybody.
+// leave closes a broker's links, and notifies both ends of each.
 func (c *Cluster) leave(node id.Node) {
 	c.mu.Lock()
 	self := c.nodes[node]
@@ -175,12 +176,12 @@ func (c *Cluster) leave(node id.Node) {
 	m.Alive = false
 	c.members[node] = m
 	c.version++
-	told := make([]*actors.Node, len(others))
+	otherNodes := make([]*actors.Node, len(others))
 	for i, other := range others {
-		told[i] = c.nodes[other]
+		otherNodes[i] = c.nodes[other]
 	}
 	c.mu.Unlock()
-	for i, other := range told {
+	for i, other := range otherNodes {
 		other.Reachable(node, false)
 		self.Reachable(others[i], false)
 	}

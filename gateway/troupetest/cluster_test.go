@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A writer and a reader work on while the leader of everything is killed, and comes back: what was acknowledged is read, each
-// record once and in order.
+// A producer and a consumer keep working while the leader of all partitions is killed and
+// restarted. Every acknowledged record is read once and in order.
 func TestLeaderIsKilledUnderLoad(t *testing.T) {
 	cluster := troupetest.StartCluster(t, 3)
 	c := cluster.Client(t)
@@ -70,8 +70,8 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 	}
 }
 
-// A partition moves to other brokers while it is written, by way of a broker that holds nothing of it; nothing is lost, and
-// the client goes where the partition goes.
+// A partition is reassigned under load, through a broker that has no replica of it. Nothing is
+// lost, and the client follows the partition.
 func TestPartitionMovesUnderLoad(t *testing.T) {
 	cluster := troupetest.StartCluster(t, 4)
 	c := cluster.Client(t)

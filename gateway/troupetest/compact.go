@@ -10,9 +10,9 @@ import (
 // replicas that respond have finished. In a cluster, call it on any running broker. Tombstones stay
 // for the topic's delete.retention.ms.
 func (b *Broker) Compact(ctx context.Context, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
 	defer cancel()
-	c, err := client.New(b.reach()...)
+	c, err := client.New(b.clientOptions()...)
 	if err != nil {
 		return err
 	}

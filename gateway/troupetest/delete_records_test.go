@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestDeleteRecords frees the disk of what it deletes, and it stays deleted over a restart.
+// Deleting records frees disk space, and they stay deleted after a restart.
 func TestDeleteRecords(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("events", 2))
 	c := broker.Client(t)

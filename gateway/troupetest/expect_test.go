@@ -37,7 +37,7 @@ func TestProduceExpect(t *testing.T) {
 			t.Errorf("expecting %d: %v", end, err)
 		}
 	}
-	// Refusals leave no gap, and other batches do not disturb.
+	// Rejections leave no sequence gap, and other batches do not interfere.
 	if err := c.ProduceSync(t.Context(), (&client.Record{Topic: "t", Value: []byte("c")}).ToPartition(1)); err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +60,8 @@ func TestProduceExpect(t *testing.T) {
 	}
 }
 
-// Writers who each append only where they have read to, over connections that lose answers: everyone's records are there
-// once, and whoever was told "appended" has appended.
+// Several producers each append only at the offset that they have read to, over connections that
+// lose responses. Every record is stored once, and every reported success is real.
 func TestExpectationsUnderContentionAndLoss(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	const writers, each = 4, 25

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// What a group has committed outlives the broker, and is not taken for that of a topic made anew under the name.
+// Committed offsets survive a restart, and do not apply to a recreated topic.
 func TestGroupOffsets(t *testing.T) {
 	ctx, broker := t.Context(), troupetest.Start(t, troupetest.WithTopic("events", 3))
 	c := broker.Client(t)

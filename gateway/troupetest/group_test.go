@@ -11,11 +11,11 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// tally counts how often each record came, whoever read it.
+// tally counts the deliveries of each record, over all members.
 type tally struct {
 	mu    sync.Mutex
 	seen  map[string]int
-	whole chan struct{} // closed when so many different records have come
+	whole chan struct{} // closed when the expected number of distinct records has arrived
 	want  int
 }
 
@@ -32,8 +32,8 @@ func (c *tally) count(r *client.Record) {
 	}
 }
 
-// attend reads as a member of a group until ctx ends, and leaves.
-func attend(t *testing.T, ctx context.Context, c *client.Client, count *tally, options ...client.GroupOption) {
+// runMember consumes as a member of a group until ctx is done, and then leaves.
+func runMember(t *testing.T, ctx context.Context, c *client.Client, count *tally, options ...client.GroupOption) {
 	member, err := c.Group(t.Context(), "shop", []string{"orders"}, options...)
 	if err != nil {
 		t.Error(err)
@@ -53,7 +53,7 @@ func attend(t *testing.T, ctx context.Context, c *client.Client, count *tally, o
 	}
 }
 
-// Members come and go in order while records are written: each record comes once.
+// Members join and leave gracefully while records are produced. Each record is delivered once.
 func TestGroupMembersTakeOver(t *testing.T) {
 	const partitions, records = 6, 600
 	broker := troupetest.Start(t, troupetest.WithTopic("orders", partitions))
@@ -65,7 +65,7 @@ func TestGroupMembersTakeOver(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		leave = append(leave, cancel)
 		member := broker.Client(t)
-		members.Go(func() { attend(t, ctx, member, count, options...) })
+		members.Go(func() { runMember(t, ctx, member, count, options...) })
 	}
 	assigned := make(chan map[string][]int32, 64)
 	tell := client.GroupAssigned(func(p map[string][]int32) { assigned <- p })
@@ -75,7 +75,7 @@ func TestGroupMembersTakeOver(t *testing.T) {
 			join(tell)
 		case records / 4, records / 2:
 			join(tell)
-			<-assigned // somebody has partitions that it had not before
+			<-assigned // a member has got new partitions
 		case 3 * records / 4:
 			leave[0]()
 		}

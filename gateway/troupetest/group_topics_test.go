@@ -11,14 +11,14 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// A member that reads by a pattern goes on when a topic is deleted, and reads the one that is made anew from its start. The program is told of
-// partitions in pairs.
+// A member that subscribes by pattern survives a topic's deletion, and reads the recreated topic
+// from its start. Assignment and revocation callbacks come in pairs.
 func TestGroupReadsATopicMadeAnew(t *testing.T) {
 	c := troupetest.Start(t).Client(t)
-	told := make(chan string, 16)
+	events := make(chan string, 16)
 	member, err := c.Group(t.Context(), "shop", nil, client.GroupPattern("order.*"), client.GroupSession(6*time.Second),
-		client.GroupAssigned(func(map[string][]int32) { told <- "assigned" }),
-		client.GroupRevoked(func(_ map[string][]int32, lost bool) { told <- map[bool]string{false: "revoked", true: "lost"}[lost] }))
+		client.GroupAssigned(func(map[string][]int32) { events <- "assigned" }),
+		client.GroupRevoked(func(_ map[string][]int32, lost bool) { events <- map[bool]string{false: "revoked", true: "lost"}[lost] }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,9 +52,9 @@ func TestGroupReadsATopicMadeAnew(t *testing.T) {
 	if err := member.Close(); err != nil {
 		t.Error(err)
 	}
-	close(told)
+	close(events)
 	var calls []string
-	for call := range told {
+	for call := range events {
 		calls = append(calls, call)
 	}
 	if want := []string{"assigned", "revoked", "assigned"}; !slices.Equal(calls[:min(3, len(calls))], want) {

@@ -18,14 +18,14 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// hostile is a client of bytes: it keeps none of the protocol's rules unless told to.
+// hostile is a raw client that follows none of the protocol's rules by itself.
 type hostile struct {
 	t    testing.TB
 	conn *net.TCPConn
 	sent int
 }
 
-// connect opens a connection that says nothing yet.
+// connect opens a connection without sending anything.
 func connect(t testing.TB, broker *troupetest.Broker) *hostile {
 	t.Helper()
 	conn, err := net.Dial("tcp", broker.Addr())
@@ -33,18 +33,18 @@ func connect(t testing.TB, broker *troupetest.Broker) *hostile {
 		t.Fatal(err)
 	}
 	h := &hostile{t: t, conn: conn.(*net.TCPConn)}
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(hangTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
 	return h
 }
 
-// patience turns a test that hangs into one that fails.
-const patience = time.Minute
+// hangTimeout turns a test that hangs into one that fails.
+const hangTimeout = time.Minute
 
-// greeted opens a connection and says Hello.
-func greeted(t testing.TB, broker *troupetest.Broker) *hostile {
+// connectWithHello opens a connection and sends Hello.
+func connectWithHello(t testing.TB, broker *troupetest.Broker) *hostile {
 	t.Helper()
 	h := connect(t, broker)
 	h.request(&protocol.HelloRequest{Client: "hostile"})
@@ -54,7 +54,8 @@ func greeted(t testing.TB, broker *troupetest.Broker) *hostile {
 	return h
 }
 
-// write sends bytes as they are. The broker may have closed the connection meanwhile: what it said before can still be read.
+// write sends raw bytes. If the broker has closed the connection meanwhile, its earlier responses
+// can still be read.
 func (h *hostile) write(b []byte) {
 	n, err := h.conn.Write(b)
 	h.sent += n
@@ -63,7 +64,7 @@ func (h *hostile) write(b []byte) {
 	}
 }
 
-// frame sends a payload behind its length.
+// frame sends a payload with its length prefix.
 func (h *hostile) frame(payload string) {
 	h.write(append(binary.BigEndian.AppendUint32(nil, uint32(len(payload))), payload...))
 }
@@ -72,7 +73,7 @@ func (h *hostile) request(m protocol.Message) {
 	h.frame(string(protocol.EncodeRequest(9, m).Payload()))
 }
 
-// receive returns the next answer.
+// receive returns the next response.
 func (h *hostile) receive() (protocol.Body, *protocol.Error) {
 	h.t.Helper()
 	payload, err := protocol.ReadFrame(h.conn, protocol.DefaultFrameBytes)
@@ -86,8 +87,8 @@ func (h *hostile) receive() (protocol.Body, *protocol.Error) {
 	return body, header.Err
 }
 
-// refused demands that the next answer is a refusal of that code.
-func (h *hostile) refused(code protocol.Code) *protocol.Error {
+// wantError checks that the next response is an error with the given code.
+func (h *hostile) wantError(code protocol.Code) *protocol.Error {
 	h.t.Helper()
 	_, e := h.receive()
 	if e == nil || e.Code != code {
@@ -96,7 +97,7 @@ func (h *hostile) refused(code protocol.Code) *protocol.Error {
 	return e
 }
 
-// closed demands that the broker says nothing more and ends the connection.
+// closed checks that the broker sends nothing more and closes the connection.
 func (h *hostile) closed() {
 	h.t.Helper()
 	_ = h.conn.CloseWrite()
@@ -106,7 +107,7 @@ func (h *hostile) closed() {
 	}
 }
 
-// alive demands that the connection still serves.
+// alive checks that the connection still serves requests.
 func (h *hostile) alive() {
 	h.t.Helper()
 	h.request(&protocol.PingRequest{})
@@ -115,7 +116,8 @@ func (h *hostile) alive() {
 	}
 }
 
-// allocated returns the bytes that f made the process allocate: more than it ever held at a time.
+// allocated returns the bytes that the process allocated during f, which bounds what it held at
+// once.
 func allocated(f func()) int {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -124,8 +126,8 @@ func allocated(f func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// held returns the heap that is in use. Idle buffers in a sync.Pool survive the first collection.
-func held() int {
+// heapInUse returns the heap that is in use. Idle buffers in a sync.Pool survive the first collection.
+func heapInUse() int {
 	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
@@ -133,8 +135,9 @@ func held() int {
 	return int(m.HeapAlloc)
 }
 
-// beside runs a well-behaved client while f runs: every record it writes is acknowledged, and there once.
-func beside(t *testing.T, broker *troupetest.Broker, records int, f func()) {
+// withBackgroundClient runs a well-behaved client while f runs. Each of its records must be
+// acknowledged and stored once.
+func withBackgroundClient(t *testing.T, broker *troupetest.Broker, records int, f func()) {
 	t.Helper()
 	c := broker.Client(t)
 	topic := "beside-" + strings.ReplaceAll(strings.ReplaceAll(t.Name(), "/", "-"), " ", "-")

@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// Kafka's codes that these tests meet.
+// Kafka error codes that these tests expect.
 const (
 	kafkaOutOfRange        = 1
 	kafkaUnknownTopic      = 3
@@ -20,7 +20,7 @@ const (
 	kafkaInvalidRequest    = 42
 )
 
-// TestKafkaCreatePartitions adds partitions in every version, and meets every refusal.
+// TestKafkaCreatePartitions adds partitions in every version, and covers every error.
 func TestKafkaCreatePartitions(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 2)))
 	want := int32(2)
@@ -34,11 +34,11 @@ func TestKafkaCreatePartitions(t *testing.T) {
 			one.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: on}}
 		}
 		r.Topics = append(r.Topics, one)
-		told := l.ask(r).(*kmsg.CreatePartitionsResponse).Topics[0]
-		if told.Topic != topic || (told.ErrorCode == 0) != (told.ErrorMessage == nil) {
-			t.Errorf("%+v", told)
+		resp := l.roundTrip(r).(*kmsg.CreatePartitionsResponse).Topics[0]
+		if resp.Topic != topic || (resp.ErrorCode == 0) != (resp.ErrorMessage == nil) {
+			t.Errorf("%+v", resp)
 		}
-		return told.ErrorCode
+		return resp.ErrorCode
 	}
 	for version := range int16(4) {
 		want++
@@ -64,7 +64,8 @@ func TestKafkaCreatePartitions(t *testing.T) {
 	}
 }
 
-// TestKafkaDeleteRecords deletes below an offset and everything, and tells how large the partition is.
+// TestKafkaDeleteRecords deletes below an offset and then everything, and checks the partition's
+// reported size.
 func TestKafkaDeleteRecords(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 2))
 	for range 10 {
@@ -87,43 +88,44 @@ func TestKafkaDeleteRecords(t *testing.T) {
 		r := kmsg.NewPtrDeleteRecordsRequest()
 		r.Version = w.version
 		r.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: w.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: w.partition, Offset: w.before}}}}
-		told := l.ask(r).(*kmsg.DeleteRecordsResponse).Topics[0]
-		if p := told.Partitions[0]; told.Topic != w.topic || p.Partition != w.partition || p.LowWatermark != w.low || p.ErrorCode != w.code {
-			t.Errorf("%+v: %+v", w, told)
+		resp := l.roundTrip(r).(*kmsg.DeleteRecordsResponse).Topics[0]
+		if p := resp.Partitions[0]; resp.Topic != w.topic || p.Partition != w.partition || p.LowWatermark != w.low || p.ErrorCode != w.code {
+			t.Errorf("%+v: %+v", w, resp)
 		}
 	}
 	for version := range int16(5) {
-		for _, asked := range [][]kmsg.DescribeLogDirsRequestTopic{nil, {{Topic: "orders", Partitions: []int32{1}}}} {
+		for _, topics := range [][]kmsg.DescribeLogDirsRequestTopic{nil, {{Topic: "orders", Partitions: []int32{1}}}} {
 			r := kmsg.NewPtrDescribeLogDirsRequest()
-			r.Version, r.Topics = version, asked
-			answer := l.ask(r).(*kmsg.DescribeLogDirsResponse)
+			r.Version, r.Topics = version, topics
+			answer := l.roundTrip(r).(*kmsg.DescribeLogDirsResponse)
 			if len(answer.Dirs) != 1 || answer.ErrorCode != 0 {
 				t.Fatalf("version %d: %+v", version, answer)
 			}
 			all := answer.Dirs[0].Topics
 			last := all[len(all)-1]
-			if p := last.Partitions[len(last.Partitions)-1]; last.Topic != "orders" || p.Partition != 1 || p.Size == 0 || p.OffsetLag != 0 || asked != nil && len(last.Partitions) != 1 {
+			if p := last.Partitions[len(last.Partitions)-1]; last.Topic != "orders" || p.Partition != 1 || p.Size == 0 || p.OffsetLag != 0 || topics != nil && len(last.Partitions) != 1 {
 				t.Errorf("version %d: %+v", version, last)
 			}
 		}
 	}
 }
 
-// configsOf asks for the settings of a resource.
-func configsOf(t *testing.T, l *kafkaLine, version int16, of kmsg.ConfigResourceType, name string, names ...string) (kmsg.DescribeConfigsResponseResource, map[string]kmsg.DescribeConfigsResponseResourceConfig) {
+// configsOf requests the settings of a resource.
+func configsOf(t *testing.T, l *kafkaConn, version int16, of kmsg.ConfigResourceType, name string, names ...string) (kmsg.DescribeConfigsResponseResource, map[string]kmsg.DescribeConfigsResponseResourceConfig) {
 	t.Helper()
 	r := kmsg.NewPtrDescribeConfigsRequest()
 	r.Version, r.IncludeSynonyms, r.IncludeDocumentation = version, true, true
 	r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: of, ResourceName: name, ConfigNames: names}}
-	told := l.ask(r).(*kmsg.DescribeConfigsResponse).Resources[0]
+	resp := l.roundTrip(r).(*kmsg.DescribeConfigsResponse).Resources[0]
 	all := map[string]kmsg.DescribeConfigsResponseResourceConfig{}
-	for _, one := range told.Configs {
+	for _, one := range resp.Configs {
 		all[one.Name] = one
 	}
-	return told, all
+	return resp, all
 }
 
-// TestKafkaConfigs reads and alters settings: one request replaces all that were chosen, the other changes single ones.
+// TestKafkaConfigs reads and alters settings. One API replaces all explicit settings, and the other
+// changes single ones.
 func TestKafkaConfigs(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 1)))
 	const topic, broker = kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker
@@ -136,7 +138,7 @@ func TestKafkaConfigs(t *testing.T) {
 			one.Configs = append(one.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: pairs[i], Value: &pairs[i+1]})
 		}
 		r.Resources = append(r.Resources, one)
-		return l.ask(r).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode
+		return l.roundTrip(r).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode
 	}
 	change := func(version int16, of kmsg.ConfigResourceType, name, setting string, op kmsg.IncrementalAlterConfigOp, value *string) int16 {
 		t.Helper()
@@ -144,7 +146,7 @@ func TestKafkaConfigs(t *testing.T) {
 		r.Version = version
 		r.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: of, ResourceName: name,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: setting, Op: op, Value: value}}}}
-		return l.ask(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode
+		return l.roundTrip(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode
 	}
 	holds := func(when, size, stamps string) {
 		t.Helper()
@@ -198,9 +200,9 @@ func TestKafkaConfigs(t *testing.T) {
 		}
 	}
 	for version := range int16(5) {
-		told, all := configsOf(t, l, version, broker, "0", "message.max.bytes")
-		if got := all["message.max.bytes"]; told.ErrorCode != 0 || len(all) != 1 || *got.Value != "1048588" {
-			t.Errorf("version %d: %+v", version, told)
+		resp, all := configsOf(t, l, version, broker, "0", "message.max.bytes")
+		if got := all["message.max.bytes"]; resp.ErrorCode != 0 || len(all) != 1 || *got.Value != "1048588" {
+			t.Errorf("version %d: %+v", version, resp)
 		}
 	}
 	for _, wrong := range []struct {
@@ -208,8 +210,8 @@ func TestKafkaConfigs(t *testing.T) {
 		name string
 		code int16
 	}{{broker, "7", kafkaInvalidRequest}, {kmsg.ConfigResourceTypeBrokerLogger, "0", kafkaInvalidRequest}, {topic, "nothing", kafkaUnknownTopic}} {
-		if told, _ := configsOf(t, l, 4, wrong.of, wrong.name); told.ErrorCode != wrong.code || told.ErrorMessage == nil {
-			t.Errorf("%+v: %+v", wrong, told)
+		if resp, _ := configsOf(t, l, 4, wrong.of, wrong.name); resp.ErrorCode != wrong.code || resp.ErrorMessage == nil {
+			t.Errorf("%+v: %+v", wrong, resp)
 		}
 	}
 }

@@ -17,11 +17,12 @@ func inFrame(payload string) string {
 	return string(binary.BigEndian.AppendUint32(nil, uint32(len(payload)))) + payload
 }
 
-// What is no request of Kafka's loses the connection without a word, as it does at Kafka's brokers, and costs no more than was sent.
+// An invalid request closes the connection without a response, as in Kafka, and costs memory only
+// in proportion to its size.
 func TestKafkaBadInput(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
 	well := dialKafka(t, b)
-	well.ask(kmsg.NewPtrApiVersionsRequest())
+	well.roundTrip(kmsg.NewPtrApiVersionsRequest())
 	header := func(key, version byte) string { return string([]byte{0, key, 0, version, 0, 0, 0, 1, 0xff, 0xff}) }
 	for _, c := range []struct{ name, sent string }{
 		{"a TLS hello", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"},
@@ -50,10 +51,10 @@ func TestKafkaBadInput(t *testing.T) {
 					t.Errorf("%d bytes come back (%v): %q", len(got), err, got)
 				}
 			})
-			if most := 5*len(c.sent) + noise; cost > most {
-				t.Errorf("%d bytes sent made %d, at most %d", len(c.sent), cost, most)
+			if limit := 5*len(c.sent) + noise; cost > limit {
+				t.Errorf("%d bytes sent made %d, at most %d", len(c.sent), cost, limit)
 			}
 		})
 	}
-	well.ask(kmsg.NewPtrApiVersionsRequest()) // was not disturbed
+	well.roundTrip(kmsg.NewPtrApiVersionsRequest()) // was not disturbed
 }

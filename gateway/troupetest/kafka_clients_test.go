@@ -13,7 +13,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// franz returns a client of franz-go's, which nobody here has written.
+// franz returns a franz-go client, which is independent of this project.
 func franz(t *testing.T, seeds []string, with ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(seeds...)}, with...)...)
@@ -24,7 +24,7 @@ func franz(t *testing.T, seeds []string, with ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// plainRecord is a record as both clients have it.
+// plainRecord is a record in a form that both clients' records convert to.
 type plainRecord struct {
 	Key, Value string
 	Null       bool // there is no value
@@ -116,7 +116,8 @@ func TestKafkaAndOwnClientsReadEachOther(t *testing.T) {
 	}
 }
 
-// A Kafka client writes and reads on while the leader of everything is killed: no record is lost, and none is there twice.
+// A Kafka client keeps producing and consuming while the leader of all partitions is killed. No
+// record is lost or duplicated.
 func TestKafkaClientsSurviveTheLeader(t *testing.T) {
 	cluster := troupetest.StartCluster(t, 3)
 	if _, err := cluster.Client(t).CreateTopic(t.Context(), "orders", 1, map[string]string{"replicas": "3"}); err != nil {

@@ -56,15 +56,15 @@ func TestKafkaReadsCompactedBatches(t *testing.T) {
 	}
 }
 
-func checkCompactedReads(t *testing.T, l *kafkaLine, epochs []int32) {
+func checkCompactedReads(t *testing.T, l *kafkaConn, epochs []int32) {
 	t.Helper()
 	const earliest, maxTimestamp = -2, -3
-	for asked, want := range map[int64][2]int64{
+	for query, want := range map[int64][2]int64{
 		earliest: {0, -1}, maxTimestamp: {6, 70}, 0: {1, 30}, 20: {1, 30}, 31: {6, 70}, 71: {-1, -1},
 	} {
-		got := listOffsetAt(t, l, asked)
+		got := listOffsetAt(t, l, query)
 		if [2]int64{got.Offset, got.Timestamp} != want || got.LeaderEpoch != -1 && got.LeaderEpoch != epochs[want[0]] {
-			t.Errorf("ListOffsets at %d: got %+v, want offset and timestamp %v; epochs %v", asked, got, want, epochs)
+			t.Errorf("ListOffsets at %d: got %+v, want offset and timestamp %v; epochs %v", query, got, want, epochs)
 		}
 	}
 	// An end that is too low would look like a truncation to a consumer.
@@ -77,7 +77,7 @@ func checkCompactedReads(t *testing.T, l *kafkaLine, epochs []int32) {
 	for from := range id.Offset(len(epochs)) {
 		var got []id.Offset
 		for at := from; at < id.Offset(len(epochs)); {
-			p := l.ask(fetchRequest(12, "orders", int64(at), 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+			p := l.roundTrip(fetchRequest(12, "orders", int64(at), 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			if p.ErrorCode != 0 || len(p.RecordBatches) == 0 {
 				t.Fatalf("fetch from %d: %+v", at, p)
 			}

@@ -25,33 +25,33 @@ func untilLed(t *testing.T, request func() (code int16)) {
 }
 
 // endOfEpoch sends OffsetForLeaderEpoch for partition 0 of "orders".
-func endOfEpoch(t *testing.T, l *kafkaLine, epoch int32) (got kmsg.OffsetForLeaderEpochResponseTopicPartition) {
+func endOfEpoch(t *testing.T, l *kafkaConn, epoch int32) (got kmsg.OffsetForLeaderEpochResponseTopicPartition) {
 	t.Helper()
 	r := &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{
 		Topic: "orders", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: epoch}},
 	}}}
 	untilLed(t, func() int16 {
-		got = l.ask(r).(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
+		got = l.roundTrip(r).(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
 		return got.ErrorCode
 	})
 	return got
 }
 
 // listOffsetAt sends ListOffsets for partition 0 of "orders".
-func listOffsetAt(t *testing.T, l *kafkaLine, timestamp int64) (got kmsg.ListOffsetsResponseTopicPartition) {
+func listOffsetAt(t *testing.T, l *kafkaConn, timestamp int64) (got kmsg.ListOffsetsResponseTopicPartition) {
 	t.Helper()
 	r := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
 		Topic: "orders", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
 	}}}
 	untilLed(t, func() int16 {
-		got = l.ask(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+		got = l.roundTrip(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 		return got.ErrorCode
 	})
 	return got
 }
 
 // recordEpochs fetches partition 0 of "orders" and returns the leader epoch of each of n records.
-func recordEpochs(t *testing.T, l *kafkaLine, n int) (epochs []int32) {
+func recordEpochs(t *testing.T, l *kafkaConn, n int) (epochs []int32) {
 	t.Helper()
 	untilLed(t, func() int16 {
 		p := kmsg.NewFetchRequestTopicPartition()
@@ -59,7 +59,7 @@ func recordEpochs(t *testing.T, l *kafkaLine, n int) (epochs []int32) {
 		r := kmsg.NewPtrFetchRequest()
 		r.Version, r.MaxBytes = 12, 1<<20
 		r.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		got := l.ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		got := l.roundTrip(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		for rest := got.RecordBatches; len(rest) > 0; {
 			h, err := batch.ParseHeader(rest)
 			if err != nil {
@@ -80,7 +80,7 @@ func recordEpochs(t *testing.T, l *kafkaLine, n int) (epochs []int32) {
 
 // checkEpochs compares OffsetForLeaderEpoch and ListOffsets with the epochs of the records, of
 // which those below start are deleted.
-func checkEpochs(t *testing.T, l *kafkaLine, epochs []int32, start int) {
+func checkEpochs(t *testing.T, l *kafkaConn, epochs []int32, start int) {
 	t.Helper()
 	latest := listOffsetAt(t, l, -1)
 	for epoch := int32(1); epoch <= latest.LeaderEpoch; epoch++ {
@@ -130,7 +130,7 @@ func TestKafkaLeaderEpochsAfterRestarts(t *testing.T) {
 		r := &kmsg.DeleteRecordsRequest{Version: 2, Topics: []kmsg.DeleteRecordsRequestTopic{{
 			Topic: "orders", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: int64(start)}},
 		}}}
-		untilLed(t, func() int16 { return l.ask(r).(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode })
+		untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode })
 		checkEpochs(t, l, epochs, start)
 	}
 }

@@ -24,8 +24,8 @@ func TestKafkaFetchTakesNoMemoryForRecords(t *testing.T) {
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version, produce.Acks = 9, -1
 	produce.Topics = []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: written}}}}
-	if told := l.ask(produce).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; told.ErrorCode != 0 {
-		t.Fatalf("not written: %+v", told)
+	if resp := l.roundTrip(produce).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; resp.ErrorCode != 0 {
+		t.Fatalf("not written: %+v", resp)
 	}
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version, fetch.MaxBytes = 12, 1<<20
@@ -53,7 +53,7 @@ func TestKafkaFetchTakesNoMemoryForRecords(t *testing.T) {
 			read(into)
 		}
 	})
-	if most := times * len(written) / 10; cost > most {
-		t.Errorf("%d answers of %d bytes took %d bytes of memory, at most %d", times, len(written), cost, most)
+	if limit := times * len(written) / 10; cost > limit {
+		t.Errorf("%d answers of %d bytes took %d bytes of memory, at most %d", times, len(written), cost, limit)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/groups"
 )
 
-// TestGroupOutlivesItsCoordinator has three consumers share a topic while the broker that coordinates them dies and comes back. Nothing is
-// skipped, and what is committed stands when others take over.
+// Three consumers share a topic while their coordinator is killed and restarted. No record is
+// skipped, and committed offsets survive the takeover.
 func TestGroupOutlivesItsCoordinator(t *testing.T) {
 	const group, partitions, each = "readers", 6, 200
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", partitions))
@@ -26,7 +26,7 @@ func TestGroupOutlivesItsCoordinator(t *testing.T) {
 	}
 	franzReads(t, earlier, 1)
 	dead := c.Leader(string(groups.TopicName), groups.PartitionOf(group).Number)
-	through := func(i int) []string { return []string{c.Broker((dead + 1 + i%2) % 3).KafkaAddr()} } // each tells clients of itself alone
+	through := func(i int) []string { return []string{c.Broker((dead + 1 + i%2) % 3).KafkaAddr()} } // each advertises only itself
 
 	producer := franz(t, through(0), kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	write := func(from, to int) {

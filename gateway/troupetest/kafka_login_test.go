@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// franz-go logs in by every mechanism, and is held to the rules of its user.
+// franz-go logs in with every mechanism, and is subject to its user's ACLs.
 func TestKafkaClientsLogIn(t *testing.T) {
 	b := guarded(t)
 	roots := x509.NewCertPool()

@@ -24,7 +24,7 @@ func TestTopicWithTwoUnderscores(t *testing.T) {
 	if err := native.ProduceSync(t.Context(), &client.Record{Topic: name, Value: []byte("native")}); err != nil {
 		t.Fatal(err)
 	}
-	listed := dialKafka(t, b).ask(&kmsg.MetadataRequest{Version: 9}).(*kmsg.MetadataResponse).Topics
+	listed := dialKafka(t, b).roundTrip(&kmsg.MetadataRequest{Version: 9}).(*kmsg.MetadataResponse).Topics
 	if len(listed) != 1 || *listed[0].Topic != name || listed[0].IsInternal {
 		t.Errorf("Metadata lists %+v, want only %s, and not as internal", listed, name)
 	}

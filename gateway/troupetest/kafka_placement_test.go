@@ -11,30 +11,30 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-func describeFirst(l *kafkaLine, topic string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
+func describeFirst(l *kafkaConn, topic string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
 	r := &kmsg.DescribeTopicPartitionsRequest{Topics: []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: topic}}}
-	return l.ask(r).(*kmsg.DescribeTopicPartitionsResponse).Topics[0].Partitions[0]
+	return l.roundTrip(r).(*kmsg.DescribeTopicPartitionsResponse).Topics[0].Partitions[0]
 }
 
-func createOn(t *testing.T, l *kafkaLine, topic string, replicas ...int32) {
+func createOn(t *testing.T, l *kafkaConn, topic string, replicas ...int32) {
 	t.Helper()
 	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}}
-	if got := l.ask(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 {
+	if got := l.roundTrip(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 {
 		t.Fatalf("%+v", got)
 	}
 }
 
-func reassign(t *testing.T, l *kafkaLine, topic string, replicas ...int32) {
+func reassign(t *testing.T, l *kafkaConn, topic string, replicas ...int32) {
 	t.Helper()
 	r := &kmsg.AlterPartitionAssignmentsRequest{Version: 1, TimeoutMillis: 60_000}
 	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
 	}}
 	untilLed(t, func() int16 {
-		got := l.ask(r).(*kmsg.AlterPartitionAssignmentsResponse)
+		got := l.roundTrip(r).(*kmsg.AlterPartitionAssignmentsResponse)
 		if got.ErrorCode == 41 { // NOT_CONTROLLER: retry, as admin clients do
 			return 6
 		}
@@ -56,7 +56,7 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 		elect := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}
 		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
 		untilLed(t, func() int16 {
-			switch code := l.ask(elect).(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0].ErrorCode; code {
+			switch code := l.roundTrip(elect).(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0].ErrorCode; code {
 			case 84: // the leader has handed over by itself
 				return 0
 			case 7, 41, 80: // the preferred replica is slow, or the catalog is electing a leader
@@ -82,7 +82,7 @@ func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
 		createOn(t, l, topic, 0)
 		for range records {
 			r := produceRequest(9, -1, topic, sealed(t, strings.Repeat("v", 500_000), 1))
-			untilLed(t, func() int16 { return l.ask(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
+			untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
 		}
 	}
 	if err := errors.Join(

@@ -28,14 +28,14 @@ func TestKafkaDescribeProducers(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := produceRequest(9, -1, "orders", records)
-		untilLed(t, func() int16 { return l.ask(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
+		untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
 	}
 	r := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "orders", Partitions: []int32{0, 1}}}}
 	for i := range 3 {
 		var got []kmsg.DescribeProducersResponseTopicPartition
 		l := dialKafka(t, c.Broker(i))
 		untilLed(t, func() int16 {
-			got = l.ask(r).(*kmsg.DescribeProducersResponse).Topics[0].Partitions
+			got = l.roundTrip(r).(*kmsg.DescribeProducersResponse).Topics[0].Partitions
 			return got[0].ErrorCode
 		})
 		var rows [][4]int64

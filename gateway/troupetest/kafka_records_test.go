@@ -45,8 +45,8 @@ func fetchRequest(version int16, topic string, from int64, wait int32) *kmsg.Fet
 	return r
 }
 
-// Every version that is advertised of Produce, Fetch and ListOffsets does what it says. The batches have a header without the newest time,
-// as old clients send them.
+// Every advertised version of Produce, Fetch and ListOffsets works. The batch headers lack the max
+// timestamp, as those of old clients do.
 func TestKafkaRecordsInEveryVersion(t *testing.T) {
 	const at = 1_700_000_000_000
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 1)))
@@ -58,14 +58,14 @@ func TestKafkaRecordsInEveryVersion(t *testing.T) {
 		}
 		b := sealed(t, "v", time)
 		batch.StampNewest(b, -1)
-		p := l.ask(produceRequest(version, -1, "orders", b)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		p := l.roundTrip(produceRequest(version, -1, "orders", b)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if p.ErrorCode != 0 || p.BaseOffset != end || p.LogAppendTime != -1 {
 			t.Fatalf("Produce %d: %+v", version, p)
 		}
 		end++
 	}
 	for version := int16(0); version <= 2; version++ {
-		if p := l.ask(produceRequest(version, -1, "orders", sealed(t, "v", at))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode != 43 {
+		if p := l.roundTrip(produceRequest(version, -1, "orders", sealed(t, "v", at))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode != 43 {
 			t.Errorf("Produce %d: %+v", version, p)
 		}
 	}
@@ -73,16 +73,16 @@ func TestKafkaRecordsInEveryVersion(t *testing.T) {
 		for isolation := range int8(2) {
 			r := fetchRequest(version, "orders", 2, 0)
 			r.IsolationLevel = isolation
-			p := l.ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+			p := l.roundTrip(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			h, err := batch.Verify(p.RecordBatches)
 			if p.ErrorCode != 0 || p.HighWatermark != end || err != nil || h.BaseOffset != 2 || h.MaxTimestamp != at+5 {
 				t.Errorf("Fetch %d: %+v, %+v, %v", version, p, h, err)
 			}
 		}
-		if p := l.ask(fetchRequest(version, "orders", end, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.RecordBatches == nil || len(p.RecordBatches) != 0 {
+		if p := l.roundTrip(fetchRequest(version, "orders", end, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.RecordBatches == nil || len(p.RecordBatches) != 0 {
 			t.Errorf("Fetch %d at the end: %+v", version, p)
 		}
-		if p := l.ask(fetchRequest(version, "orders", end+1, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 1 {
+		if p := l.roundTrip(fetchRequest(version, "orders", end+1, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 1 {
 			t.Errorf("Fetch %d behind the end: %+v", version, p)
 		}
 	}
@@ -100,14 +100,14 @@ func TestKafkaRecordsInEveryVersion(t *testing.T) {
 			p.Timestamp, topic.Topic = when, "orders"
 			topic.Partitions = append(topic.Partitions, p)
 			r.Version, r.Topics = version, append(r.Topics, topic)
-			if got := l.ask(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Offset != want[0] || got.Timestamp != want[1] {
+			if got := l.roundTrip(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Offset != want[0] || got.Timestamp != want[1] {
 				t.Errorf("ListOffsets %d at %d: %+v, want %v", version, when, got, want)
 			}
 		}
 	}
 }
 
-// Answers come in the order of the requests, though the broker has some of them earlier; a Produce with acks=0 gets none.
+// Responses come in request order, even if some are ready earlier. A Produce with acks=0 gets none.
 func TestKafkaAnswersKeepTheOrder(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
 	l := dialKafka(t, b)
@@ -123,7 +123,7 @@ func TestKafkaAnswersKeepTheOrder(t *testing.T) {
 	l.receive(versions, 2)
 	l.receive(versions, 4)
 
-	l.send(produceRequest(3, 0, "nowhere", sealed(t, "x", 1))) // the one way to say that it was not taken
+	l.send(produceRequest(3, 0, "nowhere", sealed(t, "x", 1))) // closing the connection is the only way to report this error
 	_ = l.conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if got, err := io.ReadAll(l.conn); err != nil || len(got) > 0 {
 		t.Errorf("%q, %v", got, err)

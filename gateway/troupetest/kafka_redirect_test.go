@@ -18,19 +18,19 @@ func TestKafkaNonLeaderRefuses(t *testing.T) {
 	requests := []struct {
 		name    string
 		refusal *kerr.Error
-		send    func(l *kafkaLine) int16
+		send    func(l *kafkaConn) int16
 	}{
-		{"Produce", kerr.NotLeaderForPartition, func(l *kafkaLine) int16 {
+		{"Produce", kerr.NotLeaderForPartition, func(l *kafkaConn) int16 {
 			req := produceRequest(9, -1, "orders", sealed(l.t, "a", id.Timestamp(1)))
 			req.TimeoutMillis = 30_000
-			return l.ask(req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+			return l.roundTrip(req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
 		}},
-		{"InitProducerId", kerr.NotCoordinator, func(l *kafkaLine) int16 {
+		{"InitProducerId", kerr.NotCoordinator, func(l *kafkaConn) int16 {
 			req := &kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new("t"), TransactionTimeoutMillis: 60_000}
-			return l.ask(req).(*kmsg.InitProducerIDResponse).ErrorCode
+			return l.roundTrip(req).(*kmsg.InitProducerIDResponse).ErrorCode
 		}},
-		{"ConsumerGroupHeartbeat", kerr.NotCoordinator, func(l *kafkaLine) int16 {
-			return l.ask(&kmsg.ConsumerGroupHeartbeatRequest{
+		{"ConsumerGroupHeartbeat", kerr.NotCoordinator, func(l *kafkaConn) int16 {
+			return l.roundTrip(&kmsg.ConsumerGroupHeartbeatRequest{
 				Version: 1, Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000,
 				SubscribedTopicNames: []string{"orders"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 			}).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
@@ -71,7 +71,7 @@ func TestKafkaNonLeaderRefuses(t *testing.T) {
 }
 
 // isOpen reports whether the broker still responds on the connection.
-func (l *kafkaLine) isOpen() bool {
+func (l *kafkaConn) isOpen() bool {
 	_, _ = l.conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.ApiVersionsRequest{}, 0))
 	_, err := l.conn.Read(make([]byte, 1))
 	return err == nil

@@ -8,8 +8,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// TestKafkaTopicsKeepSevenDays has who creates a topic with Kafka's clients find what Kafka does, unless he says otherwise. Other topics keep
-// everything.
+// A topic created by a Kafka client gets Kafka's default retention, unless the request sets one.
+// Other topics keep everything.
 func TestKafkaTopicsKeepSevenDays(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("ours", 1)))
 	create := func(name string, pairs ...string) {
@@ -22,8 +22,8 @@ func TestKafkaTopicsKeepSevenDays(t *testing.T) {
 			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: pairs[i], Value: &pairs[i+1]})
 		}
 		r.Topics = append(r.Topics, topic)
-		if told := l.ask(r).(*kmsg.CreateTopicsResponse).Topics[0]; told.ErrorCode != 0 {
-			t.Fatalf("%s: %d %v", name, told.ErrorCode, *told.ErrorMessage)
+		if resp := l.roundTrip(r).(*kmsg.CreateTopicsResponse).Topics[0]; resp.ErrorCode != 0 {
+			t.Fatalf("%s: %d %v", name, resp.ErrorCode, *resp.ErrorMessage)
 		}
 	}
 	create("created")
@@ -33,7 +33,7 @@ func TestKafkaTopicsKeepSevenDays(t *testing.T) {
 	topic, name := kmsg.NewMetadataRequestTopic(), "used"
 	topic.Topic = &name
 	used.Version, used.AllowAutoTopicCreation, used.Topics = 4, true, []kmsg.MetadataRequestTopic{topic}
-	l.ask(used)
+	l.roundTrip(used)
 	for name, want := range map[string]string{"ours": "-1", "created": "604800000", "used": "604800000", "for-a-day": "86400000", "for-ever": "-1"} {
 		_, all := configsOf(t, l, 4, kmsg.ConfigResourceTypeTopic, name)
 		got := all["retention.ms"]
@@ -45,13 +45,14 @@ func TestKafkaTopicsKeepSevenDays(t *testing.T) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
-	// A bound that is taken away gives way to the default, which is Kafka's to Kafka's clients. Who has none does not get one.
+	// Deleting a retention setting restores the default, which is Kafka's for Kafka clients. A
+	// topic without a limit does not get one.
 	for _, name := range []string{"ours", "for-a-day", "for-ever"} {
 		r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		r.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "retention.ms", Op: kmsg.IncrementalAlterConfigOpDelete}}}}
-		if told := l.ask(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0]; told.ErrorCode != 0 {
-			t.Fatalf("%s: %d %v", name, told.ErrorCode, *told.ErrorMessage)
+		if resp := l.roundTrip(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0]; resp.ErrorCode != 0 {
+			t.Fatalf("%s: %d %v", name, resp.ErrorCode, *resp.ErrorMessage)
 		}
 		want := "604800000"
 		if name == "ours" {

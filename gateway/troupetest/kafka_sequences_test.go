@@ -31,7 +31,7 @@ func TestKafkaBatchBelowFirstSequence(t *testing.T) {
 		code     int16
 		offset   int64
 	}{{40, 0, 0}, {39, outOfOrder, -1}, {40, 0, 0}, {41, 0, 1}} {
-		got := line.ask(produce(-1, step.sequence)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		got := line.roundTrip(produce(-1, step.sequence)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if got.ErrorCode != step.code || got.BaseOffset != step.offset {
 			t.Errorf("%+v: code %d, offset %d", step, got.ErrorCode, got.BaseOffset)
 		}

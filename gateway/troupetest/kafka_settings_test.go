@@ -13,12 +13,12 @@ import (
 )
 
 // setConfig sets one setting of a resource through the Kafka port.
-func setConfig(l *kafkaLine, of kmsg.ConfigResourceType, resource, name, value string) error {
+func setConfig(l *kafkaConn, of kmsg.ConfigResourceType, resource, name, value string) error {
 	l.t.Helper()
 	r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	r.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: of, ResourceName: resource,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}}}}
-	return kerr.ErrorForCode(l.ask(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+	return kerr.ErrorForCode(l.roundTrip(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
 }
 
 // TestClusterDefaults sets defaults through both ports, and finds them in new and existing topics
@@ -51,7 +51,7 @@ func TestClusterDefaults(t *testing.T) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version, create.TimeoutMillis = 5, 60_000
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "kafka", NumPartitions: -1, ReplicationFactor: -1}}
-	if got := l.ask(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 || got.NumPartitions != 3 {
+	if got := l.roundTrip(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 || got.NumPartitions != 3 {
 		t.Fatalf("%+v", got)
 	}
 	for _, want := range []struct {

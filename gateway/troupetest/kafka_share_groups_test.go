@@ -100,7 +100,7 @@ func (a shareAdmin) listed(want ...string) {
 
 func TestKafkaAdministersNativeQueue(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("dead", 1))
-	c, a := b.Client(t), shareAdmin{t, dialKafka(t, b).ask}
+	c, a := b.Client(t), shareAdmin{t, dialKafka(t, b).roundTrip}
 	if err := c.ProduceSync(t.Context(), &client.Record{Topic: "jobs"}, &client.Record{Topic: "jobs"}); err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestShareGroupsNeedTopicACLs(t *testing.T) {
 
 func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(catalog.Queues-1))
-	a := shareAdmin{t, dialKafka(t, b).ask}
+	a := shareAdmin{t, dialKafka(t, b).roundTrip}
 	a.heartbeat(0, kerr.UnsupportedVersion, "jobs")
 	a.reset("jobs", kerr.UnsupportedVersion)
 	a.set(catalog.QueueOrder, "key", kerr.InvalidConfig)

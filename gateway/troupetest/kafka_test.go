@@ -11,25 +11,25 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// kafkaLine is a connection that speaks Kafka's protocol as this test wants it to.
-type kafkaLine struct {
+// kafkaConn is a raw connection for Kafka requests.
+type kafkaConn struct {
 	t    *testing.T
 	conn net.Conn
 	sent int32
 }
 
-func dialKafka(t *testing.T, b *troupetest.Broker) *kafkaLine {
+func dialKafka(t *testing.T, b *troupetest.Broker) *kafkaConn {
 	t.Helper()
 	conn, err := net.Dial("tcp", b.KafkaAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	return &kafkaLine{t: t, conn: conn}
+	return &kafkaConn{t: t, conn: conn}
 }
 
-// send sends a request; its correlation is counted from 1.
-func (l *kafkaLine) send(r kmsg.Request) {
+// send sends a request. Correlation IDs count from 1.
+func (l *kafkaConn) send(r kmsg.Request) {
 	l.t.Helper()
 	l.sent++
 	if _, err := l.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, r, l.sent)); err != nil {
@@ -37,8 +37,8 @@ func (l *kafkaLine) send(r kmsg.Request) {
 	}
 }
 
-// receive reads the answer to a request, which must be that of a correlation.
-func (l *kafkaLine) receive(r kmsg.Request, correlation int32) kmsg.Response {
+// receive reads the response to a request, which must have the given correlation ID.
+func (l *kafkaConn) receive(r kmsg.Request, correlation int32) kmsg.Response {
 	l.t.Helper()
 	payload, err := protocol.ReadFrame(l.conn, 100<<20)
 	if err != nil {
@@ -61,43 +61,44 @@ func (l *kafkaLine) receive(r kmsg.Request, correlation int32) kmsg.Response {
 	return answer
 }
 
-// ask sends a request and returns its answer.
-func (l *kafkaLine) ask(r kmsg.Request) kmsg.Response {
+// roundTrip sends a request and returns its response.
+func (l *kafkaConn) roundTrip(r kmsg.Request) kmsg.Response {
 	l.t.Helper()
 	l.send(r)
 	return l.receive(r, l.sent)
 }
 
-// TestKafkaMetadata asks in every version that is advertised for all topics, for one that is there, and for one that is not.
+// TestKafkaMetadata requests all topics, an existing one and a missing one, in every advertised
+// version.
 func TestKafkaMetadata(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 3))
 	l := dialKafka(t, b)
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.Version = 3
-	var most int16
-	for _, k := range l.ask(versions).(*kmsg.ApiVersionsResponse).ApiKeys {
+	var maxVersion int16
+	for _, k := range l.roundTrip(versions).(*kmsg.ApiVersionsResponse).ApiKeys {
 		if k.ApiKey == 3 {
-			most = k.MaxVersion
+			maxVersion = k.MaxVersion
 		}
 	}
-	if most < 12 {
-		t.Fatalf("Metadata up to version %d", most)
+	if maxVersion < 12 {
+		t.Fatalf("Metadata up to version %d", maxVersion)
 	}
-	for version := range most + 1 {
+	for version := range maxVersion + 1 {
 		r := kmsg.NewPtrMetadataRequest()
 		r.Version = version
-		all := l.ask(r).(*kmsg.MetadataResponse)
+		all := l.roundTrip(r).(*kmsg.MetadataResponse)
 		if len(all.Brokers) != 1 || len(all.Topics) != 1 || *all.Topics[0].Topic != "orders" || len(all.Topics[0].Partitions) != 3 {
 			t.Errorf("version %d: all topics: %+v", version, all)
 		}
 		for name, code := range map[string]int16{"orders": 0, "nowhere": 3} {
 			if code != 0 && version < 4 {
-				continue // a client cannot say that it only looks: the topic would be made
+				continue // this version cannot disable auto-creation
 			}
 			topic := kmsg.NewMetadataRequestTopic()
 			topic.Topic = &name
 			r.Topics = []kmsg.MetadataRequestTopic{topic}
-			one := l.ask(r).(*kmsg.MetadataResponse)
+			one := l.roundTrip(r).(*kmsg.MetadataResponse)
 			if len(one.Topics) != 1 || one.Topics[0].ErrorCode != code || *one.Topics[0].Topic != name {
 				t.Errorf("version %d: %s: %+v", version, name, one.Topics)
 			}
@@ -106,13 +107,13 @@ func TestKafkaMetadata(t *testing.T) {
 			continue
 		}
 		r.Topics = []kmsg.MetadataRequestTopic{}
-		if none := l.ask(r).(*kmsg.MetadataResponse); len(none.Topics) != 0 || len(none.Brokers) != 1 {
+		if none := l.roundTrip(r).(*kmsg.MetadataResponse); len(none.Topics) != 0 || len(none.Brokers) != 1 {
 			t.Errorf("version %d: no topics: %+v", version, none)
 		}
 	}
 }
 
-// TestKafkaVersionsOfTomorrow asks for versions in a version that nobody knows: the oldest form tells what there is.
+// An ApiVersions request in an unknown version gets the supported versions in the oldest format.
 func TestKafkaVersionsOfTomorrow(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t))
 	tomorrow := []byte{0, 0, 0, 10, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff}
@@ -124,10 +125,10 @@ func TestKafkaVersionsOfTomorrow(t *testing.T) {
 	if answer.ErrorCode != 35 || len(answer.ApiKeys) == 0 {
 		t.Errorf("%+v", answer)
 	}
-	l.ask(oldest) // the connection goes on, and counts from 1
+	l.roundTrip(oldest) // the connection stays open, and counts from 1
 }
 
-// A client that writes to a topic that is not there finds it made; one that only looks does not, nor one that names none that can be.
+// A missing topic is created for a producer, but not for a plain lookup or an invalid name.
 func TestKafkaTopicsAreMadeOnFirstUse(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t))
 	for _, c := range []struct {
@@ -140,7 +141,7 @@ func TestKafkaTopicsAreMadeOnFirstUse(t *testing.T) {
 		topic := kmsg.NewMetadataRequestTopic()
 		topic.Topic = &c.name
 		r.Version, r.AllowAutoTopicCreation, r.Topics = c.version, c.makes, []kmsg.MetadataRequestTopic{topic}
-		if got := l.ask(r).(*kmsg.MetadataResponse).Topics[0]; got.ErrorCode != c.code || c.code == 0 && len(got.Partitions) != 1 {
+		if got := l.roundTrip(r).(*kmsg.MetadataResponse).Topics[0]; got.ErrorCode != c.code || c.code == 0 && len(got.Partitions) != 1 {
 			t.Errorf("%s: %+v", c.name, got)
 		}
 	}

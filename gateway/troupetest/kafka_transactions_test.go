@@ -160,7 +160,7 @@ func testOperatorAbort(t *testing.T, c *troupetest.Cluster) {
 	var active kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 	untilFinal(t, func() int16 {
 		req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: name, Partitions: []int32{0}}}}
-		result := l.ask(req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
+		result := l.roundTrip(req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
 		for _, active = range result.ActiveProducers {
 		}
 		return result.ErrorCode
@@ -170,7 +170,7 @@ func testOperatorAbort(t *testing.T, c *troupetest.Cluster) {
 	}
 	abort := func(epoch int32) int16 {
 		return untilFinal(t, func() int16 {
-			return l.ask(&kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
+			return l.roundTrip(&kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
 				ProducerID: active.ProducerID, ProducerEpoch: int16(epoch),
 				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: name, Partitions: []int32{0}}},
 			}}}).(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode
@@ -208,30 +208,30 @@ func testLateEndTxn(t *testing.T, c *troupetest.Cluster) {
 	const name = "late"
 	abandoned, living := dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1))
 	var session *kmsg.InitProducerIDResponse
-	lines, attempts := []*kafkaLine{dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1)), dialKafka(t, c.Broker(2))}, 0
+	lines, attempts := []*kafkaConn{dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1)), dialKafka(t, c.Broker(2))}, 0
 	untilFinal(t, func() int16 { // only the coordinator accepts this request
 		attempts++
-		session = lines[attempts%len(lines)].ask(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
+		session = lines[attempts%len(lines)].roundTrip(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
 			TransactionTimeoutMillis: 600_000}).(*kmsg.InitProducerIDResponse)
 		return session.ErrorCode
 	})
-	begin := func(l *kafkaLine) {
+	begin := func(l *kafkaConn) {
 		for code := kerr.ConcurrentTransactions.Code; code != 0; {
 			if code != kerr.ConcurrentTransactions.Code {
 				t.Fatal(kerr.ErrorForCode(code))
 			}
 			code = untilFinal(t, func() int16 {
-				return l.ask(&kmsg.AddPartitionsToTxnRequest{
+				return l.roundTrip(&kmsg.AddPartitionsToTxnRequest{
 					TransactionalID: name, ProducerID: session.ProducerID, ProducerEpoch: session.ProducerEpoch,
 					Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: name, Partitions: []int32{0}}},
 				}).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode
 			})
 		}
 	}
-	end := func(what string, l *kafkaLine, version int16, commit bool, want error) {
+	end := func(what string, l *kafkaConn, version int16, commit bool, want error) {
 		t.Helper()
 		code := untilFinal(t, func() int16 {
-			return l.ask(&kmsg.EndTxnRequest{Version: version, TransactionalID: name, ProducerID: session.ProducerID,
+			return l.roundTrip(&kmsg.EndTxnRequest{Version: version, TransactionalID: name, ProducerID: session.ProducerID,
 				ProducerEpoch: session.ProducerEpoch, Commit: commit}).(*kmsg.EndTxnResponse).ErrorCode
 		})
 		if err := kerr.ErrorForCode(code); err != want {
@@ -258,7 +258,7 @@ func listTransactions(t *testing.T, b *troupetest.Broker) (ids []string) {
 	l := dialKafka(t, b)
 	var resp *kmsg.ListTransactionsResponse
 	if code := untilFinal(t, func() int16 {
-		resp = l.ask(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
+		resp = l.roundTrip(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
 		return resp.ErrorCode
 	}); code != 0 {
 		t.Fatal(kerr.ErrorForCode(code))

@@ -27,19 +27,19 @@ import (
 	"troupe/simulation/leaks"
 )
 
-// written is a log that is read once nobody writes to it any more.
-type written struct {
+// logBuffer collects log output. It is read after all writers have stopped.
+type logBuffer struct {
 	mu sync.Mutex
 	bytes.Buffer
 }
 
-func (w *written) Write(p []byte) (int, error) {
+func (w *logBuffer) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.Buffer.Write(p)
 }
 
-// change changes users or rules, and waits until the broker knows.
+// change changes users or rules, and waits until the broker has applied the change.
 func (b *Broker) change(t *testing.T, c catalog.SecurityCommand) {
 	t.Helper()
 	done := make(chan error, 1)
@@ -49,8 +49,8 @@ func (b *Broker) change(t *testing.T, c catalog.SecurityCommand) {
 	}
 }
 
-// guard serves Kafka's clients over TLS on another port, where they have to log in. It returns the address, what clients are to trust, and
-// what ends the server.
+// guard serves Kafka clients on another port that requires TLS and a login. It returns the address,
+// the clients' TLS configuration, and a function that stops the server.
 func (b *Broker) guard(t *testing.T, log *slog.Logger) (string, *tls.Config, func()) {
 	certified := httptest.NewTLSServer(nil) // for its certificate
 	defer certified.Close()
@@ -73,9 +73,9 @@ func (b *Broker) guard(t *testing.T, log *slog.Logger) (string, *tls.Config, fun
 	}
 }
 
-// TestFranzLogsIn has franz-go's client log in by every mechanism, and held to its rules.
+// TestFranzLogsIn checks that franz-go logs in with every mechanism and is subject to ACLs.
 func TestFranzLogsIn(t *testing.T) {
-	b, log := Start(t, WithTopic("orders", 1), WithTopic("secret", 1)), new(written)
+	b, log := Start(t, WithTopic("orders", 1), WithTopic("secret", 1)), new(logBuffer)
 	address, trusts, end := b.guard(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	const password = "mellon-9473"
 	user, secrets := catalog.PutCredentials{User: "ann"}, leaks.New()
@@ -97,7 +97,7 @@ func TestFranzLogsIn(t *testing.T) {
 			plain.Auth{User: "ann", Pass: password}.AsMechanism(),
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 	defer cancel()
 	var all []*kgo.Client
 	dial := func(m sasl.Mechanism) *kgo.Client {
@@ -136,7 +136,7 @@ func TestFranzLogsIn(t *testing.T) {
 	}
 	b.change(t, catalog.DeleteCredentials{User: "ann"})
 	err := last.Ping(ctx)
-	if errors.Is(err, io.EOF) { // the connection ends: the client comes again
+	if errors.Is(err, io.EOF) { // the connection was closed, and the client reconnects
 		err = last.Ping(ctx)
 	}
 	if !errors.Is(err, kerr.SaslAuthenticationFailed) {

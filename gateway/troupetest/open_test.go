@@ -7,7 +7,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// A broker without a test serves as one with a test does, and can be closed.
+// A broker from Open works like one from Start, and can be closed.
 func TestOpen(t *testing.T) {
 	b, err := troupetest.Open(troupetest.WithTopic("t", 1))
 	if err != nil {

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A client of Kafka's that does not speak TLS where it must gets no byte: Java's would take the first four for a length, and run out of memory. The log
-// says what to do.
+// A plaintext Kafka client on a TLS port gets no bytes, because the Java client would read the
+// first four as a length and run out of memory. The log explains the problem.
 func TestPlainKafkaClientOnAPortOfTLS(t *testing.T) {
-	log := new(written)
+	log := new(logBuffer)
 	address, _, end := Start(t).guard(t, slog.New(slog.NewTextHandler(log, nil)))
 	conn, err := net.Dial("tcp", address)
 	if err != nil {

@@ -63,7 +63,7 @@ func TestQueueACLs(t *testing.T) {
 	q, err := worker.Queue(ctx, "mail", nil)
 	must(nil, err)
 	for rejected := 0; rejected < 2; {
-		deliveries, err := q.Acquire(ctx, 10, patience)
+		deliveries, err := q.Acquire(ctx, 10, hangTimeout)
 		must(nil, err)
 		if len(deliveries) == 0 {
 			t.Fatalf("got only %d records", rejected)

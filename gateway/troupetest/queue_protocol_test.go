@@ -37,10 +37,10 @@ type job struct {
 }
 
 func queueAt(t *testing.T, b *troupetest.Broker, queue string) *queueConn {
-	return &queueConn{greeted(t, b), queue}
+	return &queueConn{connectWithHello(t, b), queue}
 }
 
-func ask[R protocol.Message](q *queueConn, m protocol.Message) R {
+func roundTrip[R protocol.Message](q *queueConn, m protocol.Message) R {
 	q.t.Helper()
 	q.request(m)
 	body, refusal := q.receive()
@@ -54,10 +54,10 @@ func ask[R protocol.Message](q *queueConn, m protocol.Message) R {
 	return resp.(R)
 }
 
-func (q *queueConn) refuses(m protocol.Message, code protocol.Code, text string) {
+func (q *queueConn) wantRejected(m protocol.Message, code protocol.Code, text string) {
 	q.t.Helper()
 	q.request(m)
-	if e := q.refused(code); !strings.Contains(e.Message, text) {
+	if e := q.wantError(code); !strings.Contains(e.Message, text) {
 		q.t.Errorf("%v does not mention %q", e, text)
 	}
 }
@@ -65,12 +65,12 @@ func (q *queueConn) refuses(m protocol.Message, code protocol.Code, text string)
 func (q *queueConn) create(topic string, settings map[string]string) protocol.QueueInfo {
 	q.t.Helper()
 	r := &protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{topic}, Settings: settings}
-	return ask[*protocol.CreateQueueResponse](q, r).QueueInfo
+	return roundTrip[*protocol.CreateQueueResponse](q, r).QueueInfo
 }
 
 func (q *queueConn) describe() []protocol.QueuePartition {
 	q.t.Helper()
-	return ask[*protocol.DescribeQueueResponse](q, &protocol.DescribeQueueRequest{Queue: q.queue}).Partitions
+	return roundTrip[*protocol.DescribeQueueResponse](q, &protocol.DescribeQueueRequest{Queue: q.queue}).Partitions
 }
 
 func jobsOf(t testing.TB, resp *protocol.AcquireResponse) (jobs []job) {
@@ -99,7 +99,7 @@ func (q *queueConn) take(n int, topics ...string) (jobs []job) {
 	q.t.Helper()
 	for len(jobs) < n {
 		r := &protocol.AcquireRequest{Queue: q.queue, Topics: topics, MaxRecords: int32(n - len(jobs)), WaitMillis: 20_000}
-		resp := ask[*protocol.AcquireResponse](q, r)
+		resp := roundTrip[*protocol.AcquireResponse](q, r)
 		if len(resp.Deliveries) == 0 {
 			q.t.Fatalf("only %d of %d records came", len(jobs), n)
 		}
@@ -131,7 +131,7 @@ func codesOf(results []protocol.AckResult) []protocol.Code {
 
 func (q *queueConn) acknowledge(acks ...protocol.Ack) []protocol.AckResult {
 	q.t.Helper()
-	return ask[*protocol.AcknowledgeResponse](q, &protocol.AcknowledgeRequest{Queue: q.queue, Acks: acks}).Acks
+	return roundTrip[*protocol.AcknowledgeResponse](q, &protocol.AcknowledgeRequest{Queue: q.queue, Acks: acks}).Acks
 }
 
 func (q *queueConn) settle(kind protocol.AckType, jobs ...job) {
@@ -216,7 +216,7 @@ func testAcknowledgements(t *testing.T, q *queueConn, c *client.Client) {
 	}
 
 	enqueue(t, c, q.queue, 1, "d")
-	resp := ask[*protocol.AcquireResponse](q, &protocol.AcquireRequest{
+	resp := roundTrip[*protocol.AcquireResponse](q, &protocol.AcquireRequest{
 		Queue: q.queue, MaxRecords: 1, WaitMillis: 20_000, Acks: acksOf(protocol.AckAccept, again, b),
 	})
 	wantJobs(t, jobsOf(t, resp), "d")
@@ -237,7 +237,7 @@ func testExcerpt(t *testing.T, q *queueConn, _ *client.Client) {
 	b, _ := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	q.append(q.queue, 0, b)
 	q.take(1, q.queue)
-	resp := ask[*protocol.AcquireResponse](q, &protocol.AcquireRequest{Queue: q.queue, MaxRecords: 2, WaitMillis: 20_000})
+	resp := roundTrip[*protocol.AcquireResponse](q, &protocol.AcquireRequest{Queue: q.queue, MaxRecords: 2, WaitMillis: 20_000})
 	wantJobs(t, jobsOf(t, resp), "job 1", "job 2")
 	if n := len(resp.Deliveries[0].Batches[0]); n > 100 {
 		t.Errorf("two records take %d bytes", n)
@@ -248,10 +248,10 @@ func testStartAtLatest(t *testing.T, q *queueConn, c *client.Client) {
 	enqueue(t, c, q.queue, 0, "old")
 	q.append(q.queue, 1, batchAt(t, id.Timestamp(time.Now().Add(time.Minute).UnixMilli()), "old, but dated ahead"))
 	// A bare queue is open but has started nowhere, as if no partition had had a leader.
-	ask[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{
+	roundTrip[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{
 		Queue: q.queue, Topics: []string{q.queue}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"}, Bare: true,
 	})
-	ask[*protocol.AddPartitionsResponse](q, &protocol.AddPartitionsRequest{Topic: q.queue, Partitions: 3})
+	roundTrip[*protocol.AddPartitionsResponse](q, &protocol.AddPartitionsRequest{Topic: q.queue, Partitions: 3})
 	for opened := time.Now().UnixMilli(); time.Now().UnixMilli() == opened; {
 	}
 	q.append(q.queue, 0, batchAt(t, 1, "backdated"))
@@ -264,9 +264,9 @@ func testStartAtLatest(t *testing.T, q *queueConn, c *client.Client) {
 // The client that opens a queue decides its default start, also for partitions that another starts.
 func testDefaultStart(t *testing.T, q *queueConn, b *troupetest.Broker) {
 	q.append(q.queue, 0, batchAt(t, id.Timestamp(time.Now().UnixMilli()-1000), "old"))
-	ask[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{q.queue}, Bare: true})
+	roundTrip[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{q.queue}, Bare: true})
 	topic, started := b.Inside().Catalog().Topic(id.Topic(q.queue)).ID, make(chan error, 1)
-	exchange.NewQueues(b.Inside(), queues.StartLatest).Start(q.queue, []id.TopicID{topic}, patience, func(err error) { started <- err })
+	exchange.NewQueues(b.Inside(), queues.StartLatest).Start(q.queue, []id.TopicID{topic}, hangTimeout, func(err error) { started <- err })
 	if err := <-started; err != nil || q.describe()[0].Waiting != 1 {
 		t.Errorf("%+v, %v", q.describe()[0], err)
 	}
@@ -293,7 +293,7 @@ func testStartByAge(t *testing.T, q *queueConn, _ *client.Client) {
 		t.Errorf("the oldest record's age is %v", age)
 	}
 	r := &protocol.ResetQueueRequest{Queue: q.queue, To: protocol.ResetTime, Time: id.Timestamp(now.UnixMilli()), DryRun: true}
-	if p := ask[*protocol.ResetQueueResponse](q, r).Partitions[0]; p.Before != 1 || p.Offset != 2 || q.describe()[0].Start != 1 {
+	if p := roundTrip[*protocol.ResetQueueResponse](q, r).Partitions[0]; p.Before != 1 || p.Offset != 2 || q.describe()[0].Start != 1 {
 		t.Errorf("a dry run by time: %+v", p)
 	}
 }
@@ -303,11 +303,11 @@ func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
 	enqueue(t, c, q.queue, 1, "d")
 	q.create(q.queue, map[string]string{catalog.QueueOrder: "key"})
 	jobs := q.take(4)
-	q.refuses(&protocol.ResetQueueRequest{Queue: q.queue}, protocol.CodeQueueInUse, "(4)")
-	q.refuses(&protocol.DeleteQueueRequest{Queue: q.queue}, protocol.CodeQueueInUse, "(4)")
+	q.wantRejected(&protocol.ResetQueueRequest{Queue: q.queue}, protocol.CodeQueueInUse, "(4)")
+	q.wantRejected(&protocol.DeleteQueueRequest{Queue: q.queue}, protocol.CodeQueueInUse, "(4)")
 	q.settle(protocol.AckAccept, jobs...)
 
-	got := ask[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{
+	got := roundTrip[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{
 		Queue: q.queue, Topic: q.queue, Partitions: []int32{0}, To: protocol.ResetOffset, Offset: 2,
 		Unfinished: []protocol.OffsetSpan{{First: 0, Next: 1}},
 	})
@@ -316,8 +316,8 @@ func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
 	}
 	wantJobs(t, q.take(2), "a", "c")
 
-	ask[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue, Force: true})
-	q.refuses(&protocol.AcquireRequest{Queue: q.queue, Topics: []string{q.queue}, Existing: true, MaxRecords: 1},
+	roundTrip[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue, Force: true})
+	q.wantRejected(&protocol.AcquireRequest{Queue: q.queue, Topics: []string{q.queue}, Existing: true, MaxRecords: 1},
 		protocol.CodeUnknownQueue, "does not exist")
 	if info := q.create(q.queue, nil); len(info.Settings) != 1 || info.Settings[catalog.QueueIsolationLevel] == "" {
 		t.Errorf("the new queue inherits %v", info.Settings)
@@ -330,26 +330,26 @@ func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
 
 func testCreateQueue(t *testing.T, q *queueConn, c *client.Client) {
 	topics := []string{q.queue}
-	ask[*protocol.CommitOffsetsResponse](q, &protocol.CommitOffsetsRequest{
+	roundTrip[*protocol.CommitOffsetsResponse](q, &protocol.CommitOffsetsRequest{
 		Group: "team", Epoch: -1, Offsets: []protocol.OffsetCommit{{Topic: q.queue}},
 	})
-	q.refuses(&protocol.CreateQueueRequest{Queue: "team", Topics: topics}, protocol.CodeOtherGroupKind, "consumer group")
-	q.refuses(&protocol.AcquireRequest{Queue: "team", Topics: topics}, protocol.CodeOtherGroupKind, "consumer group")
-	q.refuses(&protocol.AcquireRequest{Queue: "__redrive.x", Topics: topics}, protocol.CodeInvalidGroup, "reserved")
-	q.refuses(&protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{"none"}}, protocol.CodeUnknownTopic, "none")
-	q.refuses(&protocol.CreateQueueRequest{Queue: q.queue, Topics: topics, Settings: deadLettersTo(q.queue)},
+	q.wantRejected(&protocol.CreateQueueRequest{Queue: "team", Topics: topics}, protocol.CodeOtherGroupKind, "consumer group")
+	q.wantRejected(&protocol.AcquireRequest{Queue: "team", Topics: topics}, protocol.CodeOtherGroupKind, "consumer group")
+	q.wantRejected(&protocol.AcquireRequest{Queue: "__redrive.x", Topics: topics}, protocol.CodeInvalidGroup, "reserved")
+	q.wantRejected(&protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{"none"}}, protocol.CodeUnknownTopic, "none")
+	q.wantRejected(&protocol.CreateQueueRequest{Queue: q.queue, Topics: topics, Settings: deadLettersTo(q.queue)},
 		protocol.CodeInvalidSetting, "its own dead-letter topic")
-	q.refuses(&protocol.AlterQueueRequest{Queue: q.queue}, protocol.CodeUnknownQueue, "does not exist")
+	q.wantRejected(&protocol.AlterQueueRequest{Queue: q.queue}, protocol.CodeUnknownQueue, "does not exist")
 
 	if info := q.create(q.queue, deadLettersTo("create.dead")); info.Settings[catalog.QueueCopyRecords] != "true" {
 		t.Errorf("%+v", info)
 	}
-	q.refuses(&protocol.CreateQueueRequest{Queue: q.queue, Topics: topics}, protocol.CodeQueueExists, q.queue)
+	q.wantRejected(&protocol.CreateQueueRequest{Queue: q.queue, Topics: topics}, protocol.CodeQueueExists, q.queue)
 
 	// The dead-letter topic grows with the queue's topics.
 	const large = 3 << 20
 	createTopic(t, c, "create.large", 1, map[string]string{"max.message.bytes": fmt.Sprint(large)})
-	ask[*protocol.AlterQueueResponse](q, &protocol.AlterQueueRequest{Queue: q.queue, AddTopics: []string{"create.large"}})
+	roundTrip[*protocol.AlterQueueResponse](q, &protocol.AlterQueueRequest{Queue: q.queue, AddTopics: []string{"create.large"}})
 	value := strings.Repeat("x", large-100)
 	q.append("create.large", 0, batchAt(t, 1, value))
 	q.settle(protocol.AckReject, q.take(1)...)
@@ -372,7 +372,7 @@ func TestQueuesBelowTheirFeatureLevel(t *testing.T) {
 		&protocol.DescribeQueueRequest{Queue: "q"}, &protocol.ResetQueueRequest{Queue: "q"},
 		&protocol.RedriveQueueRequest{Queue: "q"}, &protocol.DeleteQueueRequest{Queue: "q"},
 	} {
-		q.refuses(m, protocol.CodeUpgradeNeeded, "feature level 9")
+		q.wantRejected(m, protocol.CodeUpgradeNeeded, "feature level 9")
 	}
 }
 
@@ -474,7 +474,7 @@ func TestQueueProtocolOnThreeBrokers(t *testing.T) {
 
 	// It also finds the start of a queue that was opened before a backdated record.
 	late := &queueConn{at[remote].hostile, "late"}
-	ask[*protocol.CreateQueueResponse](late, &protocol.CreateQueueRequest{
+	roundTrip[*protocol.CreateQueueResponse](late, &protocol.CreateQueueRequest{
 		Queue: "late", Topics: []string{"bulk"}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"}, Bare: true,
 	})
 	for opened := time.Now().UnixMilli(); time.Now().UnixMilli() == opened; {

@@ -26,7 +26,7 @@ func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps 
 	q.awaitDeadLetters()
 	var got redriven
 	for r, done := (&protocol.RedriveQueueRequest{Queue: q.queue, Missing: missing}), false; !done; steps++ {
-		resp := ask[*protocol.RedriveQueueResponse](q, r)
+		resp := roundTrip[*protocol.RedriveQueueResponse](q, r)
 		got = redriven{
 			Redriven: got.Redriven + resp.Redriven, Copied: got.Copied + resp.Copied, Missing: got.Missing + resp.Missing,
 			Compacted: got.Compacted + resp.Compacted, Skipped: got.Skipped + resp.Skipped,
@@ -48,7 +48,7 @@ func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps 
 func (q *queueConn) awaitDeadLetters() {
 	q.t.Helper()
 	pending := func(p protocol.QueuePartition) bool { return p.Dead > 0 }
-	for deadline := time.Now().Add(patience); slices.ContainsFunc(q.describe(), pending); {
+	for deadline := time.Now().Add(hangTimeout); slices.ContainsFunc(q.describe(), pending); {
 		if time.Now().After(deadline) {
 			q.t.Fatalf("dead letters are still pending: %+v", q.describe())
 		}
@@ -67,7 +67,7 @@ func (q *queueConn) produce(topic string, partition int32, n int, headers func(i
 
 func (q *queueConn) append(topic string, partition int32, b []byte) {
 	q.t.Helper()
-	resp := ask[*protocol.ProduceResponse](q, &protocol.ProduceRequest{
+	resp := roundTrip[*protocol.ProduceResponse](q, &protocol.ProduceRequest{
 		Topic: topic, Acks: protocol.AcksQuorum,
 		Partitions: []protocol.ProducePartition{{Partition: partition, Batch: b, ExpectEnd: protocol.NoOffset}},
 	})
@@ -100,17 +100,17 @@ func testRedrive(t *testing.T, q *queueConn, c *client.Client) {
 	q.wantRedrive(protocol.MissingKeep, redriven{})
 
 	// A cursor cannot pass letters that no step has read.
-	ask[*protocol.RedriveQueueResponse](q, &protocol.RedriveQueueRequest{
+	roundTrip[*protocol.RedriveQueueResponse](q, &protocol.RedriveQueueRequest{
 		Queue: other.queue, Cursor: []protocol.RedriveRange{{Next: 3, End: 4}},
 	})
 	wantJobs(t, other.take(2), "a", "b")
-	for _, info := range ask[*protocol.ListQueuesResponse](q, &protocol.ListQueuesRequest{}).Queues {
+	for _, info := range roundTrip[*protocol.ListQueuesResponse](q, &protocol.ListQueuesRequest{}).Queues {
 		if strings.HasPrefix(info.Queue, catalog.RedrivePrefix) {
 			t.Errorf("the list has %s", info.Queue)
 		}
 	}
-	ask[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue})
-	q.refuses(&protocol.DescribeQueueRequest{Queue: catalog.RedrivePrefix + q.queue}, protocol.CodeUnknownQueue, "")
+	roundTrip[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue})
+	q.wantRejected(&protocol.DescribeQueueRequest{Queue: catalog.RedrivePrefix + q.queue}, protocol.CodeUnknownQueue, "")
 
 	// A new queue with the same name redrives only its own letters.
 	q.create(q.queue, deadLettersTo(dead))
@@ -128,7 +128,7 @@ func testRedriveMissing(t *testing.T, q *queueConn, c *client.Client) {
 	q.create(q.queue, deadLettersTo(dead))
 	q.settle(protocol.AckReject, q.take(3)...)
 	consume(t, c, dead, 3)
-	ask[*protocol.DeleteRecordsResponse](q, &protocol.DeleteRecordsRequest{
+	roundTrip[*protocol.DeleteRecordsResponse](q, &protocol.DeleteRecordsRequest{
 		Partitions: []protocol.DeletePartition{{Topic: q.queue, Before: 2}},
 	})
 	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 1, Missing: 2})
@@ -141,7 +141,7 @@ func testRedriveMissing(t *testing.T, q *queueConn, c *client.Client) {
 	// The offsets of these letters mean other records in a new topic with the same name.
 	q.settle(protocol.AckReject, jobs...)
 	consume(t, c, dead, 6)
-	ask[*protocol.DeleteTopicResponse](q, &protocol.DeleteTopicRequest{Topic: q.queue})
+	roundTrip[*protocol.DeleteTopicResponse](q, &protocol.DeleteTopicRequest{Topic: q.queue})
 	createTopic(t, c, q.queue, 1, nil)
 	q.produce(q.queue, 0, 10, noHeaders)
 	q.settle(protocol.AckAccept, q.take(10, q.queue)...)
@@ -175,9 +175,9 @@ func testRedriveCompacted(t *testing.T, q *queueConn, c *client.Client, b *troup
 	if end := q.describe()[0].HighWatermark; end != 3 {
 		t.Errorf("the topic ends at %d, want 3", end)
 	}
-	ask[*protocol.DeleteTopicResponse](q, &protocol.DeleteTopicRequest{Topic: topic})
+	roundTrip[*protocol.DeleteTopicResponse](q, &protocol.DeleteTopicRequest{Topic: topic})
 	createTopic(t, c, topic, 1, map[string]string{"cleanup.policy": "compact"})
-	ask[*protocol.AlterQueueResponse](q, &protocol.AlterQueueRequest{Queue: q.queue, AddTopics: []string{topic}})
+	roundTrip[*protocol.AlterQueueResponse](q, &protocol.AlterQueueRequest{Queue: q.queue, AddTopics: []string{topic}})
 	q.wantRedrive(protocol.MissingCopy, redriven{Missing: 2, Compacted: 2})
 	q.wantRedrive(protocol.MissingDiscard, redriven{Missing: 2, Compacted: 2})
 	q.wantRedrive(protocol.MissingKeep, redriven{})
@@ -191,7 +191,7 @@ func testRedriveLimit(t *testing.T, q *queueConn, b *troupetest.Broker) {
 	q.produce(q.queue, 1, letters, noHeaders)
 	q.create(q.queue, deadLettersTo(dead))
 	reset := func(partition int32, unfinished ...protocol.OffsetSpan) {
-		ask[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{
+		roundTrip[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{
 			Queue: q.queue, Topic: q.queue, Partitions: []int32{partition}, To: protocol.ResetOffset, Offset: 1 << 20,
 			Unfinished: unfinished,
 		})

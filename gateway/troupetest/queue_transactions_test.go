@@ -18,8 +18,8 @@ func TestQueuesAndAbortedTransactions(t *testing.T) {
 	restored, kafka := queueAt(t, b, "restored"), queueAt(t, b, "q")
 	created.create("jobs", nil)
 	chosen.create("jobs", map[string]string{catalog.QueueIsolationLevel: "read_uncommitted"})
-	ask[*protocol.CreateQueueResponse](restored, &protocol.CreateQueueRequest{Queue: restored.queue, Topics: jobs, Bare: true})
-	shareAdmin{t, dialKafka(t, b).ask}.reset("jobs", nil)
+	roundTrip[*protocol.CreateQueueResponse](restored, &protocol.CreateQueueRequest{Queue: restored.queue, Topics: jobs, Bare: true})
+	shareAdmin{t, dialKafka(t, b).roundTrip}.reset("jobs", nil)
 
 	errAbort := errors.New("abort")
 	err := c.Transact(ctx, func(tx *client.Tx) error {

@@ -38,12 +38,12 @@ type user struct {
 	rights         []string
 }
 
-// security is what a cluster's brokers share, to know their clients by.
+// security is the authentication state that a cluster's brokers share.
 type security struct {
-	secret    remote.Secret
-	authority *remote.ClientAuthority
-	shown     gateway.Encryption
-	policy    *access.Policy
+	secret     remote.Secret
+	authority  *remote.ClientAuthority
+	encryption gateway.Encryption
+	policy     *access.Policy
 }
 
 func newSecurity(o options) (*security, error) {
@@ -71,13 +71,13 @@ func newSecurity(o options) (*security, error) {
 	}
 	clients := x509.NewCertPool()
 	clients.AddCert(s.authority.Certificate())
-	s.shown.TLS = &tls.Config{Certificates: []tls.Certificate{*certificate}, MinVersion: tls.VersionTLS12, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven}
+	s.encryption.TLS = &tls.Config{Certificates: []tls.Certificate{*certificate}, MinVersion: tls.VersionTLS12, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven}
 	return s, nil
 }
 
-// guard has a listener ask clients for what the cluster asks of them.
-func (s *security) guard(l net.Listener, language exchange.Protocol) gateway.Listener {
-	return gateway.Listener{Listener: l, Language: language, Policy: s.policy, Encryption: s.shown}
+// guard returns l with the cluster's TLS configuration and access policy.
+func (s *security) guard(l net.Listener, protocol exchange.Protocol) gateway.Listener {
+	return gateway.Listener{Listener: l, Language: protocol, Policy: s.policy, Encryption: s.encryption}
 }
 
 // Authority returns the PEM-encoded CA certificate that clients must trust if the broker was
@@ -97,8 +97,9 @@ func (b *Broker) Certificate(user string) ([]byte, error) {
 	return remote.EncodePEM(certificate)
 }
 
-// reach are the options with which a client reaches the broker, as an administrator where it asks for a login.
-func (b *Broker) reach() []client.Option {
+// clientOptions returns the options for connecting to the broker, as the operator if a login is
+// required.
+func (b *Broker) clientOptions() []client.Option {
 	all := []client.Option{client.WithBroker(b.address)}
 	if b.options.tls {
 		all = append(all, client.WithAuthority(b.Authority()))
@@ -109,7 +110,7 @@ func (b *Broker) reach() []client.Option {
 	return all
 }
 
-// createUsers makes the users that the options ask for.
+// createUsers creates the users in the options, with their ACLs.
 func (b *Broker) createUsers(ctx context.Context, c *client.Client) error {
 	for _, u := range b.options.users {
 		var rules []client.Rule

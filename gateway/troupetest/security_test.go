@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// guarded starts a broker as on a network, with a user who may use the topic orders and the group billing.
+// guarded starts a secured broker with a user that may use the topic orders and the group billing.
 func guarded(t *testing.T) *troupetest.Broker {
 	t.Helper()
 	return troupetest.Start(t, troupetest.WithTLS(), troupetest.WithTopic("orders", 1), troupetest.WithTopic("wages", 1),
@@ -88,7 +88,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 	}
 }
 
-// Users hold on every broker of a cluster, and over restarts.
+// Users are valid on every broker of a cluster, and after restarts.
 func TestUsersOfACluster(t *testing.T) {
 	c := troupetest.StartCluster(t, 3, troupetest.WithTLS(), troupetest.WithTopic("orders", 3), troupetest.WithUser("ann", "secret", "write topic:orders"))
 	c.Broker(1).Restart(t)

@@ -47,12 +47,12 @@ func timedBatch(t *testing.T, codec batch.Codec, sequence int32, value []byte, t
 }
 
 // produceBatch writes a batch over the Kafka port.
-func produceBatch(l *kafkaLine, topic string, b []byte) kmsg.ProduceResponseTopicPartition {
-	return l.ask(produceRequest(11, -1, topic, b)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+func produceBatch(l *kafkaConn, topic string, b []byte) kmsg.ProduceResponseTopicPartition {
+	return l.roundTrip(produceRequest(11, -1, topic, b)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 }
 
-func fetchBatch(l *kafkaLine, topic string, offset int64) []byte {
-	return l.ask(fetchRequest(12, topic, offset, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
+func fetchBatch(l *kafkaConn, topic string, offset int64) []byte {
+	return l.roundTrip(fetchRequest(12, topic, offset, 0)).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
 }
 
 func errorText(p kmsg.ProduceResponseTopicPartition) string {

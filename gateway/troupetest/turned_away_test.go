@@ -10,7 +10,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// A client that finds no place comes back until another one leaves.
+// A client that hits the connection limit retries until another one disconnects.
 func TestClientComesBackForAPlace(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithLimits(gateway.Limits{Connections: 1}))
 	first := b.Client(t)
