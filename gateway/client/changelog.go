@@ -113,7 +113,7 @@ func (l *changelog) startDue() {
 			due = append(due, c)
 		}
 	}
-	l.askLeaders(due, func(c *cursor, p *protocol.DescribedPartition) {
+	l.describeLeaders(due, func(c *cursor, p *protocol.DescribedPartition) {
 		if c.reload {
 			c.beginLoad(p)
 			l.state.beginLoad(c.number)
@@ -124,9 +124,9 @@ func (l *changelog) startDue() {
 	})
 }
 
-// askLeaders calls f with the description of each partition by its current leader. It pauses the
+// describeLeaders calls f with the description of each partition by its current leader. It pauses the
 // cursors for which there is none.
-func (l *changelog) askLeaders(cursors []*cursor, f func(*cursor, *protocol.DescribedPartition)) {
+func (l *changelog) describeLeaders(cursors []*cursor, f func(*cursor, *protocol.DescribedPartition)) {
 	if len(cursors) == 0 {
 		return
 	}
@@ -193,7 +193,7 @@ func (l *changelog) take(fetched []Fetched) {
 			l.apply(c, f, s)
 		}
 	}
-	l.askLeaders(doubtful, func(c *cursor, p *protocol.DescribedPartition) {
+	l.describeLeaders(doubtful, func(c *cursor, p *protocol.DescribedPartition) {
 		if s := c.examine(held[c]); p.Compaction != nil && p.Compaction.Purged > s.doubtful {
 			l.reloadForTombstones(c)
 		} else {

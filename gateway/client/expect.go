@@ -67,8 +67,8 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 	}
 	builder := batch.NewBuilder(c.settings.codec)
 	for i, r := range records {
-		if brokerErr := c.validateRecord(r); brokerErr != nil {
-			return wrapError(fmt.Sprintf("%s: record %d of %d", action, i, len(records)), brokerErr)
+		if invalid := c.validateRecord(r); invalid != nil {
+			return wrapError(fmt.Sprintf("%s: record %d of %d", action, i, len(records)), invalid)
 		}
 		builder.Append(timestamp(r.Timestamp), r.Key, r.Value, r.Headers)
 		if builder.Size() > c.settings.recordLimit() {

@@ -298,7 +298,7 @@ func TestNothingIsSentWhileOneMustGoAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i == 1 {
-				pass(time.Second) // the first is refused, the second is in flight
+				pass(time.Second) // the first is rejected, the second is in flight
 			}
 		}
 		pass(time.Second)

@@ -70,7 +70,7 @@ func (g *Group) Transact(ctx context.Context, fn func(*Tx, Fetches) error) error
 
 var errInTransaction = errors.New("not allowed during Transact, which polls and commits by itself")
 
-// checkNoTransaction refuses a call from within Transact. It would commit the transaction's offsets
+// checkNoTransaction rejects a call from within Transact. It would commit the transaction's offsets
 // even if the transaction aborts.
 func (g *Group) checkNoTransaction(action string) error {
 	g.mu.Lock()
@@ -129,7 +129,7 @@ func (g *Group) endTransaction(polled []polledOffset, committed bool) {
 	g.beginPoll()
 }
 
-// addOffsets adds the offsets to a transaction. The group's coordinator refuses them if the member
+// addOffsets adds the offsets to a transaction. The group's coordinator rejects them if the member
 // has been removed, and makes a later owner of the partitions wait for the transaction's outcome.
 func (g *Group) addOffsets(tx *Tx, polled []polledOffset) error {
 	action := g.action("commit offsets of")

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A partition forgets a producer after producer.id.expiration.ms, and then refuses a batch that
+// A partition forgets a producer after producer.id.expiration.ms, and then rejects a batch that
 // continues its sequence. The client can resend such a batch under a new identity, but only if no
 // earlier attempt may have been appended. After a long pause that is often unknown, because the first
 // attempt meets a dead connection. So a producer that has been idle starts a new epoch at sequence 0,

@@ -133,7 +133,7 @@ func (f *inflight) action() string {
 
 func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
 	if len(f.retry) > 0 {
-		return f.nextAgain(), time.Time{}
+		return f.nextRetry(), time.Time{}
 	}
 	b, later := f.producer.take(now)
 	if b == nil {
@@ -144,12 +144,12 @@ func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
 	}
 	if f.isTooLarge(b) {
 		f.retry = f.split(b)
-		return f.nextAgain(), time.Time{}
+		return f.nextRetry(), time.Time{}
 	}
 	return b, time.Time{}
 }
 
-func (f *inflight) nextAgain() *producerBatch {
+func (f *inflight) nextRetry() *producerBatch {
 	b := f.retry[0]
 	f.retry = f.retry[1:]
 	return b

@@ -134,7 +134,7 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 11} }
 		produceFrom(t, c, 0, 60, &results, func(i int) {
 			switch i {
-			case 10: // appended, and its answer is lost
+			case 10: // appended, and its response is lost
 				go func() {
 					pass(50 * time.Millisecond)
 					b.kill(1)

@@ -34,8 +34,8 @@ func (c *Client) TryProduce(ctx context.Context, r *Record, callback func(*Recor
 // produce buffers a record. tx is nil outside transactions.
 func (c *Client) produce(ctx context.Context, tx *Tx, r *Record, callback func(*Record, error),
 	block bool) (*partitionProducer, error) {
-	if brokerErr := c.validateRecord(r); brokerErr != nil {
-		return nil, wrapError("produce to "+r.Topic, brokerErr)
+	if invalid := c.validateRecord(r); invalid != nil {
+		return nil, wrapError("produce to "+r.Topic, invalid)
 	}
 	size := batch.RecordBound(r.Key, r.Value, r.Headers)
 	if block {
@@ -136,9 +136,9 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 	}
 	touched := make(map[*partitionProducer]struct{}, 1)
 	for i, r := range records {
-		if brokerErr := c.validateRecord(r); brokerErr != nil {
+		if invalid := c.validateRecord(r); invalid != nil {
 			r.Offset = NoOffset
-			settle(1, wrapError("produce to "+r.Topic, brokerErr))
+			settle(1, wrapError("produce to "+r.Topic, invalid))
 			continue
 		}
 		p, err := c.produce(ctx, nil, r, func(_ *Record, err error) { settle(1, err) }, true)

@@ -266,7 +266,7 @@ func (q *Queue) sendAcks(acks []*pendingAck) (retry []*pendingAck, transient err
 				a.alone = true // the error may concern another record of the range
 				retry = append(retry, a)
 			default:
-				q.refused(a, err)
+				q.rejected(a, err)
 			}
 		}
 		acks = acks[r.Count:]
@@ -286,8 +286,8 @@ func (q *Queue) confirm(a *pendingAck, sent time.Time, lockMillis int64) {
 	a.done(nil)
 }
 
-// refused completes an acknowledgement that the leader has refused for good.
-func (q *Queue) refused(a *pendingAck, err error) {
+// rejected completes an acknowledgement that the leader has rejected permanently.
+func (q *Queue) rejected(a *pendingAck, err error) {
 	finished := errors.Is(err, protocol.CodeRecordFinished)
 	// A lock that is gone before it could expire was ended by the attempt whose response was lost.
 	applied := finished || errors.Is(err, ErrLockLost) && (a.Type == AckRelease || a.Type == AckReturn)

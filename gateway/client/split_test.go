@@ -76,7 +76,7 @@ func TestBatchesAboveTheTopicsLimitAreSplit(t *testing.T) {
 	}
 }
 
-// One record that no batch can hold is refused alone.
+// One record that no batch can hold is rejected alone.
 func TestRecordAboveTheTopicsLimitIsRefusedAlone(t *testing.T) {
 	for name, limit := range map[string]func(*fakeBroker){
 		"topic":  func(b *fakeBroker) { b.topicBytes = 1000 },

@@ -138,7 +138,7 @@ func (tx *Tx) Flush(ctx context.Context) error {
 }
 
 func (tx *Tx) flush(ctx context.Context) error {
-	for _, done := range tx.hurry() {
+	for _, done := range tx.sendNow() {
 		select {
 		case <-done:
 		case <-tx.ctx.Done():
@@ -153,8 +153,8 @@ func (tx *Tx) flush(ctx context.Context) error {
 	return tx.failure()
 }
 
-// hurry sends all batches now. It returns channels that are closed when they are finished.
-func (tx *Tx) hurry() (finished []<-chan struct{}) {
+// sendNow sends all batches at once. It returns channels that are closed when they are finished.
+func (tx *Tx) sendNow() (finished []<-chan struct{}) {
 	for _, p := range tx.allProducers() {
 		if done := p.flush(); done != nil {
 			finished = append(finished, done)
@@ -231,7 +231,7 @@ func (tx *Tx) run(fn, addOffsets func(*Tx) error) error {
 	}
 	tx.seal()
 	if addOffsets != nil && tx.ctx.Err() == nil {
-		tx.hurry() // the records and the offsets are written concurrently
+		tx.sendNow() // the records and the offsets are written concurrently
 		if err := addOffsets(tx); err != nil {
 			return tx.fail(err)
 		}
@@ -250,7 +250,7 @@ func (tx *Tx) run(fn, addOffsets func(*Tx) error) error {
 func (tx *Tx) close() error {
 	tx.seal()
 	tx.stop()
-	for _, done := range tx.hurry() {
+	for _, done := range tx.sendNow() {
 		<-done
 	}
 	return tx.failure()

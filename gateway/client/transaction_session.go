@@ -168,7 +168,7 @@ func (s *txSession) init(ctx context.Context) error {
 // repeatable is retryIdempotent for a request that is also safe to repeat after an unknown outcome.
 func repeatable(err error) bool { return retryIdempotent(err) || errors.Is(err, CodeOutcomeUnknown) }
 
-// outdated reports whether the coordinator has refused a request because the session's identity no
+// outdated reports whether the coordinator has rejected a request because the session's identity no
 // longer has the transaction.
 func outdated(err error) bool {
 	return errors.Is(err, CodeFencedProducer) || errors.Is(err, CodeTransactionState) ||
@@ -216,7 +216,7 @@ func (s *txSession) commit(parent context.Context) error {
 		return nil
 	case s.decision == nil:
 		// The coordinator confirms a repeated commit until another producer takes over the id, or the id
-		// expires. If neither has happened, the refusal also proves that no earlier attempt succeeded.
+		// expires. If neither has happened, the rejection also proves that no earlier attempt succeeded.
 		kept := s.init(ctx) == nil && s.identity.producer == producer
 		if !s.sent || kept {
 			return s.aborted(wrapError(action, err))

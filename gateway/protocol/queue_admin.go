@@ -104,7 +104,7 @@ var resetToNames = []string{"earliest", "latest", "offset", "time"}
 func (t ResetTo) String() string { return resetToNames[t] }
 
 // ResetQueueRequest moves a queue: records before the position are finished, and all others are
-// delivered again. It is refused while records are locked or Kafka share consumers are members.
+// delivered again. It is rejected while records are locked or Kafka share consumers are members.
 type ResetQueueRequest struct {
 	Queue      string
 	Topic      string  // empty: all topics of the queue
@@ -182,7 +182,7 @@ type RedriveQueueResponse struct {
 }
 
 // DeleteQueueRequest deletes a queue with its settings, or only its state in some topics. It is
-// refused while Kafka share consumers are members. The dead-letter topic stays.
+// rejected while Kafka share consumers are members. The dead-letter topic stays.
 type DeleteQueueRequest struct {
 	Queue  string
 	Topics []string // empty: the whole queue

@@ -59,7 +59,7 @@ type InitTransactionsRequest struct {
 	TransactionalID string
 	TimeoutMillis   int32
 	// Producer and Epoch are -1 for a new session. A session that recovers from an error sends its
-	// own, and is refused if another producer has taken over the id.
+	// own, and is rejected if another producer has taken over the id.
 	Producer id.Producer
 	Epoch    int16
 }

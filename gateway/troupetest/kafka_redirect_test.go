@@ -12,7 +12,7 @@ import (
 )
 
 // Exactly one broker of three accepts a request that must not be forwarded, unless clients know only
-// one address. A refusal leaves the connection open.
+// one address. A rejection leaves the connection open.
 func TestKafkaNonLeaderRefuses(t *testing.T) {
 	t.Parallel()
 	requests := []struct {

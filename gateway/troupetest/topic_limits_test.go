@@ -103,7 +103,7 @@ func TestLargeRecord(t *testing.T) {
 	}
 }
 
-// A batch that is too large is refused with the name of the limit that it exceeds.
+// A batch that is too large is rejected with the name of the limit that it exceeds.
 func TestTooLargeNamesItsLimit(t *testing.T) {
 	for _, c := range []struct {
 		limits        gateway.Limits
