@@ -20,7 +20,7 @@ var ErrAbortedFile = errors.New("partitions: an index file of aborted transactio
 // the base checkpoint, so it differs between replicas, and a base or snapshot needs none. A range
 // stays until the entry that aborted it is trimmed, because until then its batches may be read.
 //
-// Elements are never modified, so a copy is a consistent view for a job beside the replica.
+// Elements are never modified, so a copy is a consistent view for a background job.
 //
 // Invariant: Last never decreases along Files and then Recent.
 type AbortedRanges struct {
@@ -84,7 +84,7 @@ func (a *AbortedRanges) saved(index id.Index) {
 	}
 }
 
-// trim drops the ranges that a log which continues from base has no batches for.
+// trim drops the ranges whose batches are not in a log that continues from base.
 func (a *AbortedRanges) trim(base *Checkpoint) {
 	files := sort.Search(len(a.Files), func(i int) bool { return a.Files[i].Index > base.Index })
 	a.Files = nilIfEmpty(slices.Clone(a.Files[files:]))
@@ -103,8 +103,8 @@ func endingAfter(ranges []AbortedRange, offset id.Offset) []AbortedRange {
 // errNoAbortedStore means that a lookup without a store needs a file.
 var errNoAbortedStore = fmt.Errorf("this log has no index files of aborted transactions: %w", ErrAbortedFile)
 
-// overlapping returns the ranges that overlap the offsets from from to below until. It reads only
-// the files that may have one. The store may be nil.
+// overlapping returns the ranges that overlap [from, until). It reads only the files that may have
+// one. The store may be nil.
 func (a *AbortedRanges) overlapping(store AbortedStore, from, until id.Offset) (abortedSet, error) {
 	var found abortedSet
 	collect := func(ranges []AbortedRange) {

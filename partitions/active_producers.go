@@ -19,7 +19,7 @@ type ActiveProducer struct {
 	Open OpenTransaction
 }
 
-// ProducerScan is a job that runs beside the replica and lists its producers.
+// ProducerScan is a background job that lists a replica's producers.
 type ProducerScan struct {
 	states []ProducerState
 	open   map[id.Producer]OpenTransaction

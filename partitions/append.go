@@ -60,7 +60,8 @@ type waiter struct {
 	marker    bool // the request is a Marker
 }
 
-// inFlight is a producer's state as of its last proposal, and how many of its proposals are not applied.
+// inFlight is a producer's state as of its last proposal, and the number of its unapplied
+// proposals.
 type inFlight struct {
 	state   ProducerState
 	open    *Begin // its open transaction, or nil

@@ -10,9 +10,9 @@ import (
 // enough up to 2/marksPerSpan of the span late.
 const marksPerSpan = 64
 
-// appendMarks remembers when recent records were appended, at the latest. It uses the monotonic
-// clock, so it knows nothing about the time before its first mark: a new leader takes all records
-// for newly appended.
+// appendMarks keeps upper bounds on when recent records were appended. It uses the monotonic clock,
+// so it knows nothing about the time before its first mark: a new leader treats all records as
+// newly appended.
 type appendMarks struct {
 	marks []appendMark // both fields ascend
 	old   id.Offset    // the records below this were appended more than a span ago

@@ -2,7 +2,7 @@ package partitions
 
 import "troupe/partitions/id"
 
-// Bounds are what a replica reports about its log in every answer to a read.
+// Bounds are what a replica reports about its log in every response to a read.
 type Bounds struct {
 	LogStart, HighWatermark id.Offset
 	Withheld                Withheld
@@ -14,14 +14,14 @@ func (r *Replica) Bounds() Bounds {
 	return Bounds{r.applied.logStart, r.applied.next, r.applied.withheld(), r.term}
 }
 
-// FetchAnswer returns an answer without batches.
+// FetchAnswer returns a response without batches.
 func (b Bounds) FetchAnswer(q Request, err error) FetchAnswer {
 	return FetchAnswer{
 		Request: q, Err: err, LogStart: b.LogStart, HighWatermark: b.HighWatermark, Withheld: b.Withheld, Term: b.Term,
 	}
 }
 
-// OffsetAnswer returns an answer with an offset that was not found by time.
+// OffsetAnswer returns a response with an offset that was not found by time.
 func (b Bounds) OffsetAnswer(q Request, offset id.Offset, err error) OffsetAnswer {
 	return OffsetAnswer{
 		Request: q, Err: err, Offset: offset, Time: -1, LogStart: b.LogStart, HighWatermark: b.HighWatermark,
@@ -34,7 +34,7 @@ func (b Bounds) OutOfRange(offset id.Offset) error {
 	return &RangeError{Err: ErrOffsetOutOfRange, Asked: offset, LogStart: b.LogStart, LogEnd: b.HighWatermark}
 }
 
-// ServedBounds returns the bounds, and reports whether the replica answers fetches as the leader.
+// ServedBounds returns the bounds, and reports whether the replica serves fetches as the leader.
 func (r *Replica) ServedBounds() (Bounds, bool) {
 	if r.failure != nil || r.role != RoleLeader || !r.ready {
 		return Bounds{}, false

@@ -55,8 +55,8 @@ func TestElectionsOfALoneReplicaTravelWithItsFirstWrite(t *testing.T) {
 	g.assign(1, 1, 2) // another replica will learn this term, so it must be durable first
 	g.members[1].replica.Tick(moment(g.now).Elapsed)
 	g.collect(1)
-	if w := g.members[1].unsaved; len(g.wires) > 0 || len(w) != 1 || len(w[0].Entries) != 2 || w[0].Entries[0].Type != partitions.EntryEmpty || w[0].HardState.Vote != 1 {
-		t.Fatalf("the first change is written as %+v, with %d messages before it is durable", w, len(g.wires))
+	if w := g.members[1].unsaved; len(g.network) > 0 || len(w) != 1 || len(w[0].Entries) != 2 || w[0].Entries[0].Type != partitions.EntryEmpty || w[0].HardState.Vote != 1 {
+		t.Fatalf("the first change is written as %+v, with %d messages before it is durable", w, len(g.network))
 	}
 	g.persist(1)
 	g.crash(1)

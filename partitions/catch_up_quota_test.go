@@ -149,13 +149,13 @@ func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
 	g.compare()
 }
 
-type throttledRation struct{ testQuota }
+type throttledQuota struct{ testQuota }
 
-func (*throttledRation) Throttled() bool { return true }
+func (*throttledQuota) Throttled() bool { return true }
 
 // The backlog has fewer entries than an unthrottled learner may lack when it becomes a voter.
 func TestThrottledLearnerReadsItsBacklogFirst(t *testing.T) {
-	quota := &throttledRation{}
+	quota := &throttledQuota{}
 	g := newGroup(t, 41, 0)
 	g.limits, g.quota = partitions.Limits{TailBytes: 100}, quota
 	g.add(1, founder(1, placed(1)))

@@ -30,7 +30,7 @@ type Checkpoint struct {
 
 	// Transactions is nil if the partition never had a transaction.
 	Transactions *TransactionState
-	// Aborted is this replica's own, and is empty in a base or a snapshot.
+	// Aborted is local to this replica. It is empty in a base or a snapshot.
 	Aborted AbortedRanges
 
 	// Queues is an encoded queues.Table. It is nil if the partition never had a queue.

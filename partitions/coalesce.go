@@ -14,17 +14,17 @@ import (
 // maxAppendBytes bounds the entry data of one append, unless it has only one entry.
 const maxAppendBytes = 1 << 20
 
-// onlyAdvancesCommit reports whether m is an empty append that the follower can do without. Followers
-// serve no fetches, so the commit index can wait for the next append or heartbeat.
+// onlyAdvancesCommit reports whether m is an empty append that need not be sent. Followers serve no
+// fetches, so the commit index can wait for the next append or heartbeat.
 //
-// It does not wait if a follower acts on what is committed: a change of the configuration, or the
-// commands of a StateMachine.
+// It cannot wait if a follower acts on what is committed: a configuration change, or the commands
+// of a StateMachine.
 func (r *Replica) onlyAdvancesCommit(m *pb.Message) bool {
 	return len(m.Entries) == 0 && !r.peers.probing && r.stateMachine == nil && m.GetCommit() > uint64(r.log.changed)
 }
 
-// triggersProbe reports whether raft may answer m with an empty append to find the end of the
-// follower's log. Such appends are how it recovers from lost messages.
+// triggersProbe reports whether Raft may respond to m with an empty append, to find the end of the
+// follower's log. That is how it recovers from lost messages.
 func triggersProbe(m Message) bool {
 	return m.raft.GetType() == pb.MsgHeartbeatResp || m.raft.GetReject()
 }

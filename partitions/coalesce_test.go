@@ -90,7 +90,7 @@ func TestFoldsLearnCommitsAtOnce(t *testing.T) {
 func TestLostAppendIsRepeated(t *testing.T) {
 	g, leader := newPlainGroup(t, 1)
 	g.produce(leader)
-	g.wires = nil
+	g.network = nil
 	g.tick(2 * partitions.HeartbeatTicks)
 	g.wantWatermarks(1)
 }

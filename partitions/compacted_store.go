@@ -34,8 +34,8 @@ type CompactedStore interface {
 	// Log.DropFront can remove it.
 	Roll(below id.Offset) error
 
-	// FrontIndex returns the last index of the fewest segments at the front of the log that hold at
-	// least so many bytes, or the log's last index.
+	// FrontIndex returns the last index of the shortest prefix of segments that holds at least the
+	// given number of bytes, or the log's last index.
 	FrontIndex(bytes int64) id.Index
 
 	// LogBytes returns the size on disk of all entries. It does no I/O.

@@ -69,7 +69,7 @@ type followerEnd struct {
 	polling bool // a poll is under way
 }
 
-// CompactAnswer answers Replica.Compact.
+// CompactAnswer is the response to Replica.Compact.
 type CompactAnswer struct {
 	Request Request
 	Err     error
@@ -300,7 +300,7 @@ func (c *compactor) pointApplied(index id.Index) {
 // replan makes the next tick look for a new point.
 func (c *compactor) replan() { c.leader.next = planTrigger{} }
 
-// resign answers all requests when the replica stops leading. Repeating one is harmless.
+// resign fails all requests when the replica stops leading. Retrying one is harmless.
 func (c *compactor) resign(err error) {
 	l := &c.leader
 	c.respond(l.requests, err)

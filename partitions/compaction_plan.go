@@ -7,20 +7,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// CompactionGrace is how long a record is left alone at most, unless min.compaction.lag.ms is longer.
-// It takes the place of Kafka's active segment: consumers that keep up see every record.
+// CompactionGrace is the longest time for which a new record is exempt from compaction, unless
+// min.compaction.lag.ms is longer. It replaces Kafka's active segment: consumers that keep up see
+// every record.
 const CompactionGrace = 5 * time.Minute
 
-// grace returns how long a record is left alone unless segment.bytes follow it, in milliseconds. It
-// is also the least time between two passes that size does not trigger.
+// grace returns how long a new record is exempt from compaction unless segment.bytes follow it, in
+// milliseconds. It is also the min time between two passes that size does not trigger.
 func (s CompactionSettings) grace() int64 {
 	return min(s.SegmentMillis, s.MaxLag/2, CompactionGrace.Milliseconds())
 }
 
-// CompactionPlan is the leader's search for the next compaction point. Its owner calls Run beside the
-// replica. If Proposes then reports true, it must confirm with an up-to-date catalog that the topic
-// still has Settings: records that were written after compaction was turned off must stay. At last it
-// calls Replica.Planned.
+// CompactionPlan is the leader's search for the next compaction point. Its owner calls Run in the
+// background. If Proposes then reports true, the owner must confirm with an up-to-date catalog that
+// the topic still has Settings, because records written after compaction was turned off must stay.
+// Finally it calls Replica.Planned.
 type CompactionPlan struct {
 	Settings CompactionSettings
 
@@ -33,7 +34,7 @@ type CompactionPlan struct {
 	clean    int64        // bytes of the compacted segments
 	logBytes int64        // LogSize.Bytes
 	purged   id.Offset    // how far tombstones may be removed
-	purges   bool         // that would remove some
+	purges   bool         // raising Purged that far would remove a tombstone
 
 	through id.Offset // found, or 0
 	next    planTrigger

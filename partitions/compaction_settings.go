@@ -14,7 +14,8 @@ type CompactionSettings struct {
 	// DirtyRatio is the share of the partition's bytes that must be eligible for a pass to start
 	// (min.cleanable.dirty.ratio).
 	DirtyRatio float64
-	// The newest records are left alone, like those in Kafka's active segment, until SegmentBytes
-	// follow them (segment.bytes) or they are SegmentMillis old (segment.ms). See CompactionGrace.
+	// The newest records are not compacted, like those in Kafka's active segment, until
+	// SegmentBytes follow them (segment.bytes) or they are SegmentMillis old (segment.ms). See
+	// CompactionGrace.
 	SegmentBytes, SegmentMillis int64
 }

@@ -47,7 +47,7 @@ type heldSnapshot struct {
 	end     id.Offset
 }
 
-// Pull asks the replica's owner to adopt the compacted segments of the replica on Node, which reach
+// Pull asks the replica's owner to copy the compacted segments of the replica on Node, which reach
 // at least End, and then to call Replica.ManifestChanged. It is repeated until that has happened.
 type Pull struct {
 	Node id.Node

@@ -122,7 +122,8 @@ func Judge(digests []Digest) (differs []bool, same bool) {
 	return differs, same
 }
 
-// Common returns what the logs of replicas have in common: the entries from first to applied, and the bounds of their records.
+// Common returns the range that the logs of all replicas share: the entries from first to applied,
+// and the bounds of their records.
 func Common(replicas []Status) (first, applied id.Index, start, watermark id.Offset) {
 	for i, s := range replicas {
 		first, start = max(first, s.First), max(start, s.LogStart)

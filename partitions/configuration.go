@@ -51,8 +51,8 @@ func parseAssignment(b []byte) (a Assignment, err error) {
 	return a, nil
 }
 
-// reconfigure applies a change of the configuration to the state. It computes what raft computes, so that replaying a log without raft gives the same
-// state.
+// reconfigure applies a configuration change to the state. It computes what Raft computes, so that
+// replaying a log without Raft gives the same state.
 func (a *applied) reconfigure(e Entry) error {
 	var change pb.ConfChangeV2
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {

@@ -15,7 +15,7 @@ const (
 	CongestedSlowdown = 8
 )
 
-// skipsTick reports whether raft's clock stands still in this tick.
+// skipsTick reports whether this tick is withheld from Raft.
 func (r *Replica) skipsTick() bool {
 	congested := r.options.Congested
 	if congested == nil || r.peers.ticks%CongestedSlowdown == 0 {
@@ -25,19 +25,19 @@ func (r *Replica) skipsTick() bool {
 		return r.leader != 0 && r.peers.silentTicks > overdueTicks && congested(r.nodeOf(r.leader))
 	}
 	voters := r.applied.configuration.Voters
-	heard, delayed := 0, 0
+	responsive, delayed := 0, 0
 	for _, v := range voters {
 		if v == r.options.Replica || r.peers.seenWithin(v, overdueTicks) {
-			heard++
+			responsive++
 		} else if congested(r.nodeOf(v)) {
 			delayed++
 		}
 	}
 	majority := len(voters)/2 + 1
-	return heard < majority && heard+delayed >= majority
+	return responsive < majority && responsive+delayed >= majority
 }
 
-// seenWithin reports whether a replica was heard within the given number of ticks.
+// seenWithin reports whether a replica has sent a message within the given number of ticks.
 func (p *peers) seenWithin(r id.Replica, ticks int) bool {
 	at, found := p.lastSeen[r]
 	return found && p.ticks-at <= ticks

@@ -1,6 +1,7 @@
 // Package partitions implements a partition replica as a deterministic state machine. It never
-// reads a clock, accesses a disk or network, draws a random number, starts a goroutine or takes a
-// lock. The caller passes in time and messages, and takes work and messages out of an Outbox.
+// reads a clock, opens a file or connection, draws a random number, starts a goroutine or takes a
+// lock. The caller passes in time, messages and a Log to read from, and takes work and messages out
+// of an Outbox.
 //
 // A replica is one member of a Raft group (go.etcd.io/raft), plus offsets, producer state and
 // pending requests. Even a partition with one replica is a Raft group, so the replication path

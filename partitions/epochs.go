@@ -54,9 +54,9 @@ func (r *Replica) epochStart(run int) (id.Offset, error) {
 	return max(start, r.applied.logStart), nil
 }
 
-// firstEpochStart returns an upper bound for the end of all terms before the log's first entry. In a
-// compacted partition their records are still served, and a consumer that is among them would take a
-// lower bound for a truncation.
+// firstEpochStart returns an upper bound for the end of all terms before the log's first entry. A
+// compacted partition still serves their records, and a consumer positioned among them would
+// mistake a lower bound for a truncation.
 func (r *Replica) firstEpochStart() id.Offset {
 	switch base, end := r.trimming.base, r.compactor.manifest.Through; {
 	case end <= r.applied.logStart:
@@ -68,8 +68,8 @@ func (r *Replica) firstEpochStart() id.Offset {
 	}
 }
 
-// respondEpochEnd answers OffsetEpochEnd for a term before the leader's own. Those have ended for
-// good, so no quorum needs to confirm the answer.
+// respondEpochEnd responds to OffsetEpochEnd for a term before the leader's own. Those terms have
+// ended, so no quorum needs to confirm the result.
 func (r *Replica) respondEpochEnd(l ListOffsets) {
 	terms := r.log.terms
 	next := sort.Search(len(terms), func(i int) bool { return terms[i].Term > l.Epoch })

@@ -214,7 +214,7 @@ func TestReachedVotersNeedNoOldOnes(t *testing.T) {
 				m := g.members[r]
 				m.log.forgetCommit()
 			}
-			g.wires = nil
+			g.network = nil
 			for _, r := range g.order {
 				if r != 1 && r != lost {
 					g.start(r)
@@ -312,8 +312,8 @@ func TestRandomTroubleLosesNothing(t *testing.T) {
 		for _, r := range []id.Replica{4, 5} {
 			g.add(r, empty(r))
 		}
-		g.trouble(4000)
-		g.wires, g.cut = nil, func(id.Replica, id.Replica) bool { return false }
+		g.injectFaults(4000)
+		g.network, g.cut = nil, func(id.Replica, id.Replica) bool { return false }
 		quota.left = 1 << 30
 		for _, r := range g.order {
 			if g.members[r].replica == nil {
@@ -330,7 +330,7 @@ func TestRandomTroubleLosesNothing(t *testing.T) {
 	}
 }
 
-func (g *group) trouble(steps int) {
+func (g *group) injectFaults(steps int) {
 	version := id.Offset(0)
 	all := [][]id.Replica{{1, 2, 3}, {2, 3, 4}, {1, 4, 5}, {5, 2, 3}, {1, 2, 3, 4, 5}, {3, 4, 5}, {2}, {4}}
 	for range steps {
@@ -338,13 +338,13 @@ func (g *group) trouble(steps int) {
 			g.workload()
 		}
 		switch draw := g.random.IntN(100); {
-		case draw < 45 && len(g.wires) > 0:
-			i := g.random.IntN(min(len(g.wires), 8))
-			switch lot := g.random.IntN(20); {
-			case lot == 0: // lost
-				g.wires = append(g.wires[:i:i], g.wires[i+1:]...)
-			case lot == 1: // repeated
-				g.wires = append(g.wires, g.wires[i])
+		case draw < 45 && len(g.network) > 0:
+			i := g.random.IntN(min(len(g.network), 8))
+			switch fault := g.random.IntN(20); {
+			case fault == 0: // lost
+				g.network = append(g.network[:i:i], g.network[i+1:]...)
+			case fault == 1: // repeated
+				g.network = append(g.network, g.network[i])
 				g.deliver(i)
 			default:
 				g.deliver(i)
@@ -396,7 +396,7 @@ func TestWhoIsThere(t *testing.T) {
 	g := newGroup(t, 12, 3)
 	leader := g.lead()
 	g.tick(partitions.ElectionTicks)
-	there := func() (n int) {
+	reachable := func() (n int) {
 		for _, p := range g.members[leader].replica.Status().Peers {
 			if p.Active {
 				n++
@@ -406,15 +406,15 @@ func TestWhoIsThere(t *testing.T) {
 	}
 	for tick := range 4 * partitions.ElectionTicks {
 		g.members[leader].replica.Tick(moment(g.now).Elapsed)
-		if there() != 2 { // before any follower can have responded
-			t.Fatalf("%d followers are there at tick %d", there(), tick)
+		if reachable() != 2 { // before any follower can have responded
+			t.Fatalf("%d followers are there at tick %d", reachable(), tick)
 		}
 		g.tick(1)
 	}
 	g.crash(leader%3 + 1)
 	g.tick(2 * partitions.ElectionTicks)
-	if there() != 1 {
-		t.Errorf("%d followers are there, one is down", there())
+	if reachable() != 1 {
+		t.Errorf("%d followers are there, one is down", reachable())
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // each, and nothing if there is none. After a read error it returns what it has found.
 func findLargeGaps(log Log, known id.Gaps, start, end id.Offset) id.Gaps {
 	var err error
-	// nextBatch returns the first offset from at on that a batch covers, or end.
+	// nextBatch returns the first offset at or after at that a batch covers, or end.
 	nextBatch := func(at id.Offset) id.Offset {
 		var batches [][]byte
 		if err == nil {

@@ -23,7 +23,7 @@ type group struct {
 	random         *rand.Rand
 	members        map[id.Replica]*member
 	order          []id.Replica // of members
-	wires          []sent
+	network        []sent
 	now            id.Timestamp
 	limits         partitions.Limits
 	quota          partitions.CatchUpQuota
@@ -35,7 +35,7 @@ type group struct {
 	requests       partitions.Request
 	// acknowledged holds, by offset, the value of every record that was acknowledged as durable.
 	acknowledged map[id.Offset]string
-	pending      map[partitions.Request]string // values of unanswered produces
+	pending      map[partitions.Request]string // values of pending produces
 	unknown      int
 	// applied holds the bytes that any replica first applied at each index.
 	applied map[id.Index]string
@@ -46,9 +46,9 @@ type group struct {
 	extended bool
 	// sums holds, by offset, the state machine's sum on the first replica that reached it.
 	sums map[id.Offset]uint64
-	// observe, if set, sees every Outbox first, and removes the answers to its own requests.
+	// observe, if set, sees every Outbox first, and removes the responses to its own requests.
 	observe func(id.Replica, *partitions.Outbox)
-	// workload, if set, runs before each step of trouble.
+	// workload, if set, runs before each step of injectFaults.
 	workload func()
 }
 
@@ -154,7 +154,7 @@ func (g *group) collect(r id.Replica) {
 		if s.Node != nodeOf(s.To) {
 			g.t.Fatalf("%v is addressed to node %v", s, s.Node)
 		}
-		g.wires = append(g.wires, sent{from: r, to: s.To, bytes: s.AppendTo(nil)})
+		g.network = append(g.network, sent{from: r, to: s.To, bytes: s.AppendTo(nil)})
 	}
 	if o.Checkpoint != nil {
 		m.saving = o.Checkpoint
@@ -198,7 +198,7 @@ func (g *group) respond(leader id.Replica, a partitions.ProduceAnswer) {
 			holders++
 		}
 	}
-	// A batch in front of a change of the configuration needs a quorum of the members before it.
+	// A batch before a configuration change needs a quorum of the old members.
 	m := g.members[leader]
 	s := m.replica.Status()
 	if voters := min(m.voters, len(s.Voters)); holders <= voters/2 && !s.Joint {
@@ -264,9 +264,9 @@ func (g *group) persist(r id.Replica) {
 
 // deliver encodes, decodes and delivers message i, unless it is lost.
 func (g *group) deliver(i int) {
-	s := g.wires[i]
+	s := g.network[i]
 	g.currentMessage = s.bytes
-	g.wires = slices.Delete(g.wires, i, i+1)
+	g.network = slices.Delete(g.network, i, i+1)
 	to := g.members[s.to]
 	if to == nil || to.replica == nil || g.cut(s.from, s.to) {
 		return
@@ -283,7 +283,7 @@ func (g *group) deliver(i int) {
 func (g *group) settle() {
 	for busy := true; busy; {
 		busy = false
-		for len(g.wires) > 0 {
+		for len(g.network) > 0 {
 			g.deliver(0)
 			busy = true
 		}

@@ -20,11 +20,14 @@ import (
 // Entries that only the other replicas had are lost, and their number is unknown. So the log ends
 // with a gap that covers every offset they can have assigned, and no offset is reused. The heir's
 // terms are higher than any that they can have reached, so a client that has seen the heir ignores
-// a stale leader among them. A survivor that is not a voter in its applied configuration is
-// rejected, because it may lack an earlier gap and its offsets.
+// a stale leader among them.
 //
-// Configuration changes become empty entries. From its first checkpoint on, the heir's
-// configuration is only itself.
+// A replica that is not a voter in its applied configuration may lack the gap of an earlier
+// recovery, so Survivor rejects it. If PlanRecovery has to choose one, Follows makes the heir skip
+// that gap too.
+//
+// Configuration changes become empty entries. From its first checkpoint on, the heir is the only
+// member of its configuration.
 //
 // An heir is unfinished until the hard state from End is durable. Until then its stored vote is for
 // the survivor, which never happens otherwise. An unfinished copy is resumed, which is safe because
@@ -41,7 +44,8 @@ type Inheritance struct {
 	diverged bool
 	// term is that of the last entry taken.
 	term id.Term
-	// logStart is a log start that the entries may no longer set, or 0. End sets it again.
+	// logStart is a log start that only a discarded checkpoint has (see Salvage), or 0. End appends
+	// an entry that sets it.
 	logStart id.Offset
 	// recoveries and newer are set by Follows.
 	recoveries, newer int
@@ -106,8 +110,9 @@ func (i *Inheritance) forHeir(c *Checkpoint) *Checkpoint {
 	return &forHeir
 }
 
-// Newest is the newest checkpoint that the survivor made, as the heir's. It is the base if that
-// checkpoint lists files of aborted ranges: the heir's replay writes its own.
+// Newest returns the survivor's newest checkpoint, converted for the heir. It returns the base
+// instead if that checkpoint lists files of aborted ranges, because the heir's replay writes its
+// own.
 func (i *Inheritance) Newest() *Checkpoint {
 	if len(i.from.Newest.Aborted.Files) > 0 {
 		return i.forHeir(i.from.Base)

@@ -10,7 +10,8 @@ const (
 	// EntryEmpty starts a leader's term. Raft creates it. It uses no offset, and its append time is
 	// 0.
 	EntryEmpty EntryType = 1
-	// EntryConfiguration changes the voters. Its payload is raft's own encoding; it uses no offset, and its append time is 0.
+	// EntryConfiguration changes the voters. Its payload is Raft's own encoding. It uses no offset,
+	// and its append time is 0.
 	EntryConfiguration EntryType = 2
 	// EntryBatch holds one record batch (partitions/batch) and uses as many offsets as the batch has records.
 	EntryBatch EntryType = 3
@@ -32,12 +33,13 @@ const (
 	EntryExpiry EntryType = 9
 )
 
-// Entry is one position of the log. It is immutable once it is proposed or read: its Payload may share memory with other entries.
+// Entry is one entry of the log. It is immutable once it is proposed or read, because its Payload
+// may share memory with other entries.
 type Entry struct {
 	Index      id.Index
 	Term       id.Term
 	Type       EntryType
-	AppendTime id.Timestamp // of the proposal, by entryClock: never below that of the entry before; 0 for raft's own entries
+	AppendTime id.Timestamp // from entryClock, so it never decreases; 0 for Raft's own entries
 	Payload    []byte
 }
 
@@ -60,8 +62,8 @@ type Write struct {
 	// Entries are consecutive. If the first index is not above the log's last, the log is first
 	// truncated there.
 	Entries []Entry
-	// HardState replaces the stored one if Changed is set. Its commit index may be that of entries in the same write, so it must not reach the disk
-	// before they are durable.
+	// HardState replaces the stored one if Changed is set. Its commit index may cover entries of
+	// the same write, so it must not reach the disk before they are durable.
 	HardState HardState
 	// Changed says that HardState differs from that of the previous write.
 	Changed bool
@@ -111,10 +113,11 @@ type Log interface {
 	// ErrDamaged if one fails.
 	Entries(lo, hi id.Index, maxBytes int) ([]Entry, error)
 
-	// ReadBatches returns whole record batches, in order: first the one that holds offset from (or, after a gap, the next
-	// one), at least that one, then as many as fit into maxBytes and end at or below until. None when no batch ends in
-	// (from, until]. The slices may share memory. It returns ErrDamaged where a checksum fails. It may return fewer
-	// batches if many queue entries lie between them.
+	// ReadBatches returns whole record batches, in order. The first is the one that holds offset
+	// from or, after a gap, the next one. Further batches follow while they fit in maxBytes and end
+	// at or below until, but there may be fewer if many queue entries lie between them. It returns
+	// none if no batch ends in (from, until], and ErrDamaged if a checksum fails. The slices may
+	// share memory.
 	ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
 	// FindTime returns the base offset and max timestamp of the first batch between from and until
@@ -172,14 +175,15 @@ type Recovered struct {
 	// Base is the state just before First. The log continues from it, and a peer with an empty log
 	// needs it. Newest is never older.
 	Base *Checkpoint
-	// Newest is the newest checkpoint; nil only for a replica that waits for its first snapshot: then First is 1.
+	// Newest is the newest checkpoint. It is nil only for a replica that waits for its first
+	// snapshot; First is then 1.
 	Newest *Checkpoint
 	// First and Last bound the entries; First = Last + 1 when there are none. Entries at or below Newest.Index need not
 	// be there.
 	First, Last id.Index
 	// Terms lists the first index of each term between First and Last, in order.
 	Terms []TermStart
-	// Durable is the highest index known to have been durable before this opening.
+	// Durable is the highest index known to have been durable before the log was opened.
 	Durable id.Index
 	// Torn is the size in bytes of the unacknowledged tail that was truncated, or 0.
 	Torn int64
@@ -205,7 +209,8 @@ const (
 	// DamageHole: some entries are corrupt, but the log's end, its terms and its hard state are
 	// intact.
 	DamageHole DamageKind = 1
-	// DamageAmnesia: the end, the hard state or the register are uncertain. The replica may have forgotten a vote or an entry.
+	// DamageAmnesia: the log's end, its hard state or its record in the directory's register is
+	// uncertain. The replica may have forgotten a vote or an entry.
 	DamageAmnesia DamageKind = 2
 )
 

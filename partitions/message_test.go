@@ -67,7 +67,7 @@ func TestMessagesTravelWhole(t *testing.T) {
 	}
 }
 
-// TestMessageBytes pins the layout: two versions of the program may run in one cluster.
+// TestMessageBytes pins the layout, because two releases may run in one cluster.
 func TestMessageBytes(t *testing.T) {
 	const want = "010100" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" + "0700000000000000" +
 		"0600000000000000" + "0400000000000000" + "00000000" + "03000000" +

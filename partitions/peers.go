@@ -60,8 +60,8 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if r.failure != nil {
 		return
 	}
-	home := r.nodeOf(m.From)
-	if m.To != r.options.Replica || m.From == m.To || home != 0 && home != from {
+	knownNode := r.nodeOf(m.From)
+	if m.To != r.options.Replica || m.From == m.To || knownNode != 0 && knownNode != from {
 		r.counts.Strays++
 		return
 	}
@@ -69,10 +69,10 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.fail(err)
 		return
 	}
-	if home == 0 {
+	if knownNode == 0 {
 		r.addNonMember(Placed{Replica: m.From, Node: from})
 	}
-	if home != 0 { // there can be any number of unknown replicas, so they are not counted
+	if knownNode != 0 { // there can be any number of unknown replicas, so they are not counted
 		if r.peers.lastSeen == nil {
 			r.peers.lastSeen = map[id.Replica]int{}
 		}

@@ -133,8 +133,8 @@ func (p *producers) saveTimes(c *Checkpoint) {
 	c.ProducerTimes = nilIfEmpty(times)
 }
 
-// restoreTimes follows restore. If the checkpoint has no times, its clock is an upper bound of them,
-// so the producers expire late but never early.
+// restoreTimes must be called after restore. If the checkpoint has no times, its clock is an upper
+// bound on them, so the producers expire late but never early.
 func (p *producers) restoreTimes(c *Checkpoint) {
 	for i := range c.Producers {
 		s := p.byID[c.Producers[i].Producer].Value.(*trackedProducer)

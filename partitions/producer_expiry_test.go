@@ -96,7 +96,7 @@ func TestExpiryKeepsABatchInFlight(t *testing.T) {
 		g.expectProducers(1)
 		retry := g.send(1, 0, 1, idempotent)
 		g.expect(nil, retry)
-		if !g.answers[retry].Duplicate {
+		if !g.responses[retry].Duplicate {
 			t.Errorf("batchFirst=%t: the retry was appended", batchFirst)
 		}
 	}
@@ -187,7 +187,7 @@ func FuzzParseProducerExpiry(f *testing.F) {
 	})
 }
 
-// A replica that opens believes the wall clock, which may be wrong or show a long outage.
+// A replica that opens trusts the wall clock, which may be wrong or show a long outage.
 func TestProducersGetTimeToRetryAfterARestart(t *testing.T) {
 	g := newExpiryGroup(t)
 	g.expect(nil, g.send(1, 0, 0, idempotent))

@@ -14,15 +14,16 @@ import (
 // producer may have in flight. It is Kafka's limit, which its clients rely on.
 const WindowBatches = 5
 
-// producers is the bounded table of idempotent producers. When it is full, it forgets the producer that was touched the longest ago. So replicas that
-// have applied the same entries have the same table. Idle producers also expire (producer_expiry.go).
+// producers is the bounded table of idempotent producers. When it is full, it evicts the least
+// recently used producer, so replicas that have applied the same entries have the same table. Idle
+// producers also expire (producer_expiry.go).
 //
-// A producer with an open transaction is never forgotten, even if the table then exceeds its limit.
-// Forgetting ProducerState.Ended is safe. A late batch must enlist again, and the coordinator refuses
+// A producer with an open transaction is never evicted, even if the table then exceeds its limit.
+// Losing ProducerState.Ended is safe: a late batch must enlist again, and the coordinator rejects
 // it; a late EnlistAnswer is checked against enlistment.ended; a repeated marker ends nothing.
 //
-// Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to WindowBatches
-// batches whose sequences follow one another, and is empty only after a marker.
+// Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to
+// WindowBatches batches with consecutive sequences, and is empty only after a marker.
 type producers struct {
 	byID  map[id.Producer]*list.Element // of *trackedProducer
 	order *list.List
@@ -64,7 +65,7 @@ func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
 	return s
 }
 
-// evict forgets the least recently used producers above the limit, but not the newest one.
+// evict removes the least recently used producers above the limit, but never the newest one.
 func (p *producers) evict(transactions *transactionTable) {
 	for e := p.order.Front(); p.order.Len() > p.limit && e != p.order.Back(); {
 		next := e.Next()
@@ -136,8 +137,9 @@ type sequenceResult struct {
 	base      id.Offset // valid if duplicate is set
 }
 
-// checkSequence compares a batch with the last ones of its producer. s is nil for an unknown producer. It returns ErrUnknownProducer,
-// ErrFencedProducer, ErrOutOfOrderSequence or ErrDuplicate, wrapped.
+// checkSequence checks a batch against its producer's latest batches. s is nil for an unknown
+// producer. Errors wrap ErrUnknownProducer, ErrFencedProducer, ErrOutOfOrderSequence or
+// ErrDuplicate.
 func (s *ProducerState) checkSequence(h batch.Header) (sequenceResult, error) {
 	switch {
 	case s == nil && h.FirstSequence == 0:

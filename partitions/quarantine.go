@@ -6,9 +6,9 @@ import (
 	"regexp"
 )
 
-// Quarantine replaces the Replica of a damaged log. It takes no part in replication, and serves what
-// still verifies up to the known commit index. Every answer carries ErrDamaged, so that no reader
-// takes the log for complete.
+// Quarantine replaces the Replica of a damaged log. It takes no part in replication, and serves
+// what still verifies up to the known commit index. Every response carries ErrDamaged, so that no
+// reader assumes that the log is complete.
 type Quarantine struct {
 	Reason error
 	log    Log    // nil if nothing can be read
@@ -61,7 +61,7 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 }
 
 // Amnesic reports whether the replica may have forgotten a vote or an acknowledged entry. It must
-// then never take part again under its id.
+// then never rejoin under its ID.
 func (q *Quarantine) Amnesic() bool {
 	if q.log == nil || errors.Is(q.Reason, ErrLostEntries) {
 		return true
@@ -90,10 +90,10 @@ func (q *Quarantine) String() string {
 // internalText matches the ids and the sentinel that errors of a damaged log have.
 var internalText = regexp.MustCompile(`replica \d+( of t\d+/\d+:|,) |: partitions: damaged|partitions: damaged: `)
 
-// Err returns the error that every answer carries.
+// Err returns the error that every response carries.
 func (q *Quarantine) Err() error { return fmt.Errorf("%w: read-only: %w", ErrDamaged, q.Reason) }
 
-// Fetch answers a fetch, or returns the Read that does.
+// Fetch returns the response to a fetch, or a Read that produces it.
 func (q *Quarantine) Fetch(f Fetch) (FetchAnswer, *Read) {
 	a := q.bounds.FetchAnswer(f.Request, q.Err())
 	if f.Offset < q.bounds.LogStart || f.Offset > q.bounds.HighWatermark {
@@ -108,7 +108,7 @@ func (q *Quarantine) Fetch(f Fetch) (FetchAnswer, *Read) {
 	return a, new(newRead(f, until, &q.aborted, a))
 }
 
-// ListOffsets answers a request for an offset, or returns the Search that does.
+// ListOffsets returns the response to a request for an offset, or a Search that produces it.
 func (q *Quarantine) ListOffsets(l ListOffsets) (OffsetAnswer, *Search) {
 	a := q.bounds.OffsetAnswer(l.Request, q.bounds.HighWatermark, q.Err())
 	a.Verified = true

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/queues"
 )
 
-// queueEntryCost is what a queue entry counts toward Limits.CheckpointBytes beside its payload. The
-// entries are small, and their number determines how long a replay takes.
+// queueEntryCost is what a queue entry counts toward Limits.CheckpointBytes in addition to its
+// payload. The entries are small, and their number determines how long a replay takes.
 const queueEntryCost = 512
 
 // QueueAnswer is the response to a request about a queue.
@@ -20,7 +20,7 @@ type QueueAnswer struct {
 	queues.Answer
 }
 
-// QueueRead is work beside the replica: Run, and then Replica.QueueReadDone.
+// QueueRead is a background read for a queue. The owner calls Run, and then Replica.QueueReadDone.
 type QueueRead struct {
 	read     *queues.Read
 	aborted  AbortedRanges // empty unless the read is for read_committed
@@ -91,7 +91,8 @@ func (s *queueServer) bounds() queues.Bounds {
 	}
 }
 
-// ensureLeader returns the queues of a ready leader, and their view of it.
+// ensureLeader returns a ready leader's queues.Leader, which it creates if necessary, and the
+// current view of the partition.
 func (s *queueServer) ensureLeader(now Moment) (*queues.Leader, queues.View) {
 	view := queues.View{Bounds: s.bounds(), Time: s.host.entryTime(now), Now: now.Elapsed}
 	view.Gaps = &s.applied.gaps

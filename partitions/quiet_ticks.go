@@ -6,10 +6,11 @@ import "time"
 const maxQuietParked = 8
 
 // QuietTicks returns how many of the next ticks would only advance counters: they send no message
-// and end no wait. The owner may put them off, and deliver them before the next Step or the next tick
+// and end no wait. The owner may defer them, and deliver them before the next Step or the next tick
 // that is due. Any call that changes the replica can change the result.
 //
-// A follower that hears heartbeats needs no tick of its own, and a leader one for each heartbeat.
+// A follower that receives heartbeats needs no tick of its own, and a leader one for each
+// heartbeat.
 func (r *Replica) QuietTicks(now time.Duration) int {
 	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.sealed || !r.settled() {
 		return 0
@@ -22,7 +23,7 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	}
 	if want := r.reconfiguration.want.Replicas; len(want) > 0 && want[0].Replica != r.options.Replica ||
 		r.full != nil || r.log.baseMissing {
-		return 0 // it may hand over its leadership
+		return 0 // it may transfer its leadership
 	}
 	ticks := HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)
 	for i := range r.parked {

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Whatever has gone wrong before, a replica sends nothing in the ticks that it calls quiet.
+// After any faults, a replica sends nothing in the ticks that it reports as quiet.
 func TestQuietTicksSendNothing(t *testing.T) {
 	quiet := map[partitions.Role]int{}
 	for seed := range uint64(10) {
@@ -22,17 +22,17 @@ func TestQuietTicksSendNothing(t *testing.T) {
 			if replica == nil || g.random.IntN(4) > 0 {
 				return
 			}
-			sent, now := len(g.wires), moment(g.now).Elapsed
+			sent, now := len(g.network), moment(g.now).Elapsed
 			for range replica.QuietTicks(now) {
 				quiet[replica.RaftStatus().Role]++
 				replica.Tick(now)
 				g.collect(r)
 			}
-			if len(g.wires) != sent {
+			if len(g.network) != sent {
 				t.Fatalf("seed %d: replica %d sent a message in a quiet tick: %s", seed, r, g.describe())
 			}
 		}
-		g.trouble(1000)
+		g.injectFaults(1000)
 	}
 	if quiet[partitions.RoleLeader] == 0 || quiet[partitions.RoleFollower] == 0 {
 		t.Errorf("quiet ticks by role: %v", quiet)

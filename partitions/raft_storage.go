@@ -36,7 +36,7 @@ type raftLog struct {
 	terms       []TermStart
 	tail        tail
 	changed     id.Index // no configuration change follows this index
-	queued      id.Index // the last queue entry that was appended since the opening, or 0
+	queued      id.Index // the last queue entry appended since the log was opened, or 0
 	baseMissing bool     // a follower needs the base checkpoint, which is missing or corrupt here
 	damage      error    // the read error that may make Raft panic
 }

@@ -7,7 +7,7 @@ import (
 
 // Lease is the reusable memory that some batches were read into. Releasing it is optional.
 type Lease interface {
-	// Release hands the memory to later reads. Nothing may use the batches afterwards.
+	// Release returns the memory for use by later reads. The batches must not be used afterwards.
 	Release()
 }
 
@@ -18,8 +18,8 @@ type LeasingLog interface {
 }
 
 // newRead returns the Read for a fetch that ends at until.
-func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, answer FetchAnswer) Read {
-	r := Read{From: f.Offset, Until: until, MaxBytes: f.MaxBytes, Answer: answer}
+func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, resp FetchAnswer) Read {
+	r := Read{From: f.Offset, Until: until, MaxBytes: f.MaxBytes, Answer: resp}
 	if f.Isolation != ReadUncommitted {
 		r.aborted = *aborted
 	}

@@ -16,7 +16,7 @@ type RecoveryPlan struct {
 	Survivor Status
 	// Fuller is another broker whose replica has more entries than Survivor, or 0.
 	Fuller id.Node
-	// Unreachable lists the brokers that have a replica and could not be asked.
+	// Unreachable lists the brokers that have a replica and could not be queried.
 	Unreachable []id.Node
 }
 

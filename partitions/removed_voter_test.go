@@ -16,7 +16,7 @@ func (g *group) until(hangs id.Replica, done func() bool) {
 			return
 		}
 		busy := false
-		if len(g.wires) > 0 {
+		if len(g.network) > 0 {
 			g.deliver(0)
 			continue
 		}
@@ -62,7 +62,7 @@ func TestThoseThatLeftLetOthersLead(t *testing.T) {
 		again := func() {
 			g.crash(sole)
 			g.members[sole].log.forgetCommit()
-			g.wires = nil
+			g.network = nil
 			g.start(sole)
 		}
 		again()

@@ -72,8 +72,8 @@ var DefaultLimits = Limits{
 }
 
 // Replica is one copy of a partition: a Raft group member, with the partition's offsets, producers
-// and pending requests. It performs no I/O itself. It leaves work in its Outbox, which the owner
-// must take after every call. It is not safe for concurrent use.
+// and pending requests. It does no writes itself, and reads only its Log. It leaves work in its
+// Outbox, which the owner must take after every call. It is not safe for concurrent use.
 type Replica struct {
 	replicaState
 

@@ -36,7 +36,7 @@ func (r *Replica) CountCompaction(io compaction.Stats, passes int64) {
 func (r *Replica) Compacts() bool { return r.compactor.active() }
 
 // Compact asks the leader to compact all records below the stable offset that min.compaction.lag.ms
-// allows, whatever the dirty ratio. The answer comes through an Outbox when the point is applied.
+// allows, whatever the dirty ratio. The response comes through an Outbox when the point is applied.
 func (r *Replica) Compact(q Request) { r.compactor.request(q) }
 
 // HoldCompaction keeps a leader from choosing a new point for the next 10 seconds, so that the
@@ -50,7 +50,7 @@ func (r *Replica) HoldCompactionToCompare() { r.compactor.holdToCompare() }
 // agreed is as for Retain: without it, no decision that protects records by their age is made.
 func (r *Replica) TickCompaction(now Moment, agreed bool) { r.compactor.tick(now, agreed) }
 
-// Polled takes the compacted end of a replica in Outbox.Polls, or 0 if it did not answer.
+// Polled takes the compacted end of a replica in Outbox.Polls, or 0 if it did not respond.
 func (r *Replica) Polled(replica id.Replica, end id.Offset) { r.compactor.polled(replica, end) }
 
 // Planned takes a plan and proposes its point. err is that of Run or of the confirmation.

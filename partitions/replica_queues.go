@@ -12,7 +12,8 @@ import (
 // ErrNotReady, ErrThrottled, ErrOutcomeUnknown, and those of a read.
 func (r *Replica) Queue(n Request, q queues.Request, now Moment) { r.queues.handle(n, q, now) }
 
-// EndQueueWait completes a request that waits for records without any. It ignores other requests.
+// EndQueueWait ends a request's wait for records, with an empty response. It ignores other
+// requests.
 func (r *Replica) EndQueueWait(n Request) { r.queues.endWait(n) }
 
 // HasQueues reports whether the partition has the state of any queue.

@@ -21,7 +21,8 @@ const (
 	AcksNone Acks = 0
 	// AcksLeader: the batch is durable on the leader.
 	AcksLeader Acks = 1
-	// AcksQuorum: the batch is durable on a majority of the replicas. This is the default, and the only one that idempotent producers can use.
+	// AcksQuorum: the batch is durable on a majority of the voters. This is the default, and the
+	// only one that idempotent producers can use.
 	AcksQuorum Acks = -1
 )
 
@@ -68,7 +69,8 @@ type Fetch struct {
 	Request  Request
 	Offset   id.Offset
 	MaxBytes int // the first batch is returned whole, however large
-	// Until is the monotonic time at which a fetch without records stops waiting. If it is not in the future, the fetch does not wait.
+	// Until is the monotonic time at which a fetch without records stops waiting. If it has passed,
+	// the fetch does not wait.
 	Until     time.Duration
 	Isolation Isolation
 }
@@ -183,8 +185,8 @@ type Trim struct {
 	read      int64       // bytes of payload
 }
 
-// Read is a fetch of batches that are too old for the tail cache. The replica's owner calls Run
-// beside the replica, and sends Answer with Run's error.
+// Read is a fetch of batches that are too old for the tail cache. The replica's owner calls Run in
+// the background, and sends Answer with Run's error.
 type Read struct {
 	From, Until id.Offset
 	MaxBytes    int
@@ -193,7 +195,7 @@ type Read struct {
 	aborted AbortedRanges // empty for ReadUncommitted
 }
 
-// Search is a ListOffsets by time, to be run beside the replica like a Read.
+// Search is a ListOffsets by time, to be run in the background like a Read.
 type Search struct {
 	Time   id.Timestamp
 	From   id.Offset // the log start
@@ -204,7 +206,8 @@ type Search struct {
 }
 
 // Outbox is the work that a replica leaves for its owner. It may be done in any order, except that
-// Writes, and responses of one kind, must stay in order.
+// Writes, and responses of one kind, must stay in order. Background work reads the log on another
+// goroutine, while the replica keeps running.
 type Outbox struct {
 	Writes     []Write
 	Checkpoint *Checkpoint // to be saved after every write so far; then CheckpointSaved
@@ -218,17 +221,17 @@ type Outbox struct {
 	Deleted  []DeleteAnswer
 	Reads    []Read
 	Searches []Search
-	Survey   *Survey // to be run beside the replica; then Surveyed
+	Survey   *Survey // to be run in the background; then Surveyed
 
 	Enlists []Enlist // to be sent to the coordinators; then Enlisted for each
 	Marked  []MarkerAnswer
 
 	Queued      []QueueAnswer
-	QueueReads  []*QueueRead          // to be run beside the replica; then QueueReadDone for each
+	QueueReads  []*QueueRead          // to be run in the background; then QueueReadDone for each
 	DeadLetters []*queues.DeadLetters // to be written; then DeadLettersDone for each
 
 	Compacted []CompactAnswer
-	Plan      *CompactionPlan // to be run beside the replica; then Planned
+	Plan      *CompactionPlan // to be run in the background; then Planned
 	Polls     []Placed        // followers to ask for their compacted end; then Polled for each
 	Pull      *Pull
 

@@ -31,11 +31,11 @@ func TestRestoringProduces(t *testing.T) {
 		r.Produce(p, moment(g.now))
 		r.Check()
 	}
-	answers := map[partitions.Request]partitions.ProduceAnswer{}
+	responses := map[partitions.Request]partitions.ProduceAnswer{}
 	collect := func() (writes []partitions.Write) {
 		o := r.Outbox()
 		for _, a := range o.Produced {
-			answers[a.Request] = a
+			responses[a.Request] = a
 		}
 		return o.Writes
 	}
@@ -47,8 +47,8 @@ func TestRestoringProduces(t *testing.T) {
 	send(102, 105, 1, batch.NoProducer) // 6: the range is not the batch's
 	send(102, 103, 1, 7)                // 7: it has a producer id
 	writes := collect()
-	if len(answers) != 4 {
-		t.Fatalf("answers before anything is durable: %+v", answers)
+	if len(responses) != 4 {
+		t.Fatalf("answers before anything is durable: %+v", responses)
 	}
 	for len(writes) > 0 {
 		if err := leader.log.Append(writes); err != nil {
@@ -61,7 +61,7 @@ func TestRestoringProduces(t *testing.T) {
 	collect()
 	mismatch, invalid := partitions.ErrOffsetMismatch, partitions.ErrInvalidBatch
 	for i, want := range []error{nil, nil, nil, mismatch, mismatch, invalid, invalid, nil} {
-		if a, ok := answers[partitions.Request(i+1)]; !ok || !errors.Is(a.Err, want) || a.Duplicate != (i == 2 || i == 7) {
+		if a, ok := responses[partitions.Request(i+1)]; !ok || !errors.Is(a.Err, want) || a.Duplicate != (i == 2 || i == 7) {
 			t.Errorf("request %d: answered %v with %+v, want %v", i+1, ok, a, want)
 		}
 	}

@@ -57,7 +57,7 @@ type retaining struct {
 // reset discards results that were found under other settings.
 func (r *retaining) reset() { *r = retaining{surveying: r.surveying} }
 
-// Survey is a search for the first offset to keep. The owner calls Run beside the replica, and then
+// Survey is a search for the first offset to keep. The owner calls Run in the background, and then
 // Replica.Surveyed, even if Run fails.
 type Survey struct {
 	retention   Retention

@@ -8,23 +8,22 @@ import (
 )
 
 // Salvage is Inherit for a log whose base checkpoint may be lost, and in which gaps have replaced
-// the lost entries. folded is set for a partition with a StateMachine.
+// the lost entries. hasStateMachine is set for an internal partition.
 //
 // Replicas that join later replay the heir's log from its base, and must reach the heir's state. A
 // checkpoint after a lost entry has state that no replay can reach, so:
-//
 //   - an ordinary partition drops that checkpoint, except for its log start. It keeps every record
-//     that can be read. Queues deliver again what only the lost entries had acknowledged;
-//   - a folded partition, whose records matter only for its state, starts at that checkpoint. It
+//     that can be read. Queues redeliver what only the lost entries had acknowledged;
+//   - an internal partition, whose records matter only for its state, starts at that checkpoint. It
 //     ends before the next lost entry, because later commands may depend on that one.
-func Salvage(log Log, lost []Hole, folded bool, heir Placed) (*Inheritance, error) {
+func Salvage(log Log, lost []Hole, hasStateMachine bool, heir Placed) (*Inheritance, error) {
 	from := log.Recovered()
 	newest := from.Newest
 	if newest == nil || from.Damage != nil || len(lost) == 0 && from.Base != nil {
 		return Inherit(from, heir)
 	}
 	switch {
-	case folded:
+	case hasStateMachine:
 		base := *newest
 		base.LogStart, base.Aborted = base.NextOffset, AbortedRanges{}
 		from.Base, from.Newest, from.First = &base, &base, base.Index+1

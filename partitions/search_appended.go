@@ -18,9 +18,10 @@ type appendedSearch struct {
 	passed bool     // an entry from before Search.Time was found
 }
 
-// narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the first
-// batch in the log that was appended at or after Time. The records that are left between From and Until
-// have no entries any more, because compaction has rewritten them. Only their timestamps can place them.
+// narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the
+// first batch in the log that was appended at or after Time. Any records left between From and
+// Until were compacted and no longer have entries, so they can be searched only by their
+// timestamps.
 func (s *Search) narrow(log Log) error {
 	a := &s.appended
 	if a.lo < a.hi {

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// logOf is a log with one batch for each row of records' times.
+// logOf returns a log with one batch for each row of record timestamps.
 func logOf(t *testing.T, codec batch.Codec, rows ...[]id.Timestamp) *memoryLog {
 	t.Helper()
 	l, next := newFounderLog(7), id.Offset(0)
@@ -57,7 +57,7 @@ func TestFindRecord(t *testing.T) {
 	}
 }
 
-// TestFindRecordOfAppendTime: all records of such a batch have its one time.
+// TestFindRecordOfAppendTime checks that all records of such a batch have its append time.
 func TestFindRecordOfAppendTime(t *testing.T) {
 	log := logOf(t, batch.None, []id.Timestamp{1, 2, 3}, []id.Timestamp{4})
 	batch.StampAppendTime(log.entries[0].Payload, 40)

@@ -5,9 +5,9 @@ import "troupe/partitions/id"
 // SkippingLog is an optional interface of a Log that can pass over runs of queue entries without
 // reading them.
 type SkippingLog interface {
-	// SkipToOffsets returns an index at or above from, such that no entry from from to below it is a
-	// batch or a gap with offsets. It may not skip the first few kilobytes of a run, so a caller calls
-	// it before each read.
+	// SkipToOffsets returns an index i ≥ from such that no entry in [from, i) is a batch or a gap
+	// with offsets. It might not skip the first few kilobytes of a run, so call it before each
+	// read.
 	SkipToOffsets(from id.Index) (id.Index, error)
 }
 
@@ -26,7 +26,7 @@ func readOffsets(log Log, lo, hi id.Index, maxBytes int) (entries []Entry, next 
 // seekBytes is how much one read of findEntry takes.
 const seekBytes = 16 << 10
 
-// findEntry returns the first entry from lo to below hi that has offsets and is accepted by match.
+// findEntry returns the first entry in [lo, hi) that has offsets and satisfies match.
 func findEntry(log Log, lo, hi id.Index, match func(*Entry, Span) bool) (e Entry, s Span, found bool, err error) {
 	for lo < hi {
 		var entries []Entry
@@ -42,7 +42,7 @@ func findEntry(log Log, lo, hi id.Index, match func(*Entry, Span) bool) (e Entry
 	return Entry{}, Span{}, false, nil
 }
 
-// firstOffset returns the first offset that the entries from lo to below hi use, if they use any.
+// firstOffset returns the first offset that the entries in [lo, hi) use, if they use any.
 func firstOffset(log Log, lo, hi id.Index) (at id.Offset, found bool, err error) {
 	_, s, found, err := findEntry(log, lo, hi, func(*Entry, Span) bool { return true })
 	return s.First, found, err

@@ -36,8 +36,8 @@ func (e *Entry) Span() (s Span, ok bool, err error) {
 	return s, true, nil
 }
 
-// advance returns the next offset after the entry, in a log whose next offset before it is given.
-// The error unwraps to ErrDamaged if the entry cannot follow.
+// advance returns the log's next offset after the entry, given the one before it. The error unwraps
+// to ErrDamaged if the entry cannot follow.
 func (e *Entry) advance(next id.Offset) (id.Offset, error) {
 	s, ok, err := e.Span()
 	switch {

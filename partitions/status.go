@@ -225,7 +225,8 @@ func (r *Replica) firstMissing(p PeerStatus) id.Offset {
 	return at
 }
 
-// Followers returns the other members as the leader sees them, ordered by replica. It is nil for a replica that does not lead.
+// Followers returns the other members as the leader sees them, ordered by replica. It returns nil
+// unless the replica leads.
 func (r *Replica) Followers() []PeerStatus {
 	if r.failure != nil || r.role != RoleLeader {
 		return nil

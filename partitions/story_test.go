@@ -314,9 +314,9 @@ func ranges(batches [][]byte) string {
 	return strings.Join(out, "")
 }
 
-func outcome(err error, fine string) string {
+func outcome(err error, success string) string {
 	if err == nil {
-		return fine
+		return success
 	}
 	var r *partitions.RangeError
 	if errors.As(err, &r) {

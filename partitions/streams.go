@@ -18,7 +18,7 @@ type StreamID struct {
 }
 
 // Link chains a batch to the previous one of its connection. A connection can then have many
-// batches in flight without sequence numbers: if one is refused or lost, so are those behind it.
+// batches in flight without sequence numbers: if one is rejected or lost, so are the later ones.
 type Link struct {
 	Stream StreamID
 	// Number identifies this attempt to append the batch within the stream. It is never 0.
@@ -28,7 +28,7 @@ type Link struct {
 	After uint64
 }
 
-// ErrPredecessor refuses a batch whose Link.After does not hold. The sender retries once it knows
+// ErrPredecessor rejects a batch whose Link.After does not hold. The sender retries once it knows
 // the outcome of the earlier batch.
 var ErrPredecessor = fmt.Errorf("the previous batch on this connection was not appended: %w", ErrThrottled)
 

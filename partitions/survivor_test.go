@@ -9,9 +9,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// witness returns the status of follower r, on node 100 + r, with these voters and a log that ends
+// followerStatus returns the status of follower r, on node 100 + r, with these voters and a log that ends
 // at last in term.
-func witness(r id.Replica, term id.Term, last id.Index, voters ...id.Replica) partitions.Status {
+func followerStatus(r id.Replica, term id.Term, last id.Index, voters ...id.Replica) partitions.Status {
 	return partitions.Status{Replica: r, Node: nodeOf(r), Role: partitions.RoleFollower, LastTerm: term, Last: last, Voters: placed(voters...)}
 }
 
@@ -32,40 +32,40 @@ func TestSurvivor(t *testing.T) {
 		}
 	}
 	for _, w := range []struct {
-		name  string
-		from  id.Node
-		there []partitions.Status
-		want  id.Replica // 0: refused
-		says  string
+		name      string
+		from      id.Node
+		reachable []partitions.Status
+		want      id.Replica // 0: rejected
+		wantText  string
 	}{
-		{"one of three", 0, []partitions.Status{witness(1, 2, 7, three...)}, 1, ""},
-		{"one of three, named", nodeOf(1), []partitions.Status{witness(1, 2, 7, three...)}, 1, ""},
+		{"one of three", 0, []partitions.Status{followerStatus(1, 2, 7, three...)}, 1, ""},
+		{"one of three, named", nodeOf(1), []partitions.Status{followerStatus(1, 2, 7, three...)}, 1, ""},
 		{"nobody", 0, nil, 0, "no voter"},
-		{"another is named", nodeOf(2), []partitions.Status{witness(1, 2, 7, three...)}, 0, "is down or has no replica"},
-		{"two of three", 0, []partitions.Status{witness(1, 2, 7, three...), witness(3, 2, 7, three...)}, 0, "a majority"},
-		{"the other is being repaired", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 1, 1), quarantined)}, 0, "a majority"},
-		{"the other has forgotten", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 3, 9), forgotten)}, 1, ""},
-		{"the one named has forgotten", nodeOf(3), []partitions.Status{witness(1, 2, 7, three...), as(witness(3, 3, 9), forgotten)}, 0, "damaged"},
-		{"one made anew is empty", 0, []partitions.Status{witness(1, 2, 7, three...), empty}, 1, ""},
-		{"the empty one is named", nodeOf(9), []partitions.Status{witness(1, 2, 7, three...), empty}, 0, "not a voter yet"},
-		{"a learner has more", 0, []partitions.Status{witness(1, 2, 7, three...), as(witness(9, 2, 8, three...), learner)}, 0, "stop the broker that has them"},
-		{"one opens", 0, []partitions.Status{witness(1, 2, 7, three...), {Replica: 2, Role: partitions.RoleOpening}}, 0, "is still opening"},
-		{"one does not answer", 0, []partitions.Status{witness(1, 2, 7, three...), {Replica: 2, Role: partitions.RoleStopped}}, 0, "does not report"},
-		{"it leads", 0, []partitions.Status{as(witness(1, 2, 7, three...), func(s *partitions.Status) { s.Role, s.Ready = partitions.RoleLeader, true })}, 0, "has a leader"},
-		{"the longer of two of five", 0, []partitions.Status{witness(1, 2, 7, five...), witness(2, 2, 8, five...)}, 2, ""},
-		{"the later of two of five", 0, []partitions.Status{witness(1, 3, 7, five...), witness(2, 2, 8, five...)}, 1, ""},
-		{"the shorter is named", nodeOf(1), []partitions.Status{witness(1, 2, 7, five...), witness(2, 2, 8, five...)}, 0, "recover from the replica with more entries"},
-		{"only one knows of the change", 0, []partitions.Status{witness(1, 2, 7, three...), witness(4, 2, 8, 1, 2, 4)}, 0, "a majority"},
+		{"another is named", nodeOf(2), []partitions.Status{followerStatus(1, 2, 7, three...)}, 0, "is down or has no replica"},
+		{"two of three", 0, []partitions.Status{followerStatus(1, 2, 7, three...), followerStatus(3, 2, 7, three...)}, 0, "a majority"},
+		{"the other is being repaired", 0, []partitions.Status{followerStatus(1, 2, 7, three...), as(followerStatus(3, 1, 1), quarantined)}, 0, "a majority"},
+		{"the other has forgotten", 0, []partitions.Status{followerStatus(1, 2, 7, three...), as(followerStatus(3, 3, 9), forgotten)}, 1, ""},
+		{"the one named has forgotten", nodeOf(3), []partitions.Status{followerStatus(1, 2, 7, three...), as(followerStatus(3, 3, 9), forgotten)}, 0, "damaged"},
+		{"one made anew is empty", 0, []partitions.Status{followerStatus(1, 2, 7, three...), empty}, 1, ""},
+		{"the empty one is named", nodeOf(9), []partitions.Status{followerStatus(1, 2, 7, three...), empty}, 0, "not a voter yet"},
+		{"a learner has more", 0, []partitions.Status{followerStatus(1, 2, 7, three...), as(followerStatus(9, 2, 8, three...), learner)}, 0, "stop the broker that has them"},
+		{"one opens", 0, []partitions.Status{followerStatus(1, 2, 7, three...), {Replica: 2, Role: partitions.RoleOpening}}, 0, "is still opening"},
+		{"one does not answer", 0, []partitions.Status{followerStatus(1, 2, 7, three...), {Replica: 2, Role: partitions.RoleStopped}}, 0, "does not report"},
+		{"it leads", 0, []partitions.Status{as(followerStatus(1, 2, 7, three...), func(s *partitions.Status) { s.Role, s.Ready = partitions.RoleLeader, true })}, 0, "has a leader"},
+		{"the longer of two of five", 0, []partitions.Status{followerStatus(1, 2, 7, five...), followerStatus(2, 2, 8, five...)}, 2, ""},
+		{"the later of two of five", 0, []partitions.Status{followerStatus(1, 3, 7, five...), followerStatus(2, 2, 8, five...)}, 1, ""},
+		{"the shorter is named", nodeOf(1), []partitions.Status{followerStatus(1, 2, 7, five...), followerStatus(2, 2, 8, five...)}, 0, "recover from the replica with more entries"},
+		{"only one knows of the change", 0, []partitions.Status{followerStatus(1, 2, 7, three...), followerStatus(4, 2, 8, 1, 2, 4)}, 0, "a majority"},
 		{"joint, one quorum is there", 0, []partitions.Status{
-			as(witness(1, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)), as(witness(4, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)),
+			as(followerStatus(1, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)), as(followerStatus(4, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)),
 		}, 1, ""},
 		{"joint, both are there", 0, []partitions.Status{
-			as(witness(1, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)), witness(2, 2, 7, three...),
+			as(followerStatus(1, 2, 7, 1, 2, 3, 4), joint([]id.Replica{1, 2, 4}, three)), followerStatus(2, 2, 7, three...),
 		}, 0, "a majority"},
 	} {
-		got, err := partitions.Survivor(w.there, w.from)
-		refused := errors.Is(err, partitions.ErrNotRecoverable) || errors.Is(err, partitions.ErrNotReady)
-		if got.Replica != w.want || refused != (w.want == 0) || err != nil && !strings.Contains(err.Error(), w.says) {
+		got, err := partitions.Survivor(w.reachable, w.from)
+		rejected := errors.Is(err, partitions.ErrNotRecoverable) || errors.Is(err, partitions.ErrNotReady)
+		if got.Replica != w.want || rejected != (w.want == 0) || err != nil && !strings.Contains(err.Error(), w.wantText) {
 			t.Errorf("%s: replica %d, %v", w.name, got.Replica, err)
 		}
 	}

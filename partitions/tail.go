@@ -22,7 +22,8 @@ type tail struct {
 	cached  int // their bytes
 	limit   int
 	next    id.Offset // the offset after the last item; noOffset before the first batch
-	// recent is where the tail would begin without its last dropApplied; never above first. A follower that lacks older entries is behind.
+	// recent is where the tail would begin without its last dropApplied, and never above first. A
+	// follower that lacks older entries is StateBehind.
 	recent id.Index
 }
 
@@ -41,8 +42,8 @@ type tailItem struct {
 // times the size of a typical queue entry.
 const queueEntryOverhead = 200
 
-// size returns what the item counts toward the tail's limit. Entries of other types than batches and
-// queue entries are rare.
+// size returns what the item counts toward the tail's limit. Only batches and queue entries count,
+// because other entries are rare.
 func (i *tailItem) size() int {
 	if data := i.raft.GetData(); i.payload == nil && len(data) > 0 && i.raft.GetType() == pb.EntryNormal &&
 		EntryType(data[0]) == EntryQueue {
@@ -92,7 +93,8 @@ func (t *tail) cut(from id.Index) {
 	}
 }
 
-// changed returns the last entry that changes the configuration; if there is none, the index before the tail.
+// changed returns the index of the last configuration change, or the index before the tail if it
+// has none.
 func (t *tail) changed() id.Index {
 	for i := len(t.items) - 1; i >= 0; i-- {
 		if t.items[i].raft.GetType() != pb.EntryNormal {
@@ -102,8 +104,9 @@ func (t *tail) changed() id.Index {
 	return t.first - 1
 }
 
-// evict drops the oldest applied entries above the limit. It always keeps the last one, so that a reader at the end is served from memory, however
-// large the batches are. For the same reason it keeps the last batch until the entries after it exceed the limit.
+// evict drops the oldest applied entries above the limit. It always keeps the last one, so that a
+// reader at the end is served from memory, however large the batches are. For the same reason it
+// keeps the last batch until the entries after it exceed the limit.
 func (t *tail) evict(applied id.Index) {
 	for ; t.applied < len(t.items) && t.first+id.Index(t.applied) <= applied; t.applied++ {
 		t.cached += t.items[t.applied].size()
@@ -158,8 +161,8 @@ func (t *tail) from(i id.Index) id.Offset {
 	return t.next
 }
 
-// batches returns whole batches, beginning with the one that holds offset from, up to until and maxBytes, but at least one. ok is false if the tail
-// no longer has the first one.
+// batches returns at least one whole batch, starting with the one that holds offset from, up to
+// until and maxBytes. ok is false if the tail no longer has the first one.
 func (t *tail) batches(from, until id.Offset, maxBytes int) (out [][]byte, ok bool) {
 	at := sort.Search(len(t.items), func(i int) bool { return t.items[i].next > from })
 	if at == len(t.items) {

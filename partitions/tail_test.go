@@ -29,7 +29,7 @@ func TestGapInTheTail(t *testing.T) {
 	push(Entry{Index: 6, Type: EntryGap, Payload: Gap{First: 10, Next: 500}.AppendTo(nil)})
 	push(Entry{Index: 7, Type: EntryGap, Payload: Gap{First: 500, Next: 500}.AppendTo(nil)})
 	r.applied.next = 500
-	ask := func(from, skip id.Offset, batches int) {
+	fetch := func(from, skip id.Offset, batches int) {
 		t.Helper()
 		r.read(Fetch{Offset: from, MaxBytes: 1})
 		a := r.Outbox().Fetched
@@ -37,14 +37,14 @@ func TestGapInTheTail(t *testing.T) {
 			t.Errorf("from %d: %+v", from, a)
 		}
 	}
-	ask(9, 0, 1)
-	ask(10, 500, 0)
-	ask(499, 500, 0)
+	fetch(9, 0, 1)
+	fetch(10, 500, 0)
+	fetch(499, 500, 0)
 	push(Entry{Index: 8, Type: EntryBatch, Payload: one(500)})
-	ask(499, 500, 0) // not committed yet
+	fetch(499, 500, 0) // not committed yet
 	r.applied.next = 501
-	ask(10, 0, 1)
-	ask(500, 0, 1)
+	fetch(10, 0, 1)
+	fetch(500, 0, 1)
 	r.log.tail.cut(7)
 	if r.log.tail.next != 500 {
 		t.Errorf("behind the gap the offsets go on at %d", r.log.tail.next)

@@ -32,8 +32,8 @@ type Transactional struct {
 	Add bool
 }
 
-// Enlist is what a partition's leader asks a transaction's coordinator before the transaction's
-// first write to the partition.
+// Enlist is the request that a partition's leader sends to a transaction's coordinator before the
+// transaction's first write to the partition.
 type Enlist struct {
 	Request Request
 	Transactional
@@ -48,7 +48,7 @@ type EnlistAnswer struct {
 	Number  TransactionNumber
 }
 
-// Marker asks a partition's leader to end one transaction. It is idempotent, and is never refused
+// Marker asks a partition's leader to end one transaction. It is idempotent, and is never rejected
 // because of its epoch.
 type Marker struct {
 	Request  Request

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// EnlistTimeout is how long a leader holds a producer's batches for an answer to its Enlist.
+	// EnlistTimeout is how long a leader holds a producer's batches for the response to its Enlist.
 	EnlistTimeout = 10 * time.Second
 	// maxHeldBatches bounds the held batches of one producer: a full window, and a retry of each.
 	maxHeldBatches = 2 * WindowBatches
@@ -23,8 +23,8 @@ const (
 // errHeld reports that a batch waits for an EnlistAnswer. It never leaves this package.
 var errHeld = errors.New("partitions: the batch waits for its transaction's coordinator")
 
-// enlisting holds the batches of the producers whose coordinators a leader is asking. It
-// ends with the term, so an answer is used only in the term in which it was requested.
+// enlisting holds the batches of the producers that have a pending Enlist. It ends with the term,
+// so a response is used only in the term in which it was requested.
 //
 // Invariants: byProducer and byRequest have the same enlistments, at most Limits.OpenTransactions;
 // bytes is the size of their batches; no batch of such a producer is proposed meanwhile.
@@ -45,10 +45,10 @@ type enlistment struct {
 	Enlist
 	deadline time.Duration
 	held     []Produce // in order of arrival; the batches are copies
-	// ended is the highest number of the producer's markers, up to the answer. It does not depend on
-	// the producer table, which may forget the producer meanwhile.
+	// ended is the highest number among the producer's markers that arrived before the response. It
+	// does not depend on the producer table, which may evict the producer meanwhile.
 	ended  TransactionNumber
-	number TransactionNumber // from the answer
+	number TransactionNumber // from the response
 }
 
 type firstBatch struct {
@@ -56,7 +56,7 @@ type firstBatch struct {
 	sequence int32
 }
 
-// covers reports whether the coordinator's answer applies to a batch.
+// covers reports whether the coordinator's response applies to a batch.
 func (e *enlistment) covers(p *Produce, h *batch.Header) bool {
 	return e.Transactional == p.Transaction && e.Producer == h.Producer && e.Epoch == h.Epoch
 }
@@ -68,7 +68,7 @@ func (t *enlisting) ended(p id.Producer, n TransactionNumber) {
 	}
 }
 
-// checkFirst refuses a batch that would overtake an unknown producer's first one, as Kafka does.
+// checkFirst rejects a batch that would overtake an unknown producer's first one, as Kafka does.
 func (t *enlisting) checkFirst(h *batch.Header, limit int) error {
 	if first, ok := t.firsts[h.Producer]; ok && first.epoch == h.Epoch && before(first.sequence, h.FirstSequence) {
 		return fmt.Errorf("producer %d sent sequence %d, but sequence %d is not written yet: %w",
@@ -81,7 +81,8 @@ func (t *enlisting) checkFirst(h *batch.Header, limit int) error {
 	return nil
 }
 
-// enlist asks the coordinator about a batch's transaction. It returns errHeld or ErrThrottled.
+// enlist sends an Enlist for a batch's transaction, and holds the batch. It returns errHeld or
+// ErrThrottled.
 func (t *transactionWriter) enlist(p *Produce, h batch.Header, now Moment) error {
 	all := &t.enlisting
 	if len(all.byProducer) >= t.limits.OpenTransactions {
@@ -103,7 +104,7 @@ func (t *transactionWriter) enlist(p *Produce, h batch.Header, now Moment) error
 	return errHeld
 }
 
-// hold queues a batch behind the others of its producer, and returns errHeld unless it refuses it.
+// hold queues a batch after the others of its producer, and returns errHeld unless it rejects it.
 // The batch's Link is checked when it is released.
 func (t *transactionWriter) hold(e *enlistment, p *Produce) error {
 	all := &t.enlisting
@@ -181,7 +182,7 @@ func (t *transactionWriter) rejectHeld(e *enlistment, err error) {
 // waiting reports whether any batch is held for a coordinator's response.
 func (t *transactionWriter) waiting() bool { return len(t.enlisting.byRequest) > 0 }
 
-// tick refuses the batches that have waited for EnlistTimeout.
+// tick rejects the batches that have waited for EnlistTimeout.
 func (t *transactionWriter) tick(now time.Duration) {
 	for _, e := range t.enlisting.sorted() {
 		if now >= e.deadline {
@@ -190,7 +191,7 @@ func (t *transactionWriter) tick(now time.Duration) {
 	}
 }
 
-// resign refuses all held batches when the replica stops leading.
+// resign rejects all held batches when the replica stops leading.
 func (t *transactionWriter) resign(err error) {
 	for _, e := range t.enlisting.sorted() {
 		t.rejectHeld(e, err)

@@ -32,7 +32,8 @@ type modelTransaction struct {
 	marker  partitions.Marker
 }
 
-// txnWorkload runs transactions on a group in trouble. It delays, repeats and loses their requests.
+// txnWorkload runs transactions on a group under faults. It delays, repeats and loses their
+// requests.
 type txnWorkload struct {
 	*group
 	producers []*modelProducer
@@ -55,7 +56,7 @@ func TestRandomTransactions(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newTxnWorkload(t, seed)
-			w.trouble(3000)
+			w.injectFaults(3000)
 			w.finish()
 			commits += w.verify()
 		})
@@ -85,7 +86,7 @@ func newTxnWorkload(t *testing.T, seed uint64) *txnWorkload {
 	return w
 }
 
-// take passes on a replica's answers and enlists, and records its state.
+// take passes on a replica's responses and enlists, and records its state.
 func (w *txnWorkload) take(r id.Replica, o *partitions.Outbox) {
 	for _, m := range o.Marked {
 		o.Produced = append(o.Produced, partitions.ProduceAnswer{Request: m.Request, Err: m.Err})
@@ -116,7 +117,7 @@ func (w *txnWorkload) take(r id.Replica, o *partitions.Outbox) {
 	}
 }
 
-// coordinate decides an Enlist now. The answer arrives later, perhaps at a restarted replica.
+// coordinate decides an Enlist now. The response arrives later, perhaps at a restarted replica.
 func (w *txnWorkload) coordinate(r id.Replica, e partitions.Enlist) {
 	p, a := w.producers[e.Producer-1], partitions.EnlistAnswer{Request: e.Request}
 	switch {
@@ -196,7 +197,8 @@ func (w *txnWorkload) send(leader id.Replica, x *modelTransaction, i int) {
 	w.collect(leader)
 }
 
-// decide ends the open transaction. A v1 producer keeps its epoch, unless a batch is in doubt.
+// decide ends the open transaction. A v1 producer keeps its epoch, unless a batch's outcome is
+// unknown.
 func (w *txnWorkload) decide(p *modelProducer, commit bool) {
 	x := p.open
 	if p.v2 || len(x.unacked) > 0 {
@@ -221,7 +223,7 @@ func (w *txnWorkload) mark(leader id.Replica, p *modelProducer, x *modelTransact
 
 // finish heals the group, ends all transactions, and then delivers the messages that are left.
 func (w *txnWorkload) finish() {
-	w.wires, w.cut = nil, func(id.Replica, id.Replica) bool { return false }
+	w.network, w.cut = nil, func(id.Replica, id.Replica) bool { return false }
 	for _, r := range w.order {
 		if w.members[r].replica == nil {
 			w.start(r)

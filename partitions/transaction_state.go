@@ -174,7 +174,7 @@ func (a *applied) stepMarker(e Entry, at id.Offset) error {
 }
 
 // stepGap applies a gap that starts at an offset. It may hide markers, so it aborts all open
-// transactions, and the leader refuses their further batches. An empty gap hides no marker.
+// transactions, and the leader rejects their further batches. An empty gap hides no marker.
 func (a *applied) stepGap(first id.Offset) {
 	if first == a.next {
 		return

@@ -192,7 +192,7 @@ func TestInvalidTransactionEntriesAreDamage(t *testing.T) {
 }
 
 // The readable end is exact however transactions interleave. With more than maxSpans open at once,
-// it may be too high for a while, but never falls and never hides a record.
+// it may be too high for a while, but never decreases and never hides a record.
 func TestReadableEnd(t *testing.T) {
 	for seed := range uint64(40) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), newScript(t)

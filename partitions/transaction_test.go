@@ -14,14 +14,14 @@ import (
 // txnGroup drives the leader of a group as producers and their coordinators would.
 type txnGroup struct {
 	*group
-	lead    id.Replica
-	enlists []partitions.Enlist // not answered yet
-	answers map[partitions.Request]partitions.ProduceAnswer
-	search  *partitions.Survey
+	lead      id.Replica
+	enlists   []partitions.Enlist // without a response yet
+	responses map[partitions.Request]partitions.ProduceAnswer
+	search    *partitions.Survey
 }
 
 func newTxnGroup(t *testing.T, replicas int, limits partitions.Limits) *txnGroup {
-	g := &txnGroup{group: newGroup(t, 1, replicas), answers: map[partitions.Request]partitions.ProduceAnswer{}}
+	g := &txnGroup{group: newGroup(t, 1, replicas), responses: map[partitions.Request]partitions.ProduceAnswer{}}
 	g.plain, g.limits = true, limits
 	g.observe = func(_ id.Replica, o *partitions.Outbox) {
 		g.enlists = append(g.enlists, o.Enlists...)
@@ -29,10 +29,10 @@ func newTxnGroup(t *testing.T, replicas int, limits partitions.Limits) *txnGroup
 			o.Produced = append(o.Produced, partitions.ProduceAnswer{Request: m.Request, Err: m.Err})
 		}
 		for _, a := range o.Produced {
-			if _, twice := g.answers[a.Request]; twice {
+			if _, twice := g.responses[a.Request]; twice {
 				t.Fatalf("request %d is answered twice", a.Request)
 			}
-			g.answers[a.Request] = a
+			g.responses[a.Request] = a
 		}
 		o.Produced = nil
 		if o.Survey != nil {
@@ -97,11 +97,11 @@ func (g *txnGroup) send(p id.Producer, epoch int16, sequence int32, options ...o
 	return q.Request
 }
 
-// grant answers the oldest Enlist.
+// grant responds to the oldest Enlist.
 func (g *txnGroup) grant(n partitions.TransactionNumber, err error) {
 	g.t.Helper()
 	if len(g.enlists) == 0 {
-		g.t.Fatalf("the leader has not asked the coordinator; answers: %v", g.answers)
+		g.t.Fatalf("the leader has not asked the coordinator; answers: %v", g.responses)
 	}
 	g.replica().Enlisted(partitions.EnlistAnswer{Request: g.enlists[0].Request, Number: n, Err: err}, moment(g.now))
 	g.enlists = g.enlists[1:]
@@ -123,12 +123,12 @@ func (g *txnGroup) open(p id.Producer, epoch int16, n partitions.TransactionNumb
 	g.expect(nil, q)
 }
 
-// expect settles the group, and checks the answers to requests.
+// expect settles the group, and checks the responses to requests.
 func (g *txnGroup) expect(want error, requests ...partitions.Request) {
 	g.t.Helper()
 	g.settle()
 	for _, q := range requests {
-		if a, ok := g.answers[q]; !ok || !errors.Is(a.Err, want) {
+		if a, ok := g.responses[q]; !ok || !errors.Is(a.Err, want) {
 			g.t.Fatalf("request %d: answered %v with %v, want %v", q, ok, a.Err, want)
 		}
 	}
@@ -148,15 +148,15 @@ func TestTransactionEnlistsOnceAndBeginsInOneWrite(t *testing.T) {
 	first, second, retry := g.send(7, 0, 0, linked(1, 0)), g.send(7, 0, 1, linked(2, 1)), g.send(7, 0, 0)
 	g.expect(partitions.ErrPredecessor, g.send(8, 0, 0, idempotent, linked(3, 2)))
 	g.expect(partitions.ErrTransactionState, g.send(7, 0, 2, idempotent))
-	if len(g.enlists) != 1 || g.enlists[0].ID != "id-7" || !g.enlists[0].Add || len(g.answers) != 2 {
-		t.Fatalf("enlists %+v, answers %+v", g.enlists, g.answers)
+	if len(g.enlists) != 1 || g.enlists[0].ID != "id-7" || !g.enlists[0].Add || len(g.responses) != 2 {
+		t.Fatalf("enlists %+v, answers %+v", g.enlists, g.responses)
 	}
 	g.grant(10, nil)
 	if w := g.members[g.lead].unsaved; len(w) != 1 || len(w[0].Entries) != 3 || w[0].Entries[0].Type != partitions.EntryBegin {
 		t.Fatalf("got the writes %+v", w)
 	}
 	g.expect(nil, first, second, retry, g.send(7, 0, 2, linked(4, 2)))
-	if a := g.answers; a[first].Base != 0 || a[second].Base != 1 || a[retry].Base != 0 || !a[retry].Duplicate {
+	if a := g.responses; a[first].Base != 0 || a[second].Base != 1 || a[retry].Base != 0 || !a[retry].Duplicate {
 		t.Fatalf("got the answers %+v", a)
 	}
 	g.expect(partitions.ErrTransactionState, g.send(7, 0, 3, idempotent))
@@ -210,12 +210,12 @@ func TestFailedEnlistWritesNothing(t *testing.T) {
 		first, second := g.send(7, 0, 0), g.send(7, 0, 1)
 		g.grant(0, from)
 		g.expect(want, first, second)
-		if from != want && errors.Is(g.answers[first].Err, from) {
-			t.Errorf("the coordinator's error is passed on as the partition's: %v", g.answers[first].Err)
+		if from != want && errors.Is(g.responses[first].Err, from) {
+			t.Errorf("the coordinator's error is passed on as the partition's: %v", g.responses[first].Err)
 		}
 	}
 
-	// The refusal of one epoch says nothing about the next one.
+	// Rejecting one epoch does not affect the next one.
 	old, current := g.send(7, 0, 0), g.send(7, 1, 0)
 	g.grant(0, partitions.ErrFencedProducer)
 	g.expect(partitions.ErrFencedProducer, old)
@@ -270,7 +270,7 @@ func TestMarkerIsIdempotent(t *testing.T) {
 	g := newTxnGroup(t, 3, partitions.Limits{})
 	g.open(7, 3, 10)
 	first, repeat := g.mark(7, 0, 10, true), g.mark(7, 0, 10, true) // no epoch is too low
-	if _, answered := g.answers[repeat]; answered {
+	if _, responded := g.responses[repeat]; responded {
 		t.Fatal("a repeated marker succeeds before the first one is applied")
 	}
 	g.expect(nil, first, repeat)
@@ -405,7 +405,7 @@ func TestRecoveryAbortsOpenTransactions(t *testing.T) {
 	base, _ := inheritance.Birth()
 	heir := &memoryLog{replica: 9, base: base, checkpoint: inheritance.Newest(), entries: slices.Concat(taken, end), state: state}
 	_ = heir.Sync()
-	g.order, g.wires = nil, nil
+	g.order, g.network = nil, nil
 	g.add(9, heir)
 	g.lead = g.group.lead()
 	g.expectOffsets(1+partitions.InheritedOffsets, 1+partitions.InheritedOffsets, 0)

@@ -63,8 +63,8 @@ func (t *transactionWriter) lastEnded(p id.Producer) TransactionNumber {
 	return 0
 }
 
-// repeats reports whether a batch is a duplicate or has an old epoch. Such a batch is answered
-// without the coordinator, which would refuse the retry of a batch whose transaction has ended.
+// repeats reports whether a batch is a duplicate or has an old epoch. Such a batch is handled
+// without the coordinator, which would reject the retry of a batch whose transaction has ended.
 func (t *transactionWriter) repeats(h batch.Header) bool {
 	s := t.host.producer(h.Producer)
 	if s == nil {
@@ -103,7 +103,8 @@ func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin
 	if e == nil || !e.covers(p, &h) {
 		return nil, t.enlist(p, h, now)
 	}
-	// A marker that has overtaken the answer will not be sent again, so nothing would end this Begin.
+	// A marker that has overtaken the response will not be sent again, so nothing would end this
+	// Begin.
 	if e.number <= max(ended, e.ended) || open != nil && !open.lost() && e.number <= open.Number {
 		return nil, fmt.Errorf("transaction %d of producer %d has already ended in partition %v: %w",
 			e.number, h.Producer, t.options.Partition, ErrTransactionState)

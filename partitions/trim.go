@@ -23,8 +23,8 @@ type trimming struct {
 	compacted compactedTrim
 }
 
-// trimBytes is how much of the log one Trim drops at most. Appends wait while it reads the entries and
-// removes the files, so a large deletion takes many.
+// trimBytes bounds how much of the log one Trim drops. Appends wait while it reads the entries and
+// removes the files, so a large deletion is split into many trims.
 const trimBytes = 32 << 20
 
 // considerTrim requests a Trim once a checkpoint with a higher log start is durable, because a
@@ -51,15 +51,15 @@ func (r *Replica) considerTrim() {
 // hasQueueEntries reports whether the log may have queue entries.
 func (r *Replica) hasQueueEntries() bool { return r.HasQueues() || r.log.queued >= r.log.first }
 
-// checkpointQueueEntries requests a checkpoint if nothing else keeps the log's queue entries on
-// disk.
+// checkpointQueueEntries requests a checkpoint if that is all the log needs to drop its queue
+// entries.
 func (r *Replica) checkpointQueueEntries() {
 	if r.hasQueueEntries() && r.applied.next <= max(r.applied.logStart, r.compactor.manifest.Through) {
 		r.SaveCheckpoint()
 	}
 }
 
-// limitTrim limits a Trim to trimBytes. One that follows a pass limits itself.
+// limitTrim limits a Trim to trimBytes. A trim after a compaction pass limits itself, in Prepare.
 func (r *Replica) limitTrim(trim *Trim) {
 	below := trim.Below
 	if store := r.compactor.store; store != nil && !trim.compacted {

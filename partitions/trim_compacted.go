@@ -56,8 +56,8 @@ func (t *compactedTrim) tick() bool {
 	return t.delayed
 }
 
-// Compacted reports whether the trim follows a pass. Its owner should then call Prepare beside the
-// replica before Run, because there may be much to read.
+// Compacted reports whether the trim follows a pass. Its owner should then call Prepare in the
+// background before Run, because there may be much to read.
 func (t *Trim) Compacted() bool { return t.compacted }
 
 // Prepare does the reading for Run, and returns how many bytes it read. Unlike Run it may be called
