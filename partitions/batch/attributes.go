@@ -3,8 +3,8 @@ package batch
 import "encoding/binary"
 
 // ClearBrokerAttributes clears, in place, the attributes that mean nothing in a batch from a
-// producer: append time, the delete horizon and the unused bits. It leaves a batch alone that has
-// none of them or that fails Verify, so that a damaged batch never gets a valid checksum.
+// producer: append time, the delete horizon and the unused bits. It does not change a batch that
+// has none of them or that fails Verify, so that a damaged batch never gets a valid checksum.
 func ClearBrokerAttributes(b []byte) {
 	const kept = attributeCodec | attributeTransactional | attributeControl
 	if len(b) < HeaderSize {

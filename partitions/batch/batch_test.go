@@ -105,7 +105,7 @@ func TestStampAppendTime(t *testing.T) {
 	}
 	fromClient := build(t, None, samples())
 	h, _ = ParseHeader(fromClient)
-	StampAppendTime(fromClient, h.MaxTimestamp) // so that the flag is all there is to find
+	StampAppendTime(fromClient, h.MaxTimestamp) // so that the flag is the only fault
 	if _, err := Validate(fromClient, within(1<<20, 1<<20)); !errors.Is(err, ErrMalformed) {
 		t.Fatalf("append time from a client: %v", err)
 	}
@@ -128,7 +128,7 @@ func TestSequencesBeginAgain(t *testing.T) {
 	}
 }
 
-// What kmsg, the reference codec, reads from our bytes.
+// kmsg, the reference codec, decodes this package's output.
 func TestReferenceCodecReadsOurs(t *testing.T) {
 	want := samples()
 	for _, c := range codecs {
@@ -176,7 +176,7 @@ func TestReferenceCodecReadsOurs(t *testing.T) {
 	}
 }
 
-// What we read from the bytes of kmsg, the reference codec.
+// This package decodes the output of kmsg, the reference codec.
 func TestOursReadsReferenceCodec(t *testing.T) {
 	want := samples()
 	for _, c := range codecs {

@@ -30,7 +30,8 @@ func FuzzParseHeader(f *testing.F) {
 	})
 }
 
-// What Validate accepts, Decode reads, and gives as many records as the header says, within the limits.
+// Decode reads every batch that Validate accepts, and returns as many records as the header
+// declares, within the limits.
 func FuzzValidate(f *testing.F) {
 	seeds(f)
 	for _, c := range codecs {

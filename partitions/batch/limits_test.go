@@ -35,7 +35,7 @@ func TestLimitsOfABatch(t *testing.T) {
 	}
 }
 
-// A few KiB that become megabytes of empty headers are refused, in one record and over many.
+// A few KiB that expand to megabytes of empty headers are rejected, in one record and across many.
 func TestAFloodOfHeaders(t *testing.T) {
 	limits := Limits{Bytes: 1 << 20, Decompressed: 32 << 20, Records: 1 << 18, Headers: 1 << 20, RecordHeaders: 1 << 10}
 	one := NewBuilder(Zstd)

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// change returns a copy of b, changed, with the checksum made to match.
+// change returns a copy of b that f has modified, with a matching checksum.
 func change(b []byte, f func([]byte)) []byte {
 	b = bytes.Clone(b)
 	f(b)
@@ -22,7 +22,7 @@ func change(b []byte, f func([]byte)) []byte {
 	return b
 }
 
-// raw returns a batch whose records are body, whatever that is.
+// raw returns a batch with body as its records, valid or not.
 func raw(c Codec, records int, body []byte) []byte {
 	b := NewBuilder(None)
 	b.Append(1, nil, nil, nil)
@@ -152,7 +152,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A zstd frame that asks for a window larger than ours is refused, however small it is.
+// A zstd frame that declares a window above the limit is rejected, however small it is.
 func TestWindowLimit(t *testing.T) {
 	var packed bytes.Buffer
 	w, err := zstd.NewWriter(&packed, zstd.WithWindowSize(64<<20), zstd.WithEncoderConcurrency(1))
@@ -207,7 +207,7 @@ func TestXerialFrames(t *testing.T) {
 	}
 }
 
-// What compaction will leave behind must stay readable: records missing, the header as it was.
+// A compacted batch must stay readable: records are missing, and the header is unchanged.
 func TestDecodeThinnedBatch(t *testing.T) {
 	third := []byte{12, 0, 0, 4, 1, 1, 0} // offset delta 2
 	b := change(raw(None, 1, third), put32(atLastOffsetDelta, 9))

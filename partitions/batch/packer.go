@@ -10,11 +10,11 @@ import (
 
 // Packer builds a batch from records of stored batches, for log compaction. The records keep their
 // offsets, timestamps, keys, values and headers, so offsets may be missing between them. The batch
-// has no producer, and ends with its last record. The zero value is ready, for one goroutine at a
-// time.
+// has no producer, and ends with its last record. The zero value is ready to use. It is not safe
+// for concurrent use.
 type Packer struct {
 	compressor Compressor
-	buf        []byte // room for the header, then the records
+	buf        []byte // space for the header, then the records
 	packed     []byte // the compressed batch
 	header     Header
 }

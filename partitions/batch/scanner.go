@@ -16,7 +16,7 @@ type RawRecord struct {
 }
 
 // Scanner reads the records of stored batches without allocating for each. It accepts what Decode
-// accepts. The zero value is ready, for one goroutine at a time.
+// accepts. The zero value is ready to use. It is not safe for concurrent use.
 type Scanner struct {
 	decompressor Decompressor
 }

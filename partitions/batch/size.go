@@ -1,6 +1,6 @@
 package batch
 
-// MaxBytes is the size of the largest batch that a broker accepts, whatever max.message.bytes says.
-// A batch is held in memory whole at every step from the socket to the disk, and released clients
+// MaxBytes is the size of the largest batch that a broker accepts, regardless of max.message.bytes.
+// A whole batch is held in memory at every step from the socket to the disk, and released clients
 // decompress no more than this.
 const MaxBytes = 64 << 20

@@ -9,9 +9,9 @@ import (
 func (h Header) Compacted() bool { return h.Records <= h.LastOffsetDelta }
 
 // AdmitStored is Validate for a batch that a broker stored earlier, such as one from a backup: it
-// also accepts append time. It clears the producer fields and the transactional attribute in
-// place, because they mean nothing outside the cluster that issued them. So the caller must pass
-// only committed batches. Markers are refused.
+// also accepts append time. It clears the producer fields and the transactional attribute in place,
+// because they mean nothing outside the cluster that issued them. So the caller must pass only
+// committed batches. Markers are rejected.
 func (d *Decompressor) AdmitStored(b []byte, limits Limits) (Header, error) {
 	h, err := Verify(b)
 	if err != nil {

@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// Transcoder changes the codec of batches. The zero value is ready. It is for one goroutine at a
-// time. While it works it holds a batch's records twice: decompressed, and in the new codec.
+// Transcoder changes the codec of batches. The zero value is ready to use. It is not safe for
+// concurrent use. While it works it holds a batch's records twice: decompressed, and in the new
+// codec.
 type Transcoder struct {
 	decompressor Decompressor
 	compressor   Compressor

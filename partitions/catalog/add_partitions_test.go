@@ -46,7 +46,7 @@ func TestAddPartitions(t *testing.T) {
 	if again := s.want(add, nil).Topic; again != larger { // retried, because the response was lost
 		t.Errorf("as many as there are: %+v", again)
 	}
-	for _, refused := range []struct {
+	for _, rejected := range []struct {
 		command AddPartitions
 		err     error
 	}{
@@ -58,9 +58,9 @@ func TestAddPartitions(t *testing.T) {
 		{AddPartitions{Topic: 99, Partitions: 5, Placements: PlaceOn(1, 7)}, partitions.ErrUnknownTopic},
 		{AddPartitions{Topic: TopicID, Partitions: 2, Placements: PlaceOn(1, 7)}, ErrInvalidName},
 	} {
-		s.want(refused.command, refused.err)
+		s.want(rejected.command, rejected.err)
 		if now := s.machine.State().Topic("orders"); now != larger {
-			t.Fatalf("%+v changed the topic", refused.command)
+			t.Fatalf("%+v changed the topic", rejected.command)
 		}
 	}
 	s.want(DeleteTopic{Topic: first.ID}, nil)

@@ -82,14 +82,14 @@ func (s *State) ScopedValues(scope Scope, name string) []Value {
 	return scope.table().values(s.Stored(scope, name), nil)
 }
 
-// Check returns the error with which the given state would refuse the command's settings, or nil.
+// Check returns the error with which the given state would reject the command's settings, or nil.
 // It does not check that the cluster has reached KafkaParity.
 func (c AlterSettings) Check(s *State) error {
 	_, err := c.result(s)
 	return err
 }
 
-// result returns the settings that the command leaves.
+// result returns the settings after the command.
 func (c AlterSettings) result(s *State) (map[string]string, error) {
 	if !validScope(c.Scope, c.Name) {
 		return nil, fmt.Errorf("%q is not a valid Kafka broker ID or group name: %w", c.Name, ErrInvalidSetting)

@@ -32,7 +32,7 @@ func TestAlterTopic(t *testing.T) {
 	}
 	// A rejected command changes nothing.
 	kept := s.machine.Snapshot()
-	for _, refused := range []struct {
+	for _, rejected := range []struct {
 		command AlterTopic
 		err     error
 	}{
@@ -44,11 +44,11 @@ func TestAlterTopic(t *testing.T) {
 		{AlterTopic{Topic: 16, Unset: []string{"retention.ms"}}, ErrInvalidSetting},
 		{AlterTopic{Topic: 16, Unset: []string{"colour"}}, ErrInvalidSetting},
 	} {
-		s.want(refused.command, refused.err)
+		s.want(rejected.command, rejected.err)
 		now := *s.machine.state
 		now.Version = before.Version + 1
 		if d := cmp.Diff(kept, now.encode()); d != "" {
-			t.Fatalf("%+v changed the state", refused.command)
+			t.Fatalf("%+v changed the state", rejected.command)
 		}
 	}
 	// Unsetting the last setting gives the same state as never setting one.

@@ -16,7 +16,7 @@ import (
 // later replicas start empty.
 type Assignment struct {
 	Founders []partitions.Placed
-	Replicas []partitions.Placed // 1, 3 or 5, on different nodes; the first is the preferred leader
+	Replicas []partitions.Placed // 1, 3 or 5 unless Pinned, on different nodes; the first is the preferred leader
 	// Leaving lists the replicas that are no longer assigned but may still be members, ordered by
 	// replica. Their files are kept while they are listed.
 	Leaving []partitions.Placed
@@ -33,9 +33,9 @@ type Assignment struct {
 	Settled id.Offset
 	// Recoveries lists the recoveries from a lost majority, oldest first.
 	Recoveries []Recovery
-	// Pinned is set while Replicas is what a client named. The planner then moves a replica only off
-	// a broker that drains or is lost. Only a pinned partition can have 2 or 4 replicas, in a
-	// cluster that has no further broker. It is false below KafkaParity.
+	// Pinned is set while Replicas is a placement that a client chose. The planner then moves a
+	// replica only off a broker that drains or is lost. Only a pinned partition can have 2 or 4
+	// replicas, in a cluster that has no further broker. It is false below KafkaParity.
 	Pinned bool
 }
 
@@ -78,7 +78,7 @@ type Moved struct {
 	Gone      []id.Replica
 }
 
-// maxLeaving bounds the leaving replicas of a partition, and with that the repeated repairs.
+// maxLeaving bounds the leaving replicas of a partition, and so how often a move can be repaired.
 const maxLeaving = 2 * MaxReplicas
 
 // All returns every replica that may be a member of the partition: first the assigned ones, then

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// moves is a story about one partition with replicas 2, 3 and 4 on nodes 1, 2 and 3.
+// moves is a test scenario with one partition, which has replicas 2, 3 and 4 on nodes 1, 2 and 3.
 type moves struct {
 	*story
 	partition id.Partition
@@ -108,7 +108,7 @@ func TestMove(t *testing.T) {
 func TestAssignmentWithoutAMove(t *testing.T) {
 	m := newMoves(t)
 	version := m.assignment().Version
-	m.assign(nil, nil, 1, 2, 3) // what it is already
+	m.assign(nil, nil, 1, 2, 3) // unchanged
 	if m.assignment().Version != version {
 		t.Fatal("the same nodes in the same order count as another assignment")
 	}
@@ -186,7 +186,7 @@ func TestAMoveIsCancelledOrWaitedFor(t *testing.T) {
 	m.expect("2@1 3@2 5@4 leaving 4@3")
 	m.assign(ErrMoveUnderWay, nil, 1, 2, 6) // another target
 	m.assign(ErrMoveUnderWay, nil, 2, 1, 4) // another order
-	m.assign(ErrMoveUnderWay, nil, 1, 3, 6) // returns, and takes more
+	m.assign(ErrMoveUnderWay, nil, 1, 3, 6) // restores a leaving replica, but also adds one
 	m.assign(nil, nil, 1, 2, 3)
 	m.expect("2@1 3@2 4@3 leaving 5@4") // 5 may have become a member; only the leader knows
 	m.moved(5)

@@ -48,7 +48,7 @@ type State struct {
 	Epoch id.Epoch
 	// Level is the feature level. It never decreases, and every node that is not Gone supports it.
 	Level id.Level
-	// Topics and ByName hold the same topics: ByName[t.Name] = t.ID for every one of them, the catalog's own included.
+	// Topics and ByName hold the same topics, including the catalog's own: ByName[t.Name] = t.ID.
 	Topics sorted.Map[id.TopicID, *Topic]
 	ByName sorted.Map[id.Topic, id.TopicID]
 	// Nodes holds every broker that was ever enlisted. Those that are Gone stay, so that they

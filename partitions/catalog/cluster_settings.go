@@ -111,7 +111,7 @@ func inheritedFrom(cluster map[string]string) (in inheritance) {
 	return in
 }
 
-// of returns what a topic inherits. The broker's own topics inherit nothing.
+// of returns the settings that a topic inherits. Internal topics inherit nothing.
 func (in inheritance) of(t *Topic) map[string]string {
 	switch {
 	case t.ID < FirstUserTopic:

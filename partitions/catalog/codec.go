@@ -86,7 +86,7 @@ const (
 	kindRecover          commandKind = 13
 	kindSucceed          commandKind = 14
 	kindRaise            commandKind = 15
-	kindEnlistKnowing    commandKind = 16
+	kindEnlistWithLevel  commandKind = 16
 	kindAddPartitions    commandKind = 17
 	kindAdvertise        commandKind = 18
 	kindCreateInternal   commandKind = 19
@@ -164,7 +164,7 @@ func (c CreateTopic) kind() commandKind {
 
 func (c Enlist) kind() commandKind {
 	if c.Level != 0 {
-		return kindEnlistKnowing
+		return kindEnlistWithLevel
 	}
 	return kindEnlist
 }
@@ -243,7 +243,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Moved{Partition: r.partition(), Version: id.Offset(r.varint()), Gone: r.replicas()}
 	case kindEnlist:
 		return Enlist{Node: id.Node(r.fixed()), Rack: r.string()}
-	case kindEnlistKnowing:
+	case kindEnlistWithLevel:
 		c := Enlist{Node: id.Node(r.fixed()), Rack: r.string(), Level: r.level()}
 		r.within(int64(c.Level)-1, 1<<16) // level 0 is encoded as kindEnlist
 		return c

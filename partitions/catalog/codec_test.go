@@ -233,7 +233,8 @@ func (s *story) golden(want string) {
 	}
 }
 
-// goldenSnapshotFresh is a catalog alone whose one replica moves to another node.
+// goldenSnapshotFresh is a catalog without user topics, whose one replica is moving to another
+// node.
 const goldenSnapshotFresh = "0504c1000000000000000000000000000000" + // format, version 2, cluster, epoch
 	"100302" + // next topic 16, replica 3, producer 1
 	"01" + "01095f5f636174616c6f67" + "ce0f" + "00" + "01" + "01010700000000000000" + // __catalog

@@ -165,8 +165,8 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 	return Result{Topic: t}, nil
 }
 
-// Preview returns the topic, without an id, that a valid command would create with the given
-// replication factor. It returns ErrInvalidSetting for settings that the state would refuse.
+// Preview returns the topic, without an ID, that a valid command would create with the given
+// replication factor. It returns ErrInvalidSetting for settings that the state would reject.
 func (c CreateTopic) Preview(s *State, replicas int) (*Topic, error) {
 	settings, err := canonical(c.Settings, s.Level)
 	if err != nil {
@@ -179,7 +179,8 @@ func (c CreateTopic) Preview(s *State, replicas int) (*Topic, error) {
 	return t, err
 }
 
-// topic builds the state's next topic. It returns an error with it if the settings conflict.
+// topic builds the topic that the command creates in s. If the settings conflict, it returns both
+// the topic and an error.
 func (c CreateTopic) topic(s *State, settings map[string]string, assignments []Assignment) (*Topic, error) {
 	t := &Topic{
 		ID: s.NextTopic, Name: c.Name, Created: c.At, Settings: settings, Partitions: assignments,

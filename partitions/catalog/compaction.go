@@ -33,7 +33,8 @@ func (t *Topic) compaction() partitions.CompactionSettings {
 	}
 }
 
-// compactable returns the value of Topic.Compactable. Internal topics are folded, not compacted.
+// compactable returns the value of Topic.Compactable. Internal topics have state machines, and are
+// not compacted.
 func (s *State) compactable(t *Topic) bool { return s.Level >= Compaction && t.ID >= FirstUserTopic }
 
 // allowCompaction updates Topic.Compactable after the feature level has risen.

@@ -26,7 +26,7 @@ func TestCreateInternal(t *testing.T) {
 	for _, change := range []func(*CreateInternal){
 		func(c *CreateInternal) { c.Topic = 3; c.Name = "groups" },
 		func(c *CreateInternal) { c.Topic = 3 },         // the name is taken
-		func(c *CreateInternal) { c.Name = "__others" }, // the id is
+		func(c *CreateInternal) { c.Name = "__others" }, // the ID is taken
 		func(c *CreateInternal) { c.Topic, c.Name = 0, "__others" },
 		func(c *CreateInternal) { c.Topic, c.Name = FirstUserTopic, "__others" },
 		func(c *CreateInternal) { c.Topic, c.Name, c.Partitions = 3, "__others", 4 },

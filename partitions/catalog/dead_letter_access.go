@@ -9,10 +9,10 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Dead letters copy a queue's records to another topic, and brokers write them without an ACL check.
-// So the catalog stores the user that chose each dead-letter topic, and a topic joins the queue only if
-// that user may read it. The rule is checked when a command is applied, so that no race between the
-// choice and the join can pass it.
+// Dead letters copy a queue's records to another topic, and brokers write them without an ACL
+// check. So the catalog stores the user that chose each dead-letter topic, and a topic joins the
+// queue only if that user may read it. The rule is checked when a command is applied, so that no
+// race between the choice and the join can bypass it.
 
 // Principal is a client as ACLs see it.
 type Principal struct {

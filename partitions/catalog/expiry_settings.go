@@ -47,8 +47,8 @@ var expirySettings = []Setting{
 	expirySetting(ShareMaxSessionTimeout, "ms", defaultMaxSessionMillis, "max "+QueueSessionTimeout+" of a queue"),
 }
 
-func expirySetting(name, unit string, standard int64, description string) Setting {
-	return integer(name, unit, standard, 1, math.MaxInt32, description).addedAt(Expiry)
+func expirySetting(name, unit string, defaultValue int64, description string) Setting {
+	return integer(name, unit, defaultValue, 1, math.MaxInt32, description).addedAt(Expiry)
 }
 
 // ClusterDuration returns the value of a cluster setting whose unit is milliseconds or minutes, and
@@ -113,8 +113,8 @@ func checkSessionBounds(cluster map[string]string) error {
 	return nil
 }
 
-// checkSessionTimeouts rejects a session timeout that the command sets outside the cluster's bounds.
-// settings are those that the command leaves. A value that was stored under other bounds does not
+// checkSessionTimeouts rejects a session timeout that the command sets outside the cluster's
+// bounds. settings are those after the command. A value that was stored under other bounds does not
 // block other changes; the coordinator clamps it.
 func (c AlterSettings) checkSessionTimeouts(s *State, settings map[string]string) error {
 	for _, b := range sessionBounds {
@@ -150,7 +150,7 @@ func (s *State) ClampSessionTimeouts(settings map[string]string) {
 	}
 }
 
-// CheckValues returns the error with which every cluster would refuse the command, or nil. Clients
+// CheckValues returns the error with which every cluster would reject the command, or nil. Clients
 // use it before they know the cluster's feature level and other settings.
 func (c AlterSettings) CheckValues() error {
 	settings, err := c.Scope.table().altered(nil, c.Set, c.Unset, NewestLevel)

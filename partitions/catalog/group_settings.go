@@ -64,7 +64,7 @@ func checkOffsetReset(value string) error {
 	return errors.New("must be " + offsetResets)
 }
 
-// checkGroupSettings refuses a heartbeat interval with which members would time out.
+// checkGroupSettings rejects a heartbeat interval with which members would time out.
 func checkGroupSettings(settings map[string]string) error {
 	number := func(name string) int64 {
 		if v, ok := settings[name]; ok {

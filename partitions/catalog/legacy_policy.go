@@ -15,10 +15,10 @@ import (
 // retention.bytes.
 const sentinel = "9223372036854775807"
 
-// hasSentinel reports whether settings hold the number that may stand for a policy.
+// hasSentinel reports whether settings hold the number that may encode a policy.
 func hasSentinel(settings map[string]string) bool { return settings[RetentionBytes] == sentinel }
 
-// legacyPolicy returns the policy that the sentinel stands for.
+// legacyPolicy returns the policy that the sentinel encodes.
 func (t *Topic) legacyPolicy() string {
 	if ms, ok := t.Settings[RetentionMillis]; ok && ms != unlimited {
 		return policyCompact + "," + policyDelete

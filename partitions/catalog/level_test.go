@@ -20,7 +20,7 @@ func TestRaise(t *testing.T) {
 	s.want(Enlist{Node: 8, Rack: "r"}, nil)
 	s.want(Enlist{Node: 9}, nil)
 	s.want(Dismiss{Node: 9}, nil)
-	s.want(Enlist{Node: 10, Level: 2}, ErrLevel) // nothing of a level before it is raised
+	s.want(Enlist{Node: 10, Level: 2}, ErrLevel) // a level's commands are rejected until it is raised
 	before := s.machine.State()
 	s.want(Raise{Level: 1}, ErrLevel)
 	s.want(Raise{Level: 2}, nil)
@@ -33,7 +33,7 @@ func TestRaise(t *testing.T) {
 		t.Fatal("a state that was handed out changed")
 	}
 
-	s.want(Enlist{Node: 11}, ErrLevel) // an older program
+	s.want(Enlist{Node: 11}, ErrLevel) // an older release
 	s.want(Enlist{Node: 8}, ErrLevel)
 	s.want(Enlist{Node: 8, Level: 3}, nil)
 	s.want(Drain{Node: 8, On: true}, nil)
@@ -76,7 +76,8 @@ func TestEarlierProgramStops(t *testing.T) {
 	}
 }
 
-// goldenSnapshotLevel is a catalog alone at the second feature level, with a broker that knows the third.
+// goldenSnapshotLevel is a catalog without user topics at feature level 2, with a broker that
+// supports level 3.
 const goldenSnapshotLevel = "0608c1000000000000000000000000000000" + // format, version 4, cluster, epoch
 	"02" + "100202" + // level; next topic 16, replica 2, producer 1
 	"01" + "01095f5f636174616c6f67" + "ce0f" + "00" + "00" + "01" + "01010700000000000000" + // __catalog, made at no level
@@ -107,7 +108,8 @@ func TestLevelSnapshotBytes(t *testing.T) {
 	}
 }
 
-// A setting that came with a later level is refused by every broker until the cluster is there, and so changes no catalog.
+// Every broker rejects a setting of a later level until the cluster has reached it, so the catalogs
+// do not diverge.
 func TestSettingWaitsForItsLevel(t *testing.T) {
 	known := topicTable
 	defer func() { topicTable = known }()

@@ -15,8 +15,8 @@ const internalPrefix = "__"
 const reservedPrefix = "__troupe"
 
 // Reserved reports whether a name belongs to an internal topic of Troupe or of Kafka, whose clients
-// and tools would mistake a user's topic of that name for the real one. CreateTopic is applied by
-// this list, so adding a name needs a feature level.
+// and tools would mistake a user's topic of that name for the real one. The list decides how
+// CreateTopic is applied, so adding a name needs a feature level.
 func Reserved(name id.Topic) bool {
 	switch name {
 	case Name, "__groups", "__transactions",
@@ -26,7 +26,8 @@ func Reserved(name id.Topic) bool {
 	return strings.HasPrefix(string(name), reservedPrefix)
 }
 
-// validName checks the name of a user's topic. The rules are Kafka's, so that names move freely between the two.
+// validName checks the name of a user's topic. The rules are Kafka's, so that topics can move
+// between the two.
 func validName(name id.Topic, level id.Level) error {
 	switch {
 	case name == "":

@@ -28,7 +28,7 @@ func TestReservedNames(t *testing.T) {
 	}
 	s := booted(t)
 	s.want(Raise{Level: KafkaParity - 1}, nil)
-	for _, name := range append(free, reserved...) { // brokers of earlier releases refuse them all
+	for _, name := range append(free, reserved...) { // brokers of earlier releases reject them all
 		s.want(topic(name, 1), ErrInvalidName)
 	}
 	s.want(Raise{Level: KafkaParity}, nil)

@@ -212,8 +212,8 @@ func (c Drain) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-// Spares checks that a broker can be spared if left others remain. It returns ErrNodeInUse, naming
-// the topics, if some have more replicas than that.
+// Spares checks that a broker can be removed, given that left brokers remain. It returns
+// ErrNodeInUse, naming the topics, if some have more replicas than that.
 func (s *State) Spares(left int) error {
 	topics := s.topicsWiderThan(left)
 	if len(topics) == 0 {

@@ -2,9 +2,9 @@ package catalog
 
 import "slices"
 
-// A pinned partition has the brokers that a client named for it: see Assignment.Pinned.
+// A pinned partition has the brokers that a client chose for it: see Assignment.Pinned.
 // CreateTopic, AddPartitions and Assign each have a field Pinned. If it is set, the command is
-// stored inside one of kindPinned, which needs feature level KafkaParity.
+// wrapped in one of kindPinned, which needs feature level KafkaParity.
 
 // storedKind returns the kind that a command's bytes begin with.
 func storedKind(c Command) commandKind {

@@ -136,9 +136,9 @@ func (v groupValues) duration(name string) time.Duration {
 	return time.Duration(v.number(name)) * time.Millisecond
 }
 
-// checkQueueSettings applies the rules that involve more than one value to the settings that the
-// command leaves. The heartbeat interval is checked only if the command concerns it, so that a value
-// from below Queues does not block other changes.
+// checkQueueSettings applies the rules that involve more than one value to the settings after the
+// command. The heartbeat interval is checked only if the command concerns it, so that a value from
+// below Queues does not block other changes.
 func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error {
 	names := func(setting string) bool {
 		_, set := c.Set[setting]
@@ -173,9 +173,9 @@ func UpgradeGroupSettings(stored map[string]string, level id.Level) map[string]s
 		if s == nil || s.previous == nil {
 			continue
 		}
-		_, then := s.previous.canonical(value, KafkaParity)
-		switch _, now := s.canonical(value, level); {
-		case then != nil || now == nil:
+		_, oldErr := s.previous.canonical(value, KafkaParity)
+		switch _, newErr := s.canonical(value, level); {
+		case oldErr != nil || newErr == nil:
 		case s.Type == TypeInt:
 			settings[name] = strconv.FormatInt(settings.number(name), 10)
 		case name == QueueOffsetReset:

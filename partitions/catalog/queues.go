@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/sorted"
 )
 
-// Limits of queues in a cluster. Beside them, a topic has at most queues.MaxPerTopic.
+// Limits of queues in a cluster. In addition, a topic has at most queues.MaxPerTopic.
 const (
 	// MaxQueues bounds the queues.
 	MaxQueues = 10_000
@@ -93,7 +93,7 @@ func (s *State) QueueConfig(q queues.ID) (config *queues.Config, deleted bool) {
 type QueueCommand interface {
 	Command
 	fmt.Stringer
-	// Check returns the error with which a state would refuse the command, or nil. It is ErrLevel,
+	// Check returns the error with which a state would reject the command, or nil. It is ErrLevel,
 	// partitions.ErrUnknownTopic, or ErrInvalid, ErrLimit or ErrUnknown of package queues.
 	Check(s *State) error
 }
@@ -104,7 +104,8 @@ type QueueCommand interface {
 type OpenQueue struct {
 	Name   string
 	Topics []id.TopicID // in any order
-	// Time is the proposer's clock. It tells a partition that starts later which records are new.
+	// Time is the proposer's clock. A partition that starts the queue later uses it to decide which
+	// records are new.
 	Time id.Timestamp
 	// Earliest makes the default start policy for these topics earliest instead of latest.
 	Earliest bool

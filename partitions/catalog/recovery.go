@@ -67,7 +67,7 @@ func (a Assignment) RecoveriesUpTo(heir id.Replica) (all, newer int) {
 }
 
 // Survivors returns the replicas that a partition can be recovered from. From DamagedRecovery on,
-// they include the ruined ones, whose files are kept until the partition has done without them.
+// they include the ruined ones, whose files are kept until the leader reports them as removed.
 func (s *State) Survivors(a Assignment) []partitions.Placed {
 	if s.Level >= DamagedRecovery {
 		return a.All()

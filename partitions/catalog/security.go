@@ -32,7 +32,7 @@ type Security struct {
 	Rules []Rule                    // in the order of Rule.Compare, distinct
 	// Revocations are distinct and sorted by Revocation.Compare. There are none below Operations.
 	Revocations []Revocation
-	// LastUserDeleted is set for good when the last user is deleted, from Operations on.
+	// LastUserDeleted is set permanently when the last user is deleted, from Operations on.
 	LastUserDeleted bool
 }
 

@@ -154,7 +154,7 @@ func TestSecurityRefuses(t *testing.T) {
 	}
 }
 
-// Users and rules wait for their feature level: an earlier program would stop at them.
+// Users and ACLs need their feature level, because an earlier release would stop at them.
 func TestSecurityWaitsForItsLevel(t *testing.T) {
 	s := booted(t)
 	s.want(Raise{Level: Access - 1}, nil)
@@ -186,7 +186,8 @@ func TestSecurityIsBounded(t *testing.T) {
 	s.want(PutRules{Rules: []Rule{allow("ann", OperationRead, "b"), allow("ann", OperationRead, "a00001")}}, nil)
 }
 
-// goldenSnapshotAccess is a catalog alone at the third feature level, with a user and two rules.
+// goldenSnapshotAccess is a catalog without user topics at feature level 3, with a user and two
+// ACLs.
 const goldenSnapshotAccess = "0708c1000000000000000000000000000000" + // format, version 4, cluster, epoch
 	"03" + "100202" + // level; next topic 16, replica 2, producer 1
 	"01" + "01095f5f636174616c6f67" + "ce0f" + "00" + "00" + "01" + "01010700000000000000" + // __catalog, made at no level

@@ -50,13 +50,13 @@ type Setting struct {
 	// previous validates values below the feature level revised. It is nil if the rules never changed.
 	previous *Setting
 	revised  id.Level
-	// Topics created below the feature level changed have the default earlier.
+	// Topics created below feature level changed use earlier as their default.
 	changed id.Level
 	earlier string
 }
 
-// releasedRange is the range of an integer setting below KafkaParity. Every broker must judge a
-// command alike, so it can never change.
+// releasedRange is the range of an integer setting below KafkaParity. Every broker must validate a
+// command in the same way, so it can never change.
 type releasedRange struct {
 	min, max  int64
 	unlimited bool // -1 is valid too
@@ -66,7 +66,7 @@ type releasedRange struct {
 type Value struct {
 	Setting
 	Value     string // in canonical form
-	Chosen    bool   // the value was set on this very resource
+	Chosen    bool   // the value was set on this resource itself
 	Inherited bool   // the value comes from a cluster-wide setting
 }
 
@@ -282,23 +282,23 @@ func formatDouble(f float64) string {
 // Constructors of table rows. They describe settings that came with KafkaParity.
 
 // integer describes a 32-bit setting.
-func integer(name, unit string, standard, minimum, maximum int64, description string) Setting {
-	s := long(name, unit, standard, minimum, description)
+func integer(name, unit string, defaultValue, minimum, maximum int64, description string) Setting {
+	s := long(name, unit, defaultValue, minimum, description)
 	s.Type, s.max, s.Range = TypeInt, maximum, fmt.Sprintf("%d to %d", minimum, maximum)
 	return s
 }
 
 // long describes a 64-bit setting.
-func long(name, unit string, standard, minimum int64, description string) Setting {
+func long(name, unit string, defaultValue, minimum int64, description string) Setting {
 	return Setting{
-		Name: name, Type: TypeLong, Unit: unit, Range: fmt.Sprintf("%d or more", minimum), Default: strconv.FormatInt(standard, 10),
+		Name: name, Type: TypeLong, Unit: unit, Range: fmt.Sprintf("%d or more", minimum), Default: strconv.FormatInt(defaultValue, 10),
 		Description: description, min: minimum, max: math.MaxInt64, since: KafkaParity,
 	}
 }
 
-func boolean(name string, standard bool, description string) Setting {
+func boolean(name string, defaultValue bool, description string) Setting {
 	return Setting{
-		Name: name, Type: TypeBoolean, Unit: "boolean", Range: "true or false", Default: strconv.FormatBool(standard),
+		Name: name, Type: TypeBoolean, Unit: "boolean", Range: "true or false", Default: strconv.FormatBool(defaultValue),
 		Description: description, since: KafkaParity,
 	}
 }

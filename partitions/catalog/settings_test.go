@@ -95,7 +95,7 @@ func valueOf(all []Value, name string) Value {
 	return all[slices.IndexFunc(all, func(v Value) bool { return v.Name == name })]
 }
 
-// Released brokers apply the same commands below KafkaParity, and refuse these values.
+// Released brokers apply the same commands below KafkaParity, and reject these values.
 func TestWiderRangesWaitForTheirLevel(t *testing.T) {
 	for _, c := range [][2]string{
 		{"max.message.bytes", "1023"}, {"max.message.bytes", "4194305"}, {"message.timestamp.after.max.ms", "0"},
@@ -168,7 +168,7 @@ func TestRetentionSettings(t *testing.T) {
 		{"delete", "1500ms", "-1", kept{ByAge: true, Millis: 1500}},
 		{"delete", "-1", "1MiB", kept{BySize: true, Bytes: 1 << 20}},
 		{"delete", "0", "0", kept{ByAge: true, BySize: true}},
-		{"delete", "9223372036854775807", "-2", kept{ByAge: true, Millis: math.MaxInt64}}, // as Kafka's tools say for ever
+		{"delete", "9223372036854775807", "-2", kept{ByAge: true, Millis: math.MaxInt64}}, // how Kafka's tools express no limit
 		{"compact,delete", "-1", "-1", kept{}},
 		{"compact,delete", "1", "2", kept{ByAge: true, Millis: 1, BySize: true, Bytes: 2}},
 		{"compact", "1", "2", kept{}},

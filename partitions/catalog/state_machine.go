@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// StateMachine is the catalog's state machine. It belongs to one replica and is not safe for concurrent use; the States it hands
-// out are.
+// StateMachine is the catalog's state machine. It belongs to one replica and is not safe for
+// concurrent use, but the States that it returns are.
 type StateMachine struct {
 	state    *State   // never nil; replaced, never modified, once State has returned it
 	maxLevel id.Level // the highest supported feature level
@@ -50,8 +50,8 @@ func Batch(c Command, at id.Timestamp, more ...Command) []byte {
 }
 
 // Apply applies the commands of one committed batch in order, and returns the Result of the last.
-// Proposers put one command in a batch. An unreadable record changes only Version, and its result
-// is ErrInvalidCommand.
+// Proposers usually put one command in a batch. An unreadable record changes only Version, and its
+// result is ErrInvalidCommand.
 //
 // If a newer release may have written a record, Apply applies nothing and returns an error that
 // unwraps to partitions.ErrNewer. Skipping the record would make this replica's catalog diverge.

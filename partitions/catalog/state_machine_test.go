@@ -170,7 +170,7 @@ func TestRefusedCommandsChangeNothingButVersion(t *testing.T) {
 	s := booted(t)
 	s.want(topic("orders", 1), nil)
 	long := id.Topic(strings.Repeat("x", 250))
-	refused := []struct {
+	rejected := []struct {
 		c   Command
 		err error
 	}{
@@ -183,7 +183,7 @@ func TestRefusedCommandsChangeNothingButVersion(t *testing.T) {
 		{DeleteTopic{Topic: 3}, partitions.ErrUnknownTopic},
 		{Bootstrap{Cluster: 5, Node: 5}, ErrBootstrapped},
 	}
-	for _, r := range refused {
+	for _, r := range rejected {
 		want := *s.machine.State()
 		s.want(r.c, r.err)
 		want.Version++

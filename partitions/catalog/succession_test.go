@@ -21,7 +21,7 @@ func TestSucceed(t *testing.T) {
 	before := m.machine.State()
 	const first, second = id.Epoch(1<<32 | 7), id.Epoch(2<<32 | 1)
 	m.want(Succeed{Epoch: first, Survivor: 2, At: 99}, partitions.ErrNotRecoverable) // of another partition
-	m.want(Succeed{Epoch: 5, Survivor: 5, At: 99}, ErrInvalidCommand)                // which follows nothing
+	m.want(Succeed{Epoch: 5, Survivor: 5, At: 99}, ErrInvalidCommand)                // an epoch number that is not higher
 	m.want(Succeed{Epoch: first, Survivor: 5, At: 99}, nil)
 	m.want(Succeed{Epoch: first, Survivor: 5, At: 99}, ErrInvalidCommand)
 	after, at := m.machine.State(), m.next-2

@@ -214,7 +214,7 @@ func checkGzipLevel(value string) error {
 	return nil
 }
 
-// checkOdd refuses an even replication factor, which survives no more failures than the odd one
+// checkOdd rejects an even replication factor, which survives no more failures than the odd one
 // below it.
 func checkOdd(value string) error {
 	if value == "2" || value == "4" {
@@ -238,7 +238,7 @@ func canonical(given map[string]string, level id.Level) (map[string]string, erro
 	return topicTable.canonical(given, level)
 }
 
-// checkCompactionLags refuses a minimum lag above the maximum.
+// checkCompactionLags rejects a minimum lag above the maximum.
 func checkCompactionLags(minLag, maxLag int64) error {
 	if minLag > maxLag {
 		return fmt.Errorf("%s=%d must not be above %s=%d: %w", minCompactionLag, minLag, maxCompactionLag, maxLag, ErrInvalidSetting)
@@ -246,7 +246,7 @@ func checkCompactionLags(minLag, maxLag int64) error {
 	return nil
 }
 
-// checkMinInsync refuses a min.insync.replicas that a majority of the replicas does not satisfy. As
+// checkMinInsync rejects a min.insync.replicas that a majority of the replicas does not satisfy. As
 // in Kafka, a value above the replication factor means all replicas.
 func checkMinInsync(wanted int64, replicas int) error {
 	if majority := replicas/2 + 1; min(wanted, int64(replicas)) > int64(majority) {

@@ -9,7 +9,7 @@ import (
 var (
 	// ErrCorrupt means that a segment or manifest does not match its checksums.
 	ErrCorrupt = errors.New("compaction: corrupt data")
-	// ErrVersion means that a segment or manifest has a format that this program does not know.
+	// ErrVersion means that a segment or manifest has a format that this release does not support.
 	ErrVersion = errors.New("compaction: unsupported format version")
 	// ErrReplaced means that a segment is gone because a newer manifest does not list it.
 	ErrReplaced = errors.New("compaction: the segment was replaced")

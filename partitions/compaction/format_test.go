@@ -86,7 +86,8 @@ func TestEveryByteIsChecked(t *testing.T) {
 	}
 }
 
-// resumManifest and resumFooter make changed bytes pass the checksum, so that the checks behind it run.
+// resumManifest and resumFooter recompute the checksum of changed bytes, so that the later checks
+// run.
 func resumManifest(b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) >= 8 {

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// keyEntry stands for one record while a pass looks for the newest record of each key.
+// keyEntry represents one record while a pass looks for the newest record of each key.
 type keyEntry struct {
 	// hash is 128 bits of the key's SHA-256, or zero for a record without a key. Keys with equal
 	// hashes count as equal: among a billion keys, the probability of that is below 10^-20.

@@ -23,7 +23,7 @@ const (
 	recordBytes = 24
 )
 
-// Cache makes excerpts. It is for one goroutine at a time.
+// Cache creates excerpts. It is not safe for concurrent use.
 type Cache struct {
 	scanner  batch.Scanner
 	cached   []*unpacked // the most recently used last
@@ -110,7 +110,8 @@ func (c *Cache) Cut(p id.Partition, batches [][]byte, acquired []queues.Acquired
 	return result
 }
 
-// excerpt returns a batch with the acquired records, or the whole batch if that is no gain.
+// excerpt returns a batch with the acquired records, or the whole batch if that would not be
+// smaller.
 func (c *Cache) excerpt(p id.Partition, from *selection) []byte {
 	b, h := from.batch, from.header
 	all := queues.Span{First: from.span(0).First, Next: from.span(len(from.acquired) - 1).Next}

@@ -9,7 +9,7 @@ import (
 // acknowledge applies a call's Acks. An error means that none was decided.
 func (q *queue) acknowledge(c *call) error {
 	if len(c.Acks) == 0 {
-		c.answer.Acked = true
+		c.resp.Acked = true
 		return nil
 	}
 	u := q.update()
@@ -40,9 +40,9 @@ func (q *queue) acknowledge(c *call) error {
 	if err != nil {
 		return err
 	}
-	// Even an outcome without an update rests on earlier updates.
+	// Even an outcome without an update depends on earlier updates.
 	c.after, c.acksAfter = q.leader.proposed, q.leader.proposed
-	c.answer.Acked, c.answer.AckErrs = true, errs
+	c.resp.Acked, c.resp.AckErrs = true, errs
 	return nil
 }
 

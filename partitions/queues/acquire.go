@@ -20,8 +20,8 @@ func (q *queue) admit(want, readBytes int) error {
 				continue
 			}
 		}
-		room := MaxUnfinished - q.unfinished()
-		if q.Next >= q.end() || room <= 0 || q.leader.full() {
+		free := MaxUnfinished - q.unfinished()
+		if q.Next >= q.end() || free <= 0 || q.leader.full() {
 			return nil
 		}
 		c := q.chunkAt(q.Next)
@@ -29,27 +29,27 @@ func (q *queue) admit(want, readBytes int) error {
 			q.startRead([]Span{{q.Next, q.end()}}, readBytes)
 			return errReading
 		}
-		if err := q.admitChunks(c, min(room, int64(want-q.deliverable())), room); err != nil {
+		if err := q.admitChunks(c, min(free, int64(want-q.deliverable())), free); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// admitChunks admits the chunk at Next, and those that follow it in the window until it has admitted
-// want records. It admits at most room.
-func (q *queue) admitChunks(c *chunk, want, room int64) error {
+// admitChunks admits the chunk at Next, and those that follow it in the window until it has
+// admitted want records. It admits at most limit.
+func (q *queue) admitChunks(c *chunk, want, limit int64) error {
 	u, end := q.update(), q.end()
 	for c != nil && want > 0 && u.Next < end {
 		for s, present := range c.split(Span{u.Next, min(c.Next, end)}) {
 			if present {
-				s.Next = s.First + id.Offset(min(int64(s.Len()), room))
-				want, room = want-int64(s.Len()), room-int64(s.Len())
+				s.Next = s.First + id.Offset(min(int64(s.Len()), limit))
+				want, limit = want-int64(s.Len()), limit-int64(s.Len())
 			} else {
 				u.set(Range{Span: s})
 			}
 			u.Next = s.Next
-			if room == 0 {
+			if limit == 0 {
 				break
 			}
 		}
@@ -92,12 +92,13 @@ type delivery struct {
 	update Update
 	lock   Range // the state that the records get, without a span and a count
 
-	// room is how many more records may be added, and extra how many of the last batch.
-	room, extra int
-	bytes       int
-	last        id.Offset // the end of the last batch
-	suspect     bool      // the records have failed repeatedly
-	missing     bool      // the next record is not in memory
+	// remaining is how many more records may be added, and extra how many more to complete the last
+	// batch.
+	remaining, extra int
+	bytes            int
+	last             id.Offset // the end of the last batch
+	suspect          bool      // the records have failed repeatedly
+	missing          bool      // the next record is not in memory
 
 	acquired []Acquired
 	batches  [][]byte
@@ -105,8 +106,8 @@ type delivery struct {
 
 // acquire locks records for a call, and reports whether there were any.
 func (q *queue) acquire(c *call) (bool, error) {
-	for q.lockRoom() > 0 {
-		want := min(int(c.MaxRecords), q.lockRoom())
+	for q.freeLocks() > 0 {
+		want := min(int(c.MaxRecords), q.freeLocks())
 		err := q.admit(want, readSize(c))
 		if q.deliverable() == 0 || err != nil && err != errReading {
 			return false, err
@@ -136,7 +137,7 @@ func (q *queue) acquire(c *call) (bool, error) {
 }
 
 func (q *queue) newDelivery(c *call, want int) delivery {
-	d := delivery{queue: q, call: c, update: q.update(), room: want}
+	d := delivery{queue: q, call: c, update: q.update(), remaining: want}
 	if c.WholeBatches {
 		d.extra = MaxLocks - int(q.records[Locked]) - want
 	}
@@ -149,7 +150,7 @@ func (q *queue) newDelivery(c *call, want int) delivery {
 // add adds deliverable records, and reports whether more may follow.
 func (d *delivery) add(r Range) bool {
 	for r.First < r.Next {
-		if r.First >= d.last && (d.room <= 0 || d.suspect) {
+		if r.First >= d.last && (d.remaining <= 0 || d.suspect) {
 			return false
 		}
 		c := d.chunkAt(r.First)
@@ -169,19 +170,20 @@ func (d *delivery) add(r Range) bool {
 	return true
 }
 
-// capacity returns how many more records of a chunk may be added. A batch that compaction has built
-// is not completed, because it can hold the records of thousands of the producer's batches.
+// capacity returns how many more records of a chunk may be added. WholeBatches does not apply to a
+// batch that compaction has built, because it can hold the records of thousands of the producer's
+// batches.
 func (d *delivery) capacity(c *chunk) int {
 	if c.First < d.leader.view.Compacted {
-		return max(d.room, 0)
+		return max(d.remaining, 0)
 	}
-	return d.room + d.extra
+	return d.remaining + d.extra
 }
 
 // addRecords adds records of one batch, and reports whether all of them fit.
 func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 	if limit, suspect := d.suspectLimit(c, count); suspect && len(d.acquired) == 0 {
-		d.room, d.extra, d.suspect = min(limit, d.capacity(c)), 0, true
+		d.remaining, d.extra, d.suspect = min(limit, d.capacity(c)), 0, true
 	} else if suspect != d.suspect || suspect && count != d.acquired[0].Count-1 {
 		return false
 	}
@@ -197,7 +199,7 @@ func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 	}
 	r := d.lock
 	r.Span, r.Count = Span{s.First, s.First + id.Offset(n)}, count+1
-	d.room -= n
+	d.remaining -= n
 	d.setLocked(c, r)
 	d.update.Totals.Delivered += int64(n)
 	if i := len(d.acquired) - 1; i >= 0 && d.acquired[i].Next == r.First && d.acquired[i].Count == r.Count {
@@ -220,9 +222,9 @@ func (d *delivery) setLocked(c *chunk, r Range) {
 	}
 }
 
-// suspectLimit reports whether a member's records have used half of their deliveries, and returns how
-// many of them it gets at once. A consumer that crashes on one record fails all that it holds. As in
-// Kafka, the number is halved with each delivery, and the last one brings a single record.
+// suspectLimit reports whether a member's records have used half of their deliveries, and returns
+// how many of them it gets at once. A consumer that crashes on one record fails all that it holds.
+// As in Kafka, the number is halved with each delivery, and the last delivery has a single record.
 func (d *delivery) suspectLimit(c *chunk, count int16) (limit int, suspect bool) {
 	excess := int(count) - max(2, (d.config.DeliveryLimit+1)/2)
 	switch {
@@ -246,7 +248,7 @@ func (d *delivery) finish() error {
 	}
 	d.withholding = false
 	d.promised = max(0, d.promised-int(d.update.Totals.Delivered))
-	a := &d.call.answer
+	a := &d.call.resp
 	a.Acquired, a.Batches, a.Lock = d.acquired, d.batches, d.lock.Lock
 	a.LockDuration, a.Ready = d.config.LockDuration, d.ready()
 	return nil

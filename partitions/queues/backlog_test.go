@@ -80,7 +80,7 @@ func TestBacklogWithAnOpenTransaction(t *testing.T) {
 	r.view.Stable = 0
 	r.wantCounts(0, 0)
 
-	// A committed record behind it keeps the queue from looking drained.
+	// A committed record after it keeps the queue from looking drained.
 	r.commitN(1)
 	r.produceN(4)
 	r.view.Stable = 0

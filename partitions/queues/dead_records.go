@@ -35,7 +35,7 @@ func (w *deadLetterWriter) wakeAt(now time.Duration) time.Duration {
 	return Never
 }
 
-// forget drops the job, because its records may die again and then need new letters.
+// forget drops the job, because its records may become dead again and then need new letters.
 func (w *deadLetterWriter) forget() { w.job, w.sent, w.done = nil, false, false }
 
 // DeadLettersDone reports that the letters of a job's records below an offset are written. If others
@@ -102,11 +102,11 @@ func (q *queue) newDeadLetters() *DeadLetters {
 	job := &DeadLetters{
 		Queue: q.Queue, Config: q.config, LogStart: v.LogStart, Until: v.HighWatermark, Generation: q.generation,
 	}
-	room := id.Offset(maxDeadLetters)
-	for i := 0; i < len(q.Ranges) && room > 0; i++ {
+	remaining := id.Offset(maxDeadLetters)
+	for i := 0; i < len(q.Ranges) && remaining > 0; i++ {
 		if r := &q.Ranges[i]; r.Phase == Dead {
-			span := Span{r.First, min(r.Next, r.First+room)}
-			room -= span.Next - span.First
+			span := Span{r.First, min(r.Next, r.First+remaining)}
+			remaining -= span.Next - span.First
 			job.Records = append(job.Records, DeadRecords{Span: span, Count: r.Count, Cause: r.Cause, Reason: r.Reason})
 		}
 	}

@@ -13,7 +13,7 @@
 // The state lives in the partition's own Raft log. Only an Update changes it, and an Update holds
 // the resulting ranges rather than the request, so replicas need no settings and no clock.
 //
-// All decisions are made by the Leader, which exists only beside a partition's leader. It works on a
+// All decisions are made by the Leader, which exists only on a partition's leader. It works on a
 // copy of the state that includes its own uncommitted updates. That copy is exact, because Raft applies
 // all of a leader's entries in order, or else the leader resigns.
 //

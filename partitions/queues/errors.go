@@ -2,7 +2,7 @@ package queues
 
 import "errors"
 
-// Errors of a request. None of them means that anything has changed.
+// Errors of a request. Each means that it had no effect, except as Answer.Acked reports.
 var (
 	// ErrUnknown means that the queue does not exist, does not read the topic, or was deleted.
 	ErrUnknown = errors.New("queues: unknown queue")

@@ -55,7 +55,7 @@ type Reply struct {
 	Answer
 }
 
-// Output is the work that a Leader asks of its host.
+// Output is the work that a Leader leaves for its host.
 type Output struct {
 	Replies     []Reply
 	Reads       []*Read        // each is followed by ReadDone
@@ -88,12 +88,12 @@ type Leader struct {
 	output Output
 }
 
-// call is a request that has not been answered.
+// call is a pending request.
 type call struct {
 	Request
 	number  uint64
 	arrived time.Duration
-	answer  Answer
+	resp    Answer
 	// after is how many updates must be committed before the response is sent, and acksAfter how many
 	// before Answer.Acked holds.
 	after, acksAfter uint64
@@ -150,10 +150,10 @@ func (l *Leader) handleUnstarted(c *call, config *Config, i int) {
 		}
 		l.queues = slices.Insert(l.queues, i, q)
 	case OpDescribe:
-		c.answer.Status = &Status{Queue: c.Queue, LogStart: l.view.LogStart, HighWatermark: l.view.HighWatermark}
+		c.resp.Status = &Status{Queue: c.Queue, LogStart: l.view.LogStart, HighWatermark: l.view.HighWatermark}
 	default:
 		if c.Op != OpReleaseAll || len(c.Acks) > 0 {
-			c.answer.Err = ErrNotStarted
+			c.resp.Err = ErrNotStarted
 		}
 	}
 	l.respondCommitted(c)
@@ -173,11 +173,11 @@ func (l *Leader) propose(u *Update) error {
 }
 
 func (l *Leader) fail(c *call, err error) {
-	c.answer.Err = err
+	c.resp.Err = err
 	l.respond(c)
 }
 
-// respondCommitted sends a response that depends on the whole present state.
+// respondCommitted sends a response once all updates proposed so far are committed.
 func (l *Leader) respondCommitted(c *call) {
 	c.after = l.proposed
 	l.respond(c)
@@ -194,8 +194,8 @@ func (l *Leader) respond(c *call) {
 }
 
 func (l *Leader) reply(c *call) {
-	c.answer.Term = l.term
-	l.output.Replies = append(l.output.Replies, Reply{c.number, c.answer})
+	c.resp.Term = l.term
+	l.output.Replies = append(l.output.Replies, Reply{c.number, c.resp})
 }
 
 // Committed reports that the oldest uncommitted update is committed.
@@ -210,7 +210,7 @@ func (l *Leader) Committed() {
 	}
 }
 
-// EndWait answers a request that waits for records without any. It ignores other requests.
+// EndWait ends a request's wait for records, with an empty response. It ignores other requests.
 func (l *Leader) EndWait(number uint64) {
 	for _, q := range l.queues {
 		q.endWaits(nil, func(c *call) bool { return c.number == number })
@@ -218,7 +218,7 @@ func (l *Leader) EndWait(number uint64) {
 	l.due = true
 }
 
-// Resign answers all requests: with unknown if one of their updates may still commit, and otherwise
+// Resign fails all requests: with unknown if one of their updates may still commit, and otherwise
 // with notDone. Only Output may be called afterwards.
 func (l *Leader) Resign(notDone, unknown error) {
 	calls := l.committing
@@ -230,10 +230,10 @@ func (l *Leader) Resign(notDone, unknown error) {
 		if c.wrote && c.after > l.committed {
 			a.Err = unknown
 		}
-		if c.answer.Acked && c.acksAfter <= l.committed {
-			a.Acked, a.AckErrs, a.LockDuration = true, c.answer.AckErrs, c.answer.LockDuration
+		if c.resp.Acked && c.acksAfter <= l.committed {
+			a.Acked, a.AckErrs, a.LockDuration = true, c.resp.AckErrs, c.resp.LockDuration
 		}
-		c.answer = a
+		c.resp = a
 		l.reply(c)
 	}
 	l.committing, l.queues = nil, nil

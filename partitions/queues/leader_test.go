@@ -26,11 +26,11 @@ func TestResponsesWaitForTheCommit(t *testing.T) {
 	r.cached = true
 	r.produceN(2)
 	n := r.send(Request{Op: OpAcquire, Holder: memberA, MaxRecords: 1})
-	if len(r.answers) > 0 {
+	if len(r.responses) > 0 {
 		t.Fatal("records left before their lock was committed")
 	}
 	r.commit()
-	delete(r.answers, n)
+	delete(r.responses, n)
 
 	// The second acknowledgement lies below the start, but only if the first one commits.
 	accept := Request{Op: OpAcknowledge, Holder: memberA, Acks: []Ack{{Span: Span{0, 1}, Type: AckAccept}}}
@@ -39,9 +39,9 @@ func TestResponsesWaitForTheCommit(t *testing.T) {
 	second := r.send(accept)
 	r.uncommitted = nil
 	r.elect()
-	wantError(t, r.answers[first].Err, errUnknown)
-	wantError(t, r.answers[second].Err, errNotDone)
-	if r.answers[first].Acked || r.answers[second].Acked {
+	wantError(t, r.responses[first].Err, errUnknown)
+	wantError(t, r.responses[second].Err, errNotDone)
+	if r.responses[first].Acked || r.responses[second].Acked {
 		t.Error("an uncommitted acknowledgement was confirmed")
 	}
 }
@@ -53,7 +53,7 @@ func TestCommittedAcksSurviveAFailedWait(t *testing.T) {
 	n := r.send(Request{Op: OpAcquire, MaxRecords: 1, Until: Never, Acks: []Ack{{Span: Span{0, 1}, Type: AckAccept, Lock: lock}}})
 	r.settle()
 	r.elect()
-	if a := r.answers[n]; !a.Acked || a.AckErrs != nil || a.Err != errNotDone {
+	if a := r.responses[n]; !a.Acked || a.AckErrs != nil || a.Err != errNotDone {
 		t.Errorf("got %+v", a)
 	}
 }
@@ -97,7 +97,7 @@ func TestDeposedLeaderRefusesNoAck(t *testing.T) {
 	r.produceN(1)
 	n := r.send(Request{Op: OpAcknowledge, Acks: []Ack{{Span: Span{0, 1}, Type: AckAccept, Lock: 9 << 32}}})
 	r.elect()
-	if a := r.answers[n]; a.Acked || a.Err != errNotDone {
+	if a := r.responses[n]; a.Acked || a.Err != errNotDone {
 		t.Errorf("got %+v, want a request that the next leader can decide", a)
 	}
 }
@@ -200,7 +200,7 @@ func TestSessions(t *testing.T) {
 
 	waiting := r.send(Request{Op: OpAcquire, Holder: moved, MaxRecords: 9, Until: Never})
 	r.do(Request{Op: OpReleaseAll, Holder: Holder{Member: memberA.Member}})
-	if a, ok := r.answers[waiting]; !ok || a.Acquired != nil {
+	if a, ok := r.responses[waiting]; !ok || a.Acquired != nil {
 		t.Errorf("the wait of a closed session: %+v, %v", a, ok)
 	}
 	r.take(9, "0#3")
@@ -243,16 +243,16 @@ func TestAwaitWakesOnlyAsManyAsThereAreRecords(t *testing.T) {
 	r.produceN(3)
 	entries := r.entries
 	r.settle()
-	if len(r.answers) != 2 || r.entries != entries {
-		t.Fatalf("woke %d requests with %d entries", len(r.answers), r.entries-entries)
+	if len(r.responses) != 2 || r.entries != entries {
+		t.Fatalf("woke %d requests with %d entries", len(r.responses), r.entries-entries)
 	}
 	r.take(2, "0-1")
-	if len(r.answers) != 2 {
-		t.Fatalf("woke %d requests", len(r.answers))
+	if len(r.responses) != 2 {
+		t.Fatalf("woke %d requests", len(r.responses))
 	}
 	r.pass(PromiseTime)
-	if len(r.answers) != 3 {
-		t.Fatalf("woke %d requests after one did not return", len(r.answers))
+	if len(r.responses) != 3 {
+		t.Fatalf("woke %d requests after one did not return", len(r.responses))
 	}
 }
 
@@ -268,7 +268,7 @@ func TestWorkersShareReads(t *testing.T) {
 			late++
 		}
 		r.settle()
-		r.mustAck(r.answers[n].Lock, next, next+49, AckAccept)
+		r.mustAck(r.responses[n].Lock, next, next+49, AckAccept)
 	}
 	if r.fetches > 4 || late != 1 || r.leader.CachedBytes() != 0 {
 		t.Errorf("%d reads, %d requests waited for one, %d bytes are left", r.fetches, late, r.leader.CachedBytes())
@@ -307,8 +307,8 @@ func TestReadCommittedStopsAtTheStableOffset(t *testing.T) {
 	n := r.send(Request{Op: OpAcquire, MaxRecords: 9, Until: Never})
 	r.view.Stable = 4
 	r.settle()
-	if spans(r.answers[n]) != "2-3" {
-		t.Errorf("got %+v", r.answers[n])
+	if spans(r.responses[n]) != "2-3" {
+		t.Errorf("got %+v", r.responses[n])
 	}
 }
 
@@ -345,10 +345,10 @@ func TestDeadLetterSteps(t *testing.T) {
 		t.Fatalf("got %+v and %d jobs", s, len(r.letters))
 	}
 	r.pass(deadLetterRetry)
-	r.refuse = true
+	r.dropProposals = true
 	r.leader.DeadLettersDone(r.letters[1], 3, "")
 	r.pass(time.Minute)
-	r.refuse = false
+	r.dropProposals = false
 	r.pass(time.Minute)
 	if s := r.status(); s.Lag() != 0 || s.Problem != "" || s.Totals.DeadLettered != 3 || len(r.letters) != 2 {
 		t.Fatalf("got %+v and %d jobs", s, len(r.letters))
@@ -485,7 +485,7 @@ func TestDeletedQueue(t *testing.T) {
 	r.deleted = true
 	r.leader.Serve(r.view)
 	r.settle()
-	wantError(t, r.answers[n].Err, ErrUnknown)
+	wantError(t, r.responses[n].Err, ErrUnknown)
 	if len(r.table.States) != 0 {
 		t.Errorf("the state is left: %v", r.table)
 	}
@@ -501,7 +501,7 @@ func TestDeletedQueueDoesNotRestartWithStaleCatalog(t *testing.T) {
 		for _, op := range []Op{OpStart, OpReset, OpAcquire, OpDescribe} {
 			n := r.send(Request{Op: op, MaxRecords: 1})
 			r.settle()
-			wantError(t, r.answers[n].Err, ErrUnknown)
+			wantError(t, r.responses[n].Err, ErrUnknown)
 		}
 		if len(r.table.States) != 0 {
 			t.Fatalf("the queue restarted in term %d", r.term)

@@ -9,7 +9,7 @@ func (q *queue) withholds(c *call) bool {
 	if c.MinBytes <= 1 || now >= c.Until || q.withholding && now-q.withheldAt >= c.Until-c.arrived {
 		return false
 	}
-	want := min(int(c.MaxRecords), q.lockRoom())
+	want := min(int(c.MaxRecords), q.freeLocks())
 	if err := q.admit(want, readSize(c)); err != nil && err != errReading {
 		return false
 	}

@@ -19,7 +19,7 @@ func TestMinBytes(t *testing.T) {
 		t.Helper()
 		r.settle()
 		got := "waiting"
-		if a, ok := r.answers[n]; ok {
+		if a, ok := r.responses[n]; ok {
 			got = spans(a)
 		}
 		if got != want {
@@ -32,7 +32,7 @@ func TestMinBytes(t *testing.T) {
 	r.produceN(1)
 	want(n, "0-2")
 
-	// The end of the wait brings what there is. Other requests do not wait behind it.
+	// At its deadline the request gets the available records. Other requests do not wait behind it.
 	r.produceN(2)
 	n = send(OpAcquire, 10)
 	r.take(1, "3")
@@ -51,7 +51,7 @@ func TestMinBytes(t *testing.T) {
 		r.leader.EndWait(n)
 		r.settle()
 	}
-	if a := r.answers[send(OpAwait, 10)]; a.Ready == 0 && r.answers[n].Ready == 0 {
+	if a := r.responses[send(OpAwait, 10)]; a.Ready == 0 && r.responses[n].Ready == 0 {
 		t.Error("the record is still withheld after the length of one wait")
 	}
 }
@@ -67,7 +67,7 @@ func TestMinBytesNeedsOnlyOneRead(t *testing.T) {
 	for len(r.uncommitted) > 0 {
 		r.commit()
 	}
-	if a := r.answers[n]; len(a.Acquired) == 0 {
+	if a := r.responses[n]; len(a.Acquired) == 0 {
 		t.Errorf("no records after a read of more than MinBytes: %+v", a)
 	}
 }

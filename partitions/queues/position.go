@@ -69,7 +69,7 @@ func (q *queue) reset(c *call) error {
 		return err
 	}
 	q.window = window{}
-	c.answer.Status = q.status(c.Detail)
+	c.resp.Status = q.status(c.Detail)
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (q *queue) redrive(c *call) error {
 			q.generation++
 		}
 	}
-	c.answer.Redriven, c.answer.Status = redriven, q.status(c.Detail)
+	c.resp.Redriven, c.resp.Status = redriven, q.status(c.Detail)
 	return nil
 }
 
@@ -138,7 +138,7 @@ func (q *queue) status(detail bool) *Status {
 	}
 	switch {
 	case q.config == nil || s.Waiting == 0:
-	case q.lockRoom() <= 0:
+	case q.freeLocks() <= 0:
 		s.Limit = locksLimit
 	case backlog == 0 || q.deliverable() > 0:
 	case q.unfinished() >= MaxUnfinished:

@@ -95,7 +95,7 @@ func (w *workers) step() {
 		w.compact(func(o id.Offset) bool { return o == victim })
 		w.touched[victim] = true
 	default:
-		w.cached, w.refuse = w.random.IntN(2) == 0, w.random.IntN(8) == 0
+		w.cached, w.dropProposals = w.random.IntN(2) == 0, w.random.IntN(8) == 0
 	}
 	w.turn()
 	w.receive()
@@ -119,18 +119,18 @@ func (w *workers) writeLetters() {
 }
 
 func (w *workers) receive() {
-	for _, n := range slices.Sorted(maps.Keys(w.answers)) {
-		if req, a := w.pending[n], w.answers[n]; len(req.Acks) > 0 && req.Acks[0].Type == AckAccept {
+	for _, n := range slices.Sorted(maps.Keys(w.responses)) {
+		if req, a := w.pending[n], w.responses[n]; len(req.Acks) > 0 && req.Acks[0].Type == AckAccept {
 			offset := req.Acks[0].First
 			w.accepted[offset] = w.accepted[offset] || ackError(a) == nil
 			w.touched[offset] = w.touched[offset] || ackError(a) == nil || a.Err == errUnknown
 		}
 	}
-	for _, n := range slices.Sorted(maps.Keys(w.answers)) {
-		w.checkDelivery(w.answers[n])
+	for _, n := range slices.Sorted(maps.Keys(w.responses)) {
+		w.checkDelivery(w.responses[n])
 		delete(w.pending, n)
 	}
-	clear(w.answers)
+	clear(w.responses)
 }
 
 func (w *workers) checkDelivery(a Answer) {
@@ -160,7 +160,7 @@ func (w *workers) checkDelivery(a Answer) {
 
 // drain accepts everything, and checks that nothing was skipped.
 func (w *workers) drain() {
-	w.refuse = false
+	w.dropProposals = false
 	for round := 0; w.status().Lag() > 0; round++ {
 		if round > 1000 {
 			w.t.Fatalf("the queue is stuck: %+v", w.status())

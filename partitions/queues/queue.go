@@ -74,7 +74,7 @@ func (r *Request) validate() error {
 
 // handle responds to a call or makes it wait, unless it returns an error.
 func (q *queue) handle(c *call) (err error) {
-	c.answer.LockDuration = q.config.LockDuration
+	c.resp.LockDuration = q.config.LockDuration
 	if err := q.acknowledge(c); err != nil {
 		return err
 	}
@@ -82,13 +82,13 @@ func (q *queue) handle(c *call) (err error) {
 	case OpAcquire, OpAwait:
 		return q.wait(c)
 	case OpAcknowledge:
-		c.answer.Ready = q.ready()
+		c.resp.Ready = q.ready()
 	case OpReleaseAll:
 		err = q.releaseAll(c, func(h Holder) bool { return c.Holder.Session == 0 || h.Session == c.Holder.Session })
 	case OpDescribe, OpStart:
 		_ = q.trim() // if that fails, the status is merely older
 		q.lookAhead()
-		c.answer.Status = q.status(c.Detail)
+		c.resp.Status = q.status(c.Detail)
 	case OpReset:
 		err = q.reset(c)
 	case OpRedrive:

@@ -32,7 +32,7 @@ func readSize(c *call) int {
 	return largeReadBytes
 }
 
-// Read loads batches for a queue. The host runs it beside the replica, since it reads the disk and
+// Read loads batches for a queue. The host runs it in the background, because it reads the disk and
 // decompresses records.
 type Read struct {
 	// ReadCommitted asks for aborted batches to be replaced by holes. Until is where readable batches end.

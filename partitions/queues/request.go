@@ -110,7 +110,7 @@ const (
 	AckAccept AckType = 1
 	// AckRelease retries a record after a delay, unless it has reached the delivery limit.
 	AckRelease AckType = 2
-	// AckReject gives a record up.
+	// AckReject fails a record permanently.
 	AckReject AckType = 3
 	// AckRenew restarts a lock's duration. Without Config.Renew it fails with ErrInvalid.
 	AckRenew AckType = 4

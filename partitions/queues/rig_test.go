@@ -25,26 +25,26 @@ type rig struct {
 	config  *Config
 	deleted bool
 
-	batches [][]byte
-	cached  bool // all batches are in memory
-	refuse  bool // proposals are dropped
-	view    View
-	term    id.Term
+	batches       [][]byte
+	cached        bool // all batches are in memory
+	dropProposals bool // proposals are dropped
+	view          View
+	term          id.Term
 
 	table       Table
 	uncommitted [][]byte
 	entries     int // ever proposed
 	leader      *Leader
 
-	calls   uint64
-	answers map[uint64]Answer
-	reads   []*Read
-	fetches int
-	letters []*DeadLetters
+	calls     uint64
+	responses map[uint64]Answer
+	reads     []*Read
+	fetches   int
+	letters   []*DeadLetters
 }
 
 func newRig(t testing.TB, change func(*Config)) *rig {
-	r := &rig{t: t, answers: map[uint64]Answer{}, view: View{Time: 1_800_000_000_000, Now: time.Hour}}
+	r := &rig{t: t, responses: map[uint64]Answer{}, view: View{Time: 1_800_000_000_000, Now: time.Hour}}
 	r.config = &Config{LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxLocks: 2000, Renew: true, MaxBackoff: 15 * time.Minute}
 	r.configure(change)
 	r.elect()
@@ -60,7 +60,7 @@ func (r *rig) configure(change func(*Config)) {
 }
 
 func (r *rig) Propose(payload []byte, _ id.Timestamp) error {
-	if r.refuse {
+	if r.dropProposals {
 		return errDropped
 	}
 	r.uncommitted = append(r.uncommitted, append([]byte(nil), payload...))
@@ -168,10 +168,10 @@ func (r *rig) lookup(ID) (*Config, bool) {
 func (r *rig) collect() {
 	out := r.leader.Output()
 	for _, reply := range out.Replies {
-		if _, twice := r.answers[reply.Request]; twice {
+		if _, twice := r.responses[reply.Request]; twice {
 			r.t.Fatalf("request %d was answered twice", reply.Request)
 		}
-		r.answers[reply.Request] = reply.Answer
+		r.responses[reply.Request] = reply.Answer
 	}
 	r.reads, r.letters = append(r.reads, out.Reads...), append(r.letters, out.DeadLetters...)
 }
@@ -243,11 +243,11 @@ func (r *rig) do(req Request) Answer {
 	r.t.Helper()
 	n := r.send(req)
 	r.settle()
-	a, ok := r.answers[n]
+	a, ok := r.responses[n]
 	if !ok {
 		r.t.Fatalf("no response to %+v", req)
 	}
-	delete(r.answers, n)
+	delete(r.responses, n)
 	return a
 }
 

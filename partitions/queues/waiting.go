@@ -20,7 +20,7 @@ func (q *queue) wait(c *call) error {
 		}
 	}
 	if c.MaxRecords <= 0 {
-		c.answer.Ready = q.ready()
+		c.resp.Ready = q.ready()
 		q.leader.respond(c)
 		return nil
 	}
@@ -91,23 +91,23 @@ func (q *queue) serveEach(op Op, serve func(*call) (bool, error)) (err error) {
 
 // promise reports whether there are records for an OpAwait, and sets them aside.
 func (q *queue) promise(c *call) (bool, error) {
-	if q.lockRoom() <= q.promised {
+	if q.freeLocks() <= q.promised {
 		return false, nil
 	}
 	err := q.admit(q.promised+1, readSize(c))
 	if q.deliverable() <= q.promised {
 		return false, err
 	}
-	c.answer.Ready = max(1, q.ready()-int32(q.promised))
-	q.promised += int(min(c.MaxRecords, c.answer.Ready))
+	c.resp.Ready = max(1, q.ready()-int32(q.promised))
+	q.promised += int(min(c.MaxRecords, c.resp.Ready))
 	q.promiseEnd = q.leader.view.Now + PromiseTime
 	return true, nil
 }
 
-// lockRoom returns how many more records may be locked.
-func (q *queue) lockRoom() int { return min(q.config.MaxLocks, MaxLocks) - int(q.records[Locked]) }
+// freeLocks returns how many more records may be locked.
+func (q *queue) freeLocks() int { return min(q.config.MaxLocks, MaxLocks) - int(q.records[Locked]) }
 
-// deliverable returns how many admitted records could be locked, but for lockRoom.
+// deliverable returns how many admitted records could be locked, ignoring freeLocks.
 func (q *queue) deliverable() int {
 	if q.keys != nil {
 		return len(q.keys.free)
@@ -126,5 +126,5 @@ func (q *queue) deliverable() int {
 // ready returns Answer.Ready.
 func (q *queue) ready() int32 {
 	backlog := max(0, min(q.leader.view.count(q.Next, q.end()), MaxUnfinished-q.unfinished()))
-	return int32(max(0, min(int64(q.lockRoom()), int64(q.deliverable())+backlog)))
+	return int32(max(0, min(int64(q.freeLocks()), int64(q.deliverable())+backlog)))
 }
