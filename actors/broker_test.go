@@ -190,7 +190,7 @@ func TestIdlePartitionsCostNothing(t *testing.T) {
 	topic := w.create("orders", 50)
 	w.produce(at(topic, 3), "a")
 	w.pass(time.Second)
-	for _, a := range w.node.routing.published.Load().order() {
+	for _, a := range w.node.routing.published.Load().addresses() {
 		if a.ticking.Load() {
 			t.Errorf("%s is idle and gets ticks", a.name)
 		}

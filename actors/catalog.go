@@ -290,9 +290,9 @@ func (c *catalogActor) advance() {
 			state.Cluster, c.cluster, partitions.ErrMisplaced))
 		return
 	case state.Epoch.Number() < c.epoch.Number(): // the log is being replayed, and has not reached the start of the epoch
-		sentence := fmt.Sprintf("this broker's copy of the catalog is at epoch %v; waiting for it to reach epoch %v",
+		problem := fmt.Sprintf("this broker's copy of the catalog is at epoch %v; waiting for it to reach epoch %v",
 			state.Epoch, c.epoch)
-		c.routing.problem.Store(&sentence)
+		c.routing.problem.Store(&problem)
 		return
 	default:
 		c.loaded = true
@@ -348,8 +348,8 @@ func (c *catalogActor) crash(err error) {
 		return
 	}
 	c.broken = err
-	sentence := err.Error()
-	c.routing.problem.Store(&sentence)
+	problem := err.Error()
+	c.routing.problem.Store(&problem)
 	c.log.Error("catalog stopped permanently", "reason", err,
 		"next", "topics cannot be created, altered or deleted until the broker is restarted; "+
 			"report this as a bug and include the log")
@@ -380,7 +380,7 @@ func (c *catalogActor) rejectAll() {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(c.creating)) {
 		for _, n := range c.creating[topic] {
-			c.safely(func() { n.order.complete(n.topic, nil) }) // the creation is already durable
+			c.safely(func() { n.request.complete(n.topic, nil) }) // the creation is already durable
 		}
 	}
 	clear(c.creating)

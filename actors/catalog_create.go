@@ -8,12 +8,12 @@ import (
 // creation is a new topic that waits for its local partitions to open and for all partitions to
 // elect leaders.
 type creation struct {
-	topic *catalog.Topic
-	order *createRequest
+	topic   *catalog.Topic
+	request *createRequest
 	// Only in a topic's first creation: how often its leaders were checked, and whether another
 	// check is scheduled.
-	looks   int
-	looking bool
+	checks         int
+	checkScheduled bool
 	// The partitions below opened have settled here, and those below led have had a leader. These
 	// cursors avoid checking a partition again whenever a later one settles.
 	opened, led int
@@ -51,7 +51,7 @@ func (o *createRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	c.log.Info(o.logMessage, "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "partitions", len(r.Topic.Partitions))
 	c.reconcile()
 	c.sendAfter(c.limits.CreateWait, c.self, createOverdue{topic: r.Topic.ID})
-	c.creating[r.Topic.ID] = append(c.creating[r.Topic.ID], creation{topic: r.Topic, order: o})
+	c.creating[r.Topic.ID] = append(c.creating[r.Topic.ID], creation{topic: r.Topic, request: o})
 	c.complete(r.Topic.ID)
 }
 
@@ -77,8 +77,8 @@ func (c *catalogActor) complete(topic id.TopicID) {
 		}
 	}
 	if c.leaderless(&created[0]) {
-		if !created[0].looking {
-			created[0].looking = true
+		if !created[0].checkScheduled {
+			created[0].checkScheduled = true
 			c.sendAfter(tickTime, c.self, electing{topic: topic})
 		}
 		return
@@ -92,22 +92,22 @@ func (c *catalogActor) announce(topic id.TopicID) {
 	created := c.creating[topic]
 	delete(c.creating, topic)
 	for _, n := range created {
-		c.safely(func() { n.order.complete(n.topic, nil) })
+		c.safely(func() { n.request.complete(n.topic, nil) })
 	}
 }
 
 // checkLeaders checks the leaders of a new topic again.
 func (c *catalogActor) checkLeaders(topic id.TopicID) {
 	if created := c.creating[topic]; len(created) > 0 {
-		created[0].looks++
-		created[0].looking = false
+		created[0].checks++
+		created[0].checkScheduled = false
 		c.complete(topic)
 	}
 }
 
 // leaderless reports whether a new topic has partitions whose leader is still worth waiting for.
 func (c *catalogActor) leaderless(n *creation) bool {
-	if c.seams.Peers == nil || c.routing.published.Load().state.Topics.At(n.topic.ID) == nil || n.looks >= c.limits.OpeningTicks {
+	if c.seams.Peers == nil || c.routing.published.Load().state.Topics.At(n.topic.ID) == nil || n.checks >= c.limits.OpeningTicks {
 		return false
 	}
 	for ; n.led < len(n.topic.Partitions); n.led++ {

@@ -117,8 +117,8 @@ func (c *catalogActor) reportSearch(err error) {
 	if err == nil || c.loaded {
 		return
 	}
-	sentence := "cannot serve clients until another broker sends the catalog; retrying: " + err.Error()
-	if was := c.routing.problem.Swap(&sentence); was == nil {
+	problem := "cannot serve clients until another broker sends the catalog; retrying: " + err.Error()
+	if was := c.routing.problem.Swap(&problem); was == nil {
 		c.log.Info("fetching the catalog from other brokers", "reason", err)
 	}
 }

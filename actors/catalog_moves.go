@@ -108,8 +108,8 @@ func (c *catalogActor) rounds() {
 const (
 	// planShare divides RoundsEvery to give the delay between a change and the planner's run.
 	planShare = 20
-	// planPause is added to that delay per partition. The planner visits all partitions, and needs
-	// about a twentieth of it for each.
+	// planPause is added to that delay per partition. The planner visits all partitions, and spends
+	// about a twentieth of planPause on each.
 	planPause = 100 * time.Microsecond
 )
 
@@ -184,7 +184,7 @@ func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
 
 // proposeMoves runs the planner if this broker leads the catalog and has reconciled its newest
 // state, and proposes the steps one at a time. If a step invalidates a later one, the catalog
-// rejects that.
+// rejects the later one.
 func (c *catalogActor) proposeMoves() {
 	p := &c.moves
 	if len(p.steps) > 0 || !c.own.leading() || c.state.Version != c.routing.latest.Load().Version {

@@ -81,17 +81,17 @@ func (c *catalogActor) requestVersion() {
 		func(a partitions.OffsetAnswer) { s.send(self, leaderVersion{resp: a}) })
 }
 
-// takeVersion handles the leader's response. It does not wrap an error, which could name the
-// catalog's leader to a client that needs another partition's.
+// takeVersion handles the leader's response. It includes an error only as text, because the error
+// could name the catalog's leader to a client that needs another partition's.
 func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
 	c.refresh.querying = false
-	concerned := func(o *refreshRequest) bool { return o.queried && !o.known }
+	awaitsQuery := func(o *refreshRequest) bool { return o.queried && !o.known }
 	if a.Err != nil {
-		c.end(concerned, fmt.Errorf("%w: this broker's copy of the catalog may be stale: %v",
+		c.end(awaitsQuery, fmt.Errorf("%w: this broker's copy of the catalog may be stale: %v",
 			partitions.ErrNotReady, a.Err))
 	}
 	for _, o := range c.refresh.requests {
-		if concerned(o) {
+		if awaitsQuery(o) {
 			o.known, o.version = true, a.Offset
 		}
 	}
@@ -102,8 +102,8 @@ func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
 // refreshed completes the requests whose version this broker has reached.
 func (c *catalogActor) refreshed() {
 	if len(c.refresh.requests) > 0 {
-		shown := c.routing.published.Load().state.Version
-		c.end(func(o *refreshRequest) bool { return o.known && o.version <= shown }, nil)
+		published := c.routing.published.Load().state.Version
+		c.end(func(o *refreshRequest) bool { return o.known && o.version <= published }, nil)
 	}
 }
 

@@ -20,8 +20,8 @@ type hostedReplica struct {
 	leaving    bool
 }
 
-// reconcile makes this broker's replicas match the newest state. It looks only at topics that have changed, so its cost does not grow with the number
-// of topics.
+// reconcile makes this broker's replicas match the newest state. It visits only the topics that
+// have changed, so its cost does not grow with the number of topics.
 func (c *catalogActor) reconcile() {
 	s := c.routing.latest.Load()
 	if s == nil || c.state != nil && s.Version <= c.state.Version || c.halting != nil {
@@ -48,7 +48,7 @@ func (c *catalogActor) reconcile() {
 	}
 	c.publish(s)
 	if !onlyCreated {
-		c.lookForStrays()
+		c.reportStrays()
 		c.planSoon()
 	}
 	c.reportMoved()

@@ -12,10 +12,10 @@ import (
 // maxStrays limits how many replicas the message lists.
 const maxStrays = 8
 
-// lookForStrays reports local replicas that a recovered catalog does not list, because the commands
+// reportStrays reports local replicas that a recovered catalog does not list, because the commands
 // that created them were lost with the catalog's majority. They are neither run nor deleted. There
 // are none unless the catalog has been recovered.
-func (c *catalogActor) lookForStrays() {
+func (c *catalogActor) reportStrays() {
 	if c.epoch == 0 {
 		return
 	}
@@ -43,9 +43,9 @@ func (c *catalogActor) lookForStrays() {
 		}
 		names = append(names, fmt.Sprintf("replica %d of %v", uint64(r), held[r]))
 	}
-	sentence := fmt.Sprintf("this broker has replicas that the recovered catalog does not list (%s); the broker "+
+	problem := fmt.Sprintf("this broker has replicas that the recovered catalog does not list (%s); the broker "+
 		"keeps these replicas but does not serve them; inspect them with `troupe log dump`", strings.Join(names, ", "))
-	if was := c.routing.strays.Swap(&sentence); was == nil || *was != sentence {
-		c.log.Warn("replicas missing from the recovered catalog", "replicas", len(held), "problem", sentence)
+	if was := c.routing.strays.Swap(&problem); was == nil || *was != problem {
+		c.log.Warn("replicas missing from the recovered catalog", "replicas", len(held), "problem", problem)
 	}
 }

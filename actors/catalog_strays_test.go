@@ -38,25 +38,25 @@ func TestStraysAreShown(t *testing.T) {
 		erasing: map[id.Replica]bool{50: true},
 	}
 	hold(99, 50)
-	c.lookForStrays()
+	c.reportStrays()
 	if p := c.routing.problems(); len(p) != 0 {
 		t.Fatalf("%q", p)
 	}
 	hold(99, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49)
-	c.lookForStrays()
+	c.reportStrays()
 	if p := c.routing.problems(); len(p) != 1 || !strings.Contains(p[0], "replica 40 of t99/0, ") || !strings.Contains(p[0], "replica 47 of t99/0, 2 more)") {
 		t.Fatalf("%q", p)
 	}
 	for r := id.Replica(40); r < 50; r++ {
 		delete(disk.replicas, r)
 	}
-	c.lookForStrays()
+	c.reportStrays()
 	if p := c.routing.problems(); len(p) != 0 {
 		t.Fatalf("%q", p)
 	}
 	hold(99, 40)
 	c.epoch = 0
-	c.lookForStrays()
+	c.reportStrays()
 	if p := c.routing.problems(); len(p) != 0 {
 		t.Fatalf("a catalog that was never recovered: %q", p)
 	}

@@ -14,7 +14,7 @@ import (
 // two followers and a new replica of one partition may lag at once, and each must gain ground.
 // After a few seconds without writes there is no limit.
 //
-// It implements partitions.Pace, and partitions use it concurrently.
+// It implements partitions.CatchUpQuota, and partitions use it concurrently.
 type catchUpQuota struct {
 	tickBytes int64        // the limit per tick while producers are writing
 	left      atomic.Int64 // in the current tick; a deficit carries over to the next
@@ -39,7 +39,7 @@ func newCatchUpQuota(bytesASecond int64) *catchUpQuota {
 	return &catchUpQuota{tickBytes: bytesASecond * int64(tickTime) / int64(time.Second)}
 }
 
-// Allowance implements partitions.Pace.
+// Allowance implements partitions.CatchUpQuota.
 func (p *catchUpQuota) Allowance() int {
 	switch left := p.left.Load(); {
 	case left <= 0:
@@ -52,7 +52,7 @@ func (p *catchUpQuota) Allowance() int {
 	}
 }
 
-// Spend implements partitions.Pace.
+// Spend implements partitions.CatchUpQuota.
 func (p *catchUpQuota) Spend(bytes int, urgent bool) {
 	p.spent.Add(int64(bytes))
 	if !urgent && p.left.Load() != math.MaxInt64 {

@@ -8,13 +8,13 @@ import (
 	"troupe/partitions"
 )
 
-// compactionLimiter bounds what compaction takes from a broker: how many passes run, and how fast.
+// compactionLimiter limits how many compaction passes a broker runs at once, and their I/O rate.
 type compactionLimiter struct {
 	// large and small let one pass run each, so that a long pass does not hold up small partitions.
 	large, small *slots
 
 	written atomic.Int64 // bytes of batches that were appended since the last tick, on any replica
-	// recent is the most that was appended in one tick, decaying by an eighth per tick.
+	// recent is the max bytes appended in one tick, decaying by an eighth per tick.
 	recent atomic.Int64
 }
 

@@ -27,11 +27,11 @@ func (a *address) setCompactionWaiting(reason string) {
 }
 
 // compactionProblem describes the replicas whose compaction cannot proceed, or returns "". They
-// share one sentence, because a lack of disk space affects all of them.
+// share one message, because a lack of disk space affects all of them.
 func (v *routingView) compactionProblem() string {
 	var first, reason string
 	count := 0
-	for _, a := range v.order() {
+	for _, a := range v.addresses() {
 		if waiting := a.compactionStall.Load(); waiting != nil {
 			count++
 			if count == 1 {

@@ -16,8 +16,8 @@ import (
 //	probe ──► first ──► rest ──► bisect ... ──► finish
 type compactedComparison struct {
 	*comparing
-	point   partitions.RecordDigest // of the replicas in fit
-	results []recordDigestResult    // one for each replica in fit
+	point   partitions.RecordDigest // the newest compaction point among the replicas
+	results []recordDigestResult    // parallel to compared
 	// The digests in results cover the offsets in [from, until).
 	from, until id.Offset
 	// limit is the end of a range that starts at from and is known to differ, or 0.
@@ -33,7 +33,7 @@ func comparePoints(a, b partitions.RecordDigest) int {
 	return cmp.Or(cmp.Compare(a.Through, b.Through), cmp.Compare(a.Purged, b.Purged))
 }
 
-// request asks the replicas fit[lo:hi] for their digests and then calls next.
+// request asks the replicas compared[lo:hi] for their digests, and then calls next.
 func (c *compactedComparison) request(lo, hi int, maxBytes uint32, next func()) {
 	arrived := c.await(hi-lo, next)
 	for n, i := range c.compared[lo:hi] {
@@ -63,10 +63,10 @@ func (c *compactedComparison) probe() {
 	})
 }
 
-// exclude removes those of the first n replicas in fit whose results cannot be compared, and reports
-// whether there were any.
+// exclude removes those of the first n replicas in compared whose results cannot be compared, and
+// reports whether there were any.
 func (c *compactedComparison) exclude(n int) bool {
-	var fit []int
+	var kept []int
 	for k, r := range c.results[:n] {
 		switch i := c.compared[k]; {
 		case errors.Is(r.err, partitions.ErrOffsetOutOfRange), r.err == nil && comparePoints(r.RecordDigest, c.point) > 0:
@@ -79,11 +79,11 @@ func (c *compactedComparison) exclude(n int) bool {
 			c.markUncompared(i, fmt.Sprintf("it has not finished the latest compaction pass "+
 				"(compacted up to offset %d; another replica has reached offset %d)", r.Through, c.point.Through))
 		default:
-			fit = append(fit, i)
+			kept = append(kept, i)
 		}
 	}
-	excluded := len(fit) < n
-	c.compared = append(fit, c.compared[n:]...)
+	excluded := len(kept) < n
+	c.compared = append(kept, c.compared[n:]...)
 	return excluded
 }
 

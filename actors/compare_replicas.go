@@ -114,7 +114,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		return
 	}
 	c.compared = nil
-	var fit []partitions.Status
+	var statuses []partitions.Status
 	for i, s := range all {
 		switch {
 		case s.Role == partitions.RoleStopped && !c.router.shared.linked(c.placed[i].Node):
@@ -124,12 +124,12 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		case s.Applied == 0:
 			c.markUncompared(i, "it has no entries yet")
 		default:
-			c.compared, fit = append(c.compared, i), append(fit, s)
+			c.compared, statuses = append(c.compared, i), append(statuses, s)
 			c.result.CompactedEnd = max(c.result.CompactedEnd, s.Compaction.End)
 		}
 	}
 	a := &c.result
-	first, applied, start, watermark := partitions.Common(fit)
+	first, applied, start, watermark := partitions.Common(statuses)
 	a.LogStart, a.HighWatermark = start, watermark
 	a.From, a.End = max(first, c.req.From), applied
 	if c.req.End != 0 {
@@ -137,7 +137,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	}
 	a.Through = a.End
 	switch {
-	case len(fit) < 2:
+	case len(statuses) < 2:
 		c.excludeAll("there is no other replica to compare it with")
 	case c.req.Scope == partitions.CompareCompacted:
 		a.From, a.Through, a.End = 0, 0, 0

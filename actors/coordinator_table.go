@@ -114,8 +114,8 @@ type coordinatorKind[Q coordinatorMessage[A], A coordinatorResponse] struct {
 	number        byte
 	encodeRequest func(req Q) []byte
 	decodeRequest func(b []byte) (Q, error)
-	// encodeResponse must not return an empty slice. The response's error travels separately, and is
-	// passed to decodeResponse as expectNotRecoverable.
+	// encodeResponse must not return an empty slice. The response's error is encoded separately,
+	// and is passed to decodeResponse as respErr.
 	encodeResponse func(resp A) []byte
 	decodeResponse func(req Q, b []byte, respErr error) (A, error)
 

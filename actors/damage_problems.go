@@ -17,7 +17,7 @@ type damageState struct {
 	journalLost bool
 }
 
-// publishDamage updates the address of a quarantined partition.
+// publishDamage publishes the damageState of a quarantined partition.
 func (r *logRepair) publishDamage() {
 	state := &damageState{stalled: r.stalled()}
 	if log := r.host.active().log; log != nil && log.Recovered().Damage != nil {
@@ -40,7 +40,7 @@ const (
 	remedyRecoverCatalog
 )
 
-// damageProblems describes the quarantined replicas of this broker, with one sentence for all that
+// damageProblems describes the quarantined replicas of this broker, with one message for all that
 // have the same cause and remedy.
 func (n *Node) damageProblems() []string {
 	type cause struct {
@@ -50,7 +50,7 @@ func (n *Node) damageProblems() []string {
 	v := n.routing.published.Load()
 	var causes []cause
 	affected := map[cause][]*address{}
-	for _, a := range v.order() {
+	for _, a := range v.addresses() {
 		if problem := a.readProblem(); isQuarantined(problem) {
 			c := cause{problem, n.remedyFor(v.state, a)}
 			affected[c] = append(affected[c], a)

@@ -33,7 +33,7 @@ type letterStall struct {
 	count         int
 }
 
-// lettersWritten ends a writer's problem.
+// lettersWritten clears a writer's problem, and logs the recovery if the problem was logged.
 func (r *queueRunner) lettersWritten(queue queues.ID, w *letterWriter) {
 	if config, _ := r.queueConfig(queue); w.reported && config != nil {
 		r.log.Info("dead letters recovered", "queue", config.Name, "partition", r.title(r.partition), "was", w.reason)
@@ -41,7 +41,8 @@ func (r *queueRunner) lettersWritten(queue queues.ID, w *letterWriter) {
 	w.letterProblem = letterProblem{}
 }
 
-// tendDeadLetters drops the writers that are no longer needed, and reports the problems that last.
+// tendDeadLetters drops the writers that are no longer needed, and reports the problems that have
+// lasted for letterWarnAfter.
 func (r *queueRunner) tendDeadLetters(now time.Duration) {
 	var stall *letterStall
 	var statuses []queues.Status
@@ -80,15 +81,15 @@ func (r *queueRunner) tendDeadLetters(now time.Duration) {
 }
 
 // deadLetterProblems describes the queues whose dead letters cannot be written. The partitions of a
-// queue share one sentence, because they usually have the same cause.
+// queue share one message, because they usually have the same cause.
 func (v *routingView) deadLetterProblems() []string {
-	const maxSentences = 5
+	const maxQueues = 5
 	type first struct {
 		title string
 		letterStall
 	}
 	var all []first
-	for _, a := range v.order() {
+	for _, a := range v.addresses() {
 		stall := a.letterStall.Load()
 		if stall == nil {
 			continue
@@ -96,18 +97,18 @@ func (v *routingView) deadLetterProblems() []string {
 		switch i := slices.IndexFunc(all, func(f first) bool { return f.queue == stall.queue }); {
 		case i >= 0:
 			all[i].count += stall.count
-		case len(all) == maxSentences:
-			all[maxSentences-1].count += stall.count
+		case len(all) == maxQueues:
+			all[maxQueues-1].count += stall.count
 		default:
 			all = append(all, first{v.title(a), *stall})
 		}
 	}
-	var sentences []string
+	var problems []string
 	for _, f := range all {
 		if f.count > 1 {
 			f.title += fmt.Sprintf(" (and %d more)", f.count-1)
 		}
-		sentences = append(sentences, fmt.Sprintf("queue %q, %s: %s", f.queue, f.title, f.reason))
+		problems = append(problems, fmt.Sprintf("queue %q, %s: %s", f.queue, f.title, f.reason))
 	}
-	return sentences
+	return problems
 }

@@ -14,7 +14,7 @@ import (
 //	           bounds (frame_answer.go)
 const reqDelete = 4
 
-// DeleteRecords moves a partition's log start up. It rejects the broker's own partitions with
+// DeleteRecords advances a partition's log start. It rejects partitions of internal topics with
 // catalog.ErrInvalidName.
 func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	d := deleteKind.newCall(q, done)
@@ -55,8 +55,8 @@ func collectDeleted(p *partition, out partitions.Outbox) {
 	}
 }
 
-// rejectStaleDeleted replaces an earlier leader's error that says where the partition ends. A
-// success is true whichever leader reports it.
+// rejectStaleDeleted replaces an earlier leader's error that reports the partition's end offset. A
+// success is valid whichever leader reports it.
 func (r *route) rejectStaleDeleted(resp partitions.DeleteAnswer) partitions.DeleteAnswer {
 	if err := r.stale(resp.Term, resp.Err); resp.Err != nil && err != nil {
 		resp.Err = err

@@ -159,7 +159,7 @@ func (w *diskMonitor) notifyPartitions() {
 		space, _ := w.space.space()
 		w.log.Info("disk accepts writes again", "directory", space.Directory, "free_bytes", space.Free)
 	}
-	for _, a := range w.routing.published.Load().order() {
+	for _, a := range w.routing.published.Load().addresses() {
 		w.send(a.pid, diskStateChanged{})
 	}
 }

@@ -115,8 +115,8 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	return b
 }
 
-// queued reads the response to a request with so many acknowledgements. Its batches share the
-// frame's memory.
+// queued decodes the response to a request that had the given number of acknowledgements. Its
+// batches share the frame's memory.
 func (r *frameReader) queued(acks int) (queues.Answer, error) {
 	a := queues.Answer{Err: r.error(), Term: id.Term(r.u64()), Acked: r.bool()}
 	switch n := r.count(1); n {

@@ -54,7 +54,7 @@ func statusCounts(s *partitions.Status) []*int {
 	return []*int{&s.Parked, &s.Uncommitted, &s.Producers, &s.Log.Segments}
 }
 
-// compactionNumbers lists the 64-bit fields that describe compaction, in the order in which they travel.
+// compactionNumbers lists the 64-bit fields that describe compaction, in wire order.
 func compactionNumbers(s *partitions.Status) []*int64 {
 	c := &s.Compaction
 	return []*int64{

@@ -20,7 +20,7 @@ const (
 // the oldest job of the most urgent kind goes first. Every eighth time the oldest of any kind does,
 // so that no kind starves.
 type JobQueue struct {
-	lanes   [len(kindsOf)]lane
+	lanes   [len(laneKinds)]lane
 	waiting [workKinds][]queuedJob
 	added   uint64
 }
@@ -37,12 +37,12 @@ type lane struct {
 	begun uint64
 }
 
-// kindsOf are the kinds that share a lane, the most urgent first.
-var kindsOf = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}}
+// laneKinds are the kinds that share a lane, the most urgent first.
+var laneKinds = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}}
 
 // NewJobQueue creates a queue for a disk that runs syncs fsyncs, and as many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue {
-	return JobQueue{lanes: [len(kindsOf)]lane{{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs}}}
+	return JobQueue{lanes: [len(laneKinds)]lane{{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs}}}
 }
 
 // Add puts a job behind the others of its kind.
@@ -56,7 +56,7 @@ func (q *JobQueue) Add(kind Work, job func()) {
 func (q *JobQueue) Next() (kind Work, job func()) {
 	for i := range q.lanes {
 		l := &q.lanes[i]
-		kind = q.first(kindsOf[i], (l.begun+1)%oldestEvery == 0)
+		kind = q.first(laneKinds[i], (l.begun+1)%oldestEvery == 0)
 		if kind < 0 || l.busy == l.limit {
 			continue
 		}
@@ -85,7 +85,7 @@ func (q *JobQueue) first(kinds []Work, oldest bool) Work {
 
 // Ended records that a job has finished, so another may start.
 func (q *JobQueue) Ended(kind Work) {
-	for i, kinds := range kindsOf {
+	for i, kinds := range laneKinds {
 		if slices.Contains(kinds, kind) {
 			q.lanes[i].busy--
 		}

@@ -39,7 +39,7 @@ func (p *partition) publishLimitUsage() {
 
 // limitUsage returns, for each limit, the partition led here that uses most of it.
 func (b *routingTable) limitUsage() (fullest []partitions.LimitUsage) {
-	for _, a := range b.published.Load().order() {
+	for _, a := range b.published.Load().addresses() {
 		if a.leads.Load() == 0 {
 			continue
 		}
@@ -75,8 +75,8 @@ func (s *shared) nearLimits() []partitions.LimitUsage {
 	return nil
 }
 
-// From feature level 10 on, a broker that is near some limits sends them just before its health.
-// They are valid until its next health.
+// From feature level 10 on, a broker that is near some limits sends them just before its health
+// report. They are valid until its next report.
 //
 //	13 limits   count u32, count × { limit u8 | partition | used i64 | max i64 | group: length u32, bytes }
 //
@@ -114,7 +114,7 @@ func (p *peer) receiveLimits(body *frameReader) error {
 	return err
 }
 
-// takeLimits returns the limits that arrived since the broker's last health.
+// takeLimits returns the limits that arrived since the broker's last health report.
 func (p *peer) takeLimits() []partitions.LimitUsage {
 	if all := p.nextLimits.Swap(nil); all != nil {
 		return *all
@@ -122,7 +122,7 @@ func (p *peer) takeLimits() []partitions.LimitUsage {
 	return nil
 }
 
-// nearLimits returns the limits that the broker reported with its last health.
+// nearLimits returns the limits in the broker's last health report.
 func (p *peer) nearLimits() []partitions.LimitUsage {
 	if h := p.lastHealth.Load(); h != nil {
 		return h.limits

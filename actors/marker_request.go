@@ -15,7 +15,7 @@ const reqMark = 29
 // Mark asks a partition's leader to end a transaction there. In __groups, the marker is a command
 // of the group coordinator.
 func (r *Router) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
-	// The call's request number changes on its way.
+	// Routing renumbers the request, so the response is rebuilt with the caller's number.
 	respond := func(err error) { done(partitions.MarkerAnswer{Request: m.Request, Err: err}) }
 	switch {
 	case r.shared.level() < catalog.Transactions:
@@ -38,7 +38,7 @@ var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
 	passTo:        (*partitions.Replica).Mark,
 	errorResponse: func(err error) partitions.MarkerAnswer { return partitions.MarkerAnswer{Err: err} },
 	outcome:       func(resp partitions.MarkerAnswer) (id.Term, error) { return 0, resp.Err },
-	// An applied marker is true whichever leader reports it.
+	// An applied marker is valid whichever leader reports it.
 	rejectStale: func(_ *route, resp partitions.MarkerAnswer) partitions.MarkerAnswer { return resp },
 
 	requestBytes:   4*8 + 1,

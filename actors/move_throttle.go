@@ -24,7 +24,7 @@ import (
 // The zero value is ready to use, from any goroutine.
 type moveThrottle struct {
 	mu sync.Mutex
-	// limits was derived from state, and from the leaders that were known at derived.
+	// limits is computed from state, and from the leaders that were known at the time derived.
 	state   *catalog.State
 	derived time.Duration
 	limits  map[id.Partition][]*rateBucket

@@ -227,7 +227,7 @@ func (n *Node) Problems() []string {
 // Opening returns how many of this broker's partitions have neither opened nor reported a problem
 // since its start, and the total number.
 func (n *Node) Opening() (left, of int) {
-	all := n.routing.published.Load().order()
+	all := n.routing.published.Load().addresses()
 	for _, a := range all {
 		if a.opens.Load() != 0 {
 			left++
@@ -336,7 +336,7 @@ func (r *root) Receive(c actor.Context) {
 		r.spawn(c, &ticker{shared: r.shared, caches: tailCaches{shared: r.shared}, routing: r.routing, status: newStatusBroadcast(r)}, "ticker")
 		r.spawn(c, r.catalogActor, "catalog")
 		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing}, "disk-monitor")
-		for _, p := range r.peers.order() { // links may exist before the node starts
+		for _, p := range r.peers.all() { // links may exist before the node starts
 			r.start(c, p)
 		}
 		if r.limits.ScrubBytes > 0 {

@@ -26,7 +26,7 @@ const (
 	phaseQueued      phase = iota // waiting for a slot to open in; requests are held
 	phaseOpening                  // the log is opening; requests are held
 	phaseSettling                 // the replica runs but does not serve yet; requests are held
-	phaseServing                  //
+	phaseServing                  // requests are served
 	phaseQuarantined              // the log is damaged; reads only
 	phaseEnding                   // all requests are completed; waiting for jobs on the pool
 	phaseClosing                  // the log is closing
@@ -299,17 +299,17 @@ func (p *partition) settle() {
 
 // reportProblem publishes the partition's problem for operators, and logs it if it has changed. ""
 // clears it.
-func (p *partition) reportProblem(sentence string) {
+func (p *partition) reportProblem(problem string) {
 	switch was := p.readProblem(); {
-	case sentence == was:
-	case sentence == "":
+	case problem == was:
+	case problem == "":
 		p.log.Info("partition recovered", "partition", p.title(p.partition), "replica", uint64(p.replica), "was", was)
 	default:
 		p.log.Error("partition unhealthy",
-			"partition", p.title(p.partition), "replica", uint64(p.replica), "problem", sentence,
+			"partition", p.title(p.partition), "replica", uint64(p.replica), "problem", problem,
 			"next", p.advice())
 	}
-	p.setProblem(sentence)
+	p.setProblem(problem)
 }
 
 // advice returns an operator's next step for the present failure.

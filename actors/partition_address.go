@@ -80,7 +80,7 @@ func (a *address) leading() bool {
 func (a *address) next() partitions.Request { return partitions.Request(a.requests.Add(1)) }
 
 // setProblem publishes the partition's problem for operators. "" clears it.
-func (a *address) setProblem(sentence string) { a.problem.Store(&sentence) }
+func (a *address) setProblem(problem string) { a.problem.Store(&problem) }
 
 func (a *address) readProblem() string {
 	if p := a.problem.Load(); p != nil {

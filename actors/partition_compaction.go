@@ -57,8 +57,8 @@ type compactionHost interface {
 type compactionRetry struct {
 	failures int
 	blocked  bool
-	// freeBytes is the space that was not enough for the last pass, and giveUp the time until which no
-	// pass starts with less than twice that. Both are 0 if it failed for another reason.
+	// freeBytes is the free space that was too little for the last pass. Until giveUp, a pass
+	// starts only with twice that much. Both are 0 if the pass failed for another reason.
 	freeBytes int64
 	giveUp    time.Duration
 }
@@ -266,9 +266,9 @@ func (c *compactionRunner) stop() {
 	}
 }
 
-// suspend cancels the running job and starts no other until resume, so that the
-// caller can change the store. It calls then once no job is running, unless the instance ends first. A
-// later call replaces a function that is still waiting.
+// suspend cancels the running job and starts no other until resume, so that the caller can change
+// the store. It calls then once no job is running, unless the instance ends first. A later call
+// replaces a function that is still waiting.
 func (c *compactionRunner) suspend(then func()) {
 	c.suspended = true
 	if c.job != nil {
@@ -286,7 +286,7 @@ func (c *compactionRunner) resume() {
 	}
 }
 
-// describe completes the replica's part of the status.
+// describe adds the runner's state to the replica's compaction status.
 func (c *compactionRunner) describe(status *partitions.Status) {
 	s := &status.Compaction
 	s.Running, s.Percent, s.LastPass, s.LastMillis = c.slots != nil, c.status.Percent, c.status.LastPass, c.status.LastMillis

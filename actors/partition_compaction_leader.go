@@ -31,8 +31,8 @@ func (c *compactionRunner) carryOut(out *partitions.Outbox) {
 	}
 }
 
-// planErrors counts the plans in a row that could not read the log. A single one is normal, because
-// a trim may drop the entries that it reads.
+// planErrors counts the consecutive plans that could not read the log. A single one is normal,
+// because a trim may drop the entries that it reads.
 type planErrors struct {
 	count    int
 	reported string
@@ -64,7 +64,7 @@ func (c *compactionRunner) pollEnd(follower partitions.Placed) {
 var errSettingsChanged = errors.New("the topic's settings have changed")
 
 // confirmPlan checks the plan's settings against a catalog that is newer than the plan. This broker
-// may not have heard yet that compaction was turned off, while producers already rely on it.
+// may not know yet that compaction was turned off, while producers already rely on that.
 func (c *compactionRunner) confirmPlan(plan *partitions.CompactionPlan) {
 	s, resume, topicID := c.shared, c.host.resumer(), c.partition.Topic
 	s.router.Refresh(func(err error) {

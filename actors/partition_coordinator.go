@@ -140,7 +140,8 @@ func (c *coordination) paused(s partitions.RaftStatus) bool {
 	return unknown && !c.host.leaving() && c.pause < pauseTicks
 }
 
-// follow makes the coordinator lead while the replica leads and the partition is not leaving.
+// follow makes the coordinator lead while the replica leads and the partition is not leaving. It
+// also passes on the newest catalog state, and resubmits the requests held during an election.
 func (c *coordination) follow() {
 	s := c.host.active().replica.RaftStatus()
 	if c.coordinator == nil || c.paused(s) {

@@ -26,10 +26,10 @@ type diskStateChanged struct{ unlogged }
 func (p *partition) reportFailure(err error) {
 	known := p.noSpace.failed
 	p.noSpace = noSpace{failed: errors.Is(err, partitions.ErrDiskFull)}
-	if sentence := p.failureKind() + err.Error(); known && p.noSpace.failed {
-		p.setProblem(sentence)
+	if problem := p.failureKind() + err.Error(); known && p.noSpace.failed {
+		p.setProblem(problem)
 	} else {
-		p.reportProblem(sentence)
+		p.reportProblem(problem)
 	}
 }
 

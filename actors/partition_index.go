@@ -12,8 +12,9 @@ import (
 // and its next lookup continues where this one stopped. It is below the request timeouts of clients.
 const searchTimeout = 5 * time.Second
 
-// searchQueue holds the lookups by time of one instance while any of them needs several steps, which happens
-// where segments are not indexed yet. They take turns, so that retries never scan in parallel.
+// searchQueue holds an instance's lookups by time while any of them needs several steps, which
+// happens if segments are not indexed yet. They run one step at a time, so that retries never scan
+// in parallel.
 //
 // Invariant: waiting is empty unless busy is set, and then the step of one lookup is on the pool.
 type searchQueue struct {
@@ -36,7 +37,8 @@ func (p *partition) search(q partitions.Search) {
 	p.stepSearch(s, false)
 }
 
-// stepSearch runs one step of a lookup on the pool. queued is set if the step has the queue's turn.
+// stepSearch runs one step of a lookup on the pool. queued is set if nextSearch took the lookup
+// from the queue.
 func (p *partition) stepSearch(s *timeSearch, queued bool) {
 	lend := p.shared.inflate.lend
 	p.runJob(WorkRead, "search", func(j job) error { return s.Step(j.log, lend) }, func(err error) {
@@ -52,7 +54,7 @@ func (p *partition) stepSearch(s *timeSearch, queued bool) {
 	})
 }
 
-// nextSearch gives the turn to the next lookup whose client may still be waiting.
+// nextSearch runs a step of the next queued lookup, and rejects those that have timed out.
 func (p *partition) nextSearch() {
 	queue := &p.jobs.searches
 	for queue.busy = false; !queue.busy && len(queue.waiting) > 0; {

@@ -66,11 +66,11 @@ func (p *partition) watchFollowers() {
 }
 
 // lags returns messages for operators about which brokers lag in how many of the partitions led
-// here. It omits inactive followers on brokers that gossip reports down, which are reported anyway.
-// Other brokers may be responding by now, or only for some partitions.
+// here. An inactive follower gets a different message if its broker responds, and none if the
+// broker is silent and gossip reports it down, because that is reported anyway.
 func (b *routingTable) lags(down, responds func(id.Node) bool) []string {
 	counts := map[lag]int{}
-	for _, a := range b.published.Load().order() {
+	for _, a := range b.published.Load().addresses() {
 		if known := a.lags.Load(); known != nil && a.leads.Load() != 0 {
 			for _, l := range *known {
 				counts[l]++

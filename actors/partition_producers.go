@@ -10,12 +10,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// A request for a partition's idempotent producers has no body. Its answer, from feature level 4 on:
+// A request for a partition's idempotent producers has no body. Its response, from feature level 4
+// on:
 //
 //	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
 //
-// From feature level 7 on, request 33 is sent instead. In its response each producer continues with its
-// open transaction:
+// From feature level 7 on, request 33 is sent instead. In its response each producer continues with
+// its open transaction:
 //
 //	number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
 const (
@@ -60,7 +61,7 @@ func newProducersKind(number byte, level id.Level) requestKind {
 type producersRequest struct {
 	redirectable
 	request partitions.Request
-	open    bool // another broker is asked for the open transactions too
+	open    bool // a response from another broker includes the open transactions
 	done    resultCompletion[[]partitions.ActiveProducer]
 }
 

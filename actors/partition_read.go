@@ -85,12 +85,12 @@ func (i *inflater) lend(f func(*batch.Decompressor)) {
 }
 
 // joinErrors adds err to the error that a response already carries. Either may be nil.
-func joinErrors(mark, err error) error {
+func joinErrors(existing, err error) error {
 	switch {
-	case mark == nil:
+	case existing == nil:
 		return err
 	case err == nil:
-		return mark
+		return existing
 	}
-	return errors.Join(mark, err)
+	return errors.Join(existing, err)
 }

@@ -42,7 +42,7 @@ type repairHost interface {
 	inQuarantine() bool
 	others() []id.Node
 	committed(lo id.Index) (id.Index, error)
-	reportProblem(sentence string)
+	reportProblem(problem string)
 	storeEntries(entries []partitions.Entry)
 	reportLost()
 	reopenRepaired()
@@ -110,7 +110,7 @@ func (r *logRepair) advance() {
 		return
 	}
 	r.busy = true
-	if !r.compacted.whole && partitions.StoreOf(r.host.active().log) != nil {
+	if !r.compacted.verified && partitions.StoreOf(r.host.active().log) != nil {
 		r.repairCompacted()
 		return
 	}

@@ -18,15 +18,16 @@ import (
 //
 // Nothing is removed until a complete and verified set is installed.
 type compactedRepair struct {
-	whole    bool                        // the manifest and all its segments have been verified
+	verified bool                        // the manifest and all its segments have been verified
 	intact   map[compaction.Segment]bool // the files that were verified or committed in this instance
-	failures int                         // rounds that did not make it whole
+	failures int                         // consecutive failed rounds
 	// confirming is set once a replacement was requested: see requestReplacement.
 	confirming bool
 }
 
-// replaceAfterRounds is after how many failed rounds, about a minute, a replica gives up its repair.
-// Peers that are only a compaction pass behind have usually caught up by then.
+// replaceAfterRounds is the number of failed rounds, about a minute, after which a replica that
+// finds no source requests its replacement. Peers that are only a compaction pass behind have
+// usually caught up by then.
 const replaceAfterRounds = 10
 
 // manifestFile is partitions.Damage.File for a missing or corrupt manifest.
@@ -149,8 +150,8 @@ func (r *logRepair) adoptFromAny(sources []id.Node, failure error) {
 
 func (r *logRepair) compactedRoundEnded(err error) {
 	c := &r.compacted
-	c.whole = err == nil
-	if c.whole {
+	c.verified = err == nil
+	if c.verified {
 		c.failures, r.busy = 0, false
 		r.advance()
 		return

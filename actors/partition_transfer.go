@@ -10,8 +10,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// This file has what a pull (partition_pull.go) and a repair (partition_repair_compacted.go) share:
-// both replace a replica's compacted segments with copies from a peer.
+// This file has the code that a pull (partition_pull.go) and a repair
+// (partition_repair_compacted.go) share: both replace a replica's compacted segments with copies
+// from a peer.
 
 // segmentTransfer copies compacted segments from peers, and serves them to peers
 // (partition_serve_compacted.go).
@@ -30,7 +31,7 @@ type transferHost interface {
 	logOpen() bool
 	steppingAside() bool
 	notServingError() error
-	reportProblem(sentence string)
+	reportProblem(problem string)
 	checkpointProblem() string
 }
 
@@ -124,8 +125,8 @@ func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []
 	})
 }
 
-// installManifest replaces the replica's manifest. done is not called if the instance ends, which it does
-// if the outcome is unknown.
+// installManifest replaces the replica's manifest. If the outcome is unknown, it fails the
+// instance. done is not called if the instance ends.
 func (t *segmentTransfer) installManifest(m *compaction.Manifest, done func(error)) {
 	own := *m
 	own.Partition = t.partition // an empty manifest has none

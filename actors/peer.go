@@ -34,7 +34,7 @@ type peer struct {
 	clock      atomic.Pointer[clockSample] // nil until it reports its time
 
 	lastUsage atomic.Pointer[partitions.Usage] // nil until it reports one
-	// nextLimits belongs to the health that follows it.
+	// nextLimits belongs to the health report that follows it.
 	nextLimits atomic.Pointer[[]partitions.LimitUsage]
 
 	dropped  atomic.Int64 // its unreadable frames since the last warning
@@ -95,7 +95,7 @@ type peers struct {
 
 type known struct {
 	byNode map[id.Node]*peer
-	order  []*peer // the same, ordered by node
+	all    []*peer // the same, ordered by node
 }
 
 func newPeers(s *shared, node *actor.PID) *peers {
@@ -119,9 +119,9 @@ func (p *peers) to(node id.Node) *peer {
 	added.pid = p.shared.system.NewLocalPID(p.node.Id + "/" + added.name())
 	added.queue.limit = p.shared.limits.PeerFrames
 	added.queue.wake = func() { p.shared.send(added.pid, wake{}) }
-	after := &known{byNode: map[id.Node]*peer{node: added}, order: append(slices.Clone(before.order), added)}
+	after := &known{byNode: map[id.Node]*peer{node: added}, all: append(slices.Clone(before.all), added)}
 	maps.Copy(after.byNode, before.byNode)
-	slices.SortFunc(after.order, func(a, b *peer) int { return cmp.Compare(a.node, b.node) })
+	slices.SortFunc(after.all, func(a, b *peer) int { return cmp.Compare(a.node, b.node) })
 	p.known.Store(after)
 	p.shared.send(p.node, startSender{peer: added})
 	return added
@@ -132,8 +132,8 @@ func (s *shared) linked(n id.Node) bool {
 	return n == s.node || s.seams.Peers != nil && s.peers.to(n).up.Load()
 }
 
-// order returns all peers that were ever used, ordered by node.
-func (p *peers) order() []*peer { return p.known.Load().order }
+// all returns all peers that were ever used, ordered by node.
+func (p *peers) all() []*peer { return p.known.Load().all }
 
 // Receive handles a frame from another broker, and takes ownership of it. The caller must have
 // authenticated from, and must pass the frames of one link in order. Receive does not block, and
@@ -255,9 +255,9 @@ func (n *Node) receiveHealth(from *peer, body *frameReader) error {
 }
 
 func (p *peer) receiveClock(body *frameReader) error {
-	shown, err := body.clock()
+	wallTime, err := body.clock()
 	if err == nil {
-		p.clock.Store(&clockSample{time: shown, at: p.shared.seams.Clock.Now().Elapsed})
+		p.clock.Store(&clockSample{time: wallTime, at: p.shared.seams.Clock.Now().Elapsed})
 	}
 	return err
 }

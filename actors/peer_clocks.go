@@ -129,15 +129,15 @@ func disagreement(others []id.Timestamp) string {
 	if by < 0 {
 		by, where = -by, "ahead of"
 	}
-	lasts := fmt.Sprintf("%d min", by/60_000)
+	amount := fmt.Sprintf("%d min", by/60_000)
 	switch hours := by / 3_600_000; {
 	case hours >= 48:
-		lasts = fmt.Sprintf("%d days", hours/24)
+		amount = fmt.Sprintf("%d days", hours/24)
 	case hours >= 2:
-		lasts = fmt.Sprintf("%d h", hours)
+		amount = fmt.Sprintf("%d h", hours)
 	}
 	return fmt.Sprintf("this broker's clock is %s %s the other brokers, so time-based retention is paused; correct "+
-		"whichever clock is wrong", lasts, where)
+		"whichever clock is wrong", amount, where)
 }
 
 // median sorts all, which must not be empty, and returns its median.
@@ -158,7 +158,7 @@ func (s *shared) retentionPaused(a *address) string {
 
 // clockProblem returns that message once for all partitions.
 func (n *Node) clockProblem() string {
-	for _, a := range n.routing.published.Load().order() {
+	for _, a := range n.routing.published.Load().addresses() {
 		if p := n.shared.retentionPaused(a); p != "" {
 			return p
 		}

@@ -19,7 +19,7 @@ type linkLoad struct {
 	left  atomic.Int32 // ticks for which the link still counts as congested
 }
 
-// tick closes a tick. Only the ticker calls it.
+// tick ends the measurement of one tick. Only the ticker calls it.
 func (l *linkLoad) tick() {
 	if l.bytes.Swap(0) >= congestedBytes {
 		l.left.Store(congestedTicks)

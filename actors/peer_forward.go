@@ -59,7 +59,8 @@ func (p *peer) submit(f *forward) {
 
 func (f *forward) weight() int64 { return int64(f.request.size() + requestHeader) }
 
-// stream returns the request's stream: a batch must not pass an earlier one for its partition.
+// stream returns the request's stream: a plain produce must not pass an earlier one for its
+// partition. Other kinds of request have no stream.
 func (f *forward) stream() stream {
 	if f.request.kindNumber() != reqProduce {
 		return stream{}
@@ -106,7 +107,7 @@ func (f *forward) send(c *peerSender) {
 
 func (f *forward) abandon(c *peerSender) {
 	c.leaders.forgetLeader(f.partition, c.peer.node)
-	c.safely(func() { f.request.reject(c.unlinked(f)) })
+	c.safely(func() { f.request.reject(c.unreachableError(f)) })
 }
 
 // assignNumber gives a request the next number, and returns it.
@@ -136,7 +137,7 @@ func (c *peerSender) forget(f *forward) {
 	}
 }
 
-func (c *peerSender) unlinked(f *forward) error {
+func (c *peerSender) unreachableError(f *forward) error {
 	return fmt.Errorf("%v: broker %v is unreachable: %w", f.partition, c.peer.node, partitions.ErrNotReady)
 }
 
@@ -197,10 +198,10 @@ func (*linkEnded) deliver(c *peerSender) {
 // or will never come.
 const supersededTicks = 4 // 200 ms
 
-// hurrySuperseded shortens the timeout of requests whose partition has a new leader. The old one
+// shortenSuperseded shortens the timeout of requests whose partition has a new leader. The old one
 // may have failed without its link ending, and while they wait no produce goes to the new one: see
 // produceOrder.
-func (c *peerSender) hurrySuperseded() {
+func (c *peerSender) shortenSuperseded() {
 	changes := c.leaders.changes.Load()
 	if changes == c.leaderChanges {
 		return

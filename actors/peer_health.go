@@ -165,7 +165,7 @@ func (a *address) leaderless(now time.Duration) bool {
 // none has been for long.
 func (n *Node) opening() string {
 	now := n.shared.seams.Clock.Now().Elapsed
-	if !slices.ContainsFunc(n.routing.published.Load().order(), func(a *address) bool {
+	if !slices.ContainsFunc(n.routing.published.Load().addresses(), func(a *address) bool {
 		since := a.opens.Load()
 		return since != 0 && now-time.Duration(since) >= leaderlessTime
 	}) {
@@ -181,7 +181,7 @@ func (n *Node) opening() string {
 func (n *Node) leaderless() string {
 	v, now := n.routing.published.Load(), n.shared.seams.Clock.Now().Elapsed
 	count := 0
-	for _, a := range v.order() {
+	for _, a := range v.addresses() {
 		if a.leaderless(now) {
 			count++
 		}

@@ -115,7 +115,7 @@ func (c *peerSender) tick() {
 	c.sendChunks()
 	c.sendLateReplies()
 	c.extendReads()
-	c.hurrySuperseded()
+	c.shortenSuperseded()
 	c.expire()
 	c.noteBusy()
 }

@@ -92,7 +92,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	}
 	a := n.router.find(head.partition)
 	if a == nil {
-		from.reply(head, head.errorFrame(n.elsewhere(head.partition)))
+		from.reply(head, head.errorFrame(n.noReplicaError(head.partition)))
 		return nil
 	}
 	in.replica = a.replica
@@ -112,8 +112,8 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	return nil
 }
 
-// elsewhere returns the error for a partition without a replica here. It names the leader, if known.
-func (n *Node) elsewhere(p id.Partition) error {
+// noReplicaError returns the error for a partition without a replica here. It names the leader, if known.
+func (n *Node) noReplicaError(p id.Partition) error {
 	if leader, term := n.shared.leaders.leader(p); leader != 0 && leader != n.shared.node {
 		return fmt.Errorf("broker %v: %w", n.shared.node, &partitions.NotLeaderError{Leader: leader, Term: term})
 	}
@@ -129,7 +129,7 @@ func (n *Node) serveState(in inbound, r frameReader) error {
 		return err
 	}
 	if state := n.routing.latest.Load(); state == nil || state.Cluster == 0 {
-		q.reject(n.elsewhere(catalog.Partition()))
+		q.reject(n.noReplicaError(catalog.Partition()))
 	} else {
 		q.(*stateRequest).respond(state.Snapshot(), nil)
 	}

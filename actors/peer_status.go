@@ -43,11 +43,11 @@ func (h *statusBroadcast) tick() {
 	}
 	h.ticks++
 	h.countSilence()
-	whole := h.ticks%h.limits.LeadersEvery == 0
+	fullBroadcast := h.ticks%h.limits.LeadersEvery == 0
 	var changed []led
-	order := h.routing.published.Load().order()
+	addresses := h.routing.published.Load().addresses()
 	now := h.seams.Clock.Now().Elapsed
-	for _, a := range order {
+	for _, a := range addresses {
 		term := id.Term(a.leads.Load())
 		if term == 0 && !a.leaderless(now) {
 			continue // another broker leads it, or soon will, and announces that itself
@@ -57,19 +57,19 @@ func (h *statusBroadcast) tick() {
 			changed = append(changed, led{a.partition, term})
 		}
 	}
-	worse := h.ticks%healthEvery == 0 && h.refreshProblems()
+	problemsChanged := h.ticks%healthEvery == 0 && h.refreshProblems()
 	for _, m := range h.members.View().Members() {
 		if !m.Alive || m.Node == h.shared.node {
 			continue
 		}
 		h.sendTime(m)
 		switch p := h.peers.to(m.Node); {
-		case p.newLink.Swap(false) || whole || !h.greeted[m.Node]:
+		case p.newLink.Swap(false) || fullBroadcast || !h.greeted[m.Node]:
 			h.greeted[m.Node] = true
 			h.sendHealth(p)
-			h.sendLeaders(p, h.ledPartitions(order))
+			h.sendLeaders(p, h.ledPartitions(addresses))
 		default:
-			if worse || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no report counts as outdated
+			if problemsChanged || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no report counts as outdated
 				h.sendHealth(p)
 			}
 			h.sendLeaders(p, changed)
@@ -79,10 +79,10 @@ func (h *statusBroadcast) tick() {
 
 // ledPartitions returns the partitions that this broker leads. It adds, with term 0, those whose
 // local replica knows no leader, for brokers that still consider this one the leader.
-func (h *statusBroadcast) ledPartitions(order []*address) []led {
+func (h *statusBroadcast) ledPartitions(addresses []*address) []led {
 	var all []led
 	now := h.seams.Clock.Now().Elapsed
-	for _, a := range order {
+	for _, a := range addresses {
 		if term := id.Term(a.leads.Load()); term != 0 || a.leaderless(now) {
 			all = append(all, led{a.partition, term})
 		}
@@ -93,23 +93,23 @@ func (h *statusBroadcast) ledPartitions(order []*address) []led {
 // countSilence counts the ticks since each live broker's last frame, and probes the silent ones. It
 // notifies the catalog actor of brokers that are new or back.
 func (h *statusBroadcast) countSilence() {
-	came := false
+	joined := false
 	for _, m := range h.members.View().Members() {
 		if m.Node == h.shared.node {
 			continue
 		}
-		here := false
+		up := false
 		if m.Alive {
 			p := h.peers.to(m.Node)
 			if p.quiet.Add(1)%probeTicks == 0 {
 				p.request(probePartition, &describeRequest{partition: probePartition, done: func(partitions.Status) {}})
 			}
-			here = h.reachable(m.Node)
+			up = h.reachable(m.Node)
 		}
-		came = came || here && !h.up[m.Node]
-		h.up[m.Node] = here
+		joined = joined || up && !h.up[m.Node]
+		h.up[m.Node] = up
 	}
-	if came {
+	if joined {
 		h.send(h.catalog, brokerJoined{})
 	}
 }

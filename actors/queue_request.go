@@ -149,8 +149,9 @@ func (q *queueRequest) readResponse(r *frameReader, h responseContext) error {
 	return nil
 }
 
-// rejectStale replaces a description by an earlier leader than the newest known. Any other response
-// reports committed changes, and is true whichever leader sends it.
+// rejectStale replaces the response to OpDescribe if it comes from an earlier leader than the
+// newest known. Any other response reports committed changes, and is valid whichever leader sends
+// it.
 func (q *queueRequest) rejectStale(r *route, a queues.Answer) queues.Answer {
 	if q.req.Op == queues.OpDescribe {
 		if err := r.stale(a.Term, a.Err); err != nil {

@@ -27,8 +27,8 @@ type requestQueue[T any] struct {
 // wake notifies an actor of a request in its queue.
 type wake struct{ unlogged }
 
-// push queues a request. If it returns an error, the caller must complete the request: partitions.ErrThrottled when the queue is full, or the error
-// that it was closed with.
+// push queues a request. If it returns an error, the caller must complete the request. The error is
+// partitions.ErrThrottled if the queue is full, or the one passed to close.
 func (d *requestQueue[T]) push(request T) error { return d.add(request, d.limit, true) }
 
 // pushAlways queues a request even if the queue is full. It is for requests that finish or cancel
@@ -37,7 +37,8 @@ func (d *requestQueue[T]) pushAlways(request T) error { return d.add(request, in
 
 var errFull = errors.Join(partitions.ErrThrottled, errors.New("the partition's request queue is full"))
 
-// add queues a request unless limit are queued. Without wake, it waits until the actor pops for another reason.
+// add queues a request unless limit are queued. Without wake, the request waits until the actor
+// pops for another reason.
 func (d *requestQueue[T]) add(request T, limit int, wake bool) error {
 	d.mu.Lock()
 	if d.closed != nil {

@@ -99,7 +99,8 @@ func inOrder(q forwarded) bool {
 }
 
 // lostError returns the error for a request that a replica or another broker had received, and
-// whose response will never come. For a write the outcome is unknown, and why becomes mere text.
+// whose response will never come. For a write it returns ErrOutcomeUnknown, and includes why only
+// as text.
 func lostError(q request, why error) error {
 	if f, ok := q.(forwarded); ok {
 		if writes := requestKinds[f.kindNumber()].writes; writes != nil && writes(f) {

@@ -76,13 +76,13 @@ func (p *pendingAcks) add(key queueMember, w *routedRequest) {
 
 // remove unregisters a completed request, and sends the releases that waited only for it.
 func (p *pendingAcks) remove(key queueMember, w *routedRequest) {
-	answered := func(other *routedRequest) bool { return other == w }
+	completed := func(other *routedRequest) bool { return other == w }
 	var ready []heldRelease
 	p.mu.Lock()
 	m := p.members[key]
-	m.pending = slices.DeleteFunc(m.pending, answered)
+	m.pending = slices.DeleteFunc(m.pending, completed)
 	for i := range m.releases {
-		m.releases[i].after = slices.DeleteFunc(m.releases[i].after, answered)
+		m.releases[i].after = slices.DeleteFunc(m.releases[i].after, completed)
 	}
 	for len(m.releases) > 0 && len(m.releases[0].after) == 0 {
 		ready, m.releases = append(ready, m.releases[0]), m.releases[1:]

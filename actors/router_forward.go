@@ -41,7 +41,7 @@ func (w *routedRequest) send(q forwarded) {
 	r := w.router
 	target, a := r.target(w.partition)
 	ordered := inOrder(q)
-	_, whole := q.(*stateRequest)
+	_, wantsSnapshot := q.(*stateRequest)
 	if w.guard != nil && target != 0 {
 		if err := w.guard(target); err != nil {
 			w.place.end()
@@ -50,7 +50,7 @@ func (w *routedRequest) send(q forwarded) {
 		}
 	}
 	switch {
-	case target == 0 || whole && target == r.shared.node:
+	case target == 0 || wantsSnapshot && target == r.shared.node:
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):

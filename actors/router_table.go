@@ -36,7 +36,7 @@ type routingView struct {
 	table table
 
 	listed sync.Once
-	list   []*address // what order returns
+	list   []*address // the result of addresses
 }
 
 func newRoutingTable() *routingTable {
@@ -57,9 +57,9 @@ func (v *routingView) find(p id.Partition) *address {
 	return nil
 }
 
-// order returns all addresses, ordered by partition. It builds the list on the first call, because
-// most views are replaced unread while topics are created.
-func (v *routingView) order() []*address {
+// addresses returns all addresses, ordered by partition. It builds the list on the first call,
+// because most views are replaced unread while topics are created.
+func (v *routingView) addresses() []*address {
 	v.listed.Do(func() {
 		for numbered := range v.table.Values() {
 			for _, a := range numbered {
@@ -145,7 +145,7 @@ func (b *routingTable) problems() []string {
 		all = append(all, *p)
 	}
 	v := b.published.Load()
-	for _, a := range v.order() {
+	for _, a := range v.addresses() {
 		if p := a.readProblem(); p != "" && !isQuarantined(p) { // see damageProblems
 			all = append(all, v.title(a)+": "+p)
 		}

@@ -67,7 +67,7 @@ func (s *scrubber) Receive(c actor.Context) {
 		s.self = c.Self()
 		s.cancel = s.sendAfter(s.limits.RestAfter, s.self, scrubRound{})
 	case scrubRound:
-		s.began, s.left, s.from, s.offset = s.seams.Clock.Now().Elapsed, s.routing.published.Load().order(), 0, 0
+		s.began, s.left, s.from, s.offset = s.seams.Clock.Now().Elapsed, s.routing.published.Load().addresses(), 0, 0
 		s.next()
 	case scrubStep:
 		if m.turn == s.turn {

@@ -29,7 +29,7 @@ type download struct {
 	useReserve bool
 	done       func(error)
 
-	segments []compaction.Segment // that have chunks which are not in chunks yet
+	segments []compaction.Segment // those with chunks that were not added to chunks yet
 	position int64                // of the next such chunk in segments[0]
 	chunks   []*segmentChunk      // in file order; at most downloadChunks
 
@@ -145,7 +145,8 @@ func (d *download) write() {
 		case d.ended:
 			d.release()
 		case errors.Is(err, compaction.ErrCorrupt):
-			// Chunks are served without a checksum test, so the peer does not know yet.
+			// The peer serves chunks without verifying them. This request makes it verify the
+			// segment and start its own repair.
 			d.t.peers.to(d.node).request(d.t.partition, &chunkRequest{segment: chunks[0].segment})
 			d.end(fmt.Errorf("broker %v sent a damaged segment: %w", d.node, err))
 		case err != nil:

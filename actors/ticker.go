@@ -69,7 +69,7 @@ func (t *ticker) tick() {
 		t.compareClocks()
 	}
 	t.sinceTended = (t.sinceTended + 1) % tendTicks
-	all, cached := t.routing.published.Load().order(), int64(0)
+	all, cached := t.routing.published.Load().addresses(), int64(0)
 	for _, a := range all {
 		cached += a.cached.Load()
 		if a.ticking.Load() && !a.deferred.add() {
@@ -92,7 +92,7 @@ func (t *ticker) tick() {
 		t.summarizeLimits(t.routing)
 	}
 	t.status.tick()
-	for _, p := range t.peers.order() {
+	for _, p := range t.peers.all() {
 		p.load.tick()
 		if p.busy.Load() {
 			t.send(p.pid, flush{})

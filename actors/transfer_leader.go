@@ -15,12 +15,12 @@ import (
 //	              leads u8 | term u64
 const reqTransfer = 20
 
-// TransferLeader asks a partition's leader to hand over to a replica, and reports whether that
-// replica leads already. The caller repeats it until it does. See partitions.Replica.TransferTo for
-// the errors.
+// TransferLeader asks a partition's leader to transfer leadership to a replica, and reports whether
+// that replica already leads. The caller repeats the call until it does. See
+// partitions.Replica.TransferTo for the errors.
 //
-// Below feature level 4 it only reports. A leader hands over to the preferred replica by itself
-// within seconds.
+// Below feature level 4 it only reports. A leader transfers leadership to the preferred replica
+// automatically within seconds.
 func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error)) {
 	if r.Catalog().Level >= transferKind.level {
 		r.send(p, &transferRequest{to: to, done: func(a transferResponse) { done(a.leads, a.err) }})
