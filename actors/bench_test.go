@@ -164,15 +164,16 @@ func hundredRecords(b *testing.B) []byte {
 	return bytes
 }
 
-// BenchmarkProduce is the whole path of a produce inside the broker, from the router to its answer, on a log that costs
-// nothing: batches of 100 records of 100 bytes, with so many of them in flight.
+// BenchmarkProduce measures a produce inside the broker, from the router to its response, on a log
+// that does no I/O. It keeps a varying number of batches in flight, each with 100 records of 100
+// bytes.
 func BenchmarkProduce(b *testing.B) {
 	bytes := hundredRecords(b)
-	for _, flying := range []int{1, 16, 256} {
-		b.Run(fmt.Sprintf("inflight=%d", flying), func(b *testing.B) {
+	for _, inFlight := range []int{1, 16, 256} {
+		b.Run(fmt.Sprintf("inflight=%d", inFlight), func(b *testing.B) {
 			n := realNode(b, &nullDisk{})
 			topic := createTopic(b, n, "orders", 1)
-			slots := make(chan struct{}, flying)
+			slots := make(chan struct{}, inFlight)
 			done := func(a partitions.ProduceAnswer) {
 				if a.Err != nil {
 					b.Error(a.Err)
@@ -186,7 +187,7 @@ func BenchmarkProduce(b *testing.B) {
 				slots <- struct{}{}
 				n.Router().Produce(at(topic, 0), q, done)
 			}
-			for range flying {
+			for range inFlight {
 				slots <- struct{}{}
 			}
 			b.StopTimer()
@@ -197,7 +198,7 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle is what a tick costs a broker with 1,000 idle partitions.
+// BenchmarkIdle measures one tick of a broker with 1,000 idle partitions.
 func BenchmarkIdle(b *testing.B) {
 	w := &testWorld{disk: newMemoryDisk(), now: 1000}
 	s := &shared{seams: Seams{Clock: w}, limits: DefaultLimits, catchUp: newCatchUpQuota(DefaultLimits.CatchUpBytes), meter: unmetered{}}
@@ -207,9 +208,9 @@ func BenchmarkIdle(b *testing.B) {
 		p := id.Partition{Topic: 16, Number: int32(i)}
 		r.set(p, &address{partition: p})
 	}
-	board := newRoutingTable()
-	board.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
-	t := &ticker{shared: s, routing: board, status: newStatusBroadcast(&root{shared: s, routing: board})}
+	routing := newRoutingTable()
+	routing.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
+	t := &ticker{shared: s, routing: routing, status: newStatusBroadcast(&root{shared: s, routing: routing})}
 	b.ReportAllocs()
 	for b.Loop() {
 		t.tick()

@@ -89,17 +89,17 @@ func TestListOffsets(t *testing.T) {
 func TestRefusedTopics(t *testing.T) {
 	w := newWorld(t)
 	first := w.create("orders", 1)
-	ask := func(c catalog.CreateTopic) (*catalog.Topic, error) {
+	create := func(c catalog.CreateTopic) (*catalog.Topic, error) {
 		var got responses[error]
 		var topic *catalog.Topic
 		w.node.Router().CreateTopic(c, func(t *catalog.Topic, err error) { topic = t; got.take(err) })
 		w.run()
 		return topic, got.only(t)
 	}
-	if topic, err := ask(catalog.CreateTopic{Name: "orders", Partitions: 1}); !errors.Is(err, catalog.ErrTopicExists) || topic != first {
+	if topic, err := create(catalog.CreateTopic{Name: "orders", Partitions: 1}); !errors.Is(err, catalog.ErrTopicExists) || topic != first {
 		t.Errorf("again: %+v, %v", topic, err)
 	}
-	if _, err := ask(catalog.CreateTopic{Name: "a/b", Partitions: 1}); !errors.Is(err, catalog.ErrInvalidName) {
+	if _, err := create(catalog.CreateTopic{Name: "a/b", Partitions: 1}); !errors.Is(err, catalog.ErrInvalidName) {
 		t.Errorf("bad name: %v", err)
 	}
 	var got responses[error]
@@ -228,7 +228,8 @@ func TestAnotherClustersDiskIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnotherEpochIsRefused: a broker follows the catalog of its own epoch, and none that began later or was given up.
+// A broker follows only the catalog of its own epoch. It fails to start on a later epoch or on
+// another one with the same number, and waits on an earlier one.
 func TestAnotherEpochIsRefused(t *testing.T) {
 	w := newWorld(t)
 	const epoch = id.Epoch(1<<32 | 7)

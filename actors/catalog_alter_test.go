@@ -58,7 +58,8 @@ func TestAlterTopic(t *testing.T) {
 	}
 }
 
-// Partitions are added through a broker that holds none of the topic's, while another one is away.
+// Partitions are added through a broker that hosts none of the topic's, while another broker is
+// down.
 func TestAddPartitions(t *testing.T) {
 	newest := catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, newest)

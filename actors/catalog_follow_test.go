@@ -84,7 +84,7 @@ func TestProposalsThroughAnyBroker(t *testing.T) {
 	}
 }
 
-// A broker that comes when the catalog's log does not reach back to its beginning loads the state whole.
+// A broker that joins after the catalog's log was trimmed loads a snapshot.
 func TestCatalogLoadedWhole(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	for i := range 5 {
@@ -109,7 +109,7 @@ func TestCatalogLoadedWhole(t *testing.T) {
 	}
 }
 
-// So does one that was away for too long.
+// A broker that was cut off until the catalog's log was trimmed loads a snapshot.
 func TestCatalogLoadedWholeLater(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	c.split(c.brokers[0], c.brokers[1], true)
@@ -133,7 +133,7 @@ func TestCatalogLoadedWholeLater(t *testing.T) {
 	c.sameCatalog(c.brokers[1])
 }
 
-// Without the catalog's leader brokers go on, restart, and find their partitions again.
+// While the catalog has no leader, brokers keep serving, and find their partitions after a restart.
 func TestCatalogAway(t *testing.T) {
 	c := newCluster(t, 4, Limits{RoundsEvery: time.Hour}) // the catalog stays where it is
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[1:]...), 0)
@@ -160,7 +160,8 @@ func TestCatalogAway(t *testing.T) {
 	c.create(c.brokers[3], "x", 1, c.brokers[0])
 }
 
-// A decision is concluded when the broker that asked shows it, or says that it cannot tell.
+// A catalog request completes once the receiving broker's own state reflects it. If that takes too
+// long, the outcome is unknown.
 func TestDecisionsWaitForTheTail(t *testing.T) {
 	c := newCluster(t, 2, Limits{RoundsEvery: time.Hour}) // the catalog stays where it is
 	hold := true
@@ -178,7 +179,7 @@ func TestDecisionsWaitForTheTail(t *testing.T) {
 	if len(created.all) != 0 {
 		t.Fatalf("before this broker knows it: %v", created.all)
 	}
-	c.letGo()
+	c.releaseHeld()
 	if err := created.only(t); err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +223,8 @@ func TestStopHandsOver(t *testing.T) {
 	}
 }
 
-// A broker that starts alone says what it waits for, and goes on by itself. Links that begin before it does are used.
+// A broker that starts alone reports what it waits for, and becomes ready when another one starts.
+// It uses links that came up before it started.
 func TestStartAlone(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	c.brokers[0].kill()
@@ -243,7 +245,7 @@ func TestStartAlone(t *testing.T) {
 	}
 }
 
-// A broker whose replica of the catalog is damaged follows the catalog all the same.
+// A broker whose replica of the catalog is damaged still follows the catalog.
 func TestDamagedCatalogReplica(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	held := func() int {
@@ -265,8 +267,8 @@ func TestDamagedCatalogReplica(t *testing.T) {
 	}
 }
 
-// A broker that starts over an empty replica of the catalog, hears its leader, and is removed before it has been sent any of it, asks
-// the others for the catalog.
+// A broker restarts with an empty replica of the catalog, receives its leader's heartbeats, and is
+// removed before it receives any data. It then fetches the catalog from other brokers.
 func TestRemovedBeforeItKnewTheCatalog(t *testing.T) {
 	c := newCluster(t, 2, Limits{}) // two brokers have one replica of the catalog, three have three
 	second, heartbeats := c.brokers[1], false
@@ -288,15 +290,15 @@ func TestRemovedBeforeItKnewTheCatalog(t *testing.T) {
 	second.start()
 	c.pass(time.Second)
 	own := second.node.router.find(catalog.Partition())
-	if heard, _ := leaderOf(second, catalog.Partition()); heard == 0 || len(second.ready) != 0 || own.alone.Load() {
-		t.Fatalf("it should have heard broker %d lead, and know nothing: ready %v", heard, second.ready)
+	if leader, _ := leaderOf(second, catalog.Partition()); leader == 0 || len(second.ready) != 0 || own.alone.Load() {
+		t.Fatalf("it should have heard broker %d lead, and know nothing: ready %v", leader, second.ready)
 	}
 	heartbeats = false
 	c.until("ready", func() bool { return len(second.ready) == 1 && second.ready[0] == nil })
 	c.sameCatalog(second)
 }
 
-// A topic that is created can be used at once, through the broker that was asked.
+// A new topic can be used at once through the broker that created it.
 func TestCreatedTopicsHaveLeaders(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	for i := range 4 {

@@ -8,8 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// Brokers tell each other that a disk is full: moves that find no room there are taken back, and begin again when there has been room
-// for a while.
+// Brokers report a full disk to each other. Moves to that disk are canceled, and start again after
+// it has had free space for RoomAfter.
 func TestMovesThatFindNoRoom(t *testing.T) {
 	c := newCluster(t, 4, Limits{CancelAfter: 3 * time.Second, RoomAfter: 5 * time.Second})
 	full := c.brokers[3]
@@ -24,7 +24,7 @@ func TestMovesThatFindNoRoom(t *testing.T) {
 		return n
 	}
 	c.until("moves to the new broker", func() bool { return held() > 0 })
-	full.fills(0)
+	full.setFreeMiB(0)
 	c.until("taken back", func() bool { return held() == 0 })
 	for _, b := range c.brokers {
 		if seen := b.node.shared.disks(b.node.Router().Catalog()); len(seen) != 1 || !b.node.shared.full(full.id) {
@@ -32,7 +32,7 @@ func TestMovesThatFindNoRoom(t *testing.T) {
 		}
 	}
 	c.lose = nil
-	full.fills(900)
+	full.setFreeMiB(900)
 	c.pass(4 * time.Second)
 	if n := held(); n > 0 {
 		t.Errorf("%d replicas move there at once", n)
@@ -40,8 +40,8 @@ func TestMovesThatFindNoRoom(t *testing.T) {
 	c.until("its share", func() bool { return held() > 4 })
 }
 
-// fills sets the free space on the broker's disk, in MiB.
-func (b *testBroker) fills(free int64) {
+// setFreeMiB sets the free space on the broker's disk, in MiB.
+func (b *testBroker) setFreeMiB(free int64) {
 	b.disk.mu.Lock()
 	defer b.disk.mu.Unlock()
 	b.disk.space.Free = free << 20

@@ -21,8 +21,9 @@ func (b *testBroker) upgrade(program id.Level) {
 
 func (b *testBroker) level() id.Level { return b.node.Router().Catalog().Level }
 
-// Brokers of the first release are replaced one by one. The feature level rises once the last one is, not before; then the earlier
-// program stops with a clear sentence, and its data serves again under the newer one.
+// Brokers of the first release are upgraded one by one, and the feature level rises only after the
+// last. A broker that is then downgraded stops with a clear message, and serves its data again once
+// it is upgraded.
 func TestLevelRisesWithTheLastBroker(t *testing.T) {
 	first, newest := catalog.FirstLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, first, first, first)
@@ -62,7 +63,8 @@ func TestLevelRisesWithTheLastBroker(t *testing.T) {
 	})
 }
 
-// One broker that asks for it keeps the whole cluster at its feature level, and the status names it.
+// One broker with cluster.hold_feature_level keeps the whole cluster at its level, and the status
+// names it.
 func TestLevelIsHeld(t *testing.T) {
 	newest := catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest)
@@ -76,7 +78,7 @@ func TestLevelIsHeld(t *testing.T) {
 	}
 	holder.holds = false
 	c.until("that it rises", func() bool { return holder.level() == newest })
-	holder.holds = true // too late: it stays a part of the cluster
+	holder.holds = true // too late: it stays a member of the cluster
 	c.until("that the catalog knows what it holds", func() bool { return holder.node.Router().Catalog().Nodes[holder.id].Level == newest })
 	if p := holder.node.Problems(); len(p) > 0 {
 		t.Errorf("problems %q", p)

@@ -16,7 +16,7 @@ import (
 )
 
 // settled waits until no move is left and every broker knows that.
-func (c *testCluster) settled(what string, so func(*catalog.State) bool) {
+func (c *testCluster) settled(what string, condition func(*catalog.State) bool) {
 	c.t.Helper()
 	c.until(what, func() bool {
 		for _, b := range c.brokers {
@@ -24,7 +24,7 @@ func (c *testCluster) settled(what string, so func(*catalog.State) bool) {
 				continue
 			}
 			s := b.node.Router().Catalog()
-			if moving(s) || !so(s) || slices.ContainsFunc(s.Doomed, func(d catalog.Doomed) bool { return c.broker(d.Node).instance != nil }) {
+			if moving(s) || !condition(s) || slices.ContainsFunc(s.Doomed, func(d catalog.Doomed) bool { return c.broker(d.Node).instance != nil }) {
 				return false
 			}
 		}
@@ -64,7 +64,7 @@ func everywhere(n int) func(*catalog.State) bool {
 	}
 }
 
-// A broker that comes is taken in when it comes, and one move follows the other, however long it is to the next round.
+// A new broker is enlisted, and each move follows the last, without waiting for the next round.
 func TestPlansDoNotWaitForTheRound(t *testing.T) {
 	c := newCluster(t, 3, Limits{RoundsEvery: 40 * time.Second})
 	c.pass(30 * time.Second)
@@ -135,7 +135,7 @@ func TestDrainedBrokerHoldsNothing(t *testing.T) {
 	}
 }
 
-// A broker is not drained onto one that is away.
+// A drain is rejected if it needs a broker that is down.
 func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2])
@@ -156,7 +156,7 @@ func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	}
 }
 
-// For how long a broker is away does not depend on what the clocks say meanwhile.
+// How long a broker has been down does not depend on changes of the wall clocks.
 func TestAwayIsCountedWhateverTheClockSays(t *testing.T) {
 	for name, skew := range map[string]id.Timestamp{"set back": -3_600_000, "set forward": 3_600_000} {
 		c := newCluster(t, 4, Limits{ReplaceAfter: 10 * time.Second})
@@ -179,7 +179,8 @@ func TestAwayIsCountedWhateverTheClockSays(t *testing.T) {
 	}
 }
 
-// A replica that has lost its log says so, gets another id on the same broker, and refills; its old bytes go.
+// A replica that has lost its log is reported, and replaced by one with a new ID on the same
+// broker, which catches up.
 func TestAmnesicReplicaIsReplaced(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "t", 1, c.brokers...)
@@ -279,7 +280,8 @@ func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {
 	c.settled("the broker's replica erased", func(*catalog.State) bool { return true })
 }
 
-// A leader that has lost the checkpoint that its log begins with serves; where a new replica needs that, another leads.
+// A leader whose base checkpoint is damaged keeps serving, and transfers leadership when a new
+// replica needs that checkpoint.
 func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	victim := c.brokers[1]
@@ -287,7 +289,7 @@ func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {
 	c.settled("enlisted", func(s *catalog.State) bool { return len(s.Nodes) == 4 })
 	c.brokers[0].produce(p, "a", "b")
 	victim.kill()
-	victim.disk.replicas[victim.disk.Replicas(p)[0]].baseless = true
+	victim.disk.replicas[victim.disk.Replicas(p)[0]].baseDamaged = true
 	victim.start()
 	c.until("the preferred leader leads again", func() bool { return c.leader(p) == victim })
 	if problems := fmt.Sprint(victim.node.Problems()); !strings.Contains(problems, "base checkpoint is damaged") {

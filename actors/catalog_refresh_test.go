@@ -55,7 +55,8 @@ func (b *testBroker) refresh() *responses[error] {
 	return a
 }
 
-// What this broker has not heard of yet is waited for, in the order in which it was asked for.
+// Requests for a topic that this broker does not know yet wait for the catalog, and keep their
+// order.
 func TestUnknownUntilHeard(t *testing.T) {
 	c, b, p := behind(t)
 	before := c.requestCount(reqOffsets)
@@ -74,7 +75,7 @@ func TestUnknownUntilHeard(t *testing.T) {
 	if len(refreshed.all) != 0 {
 		t.Fatalf("refreshed while the catalog is behind: %v", refreshed.all)
 	}
-	c.letGo()
+	c.releaseHeld()
 	if err := refreshed.only(t); err != nil {
 		t.Error(err)
 	}
@@ -94,7 +95,7 @@ func TestUnknownUntilHeard(t *testing.T) {
 	}
 }
 
-// Nothing overtakes a produce that waits, though it would know the way.
+// A produce does not overtake one that waits for the catalog, even if the leader is known by then.
 func TestWaitingIsNotOvertaken(t *testing.T) {
 	c, b, p := behind(t)
 	first := b.send(p, "a")
@@ -103,7 +104,7 @@ func TestWaitingIsNotOvertaken(t *testing.T) {
 	if a := b.send(p, "b").only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
 		t.Errorf("behind one that waits: %+v", a)
 	}
-	c.letGo()
+	c.releaseHeld()
 	if a := first.only(t); a.Err != nil || a.Base != 0 {
 		t.Errorf("%+v", a)
 	}
@@ -131,8 +132,8 @@ func TestReallyUnknown(t *testing.T) {
 	}
 }
 
-// A broker that cannot ask the catalog's leader, or does not hear what it has, does not know that there is no such topic: it
-// says so, in time, and once.
+// A broker that cannot reach the catalog's leader, or gets no updates from it, cannot conclude that
+// a topic is unknown. It returns ErrNotReady, in time and exactly once.
 func TestCatalogOutOfReach(t *testing.T) {
 	for _, l := range []struct {
 		name  string
@@ -156,7 +157,7 @@ func TestCatalogOutOfReach(t *testing.T) {
 			sent, refreshed := b.send(p, "x"), b.refresh()
 			c.run()
 			c.pass(l.limit / 2)
-			late := b.refresh() // shares no question with them
+			late := b.refresh() // does not share their query
 			c.pass(l.limit/2 + 100*time.Millisecond)
 			if a := sent.only(t); !errors.Is(a.Err, partitions.ErrNotReady) || errors.Is(a.Err, partitions.ErrUnknownTopic) {
 				t.Errorf("produce: %v", a.Err)
@@ -190,7 +191,7 @@ func TestRefreshesShareQuestions(t *testing.T) {
 	if *before != 1 {
 		t.Errorf("%d questions at a time", *before)
 	}
-	c.letGo()
+	c.releaseHeld()
 	for i, a := range all {
 		if err := a.only(t); err != nil {
 			t.Errorf("%d: %v", i, err)
@@ -220,7 +221,7 @@ func TestRefreshOfABrokerThatStops(t *testing.T) {
 		if a := sent.only(t); !errors.Is(a.Err, partitions.ErrUnavailable) {
 			t.Errorf("broken %v: %v", broken, a.Err)
 		}
-		c.letGo()
+		c.releaseHeld()
 		c.pass(time.Minute)
 		refreshed.only(t)
 		if err := b.refresh().only(t); !errors.Is(err, partitions.ErrUnavailable) {
@@ -229,7 +230,7 @@ func TestRefreshOfABrokerThatStops(t *testing.T) {
 	}
 }
 
-// A broker alone knows all there is.
+// A broker without peers completes a refresh at once.
 func TestRefreshAlone(t *testing.T) {
 	w := newWorld(t)
 	got := &responses[error]{}

@@ -52,14 +52,14 @@ func TestDeleteWhileRequestsAreInFlight(t *testing.T) {
 	w.run()
 	w.jobs[0]() // the catalog's write
 	w.jobs = w.jobs[1:]
-	flying := w.send(at(topic, 1), "x") // handed over before the partition hears of its end
+	inFlight := w.send(at(topic, 1), "x") // queued before the partition learns of its deletion
 	w.run()
 	w.holding = false
 	w.run()
 	if err := deleted.only(t); err != nil {
 		t.Fatal(err)
 	}
-	if a := flying.only(t); !errors.Is(a.Err, partitions.ErrOutcomeUnknown) || errors.Is(a.Err, partitions.ErrUnknownTopic) {
+	if a := inFlight.only(t); !errors.Is(a.Err, partitions.ErrOutcomeUnknown) || errors.Is(a.Err, partitions.ErrUnknownTopic) {
 		t.Errorf("in flight: %v", a.Err)
 	}
 	if a := parked.only(t); !errors.Is(a.Err, partitions.ErrUnknownTopic) {
@@ -87,7 +87,7 @@ func TestBytesOfDeletedTopicsGoEventually(t *testing.T) {
 		t.Fatalf("%d replicas on disk, doomed %v", len(w.disk.replicas), w.node.Router().Catalog().Doomed)
 	}
 	w.disk.onRemove = nil
-	w.crash() // the broker that comes back erases what the one before could not
+	w.crash() // the restarted broker deletes what the previous run could not
 	if len(w.disk.replicas) != 1 || len(w.node.Router().Catalog().Doomed) != 0 {
 		t.Fatalf("%d replicas on disk, doomed %v", len(w.disk.replicas), w.node.Router().Catalog().Doomed)
 	}
@@ -101,7 +101,7 @@ func TestBytesOfDeletedTopicsGoEventually(t *testing.T) {
 	}
 }
 
-// What was to be here and was never made is as good as erased.
+// A replica that was assigned here but never created counts as erased.
 func TestReplicasThatWereNeverMadeAreForgotten(t *testing.T) {
 	w := newWorld(t)
 	w.disk.onCreate = func(id.Replica) error { return errDisk }
@@ -122,7 +122,7 @@ func TestStopFinishesWhatIsUnderWay(t *testing.T) {
 	parked := &responses[partitions.FetchAnswer]{}
 	w.node.Router().Fetch(at(topic, 0), partitions.Fetch{Offset: 1, MaxBytes: 1, Until: w.in(time.Minute)}, parked.take)
 	w.holding = true
-	flying := w.send(at(topic, 0), "b")
+	inFlight := w.send(at(topic, 0), "b")
 	w.run()
 	stopped := 0
 	w.node.Stop(func() { stopped++ })
@@ -135,12 +135,12 @@ func TestStopFinishesWhatIsUnderWay(t *testing.T) {
 	if a := parked.only(t); a.Err != nil || a.Batches != nil {
 		t.Errorf("parked: %+v", a)
 	}
-	if stopped != 0 || len(flying.all) != 0 {
-		t.Fatalf("stopped %d times, in flight %+v", stopped, flying.all)
+	if stopped != 0 || len(inFlight.all) != 0 {
+		t.Fatalf("stopped %d times, in flight %+v", stopped, inFlight.all)
 	}
 	w.holding = false
 	w.run()
-	if a := flying.only(t); a.Err != nil || a.Base != 1 {
+	if a := inFlight.only(t); a.Err != nil || a.Base != 1 {
 		t.Errorf("in flight: %+v", a)
 	}
 	m := w.memory(topic, 0)
@@ -164,12 +164,12 @@ func TestStopDoesNotWaitForEver(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
 	w.holding = true
-	flying := w.send(at(topic, 0), "b")
+	inFlight := w.send(at(topic, 0), "b")
 	w.run()
 	stopped := 0
 	w.node.Stop(func() { stopped++ })
 	w.pass(DefaultLimits.StopWait)
-	if a := flying.only(t); !errors.Is(a.Err, partitions.ErrOutcomeUnknown) {
+	if a := inFlight.only(t); !errors.Is(a.Err, partitions.ErrOutcomeUnknown) {
 		t.Fatalf("%+v", a)
 	}
 	w.holding = false
@@ -177,7 +177,7 @@ func TestStopDoesNotWaitForEver(t *testing.T) {
 	if stopped != 1 {
 		t.Fatalf("stopped %d times", stopped)
 	}
-	flying.only(t)
+	inFlight.only(t)
 }
 
 func TestStopWhileOpening(t *testing.T) {
@@ -211,7 +211,8 @@ func TestStopWhileOpening(t *testing.T) {
 	}
 }
 
-// A broker that yields leads nothing any more, and goes on to answer.
+// A broker that yields gives up leadership wherever another replica can take it, and keeps serving
+// requests.
 func TestYield(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "orders", 6, c.brokers...)
@@ -231,7 +232,7 @@ func TestYield(t *testing.T) {
 			t.Errorf("partition %d: %v", n, a.Err)
 		}
 	}
-	c.pass(20 * time.Second) // in which leaders give way to preferred ones
+	c.pass(20 * time.Second) // long enough for transfers to preferred leaders
 	for n := range int32(6) {
 		if s := yields.node.router.find(at(topic, n)).status(c); s.Role == partitions.RoleLeader {
 			t.Errorf("partition %d came back", n)
@@ -244,7 +245,7 @@ func TestYield(t *testing.T) {
 	}
 }
 
-// A stop that comes before the actors have begun is not lost.
+// A stop that arrives before the actors have started is not lost.
 func TestStopRightAfterStart(t *testing.T) {
 	w := newWorld(t)
 	w.create("orders", 3)

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestStraysAreShown: what a recovered catalog does not know is named, unless it only has not heard of it yet, or it is on its way
-// out.
+// Replicas that a recovered catalog does not list are reported, unless they are newer than its
+// state or are being deleted.
 func TestStraysAreShown(t *testing.T) {
 	machine, disk := catalog.NewStateMachine(), newMemoryDisk()
 	for i, c := range []catalog.Command{

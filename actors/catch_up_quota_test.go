@@ -14,9 +14,9 @@ func (p *catchUpQuota) spendAll() (bytes int64) {
 	return bytes
 }
 
-// What is read in a tick follows what is written.
+// The quota of a tick follows the write rate.
 func TestPace(t *testing.T) {
-	const ticks = 20 // in a second
+	const ticks = 20 // per second
 	p := newCatchUpQuota(ticks * 1000)
 	if n := p.Allowance(); n != 0 {
 		t.Errorf("%d bytes are allowed before the first tick", n)
@@ -50,7 +50,7 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// An entry is read whole: what is too much comes off the ticks behind.
+// An entry is read whole, and the excess is deducted from the following ticks.
 func TestPaceOwes(t *testing.T) {
 	p := newCatchUpQuota(20 * 1000)
 	p.written(1)
@@ -68,7 +68,7 @@ func TestPaceOwes(t *testing.T) {
 	}
 }
 
-// After the last write the pace lasts for a few seconds, and ends.
+// The limit ends a few seconds after the last write.
 func TestPaceEnds(t *testing.T) {
 	p := newCatchUpQuota(20 * 1000)
 	p.written(1 << 20)

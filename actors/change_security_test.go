@@ -14,15 +14,16 @@ func testUser(name string) catalog.PutCredentials {
 	}}}
 }
 
-// Users are refused, with the broker to upgrade, until all know them; then every broker does, and one that was down learns it.
+// Creating a user fails, naming the broker to upgrade, until all brokers support users. Then every
+// broker learns of the user, including one that was down.
 func TestUsersAreKnownToEveryBroker(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Access-1)
 	change := func(b *testBroker, command catalog.SecurityCommand) error {
 		t.Helper()
-		var answers []error
-		b.node.Router().ChangeSecurity(command, func(err error) { answers = append(answers, err) })
-		c.until("an answer", func() bool { return len(answers) > 0 })
-		return answers[0]
+		var results []error
+		b.node.Router().ChangeSecurity(command, func(err error) { results = append(results, err) })
+		c.until("an answer", func() bool { return len(results) > 0 })
+		return results[0]
 	}
 	c.until("the level before", func() bool { return c.brokers[0].level() == catalog.Access-1 })
 	err := change(c.brokers[0], testUser("ann"))
@@ -62,10 +63,10 @@ func TestRevocationAndDeletingTheLastUserWaitForTheUpgrade(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Operations-1)
 	change := func(b *testBroker, command catalog.SecurityCommand, want error) {
 		t.Helper()
-		var answers []error
-		b.node.Router().ChangeSecurity(command, func(err error) { answers = append(answers, err) })
-		c.until("a response", func() bool { return len(answers) > 0 })
-		if err := answers[0]; !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "first upgrade") {
+		var results []error
+		b.node.Router().ChangeSecurity(command, func(err error) { results = append(results, err) })
+		c.until("a response", func() bool { return len(results) > 0 })
+		if err := results[0]; !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "first upgrade") {
 			t.Fatalf("%v: %v, want %v", command, err, want)
 		}
 	}

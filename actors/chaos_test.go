@@ -134,7 +134,7 @@ func TestEveryCompletionComesOnce(t *testing.T) {
 			if m.open != 0 {
 				t.Fatalf("seed %d: replica %d stays open", seed, r)
 			}
-			if m.abused {
+			if m.writtenAfterFailure {
 				t.Fatalf("seed %d: replica %d was written to after a failure", seed, r)
 			}
 		}

@@ -11,8 +11,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestClusterChaos has brokers die, links end and frames get lost, and holds every answer against what the log is found to
-// hold in the end: what was acknowledged is there, once, where it was said to be; what was refused is not.
+// TestClusterChaos kills brokers, cuts links and drops frames, and then checks every response
+// against the log. An acknowledged record is there once, at the reported offset, and a rejected one
+// is absent.
 func TestClusterChaos(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { clusterChaos(t, rand.New(rand.NewPCG(seed, 1))) })
@@ -21,7 +22,7 @@ func TestClusterChaos(t *testing.T) {
 
 type chaosSend struct {
 	value    string
-	instance *testInstance // of the broker that was asked
+	instance *testInstance // of the broker that received the request
 	got      responses[partitions.ProduceAnswer]
 }
 
@@ -41,10 +42,10 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 		return all
 	}
 	for range 400 {
-		living := up()
-		b := living[r.IntN(len(living))]
+		running := up()
+		b := running[r.IntN(len(running))]
 		switch n := r.IntN(100); {
-		case n < 3 && len(living) > 2:
+		case n < 3 && len(running) > 2:
 			b.kill()
 		case n < 6:
 			for _, dead := range c.brokers {
@@ -54,7 +55,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 				}
 			}
 		case n < 8:
-			if other := living[r.IntN(len(living))]; other != b {
+			if other := running[r.IntN(len(running))]; other != b {
 				c.split(b, other, r.IntN(2) == 0)
 			}
 		case n < 70:
@@ -82,7 +83,7 @@ func (c *testCluster) compare(p id.Partition, sent []*chaosSend) {
 	var log []string
 	for {
 		var f partitions.FetchAnswer
-		c.until("read", func() bool { // leadership may just be handed to the preferred leader
+		c.until("read", func() bool { // leadership may be moving to the preferred leader
 			f = c.brokers[0].fetch(p, id.Offset(len(log)))
 			return f.Err == nil
 		})

@@ -18,7 +18,8 @@ type testCluster struct {
 	*testWorld
 	brokers []*testBroker
 	cut     map[[2]id.Node]bool // links that do not exist, by direction
-	// lose is asked for every frame, if set: true loses it silently. hold: it waits until the test lets it go.
+	// lose and hold, if set, are called for every frame. If lose returns true, the frame is dropped
+	// silently. If hold does, the frame waits for releaseHeld.
 	lose, hold func(from, to id.Node, frame []byte) bool
 	held       []func()
 	queued     map[[2]id.Node]int // bytes in the send queues of slow links
@@ -31,13 +32,14 @@ type testCluster struct {
 
 // testBroker is one data directory, across restarts.
 type testBroker struct {
-	cluster  *testCluster
-	id       id.Node
-	disk     *memoryDisk
-	lives    uint64
-	skew     id.Timestamp  // of its wall clock
-	instance *testInstance // nil while it is down
-	// program is the highest feature level that its program knows; 0: the newest, and it tells the others none.
+	cluster      *testCluster
+	id           id.Node
+	disk         *memoryDisk
+	incarnations uint64
+	skew         id.Timestamp  // of its wall clock
+	instance     *testInstance // nil while it is down
+	// program is the highest feature level that the broker's version supports. With 0 it supports
+	// the newest, and advertises none.
 	program id.Level
 	holds   bool // cluster.hold_feature_level
 	kafka   catalog.Listener
@@ -112,7 +114,7 @@ func (c *testCluster) View() *membership.View {
 	var all []membership.Member
 	for _, b := range c.brokers {
 		all = append(all, membership.Member{
-			Node: b.id, Incarnation: b.lives, Gateway: fmt.Sprintf("broker-%d:1", b.id), Peer: fmt.Sprintf("broker-%d:2", b.id), Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
+			Node: b.id, Incarnation: b.incarnations, Gateway: fmt.Sprintf("broker-%d:1", b.id), Peer: fmt.Sprintf("broker-%d:2", b.id), Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
 			Level: b.program, HoldsLevel: b.holds,
 		})
 	}
@@ -163,11 +165,11 @@ func (c *testCluster) broker(node id.Node) *testBroker {
 }
 
 func (b *testBroker) start() {
-	b.lives++
+	b.incarnations++
 	b.instance, b.ready = &testInstance{testBroker: b}, nil
 	o := Options{
 		Seams:   Seams{Clock: b.instance, Disk: b.disk, Pool: b.instance, Dispatcher: b.instance, Peers: b.instance},
-		Cluster: 0xc, Node: b.id, Incarnation: b.lives, Members: b.cluster, Bootstrap: b.id == 1, Check: true, Limits: b.cluster.limits, Knows: b.program,
+		Cluster: 0xc, Node: b.id, Incarnation: b.incarnations, Members: b.cluster, Bootstrap: b.id == 1, Check: true, Limits: b.cluster.limits, Knows: b.program,
 		Kafka: b.kafka,
 	}
 	if b.cluster.configure != nil {
@@ -207,8 +209,8 @@ func (c *testCluster) split(a, b *testBroker, apart bool) {
 	b.node.Reachable(a.id, !apart)
 }
 
-// letGo delivers the held frames.
-func (c *testCluster) letGo() {
+// releaseHeld delivers the held frames.
+func (c *testCluster) releaseHeld() {
 	held := c.held
 	c.held, c.hold = nil, nil
 	for _, f := range held {
@@ -218,11 +220,11 @@ func (c *testCluster) letGo() {
 }
 
 // until advances time until a condition holds.
-func (c *testCluster) until(what string, so func() bool) {
+func (c *testCluster) until(what string, condition func() bool) {
 	c.t.Helper()
 	for range 400 {
 		c.run()
-		if so() {
+		if condition() {
 			return
 		}
 		c.pass(50 * time.Millisecond)

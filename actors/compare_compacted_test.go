@@ -90,7 +90,7 @@ func TestCompareCompacted(t *testing.T) {
 		}
 	}
 	offset = -1
-	c.pass(time.Second) // the replica hears its leader
+	c.pass(time.Second) // the replica learns its leader
 
 	c.corrupt(b, segments[1].Name())
 	if got := c.compareOnce(compacted); verdicts(got) != "1 equal 2 equal 3 uncompared" || got.Pending {

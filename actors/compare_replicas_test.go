@@ -35,7 +35,7 @@ func (b *testBroker) compare(p id.Partition, q partitions.Compare) (c partitions
 	}
 }
 
-// verdicts lists what was found, in the order of brokers.
+// verdicts lists the verdicts, in broker order.
 func verdicts(c partitions.Comparison) string {
 	s := ""
 	slices.SortFunc(c.Replicas, func(a, b partitions.Compared) int { return int(a.Node) - int(b.Node) })
@@ -78,7 +78,7 @@ func TestComparisonFindsTheBatchThatDiffers(t *testing.T) {
 	}
 }
 
-// What is written while it is compared is left alone, and pieces follow one another.
+// Records that are written during a comparison are left out, and its ranges are consecutive.
 func TestComparisonGoesInPieces(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "t", 1, c.brokers...)

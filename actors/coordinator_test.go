@@ -86,7 +86,7 @@ func (f *counterMachine) Restore(b []byte) (err error) {
 
 type counterCoordinator struct {
 	machine *counterMachine
-	// open has the requests without an answer. Their proposals have the same numbers.
+	// open has the requests without a response. Their proposals have the same numbers.
 	open   map[partitions.Request]bool
 	outbox []func(counterHost)
 }

@@ -114,12 +114,12 @@ func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 	c.alter(dead.Topic, "max.message.bytes", "1000")
 	q.expectProblem("has no key")
 
-	host.fills(1)
+	host.setFreeMiB(1)
 	c.pass(2 * time.Second)
 	c.alter(dead.Topic, "cleanup.policy", "delete")
 	q.expectProblem("/memory")
 
-	host.fills(1000)
+	host.setFreeMiB(1000)
 	q.expectLetters(dead, "0=a 1=b")
 	q.expectNoProblem()
 	for _, line := range []string{"dead letters are delayed", "dead letters recovered"} {
@@ -215,7 +215,7 @@ func TestRedriveDuringAWriteLosesNoDeadLetter(t *testing.T) {
 		Op: queues.OpRedrive, Queue: q.describe().Queue, Spans: []queues.Span{{First: 1, Next: 2}},
 	}, func(a queues.Answer) { q.must(a.Err) })
 	q.acknowledge(b, acksOf(q.acquire(b, 1, "1-1/1"), queues.AckReject))
-	c.letGo()
+	c.releaseHeld()
 	q.expectLetters(dead, "0=a 1=b 1=b")
 }
 
@@ -234,7 +234,7 @@ func TestShutdownDuplicatesNoDeadLetter(t *testing.T) {
 	if len(c.held) != 1 {
 		t.Fatalf("%d responses are held, want that to the dead letter", len(c.held))
 	}
-	c.After(time.Second, c.letGo)
+	c.After(time.Second, c.releaseHeld)
 	b.stop()
 	c.hold = nil
 	b.startAgain()

@@ -96,7 +96,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// What is written between two looks at the disk counts: it does not use up the reserve.
+// Bytes written between two measurements are counted, so that they do not use up the reserve.
 func TestFullBetweenLooks(t *testing.T) {
 	w := newWorld(t)
 	p := id.Partition{Topic: w.create("orders", 1).ID}
@@ -117,7 +117,7 @@ func TestFullBetweenLooks(t *testing.T) {
 	}
 }
 
-// A checkpoint and a base that find no room are tried again; the partition serves meanwhile.
+// A checkpoint or trim that fails on a full disk is retried, and the partition serves meanwhile.
 func TestNoRoomForCheckpoint(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)

@@ -21,32 +21,32 @@ type memoryDisk struct {
 	removed  []id.Replica
 	space    partitions.Space
 	spaceErr error
-	// What the tests set: each is called, if set, before the real thing.
+	// Hooks for tests. Each is called, if set, before the operation.
 	onCreate, onOpen, onRemove func(id.Replica) error
 }
 
 // memory is what one replica has on disk.
 type memory struct {
-	baseless   bool // its base does not verify
-	disk       *memoryDisk
-	partition  id.Partition
-	replica    id.Replica
-	entries    []partitions.Entry     // from base.Index + 1; each counts as a segment
-	base       *partitions.Checkpoint // nil while it waits for a snapshot
-	synced     int
-	state      partitions.HardState
-	durable    partitions.HardState
-	checkpoint *partitions.Checkpoint
-	damage     *partitions.Damage
-	bad        map[id.Index]bool
+	baseDamaged bool // its base does not verify
+	disk        *memoryDisk
+	partition   id.Partition
+	replica     id.Replica
+	entries     []partitions.Entry     // from base.Index + 1; each counts as a segment
+	base        *partitions.Checkpoint // nil while it waits for a snapshot
+	synced      int
+	state       partitions.HardState
+	durable     partitions.HardState
+	checkpoint  *partitions.Checkpoint
+	damage      *partitions.Damage
+	bad         map[id.Index]bool
 
 	appends, syncs, checkpoints, open int
 	rests                             int
 	groups                            []int // writes in each Append
 	onAppend, onSync, onSave          func() error
 	onRead, onDrop, onRest, onScrub   func() error
-	scrubs                            []id.Index // asked for
-	abused                            bool       // it was written to after a failure
+	scrubs                            []id.Index // the indexes passed to Scrub
+	writtenAfterFailure               bool
 }
 
 func newMemoryDisk() *memoryDisk {
@@ -114,7 +114,7 @@ func (d *memoryDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) 
 	if m.open > 1 {
 		panic(fmt.Sprintf("replica %d of %v is open twice", r, p))
 	}
-	m.crash() // a new handle believes only what was synced
+	m.crash() // a new handle sees only synced data
 	return &memoryLog{memory: m, found: m.recovered()}, nil
 }
 
@@ -172,7 +172,7 @@ func (m *memory) recovered() partitions.Recovered {
 	f := partitions.Recovered{
 		HardState: state, Replica: m.replica, Base: m.base, Newest: m.checkpoint, First: m.begins() + 1, Last: last, Durable: last, Damage: m.damage,
 	}
-	if m.baseless {
+	if m.baseDamaged {
 		f.Base = nil
 	}
 	for _, e := range m.entries {
@@ -211,7 +211,7 @@ func hook(f func() error) error {
 func (l *memoryLog) Append(writes []partitions.Write) error {
 	defer l.use()()
 	if l.poisoned {
-		l.abused = true
+		l.writtenAfterFailure = true
 		return partitions.ErrPoisoned
 	}
 	l.poisoned = true // also if it panics

@@ -117,7 +117,7 @@ func TestNothingIsWrittenAfterAFailedWrite(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	}
-	if m.abused {
+	if m.writtenAfterFailure {
 		t.Error("the log was written to after it failed")
 	}
 }

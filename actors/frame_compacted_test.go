@@ -39,7 +39,7 @@ func compactedFrames(p id.Partition) (all []namedFrame) {
 	return all
 }
 
-// reencodeCompactedResponse decodes a response as the answer to a matching request, and encodes it again.
+// reencodeCompactedResponse decodes a response for a matching request, and encodes it again.
 func reencodeCompactedResponse(head peerRequest, r frameReader) ([]byte, error) {
 	head.level = catalog.NewestLevel
 	var sent recordedResponses

@@ -108,7 +108,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	setNumber(restoring, 0x31)
 	all = append(all, namedFrame{"request 13", restoring})
 	q := peerRequest{incarnation: 3, number: 0x31}
-	ask := func(what byte) peerRequest { q.kindNumber = what; return q }
+	head := func(what byte) peerRequest { q.kindNumber = what; return q }
 	newest := func(what byte) peerRequest { q.kindNumber, q.level = what, catalog.NewestLevel; return q }
 	result := catalog.Result{Err: catalog.ErrTopicExists, Topic: &catalog.Topic{ID: 16, Name: "orders"}, First: 2, Count: 3, Version: 4}
 	status := partitions.Status{
@@ -127,45 +127,45 @@ func sampleFrames(t testing.TB) []namedFrame {
 	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
 	setNumber(inspect, 0x31)
 	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p)),
-		namedFrame{"answer 1", ask(reqProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
-		namedFrame{"answer 1 of the catalog", ask(reqProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
-		namedFrame{"answer 1 refused", ask(reqProduce).errorFrame(elsewhere)},
-		namedFrame{"answer 2", ask(reqFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
-		namedFrame{"answer 2 in a gap", ask(reqFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
-		namedFrame{"answer 2 from quarantine", ask(reqFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
-		namedFrame{"answer 3", encodeOffsets(ask(reqOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
-		namedFrame{"answer 4", encodeDeleted(ask(reqDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
-		namedFrame{"answer 5", ask(reqDescribe).described(status)},
-		namedFrame{"answer 5 refused", ask(reqDescribe).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 6", ask(reqState).stateResponse([]byte("state"), nil)},
-		namedFrame{"answer 7", ask(reqEntries).supplied([]partitions.Entry{
+		namedFrame{"answer 1", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
+		namedFrame{"answer 1 of the catalog", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
+		namedFrame{"answer 1 refused", head(reqProduce).errorFrame(elsewhere)},
+		namedFrame{"answer 2", head(reqFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
+		namedFrame{"answer 2 in a gap", head(reqFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
+		namedFrame{"answer 2 from quarantine", head(reqFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
+		namedFrame{"answer 3", encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
+		namedFrame{"answer 4", encodeDeleted(head(reqDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
+		namedFrame{"answer 5", head(reqDescribe).described(status)},
+		namedFrame{"answer 5 refused", head(reqDescribe).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 6", head(reqState).stateResponse([]byte("state"), nil)},
+		namedFrame{"answer 7", head(reqEntries).supplied([]partitions.Entry{
 			{Index: 5, Term: 2, Type: partitions.EntryEmpty}, {Index: 6, Term: 3, Type: partitions.EntryBatch, AppendTime: 4, Payload: []byte("a batch")},
 		}, nil)},
-		namedFrame{"answer 7 refused", ask(reqEntries).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 8", ask(reqDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
-		namedFrame{"answer 8 refused", ask(reqDigest).errorFrame(partitions.ErrDamaged)},
+		namedFrame{"answer 7 refused", head(reqEntries).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 8", head(reqDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
+		namedFrame{"answer 8 refused", head(reqDigest).errorFrame(partitions.ErrDamaged)},
 		namedFrame{"answer 9", encodeCoordinated(newest(reqCoordinate),
 			groups.EncodeAnswer(&groups.Left{Errors: []error{groups.ErrUnknownMember}}), groups.ErrRebalancing)},
-		namedFrame{"answer 9 refused", ask(reqCoordinate).errorFrame(elsewhere)},
-		namedFrame{"answer 20", ask(reqTransfer).transferred(transferResponse{leads: true, term: 4})},
-		namedFrame{"answer 20 refused", ask(reqTransfer).errorFrame(partitions.ErrUnavailable)},
-		namedFrame{"answer 21", ask(reqProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
-		namedFrame{"answer 21 refused", ask(reqProducers).errorFrame(elsewhere)},
+		namedFrame{"answer 9 refused", head(reqCoordinate).errorFrame(elsewhere)},
+		namedFrame{"answer 20", head(reqTransfer).transferred(transferResponse{leads: true, term: 4})},
+		namedFrame{"answer 20 refused", head(reqTransfer).errorFrame(partitions.ErrUnavailable)},
+		namedFrame{"answer 21", head(reqProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
+		namedFrame{"answer 21 refused", head(reqProducers).errorFrame(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
 		namedFrame{"answer 3 with an epoch", encodeOffsets(newest(reqOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
-		namedFrame{"answer 2 refused", ask(reqFetch).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 3 refused", ask(reqOffsets).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 4 refused", ask(reqDelete).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 6 refused", ask(reqState).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 12", ask(reqLinkedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
-		namedFrame{"answer 12 refused", ask(reqLinkedProduce).errorFrame(partitions.ErrNotReady)},
-		namedFrame{"answer 13", ask(reqRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
-		namedFrame{"answer 13 refused", ask(reqRestore).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 2 refused", head(reqFetch).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 3 refused", head(reqOffsets).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 4 refused", head(reqDelete).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 6 refused", head(reqState).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 12", head(reqLinkedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 12 refused", head(reqLinkedProduce).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 13", head(reqRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 13 refused", head(reqRestore).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"request 40", inspect},
-		namedFrame{"answer 40", ask(reqInspect).described(status)},
+		namedFrame{"answer 40", head(reqInspect).described(status)},
 		namedFrame{"request 22", compact},
-		namedFrame{"answer 22", ask(reqCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
-		namedFrame{"answer 22 refused", ask(reqCompact).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 22", head(reqCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
+		namedFrame{"answer 22 refused", head(reqCompact).errorFrame(partitions.ErrNotReady)},
 	)
 }
 
@@ -330,12 +330,13 @@ func TestFramesTravelWhole(t *testing.T) {
 		if err != nil || !bytes.Equal(f.bytes, got) {
 			t.Errorf("%s: %v (-sent +sent on):\n%s", f.name, err, cmp.Diff(hex.Dump(f.bytes), hex.Dump(got)))
 		}
-		whole := slices.Contains([]string{"messages", "leaders", "lost", "piece"}, f.name) // these may end early, and say so by their sums
+		// these have no length, so a truncated one may be valid; the link's checksum detects that
+		openEnded := slices.Contains([]string{"messages", "leaders", "lost", "piece"}, f.name)
 		for cut := range f.bytes {
 			if f.name == "answer 3 with an epoch" && cut == len(f.bytes)-8 {
 				continue // the form without an epoch
 			}
-			if got, err := reencode(f.bytes[:cut]); !whole && !errors.Is(err, partitions.ErrMalformed) {
+			if got, err := reencode(f.bytes[:cut]); !openEnded && !errors.Is(err, partitions.ErrMalformed) {
 				t.Errorf("%s cut to %d of %d bytes: %v, %x", f.name, cut, len(f.bytes), err, got)
 			}
 		}
@@ -347,10 +348,11 @@ func TestFramesTravelWhole(t *testing.T) {
 	}
 }
 
-// An error that the first release has no number for would make the whole answer unreadable there: it keeps to those it has.
+// The first release cannot decode a response with an unknown error number, so new numbers are sent
+// only from their feature level on.
 func TestNewErrorsWaitForTheirLevel(t *testing.T) {
 	rejected := catalog.Result{Err: fmt.Errorf("%w: %w", catalog.ErrInvalidCommand, catalog.ErrLevel)}
-	for level, travels := range map[id.Level]bool{catalog.FirstLevel: false, catalog.NodeLevels: true} {
+	for level, encoded := range map[id.Level]bool{catalog.FirstLevel: false, catalog.NodeLevels: true} {
 		q := peerRequest{incarnation: 3, number: 0x31, kindNumber: reqProduce, level: level}
 		_, r, err := openFrame(q.produced(partitions.ProduceAnswer{Result: rejected}))
 		if err != nil {
@@ -363,15 +365,15 @@ func TestNewErrorsWaitForTheirLevel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := a.Result.(catalog.Result).Err; !errors.Is(got, catalog.ErrInvalidCommand) || errors.Is(got, catalog.ErrLevel) != travels {
+		if got := a.Result.(catalog.Result).Err; !errors.Is(got, catalog.ErrInvalidCommand) || errors.Is(got, catalog.ErrLevel) != encoded {
 			t.Errorf("at level %d: %v", level, got)
 		}
 	}
 }
 
-// TestErrorsTravel: a sentinel is the same on both sides, with what goes with it.
+// A sentinel error and its details survive encoding.
 func TestErrorsTravel(t *testing.T) {
-	travel := func(err error) error {
+	roundTrip := func(err error) error {
 		r := frameReader{rest: appendError(nil, err, catalog.NewestLevel)}
 		got := r.error()
 		if err := r.end("error"); err != nil {
@@ -383,7 +385,7 @@ func TestErrorsTravel(t *testing.T) {
 		if sentinel == nil {
 			continue
 		}
-		got := travel(fmt.Errorf("as it was: %w", sentinel))
+		got := roundTrip(fmt.Errorf("as it was: %w", sentinel))
 		for m, other := range sentinels {
 			if other != nil && errors.Is(got, other) != (n == m) {
 				t.Errorf("%v comes as %v: is it %v? %v", sentinel, got, other, n != m)
@@ -394,18 +396,18 @@ func TestErrorsTravel(t *testing.T) {
 		}
 	}
 	var leader *partitions.NotLeaderError
-	if err := travel(&partitions.NotLeaderError{Leader: 3, Term: 4}); !errors.As(err, &leader) || leader.Leader != 3 || leader.Term != 4 {
+	if err := roundTrip(&partitions.NotLeaderError{Leader: 3, Term: 4}); !errors.As(err, &leader) || leader.Leader != 3 || leader.Term != 4 {
 		t.Errorf("not leader: %v", err)
 	}
 	var bounds *partitions.RangeError
 	want := &partitions.RangeError{Err: partitions.ErrOffsetMismatch, Asked: 1, LogStart: 2, LogEnd: 3}
-	if err := travel(fmt.Errorf("x: %w", want)); !errors.As(err, &bounds) || *bounds != *want {
+	if err := roundTrip(fmt.Errorf("x: %w", want)); !errors.As(err, &bounds) || *bounds != *want {
 		t.Errorf("bounds: %v", err)
 	}
-	if err := travel(errors.New("nobody knows this one")); !errors.Is(err, partitions.ErrOutcomeUnknown) {
+	if err := roundTrip(errors.New("nobody knows this one")); !errors.Is(err, partitions.ErrOutcomeUnknown) {
 		t.Errorf("without a number: %v", err)
 	}
-	if travel(nil) != nil {
+	if roundTrip(nil) != nil {
 		t.Error("no error became one")
 	}
 }

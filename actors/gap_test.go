@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestFetchSkipsAGap: where a recorded gap reaches to the end, the answer tells where to go on; a fetch there waits.
+// A fetch inside a gap at the end of the log returns the offset to continue from.
 func TestFetchSkipsAGap(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)

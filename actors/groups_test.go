@@ -49,7 +49,8 @@ func (b *testBroker) committed(group string) id.Offset {
 	return a.Offsets[0].Offset
 }
 
-// TestCommitsOutliveTheirCoordinator commits through every broker while the one that coordinates the group dies, again and again.
+// TestCommitsOutliveTheirCoordinator commits through every broker, and repeatedly kills the group's
+// coordinator.
 func TestCommitsOutliveTheirCoordinator(t *testing.T) {
 	c, topic := newGroupsCluster(t)
 	place := groups.PartitionOf("g")
@@ -171,7 +172,8 @@ func TestWhoGivesUpIsAnswered(t *testing.T) {
 	}
 }
 
-// TestGroupsLogStaysSmall commits until the log has dropped its front several times, while replicas are away, come back behind it and take over.
+// TestGroupsLogStaysSmall commits until the log is trimmed while a replica is down. That replica
+// then catches up from a snapshot, and takes over as coordinator.
 func TestGroupsLogStaysSmall(t *testing.T) {
 	c, topic := newGroupsCluster(t)
 	place := groups.PartitionOf("g")
@@ -244,7 +246,8 @@ func (w *testWorld) coordinate(q groups.Request) groups.Answer {
 	return got.only(w.t)
 }
 
-// TestGroupsOfOneBroker has a broker that is alone coordinate over a loss of power, with a full disk, and until it stops.
+// TestGroupsOfOneBroker checks a single broker's coordinator across power losses, with a full disk,
+// and during a stop.
 func TestGroupsOfOneBroker(t *testing.T) {
 	y := &tally{}
 	w := &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}

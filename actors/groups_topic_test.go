@@ -21,7 +21,8 @@ func commit(group string, offset id.Offset) *groups.CommitOffsets {
 	return &groups.CommitOffsets{Group: group, Epoch: -1, Offsets: []groups.Commit{{Partition: id.Partition{Topic: 16}, Offset: offset, LeaderEpoch: -1}}}
 }
 
-// TestGroupsTopic: the topic that groups live in comes with the first group, once, and not before every broker knows groups.
+// The groups topic is created once, with the first group, and only after every broker supports
+// groups.
 func TestGroupsTopic(t *testing.T) {
 	newest, first := catalog.NewestLevel, catalog.FirstLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)

@@ -71,7 +71,7 @@ func (c *transactingCluster) alternate(n int) {
 	}
 }
 
-// read returns the keys that a broker serves, and its last answer.
+// read returns the keys that a broker serves, and its last response.
 func (c *transactingCluster) read(b *testBroker, i partitions.Isolation) (keys []string, a partitions.FetchAnswer) {
 	for at := id.Offset(0); ; {
 		got := &responses[partitions.FetchAnswer]{}
@@ -145,7 +145,7 @@ func TestAbortedRangesSurviveLostFilesAndMoves(t *testing.T) {
 	c.removeAbortedFile(c.leader(c.p))
 	c.awaitCommitted(c.brokers[0])
 
-	// A pass meets the lost file too, and its result replaces the entries.
+	// A pass also hits the lost file, and its result replaces the entries.
 	c.pass(3 * time.Second)
 	c.removeAbortedFile(c.followers()[0])
 	c.compact(c.brokers[1:]...)

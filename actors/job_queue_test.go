@@ -33,7 +33,7 @@ func TestJobQueueOrdersByKindAndThenByAge(t *testing.T) {
 	}
 }
 
-// Reads never stop coming, and yet everything that waits gets its turn, the oldest first.
+// A continuous stream of reads does not starve background jobs.
 func TestJobQueueLeavesNothingForEver(t *testing.T) {
 	q := NewJobQueue(1)
 	var begun []Work
@@ -49,7 +49,7 @@ func TestJobQueueLeavesNothingForEver(t *testing.T) {
 	}
 }
 
-// However many partitions open, and however much is read, a write has room.
+// Each lane has its own limit, so openings and reads never block a write.
 func TestJobQueueBoundsWhatRuns(t *testing.T) {
 	q := NewJobQueue(2)
 	running := map[Work]int{}

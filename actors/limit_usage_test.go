@@ -15,7 +15,7 @@ func TestEveryBrokerLearnsOfNearLimits(t *testing.T) {
 	for _, oldest := range []id.Level{catalog.NewestLevel, catalog.Expiry - 1} {
 		c := newMixedCluster(t, Limits{Groups: groups.Limits{Groups: 1}}, catalog.NewestLevel, catalog.NewestLevel, oldest)
 		c.until("the feature level", func() bool { return c.brokers[0].node.Router().Catalog().Level == oldest })
-		ask := func(q groups.Request) {
+		send := func(q groups.Request) {
 			done := false
 			c.until("a response without an error", func() bool {
 				if !done {
@@ -36,11 +36,11 @@ func TestEveryBrokerLearnsOfNearLimits(t *testing.T) {
 			}
 			return n
 		}
-		ask(&groups.CommitOffsets{Group: "g", Epoch: -1})
+		send(&groups.CommitOffsets{Group: "g", Epoch: -1})
 		if got := informed(); (got == 3) != (oldest >= catalog.Expiry) || got == 0 {
 			t.Errorf("at level %d, %d brokers know of the limit", oldest, got)
 		}
-		ask(&groups.Delete{Group: "g"})
+		send(&groups.Delete{Group: "g"})
 		if got := informed(); got != 0 {
 			t.Errorf("at level %d, %d brokers still report the limit", oldest, got)
 		}

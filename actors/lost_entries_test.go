@@ -36,5 +36,5 @@ func TestRolledBackReplicaIsReplaced(t *testing.T) {
 	if len(b.ready) != 1 || b.ready[0] != nil {
 		t.Errorf("the broker started with %v", b.ready)
 	}
-	c.allThere(p)
+	c.checkAllRecords(p)
 }

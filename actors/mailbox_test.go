@@ -21,7 +21,8 @@ func (h *received) InvokeUserMessage(message any)   { *h = append(*h, message) }
 func (h *received) EscalateFailure(reason, _ any)   { panic(reason) }
 func (h *received) of(step func()) (since []any)    { before := len(*h); step(); return (*h)[before:] }
 
-// An actor that is being spawned hears what is sent to it meanwhile, after it has started: each step here is one of protoactor's.
+// Messages sent while an actor is being spawned are delivered after it has started. The steps are
+// those of protoactor's spawn.
 func TestMailboxOfAnActorBeingSpawned(t *testing.T) {
 	m, h := newMailbox(), &received{}
 	started := &actor.Started{}

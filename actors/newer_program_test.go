@@ -19,8 +19,8 @@ func proposeNewer(b *testBroker) {
 		ExpectEnd: partitions.NoExpectation}, func(partitions.ProduceAnswer) {})
 }
 
-// A broker that meets in its catalog what a later program wrote goes no further in it, after a restart neither, and says so. Partitions
-// go on.
+// A broker that finds a newer version's record in its catalog stops applying the catalog, also
+// after a restart, and reports why. Its partitions keep serving.
 func TestCatalogOfANewerProgram(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	holder, other := c.brokers[0], c.brokers[1]
@@ -48,7 +48,7 @@ func TestCatalogOfANewerProgram(t *testing.T) {
 	}
 }
 
-// A broker that tails the catalog does not pass over what a later program wrote either.
+// A broker that follows the catalog from its leader does not skip a newer version's record either.
 func TestTailOfANewerProgram(t *testing.T) {
 	tailing := catalogFollower{machine: catalog.NewStateMachine()}
 	if err := tailing.apply([][]byte{newerCommand()}); !errors.Is(err, partitions.ErrNewer) || tailing.machine.State().Version != 0 {
@@ -56,7 +56,7 @@ func TestTailOfANewerProgram(t *testing.T) {
 	}
 }
 
-// A snapshot of a later format neither: it would only be asked for again.
+// A snapshot in a newer format also stops the catalog, because a retry would only fetch it again.
 func TestSnapshotOfANewerProgram(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	b := c.brokers[1]

@@ -74,7 +74,7 @@ func metered(t *testing.T) (*testWorld, *tally) {
 	return w, y
 }
 
-// TestMeterOutlivesReplicas counts over a restart: what a replica did is counted once, whenever it ended.
+// TestMeterOutlivesReplicas checks that a replica's work is counted exactly once across a restart.
 func TestMeterOutlivesReplicas(t *testing.T) {
 	w, y := metered(t)
 	topic := w.create("orders", 1)
@@ -115,7 +115,7 @@ func TestMeterOutlivesReplicas(t *testing.T) {
 	}
 }
 
-// TestObserve asks partitions in every state how they are.
+// TestObserve requests the status of partitions in every state.
 func TestObserve(t *testing.T) {
 	w, _ := metered(t)
 	topic := w.create("orders", 2)
@@ -142,7 +142,7 @@ func TestObserve(t *testing.T) {
 
 	giveUp = w.node.Observe(take) // no actor runs, so none responds
 	giveUp()
-	w.run() // what comes late is dropped
+	w.run() // late responses are dropped
 	if len(seen) != 2 || seen[1].Silent != len(seen[0].Partitions) || len(seen[1].Partitions) != 0 {
 		t.Fatalf("given up: %+v", seen[1:])
 	}
@@ -157,7 +157,7 @@ func TestObserve(t *testing.T) {
 	}
 }
 
-// TestObserveAnEmptyBroker needs no partition to answer.
+// TestObserveAnEmptyBroker checks that Observe completes if there are no partitions.
 func TestObserveAnEmptyBroker(t *testing.T) {
 	n, err := NewNode(Options{Seams: Seams{Clock: &testWorld{}, Disk: newMemoryDisk(), Pool: &testWorld{}}, Cluster: 1, Node: 7})
 	if err != nil {

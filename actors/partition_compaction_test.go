@@ -87,7 +87,7 @@ func (c *compactingCluster) state() partitions.CompactionStatus {
 	return c.local(c.leader(c.p)).Compaction
 }
 
-// force requests a pass through a broker, and returns the answer.
+// force requests a pass through a broker, and returns the response.
 func (c *compactingCluster) force(through *testBroker) partitions.CompactAnswer {
 	c.t.Helper()
 	var got responses[partitions.CompactAnswer]
@@ -209,7 +209,8 @@ func TestTombstonesArePurgedWithoutAnAbsentReplica(t *testing.T) {
 	}
 }
 
-// A replica that was away still has the deleted values. It must not serve them, and gives up leading.
+// A replica that was down still has the deleted values. It must not serve them, and gives up
+// leadership.
 func TestLeaderBehindSettledServesNoOldValues(t *testing.T) {
 	c := newCompactingCluster(t)
 	preferred := c.leader(c.p)
@@ -243,7 +244,8 @@ func TestLeaderBehindSettledServesNoOldValues(t *testing.T) {
 	c.checkLeading(preferred)
 }
 
-// Records that are written after compaction was turned off stay, even if the leader has not heard of it.
+// Records written after compaction was turned off are kept, even if the leader does not know of the
+// change yet.
 func TestStaleSettingsCompactNothing(t *testing.T) {
 	c := newCompactingCluster(t, "segment.ms=100")
 	leader, other := c.leader(c.p), c.followers()[0]
@@ -332,7 +334,7 @@ func TestPassWaitsForDiskSpace(t *testing.T) {
 		s.Counts.CompactionBytesWritten == 0 || c.files(b, "compact*") != 0 || b.node.shared.space.err() != nil {
 		t.Fatalf("above the reserve: %d files, %+v", c.files(b, "compact*"), s)
 	}
-	// Once producers are refused, compaction may use half of the reserve.
+	// Once producers are rejected, compaction may use half of the reserve.
 	c.disks[b].space.Free, c.disks[b].spaceErr = reserve-1, nil
 	c.wantEnd(15*time.Second, 500, "on a full disk")
 	if s := c.local(b).Compaction; s.Waiting != "" || s.Running {
@@ -343,7 +345,7 @@ func TestPassWaitsForDiskSpace(t *testing.T) {
 func TestLeaderDelaysTheTrimForAnAbsentFollower(t *testing.T) {
 	c := newCompactingCluster(t)
 	leader, absent := c.leader(c.p), c.followers()[0]
-	trimmed := func() bool { s := c.local(leader); return s.First >= s.Last } // but for a last entry that raises Settled
+	trimmed := func() bool { s := c.local(leader); return s.First >= s.Last } // except for a last entry that raises Settled
 	absent.kill()
 	c.put(0, 50, "first")
 	c.compact(leader)

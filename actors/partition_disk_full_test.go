@@ -25,7 +25,7 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 	var log bytes.Buffer
 	full.node.shared.log = slog.New(slog.NewTextHandler(&log, nil))
 	logged := func(what string) int { return strings.Count(log.String(), what) }
-	full.fills(0)
+	full.setFreeMiB(0)
 	m, failed := full.disk.replicas[full.disk.Replicas(p)[0]], 0
 	m.onAppend = func() error {
 		failed++
@@ -48,7 +48,7 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 	if logged("partition recovered") != 0 {
 		t.Errorf("it is over while the disk is full:\n%s", log.String())
 	}
-	full.fills(900)
+	full.setFreeMiB(900)
 	c.until("no problem", func() bool { return len(full.node.Problems()) == 0 })
 	if logged("partition unhealthy") != 1 || logged("partition recovered") != 1 {
 		t.Errorf("in the end the log says\n%s", log.String())
@@ -65,7 +65,7 @@ func TestRoomEndsTheProblemOfAnIdleReplica(t *testing.T) {
 	full := c.brokers[2]
 	c.pass(10 * time.Second) // nothing is left to write
 	full.kill()
-	full.fills(0)
+	full.setFreeMiB(0)
 	full.disk.onOpen = func(r id.Replica) error {
 		if full.disk.replicas[r].partition == p {
 			return partitions.ErrDiskFull
@@ -76,28 +76,29 @@ func TestRoomEndsTheProblemOfAnIdleReplica(t *testing.T) {
 	c.until("it finds no room", func() bool { return strings.Contains(fmt.Sprint(full.node.Problems()), "out of disk space") })
 	full.disk.onOpen = nil
 	c.pass(20 * time.Second)
-	full.fills(900)
+	full.setFreeMiB(900)
 	c.until("no problem", func() bool { return len(full.node.Problems()) == 0 })
 }
 
-// Below the reserve a broker leads no more where another one has room: writers do not wait. It leads again when it has had room for a while.
+// A broker whose disk is below the reserve transfers leadership to one with free space, so that
+// writes continue. It leads again after it has had free space for RoomAfter.
 func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	c := newCluster(t, 3, Limits{RoomAfter: 30 * time.Second})
 	p := at(c.create(c.brokers[0], "t", 1, c.brokers...), 0)
 	c.pass(20 * time.Second) // leaders are spread evenly
 	full := c.leader(p)
 	_, term := leaderOf(full, p)
-	full.fills(20) // of 1000, with a reserve of 50
+	full.setFreeMiB(20) // of 1000, with a reserve of 50
 	c.until("another leads", func() bool { return c.leader(p) != full })
 	for _, b := range c.brokers {
 		if a := b.produce(p, "a"); a.Err != nil {
 			t.Errorf("through broker %d: %v", b.id, a.Err)
 		}
 	}
-	for range 4 { // room comes and goes
-		full.fills(900)
+	for range 4 { // free space hovers around the reserve
+		full.setFreeMiB(900)
 		c.pass(10 * time.Second)
-		full.fills(20)
+		full.setFreeMiB(20)
 		c.pass(10 * time.Second)
 	}
 	if now := c.leader(p); now == full {
@@ -105,12 +106,13 @@ func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	} else if _, after := leaderOf(now, p); after != term+1 {
 		t.Errorf("leadership went from term %d to %d", term, after)
 	}
-	full.fills(900)
+	full.setFreeMiB(900)
 	c.pass(30 * time.Second)
 	c.until("it leads again", func() bool { return c.leader(p) == full })
 }
 
-// Nor does a broker lead, the catalog included, whose disk hangs: it could acknowledge nothing, and others can.
+// A broker whose disk is stalled transfers leadership, also of the catalog, because it could
+// acknowledge nothing.
 func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
 	c := newCluster(t, 3, Limits{RoomAfter: 30 * time.Second})
 	p := at(c.create(c.brokers[0], "t", 1, c.brokers...), 0)

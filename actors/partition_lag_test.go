@@ -27,8 +27,8 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 			third = b
 		}
 	}
-	reports := func(words string) func() bool {
-		return func() bool { return strings.Contains(strings.Join(third.seen(leader.id).Problems, "\n"), words) }
+	reports := func(text string) func() bool {
+		return func() bool { return strings.Contains(strings.Join(third.seen(leader.id).Problems, "\n"), text) }
 	}
 	if all := leader.node.Problems(); len(all) > 0 {
 		t.Errorf("while all are level: %q", all)
@@ -69,19 +69,19 @@ func TestWhoIsNotLevelIsToldOnce(t *testing.T) {
 	r.set(a.partition, a)
 	r.set(id.Partition{Topic: 16, Number: 1}, &address{partition: id.Partition{Topic: 16, Number: 1}})
 	b.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
-	mute := func(id.Node) bool { return false }
+	neverResponds := func(id.Node) bool { return false }
 	up, gone := func(id.Node) bool { return false }, func(id.Node) bool { return true }
-	if got := b.lags(up, mute); len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is catching up") || !strings.HasPrefix(got[1], "broker 0000000000000003 does not") {
+	if got := b.lags(up, neverResponds); len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is catching up") || !strings.HasPrefix(got[1], "broker 0000000000000003 does not") {
 		t.Errorf("while both live: %q", got)
 	}
-	if got := b.lags(gone, mute); len(got) != 1 || !strings.Contains(got[0], "is catching up on 1 partition") {
+	if got := b.lags(gone, neverResponds); len(got) != 1 || !strings.Contains(got[0], "is catching up on 1 partition") {
 		t.Errorf("while both are down: %q", got)
 	}
 	if got := b.lags(up, gone); len(got) != 2 || !strings.HasPrefix(got[1], "broker 0000000000000003 is up but not yet replicating 1 partition") {
 		t.Errorf("when the one that was away has just come back: %q", got)
 	}
 	a.leads.Store(0)
-	if got := b.lags(up, mute); len(got) != 0 {
+	if got := b.lags(up, neverResponds); len(got) != 0 {
 		t.Errorf("where another leads: %q", got)
 	}
 }

@@ -20,7 +20,7 @@ func TestDamageIsQuarantined(t *testing.T) {
 	for _, v := range []string{"a", "b", "c"} {
 		w.produce(p, v)
 	}
-	w.pass(time.Second) // the commit index is handed over
+	w.pass(time.Second) // the commit index is written
 	m := w.memory(topic, 0)
 	w.disk.powerLoss()
 	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: 4, Reason: "a flipped bit"}
@@ -68,8 +68,8 @@ func TestDamageIsQuarantined(t *testing.T) {
 	w.stop()
 }
 
-// Opening looks at the end of a log only, and a replica reads what lies above the commit it knows when it leads. What it
-// cannot read there is damage too, and not a reason to try again and again.
+// Opening checks only the end of a log, and a replica reads the entries above its known commit
+// index once it leads. Damage there causes a quarantine, not an endless series of restarts.
 func TestDamageMetAfterOpeningIsQuarantined(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
@@ -78,7 +78,7 @@ func TestDamageMetAfterOpeningIsQuarantined(t *testing.T) {
 		w.produce(p, v)
 	}
 	m := w.memory(topic, 0)
-	w.disk.powerLoss()                              // before the last commit index is handed over
+	w.disk.powerLoss()                              // before the last commit index is written
 	m.bad[m.entries[len(m.entries)-1].Index] = true // "c"
 	w.crash()
 	w.pass(10 * time.Second)

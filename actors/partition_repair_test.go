@@ -27,11 +27,11 @@ func replicated(t *testing.T) (*testCluster, id.Partition) {
 	return c, p
 }
 
-// memoryOf is the disk under a broker's replica of a partition.
+// memoryOf returns the stored state of a broker's replica of a partition.
 func (b *testBroker) memoryOf(p id.Partition) *memory { return b.disk.replicas[b.disk.Replicas(p)[0]] }
 
-// spoil makes some batches of a log unreadable, and returns their indexes.
-func (m *memory) spoil(from, to int) (bad []id.Index) {
+// corruptBatches makes some batches of a log unreadable, and returns their indexes.
+func (m *memory) corruptBatches(from, to int) (bad []id.Index) {
 	n := 0
 	for _, e := range m.entries {
 		if e.Type != partitions.EntryBatch {
@@ -46,7 +46,7 @@ func (m *memory) spoil(from, to int) (bad []id.Index) {
 	return bad
 }
 
-func (c *testCluster) mended(b *testBroker, p id.Partition, replica id.Replica) {
+func (c *testCluster) awaitRepair(b *testBroker, p id.Partition, replica id.Replica) {
 	c.t.Helper()
 	c.until("mended", func() bool {
 		a := b.node.router.find(p)
@@ -57,8 +57,8 @@ func (c *testCluster) mended(b *testBroker, p id.Partition, replica id.Replica) 
 	}
 }
 
-// allThere stops and restarts each broker in turn, and checks that the others have all records.
-func (c *testCluster) allThere(p id.Partition) {
+// checkAllRecords stops and restarts each broker in turn, and checks that the others have all records.
+func (c *testCluster) checkAllRecords(p id.Partition) {
 	c.t.Helper()
 	for _, b := range c.brokers {
 		b.kill()
@@ -79,11 +79,11 @@ func TestHoleIsFilledFromPeers(t *testing.T) {
 	m := victim.memoryOf(p)
 	replica := m.replica
 	victim.kill()
-	m.spoil(1, 3)
+	m.corruptBatches(1, 3)
 	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: 4, Reason: "a flipped bit"}
 	victim.start()
-	c.mended(victim, p, replica)
-	c.allThere(p)
+	c.awaitRepair(victim, p, replica)
+	c.checkAllRecords(p)
 }
 
 // Two of three replicas have lost different entries, and there is no leader. They still repair each
@@ -95,18 +95,18 @@ func TestHolesInAMajorityAreFilled(t *testing.T) {
 		m := b.memoryOf(p)
 		replicas = append(replicas, m.replica)
 		b.kill()
-		m.spoil(i, i+1)
+		m.corruptBatches(i, i+1)
 		m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: 4, Reason: "a flipped bit"}
 	}
 	c.brokers[0].kill()
 	c.brokers[1].start()
 	c.brokers[2].start()
 	for i, b := range c.brokers[1:] {
-		c.mended(b, p, replicas[i])
+		c.awaitRepair(b, p, replicas[i])
 	}
 	c.brokers[0].start()
 	c.pass(3 * time.Second)
-	c.allThere(p)
+	c.checkAllRecords(p)
 }
 
 // A leader whose reads find damage transfers leadership, is repaired, and returns with the same ID.
@@ -117,7 +117,7 @@ func TestLeaderWithDamageStepsAside(t *testing.T) {
 	leader := c.leader(p)
 	m := leader.memoryOf(p)
 	replica := m.replica
-	m.spoil(0, 2)
+	m.corruptBatches(0, 2)
 	if f := leader.fetch(p, 0); !errors.Is(f.Err, partitions.ErrNotReady) || errors.Is(f.Err, partitions.ErrDamaged) {
 		t.Fatalf("%+v", f)
 	}
@@ -129,11 +129,11 @@ func TestLeaderWithDamageStepsAside(t *testing.T) {
 		}
 		return false
 	})
-	c.mended(leader, p, replica)
-	c.allThere(p)
+	c.awaitRepair(leader, p, replica)
+	c.checkAllRecords(p)
 }
 
-// What all peers have dropped cannot come back: the replica is replaced.
+// A replica is replaced if all its peers have trimmed the entries that it has lost.
 func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
 	c, p := replicated(t)
 	victim := c.brokers[2]
@@ -143,7 +143,7 @@ func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
 	m := victim.memoryOf(p)
 	old := m.replica
 	victim.kill()
-	bad := m.spoil(0, 1)
+	bad := m.corruptBatches(0, 1)
 	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: bad[0], Reason: "a flipped bit"}
 	var got responses[partitions.DeleteAnswer]
 	leader := c.leader(p)
@@ -160,7 +160,7 @@ func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
 func TestEntriesAreBounded(t *testing.T) {
 	c, p := replicated(t)
 	b := c.brokers[0]
-	ask := func(lo, hi id.Index) ([]partitions.Entry, error) {
+	fetch := func(lo, hi id.Index) ([]partitions.Entry, error) {
 		var all []partitions.Entry
 		var failed error
 		n := 0
@@ -172,17 +172,17 @@ func TestEntriesAreBounded(t *testing.T) {
 		return all, failed
 	}
 	last := b.memoryOf(p).entries[len(b.memoryOf(p).entries)-1].Index
-	if e, err := ask(2, last+100); err != nil || id.Index(len(e)) != last-1 {
+	if e, err := fetch(2, last+100); err != nil || id.Index(len(e)) != last-1 {
 		t.Errorf("%d entries up to %d, %v", len(e), last, err)
 	}
 	for _, lo := range []id.Index{1, last + 1} {
-		if e, err := ask(lo, lo+1); err == nil {
+		if e, err := fetch(lo, lo+1); err == nil {
 			t.Errorf("from %d: %d entries, where there are those from 2 to %d", lo, len(e), last)
 		}
 	}
 }
 
-// A follower is asked for nothing: only the scrubber can find what its disk has done to old segments.
+// A follower serves no reads, so only the scrubber can find damage in its old segments.
 func TestScrubbedDamageIsMended(t *testing.T) {
 	c := newCluster(t, 3, Limits{ScrubBytes: 1 << 20, ScrubEvery: time.Second, RestAfter: time.Second})
 	topic := c.create(c.brokers[0], "t", 1, c.brokers...)
@@ -195,9 +195,9 @@ func TestScrubbedDamageIsMended(t *testing.T) {
 	for _, b := range c.brokers {
 		if c.leader(p) != b {
 			m := b.memoryOf(p)
-			m.spoil(1, 2)
-			c.mended(b, p, m.replica)
+			m.corruptBatches(1, 2)
+			c.awaitRepair(b, p, m.replica)
 		}
 	}
-	c.allThere(p)
+	c.checkAllRecords(p)
 }

@@ -75,7 +75,7 @@ func TestDeletedWhileRead(t *testing.T) {
 	}
 }
 
-// What cannot be dropped costs room and nothing else; the next start of the partition tries again.
+// A failed trim costs only disk space, and the partition's next start retries it.
 func TestTrimFails(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)

@@ -120,7 +120,7 @@ func TestLargeBatchKeepsOrder(t *testing.T) {
 	}
 }
 
-// A follower that was away gets a large batch although raft repeats it with every heartbeat, and
+// A follower that was down gets a large batch although raft repeats it with every heartbeat, and
 // serves it when it leads.
 func TestLargeBatchCatchUp(t *testing.T) {
 	c, p, brokers := largeBatchCluster(t, Limits{})
@@ -141,7 +141,7 @@ func TestLargeBatchCatchUp(t *testing.T) {
 	if n := links.chunked[[2]id.Node{leader.id, late.id}]; n > 2*(len(largeValue)+frameOverheadBytes) {
 		t.Errorf("%d bytes of chunks for one batch of %d", n, len(largeValue))
 	}
-	c.letGo()
+	c.releaseHeld()
 	clear(c.queued)
 	if got := late.everything(p); !slices.Equal(got, []string{largeValue, "after"}) {
 		t.Errorf("read %d records", len(got))
@@ -164,7 +164,8 @@ func TestLargeBatchFetchOverSlowLink(t *testing.T) {
 	}
 }
 
-// When the link ends under a large batch, it and the batches behind it fail as certainly not written.
+// If the link ends while a large batch is being sent, that batch and those behind it fail as
+// definitely not written.
 func TestLargeBatchEndsWithItsLink(t *testing.T) {
 	c, p, brokers := largeBatchCluster(t, Limits{})
 	leader, near := brokers[0], brokers[1]
@@ -196,7 +197,7 @@ func TestLargeBatchIsRepaired(t *testing.T) {
 	victim := brokers[2]
 	m := victim.memoryOf(p)
 	victim.kill()
-	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: m.spoil(0, 1)[0], Reason: "a flipped bit"}
+	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: m.corruptBatches(0, 1)[0], Reason: "a flipped bit"}
 	victim.start()
-	c.mended(victim, p, m.replica)
+	c.awaitRepair(victim, p, m.replica)
 }

@@ -48,7 +48,8 @@ func (b *testBroker) status(p id.Partition) partitions.Status {
 	return a.only(b.cluster.t)
 }
 
-// A leader that starts with a clock that is a day ahead deletes nothing, says why, and goes on when its clock is right.
+// A leader that starts with its clock a day ahead deletes nothing and reports why. Retention
+// resumes once the clock is corrected.
 func TestRetentionPausesWhileTheClockIsWrong(t *testing.T) {
 	for _, n := range []int{2, 3} {
 		c, b, p := keeping(t, n)
@@ -75,7 +76,8 @@ func TestRetentionPausesWhileTheClockIsWrong(t *testing.T) {
 	}
 }
 
-// While most clocks are right, and the leader's is one of them, records leave when they are old. A broker that is down does not hold that up.
+// Records expire as long as most clocks, including the leader's, are right. A broker that is down
+// does not delay that.
 func TestRetentionWithSomeClocksWrong(t *testing.T) {
 	for name, happens := range map[string]func(others []*testBroker){
 		"all are right":          func([]*testBroker) {},
@@ -99,7 +101,7 @@ func TestRetentionWithSomeClocksWrong(t *testing.T) {
 	}
 }
 
-// A clock does not get right because those have gone that know better.
+// A wrong clock stays untrusted after the brokers that disagreed with it have gone down.
 func TestAWrongClockStaysWrongAlone(t *testing.T) {
 	c, b, p := keeping(t, 2)
 	b.restart(day)
@@ -149,7 +151,7 @@ func TestDisagreement(t *testing.T) {
 		want   string
 	}{
 		{nil, ""},
-		{[]id.Timestamp{2 * minute}, ""}, // each is a minute from the middle
+		{[]id.Timestamp{2 * minute}, ""}, // each is a minute from the median
 		{[]id.Timestamp{2*minute + 2}, "2 min behind"},
 		{[]id.Timestamp{-minute, -minute}, ""},
 		{[]id.Timestamp{-minute - 1, -minute - 1}, "1 min ahead of"},

@@ -87,7 +87,7 @@ func TestForwardedFetchWaits(t *testing.T) {
 	}
 }
 
-// A wait that is given up before the request has left ends, too.
+// A wait also ends if it is canceled before the request is sent.
 func TestForwardGivenUpEarly(t *testing.T) {
 	c, near, _, p := remote(t, Limits{})
 	a := &responses[partitions.FetchAnswer]{}
@@ -99,7 +99,8 @@ func TestForwardGivenUpEarly(t *testing.T) {
 	}
 }
 
-// What may have been done is never said to have had no effect, and what has certainly not been done is.
+// If a request or its response is lost, a produce has an unknown outcome, and a fetch gets a
+// retriable error.
 func TestLostForwards(t *testing.T) {
 	for _, lost := range []struct {
 		name string
@@ -248,7 +249,8 @@ func TestForwardBudgets(t *testing.T) {
 	}
 }
 
-// Large answers come whole; a request that no frame takes is refused before anything is done.
+// Large responses arrive complete. A request that exceeds the frame size is rejected without any
+// effect.
 func TestOversize(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	q := partitions.Produce{Batch: make([]byte, MaxFrameBytes), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
@@ -257,7 +259,7 @@ func TestOversize(t *testing.T) {
 	if a := rejected.only(t); !errors.Is(a.Err, partitions.ErrBatchTooLarge) {
 		t.Errorf("too large: %v", a.Err)
 	}
-	q.Batch = q.Batch[:1<<20] // it reaches the leader, which looks at it
+	q.Batch = q.Batch[:1<<20] // it reaches the leader, which validates it
 	seen := &responses[partitions.ProduceAnswer]{}
 	near.node.Router().Produce(p, q, seen.take)
 	c.run()
@@ -278,7 +280,7 @@ func TestOversize(t *testing.T) {
 	}
 }
 
-// Errors keep what a client needs of them.
+// Forwarded responses and errors keep the details that clients need.
 func TestForwardedRefusals(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	for range 3 {
@@ -312,7 +314,7 @@ func TestForwardedRefusals(t *testing.T) {
 	}
 }
 
-// An answer of an earlier leader is not believed once a later one is known.
+// A response from an earlier leader is rejected once a later term is known.
 func TestStaleLeader(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	far.produce(p, "x")
@@ -322,13 +324,14 @@ func TestStaleLeader(t *testing.T) {
 	c.run()
 	_, term := leaderOf(near, p)
 	near.node.shared.leaders.learn(p, term+1, 0)
-	c.letGo()
+	c.releaseHeld()
 	if a := fetched.only(t); !errors.Is(a.Err, partitions.ErrStaleLeader) || a.Batches != nil {
 		t.Fatalf("%+v", a)
 	}
 }
 
-// Nor one of the broker's own replica, which has not heard that it leads no more.
+// A response from the local replica is also rejected if that replica does not know yet that it was
+// deposed.
 func TestStaleLeaderHere(t *testing.T) {
 	c, _, far, p := remote(t, Limits{})
 	far.produce(p, "x")
@@ -352,14 +355,14 @@ func TestStaleLeaderHere(t *testing.T) {
 	}
 }
 
-// TestSilentLeader: the machine of a leader dies, and its link does not show it. What waits for it is given up soon after
-// another broker leads, or nothing would go there meanwhile.
+// A leader's machine fails while its link stays up. Requests in flight to it time out soon after a
+// new leader is known, because they block requests to the new one.
 func TestSilentLeader(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
 	c.until("led", func() bool { node, _ := leaderOf(c.brokers[0], p); return node != 0 })
 	leader, _ := leaderOf(c.brokers[0], p)
-	near := c.brokers[leader%3] // the one behind it: nodes count from 1
+	near := c.brokers[leader%3] // the next broker; node IDs start at 1
 	c.until("known", func() bool { node, _ := leaderOf(near, p); return node == leader })
 	c.lose = func(from, to id.Node, _ []byte) bool { return from == leader || to == leader }
 	sent := near.send(p, "a")

@@ -25,7 +25,8 @@ func (b *testBroker) seen(n id.Node) partitions.NodeView {
 	return partitions.NodeView{}
 }
 
-// Every broker knows what is wrong with every other, how old that is, and says so when it gets too old.
+// Every broker knows the problems of every other and the age of that report, and says so when a
+// broker has been silent for too long.
 func TestBrokersTellEachOtherWhatIsWrong(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	queried, other := c.brokers[0], c.brokers[2]
@@ -115,7 +116,7 @@ func TestTheSlowAreNotDead(t *testing.T) {
 	all("while nothing happens")
 	c.hold = func(from, to id.Node, _ []byte) bool { return from == 4 || to == 4 }
 	all("while one is slow")
-	c.letGo()
+	c.releaseHeld()
 	all("when it is not any more")
 	c.split(c.brokers[0], c.brokers[3], true)
 	c.pass(500 * time.Millisecond)
@@ -123,7 +124,7 @@ func TestTheSlowAreNotDead(t *testing.T) {
 	all("when a link was broken for a moment")
 }
 
-// A partition that is handed over does not seem to be without a leader meanwhile.
+// A partition is not reported as leaderless during a leadership transfer.
 func TestHandingOverIsNoProblem(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := id.Partition{Topic: c.create(c.brokers[0], "orders", 1, c.brokers...).ID}
@@ -144,7 +145,7 @@ func TestHandingOverIsNoProblem(t *testing.T) {
 	}
 }
 
-// A topic is not put on a broker that hangs, where others can take it.
+// A new topic is not placed on an unresponsive broker if others can take it.
 func TestTopicsAvoidWhoHangs(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	c.pass(5 * time.Second)

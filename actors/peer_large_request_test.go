@@ -43,7 +43,7 @@ func TestLargeRequestLimit(t *testing.T) {
 		want  error
 	}{
 		{catalog.Access, MaxFrameBytes, partitions.ErrBatchTooLarge},
-		{catalog.KafkaParity, MaxFrameBytes, partitions.ErrInvalidBatch}, // the leader's verdict on zeros
+		{catalog.KafkaParity, MaxFrameBytes, partitions.ErrInvalidBatch}, // the leader rejects a batch of zeros
 		{catalog.KafkaParity, batch.MaxBytes + frameOverheadBytes, partitions.ErrBatchTooLarge},
 	} {
 		c := newMixedCluster(t, Limits{}, tc.level, tc.level)

@@ -56,7 +56,7 @@ func (b *testBroker) post(to *testBroker, p id.Partition, m partitions.Message) 
 	return sent
 }
 
-// A message that is too large for a frame travels in pieces, while others go on.
+// A message that is too large for a frame is sent in chunks, while other traffic continues.
 func TestLargeMessages(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -85,7 +85,7 @@ func TestLargeMessages(t *testing.T) {
 	if got := far.strays(p) - before; got != 2 || pieces != 19 {
 		t.Errorf("%d of 2 arrived, in %d pieces", got, pieces)
 	}
-	c.lose = func(_, _ id.Node, frame []byte) bool { // one of the pieces
+	c.lose = func(_, _ id.Node, frame []byte) bool { // one of the chunks
 		if kind, _ := kindOf(frame); kind == frameChunk {
 			pieces++
 			return pieces == 23
@@ -100,7 +100,7 @@ func TestLargeMessages(t *testing.T) {
 	}
 }
 
-// What is larger than may travel is refused, and the operator can see it.
+// A message above Limits.ChunkedBytes is dropped, and reported as a problem.
 func TestTooLargeMessage(t *testing.T) {
 	c := newCluster(t, 3, Limits{ChunkedBytes: 8 << 20})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -111,7 +111,7 @@ func TestTooLargeMessage(t *testing.T) {
 	}
 }
 
-// A sender holds so much and no more; the replica hears of what was not sent.
+// A sender's queue is limited to Limits.PeerBytes, and post reports what it has dropped.
 func TestCourierBudget(t *testing.T) {
 	c := newCluster(t, 3, Limits{PeerBytes: 2 << 20})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -132,7 +132,7 @@ func TestCourierBudget(t *testing.T) {
 	}
 }
 
-// The heartbeats of many partitions take one frame a tick and direction.
+// The heartbeats of many partitions share one frame per tick and direction.
 func TestHeartbeatsTravelTogether(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "orders", 30, c.brokers...)
@@ -213,7 +213,8 @@ func TestAssembly(t *testing.T) {
 	}
 }
 
-// What has not left whole when a link ends does not go on over the next one.
+// A partly sent chunked frame is dropped when its link ends, and does not continue on the next
+// link.
 func TestFreightEndsWithItsLink(t *testing.T) {
 	c := newCluster(t, 3, Limits{ChunkedATick: 1 << 20})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -264,7 +265,7 @@ type bomb struct{}
 func (bomb) weight() int64       { return 7 }
 func (bomb) deliver(*peerSender) { panic("a test says so") }
 
-// What a sender panics on takes nothing else with it.
+// A panic on one queue item does not affect the others.
 func TestCourierPanics(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	to := near.node.shared.peers.to(far.id)

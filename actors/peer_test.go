@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Frames that cannot be read harm nothing, and however many there are, the log has a line a minute.
+// Unreadable frames do no harm, and are logged at most once a minute.
 func TestUnreadableFramesAreTold(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	b := c.brokers[0]

@@ -158,7 +158,7 @@ func (q *testQueue) park(b *testBroker, req queues.Request) (*responses[queues.A
 	return got, giveUp
 }
 
-// expect checks the deliveries of an answer, written as "first-last/count".
+// expect checks the deliveries of a response, written as "first-last/count".
 func (q *testQueue) expect(a queues.Answer, want string) queues.Answer {
 	q.t.Helper()
 	var got []string
@@ -176,7 +176,7 @@ func (q *testQueue) acquire(b *testBroker, n int32, want string) queues.Answer {
 	return q.expect(q.submit(b, acquireRequest(n)), want)
 }
 
-// acksOf acknowledges all records of an answer.
+// acksOf acknowledges all records of a response.
 func acksOf(a queues.Answer, as queues.AckType) (acks []queues.Ack) {
 	for _, r := range a.Acquired {
 		acks = append(acks, queues.Ack{Span: r.Span, Type: as, Lock: a.Lock})
@@ -310,7 +310,7 @@ func TestWaitingQueueRequestFollowsTheLeader(t *testing.T) {
 		return kind == frameResponse && what == reqQueue
 	}
 	q.transfer(next)
-	c.letGo()
+	c.releaseHeld()
 	next.produce(q.p, "b")
 	if a := q.expect(q.await(waiting), "1-1/1"); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
@@ -337,7 +337,7 @@ func TestReleaseDoesNotOvertakeAcknowledgements(t *testing.T) {
 	q.transfer(next)
 	released, _ := q.send(sender, queues.Request{Op: queues.OpReleaseAll, Holder: holder})
 	c.run()
-	c.letGo()
+	c.releaseHeld()
 	if a := q.expect(q.await(accepted), ""); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
 	}
@@ -418,7 +418,7 @@ func TestQueueRequestWaitsForTheLeadersCatalog(t *testing.T) {
 	if len(started.all) != 0 {
 		t.Fatalf("the leader does not know the queue, but answered %+v", started.all)
 	}
-	c.letGo()
+	c.releaseHeld()
 	if a := started.only(t); a.Err != nil || !a.Status.Started {
 		t.Errorf("got %+v", a)
 	}
@@ -506,7 +506,7 @@ func TestQueueDrainsOnAFullDisk(t *testing.T) {
 	b := c.leader(q.p).other()
 	b.produce(q.p, "a", "b")
 	for _, b := range c.brokers {
-		b.fills(1)
+		b.setFreeMiB(1)
 	}
 	c.pass(2 * time.Second)
 	if err := b.produce(q.p, "c").Err; !errors.Is(err, partitions.ErrDiskFull) {
@@ -653,7 +653,8 @@ func TestExpiredMemberLosesItsLocks(t *testing.T) {
 	q.expect(q.await(waiting), "0-0/2")
 }
 
-// A leader that finds damage hands over, and the next one delivers the records from its own log.
+// A leader that finds damage transfers leadership, and the next one delivers the records from its
+// own log.
 func TestQueueReadFindsDamage(t *testing.T) {
 	c := newQueueCluster(t, 3, func(o *Options) { o.Replicas.TailBytes = 1 })
 	q := c.newTestQueue(c.brokers...)
@@ -662,7 +663,7 @@ func TestQueueReadFindsDamage(t *testing.T) {
 		old.produce(q.p, value)
 	}
 	c.pass(time.Second)
-	old.memoryOf(q.p).spoil(0, 1)
+	old.memoryOf(q.p).corruptBatches(0, 1)
 	if a := q.submit(old, acquireRequest(10)); !errors.Is(a.Err, partitions.ErrNotReady) || a.Acquired != nil {
 		t.Fatalf("got %v, acquired %v", a.Err, a.Acquired)
 	}
@@ -670,7 +671,7 @@ func TestQueueReadFindsDamage(t *testing.T) {
 	if got := values(t, q.acquire(old.other(), 10, "0-2/1").Batches); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("got records %q", got)
 	}
-	c.mended(old, q.p, old.node.router.find(q.p).replica)
+	c.awaitRepair(old, q.p, old.node.router.find(q.p).replica)
 }
 
 func TestMemberAcknowledgementsOutlastAnElection(t *testing.T) {

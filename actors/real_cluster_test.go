@@ -15,7 +15,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// pipes are links between brokers of one process: one goroutine for each direction, as a real link has.
+// pipes are links between the brokers of one process, with one goroutine per direction, like a real
+// link.
 type pipes struct {
 	mu    sync.Mutex
 	nodes map[id.Node]*Node
@@ -125,7 +126,7 @@ func persist(tb testing.TB, n *Node, p id.Partition, bytes []byte) bool {
 			tb.Error(a.Err)
 			return false
 		}
-		again := make(chan struct{}) // as every client does, not at once
+		again := make(chan struct{}) // back off, as every client does
 		RealClock{}.After(10*time.Millisecond, func() { close(again) })
 		<-again
 	}
@@ -175,14 +176,16 @@ func TestRealCluster(t *testing.T) {
 	}
 }
 
-// BenchmarkForwarded is the path of a produce to a partition that another broker has, on a log that costs nothing.
+// BenchmarkForwarded measures a produce to a partition on another broker, on a log that does no
+// I/O.
 func BenchmarkForwarded(b *testing.B) {
 	nodes := realCluster(b, &nullDisk{}, &nullDisk{})
 	topic := realTopic(b, nodes[0], "orders", [][]id.Node{{2}})
 	flood(b, nodes[0], at(topic, 0), hundredRecords(b))
 }
 
-// BenchmarkReplicated is the path of a small produce through three brokers, on logs in memory.
+// BenchmarkReplicated measures a small produce that is replicated on three brokers, on in-memory
+// logs.
 func BenchmarkReplicated(b *testing.B) {
 	nodes := realCluster(b, newMemoryDisk(), newMemoryDisk(), newMemoryDisk())
 	p := at(realTopic(b, nodes[0], "orders", [][]id.Node{{1, 2, 3}}), 0)
@@ -194,8 +197,8 @@ func BenchmarkReplicated(b *testing.B) {
 // flood keeps 256 batches in flight.
 func flood(b *testing.B, n *Node, p id.Partition, bytes []byte) {
 	persist(b, n, p, bytes)
-	const flying = 256
-	slots := make(chan struct{}, flying)
+	const inFlight = 256
+	slots := make(chan struct{}, inFlight)
 	done := func(a partitions.ProduceAnswer) {
 		if a.Err != nil {
 			b.Error(a.Err)
@@ -209,7 +212,7 @@ func flood(b *testing.B, n *Node, p id.Partition, bytes []byte) {
 		slots <- struct{}{}
 		n.Router().Produce(p, q, done)
 	}
-	for range flying {
+	for range inFlight {
 		slots <- struct{}{}
 	}
 }

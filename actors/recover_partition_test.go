@@ -95,7 +95,8 @@ func (c *testCluster) expectNotRecoverable(err error, why string) {
 	c.t.Log(err)
 }
 
-// A partition goes on with what one replica has, grows again, and never has two records at one offset.
+// A partition continues from one replica, regains its replication factor, and never reuses an
+// offset.
 func TestRecoverLostMajority(t *testing.T) {
 	c, p := lostMajority(t, "a", "b")
 	before, _ := c.brokers[0].node.Router().Catalog().Assignment(p)
@@ -181,7 +182,7 @@ func TestOldMajorityComesBack(t *testing.T) {
 	for _, b := range late {
 		c.split(b, c.brokers[0], false)
 	}
-	late[0].node.shared.peers.to(1).post(encodedFrame(leadersFrame([]led{{p, 999}}))) // it boasts
+	late[0].node.shared.peers.to(1).post(encodedFrame(leadersFrame([]led{{p, 999}}))) // it claims a very high term
 	c.run()
 	if node, now := leaderOf(c.brokers[0], p); node != 3 || now < term {
 		t.Fatalf("broker %d leads in term %d", node, now)
@@ -204,7 +205,7 @@ func TestOldMajorityComesBack(t *testing.T) {
 // If building an heir fails at any step, its broker finishes it after a restart, wherever the crash
 // left it.
 func TestHeirIsMadeInSteps(t *testing.T) {
-	large := func(r string) string { return strings.Repeat(r, 900<<10) } // more, together, than is copied at once
+	large := func(r string) string { return strings.Repeat(r, 900<<10) } // together more than inheritBytes
 	want := []string{large("a"), large("b"), large("c"), large("d"), large("e"), large("f")}
 	failed := 0
 	for more := true; more; {
@@ -250,7 +251,8 @@ func TestHeirIsMadeInSteps(t *testing.T) {
 	}
 }
 
-// A partition that has recovered, and grown by changes of its configuration, loses its majority once more.
+// A partition that has recovered, and has grown through configuration changes, loses its majority
+// again.
 func TestRecoverTwice(t *testing.T) {
 	c, p := lostMajority(t, "a", "b")
 	if err := c.brokers[0].recover(p, 0); err != nil {
@@ -276,7 +278,8 @@ func TestRecoverTwice(t *testing.T) {
 	}
 	queried := c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return b.instance != nil })]
 	c.leader(catalog.Partition())
-	survivor.memoryOf(p).onSave = func() error { return errDisk } // as if it crashed: what made its configuration is replayed
+	// no checkpoint is saved, so its configuration changes are replayed
+	survivor.memoryOf(p).onSave = func() error { return errDisk }
 	if err := queried.recover(p, survivor.id); err != nil {
 		t.Fatal(err)
 	}

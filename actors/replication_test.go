@@ -80,7 +80,8 @@ func TestDescribeHere(t *testing.T) {
 	}
 }
 
-// The leader dies: another one goes on with everything that was acknowledged, and every broker finds it.
+// When the leader is killed, another replica continues with every acknowledged record, and every
+// broker finds it.
 func TestLeaderKilled(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -113,7 +114,7 @@ func TestLeaderKilled(t *testing.T) {
 	}
 }
 
-// The leader's disk fails: it says that it leads no more, restarts, and catches up behind another one.
+// A leader whose disk fails gives up leadership, restarts, and catches up with the new leader.
 func TestLeadersDiskFails(t *testing.T) {
 	c := newCluster(t, 3, Limits{RestartDelay: 5 * time.Second})
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers...)

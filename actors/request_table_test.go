@@ -83,8 +83,8 @@ func TestEveryRequestKindRoundTrips(t *testing.T) {
 			if size := len(q.appendTo(nil, 0)); size > q.size() {
 				t.Errorf("the request has %d bytes, but its size is %d", size, q.size())
 			}
-			refusal := head.errorFrame(fmt.Errorf("sample refusal: %w", partitions.ErrThrottled))
-			if got := relay(t, request, refusal); !bytes.Contains(got, []byte("sample refusal")) {
+			rejection := head.errorFrame(fmt.Errorf("sample refusal: %w", partitions.ErrThrottled))
+			if got := relay(t, request, rejection); !bytes.Contains(got, []byte("sample refusal")) {
 				t.Errorf("the refusal's error was dropped: %x", got)
 			}
 		})
@@ -123,7 +123,7 @@ func TestOrderAndOutcomeOfLostRequests(t *testing.T) {
 
 func TestUnknownRequestKindIsMalformed(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
-	frame := requestFrame(c.brokers[1].lives+1, catalog.Partition(), &describeRequest{}, 0)
+	frame := requestFrame(c.brokers[1].incarnations+1, catalog.Partition(), &describeRequest{}, 0)
 	setNumber(frame, 1)
 	frame[len(frame)-1] = 255
 	n := c.brokers[0].node

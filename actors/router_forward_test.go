@@ -16,7 +16,8 @@ func (b *testBroker) mislead(p id.Partition, other *testBroker) {
 	b.node.shared.leaders.learn(p, term, other.id)
 }
 
-// A request that meets a broker which does not lead goes on to the one that does, if that is all that is under way.
+// A request that reaches a broker that does not lead is redirected to the leader, if no other is in
+// flight.
 func TestDetour(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[1:]...), 0)
@@ -47,14 +48,14 @@ func TestDetour(t *testing.T) {
 	}
 }
 
-// A request is not sent on and on between brokers that each believe another one to lead.
+// Redirects are limited if brokers name each other as the leader.
 func TestDetoursEnd(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[0]), 0)
 	c.leader(p)
 	_, term := leaderOf(c.brokers[0], p)
 	for _, b := range c.brokers[1:] {
-		b.node.shared.leaders.learn(p, term+1, 7-max(b.id, 3)) // 3 believes in 4, and 4 in 3
+		b.node.shared.leaders.learn(p, term+1, 7-max(b.id, 3)) // 3 names 4 as the leader, and 4 names 3
 	}
 	requests := 0
 	c.lose = func(_, _ id.Node, frame []byte) bool {
@@ -70,7 +71,7 @@ func TestDetoursEnd(t *testing.T) {
 	}
 }
 
-// What is sent keeps its order: while something is under way to one broker, nothing goes to another.
+// Produces keep their order: while one is in flight to a broker, none goes to another.
 func TestOneRouteAtATime(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[1:]...), 0)
@@ -92,7 +93,7 @@ func TestOneRouteAtATime(t *testing.T) {
 	near.mislead(p, leads)
 	same := near.send(p, "third")
 	c.run()
-	c.letGo()
+	c.releaseHeld()
 	if a := same.only(t); a.Err != nil {
 		t.Errorf("the same way: %+v", a)
 	}
@@ -121,7 +122,8 @@ func TestGivenUpOnTheWay(t *testing.T) {
 	}
 }
 
-// A partition without a quorum holds requests for as long as an election takes, and refuses them from then on.
+// A partition without a quorum holds requests for as long as an election takes, and then rejects
+// them.
 func TestNoQuorum(t *testing.T) {
 	c := newCluster(t, 3, Limits{RoundsEvery: time.Hour}) // the catalog stays where it is
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
@@ -142,7 +144,8 @@ func TestNoQuorum(t *testing.T) {
 	if a := held.only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
 		t.Errorf("held: %v", a.Err)
 	}
-	// It may have learnt of the partition only when it gave up waiting for the others' catalog; then that one opens now.
+	// It may have learned of the partition only after its wait for the catalog timed out. The
+	// partition then opens now.
 	c.pass(4 * time.Second)
 	later := alone.send(p, "b")
 	c.run()

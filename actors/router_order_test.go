@@ -2,7 +2,8 @@ package actors
 
 import "testing"
 
-// Held produces go on in their order. One that comes between them, and knows the way already, is refused.
+// Held produces are released in order. A new one that arrives in between is rejected, even if its
+// target is known.
 func TestHeldProducesGoInOrder(t *testing.T) {
 	var o produceOrder
 	for range 3 {

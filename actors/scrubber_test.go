@@ -73,7 +73,7 @@ func TestScrubber(t *testing.T) {
 	w.stop()
 }
 
-// TestScrubberFindsDamage before any reader does, tells of it as of what readers find, and goes on.
+// The scrubber finds damage before any reader does, reports it as a problem, and continues.
 func TestScrubberFindsDamage(t *testing.T) {
 	w, y := scrubbing(t)
 	topic := w.create("orders", 2)
@@ -81,11 +81,11 @@ func TestScrubberFindsDamage(t *testing.T) {
 		w.produce(at(topic, 0), v)
 		w.produce(at(topic, 1), v)
 	}
-	hurt, failing := w.memory(topic, 0), w.memory(topic, 1)
-	hurt.bad[3] = true // "a"
+	damaged, failing := w.memory(topic, 0), w.memory(topic, 1)
+	damaged.bad[3] = true // "a"
 	failing.onScrub = func() error { return errDisk }
 	w.pass(time.Minute)
-	if y.scrubDamage != 1 || len(scrubbedFrom(hurt)) != 4 || len(scrubbedFrom(failing)) != 4 {
+	if y.scrubDamage != 1 || len(scrubbedFrom(damaged)) != 4 || len(scrubbedFrom(failing)) != 4 {
 		t.Fatalf("%+v", y)
 	}
 	for n, want := range []string{"found damaged data", "cannot be read"} {
@@ -102,7 +102,7 @@ func TestScrubberFindsDamage(t *testing.T) {
 	w.stop()
 }
 
-// TestScrubberOutlivesPartitions: one that is deleted, or whose disk hangs, is passed over; a log closes after its scrub.
+// The scrubber skips a partition whose disk hangs, and a log closes only after its scrub has ended.
 func TestScrubberOutlivesPartitions(t *testing.T) {
 	w, y := scrubbing(t)
 	topics := []id.Topic{"first", "second"}
@@ -153,7 +153,7 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 	}
 }
 
-// TestNoScrubberUnlessAsked: zero limits leave the disk alone.
+// With ScrubBytes at zero, nothing is scrubbed.
 func TestNoScrubberUnlessAsked(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
@@ -164,7 +164,7 @@ func TestNoScrubberUnlessAsked(t *testing.T) {
 	}
 }
 
-// TestScrubberPausesBetweenEmptyLogs, of which a broker may have thousands.
+// The scrubber also pauses between empty logs, of which a broker may have thousands.
 func TestScrubberPausesBetweenEmptyLogs(t *testing.T) {
 	w, _ := scrubbing(t)
 	topic := w.create("empty", 2)

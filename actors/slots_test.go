@@ -76,8 +76,8 @@ func TestFewOpenBesideWriters(t *testing.T) {
 	places("nobody writes any more", DefaultLimits.Openings)
 }
 
-// TestAskedPartitionOpensFirst: a broker with more partitions than may open at one time serves before they are open, and opens the one
-// that a client waits for next.
+// A broker with more partitions than opening slots becomes ready before they are open, and next
+// opens the one that a client waits for.
 func TestAskedPartitionOpensFirst(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("many", 9)
@@ -125,8 +125,8 @@ func TestAskedPartitionOpensFirst(t *testing.T) {
 	}
 }
 
-// TestReplicasDoNotWaitForEachOthersPlaces: brokers that open one partition at a time, and begin with others than their peers, have all
-// of them led all the same.
+// Brokers that open one partition at a time, each in a different order, still elect a leader for
+// every partition.
 func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 	c := newCluster(t, 3, Limits{Openings: 1, OpeningTicks: 1 << 20})
 	topic := c.create(c.brokers[0], "many", 6, c.brokers...)
@@ -135,9 +135,9 @@ func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 	}
 	for i, b := range c.brokers {
 		b.disk.onOpen = func(r id.Replica) error {
-			if b.disk.replicas[r].partition.Topic == topic.ID { // then all have asked, and each broker goes on with another one
+			if b.disk.replicas[r].partition.Topic == topic.ID { // all are queued, so each broker can prefer a different one
 				for _, at := range topic.Partitions[i+2].Replicas {
-					b.node.shared.openings.prioritize(at.Replica, urgentClients) // those of other brokers are not known here
+					b.node.shared.openings.prioritize(at.Replica, urgentClients) // replicas on other brokers are ignored
 				}
 			}
 			return nil
@@ -155,7 +155,8 @@ func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 	})
 }
 
-// TestStopDoesNotWaitForRemovals: partitions of a deleted topic that wait for their turn are removed by the next start.
+// If a broker stops while a deleted topic's partitions wait for removal slots, its next start
+// removes them.
 func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("many", 2*maxErasures)
@@ -168,7 +169,7 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	w.run()
 	w.disk.onRemove, w.holding = nil, false
 	w.run()
-	// The first one, and the two that had places.
+	// The first one, and the two that held slots.
 	if removed := len(w.disk.removed); deleted != 1 || stopped != 1 || removed == 0 || removed > 3 {
 		t.Fatalf("deleted %d times, stopped %d times, with %d replicas removed", deleted, stopped, removed)
 	}
@@ -177,7 +178,7 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	if err := w.boot(nil); err != nil {
 		t.Fatal(err)
 	}
-	if limit > maxErasures { // the other removals, and the catalog's write of those before
+	if limit > maxErasures { // the other removals, and the catalog's write about the earlier ones
 		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", limit, maxErasures)
 	}
 	for r, p := range w.disk.Held() {
@@ -221,7 +222,8 @@ func TestFewAreRemovedBesideWriters(t *testing.T) {
 	}
 }
 
-// A broker whose partitions have no quorum is ready when it has waited for the catalog's: the others are not waited for in turn.
+// A broker without a quorum is ready after one wait, for the catalog's partition. It does not wait
+// again for each other partition.
 func TestReadyWithoutQuorum(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	c.create(c.brokers[0], "t", 4, c.brokers...)
@@ -236,7 +238,8 @@ func TestReadyWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestBirthsComeInWaves: those that wait begin together when all before them are done, and beside a writer not before they are due.
+// Waiting partitions get their slots together once all earlier ones are released. With pacing, they
+// also wait until they are due.
 func TestBirthsComeInWaves(t *testing.T) {
 	given := 0
 	w := newWorld(t)
@@ -277,10 +280,11 @@ func TestBirthsComeInWaves(t *testing.T) {
 	has("a second later", 11)
 }
 
-// TestPacedWavesAreAsSmallAsTheDiskAllows: a quick disk gets one partition at a time, a slow one as many as keep the rate.
+// With pacing, a fast disk gets one partition at a time, and a slow one as many as keep up the
+// rate.
 func TestPacedWavesAreAsSmallAsTheDiskAllows(t *testing.T) {
 	for _, c := range []struct {
-		takes time.Duration // a wave
+		takes time.Duration // per wave
 		size  int
 	}{{5 * time.Millisecond, 1}, {40 * time.Millisecond, 8}, {time.Second, 11}} {
 		w := newWorld(t)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Of many partitions that are written to, as many answer from memory as the broker's bound allows. The others answer the same from their logs, and
-// next time it is the turn of those that were spared.
+// Only as many partitions serve fetches from memory as Limits.CacheBytes allows. The others return
+// the same records from their logs. Caches are dropped round-robin.
 func TestCachesAreBoundedTogether(t *testing.T) {
 	const partitions = 8
 	value := strings.Repeat("v", 10_000)

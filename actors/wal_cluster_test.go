@@ -287,9 +287,9 @@ func (c *walCluster) intact(b *testBroker) bool {
 }
 
 // within is like until, for what may take up to limit.
-func (c *walCluster) within(limit time.Duration, what string, so func() bool) {
+func (c *walCluster) within(limit time.Duration, what string, condition func() bool) {
 	c.t.Helper()
-	for end := c.in(limit); !so(); c.pass(500 * time.Millisecond) {
+	for end := c.in(limit); !condition(); c.pass(500 * time.Millisecond) {
 		if c.Now().Elapsed > end {
 			c.t.Fatalf("after %v: not %s", limit, what)
 		}
