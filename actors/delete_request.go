@@ -11,7 +11,7 @@ import (
 // A request to delete records, and its response:
 //
 //	4 delete   before u64
-//	           bounds (frame_answer.go)
+//	           bounds (frame_response.go)
 const reqDelete = 4
 
 // DeleteRecords advances a partition's log start. It rejects partitions of internal topics with

@@ -26,7 +26,7 @@ const frameVersion = 1
 //	+---------+------+-----------------------------------------------------------------+
 //	1 messages   n × { partition, length u32, message (partitions/message_codec.go) }, n ≥ 1
 //	2 request    frame_request.go
-//	3 response   frame_answer.go
+//	3 response   frame_response.go
 //	4 cancel     number u64 of a request whose wait is to end
 //	5 leaders    n × { partition, term u64 }: what the sender leads and serves; term 0: its replica knows no leader
 //	6 chunk      number u64 | total size u32 | position u32 | bytes: part of a frame above MaxFrameBytes

@@ -11,7 +11,7 @@ import (
 // A request for an offset, and its response:
 //
 //	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4) | isolation
-//	            offset u64 | time u64 | bounds (frame_answer.go) | verified u8 | epoch u64 | withheld
+//	            offset u64 | time u64 | bounds (frame_response.go) | verified u8 | epoch u64 | withheld
 //
 // The response has the epoch from feature level 4 on, and only if it is not 0 or withheld follows.
 // frame_isolation.go describes the optional last fields.

@@ -119,7 +119,7 @@ var plantedInReplicas = []bug{
 	{
 		name: "an answer of a deposed leader is believed",
 		changes: []change{
-			{"actors/peer_answers.go", "q.respond(h.leaders.route(h.partition).fetched(a))", "q.respond(a)"},
+			{"actors/peer_responses.go", "q.respond(h.leaders.route(h.partition).fetched(a))", "q.respond(a)"},
 			{"actors/request_call.go", "q.respond(q.kind.rejectStale(h.leaders.route(h.partition), resp))", "q.respond(resp)"},
 		},
 		found:  []string{"stale-leader"},
