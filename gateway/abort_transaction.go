@@ -14,7 +14,8 @@ import (
 )
 
 var abortTransactionAPI = api{
-	number: protocol.APIAbortTransaction, run: by((*Session).abortTransaction),
+	number: protocol.APIAbortTransaction, ordering: afterChanges,
+	run:   by((*Session).abortTransaction),
 	needs: access.Needs{Transaction: catalog.OperationWrite},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.AbortTransactionRequest) bool {
 		return allowsTransaction(seen, seen.Needs.Transaction, req.TransactionalID)
@@ -32,7 +33,8 @@ func (s *Session) abortTransaction(c call, req *protocol.AbortTransactionRequest
 }
 
 var abortPartitionTransactionAPI = api{
-	number: protocol.APIAbortPartitionTransaction, run: by((*Session).abortPartitionTransaction),
+	number: protocol.APIAbortPartitionTransaction, ordering: afterChanges,
+	run:   by((*Session).abortPartitionTransaction),
 	needs: access.Needs{Cluster: catalog.OperationAlter},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.AbortPartitionTransactionRequest) bool {
 		return seen.Level >= catalog.Transactions && seen.Knows(req.Topic, req.TopicID, req.Partition)

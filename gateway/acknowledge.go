@@ -21,7 +21,8 @@ const queuePartBytes = 512
 var workerNeeds = access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}
 
 var acknowledgeAPI = api{
-	number: protocol.APIAcknowledge, needs: workerNeeds, run: by((*Session).acknowledge),
+	number: protocol.APIAcknowledge, ordering: afterChanges,
+	needs: workerNeeds, run: by((*Session).acknowledge),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AcknowledgeRequest) bool {
 		return knowsQueue(seen, r.Queue) && knowsAcks(seen, r.Acks)
 	}),

@@ -27,7 +27,8 @@ const (
 )
 
 var acquireAPI = api{
-	number: protocol.APIAcquire, needs: workerNeeds, run: by((*Session).acquire),
+	number: protocol.APIAcquire, ordering: afterChanges,
+	needs: workerNeeds, run: by((*Session).acquire),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AcquireRequest) bool {
 		return knowsQueue(seen, r.Queue, r.Topics...) && knowsAcks(seen, r.Acks)
 	}),

@@ -11,7 +11,8 @@ import (
 )
 
 var addPartitionsAPI = api{
-	number: protocol.APIAddPartitions, needs: access.Needs{Topic: catalog.OperationAlter}, run: by((*Session).addPartitions),
+	number: protocol.APIAddPartitions, ordering: creating,
+	needs: access.Needs{Topic: catalog.OperationAlter}, run: by((*Session).addPartitions),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AddPartitionsRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, 0)
 	}),

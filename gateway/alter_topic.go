@@ -10,7 +10,8 @@ import (
 )
 
 var alterTopicAPI = api{
-	number: protocol.APIAlterTopic, needs: access.Needs{Topic: catalog.OperationAlterConfigs}, run: by((*Session).alterTopic),
+	number: protocol.APIAlterTopic, ordering: changing,
+	needs: access.Needs{Topic: catalog.OperationAlterConfigs}, run: by((*Session).alterTopic),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AlterTopicRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, 0)
 	}),

@@ -10,7 +10,14 @@ import (
 // api describes one kind of request. Its row stands beside its handler.
 type api struct {
 	number protocol.API
-	needs  access.Needs
+	// ordering is one of the values in ordering.go. It is not used if beforeLogin is set.
+	ordering exchange.Ordering
+	// listsAll, if set, reports whether a request lists all topics, and so waits for earlier creations.
+	listsAll func(protocol.Message) bool
+	// beforeLogin is set if clients may send the request before they log in. Such a request never waits.
+	beforeLogin bool
+	// needs lists the ACLs that a request requires.
+	needs access.Needs
 	// run carries out a request.
 	run func(*Session, call, protocol.Message, exchange.CatalogView)
 	// knows tells whether the catalog has everything that the request names and the client may use it; nil: the request names nothing.

@@ -16,11 +16,12 @@ import (
 func TestOrderingIsPinned(t *testing.T) {
 	var got []string
 	describe := func(name string, request protocol.Message) {
-		if beforeLogin(request.API()) {
+		row := apis[request.API()]
+		if row.beforeLogin {
 			got = append(got, name+" before-login")
 			return
 		}
-		known, unknown := orderingOf(request, true), orderingOf(request, false)
+		known, unknown := row.orderingOf(request, true), row.orderingOf(request, false)
 		if known.After == 0 {
 			t.Errorf("%s states no ordering", name)
 		}

@@ -13,7 +13,8 @@ import (
 )
 
 var assignReplicasAPI = api{
-	number: protocol.APIAssignReplicas, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).assignReplicas),
+	number: protocol.APIAssignReplicas, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).assignReplicas),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AssignReplicasRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, r.Partition)
 	}),

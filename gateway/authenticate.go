@@ -8,11 +8,6 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// beforeLogin tells whether an API is served to clients that have not logged in.
-func beforeLogin(api protocol.API) bool {
-	return api == protocol.APIHello || api == protocol.APIPing || api == protocol.APIAuthenticate
-}
-
 // missingLogin says why a client has to log in.
 func (s *Session) missingLogin(request protocol.API) string {
 	s.identity.TellMissingLogin(s.broker.Now().Elapsed, request.String())
@@ -25,7 +20,10 @@ func (s *Session) missingLogin(request protocol.API) string {
 	return "this listener requires a login; send Authenticate with a user name and password first"
 }
 
-var authenticateAPI = api{number: protocol.APIAuthenticate, needs: access.Needs{Anyone: true}, run: by((*Session).authenticate)}
+var authenticateAPI = api{
+	number: protocol.APIAuthenticate, beforeLogin: true,
+	needs: access.Needs{Anyone: true}, run: by((*Session).authenticate),
+}
 
 // authenticate takes one message of a login. The connection ends with a login that fails.
 func (s *Session) authenticate(c call, r *protocol.AuthenticateRequest, _ exchange.CatalogView) {

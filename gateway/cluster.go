@@ -13,7 +13,8 @@ import (
 )
 
 var describeClusterAPI = api{
-	number: protocol.APIDescribeCluster, needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).describeCluster),
+	number: protocol.APIDescribeCluster, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).describeCluster),
 }
 
 // describeCluster tells how the cluster looks from here.

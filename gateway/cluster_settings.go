@@ -8,8 +8,9 @@ import (
 )
 
 var clusterSettingsAPI = api{
-	number: protocol.APIClusterSettings, needs: access.Needs{Cluster: catalog.OperationDescribeConfigs},
-	run: by((*Session).clusterSettings),
+	number: protocol.APIClusterSettings, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationDescribeConfigs},
+	run:   by((*Session).clusterSettings),
 }
 
 // clusterSettings changes the cluster-wide settings that the request names, and returns all of them.

@@ -13,7 +13,8 @@ import (
 )
 
 var compactAPI = api{
-	number: protocol.APICompact, needs: access.Needs{Topic: catalog.OperationAlter}, run: by((*Session).compact),
+	number: protocol.APICompact, ordering: afterAppends,
+	needs: access.Needs{Topic: catalog.OperationAlter}, run: by((*Session).compact),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.CompactRequest) bool {
 		// The policy, like the topic, may have just been set through another broker.
 		t, err := seen.ResolveCompacted(r.Topic, r.TopicID)

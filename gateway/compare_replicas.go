@@ -10,7 +10,8 @@ import (
 )
 
 var compareReplicasAPI = api{
-	number: protocol.APICompareReplicas, needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).compareReplicas),
+	number: protocol.APICompareReplicas, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).compareReplicas),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.CompareReplicasRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, r.Partition)
 	}),

@@ -22,7 +22,8 @@ import (
 const deadLetterOverhead = 4 << 10
 
 var createQueueAPI = api{
-	number: protocol.APICreateQueue, needs: workerNeeds, run: by((*Session).createQueue), knows: neverKnown,
+	number: protocol.APICreateQueue, ordering: creating,
+	needs: workerNeeds, run: by((*Session).createQueue), knows: neverKnown,
 }
 
 func (s *Session) createQueue(c call, r *protocol.CreateQueueRequest, seen exchange.CatalogView) {
@@ -48,7 +49,8 @@ func (s *Session) createQueue(c call, r *protocol.CreateQueueRequest, seen excha
 }
 
 var alterQueueAPI = api{
-	number: protocol.APIAlterQueue, run: by((*Session).alterQueue), knows: neverKnown,
+	number: protocol.APIAlterQueue, ordering: afterChanges,
+	run: by((*Session).alterQueue), knows: neverKnown,
 	needs: access.Needs{Group: catalog.OperationAlterConfigs, Topic: catalog.OperationRead},
 }
 

@@ -11,7 +11,8 @@ import (
 )
 
 var createTopicAPI = api{
-	number: protocol.APICreateTopic, needs: access.Needs{Topic: catalog.OperationCreate, OrCluster: true}, run: by((*Session).createTopic),
+	number: protocol.APICreateTopic, ordering: creating,
+	needs: access.Needs{Topic: catalog.OperationCreate, OrCluster: true}, run: by((*Session).createTopic),
 }
 
 // createTopic proposes a topic; where its replicas go is the broker's choice. What no state of the catalog would accept is

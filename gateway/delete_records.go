@@ -12,7 +12,8 @@ import (
 )
 
 var deleteRecordsAPI = api{
-	number: protocol.APIDeleteRecords, needs: access.Needs{Topic: catalog.OperationDelete}, run: by((*Session).deleteRecords),
+	number: protocol.APIDeleteRecords, ordering: changing,
+	needs: access.Needs{Topic: catalog.OperationDelete}, run: by((*Session).deleteRecords),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.DeleteRecordsRequest) bool {
 		for i := range r.Partitions {
 			if p := &r.Partitions[i]; !seen.Knows(p.Topic, p.TopicID, p.Partition) {

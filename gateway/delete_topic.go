@@ -8,7 +8,8 @@ import (
 )
 
 var deleteTopicAPI = api{
-	number: protocol.APIDeleteTopic, needs: access.Needs{Topic: catalog.OperationDelete}, run: by((*Session).deleteTopic),
+	number: protocol.APIDeleteTopic, ordering: changing,
+	needs: access.Needs{Topic: catalog.OperationDelete}, run: by((*Session).deleteTopic),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.DeleteTopicRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, 0)
 	}),

@@ -12,7 +12,8 @@ import (
 )
 
 var listQueuesAPI = api{
-	number: protocol.APIListQueues, run: by((*Session).listQueues), knows: neverKnown,
+	number: protocol.APIListQueues, ordering: afterChanges,
+	run: by((*Session).listQueues), knows: neverKnown,
 	needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
 	size: sized(func(_ *Session, _ *protocol.ListQueuesRequest, state *catalog.State) int {
 		return answerBytes * state.Queues.Len()
@@ -54,7 +55,8 @@ func showsQueueSettings(seen exchange.CatalogView, name string) bool {
 var describeQueueNeeds = access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}
 
 var describeQueueAPI = api{
-	number: protocol.APIDescribeQueue, needs: describeQueueNeeds, run: by((*Session).describeQueue), knows: neverKnown,
+	number: protocol.APIDescribeQueue, ordering: afterChanges,
+	needs: describeQueueNeeds, run: by((*Session).describeQueue), knows: neverKnown,
 	size: sized(func(_ *Session, r *protocol.DescribeQueueRequest, state *catalog.State) int {
 		return answerBytes * queuePartitions(state, r.Queue)
 	}),

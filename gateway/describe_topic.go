@@ -13,7 +13,8 @@ import (
 )
 
 var describeTopicAPI = api{
-	number: protocol.APIDescribeTopic, needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).describeTopic),
+	number: protocol.APIDescribeTopic, ordering: afterChanges,
+	needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).describeTopic),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.DescribeTopicRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, 0)
 	}),

@@ -10,7 +10,8 @@ import (
 )
 
 var describeTransactionAPI = api{
-	number: protocol.APIDescribeTransaction, run: by((*Session).describeTransaction),
+	number: protocol.APIDescribeTransaction, ordering: afterChanges,
+	run:   by((*Session).describeTransaction),
 	needs: access.Needs{Transaction: catalog.OperationDescribe},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.DescribeTransactionRequest) bool {
 		return allowsTransaction(seen, seen.Needs.Transaction, req.TransactionalID)
@@ -42,7 +43,8 @@ func (s *Session) summarizeTransaction(t *transactions.Transaction) protocol.Tra
 const transactionsPage = 1000
 
 var listTransactionsAPI = api{
-	number: protocol.APIListTransactions, run: by((*Session).listTransactions),
+	number: protocol.APIListTransactions, ordering: afterChanges,
+	run:   by((*Session).listTransactions),
 	needs: access.Needs{Transaction: catalog.OperationDescribe},
 	knows: func(seen exchange.CatalogView, _ protocol.Message) bool { return seen.Level >= catalog.Transactions },
 	size:  func(*Session, protocol.Message, *catalog.State) int { return answerBytes * transactionsPage },

@@ -10,14 +10,20 @@ import (
 	"troupe/partitions/id"
 )
 
-var drainNodeAPI = api{number: protocol.APIDrainNode, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).drainNode)}
+var drainNodeAPI = api{
+	number: protocol.APIDrainNode, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).drainNode),
+}
 
 // drainNode proposes that a broker be emptied, or filled again.
 func (s *Session) drainNode(c call, r *protocol.DrainNodeRequest, _ exchange.CatalogView) {
 	s.broker.Drain(catalog.Drain{Node: r.Node, On: r.On}, s.concludeNode(c, r.Node, &protocol.DrainNodeResponse{}))
 }
 
-var dismissNodeAPI = api{number: protocol.APIDismissNode, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).dismissNode)}
+var dismissNodeAPI = api{
+	number: protocol.APIDismissNode, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).dismissNode),
+}
 
 // dismissNode proposes that a broker leave for ever.
 func (s *Session) dismissNode(c call, r *protocol.DismissNodeRequest, _ exchange.CatalogView) {

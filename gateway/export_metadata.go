@@ -15,7 +15,8 @@ var administrator = access.Needs{Cluster: catalog.OperationAlter}
 const exportedItemBytes = 1 << 10
 
 var exportMetadataAPI = api{
-	number: protocol.APIExportMetadata, needs: administrator, run: by((*Session).exportMetadata),
+	number: protocol.APIExportMetadata, ordering: afterChanges,
+	needs: administrator, run: by((*Session).exportMetadata),
 	size: sized(func(_ *Session, _ *protocol.ExportMetadataRequest, state *catalog.State) int {
 		items := state.Topics.Len() + state.GroupSettings.Len() + state.Security.Users.Len()
 		return items*exportedItemBytes + len(state.Security.Rules)*listedRuleBytes +

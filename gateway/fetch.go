@@ -12,7 +12,8 @@ import (
 )
 
 var fetchAPI = api{
-	number: protocol.APIFetch, needs: access.Needs{Topic: catalog.OperationRead}, run: by((*Session).fetch),
+	number: protocol.APIFetch, ordering: afterChanges,
+	needs: access.Needs{Topic: catalog.OperationRead}, run: by((*Session).fetch),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.FetchRequest) bool {
 		for i := range r.Partitions {
 			if p := &r.Partitions[i]; !seen.Knows(p.Topic, p.TopicID, p.Partition) {

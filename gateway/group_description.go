@@ -17,7 +17,8 @@ import (
 )
 
 var listGroupsAPI = api{
-	number: protocol.APIListGroups, run: by((*Session).listGroups),
+	number: protocol.APIListGroups, ordering: afterChanges,
+	run:   by((*Session).listGroups),
 	needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
 }
 
@@ -51,7 +52,8 @@ func (s *Session) listGroups(c call, _ *protocol.ListGroupsRequest, seen exchang
 }
 
 var describeGroupAPI = api{
-	number: protocol.APIDescribeGroup, run: by((*Session).describeGroup),
+	number: protocol.APIDescribeGroup, ordering: afterChanges,
+	run:   by((*Session).describeGroup),
 	needs: access.Needs{Group: catalog.OperationDescribe},
 }
 

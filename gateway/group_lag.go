@@ -8,7 +8,8 @@ import (
 )
 
 var groupLagAPI = api{
-	number: protocol.APIGroupLag, run: by((*Session).groupLag),
+	number: protocol.APIGroupLag, ordering: afterChanges,
+	run:   by((*Session).groupLag),
 	needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.GroupLagRequest) bool {
 		return req.Topic == "" || seen.Knows(req.Topic, 0, 0)

@@ -49,7 +49,8 @@ func coordinateAllowed[A groups.Answer](s *Session, c call, group string, q grou
 }
 
 var groupHeartbeatAPI = api{
-	number: protocol.APIGroupHeartbeat, run: by((*Session).groupHeartbeat),
+	number: protocol.APIGroupHeartbeat, ordering: afterChanges,
+	run:   by((*Session).groupHeartbeat),
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 }
 
@@ -76,7 +77,8 @@ func (s *Session) groupHeartbeat(c call, r *protocol.GroupHeartbeatRequest, seen
 }
 
 var leaveGroupAPI = api{
-	number: protocol.APILeaveGroup, run: by((*Session).leaveGroup),
+	number: protocol.APILeaveGroup, ordering: changing,
+	run:   by((*Session).leaveGroup),
 	needs: access.Needs{Group: catalog.OperationRead},
 }
 
@@ -98,7 +100,8 @@ func (s *Session) leaveGroup(c call, r *protocol.LeaveGroupRequest, _ exchange.C
 }
 
 var commitOffsetsAPI = api{
-	number: protocol.APICommitOffsets, needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, run: by((*Session).commitOffsets),
+	number: protocol.APICommitOffsets, ordering: committing,
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, run: by((*Session).commitOffsets),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.CommitOffsetsRequest) bool {
 		for i := range r.Offsets {
 			if p := &r.Offsets[i]; !seen.Knows(p.Topic, p.TopicID, p.Partition) {
@@ -157,7 +160,8 @@ func (s *Session) commitOffsets(c call, r *protocol.CommitOffsetsRequest, seen e
 }
 
 var groupOffsetsAPI = api{
-	number: protocol.APIGroupOffsets, run: by((*Session).groupOffsets),
+	number: protocol.APIGroupOffsets, ordering: readingCommits,
+	run:   by((*Session).groupOffsets),
 	needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
 	errors: parts(func(a *protocol.GroupOffsetsResponse) []protocol.GroupOffset { return a.Offsets },
 		func(p *protocol.GroupOffset) *protocol.Error { return p.Err }),
@@ -193,7 +197,8 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 }
 
 var deleteGroupOffsetsAPI = api{
-	number: protocol.APIDeleteGroupOffsets, run: by((*Session).deleteGroupOffsets),
+	number: protocol.APIDeleteGroupOffsets, ordering: changing,
+	run:   by((*Session).deleteGroupOffsets),
 	needs: access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead},
 	errors: parts(func(a *protocol.DeleteGroupOffsetsResponse) []protocol.GroupOffset { return a.Offsets },
 		func(p *protocol.GroupOffset) *protocol.Error { return p.Err }),
@@ -217,7 +222,8 @@ func (s *Session) deleteGroupOffsets(c call, r *protocol.DeleteGroupOffsetsReque
 }
 
 var deleteGroupAPI = api{
-	number: protocol.APIDeleteGroup, run: by((*Session).deleteGroup),
+	number: protocol.APIDeleteGroup, ordering: changing,
+	run:   by((*Session).deleteGroup),
 	needs: access.Needs{Group: catalog.OperationDelete},
 }
 

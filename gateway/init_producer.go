@@ -10,7 +10,8 @@ import (
 
 // Whoever may write to any topic gets an id: every producer asks for one.
 var initProducerAPI = api{
-	number: protocol.APIInitProducer, run: by((*Session).initProducer),
+	number: protocol.APIInitProducer, ordering: afterChanges,
+	run:   by((*Session).initProducer),
 	needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite},
 }
 

@@ -17,7 +17,8 @@ var offsetsAt = [...]partitions.OffsetAt{
 }
 
 var listOffsetsAPI = api{
-	number: protocol.APIListOffsets, needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).listOffsets),
+	number: protocol.APIListOffsets, ordering: afterAppends,
+	needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).listOffsets),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.ListOffsetsRequest) bool {
 		for i := range r.Partitions {
 			if p := &r.Partitions[i]; !seen.Knows(p.Topic, p.TopicID, p.Partition) {

@@ -12,13 +12,15 @@ import (
 )
 
 var metadataAPI = api{
-	number: protocol.APIMetadata, needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).metadata),
+	number: protocol.APIMetadata, ordering: afterChanges,
+	needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).metadata),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.MetadataRequest) bool {
 		return !slices.ContainsFunc(r.Topics, func(name string) bool { return !seen.Knows(name, 0, 0) })
 	}),
 	size: sized((*Session).metadataBytes),
 	errors: parts(func(a *protocol.MetadataResponse) []protocol.MetadataTopic { return a.Topics },
 		func(t *protocol.MetadataTopic) *protocol.Error { return t.Err }),
+	listsAll: func(m protocol.Message) bool { return len(m.(*protocol.MetadataRequest).Topics) == 0 },
 }
 
 // metadata answers from what this broker knows, without asking anyone: where it heard that a partition's leader is, is where

@@ -11,7 +11,8 @@ import (
 )
 
 var planMovesAPI = api{
-	number: protocol.APIPlanMoves, needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).planMoves),
+	number: protocol.APIPlanMoves, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).planMoves),
 	size: sized(func(_ *Session, _ *protocol.PlanMovesRequest, state *catalog.State) int { return planBytes(state) }),
 }
 

@@ -15,7 +15,8 @@ import (
 )
 
 var produceAPI = api{
-	number: protocol.APIProduce, needs: access.Needs{Topic: catalog.OperationWrite}, run: by((*Session).produce),
+	number: protocol.APIProduce, ordering: appending,
+	needs: access.Needs{Topic: catalog.OperationWrite}, run: by((*Session).produce),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.ProduceRequest) bool {
 		last := int32(0)
 		for i := range r.Partitions {

@@ -13,7 +13,8 @@ import (
 )
 
 var recoverPartitionAPI = api{
-	number: protocol.APIRecoverPartition, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).recoverPartition),
+	number: protocol.APIRecoverPartition, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).recoverPartition),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.RecoverPartitionRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, r.Partition)
 	}),

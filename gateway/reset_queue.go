@@ -15,7 +15,8 @@ import (
 // This file has the requests that move or remove a queue's position: reset, redrive and delete.
 
 var resetQueueAPI = api{
-	number: protocol.APIResetQueue, needs: workerNeeds, run: by((*Session).resetQueue), knows: neverKnown,
+	number: protocol.APIResetQueue, ordering: afterChanges,
+	needs: workerNeeds, run: by((*Session).resetQueue), knows: neverKnown,
 	size: sized(func(_ *Session, r *protocol.ResetQueueRequest, state *catalog.State) int {
 		return answerBytes * queuePartitions(state, r.Queue)
 	}),
@@ -98,7 +99,8 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 const redriveBytes = 8 << 20
 
 var redriveQueueAPI = api{
-	number: protocol.APIRedriveQueue, needs: workerNeeds, run: by((*Session).redriveQueue), knows: neverKnown,
+	number: protocol.APIRedriveQueue, ordering: afterChanges,
+	needs: workerNeeds, run: by((*Session).redriveQueue), knows: neverKnown,
 	size: func(*Session, protocol.Message, *catalog.State) int { return redriveBytes },
 	errors: func(m protocol.Message) []protocol.Code {
 		if err := m.(*protocol.RedriveQueueResponse).Err; err != nil {
@@ -149,7 +151,8 @@ func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
 }
 
 var deleteQueueAPI = api{
-	number: protocol.APIDeleteQueue, run: by((*Session).deleteQueue), knows: neverKnown,
+	number: protocol.APIDeleteQueue, ordering: afterChanges,
+	run: by((*Session).deleteQueue), knows: neverKnown,
 	needs: access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead},
 }
 

@@ -26,7 +26,10 @@ func (s *Session) restoreError(subject string, err error) *protocol.Error {
 	return s.refusal(subject, err)
 }
 
-var restoreUserAPI = api{number: protocol.APIRestoreUser, needs: administrator, run: by((*Session).restoreUser)}
+var restoreUserAPI = api{
+	number: protocol.APIRestoreUser, ordering: afterChanges,
+	needs: administrator, run: by((*Session).restoreUser),
+}
 
 func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange.CatalogView) {
 	command := restoreUserCommand(r.ExportedUser)
@@ -52,7 +55,10 @@ func restoreUserCommand(u protocol.ExportedUser) catalog.RestoreUser {
 	return command
 }
 
-var restoreGroupAPI = api{number: protocol.APIRestoreGroup, needs: administrator, run: by((*Session).restoreGroup)}
+var restoreGroupAPI = api{
+	number: protocol.APIRestoreGroup, ordering: afterChanges,
+	needs: administrator, run: by((*Session).restoreGroup),
+}
 
 func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchange.CatalogView) {
 	done := func(err error) {
@@ -85,7 +91,10 @@ func restoreGroupCommand(state *catalog.State, g protocol.ExportedGroup) (catalo
 	return command, err == nil && state.GroupSettings.At(g.Group) == nil, err
 }
 
-var restoreTopicAPI = api{number: protocol.APIRestoreTopic, needs: administrator, run: by((*Session).restoreTopic)}
+var restoreTopicAPI = api{
+	number: protocol.APIRestoreTopic, ordering: afterChanges,
+	needs: administrator, run: by((*Session).restoreTopic),
+}
 
 func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exchange.CatalogView) {
 	command := restoreTopicCommand(&r.ExportedTopic)
@@ -118,7 +127,8 @@ func restoreTopicCommand(r *protocol.ExportedTopic) catalog.CreateTopic {
 }
 
 var advanceRestoreAPI = api{
-	number: protocol.APIAdvanceRestore, needs: administrator, run: by((*Session).advanceRestore),
+	number: protocol.APIAdvanceRestore, ordering: afterChanges,
+	needs: administrator, run: by((*Session).advanceRestore),
 }
 
 func (s *Session) advanceRestore(c call, r *protocol.AdvanceRestoreRequest, seen exchange.CatalogView) {

@@ -14,7 +14,10 @@ import (
 	"troupe/partitions/id"
 )
 
-var checkRestoreAPI = api{number: protocol.APICheckRestore, needs: administrator, run: by((*Session).checkRestore)}
+var checkRestoreAPI = api{
+	number: protocol.APICheckRestore, ordering: afterChanges,
+	needs: administrator, run: by((*Session).checkRestore),
+}
 
 func (s *Session) checkRestore(c call, r *protocol.CheckRestoreRequest, _ exchange.CatalogView) {
 	var users []catalog.SecurityCommand // copied now, because the credentials refer to the request's frame

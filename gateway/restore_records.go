@@ -12,7 +12,8 @@ import (
 )
 
 var restoreRecordsAPI = api{
-	number: protocol.APIRestoreRecords, needs: administrator, run: by((*Session).restoreRecords),
+	number: protocol.APIRestoreRecords, ordering: afterChanges,
+	needs: administrator, run: by((*Session).restoreRecords),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.RestoreRecordsRequest) bool {
 		return seen.Knows(r.Topic, r.TopicID, r.Partition)
 	}),

@@ -13,8 +13,9 @@ import (
 const listedRevocationBytes = 1 << 10
 
 var listRevocationsAPI = api{
-	number: protocol.APIListRevocations, needs: access.Needs{Cluster: catalog.OperationDescribe},
-	run: by((*Session).listRevocations),
+	number: protocol.APIListRevocations, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe},
+	run:   by((*Session).listRevocations),
 	size: sized(func(_ *Session, _ *protocol.ListRevocationsRequest, state *catalog.State) int {
 		return len(state.Security.Revocations) * listedRevocationBytes
 	}),
@@ -34,8 +35,9 @@ func listedRevocations(s *catalog.Security) (all []protocol.Revocation) {
 }
 
 var revokeCertificatesAPI = api{
-	number: protocol.APIRevokeCertificates, needs: access.Needs{Cluster: catalog.OperationAlter},
-	run: by((*Session).revokeCertificates),
+	number: protocol.APIRevokeCertificates, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter},
+	run:   by((*Session).revokeCertificates),
 	size: sized(func(_ *Session, r *protocol.RevokeCertificatesRequest, _ *catalog.State) int {
 		return len(r.Revocations) * listedRevocationBytes
 	}),
@@ -66,8 +68,9 @@ func (s *Session) revokeCertificates(c call, req *protocol.RevokeCertificatesReq
 }
 
 var unrevokeCertificatesAPI = api{
-	number: protocol.APIUnrevokeCertificates, needs: access.Needs{Cluster: catalog.OperationAlter},
-	run: by((*Session).unrevokeCertificates),
+	number: protocol.APIUnrevokeCertificates, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter},
+	run:   by((*Session).unrevokeCertificates),
 }
 
 func (s *Session) unrevokeCertificates(c call, req *protocol.UnrevokeCertificatesRequest, _ exchange.CatalogView) {

@@ -18,7 +18,8 @@ const (
 )
 
 var listUsersAPI = api{
-	number: protocol.APIListUsers, needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).listUsers),
+	number: protocol.APIListUsers, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).listUsers),
 	size: sized(func(_ *Session, _ *protocol.ListUsersRequest, state *catalog.State) int {
 		return state.Security.Users.Len() * listedUserBytes
 	}),
@@ -40,7 +41,8 @@ func (s *Session) listUsers(c call, _ *protocol.ListUsersRequest, _ exchange.Cat
 }
 
 var listRulesAPI = api{
-	number: protocol.APIListRules, needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).listRules),
+	number: protocol.APIListRules, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).listRules),
 	size: sized(func(_ *Session, _ *protocol.ListRulesRequest, state *catalog.State) int {
 		return len(state.Security.Rules) * listedRuleBytes
 	}),
@@ -77,7 +79,10 @@ func (s *Session) listSecurity(c call, tell func(*catalog.Security) protocol.Mes
 	})
 }
 
-var putUserAPI = api{number: protocol.APIPutUser, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putUser)}
+var putUserAPI = api{
+	number: protocol.APIPutUser, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putUser),
+}
 
 // putUser has a user log in by more mechanisms, or with another password.
 func (s *Session) putUser(c call, r *protocol.PutUserRequest, _ exchange.CatalogView) {
@@ -93,7 +98,10 @@ func (s *Session) putUser(c call, r *protocol.PutUserRequest, _ exchange.Catalog
 	s.changeSecurity(c, command, &protocol.PutUserResponse{})
 }
 
-var deleteUserAPI = api{number: protocol.APIDeleteUser, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).deleteUser)}
+var deleteUserAPI = api{
+	number: protocol.APIDeleteUser, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).deleteUser),
+}
 
 // deleteUser deletes a user, or some of his credentials.
 func (s *Session) deleteUser(c call, r *protocol.DeleteUserRequest, _ exchange.CatalogView) {
@@ -104,13 +112,19 @@ func (s *Session) deleteUser(c call, r *protocol.DeleteUserRequest, _ exchange.C
 	s.changeSecurity(c, command, &protocol.DeleteUserResponse{})
 }
 
-var putRulesAPI = api{number: protocol.APIPutRules, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putRules)}
+var putRulesAPI = api{
+	number: protocol.APIPutRules, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putRules),
+}
 
 func (s *Session) putRules(c call, r *protocol.PutRulesRequest, _ exchange.CatalogView) {
 	s.changeSecurity(c, catalog.PutRules{Rules: rules(r.Rules)}, &protocol.PutRulesResponse{})
 }
 
-var deleteRulesAPI = api{number: protocol.APIDeleteRules, needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).deleteRules)}
+var deleteRulesAPI = api{
+	number: protocol.APIDeleteRules, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).deleteRules),
+}
 
 func (s *Session) deleteRules(c call, r *protocol.DeleteRulesRequest, _ exchange.CatalogView) {
 	s.changeSecurity(c, catalog.DeleteRules{Rules: rules(r.Rules)}, &protocol.DeleteRulesResponse{})

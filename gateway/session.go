@@ -144,12 +144,14 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 		c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%v", revoked))
 		return c.reserved, revoked
 	}
-	if !beforeLogin(header.API) && !s.identity.Admitted(state.Security) {
+	row := s.row(header.API)
+	if (row == nil || !row.beforeLogin) && !s.identity.Admitted(state.Security) {
 		c.refuse(protocol.NewError(protocol.CodeLoginRequired, "%v: %s", header.API, s.missingLogin(header.API)))
 		return c.reserved, nil
 	}
 	request := header.API.NewRequest()
-	if c.row = s.row(header.API); request == nil || c.row == nil {
+	c.row = row
+	if request == nil || c.row == nil {
 		c.refuse(protocol.NewError(protocol.CodeUnknownAPI,
 			"%v is not supported by this broker; the Hello response lists the supported APIs", header.API))
 		return c.reserved, nil
@@ -239,7 +241,10 @@ func (s *Session) answerSize(c call, request protocol.Message, state *catalog.St
 	return c.row.size(s, request, state)
 }
 
-var helloAPI = api{number: protocol.APIHello, needs: access.Needs{Anyone: true}, run: by((*Session).hello)}
+var helloAPI = api{
+	number: protocol.APIHello, beforeLogin: true,
+	needs: access.Needs{Anyone: true}, run: by((*Session).hello),
+}
 
 // hello answers the first request of a connection.
 func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView) {
@@ -256,7 +261,10 @@ func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView
 	c.reply(answer)
 }
 
-var pingAPI = api{number: protocol.APIPing, needs: access.Needs{Anyone: true}, run: by((*Session).ping)}
+var pingAPI = api{
+	number: protocol.APIPing, beforeLogin: true,
+	needs: access.Needs{Anyone: true}, run: by((*Session).ping),
+}
 
 // ping answers with the broker's time.
 func (s *Session) ping(c call, _ *protocol.PingRequest, _ exchange.CatalogView) {

@@ -67,7 +67,8 @@ func transact[A transactions.Answer](s *Session, c call, seen exchange.CatalogVi
 }
 
 var initTransactionsAPI = api{
-	number: protocol.APIInitTransactions, run: by((*Session).initTransactions),
+	number: protocol.APIInitTransactions, ordering: afterChanges,
+	run:   by((*Session).initTransactions),
 	needs: access.Needs{Transaction: catalog.OperationWrite},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.InitTransactionsRequest) bool {
 		return allowsTransaction(seen, seen.Needs.Transaction, req.TransactionalID)
@@ -92,7 +93,8 @@ func (s *Session) initTransactions(c call, req *protocol.InitTransactionsRequest
 }
 
 var endTransactionAPI = api{
-	number: protocol.APIEndTransaction, run: by((*Session).endTransaction),
+	number: protocol.APIEndTransaction, ordering: afterChanges,
+	run:   by((*Session).endTransaction),
 	needs: access.Needs{Transaction: catalog.OperationWrite},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.EndTransactionRequest) bool {
 		return allowsTransaction(seen, seen.Needs.Transaction, req.TransactionalID)

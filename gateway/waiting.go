@@ -8,11 +8,11 @@ import (
 
 // waits puts a request into the backlog if it must wait; false: it may be carried out. bytes are reserved for its response.
 func (s *Session) waits(c *call, bytes int, request protocol.Message, seen exchange.CatalogView) bool {
-	if beforeLogin(request.API()) {
+	if c.row.beforeLogin {
 		return false // they have nothing to do with topics, and only Receive may greet
 	}
 	known := s.knows(*c, request, seen)
-	ordering := orderingOf(request, known)
+	ordering := c.row.orderingOf(request, known)
 	c.effects = ordering.Is
 	if known && s.backlog.TryBegin(ordering) {
 		return false

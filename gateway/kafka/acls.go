@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
@@ -33,6 +34,14 @@ func (c *call) securityRefusal(err error) (int16, *string) {
 		code = codeDuplicateResource
 	}
 	return code, sentence
+}
+
+var describeACLsAPI = api{
+	key: 29, name: "DescribeAcls", minVersion: 1, maxVersion: 3, flexible: 2,
+	shape:    []field{fixed(1), text, fixed(1), text, text, fixed(2)},
+	needs:    access.Needs{Cluster: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeACLs),
 }
 
 // describeACLs lists the rules that a filter lets through.
@@ -79,6 +88,14 @@ func isOf(told *kmsg.DescribeACLsResponseResource, r catalog.Rule) bool {
 	return told.ResourceType == kmsg.ACLResourceType(r.Resource) && told.ResourceName == r.Name && told.ResourcePatternType == kmsg.ACLResourcePatternType(r.Pattern)
 }
 
+var createACLsAPI = api{
+	key: 30, name: "CreateAcls", minVersion: 1, maxVersion: 3, flexible: 2,
+	shape:    []field{list(fixed(1), text, fixed(1), text, text, fixed(2))},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).createACLs),
+}
+
 // createACLs adds rules. Those that there cannot be are refused one by one, and the others hold.
 func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 	answer := r.ResponseKind().(*kmsg.CreateACLsResponse)
@@ -115,6 +132,14 @@ func (s *Session) changeRules(rules []catalog.Rule, command func([]catalog.Rule)
 			all.Done()
 		})
 	}
+}
+
+var deleteACLsAPI = api{
+	key: 31, name: "DeleteAcls", minVersion: 1, maxVersion: 3, flexible: 2,
+	shape:    []field{list(fixed(1), text, fixed(1), text, text, fixed(2))},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).deleteACLs),
 }
 
 // deleteACLs deletes the rules that some filter lets through, and tells which they were.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
@@ -29,6 +30,14 @@ type edit struct {
 	value *string
 }
 
+var alterConfigsAPI = api{
+	key: 33, name: "AlterConfigs", minVersion: 0, maxVersion: 2, flexible: 2,
+	shape:    []field{list(fixed(1), text, list(text, text)), fixed(1)},
+	needs:    access.Needs{Topic: catalog.OperationAlterConfigs},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).alterConfigs),
+}
+
 // alterConfigs replaces the settings of resources.
 func (s *Session) alterConfigs(c *call, r *kmsg.AlterConfigsRequest) {
 	resp, wanted := r.ResponseKind().(*kmsg.AlterConfigsResponse), make([]alteration, len(r.Resources))
@@ -44,6 +53,14 @@ func (s *Session) alterConfigs(c *call, r *kmsg.AlterConfigsRequest) {
 	s.alter(c, wanted, r.ValidateOnly, func(i int, err error) {
 		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.refusal(err)
 	}, func() { c.reply(resp) })
+}
+
+var incrementalAlterConfigsAPI = api{
+	key: 44, name: "IncrementalAlterConfigs", minVersion: 0, maxVersion: 1, flexible: 1,
+	shape:    []field{list(fixed(1), text, list(text, fixed(1), text)), fixed(1)},
+	needs:    access.Needs{Topic: catalog.OperationAlterConfigs},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).incrementalAlterConfigs),
 }
 
 // incrementalAlterConfigs changes single settings of resources.

@@ -5,13 +5,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 )
 
 const (
 	codeReplicaNotAvailable int16 = 9
 	codeLogDirNotFound      int16 = 57
 )
+
+var alterReplicaLogDirsAPI = api{
+	key: 34, name: "AlterReplicaLogDirs", minVersion: 0, maxVersion: 2, flexible: 2,
+	shape:    []field{list(text, list(text, values(fixed(4))))},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive,
+	serve:    by((*Session).alterReplicaLogDirs),
+}
 
 // alterReplicaLogDirs confirms that replicas are in this broker's only log directory.
 // kafka-reassign-partitions sends it for a plan that names directories, such as its own rollback

@@ -34,7 +34,7 @@ type call struct {
 	waited      bool                  // Take has returned, perhaps, before the request is carried out
 	// doubt is why the catalog could not be refreshed while the request waited for that, or nil.
 	doubt error
-	stamp partitions.TransactionNumber // of an EndTxn: see Session.noteOnRead
+	stamp partitions.TransactionNumber // of an EndTxn: see stampEndTxn
 
 	mu     sync.Mutex
 	errors []protocol.Code // that the reply tells of
@@ -100,7 +100,7 @@ func (c *call) send(frame func() protocol.Frame) {
 	c.frame = frame
 	r := exchange.Reply{Reserved: c.reserved, Arrived: c.arrived, Wait: c.late, Brief: c.brief, Hold: c.hold, Encode: c.encode, Request: c}
 	if c.api != nil {
-		r.API = c.api.told
+		r.API = c.api.label
 	}
 	c.session.order.ready(&c.turn, r)
 	c.session.backlog.Finish(c.effects)
@@ -117,26 +117,11 @@ func (c *call) encode() (protocol.Frame, []protocol.Code) {
 // Describe implements exchange.Describer.
 func (c *call) Describe() exchange.Description {
 	d := exchange.Description{Taken: c.last.Taken}
-	wait := func(millis int32) time.Duration { return time.Duration(millis) * time.Millisecond }
 	if c.last.Topic != "" {
 		d.About = fmt.Sprintf("topic %q partition %d", c.last.Topic, c.last.Number)
 	}
-	switch r := c.request.(type) {
-	case *kmsg.FetchRequest:
-		d.MayWait = wait(r.MaxWaitMillis)
-		if len(r.Topics) > 0 {
-			d.About = fmt.Sprintf("topic %q", r.Topics[0].Topic)
-		}
-	case *kmsg.ShareFetchRequest:
-		d.MayWait, d.About = wait(r.MaxWaitMillis), fmt.Sprintf("group %q", orEmpty(r.GroupID))
-	case *kmsg.ShareAcknowledgeRequest:
-		d.About = fmt.Sprintf("group %q", orEmpty(r.GroupID))
-	case *kmsg.JoinGroupRequest:
-		d.MayWait, d.About = wait(max(r.RebalanceTimeoutMillis, r.SessionTimeoutMillis)), fmt.Sprintf("group %q", r.Group)
-	case *kmsg.EndTxnRequest:
-		d.About = fmt.Sprintf("transactional id %q", r.TransactionalID)
-	case *kmsg.SyncGroupRequest: // waits for the member that leads
-		d.MayWait, d.About = mostSyncWait, fmt.Sprintf("group %q", r.Group)
+	if c.request != nil && c.api.describe != nil {
+		c.api.describe(&d, c.request)
 	}
 	return d
 }

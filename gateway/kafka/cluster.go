@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/access"
 )
 
 // The kinds of endpoints that Kafka has. Here are those of brokers only.
@@ -12,6 +14,14 @@ const (
 	brokerEndpoints     = 1
 	controllerEndpoints = 2
 )
+
+var describeClusterAPI = api{
+	key: 60, name: "DescribeCluster", minVersion: 0, maxVersion: 2, flexible: 0,
+	shape:    []field{fixed(1), fixed(1).from(1), fixed(1).from(2)},
+	needs:    access.Needs{Anyone: true},
+	ordering: reading,
+	serve:    by((*Session).describeCluster),
+}
 
 // describeCluster lists the brokers as Metadata does.
 func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {

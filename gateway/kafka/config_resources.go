@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 )
 
 // The types of resources that have settings in Kafka.
@@ -20,6 +22,14 @@ const (
 )
 
 var configResourceTypes = []int8{groupResource, clientMetricsResource, brokerLoggerResource, brokerResource, topicResource}
+
+var listConfigResourcesAPI = api{
+	key: 74, name: "ListConfigResources", minVersion: 0, maxVersion: 1, flexible: 0,
+	shape:    []field{values(fixed(1)).from(1)},
+	needs:    access.Needs{Cluster: catalog.OperationDescribeConfigs},
+	ordering: reading,
+	serve:    by((*Session).listConfigResources),
+}
 
 // listConfigResources lists the resources of the requested types, or of all types. Version 0 asks
 // only for client metrics subscriptions. There are none of those, and no loggers with settings.

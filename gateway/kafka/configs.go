@@ -19,6 +19,14 @@ import (
 // configsBytes bounds the size of one resource in a response, without the values set on a topic.
 const configsBytes = 16 << 10
 
+var describeConfigsAPI = api{
+	key: 32, name: "DescribeConfigs", minVersion: 0, maxVersion: 4, flexible: 4,
+	shape:    []field{list(fixed(1), text, values(text)), fixed(1).from(1), fixed(1).from(3)},
+	needs:    access.Needs{Topic: catalog.OperationDescribeConfigs},
+	ordering: reading,
+	serve:    by((*Session).describeConfigs),
+}
+
 // describeConfigs returns the settings of topics, groups, brokers and the cluster.
 func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 	if bytes := describedBytes(r, s.terms.Broker.Catalog()); !c.expect(bytes) {

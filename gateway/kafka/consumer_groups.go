@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -32,6 +33,19 @@ const epochLeaves = -1
 
 // assignors are what Kafka's clients call the ways to divide partitions. They name none unless they are told to.
 var assignors = []struct{ theirs, ours string }{{"", ""}, {"uniform", groups.AssignSticky}, {"range", groups.AssignRange}}
+
+var consumerGroupHeartbeatAPI = api{
+	key: 68, name: "ConsumerGroupHeartbeat", minVersion: 0, maxVersion: 1, flexible: 0,
+	shape: []field{
+		text, text, fixed(4), text, text, fixed(4), values(text), text.from(1), text, list(fixed(16), values(fixed(4))),
+	},
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ConsumerGroupHeartbeatRequest) bool {
+		return allowedGroup(seen, r.Group) && checkSubscription(seen, r) == nil
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).consumerGroupHeartbeat),
+}
 
 // consumerGroupHeartbeat has a member enter a group, or tells it what it is to read.
 func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) {
@@ -165,6 +179,17 @@ func byTopic(partitions []id.Partition) (topics []numbersOf) {
 		last.numbers = append(last.numbers, p.Number)
 	}
 	return topics
+}
+
+var consumerGroupDescribeAPI = api{
+	key: 69, name: "ConsumerGroupDescribe", minVersion: 0, maxVersion: 1, flexible: 0,
+	shape: []field{values(text), fixed(1)},
+	needs: access.Needs{Group: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ConsumerGroupDescribeRequest) bool {
+		return allowedGroups(seen, r.Groups)
+	}),
+	ordering: reading,
+	serve:    by((*Session).consumerGroupDescribe),
 }
 
 // consumerGroupDescribe tells who is in groups of this kind. Of others it says that they are not there: clients then ask DescribeGroups.

@@ -21,19 +21,12 @@ const (
 // codeNotController makes admin clients refresh their metadata and retry.
 const codeNotController int16 = 41
 
-// changesCatalog reports whether requests of the API change the catalog, which is what Kafka's
-// controller does. It goes by Kafka's naming, so a new admin API is covered without a flag.
-func (a *api) changesCatalog() bool {
-	switch a.name {
-	case "DeleteRecords", "DeleteGroups", "AlterReplicaLogDirs":
-		return false
-	}
-	return a.namedLike("Create", "Delete", "Alter", "IncrementalAlter", "Elect", "Update")
-}
+// duration converts a request's field in milliseconds.
+func duration(millis int32) time.Duration { return time.Duration(millis) * time.Millisecond }
 
 // requestTimeout converts the timeout field of a request.
 func requestTimeout(millis int32) time.Duration {
-	return min(time.Duration(millis)*time.Millisecond, maxRequestWait)
+	return min(duration(millis), maxRequestWait)
 }
 
 // controllerWait returns how long an admin request waits for the catalog to elect a leader.

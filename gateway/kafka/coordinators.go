@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
@@ -23,6 +25,22 @@ const (
 	flexibleVersion    = 3 // librdkafka stays below
 	severalKeysVersion = 4 // they ask for several groups
 )
+
+var findCoordinatorAPI = api{
+	key: 10, name: "FindCoordinator", minVersion: 0, maxVersion: 6, flexible: 3,
+	shape: []field{text.until(3), fixed(1).from(1), values(text).from(4)},
+	needs: access.Needs{Group: catalog.OperationDescribe, Transaction: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.FindCoordinatorRequest) bool {
+		return allowedAll(coordinatorKeys(r), func(key *string) bool {
+			if r.CoordinatorType == transactionCoordinator {
+				return allowedTransaction(seen, *key)
+			}
+			return r.CoordinatorType != groupCoordinator || allowedGroup(seen, *key)
+		})
+	}),
+	ordering: reading,
+	serve:    by((*Session).findCoordinator),
+}
 
 // findCoordinator sends clients to the brokers that coordinate their groups or transactions.
 func (s *Session) findCoordinator(c *call, r *kmsg.FindCoordinatorRequest) {

@@ -7,10 +7,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+var createPartitionsAPI = api{
+	key: 37, name: "CreatePartitions", minVersion: 0, maxVersion: 3, flexible: 2,
+	shape:    []field{list(text, fixed(4), list(values(fixed(4)))), fixed(5)},
+	needs:    access.Needs{Topic: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).createPartitions),
+}
 
 // createPartitions adds partitions to topics, one topic beside another; each succeeds or fails by itself.
 func (s *Session) createPartitions(c *call, r *kmsg.CreatePartitionsRequest) {

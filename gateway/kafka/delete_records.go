@@ -6,10 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+var deleteRecordsAPI = api{
+	key: 21, name: "DeleteRecords", minVersion: 0, maxVersion: 2, flexible: 2,
+	shape:    []field{list(text, list(fixed(12))), fixed(4)},
+	needs:    access.Needs{Topic: catalog.OperationDelete},
+	ordering: exclusive,
+	serve:    by((*Session).deleteRecords),
+}
 
 // deleteRecords moves the log start of partitions up; -1 asks for everything that can be read now, as it does in our own protocol.
 func (s *Session) deleteRecords(c *call, r *kmsg.DeleteRecordsRequest) {

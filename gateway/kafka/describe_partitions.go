@@ -16,6 +16,14 @@ import (
 // maxDescribedPartitions limits one page of DescribeTopicPartitions. It is Kafka's default.
 const maxDescribedPartitions = 2000
 
+var describeTopicPartitionsAPI = api{
+	key: 75, name: "DescribeTopicPartitions", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{list(text), fixed(4), optional(text, fixed(4))},
+	needs:    access.Needs{Topic: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeTopicPartitions),
+}
+
 // describeTopicPartitions is a paginated Metadata: topics in the order of their names, from the
 // request's cursor on. A request without topics covers all of them.
 func (s *Session) describeTopicPartitions(c *call, r *kmsg.DescribeTopicPartitionsRequest) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -14,6 +15,14 @@ import (
 
 // activeProducerBytes bounds the memory that one producer takes in a response.
 const activeProducerBytes = 128
+
+var describeProducersAPI = api{
+	key: 61, name: "DescribeProducers", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{list(text, values(fixed(4)))},
+	needs:    access.Needs{Topic: catalog.OperationRead},
+	ordering: reading,
+	serve:    by((*Session).describeProducers),
+}
 
 // describeProducers lists the idempotent and transactional producers of partitions. The partitions are
 // asked one after another, because each may read its log and return 10,000 producers.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -16,6 +17,14 @@ import (
 const metadataTopic = "__cluster_metadata"
 
 type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+
+var describeQuorumAPI = api{
+	key: 55, name: "DescribeQuorum", minVersion: 0, maxVersion: 2, flexible: 0,
+	shape:    []field{list(text, list(fixed(4)))},
+	needs:    access.Needs{Cluster: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeQuorum),
+}
 
 // describeQuorum describes the raft group of the catalog, as its leader sees it.
 func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -19,6 +20,17 @@ const (
 	// maxDescribing is how many ids of one DescribeTransactions request are described at a time.
 	maxDescribing = 32
 )
+
+var describeTransactionsAPI = api{
+	key: 65, name: "DescribeTransactions", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape: []field{values(text)},
+	needs: access.Needs{Transaction: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.DescribeTransactionsRequest) bool {
+		return allowedAll(r.TransactionalIDs, func(name *string) bool { return allowedTransaction(seen, *name) })
+	}),
+	ordering: reading,
+	serve:    by((*Session).describeTransactions),
+}
 
 // describeTransactions returns the state of transactional ids.
 func (s *Session) describeTransactions(c *call, r *kmsg.DescribeTransactionsRequest) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -29,6 +30,14 @@ const (
 	// electionPoll is the interval at which a transfer of leadership is checked and retried.
 	electionPoll = 50 * time.Millisecond
 )
+
+var electLeadersAPI = api{
+	key: 43, name: "ElectLeaders", minVersion: 0, maxVersion: 2, flexible: 2,
+	shape:    []field{fixed(1).from(1), list(text, values(fixed(4))), fixed(4)},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).electLeaders),
+}
 
 // electLeaders makes preferred replicas lead, and responds once they do. A request without a list
 // of topics covers all of them, and its response omits the partitions that needed no election.

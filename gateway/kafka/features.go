@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
@@ -62,6 +63,14 @@ func describeFeatures(resp *kmsg.ApiVersionsResponse, state *catalog.State) {
 				kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
 		}
 	}
+}
+
+var updateFeaturesAPI = api{
+	key: 57, name: "UpdateFeatures", minVersion: 0, maxVersion: 2, flexible: 0,
+	shape:    []field{fixed(4), list(text, fixed(3)), fixed(1).from(1)},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).updateFeatures),
 }
 
 // updateFeatures accepts a request only if every feature is at the requested level already.

@@ -1,10 +1,12 @@
 package kafka
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
@@ -20,6 +22,30 @@ func isolationOf(level int8) partitions.Isolation {
 		return partitions.ReadCommitted
 	}
 	return partitions.ReadUncommitted
+}
+
+var fetchAPI = api{
+	key: 1, name: "Fetch", minVersion: 4, maxVersion: 18, flexible: 12,
+	shape: []field{
+		fixed(4).until(14), fixed(13), fixed(8).from(7),
+		list(text.until(12), fixed(16).from(13), list(fixed(4), fixed(4).from(9), fixed(8), fixed(4).from(12), fixed(8).from(5), fixed(4))),
+		list(text.until(12), fixed(16).from(13), values(fixed(4))).from(7), text.from(11), tagged(1, fixed(12)),
+	},
+	needs: access.Needs{Topic: catalog.OperationRead},
+	allowed: checking(func(c *call, seen exchange.CatalogView, r *kmsg.FetchRequest) bool {
+		return allowedAll(r.Topics, func(t *kmsg.FetchRequestTopic) bool {
+			name, err := c.topicName(seen, t.Topic, t.TopicID)
+			return err == nil && seen.CheckTopic(name) == nil
+		})
+	}),
+	ordering: polling,
+	serve:    by((*Session).fetch),
+	describe: describing(func(d *exchange.Description, r *kmsg.FetchRequest) {
+		d.MayWait = duration(r.MaxWaitMillis)
+		if len(r.Topics) > 0 {
+			d.About = fmt.Sprintf("topic %q", r.Topics[0].Topic)
+		}
+	}),
 }
 
 // fetch reads batches, and waits for some if there are none.

@@ -2,9 +2,13 @@ package kafka
 
 import (
 	"bytes"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 )
 
@@ -13,6 +17,23 @@ const (
 	joinTwiceVersion      = 4 // a first join may be refused with a member id to come again with
 	skipAssignmentVersion = 9 // a leader can be told that there is nothing to assign
 )
+
+var joinGroupAPI = api{
+	key: 11, name: "JoinGroup", minVersion: 0, maxVersion: 9, flexible: 6,
+	shape: []field{
+		text, fixed(4), fixed(4).from(1), text, text.from(5), text, list(text, blob), text.from(8),
+	},
+	needs: access.Needs{Group: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.JoinGroupRequest) bool {
+		return allowedGroup(seen, r.Group)
+	}),
+	ordering: polling,
+	serve:    by((*Session).joinGroup),
+	describe: describing(func(d *exchange.Description, r *kmsg.JoinGroupRequest) {
+		d.MayWait = duration(max(r.RebalanceTimeoutMillis, r.SessionTimeoutMillis))
+		d.About = fmt.Sprintf("group %q", r.Group)
+	}),
+}
 
 // joinGroup has a client enter a group. The answer comes when all members have.
 func (s *Session) joinGroup(c *call, r *kmsg.JoinGroupRequest) {
@@ -48,6 +69,20 @@ func (s *Session) joinGroup(c *call, r *kmsg.JoinGroupRequest) {
 		return
 	}
 	await(c, r.Group, q, done)
+}
+
+var syncGroupAPI = api{
+	key: 14, name: "SyncGroup", minVersion: 0, maxVersion: 5, flexible: 4,
+	shape: []field{text, fixed(4), text, text.from(3), text.from(5), text.from(5), list(text, blob)},
+	needs: access.Needs{Group: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.SyncGroupRequest) bool {
+		return allowedGroup(seen, r.Group)
+	}),
+	ordering: polling,
+	serve:    by((*Session).syncGroup),
+	describe: describing(func(d *exchange.Description, r *kmsg.SyncGroupRequest) {
+		d.MayWait, d.About = mostSyncWait, fmt.Sprintf("group %q", r.Group) // it waits for the group's leader
+	}),
 }
 
 // syncGroup takes what a group's leader has assigned, and tells each member its part once that is there.
@@ -112,6 +147,17 @@ func brings(q groups.Request) (parts []*[]byte) {
 	return parts
 }
 
+var heartbeatAPI = api{
+	key: 12, name: "Heartbeat", minVersion: 0, maxVersion: 4, flexible: 4,
+	shape: []field{text, fixed(4), text, text.from(3)},
+	needs: access.Needs{Group: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.HeartbeatRequest) bool {
+		return allowedGroup(seen, r.Group)
+	}),
+	ordering: reading,
+	serve:    by((*Session).heartbeat),
+}
+
 // heartbeat tells a group that a member lives, and the member whether it is to join anew.
 func (s *Session) heartbeat(c *call, r *kmsg.HeartbeatRequest) {
 	answer := r.ResponseKind().(*kmsg.HeartbeatResponse)
@@ -120,6 +166,17 @@ func (s *Session) heartbeat(c *call, r *kmsg.HeartbeatRequest) {
 		answer.ErrorCode = c.memberCode(a.Err)
 		c.reply(answer)
 	})
+}
+
+var leaveGroupAPI = api{
+	key: 13, name: "LeaveGroup", minVersion: 0, maxVersion: 5, flexible: 4,
+	shape: []field{text, text.until(2), list(text, text, text.from(5)).from(3)},
+	needs: access.Needs{Group: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.LeaveGroupRequest) bool {
+		return allowedGroup(seen, r.Group)
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).leaveGroup),
 }
 
 // leaveGroup takes members out of a group: the one that asks, or in later versions any that it names.

@@ -8,10 +8,25 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
+
+var offsetCommitAPI = api{
+	key: 8, name: "OffsetCommit", minVersion: 2, maxVersion: 10, flexible: 8,
+	shape: []field{
+		text, fixed(4), text, text.from(7), fixed(8).until(4), list(text.until(9), fixed(16).from(10), list(fixed(12), fixed(4).from(6), text)),
+	},
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.OffsetCommitRequest) bool {
+		return allowedGroup(seen, r.Group) && allowedCommits(seen, r)
+	}),
+	ordering: committing,
+	serve:    by((*Session).offsetCommit),
+}
 
 // offsetCommit remembers how far a group has come. Commits follow a life of a topic, not its name: to one made anew under the same name they
 // say nothing.
@@ -107,6 +122,19 @@ func (c *call) tell(codes []*int16, a *groups.Committed) {
 	}
 }
 
+var offsetDeleteAPI = api{
+	key: 47, name: "OffsetDelete", minVersion: 0, maxVersion: 0, flexible: 1,
+	shape: []field{text, list(text, list(fixed(4)))},
+	needs: access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.OffsetDeleteRequest) bool {
+		return allowedGroup(seen, r.Group) && allowedAll(r.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool {
+			return seen.CheckTopic(t.Topic) == nil
+		})
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).offsetDelete),
+}
+
 // offsetDelete forgets how far a group has come in some partitions.
 func (s *Session) offsetDelete(c *call, r *kmsg.OffsetDeleteRequest) {
 	seen, answer := c.view(nil), r.ResponseKind().(*kmsg.OffsetDeleteResponse)
@@ -145,6 +173,17 @@ const (
 
 // commitBytes bounds what a commit takes in an answer, but for its metadata.
 const commitBytes = 128
+
+var offsetFetchAPI = api{
+	key: 9, name: "OffsetFetch", minVersion: 1, maxVersion: 10, flexible: 6,
+	shape: []field{
+		text.until(7), list(text, values(fixed(4))).until(7),
+		list(text, text.from(9), fixed(4).from(9), list(text.until(9), fixed(16).from(10), values(fixed(4)))).from(8), fixed(1).from(7),
+	},
+	needs:    access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).offsetFetch),
+}
 
 // offsetFetch tells how far groups have come. It looks at the newest catalog: a broker that has not heard yet that a topic was made anew would
 // tell how far a group had come in the old one.

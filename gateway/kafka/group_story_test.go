@@ -98,8 +98,8 @@ func (c *client) send(r kmsg.Request) {
 	c.t.Helper()
 	for _, a := range apis {
 		if a.key == r.Key() {
-			if r.SetVersion(a.most); c.oldest {
-				r.SetVersion(a.least)
+			if r.SetVersion(a.maxVersion); c.oldest {
+				r.SetVersion(a.minVersion)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -38,6 +39,14 @@ const (
 	groupBytes  = 512
 	memberBytes = 512
 )
+
+var listGroupsAPI = api{
+	key: 16, name: "ListGroups", minVersion: 0, maxVersion: 5, flexible: 3,
+	shape:    []field{values(text).from(4), values(text).from(5)},
+	needs:    access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
+	ordering: reading,
+	serve:    by((*Session).listGroups),
+}
 
 // listGroups lists the groups that this broker coordinates; where one broker stands for all, those of all. Clients ask every broker that they
 // are told of.
@@ -136,6 +145,17 @@ func typeOf(k groups.Kind, classic string) string {
 	return classic
 }
 
+var describeGroupsAPI = api{
+	key: 15, name: "DescribeGroups", minVersion: 0, maxVersion: 6, flexible: 5,
+	shape: []field{values(text), fixed(1).from(3)},
+	needs: access.Needs{Group: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.DescribeGroupsRequest) bool {
+		return allowedGroups(seen, r.Groups)
+	}),
+	ordering: reading,
+	serve:    by((*Session).describeGroups),
+}
+
 // describeGroups tells who is in groups, and what each member has.
 func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
 	answer, state := r.ResponseKind().(*kmsg.DescribeGroupsResponse), s.terms.Broker.Catalog()
@@ -227,6 +247,17 @@ func assignment(m *groups.Member, state *catalog.State) []byte {
 		told.Partitions = append(told.Partitions, p.Number)
 	}
 	return a.AppendTo(nil)
+}
+
+var deleteGroupsAPI = api{
+	key: 42, name: "DeleteGroups", minVersion: 0, maxVersion: 3, flexible: 2,
+	shape: []field{values(text)},
+	needs: access.Needs{Group: catalog.OperationDelete},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.DeleteGroupsRequest) bool {
+		return allowedGroups(seen, r.Groups)
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).deleteGroups),
 }
 
 // deleteGroups ends groups without members, and forgets how far they had come.

@@ -11,6 +11,19 @@ import (
 	"troupe/partitions/transactions"
 )
 
+var offsetForLeaderEpochAPI = api{
+	key: 23, name: "OffsetForLeaderEpoch", minVersion: 0, maxVersion: 4, flexible: 4,
+	shape: []field{fixed(4).from(3), list(text, list(fixed(4), fixed(4).from(2), fixed(4)))},
+	needs: access.Needs{Topic: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.OffsetForLeaderEpochRequest) bool {
+		return allowedAll(r.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool {
+			return seen.CheckTopic(t.Topic) == nil
+		})
+	}),
+	ordering: reading,
+	serve:    by((*Session).offsetForLeaderEpoch),
+}
+
 // offsetForLeaderEpoch returns where leader epochs end. Consumers ask after every change of leader,
 // and rewind if their position lies behind the end of the epoch that they last read from.
 func (s *Session) offsetForLeaderEpoch(c *call, r *kmsg.OffsetForLeaderEpochRequest) {

@@ -7,8 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
@@ -25,6 +27,14 @@ type transactionListing struct {
 	seen    exchange.CatalogView
 	states  []transactions.State
 	pattern *regexp.Regexp // nil matches every id
+}
+
+var listTransactionsAPI = api{
+	key: 66, name: "ListTransactions", minVersion: 0, maxVersion: 2, flexible: 0,
+	shape:    []field{values(text), values(fixed(8)), fixed(8).from(1), text.from(2)},
+	needs:    access.Needs{Transaction: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).listTransactions),
 }
 
 // listTransactions lists the transactional ids that this broker coordinates, or all of them in

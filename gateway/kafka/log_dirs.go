@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -14,6 +15,14 @@ import (
 
 // dataDirectory is the placeholder for a log directory; see Session.logDir.
 const dataDirectory = "/troupe-data"
+
+var describeLogDirsAPI = api{
+	key: 35, name: "DescribeLogDirs", minVersion: 0, maxVersion: 5, flexible: 2,
+	shape:    []field{list(text, values(fixed(4)))},
+	needs:    access.Needs{Cluster: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeLogDirs),
+}
 
 // describeLogDirs tells how large this broker's own replicas are. Where one broker stands for all, it has one replica of each partition, as
 // Metadata says: the leader's.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
@@ -44,6 +45,14 @@ func (s *Session) Greeted() bool {
 	return s.login.begun
 }
 
+var saslHandshakeAPI = api{
+	key: keySaslHandshake, name: "SaslHandshake", minVersion: 0, maxVersion: 1, flexible: 2,
+	shape: []field{text},
+	needs: access.Needs{Anyone: true}, beforeLogin: true,
+	ordering: exclusive,
+	serve:    by((*Session).saslHandshake),
+}
+
 // saslHandshake has a client choose a mechanism.
 func (s *Session) saslHandshake(c *call, r *kmsg.SASLHandshakeRequest) {
 	answer := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
@@ -55,6 +64,14 @@ func (s *Session) saslHandshake(c *call, r *kmsg.SASLHandshakeRequest) {
 	}
 	s.login.mechanism, s.login.bare = r.Mechanism, r.Version == 0
 	c.reply(answer)
+}
+
+var saslAuthenticateAPI = api{
+	key: keySaslAuthenticate, name: "SaslAuthenticate", minVersion: 0, maxVersion: 2, flexible: 2,
+	shape: []field{blob},
+	needs: access.Needs{Anyone: true}, beforeLogin: true,
+	ordering: exclusive,
+	serve:    by((*Session).saslAuthenticate),
 }
 
 // saslAuthenticate takes one message of a login. The connection ends with a login that fails.

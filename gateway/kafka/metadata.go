@@ -18,6 +18,16 @@ import (
 // routeBytes bounds what a partition takes in Metadata.
 const routeBytes = 256
 
+var metadataAPI = api{
+	key: 3, name: "Metadata", minVersion: 0, maxVersion: 13, flexible: 9,
+	shape: []field{
+		list(fixed(16).from(10), text), fixed(1).from(4), fixed(1).from(8).until(10), fixed(1).from(8),
+	},
+	needs:    access.Needs{Topic: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).metadata),
+}
+
 // metadata tells of brokers and topics. A topic is said not to be there only once the catalog is known to be as new as the request.
 func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
 	state := s.terms.Broker.Catalog()

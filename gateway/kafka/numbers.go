@@ -181,7 +181,7 @@ func (a Advertised) endpoint(state *catalog.State, self id.Node) catalog.KafkaEn
 
 // inMinority reports whether this broker reaches neither a majority of the brokers nor a leader of
 // the catalog.
-func (v View) inMinority(b exchange.Broker, state *catalog.State) bool {
+func (v View) inMinority(b exchange.Topology, state *catalog.State) bool {
 	members, reached := 0, 0
 	for n, node := range state.Nodes { // any order: it only counts
 		if node.State != catalog.Gone {

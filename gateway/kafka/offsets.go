@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -22,6 +23,21 @@ const (
 	lastTieredTime    = -5 // from version 9 on
 	pendingUploadTime = -6 // from version 11 on
 )
+
+var listOffsetsAPI = api{
+	key: 2, name: "ListOffsets", minVersion: 1, maxVersion: 11, flexible: 6,
+	shape: []field{
+		fixed(4), fixed(1).from(2), list(text, list(fixed(4), fixed(4).from(4), fixed(8))), fixed(4).from(10),
+	},
+	needs: access.Needs{Topic: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ListOffsetsRequest) bool {
+		return allowedAll(r.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool {
+			return seen.CheckTopic(t.Topic) == nil
+		})
+	}),
+	ordering: reading,
+	serve:    by((*Session).listOffsets),
+}
 
 // listOffsets asks the leaders for offsets: the first, the next, or that of a time.
 func (s *Session) listOffsets(c *call, r *kmsg.ListOffsetsRequest) {

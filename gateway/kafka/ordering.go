@@ -1,9 +1,6 @@
 package kafka
 
 import (
-	"slices"
-	"strings"
-
 	"troupe/gateway/exchange"
 )
 
@@ -18,28 +15,3 @@ var (
 	// polling is for requests that wait for other clients. They hold up no later request.
 	polling = exchange.Ordering{After: exchange.AllEffects &^ exchange.Reads}
 )
-
-// orderingByName returns how requests of the API are ordered on their connection. An API that is not
-// known to be safe runs alone.
-func (a *api) orderingByName() exchange.Ordering {
-	switch a.name {
-	case "Produce":
-		return appending
-	case "OffsetCommit", "ShareAcknowledge":
-		return committing
-	case "Fetch", "ShareFetch", "JoinGroup", "SyncGroup":
-		return polling
-	case "Metadata", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator", "Heartbeat", "ConsumerGroupDescribe",
-		"ShareGroupDescribe":
-		return reading
-	}
-	if a.namedLike("Describe", "List") {
-		return reading
-	}
-	return exclusive
-}
-
-// namedLike reports whether the API's name begins with one of the verbs.
-func (a *api) namedLike(verbs ...string) bool {
-	return slices.ContainsFunc(verbs, func(verb string) bool { return strings.HasPrefix(a.name, verb) })
-}

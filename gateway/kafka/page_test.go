@@ -15,7 +15,7 @@ func TestPage(t *testing.T) {
 	}
 	var want strings.Builder
 	for _, a := range apis {
-		fmt.Fprintf(&want, "| %s | %d | %d to %d |\n", a.name, a.key, a.least, a.most)
+		fmt.Fprintf(&want, "| %s | %d | %d to %d |\n", a.name, a.key, a.minVersion, a.maxVersion)
 	}
 	if !strings.Contains(string(page), "|---|---|---|\n"+want.String()+"\n") {
 		t.Errorf("the table of KAFKA.md should be\n%s", want.String())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -56,6 +57,29 @@ func (w *writtenTopic) settingsOf(t *catalog.Topic) partitions.Settings {
 		w.topic, w.settings = t, t.Effective()
 	}
 	return w.settings
+}
+
+var produceAPI = api{
+	key: 0, name: "Produce", minVersion: 0, maxVersion: 13, flexible: 9,
+	shape: []field{
+		text.from(3), fixed(6), list(text.until(12), fixed(16).from(13), list(fixed(4), blob)),
+	},
+	needs: access.Needs{Topic: catalog.OperationWrite, Transaction: catalog.OperationWrite},
+	allowed: checking(func(c *call, seen exchange.CatalogView, r *kmsg.ProduceRequest) bool {
+		if name := orEmpty(r.TransactionID); name != "" && !allowedTransaction(seen, name) {
+			return false
+		}
+		// If a stale catalog rejected this batch, the next one could overtake it.
+		return allowedAll(r.Topics, func(t *kmsg.ProduceRequestTopic) bool {
+			name, err := c.topicName(seen, t.Topic, t.TopicID)
+			return err == nil && seen.CheckTopic(name) == nil &&
+				allowedAll(t.Partitions, func(p *kmsg.ProduceRequestTopicPartition) bool {
+					return seen.Knows(name, 0, p.Partition)
+				})
+		})
+	}),
+	ordering: appending,
+	serve:    by((*Session).produce),
 }
 
 // produce checks every batch and hands it to its partition's leader. Partitions succeed and fail one by one; the answer leaves when the last

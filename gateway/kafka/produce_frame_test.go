@@ -11,7 +11,7 @@ import (
 func TestProducedAsKmsgDoes(t *testing.T) {
 	api := new(Session)
 	api.apis = apis
-	for version := int16(0); version <= api.lookUp(0).most; version++ {
+	for version := int16(0); version <= api.lookUp(0).maxVersion; version++ {
 		for _, code := range []int16{codeNone, codeInvalidAcks} {
 			partitions := make([]kmsg.ProduceResponseTopicPartition, 2)
 			for i := range partitions {

@@ -3,8 +3,26 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+var initProducerIDAPI = api{
+	key: 22, name: "InitProducerId", minVersion: 0, maxVersion: 5, flexible: 2,
+	shape: []field{text, fixed(4), fixed(10).from(3)},
+	needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite, Transaction: catalog.OperationWrite},
+	// A transactional producer needs only the ACL for its transactional id.
+	allowed: func(_ *call, seen exchange.CatalogView, r kmsg.Request) bool {
+		if name := r.(*kmsg.InitProducerIDRequest).TransactionalID; name != nil {
+			return allowedTransaction(seen, *name)
+		}
+		return meetsNeeds(seen)
+	},
+	ordering: exclusive,
+	serve:    by((*Session).initProducerID),
+}
 
 // initProducerID hands out a producer id: a new one each time, also to a producer that has had one.
 // A producer with a transactional id gets its own from its coordinator.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -15,6 +16,14 @@ import (
 
 // errNoneUnderWay: a move is to be given up that is not under way.
 var errNoneUnderWay = errors.New("kafka: no reassignment is in progress")
+
+var alterPartitionReassignmentsAPI = api{
+	key: 45, name: "AlterPartitionReassignments", minVersion: 0, maxVersion: 1, flexible: 0,
+	shape:    []field{fixed(4), fixed(1).from(1), list(text, list(fixed(4), values(fixed(4))))},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).reassign),
+}
 
 // reassign moves partitions to the brokers that a client names, one beside another; each succeeds or fails by itself. The moves go on after the
 // answer.
@@ -133,6 +142,14 @@ func reassignment(seen exchange.CatalogView, p *placer, topic string,
 
 // fresh tells whether a replica came with the move that is under way.
 func fresh(a catalog.Assignment, r id.Replica) bool { return a.Fresh != 0 && r >= a.Fresh }
+
+var listPartitionReassignmentsAPI = api{
+	key: 46, name: "ListPartitionReassignments", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{fixed(4), list(text, values(fixed(4)))},
+	needs:    access.Needs{Cluster: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).listReassignments),
+}
 
 // listReassignments tells which partitions move: those that are asked for, or all.
 func (s *Session) listReassignments(c *call, r *kmsg.ListPartitionReassignmentsRequest) {

@@ -71,7 +71,7 @@ func single(a *api) kmsg.Request {
 	r := kmsg.RequestForKey(a.key)
 	fill(reflect.ValueOf(r).Elem())
 	shorten(reflect.ValueOf(r).Elem())
-	r.SetVersion(a.most)
+	r.SetVersion(a.maxVersion)
 	switch r := r.(type) {
 	case *kmsg.InitProducerIDRequest:
 		r.TransactionalID = nil

@@ -64,7 +64,7 @@ type Session struct {
 	// Only Take touches what follows.
 	client string // what the client called itself in its newest request
 	login  login
-	// retriesEnd is set once the client is known to retry an EndTxn: see noteOnRead.
+	// retriesEnd is set once the client is known to retry an EndTxn: see stampEndTxn.
 	retriesEnd bool
 }
 
@@ -127,10 +127,10 @@ func (s *Session) serve(c *call, payload []byte) error {
 	if c.api = s.lookUp(key); c.api == nil {
 		return fmt.Errorf("%w: API key %d", errUnknownAPI, key)
 	}
-	if c.version < c.api.least || c.version > c.api.most {
+	if c.version < c.api.minVersion || c.version > c.api.maxVersion {
 		if key != keyApiVersions {
 			return fmt.Errorf("%w: %s version %d; supported versions are %d to %d",
-				errUnknownAPI, c.api.name, c.version, c.api.least, c.api.most)
+				errUnknownAPI, c.api.name, c.version, c.api.minVersion, c.api.maxVersion)
 		}
 		s.refuseVersion(c)
 		return nil
@@ -139,8 +139,8 @@ func (s *Session) serve(c *call, payload []byte) error {
 		s.terms.Identity.AuditRevoked(s.terms.Broker.Now().Elapsed, revoked)
 		return revoked
 	}
-	if !c.api.beforeLogin() && !s.admitted() {
-		s.terms.Identity.TellMissingLogin(s.terms.Broker.Now().Elapsed, c.api.told)
+	if !c.api.beforeLogin && !s.admitted() {
+		s.terms.Identity.TellMissingLogin(s.terms.Broker.Now().Elapsed, c.api.label)
 		return errLoginRequired
 	}
 	body, err := c.open(payload)

@@ -127,7 +127,7 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 		b := newMute(t, row.Sentinel)
 		for i := range apis {
 			a := &apis[i]
-			for version := a.least; version <= a.most; version++ {
+			for version := a.minVersion; version <= a.maxVersion; version++ {
 				s, shared, frames := converse(b)
 				if _, err := s.Take(askFor(a, version), shared.Bytes.Hold(), time.Time{}); err != nil {
 					t.Fatalf("%s version %d: %v", a.name, version, err)
@@ -175,8 +175,8 @@ func TestEveryCodeIsKnown(t *testing.T) {
 
 func FuzzTake(f *testing.F) {
 	for i := range apis {
-		f.Add(askFor(&apis[i], apis[i].least))
-		f.Add(askFor(&apis[i], apis[i].most))
+		f.Add(askFor(&apis[i], apis[i].minVersion))
+		f.Add(askFor(&apis[i], apis[i].maxVersion))
 	}
 	b := newMute(f, partitions.ErrNotReady)
 	f.Fuzz(func(t *testing.T, payload []byte) {

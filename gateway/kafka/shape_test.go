@@ -44,7 +44,7 @@ func fill(v reflect.Value) {
 // TestShapes encodes a request of every version with kmsg: the table's shape must go over exactly its bytes, and over none that was cut.
 func TestShapes(t *testing.T) {
 	for _, a := range apis {
-		for version := a.least; version <= a.most; version++ {
+		for version := a.minVersion; version <= a.maxVersion; version++ {
 			t.Run(fmt.Sprintf("%s/%d", a.name, version), func(t *testing.T) {
 				r := kmsg.RequestForKey(a.key)
 				fill(reflect.ValueOf(r).Elem())
@@ -102,12 +102,12 @@ func FuzzWalk(f *testing.F) {
 	for _, a := range apis {
 		r := kmsg.RequestForKey(a.key)
 		fill(reflect.ValueOf(r).Elem())
-		r.SetVersion(a.most)
-		f.Add(a.key, a.most, r.AppendTo(nil))
+		r.SetVersion(a.maxVersion)
+		f.Add(a.key, a.maxVersion, r.AppendTo(nil))
 	}
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		for _, a := range apis {
-			if a.key != key || version < a.least || version > a.most {
+			if a.key != key || version < a.minVersion || version > a.maxVersion {
 				continue
 			}
 			elements, err := walk(body, version, version >= a.flexible, a.shape)

@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 )
@@ -20,6 +22,25 @@ const (
 	batchOptimized = 0 // MaxRecords is rounded up to the end of a batch
 	recordLimit    = 1
 )
+
+var shareFetchAPI = api{
+	key: 78, name: "ShareFetch", minVersion: 1, maxVersion: 2, flexible: 0,
+	shape: []field{
+		text, text, fixed(24), fixed(2).from(2),
+		list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))), list(fixed(16), values(fixed(4))),
+	},
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareFetchRequest) bool {
+		return allowedGroup(seen, orEmpty(r.GroupID)) && allowedAll(r.Topics, func(t *kmsg.ShareFetchRequestTopic) bool {
+			return allowedShare(seen, t.TopicID)
+		})
+	}),
+	ordering: polling,
+	serve:    by((*Session).shareFetch),
+	describe: describing(func(d *exchange.Description, r *kmsg.ShareFetchRequest) {
+		d.MayWait, d.About = duration(r.MaxWaitMillis), fmt.Sprintf("group %q", orEmpty(r.GroupID))
+	}),
+}
 
 // shareFetch applies acknowledgements, and then locks records in the partitions of the member's session.
 func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
@@ -104,6 +125,24 @@ func checkShareFetch(r *kmsg.ShareFetchRequest, acknowledges bool) error {
 		return fmt.Errorf("a request that opens a share session cannot acknowledge records: %w", errInvalidRequest)
 	}
 	return nil
+}
+
+var shareAcknowledgeAPI = api{
+	key: 79, name: "ShareAcknowledge", minVersion: 1, maxVersion: 2, flexible: 0,
+	shape: []field{
+		text, text, fixed(4), fixed(1).from(2), list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))),
+	},
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareAcknowledgeRequest) bool {
+		return allowedGroup(seen, orEmpty(r.GroupID)) && allowedAll(r.Topics, func(t *kmsg.ShareAcknowledgeRequestTopic) bool {
+			return allowedShare(seen, t.TopicID)
+		})
+	}),
+	ordering: committing,
+	serve:    by((*Session).shareAcknowledge),
+	describe: describing(func(d *exchange.Description, r *kmsg.ShareAcknowledgeRequest) {
+		d.About = fmt.Sprintf("group %q", orEmpty(r.GroupID))
+	}),
 }
 
 // shareAcknowledge applies acknowledgements. It cannot open a session.

@@ -27,6 +27,18 @@ const shareType = "share"
 // shareAssignor is the name of Kafka's only assignor for share groups.
 const shareAssignor = "simple"
 
+var shareGroupHeartbeatAPI = api{
+	key: 76, name: "ShareGroupHeartbeat", minVersion: 1, maxVersion: 1, flexible: 0,
+	shape: []field{text, text, fixed(4), text, values(text)},
+	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareGroupHeartbeatRequest) bool {
+		return allowedGroup(seen, r.GroupID) && seen.Level >= catalog.Queues &&
+			allowedAll(r.SubscribedTopicNames, func(name *string) bool { return seen.CheckTopic(*name) == nil })
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).shareGroupHeartbeat),
+}
+
 // shareGroupHeartbeat lets a member join or leave a share group, and returns its partitions.
 func (s *Session) shareGroupHeartbeat(c *call, r *kmsg.ShareGroupHeartbeatRequest) {
 	resp := r.ResponseKind().(*kmsg.ShareGroupHeartbeatResponse)
@@ -162,6 +174,14 @@ func (c *call) describeShare(seen exchange.CatalogView, name string, done func(*
 		}
 		done(a)
 	})
+}
+
+var shareGroupDescribeAPI = api{
+	key: 77, name: "ShareGroupDescribe", minVersion: 1, maxVersion: 1, flexible: 0,
+	shape:    []field{values(text), fixed(1)},
+	needs:    access.Needs{Group: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).shareGroupDescribe),
 }
 
 // shareGroupDescribe returns the members of share groups.

@@ -32,6 +32,14 @@ const shareOffsetBytes = 512
 // noStartOffset is Kafka's start offset for a partition to which share.auto.offset.reset still applies.
 const noStartOffset = -1
 
+var describeShareGroupOffsetsAPI = api{
+	key: 90, name: "DescribeShareGroupOffsets", minVersion: 0, maxVersion: 1, flexible: 0,
+	shape:    []field{list(text, list(text, values(fixed(4))))},
+	needs:    access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeShareOffsets),
+}
+
 // describeShareOffsets returns the start offsets and the lag of share groups.
 func (s *Session) describeShareOffsets(c *call, r *kmsg.DescribeShareGroupOffsetsRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
@@ -147,6 +155,14 @@ func (c *call) shareTopicRefusal(err error) (int16, *string) {
 	return c.shareGroupRefusal(err)
 }
 
+var alterShareGroupOffsetsAPI = api{
+	key: 91, name: "AlterShareGroupOffsets", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{text, list(text, list(fixed(12)))},
+	needs:    access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).alterShareOffsets),
+}
+
 // alterShareOffsets resets a share group that is not in use. It creates the group if necessary.
 func (s *Session) alterShareOffsets(c *call, r *kmsg.AlterShareGroupOffsetsRequest) {
 	resp, seen := r.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse), c.view(c.doubt)
@@ -215,6 +231,14 @@ func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOff
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resets, results
+}
+
+var deleteShareGroupOffsetsAPI = api{
+	key: 92, name: "DeleteShareGroupOffsets", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{text, list(text)},
+	needs:    access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).deleteShareOffsets),
 }
 
 // deleteShareOffsets removes topics from a share group that is not in use.

@@ -58,20 +58,21 @@ const (
 	retryingEndTxn      = 2
 )
 
-// noteOnRead records what depends on the time at which a request is read. An EndTxn that waits in
+// noteClientAge learns from the version of an ApiVersions request whether the client retries EndTxn.
+func noteClientAge(c *call, r kmsg.Request) {
+	c.session.retriesEnd = c.session.retriesEnd || r.GetVersion() >= retryingAPIVersions
+}
+
+// stampEndTxn gives an EndTxn its stamp at the time it is read. A request that waits in
 // the backlog must not get its stamp from a response that the client had not seen when it sent it.
 //
 // A wrong stamp makes the client retry. kafkajs does not, although it changes its connection
 // whenever the coordinator moves. It needs no stamp either: after an EndTxn without a response, it
 // cannot begin another transaction in that epoch. It has no name on the wire, so all clients with
 // equally old requests go without a stamp, as on Kafka.
-func (s *Session) noteOnRead(c *call, r kmsg.Request) {
-	switch r := r.(type) {
-	case *kmsg.ApiVersionsRequest:
-		s.retriesEnd = s.retriesEnd || r.Version >= retryingAPIVersions
-	case *kmsg.EndTxnRequest:
-		if c.stamp = transactions.AnyNumber; s.retriesEnd || r.Version >= retryingEndTxn {
-			c.stamp = s.stamps.get(r.TransactionalID)
-		}
+func stampEndTxn(c *call, r kmsg.Request) {
+	c.stamp = transactions.AnyNumber
+	if c.session.retriesEnd || r.GetVersion() >= retryingEndTxn {
+		c.stamp = c.session.stamps.get(r.(*kmsg.EndTxnRequest).TransactionalID)
 	}
 }

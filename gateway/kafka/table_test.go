@@ -62,7 +62,7 @@ func TestOrderingAndWaitingArePinned(t *testing.T) {
 func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 	const topic, group = catalog.ResourceTopic, catalog.ResourceGroup
 	const cluster, transaction = catalog.ResourceCluster, catalog.ResourceTransactionalID
-	allowing := func(types ...catalog.ResourceType) ruled {
+	permitting := func(types ...catalog.ResourceType) ruled {
 		var rules []catalog.Rule
 		for _, of := range types {
 			rules = append(rules, catalog.Rule{
@@ -74,7 +74,7 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		b.state.Level = catalog.NewestLevel
 		return b
 	}
-	noTopic, oldLevel := allowing(topic, group, cluster, transaction), allowing(topic, group, cluster, transaction)
+	noTopic, oldLevel := permitting(topic, group, cluster, transaction), permitting(topic, group, cluster, transaction)
 	known := noTopic.state.Topic("ab").ID
 	pointAtTopic(reflect.ValueOf(r), uuidOf(noTopic.state.Cluster, known))
 	noTopic.state.Topics = noTopic.state.Topics.Without(known)
@@ -83,13 +83,13 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		name   string
 		broker ruled
 	}{
-		{"complete", allowing(topic, group, cluster, transaction)},
-		{"no-acls", allowing()},
-		{"no-topic-acl", allowing(group, cluster, transaction)},
-		{"no-group-acl", allowing(topic, cluster, transaction)},
-		{"no-cluster-acl", allowing(topic, group, transaction)},
-		{"no-transaction-acl", allowing(topic, group, cluster)},
-		{"only-transaction-acl", allowing(transaction)},
+		{"complete", permitting(topic, group, cluster, transaction)},
+		{"no-acls", permitting()},
+		{"no-topic-acl", permitting(group, cluster, transaction)},
+		{"no-group-acl", permitting(topic, cluster, transaction)},
+		{"no-cluster-acl", permitting(topic, group, transaction)},
+		{"no-transaction-acl", permitting(topic, group, cluster)},
+		{"only-transaction-acl", permitting(transaction)},
 		{"no-topic", noTopic},
 		{"old-level", oldLevel},
 	} {

@@ -7,11 +7,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+var createTopicsAPI = api{
+	key: 19, name: "CreateTopics", minVersion: 0, maxVersion: 7, flexible: 5,
+	shape: []field{
+		list(text, fixed(6), list(fixed(4), values(fixed(4))), list(text, text)), fixed(4), fixed(1).from(1),
+	},
+	needs:    access.Needs{Topic: catalog.OperationCreate, OrCluster: true},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).createTopics),
+}
 
 // createTopics creates topics one beside another; each succeeds or fails by itself.
 func (s *Session) createTopics(c *call, r *kmsg.CreateTopicsRequest) {
@@ -176,6 +187,14 @@ func (s *Session) created(told *kmsg.CreateTopicsResponseTopic, t *catalog.Topic
 	for _, one := range topicConfigs(t) {
 		told.Configs = append(told.Configs, one.created())
 	}
+}
+
+var deleteTopicsAPI = api{
+	key: 20, name: "DeleteTopics", minVersion: 0, maxVersion: 6, flexible: 4,
+	shape:    []field{values(text).until(5), list(text, fixed(16)).from(6), fixed(4)},
+	needs:    access.Needs{Topic: catalog.OperationDelete, OrCluster: true},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).deleteTopics),
 }
 
 // deleteTopics deletes topics by name or by id, one beside another.

@@ -5,14 +5,36 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
 // commitTopicIDVersion is the first version of TxnOffsetCommit that identifies topics by id.
 const commitTopicIDVersion = 6
+
+var txnOffsetCommitAPI = api{
+	key: 28, name: "TxnOffsetCommit", minVersion: 0, maxVersion: 6, flexible: 3,
+	shape: []field{
+		text, text, fixed(10), fixed(4).from(3), text.from(3), text.from(3),
+		list(text.until(5), fixed(16).from(6), list(fixed(12), fixed(4).from(2), text)),
+	},
+	needs: access.Needs{Transaction: catalog.OperationWrite, Group: catalog.OperationRead, Topic: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.TxnOffsetCommitRequest) bool {
+		return allowedTransaction(seen, r.TransactionalID) && allowedGroup(seen, r.Group) &&
+			allowedAll(r.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
+				name, known := committedTopic(seen, r.Version, t)
+				return known && allowedAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) bool {
+					return seen.Knows(name, 0, p.Partition)
+				})
+			})
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).txnOffsetCommit),
+}
 
 // txnOffsetCommit commits a group's offsets as part of a transaction.
 func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -80,6 +81,21 @@ func (s *Session) initTransactional(c *call, r *kmsg.InitProducerIDRequest, resp
 	})
 }
 
+var addPartitionsToTxnAPI = api{
+	// Versions 4 and 5 are only for requests between Kafka's brokers.
+	key: 24, name: "AddPartitionsToTxn", minVersion: 0, maxVersion: 3, flexible: 3,
+	shape: []field{text, fixed(10), list(text, values(fixed(4)))},
+	needs: access.Needs{Transaction: catalog.OperationWrite, Topic: catalog.OperationWrite},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.AddPartitionsToTxnRequest) bool {
+		return allowedTransaction(seen, r.TransactionalID) &&
+			allowedAll(r.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) bool {
+				return allowedAll(t.Partitions, func(p *int32) bool { return seen.Knows(t.Topic, 0, *p) })
+			})
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).addPartitionsToTxn),
+}
+
 // addPartitionsToTxn adds all partitions of the request to the producer's transaction, or none.
 func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest) {
 	resp := r.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
@@ -137,6 +153,17 @@ func (c *call) enlistCode(err error) int16 {
 	return code
 }
 
+var addOffsetsToTxnAPI = api{
+	key: 25, name: "AddOffsetsToTxn", minVersion: 0, maxVersion: 4, flexible: 3,
+	shape: []field{text, fixed(10), text},
+	needs: access.Needs{Transaction: catalog.OperationWrite, Group: catalog.OperationRead},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.AddOffsetsToTxnRequest) bool {
+		return allowedTransaction(seen, r.TransactionalID) && allowedGroup(seen, r.Group)
+	}),
+	ordering: exclusive,
+	serve:    by((*Session).addOffsetsToTxn),
+}
+
 // addOffsetsToTxn adds the partition that stores a group's offsets to the producer's transaction.
 func (s *Session) addOffsetsToTxn(c *call, r *kmsg.AddOffsetsToTxnRequest) {
 	resp := r.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
@@ -161,6 +188,21 @@ func (s *Session) enlist(c *call, q *transactions.Enlist, finish func(code int16
 		}
 		finish(c.transactionCode(a.Err))
 	})
+}
+
+var endTxnAPI = api{
+	key: 26, name: "EndTxn", minVersion: 0, maxVersion: 5, flexible: 3,
+	shape: []field{text, fixed(11)},
+	needs: access.Needs{Transaction: catalog.OperationWrite},
+	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.EndTxnRequest) bool {
+		return allowedTransaction(seen, r.TransactionalID)
+	}),
+	ordering: exclusive,
+	onRead:   stampEndTxn,
+	serve:    by((*Session).endTxn),
+	describe: describing(func(d *exchange.Description, r *kmsg.EndTxnRequest) {
+		d.About = fmt.Sprintf("transactional id %q", r.TransactionalID)
+	}),
 }
 
 // endTxn commits or aborts the producer's transaction.

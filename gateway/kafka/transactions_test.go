@@ -93,7 +93,7 @@ func (l *line) ask(r kmsg.Request) kmsg.Response {
 func transactionRequests() (all []kmsg.Request) {
 	for i := range apis {
 		a := &apis[i]
-		for version := a.least; version <= a.most && slices.Contains([]int16{22, 24, 25, 26, 28}, a.key); version++ {
+		for version := a.minVersion; version <= a.maxVersion && slices.Contains([]int16{22, 24, 25, 26, 28}, a.key); version++ {
 			r := single(a)
 			switch r := r.(type) {
 			case *kmsg.InitProducerIDRequest:

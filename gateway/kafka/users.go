@@ -22,6 +22,14 @@ var (
 // userBytes is what a user takes in an answer, at most.
 const userBytes = 512
 
+var describeUserScramCredentialsAPI = api{
+	key: 50, name: "DescribeUserScramCredentials", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{list(text)},
+	needs:    access.Needs{Cluster: catalog.OperationDescribe},
+	ordering: reading,
+	serve:    by((*Session).describeUsers),
+}
+
 // describeUsers tells by which mechanisms users can log in: those that are asked for, or all.
 func (s *Session) describeUsers(c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest) {
 	answer := r.ResponseKind().(*kmsg.DescribeUserSCRAMCredentialsResponse)
@@ -85,6 +93,14 @@ type userChange struct {
 	remove catalog.DeleteCredentials
 	named  []catalog.Mechanism // in either
 	err    error
+}
+
+var alterUserScramCredentialsAPI = api{
+	key: 51, name: "AlterUserScramCredentials", minVersion: 0, maxVersion: 0, flexible: 0,
+	shape:    []field{list(text, fixed(1)), list(text, fixed(5), blob, blob)},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive, needsController: true,
+	serve: by((*Session).alterUsers),
 }
 
 // alterUsers changes the credentials of users, one user beside another; each succeeds or fails by itself.
@@ -161,6 +177,14 @@ func (s *Session) alterUser(u *userChange, done func(error)) {
 		return
 	}
 	s.terms.Broker.ChangeSecurity(u.put, remove)
+}
+
+var describeClientQuotasAPI = api{
+	key: 48, name: "DescribeClientQuotas", minVersion: 0, maxVersion: 1, flexible: 1,
+	shape:    []field{list(text, fixed(1), text), fixed(1)},
+	needs:    access.Needs{Cluster: catalog.OperationDescribeConfigs},
+	ordering: reading,
+	serve:    by((*Session).describeClientQuotas),
 }
 
 // describeClientQuotas tells that there are no quotas: Kafka's tools ask for them beside users.

@@ -1,6 +1,19 @@
 package kafka
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/access"
+)
+
+var apiVersionsAPI = api{
+	key: keyApiVersions, name: "ApiVersions", minVersion: 0, maxVersion: 5, flexible: 3,
+	shape: []field{text.from(3), text.from(3), text.from(5), fixed(4).from(5)},
+	needs: access.Needs{Anyone: true}, beforeLogin: true,
+	ordering: exclusive,
+	onRead:   noteClientAge,
+	serve:    by((*Session).apiVersions),
+}
 
 // apiVersions tells what is carried out here.
 func (s *Session) apiVersions(c *call, r *kmsg.ApiVersionsRequest) {
@@ -44,7 +57,7 @@ func (s *Session) refuseVersion(c *call) {
 func (s *Session) advertised() []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, len(s.apis))
 	for i, a := range s.apis {
-		keys[i] = kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.least, MaxVersion: a.most}
+		keys[i] = kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.minVersion, MaxVersion: a.maxVersion}
 	}
 	return keys
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -20,6 +21,14 @@ type abortRequest struct {
 	partition id.Partition
 	writer    transactions.Writer
 	code      *int16 // in the response
+}
+
+var writeTxnMarkersAPI = api{
+	key: 27, name: "WriteTxnMarkers", minVersion: 1, maxVersion: 2, flexible: 1,
+	shape:    []field{list(fixed(11), list(text, values(fixed(4))), fixed(4), fixed(1).from(2))},
+	needs:    access.Needs{Cluster: catalog.OperationAlter},
+	ordering: exclusive,
+	serve:    by((*Session).writeTxnMarkers),
 }
 
 // writeTxnMarkers aborts transactions for `kafka-transactions abort`. Kafka writes the marker into one
