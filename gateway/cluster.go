@@ -85,7 +85,7 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 
 // count adds up what each broker holds and leads. It returns the number of partitions that have no
 // known live leader, and the number that are under-replicated.
-func count(b Broker, state *catalog.State, nodes []protocol.ClusterNode) (leaderless, underReplicated int64) {
+func count(b exchange.Topology, state *catalog.State, nodes []protocol.ClusterNode) (leaderless, underReplicated int64) {
 	at := make(map[id.Node]*protocol.ClusterNode, len(nodes))
 	for i := range nodes {
 		at[nodes[i].Node] = &nodes[i]

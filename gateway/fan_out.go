@@ -3,6 +3,8 @@ package gateway
 import (
 	"sync"
 	"time"
+
+	"troupe/gateway/exchange"
 )
 
 // fanOut sends many requests to the broker, with a bounded number in flight and a deadline.
@@ -29,7 +31,7 @@ type lane[Req any] struct {
 }
 
 // run sends the requests. It calls done once, when all have a response or the timeout has passed.
-func (f *fanOut[Req, Resp]) run(b Broker, lanes [][]Req, timeout time.Duration, done func(timedOut bool)) {
+func (f *fanOut[Req, Resp]) run(b exchange.Clock, lanes [][]Req, timeout time.Duration, done func(timedOut bool)) {
 	f.done = done
 	for _, queue := range lanes {
 		f.pending += len(queue)

@@ -98,7 +98,7 @@ var layers = []layer{
 		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange"},
 		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/troupetest"},
 		banned: []string{"os", "net"}, clockless: true, sequential: true},
-	{folder: "gateway/kafka/answers", tests: []string{"gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},
+	{folder: "gateway/kafka/answers", tests: []string{"gateway/exchange", "gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},
 	{folder: "gateway/protocol", imports: []string{"partitions/id", "partitions/batch"},
 		libraries: []string{"github.com/vmihailenco/msgpack/v5"}, banned: []string{"os", "net"}},
 	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram"},

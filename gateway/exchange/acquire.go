@@ -283,7 +283,7 @@ func (a *Acquisition) giveBack(p id.Partition, queue queues.ID, lock queues.Lock
 	for i, acquired := range records {
 		r.Acks[i] = queues.Ack{Span: acquired.Span, Type: queues.AckReturn, Lock: lock}
 	}
-	a.queues.leaders.Queue(p, r, func(queues.Answer) {})
+	a.queues.broker.Queue(p, r, func(queues.Answer) {})
 }
 
 func countAcquired(records []queues.Acquired) (n int) {
@@ -384,7 +384,7 @@ func (a *Acquisition) launch(c queueCall) {
 		a.queues.startPartition(a.Queue, p, func(err error) { a.answered(&c, &queues.Answer{Err: err}) })
 		return
 	}
-	giveUp := a.queues.leaders.Queue(p, c.request, func(answer queues.Answer) { a.answered(&c, &answer) })
+	giveUp := a.queues.broker.Queue(p, c.request, func(answer queues.Answer) { a.answered(&c, &answer) })
 	if c.request.Until == 0 {
 		return
 	}

@@ -270,7 +270,7 @@ func (a *Acquisition) setTimer(at, now time.Duration) {
 		a.stopTimer()
 	}
 	a.timerAt = at
-	a.stopTimer = a.queues.timer(max(at-now, time.Millisecond), func() {
+	a.stopTimer = a.queues.broker.Timer(max(at-now, time.Millisecond), func() {
 		a.mu.Lock()
 		if a.timerAt == at {
 			a.timerAt = 0

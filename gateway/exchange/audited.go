@@ -9,11 +9,24 @@ import (
 )
 
 // Audited returns a broker that tells the audit log of every change that one client makes to users, rules, topics and the cluster.
-func Audited(b Broker, by *access.Identity) Broker { return &audited{Broker: b, by: by} }
+func Audited(b Broker, by *access.Identity) Broker {
+	return &audited{FullBroker: withAllRoles(b), original: b, by: by}
+}
 
 type audited struct {
-	Broker
-	by *access.Identity
+	FullBroker
+	original Broker // as passed to Audited
+	by       *access.Identity
+}
+
+// optional returns an interface that b may implement in addition to FullBroker, or nil. It looks
+// through Audited, so calls of that interface bypass the audit log.
+func optional[T any](b Broker) T {
+	if a, ok := b.(*audited); ok {
+		b = a.original
+	}
+	t, _ := b.(T)
+	return t
 }
 
 // topicChange tells of a change to a topic once it has been made.
@@ -36,11 +49,11 @@ func (a *audited) change(what string, done func(error), attributes ...any) func(
 }
 
 func (a *audited) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
-	a.Broker.CreateTopic(c, a.topicChange("topic created", done))
+	a.FullBroker.CreateTopic(c, a.topicChange("topic created", done))
 }
 
 func (a *audited) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
-	a.Broker.AddPartitions(c, a.topicChange("partitions added", done))
+	a.FullBroker.AddPartitions(c, a.topicChange("partitions added", done))
 }
 
 func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
@@ -48,11 +61,11 @@ func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, err
 	if t := a.Catalog().Topics.At(c.Topic); t != nil {
 		before = t.Settings
 	}
-	a.Broker.AlterTopic(c, a.topicChange("topic settings changed", done, "before", before))
+	a.FullBroker.AlterTopic(c, a.topicChange("topic settings changed", done, "before", before))
 }
 
 func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
-	a.Broker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
+	a.FullBroker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
 }
 
 func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
@@ -63,7 +76,7 @@ func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
 	if t := a.Catalog().Topics.At(c.Topic); t != nil {
 		name = string(t.Name)
 	}
-	a.Broker.AdvanceRestore(c, a.change(what, done, "topic", name))
+	a.FullBroker.AdvanceRestore(c, a.change(what, done, "topic", name))
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
@@ -71,21 +84,21 @@ func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 	if t := a.Catalog().Topics.At(topic); t != nil {
 		name = string(t.Name)
 	}
-	a.Broker.DeleteTopic(topic, a.change("topic deleted", done, "topic", name))
+	a.FullBroker.DeleteTopic(topic, a.change("topic deleted", done, "topic", name))
 }
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
-	a.Broker.Assign(c, a.topicChange("replica assignment changed", done, "partition", c.Partition.Number,
+	a.FullBroker.Assign(c, a.topicChange("replica assignment changed", done, "partition", c.Partition.Number,
 		"brokers", texts(c.Nodes)))
 }
 
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
-	a.Broker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
+	a.FullBroker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
 		"partition", p.Number, "from", from.String()))
 }
 
 func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
-	a.Broker.Compact(p, func(answer partitions.CompactAnswer) {
+	a.FullBroker.Compact(p, func(answer partitions.CompactAnswer) {
 		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
 			a.by.TellChange("compaction requested", "topic", string(t.Name), "partition", p.Number,
 				"point", int64(answer.Through))
@@ -97,10 +110,10 @@ func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 func (a *audited) Transact(q transactions.Request, done func(transactions.Answer)) {
 	abort, ok := q.(*transactions.Abort)
 	if !ok {
-		a.Broker.Transact(q, done)
+		a.FullBroker.Transact(q, done)
 		return
 	}
-	a.Broker.Transact(q, func(answer transactions.Answer) {
+	a.FullBroker.Transact(q, func(answer transactions.Answer) {
 		if answer.Refused() == nil {
 			a.by.TellChange("transaction aborted", "transactional_id", abort.ID,
 				"number", int64(answer.(*transactions.Ended).Number))
@@ -110,7 +123,7 @@ func (a *audited) Transact(q transactions.Request, done func(transactions.Answer
 }
 
 func (a *audited) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
-	a.Broker.Mark(p, m, func(answer partitions.MarkerAnswer) {
+	a.FullBroker.Mark(p, m, func(answer partitions.MarkerAnswer) {
 		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
 			a.by.TellChange("orphaned transaction aborted", "topic", string(t.Name), "partition", p.Number,
 				"producer", int64(m.Producer), "number", int64(m.Number))
@@ -124,11 +137,11 @@ func (a *audited) Drain(c catalog.Drain, done func(error)) {
 	if !c.On {
 		what = "broker drain cancelled"
 	}
-	a.Broker.Drain(c, a.change(what, done, "broker", c.Node.String()))
+	a.FullBroker.Drain(c, a.change(what, done, "broker", c.Node.String()))
 }
 
 func (a *audited) Dismiss(c catalog.Dismiss, done func(error)) {
-	a.Broker.Dismiss(c, a.change("broker decommissioned", done, "broker", c.Node.String()))
+	a.FullBroker.Dismiss(c, a.change("broker decommissioned", done, "broker", c.Node.String()))
 }
 
 func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
@@ -137,7 +150,7 @@ func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	case catalog.RevokeCertificates, catalog.UnrevokeCertificates:
 		what = "certificate revocations changed"
 	}
-	a.Broker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
+	a.FullBroker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
 }
 
 // texts writes brokers as every command shows them.

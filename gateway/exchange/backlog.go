@@ -16,7 +16,7 @@ import (
 // Invariants: while it is occupied, one goroutine at a time carries out the waiting requests in order, in proceed. If there is none, the first
 // request in the queue waits for a refresh of the catalog, or blocked is set. Only the goroutine that takes requests makes it occupied.
 type Backlog struct {
-	broker Broker
+	broker CatalogReader
 	run    func(func()) // runs work that would hold up a completion of the broker
 
 	mu       sync.Mutex

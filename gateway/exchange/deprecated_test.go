@@ -3,9 +3,13 @@ package exchange
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 func TestDeprecatedCheckTimes(t *testing.T) {
@@ -21,5 +25,27 @@ func TestDeprecatedCheckTimes(t *testing.T) {
 		if times := (*TimesError)(nil); errors.As(err, &times) != refused {
 			t.Errorf("MostAhead %d: got %v", ahead, err)
 		}
+	}
+}
+
+// basicBroker has neither Watcher nor QueueBroker, like a wrapper that embeds Broker.
+type basicBroker struct{ Broker }
+
+func (basicBroker) After(_ time.Duration, f func()) { f() }
+
+func TestBrokerWithoutOptionalRoles(t *testing.T) {
+	audited := Audited(basicBroker{}, nil)
+	if !usesFallbackWatcher(audited) {
+		t.Error("Audited hides that the broker has no Watcher")
+	}
+	var err error
+	QueueBrokerOf(audited).Queue(id.Partition{}, queues.Request{}, func(a queues.Answer) { err = a.Err })
+	if !errors.Is(err, catalog.ErrLevel) {
+		t.Errorf("Queue: got %v, want ErrLevel", err)
+	}
+	fired := false
+	withAllRoles(audited).Timer(time.Second, func() { fired = true })
+	if !fired {
+		t.Error("Timer does not use After")
 	}
 }

@@ -343,9 +343,9 @@ func (f *Fetch) beginWait() []ask {
 	f.Hold.GiveBack(f.Reserved - f.total)
 	f.Reserved = f.total
 	f.stage = fetchWaiting
-	if s := f.set; s.watcher != nil && f.Until != 0 && !s.closed {
+	if s := f.set; !s.untimed && f.Until != 0 && !s.closed {
 		s.waiting.Store(true)
-		f.stopTimer = s.watcher.Timer(max(f.Until-s.broker.Now().Elapsed, 0), f.timeUp)
+		f.stopTimer = s.broker.Timer(max(f.Until-s.broker.Now().Elapsed, 0), f.timeUp)
 	}
 	for n := range f.Parts {
 		if i := f.Turn(n); !f.Parts[i].resting || f.Until == 0 {
@@ -362,7 +362,7 @@ func (f *Fetch) timeUp() {
 	s.mu.Lock()
 	if f.stage == fetchWaiting {
 		if left := f.Until - s.broker.Now().Elapsed; left > 0 {
-			f.stopTimer = s.watcher.Timer(max(left, time.Millisecond), f.timeUp)
+			f.stopTimer = s.broker.Timer(max(left, time.Millisecond), f.timeUp)
 		} else {
 			f.endWaits()
 		}

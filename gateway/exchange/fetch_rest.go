@@ -50,9 +50,6 @@ func (f *Fetch) attach() {
 // twice, its second part has no entry, and so never rests.
 func (f *Fetch) matchEntries() {
 	s := f.set
-	if s.watcher == nil {
-		return
-	}
 	if s.byPartition == nil {
 		s.byPartition = make(map[id.Partition]*FetchEntry, len(f.Parts))
 	}
@@ -118,7 +115,7 @@ func (f *Fetch) considerDue() {
 // rest reports whether the part has nothing to read. If so, its entry wakes when that changes.
 func (f *Fetch) rest(p *FetchPart) bool {
 	e := p.Entry
-	if e == nil || e.removed() || f.set.watcher == nil {
+	if e == nil || e.removed() {
 		return false
 	}
 	if e.watch(); !e.local {

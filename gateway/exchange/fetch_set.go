@@ -8,6 +8,14 @@ import (
 	"troupe/partitions/id"
 )
 
+// fetchBroker is the roles that a fetch needs.
+type fetchBroker interface {
+	CatalogReader
+	Clock
+	PartitionLogs
+	Watcher
+}
+
 // FetchSet is the set of partitions that one consumer reads. It stays registered with the broker
 // between fetches, so a fetch only has to look at the entries that are due: those that are new,
 // were moved by Seek, or whose partition has changed.
@@ -17,8 +25,8 @@ import (
 //
 // Its methods, and those of its entries, may be called on any goroutine.
 type FetchSet struct {
-	broker  Broker
-	watcher Watcher     // nil if the broker is none; entries then never rest
+	broker  fetchBroker
+	untimed bool        // see usesFallbackWatcher
 	waiting atomic.Bool // the current fetch waits for records
 
 	mu        sync.Mutex // also guards the entries, and every Fetch of this set
@@ -58,7 +66,7 @@ type FetchEntry struct {
 
 // NewFetchSet returns an empty set. The caller must close it.
 func NewFetchSet(broker Broker) *FetchSet {
-	return &FetchSet{broker: broker, watcher: watcherOf(broker)}
+	return &FetchSet{broker: withAllRoles(broker), untimed: usesFallbackWatcher(broker)}
 }
 
 // unlock releases mu and then makes the deferred calls, whose completions may need it.
@@ -166,7 +174,7 @@ func (e *FetchEntry) watch() {
 		return
 	}
 	var bounds partitions.Bounds
-	if bounds, e.local, e.unwatch = e.set.watcher.Watch(e.partition, (*entryObserver)(e)); e.local {
+	if bounds, e.local, e.unwatch = e.set.broker.Watch(e.partition, (*entryObserver)(e)); e.local {
 		e.bounds = bounds
 	}
 }

@@ -34,13 +34,7 @@ type GuardedRouter interface {
 }
 
 // GuardedRouterOf returns the broker's GuardedRouter, or nil.
-func GuardedRouterOf(b Broker) GuardedRouter {
-	if a, ok := b.(*audited); ok {
-		b = a.Broker
-	}
-	r, _ := b.(GuardedRouter)
-	return r
-}
+func GuardedRouterOf(b Broker) GuardedRouter { return optional[GuardedRouter](b) }
 
 // WithGuard returns a broker that applies g to requests to coordinators. Those requests bypass
 // the audit log.

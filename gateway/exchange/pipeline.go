@@ -52,7 +52,10 @@ type Append struct {
 // everything behind a refused batch. The pipeline waits for those refusals and starts again from
 // the first. A batch whose outcome is unknown is never retried.
 type Pipeline struct {
-	broker Broker
+	broker interface {
+		Clock
+		PartitionLogs
+	}
 	router GuardedRouter // nil if the broker has none
 
 	mu       sync.Mutex

@@ -320,14 +320,14 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 		case err != nil:
 			done(err)
 		case len(c.Topics) > 0:
-			q.leaders.ChangeQueues(c, done)
+			q.broker.ChangeQueues(c, done)
 		default: // the queue goes last, so that a retry finds it
 			q.deleteCompanions(c.Name, func(err error) {
 				if err != nil {
 					done(err)
 					return
 				}
-				q.leaders.ChangeQueues(c, done)
+				q.broker.ChangeQueues(c, done)
 			})
 		}
 	})
@@ -341,7 +341,7 @@ func (q *Queues) deleteCompanions(name string, done func(error)) {
 			done(err)
 			return
 		}
-		q.leaders.ChangeQueues(position, done)
+		q.broker.ChangeQueues(position, done)
 	}
 	q.group(name, func(g *groups.Group, err error) {
 		if g == nil || g.Kind != groups.Share {

@@ -6,48 +6,42 @@ import (
 	"troupe/partitions/queues"
 )
 
-// auditedQueues writes a client's changes to queues to the audit log.
-type auditedQueues struct {
-	QueueBroker
-	audit *audited
-}
-
-func (a *auditedQueues) ChangeQueues(c catalog.QueueCommand, done func(error)) {
+func (a *audited) ChangeQueues(c catalog.QueueCommand, done func(error)) {
 	switch c := c.(type) {
 	case catalog.OpenQueue:
-		done = a.audit.change("queue opened", done, "queue", c.Name, "topics", a.names(c.Topics...))
+		done = a.change("queue opened", done, "queue", c.Name, "topics", a.topicNames(c.Topics...))
 	case catalog.DeleteQueue:
-		done = a.audit.change("queue deleted", done, "queue", c.Name, "topics", a.names(c.Topics...))
+		done = a.change("queue deleted", done, "queue", c.Name, "topics", a.topicNames(c.Topics...))
 	}
-	a.QueueBroker.ChangeQueues(c, done)
+	a.FullBroker.ChangeQueues(c, done)
 }
 
-func (a *auditedQueues) Queue(p id.Partition, r queues.Request, done func(queues.Answer)) (giveUp func()) {
+func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answer)) (giveUp func()) {
 	if r.Op != queues.OpReset && r.Op != queues.OpRedrive {
-		return a.QueueBroker.Queue(p, r, done)
+		return a.FullBroker.Queue(p, r, done)
 	}
-	state := a.audit.Catalog()
+	state := a.Catalog()
 	config, _ := state.QueueConfig(r.Queue)
 	if config == nil || state.Queue(config.Name).Internal() {
-		return a.QueueBroker.Queue(p, r, done)
+		return a.FullBroker.Queue(p, r, done)
 	}
-	return a.QueueBroker.Queue(p, r, func(answer queues.Answer) {
+	return a.FullBroker.Queue(p, r, func(answer queues.Answer) {
 		about := []any{"queue", config.Name, "topic", string(state.Topics.At(p.Topic).Name), "partition", p.Number}
 		switch {
 		case answer.Err != nil:
 		case r.Op == queues.OpReset:
-			a.audit.by.TellChange("queue reset", append(about, "offset", int64(answer.Status.Next))...)
+			a.by.TellChange("queue reset", append(about, "offset", int64(answer.Status.Next))...)
 		case len(answer.Redriven) > 0:
-			a.audit.by.TellChange("dead letters redriven", append(about, "records", countOffsets(answer.Redriven))...)
+			a.by.TellChange("dead letters redriven", append(about, "records", countOffsets(answer.Redriven))...)
 		}
 		done(answer)
 	})
 }
 
-func (a *auditedQueues) names(topics ...id.TopicID) []string {
+func (a *audited) topicNames(topics ...id.TopicID) []string {
 	var names []string
 	for _, topic := range topics {
-		if t := a.audit.Catalog().Topics.At(topic); t != nil {
+		if t := a.Catalog().Topics.At(topic); t != nil {
 			names = append(names, string(t.Name))
 		}
 	}

@@ -12,52 +12,21 @@ import (
 	"troupe/partitions/queues"
 )
 
-// QueueBroker is an optional interface of a Broker, with the same rules for completions. Without it,
-// requests about queues fail with catalog.ErrLevel. actors.Router implements it.
-type QueueBroker interface {
-	// Queue sends a request to a partition's leader. giveUp ends its wait for records, as for Fetch.
-	Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func())
-	// ChangeQueues completes when this broker's Catalog shows the change.
-	ChangeQueues(c catalog.QueueCommand, done func(error))
-}
-
-// QueueBrokerOf returns the broker's QueueBroker. It keeps the audit log of an Audited broker.
-func QueueBrokerOf(b Broker) QueueBroker {
-	if a, ok := b.(*audited); ok {
-		return &auditedQueues{QueueBroker: QueueBrokerOf(a.Broker), audit: a}
-	}
-	if q, ok := b.(QueueBroker); ok {
-		return q
-	}
-	return noQueues{}
-}
-
-// noQueues is the QueueBroker of a Broker that is none.
-type noQueues struct{}
-
-var errNoQueues = fmt.Errorf("this broker does not support queues: %w", catalog.ErrLevel)
-
-func (noQueues) Queue(_ id.Partition, _ queues.Request, done func(queues.Answer)) func() {
-	done(queues.Answer{Err: errNoQueues})
-	return func() {}
-}
-
-func (noQueues) ChangeQueues(_ catalog.QueueCommand, done func(error)) { done(errNoQueues) }
+// QueueBrokerOf returns the broker's QueueBroker. If it has none, all requests fail with catalog.ErrLevel.
+func QueueBrokerOf(b Broker) QueueBroker { return withAllRoles(b) }
 
 // Queues performs the operations on queues that both protocols need. It has no state, and checks no
 // permissions. Its completions follow the rules of Broker.
 type Queues struct {
-	broker  Broker
-	leaders QueueBroker
-	watcher Watcher // may be nil
-	start   queues.StartPolicy
+	broker FullBroker
+	start  queues.StartPolicy
 }
 
 // NewQueues returns the operations for a client. defaultStart applies to the queues that it opens, unless
 // they have share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
 // A queue that a native client creates also reads only committed records by default.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
-	return &Queues{broker: b, leaders: QueueBrokerOf(b), watcher: watcherOf(b), start: defaultStart}
+	return &Queues{broker: withAllRoles(b), start: defaultStart}
 }
 
 // Do sends one request to a partition, and fills in Request.Queue unless it is set. It neither opens
@@ -67,13 +36,13 @@ func (q *Queues) Do(name string, p id.Partition, r queues.Request, done func(que
 		r.Queue = q.broker.Catalog().QueueID(name, p.Topic)
 	}
 	if r.Queue != 0 {
-		q.leaders.Queue(p, r, done)
+		q.broker.Queue(p, r, done)
 		return
 	}
 	q.broker.Refresh(func(err error) { // another broker may just have opened the queue
 		switch r.Queue = q.broker.Catalog().QueueID(name, p.Topic); {
 		case r.Queue != 0:
-			q.leaders.Queue(p, r, done)
+			q.broker.Queue(p, r, done)
 		case err != nil:
 			done(queues.Answer{Err: staleCatalog(err)})
 		default:
@@ -110,7 +79,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 		return
 	}
 	if exists {
-		q.leaders.ChangeQueues(command, done)
+		q.broker.ChangeQueues(command, done)
 		return
 	}
 	q.CheckName(name, func(err error) {
@@ -118,7 +87,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 			done(err)
 			return
 		}
-		q.leaders.ChangeQueues(command, done)
+		q.broker.ChangeQueues(command, done)
 	})
 }
 
@@ -133,7 +102,7 @@ func (q *Queues) Start(name string, topics []id.TopicID, patience time.Duration,
 		}
 		all := PartitionsOf(q.broker.Catalog(), topics)
 		finish := sync.OnceFunc(func() { done(nil) })
-		cancel := q.timer(patience, finish)
+		cancel := q.broker.Timer(patience, finish)
 		each(len(all), partitionWindow, func(i int, next func()) {
 			q.startPartition(name, all[i], func(error) { next() })
 		}, func() {
@@ -158,7 +127,7 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 			return
 		}
 		r := queues.Request{Op: queues.OpStart, Queue: queue, Offset: offset}
-		q.leaders.Queue(p, r, func(a queues.Answer) { done(a.Err) })
+		q.broker.Queue(p, r, func(a queues.Answer) { done(a.Err) })
 	}
 	policy := startPolicy(state, config, p.Topic)
 	switch opened, count := state.QueueOpened(name, p.Topic); {
@@ -199,15 +168,6 @@ func isolationOf(c *queues.Config) partitions.Isolation {
 		return partitions.ReadCommitted
 	}
 	return partitions.ReadUncommitted
-}
-
-// timer calls f after d, which must be positive. The call may still come after cancel.
-func (q *Queues) timer(d time.Duration, f func()) (cancel func()) {
-	if q.watcher != nil {
-		return q.watcher.Timer(d, f)
-	}
-	q.broker.After(d, f)
-	return func() {}
 }
 
 // PartitionsOf returns the partitions of those of the topics that exist.

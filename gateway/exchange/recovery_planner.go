@@ -12,10 +12,4 @@ type RecoveryPlanner interface {
 }
 
 // RecoveryPlannerOf returns the broker's RecoveryPlanner, or nil.
-func RecoveryPlannerOf(b Broker) RecoveryPlanner {
-	if a, ok := b.(*audited); ok {
-		b = a.Broker
-	}
-	p, _ := b.(RecoveryPlanner)
-	return p
-}
+func RecoveryPlannerOf(b Broker) RecoveryPlanner { return optional[RecoveryPlanner](b) }

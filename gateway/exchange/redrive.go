@@ -103,7 +103,7 @@ func (q *Queues) Redrive(r *Redrive, done func(error)) {
 		begin()
 		return
 	}
-	q.leaders.ChangeQueues(catalog.OpenQueue{Name: s.position, Topics: []id.TopicID{s.topic.ID}}, func(err error) {
+	q.broker.ChangeQueues(catalog.OpenQueue{Name: s.position, Topics: []id.TopicID{s.topic.ID}}, func(err error) {
 		if err != nil {
 			done(nothingDone(err))
 			return
