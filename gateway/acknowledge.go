@@ -93,7 +93,8 @@ func sortAcks(seen exchange.CatalogView, queue string, acks []protocol.Ack, part
 			continue
 		}
 		if part < 0 || parts[part].Partition != p {
-			if part = partOf(p); part < 0 {
+			part = partOf(p)
+			if part < 0 {
 				part, parts = len(parts), append(parts, exchange.QueuePart{Partition: p, AckOnly: true})
 			}
 			parts[part].Queue = queues.ID(a.QueueID)

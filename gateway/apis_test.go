@@ -37,7 +37,8 @@ func TestOrderingIsPinned(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(pinned)) {
-		if line = strings.TrimSpace(line); !slices.Contains(got, line) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(got, line) {
 			t.Errorf("no longer true: %s", line)
 		}
 	}

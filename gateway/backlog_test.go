@@ -231,7 +231,8 @@ func TestBacklogReserves(t *testing.T) {
 		if a := c.must(n); codeOf(a.err) != want {
 			t.Errorf("with room for %d bytes: %v", room, a.err)
 		}
-		if other.Release(); budget.Used() != 0 {
+		other.Release()
+		if budget.Used() != 0 {
 			t.Errorf("%d bytes are held by nobody", budget.Used())
 		}
 	}

@@ -84,7 +84,8 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 	}
 	all := exchange.NewGather(2, func() { c.reply(resp) })
 	s.queues.Members(r.Queue, func(members int, err error) {
-		if resp.Members = int32(members); err != nil {
+		resp.Members = int32(members)
+		if err != nil {
 			resp.Members = -1
 		}
 		all.Done()

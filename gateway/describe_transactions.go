@@ -87,7 +87,8 @@ func (s *Session) fillTransactionsPage(c call, seen exchange.CatalogView, q tran
 			if !allowsTransaction(seen, catalog.OperationDescribe, t.ID) {
 				continue
 			}
-			if resp.More = len(resp.Transactions) == transactionsPage; resp.More {
+			resp.More = len(resp.Transactions) == transactionsPage
+			if resp.More {
 				break
 			}
 			resp.Transactions = append(resp.Transactions, s.summarizeTransaction(t))

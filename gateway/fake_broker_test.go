@@ -128,7 +128,8 @@ func (b *fakeBroker) Down() (down, of int) {
 		if known.State == catalog.Gone {
 			continue
 		}
-		if of++; node != testNode {
+		of++
+		if node != testNode {
 			down++
 		}
 	}
@@ -405,7 +406,8 @@ func (l *fakeLog) read(f partitions.Fetch) partitions.FetchAnswer {
 		if h.NextOffset() <= f.Offset {
 			continue
 		}
-		if size += len(b); size > f.MaxBytes && len(a.Batches) > 0 {
+		size += len(b)
+		if size > f.MaxBytes && len(a.Batches) > 0 {
 			break
 		}
 		a.Batches = append(a.Batches, b)

@@ -37,7 +37,8 @@ func TestKafkaNotices(t *testing.T) {
 		commands = append(commands, catalog.Raise{Level: catalog.KafkaParity})
 		for i, n := range nodes {
 			own := catalog.AdvertiseKafka{Setup: catalog.KafkaSetup{Addressing: test.mode, Machine: n.String()}}
-			if own.Node = n; test.hosts[i] != "" {
+			own.Node = n
+			if test.hosts[i] != "" {
 				own.Kafka = catalog.Listener{Host: test.hosts[i], Port: 9092}
 			}
 			if i < test.named {

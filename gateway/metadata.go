@@ -101,7 +101,8 @@ func (s *Session) routes(topic *catalog.Topic, alive map[id.Node]bool) []protoco
 	for i, a := range topic.Partitions {
 		p := &list[i]
 		*p = protocol.MetadataPartition{Partition: int32(i), Replicas: nodesOf(a)}
-		if p.Leader, p.Term = s.broker.Leader(id.Partition{Topic: topic.ID, Number: int32(i)}); p.Leader != 0 {
+		p.Leader, p.Term = s.broker.Leader(id.Partition{Topic: topic.ID, Number: int32(i)})
+		if p.Leader != 0 {
 			continue
 		}
 		p.Term = 0

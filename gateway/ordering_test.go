@@ -16,7 +16,8 @@ type busyBroker struct {
 }
 
 func (b *busyBroker) Produce(p id.Partition, r partitions.Produce, done func(partitions.ProduceAnswer)) {
-	if b.refusals--; b.refusals >= 0 {
+	b.refusals--
+	if b.refusals >= 0 {
 		b.complete(func() { done(partitions.ProduceAnswer{Err: partitions.ErrThrottled}) })
 		return
 	}

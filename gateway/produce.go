@@ -151,7 +151,8 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 	builder := batch.NewBuilder(batch.None)
 	var headers []batch.RecordHeader
 	for rec := range records.All() {
-		if total += len(rec.Headers); len(rec.Headers) > limits.RecordHeaders || total > limits.Headers {
+		total += len(rec.Headers)
+		if len(rec.Headers) > limits.RecordHeaders || total > limits.Headers {
 			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d headers, and the batch has %d "+
 				"headers so far; the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
 				len(rec.Headers), total, limits.RecordHeaders, limits.Headers, batch.ErrTooLarge)

@@ -44,7 +44,8 @@ func (s *replySenders) add(c *connection) {
 func (s *replySenders) setParking(parks bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.parks = parks; !parks && s.parked != nil {
+	s.parks = parks
+	if !parks && s.parked != nil {
 		close(s.parked)
 		s.parked = nil
 	}
@@ -84,7 +85,8 @@ func (s *replySenders) next(turn []*connection, wake chan struct{}) (n int, park
 	s.waiting = s.waiting[:rest]
 	if n == 0 {
 		s.working--
-		if parks = s.parks && s.parked == nil; parks {
+		parks = s.parks && s.parked == nil
+		if parks {
 			s.parked = wake
 		}
 	}

@@ -100,7 +100,8 @@ func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exc
 	command := restoreTopicCommand(&r.ExportedTopic)
 	done := func(t *catalog.Topic, err error) {
 		if errors.Is(err, catalog.ErrTopicExists) {
-			if t = s.broker.Catalog().Topic(command.Name); t != nil && r.Backup != 0 && t.Restore.Backup == r.Backup {
+			t = s.broker.Catalog().Topic(command.Name)
+			if t != nil && r.Backup != 0 && t.Restore.Backup == r.Backup {
 				err = nil
 			}
 		}

@@ -28,7 +28,8 @@ type sending struct {
 
 // queue takes a reply from the session. It never blocks: there is at most one reply for each request that was read.
 func (c *connection) queue(r Reply) {
-	if r.Ready = time.Now(); r.Wait > 0 {
+	r.Ready = time.Now()
+	if r.Wait > 0 {
 		r.Wait = spread(r.Wait)
 	}
 	c.mu.Lock()

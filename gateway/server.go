@@ -156,7 +156,8 @@ func (s *Server) forget(c *connection) {
 	s.mu.Lock()
 	delete(s.connections, c)
 	s.senders.setParking(len(s.connections) > 0)
-	if s.addresses[c.address]--; s.addresses[c.address] == 0 {
+	s.addresses[c.address]--
+	if s.addresses[c.address] == 0 {
 		delete(s.addresses, c.address)
 	}
 	s.mu.Unlock()

@@ -187,7 +187,8 @@ func (s *Session) trace(context *protocol.TraceContext) *exchange.Trace {
 // TooLarge tells the client that its frame is too long to be read, and returns err.
 func (s *Session) TooLarge(err error, arrived time.Time) error {
 	e := protocol.NewError(protocol.CodeFrameTooLarge, "%v", err)
-	if e.Details.Limit = "frame_bytes"; !s.Greeted() {
+	e.Details.Limit = "frame_bytes"
+	if !s.Greeted() {
 		e.Details.Limit = "hello_frame_bytes"
 	}
 	call{session: s, arrived: arrived}.refuse(e)

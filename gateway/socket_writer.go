@@ -61,7 +61,8 @@ func (w *socketWriter) retry(write func() (int64, error)) error {
 			return err
 		}
 		w.writeBy = time.Time{}
-		if stalled += interval; n > 0 || first {
+		stalled += interval
+		if n > 0 || first {
 			stalled = 0
 		}
 		if limit := w.exceeded(stalled); limit != "" {

@@ -195,7 +195,8 @@ func (b *coordinating) Transact(q transactions.Request, done func(transactions.A
 		if name <= list.After || transactions.PartitionOf(name) != q.At() {
 			continue
 		}
-		if page.More = len(page.Transactions) == 70; page.More {
+		page.More = len(page.Transactions) == 70
+		if page.More {
 			break
 		}
 		page.Transactions = append(page.Transactions, transactions.Transaction{ID: name})
@@ -236,7 +237,8 @@ func TestListTransactionsInPages(t *testing.T) {
 		}
 		more = resp.More
 	}
-	if slices.Sort(got); pages != 3 || !slices.Equal(got, b.ids) {
+	slices.Sort(got)
+	if pages != 3 || !slices.Equal(got, b.ids) {
 		t.Errorf("got %d of %d ids in %d pages", len(got), len(b.ids), pages)
 	}
 	if e := c.ask(&protocol.ListTransactionsRequest{States: []string{"Open"}}).err; codeOf(e) != protocol.CodeInvalidRequest {

@@ -74,7 +74,8 @@ func (c *queueCluster) step() bool {
 		return true
 	}
 	for _, ack := range r.Acks {
-		if q.locked -= ack.Len(); ack.Type == queues.AckReturn {
+		q.locked -= ack.Len()
+		if ack.Type == queues.AckReturn {
 			q.available += ack.Len()
 		}
 	}
@@ -143,7 +144,8 @@ func (w *fakeWorker) send(maxRecords int, wait time.Duration) {
 func (w *fakeWorker) await(t *testing.T) (*Acquisition, time.Duration) {
 	t.Helper()
 	began := w.now
-	if w.run(time.Minute, func() bool { return w.last != nil }); w.last == nil {
+	w.run(time.Minute, func() bool { return w.last != nil })
+	if w.last == nil {
 		t.Fatal("the request never completes")
 	}
 	return w.last, w.now - began
@@ -215,7 +217,8 @@ func TestNoPartitionStarves(t *testing.T) {
 	c := newQueueCluster(1, 1e6, 0, 1e6, 0)
 	w := c.worker()
 	for i := range 60 {
-		if c.now += 10 * time.Millisecond; i == 10 {
+		c.now += 10 * time.Millisecond
+		if i == 10 {
 			c.queues[3].available = 1
 		}
 		w.acquire(t, 1, time.Second)
@@ -263,7 +266,8 @@ func TestStalledPartitionCannotExceedTheBudget(t *testing.T) {
 	c.run(time.Second, func() bool { return c.queues[1].locked > 0 })
 	c.queues[0].hangs = false
 	a, _ := w.await(t)
-	if c.run(0, never); a.Records() != 5 || c.queues[0].locked != 2 || c.queues[1].locked != 3 {
+	c.run(0, never)
+	if a.Records() != 5 || c.queues[0].locked != 2 || c.queues[1].locked != 3 {
 		t.Errorf("%d records; locked: %d and %d", a.Records(), c.queues[0].locked, c.queues[1].locked)
 	}
 }

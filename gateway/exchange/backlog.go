@@ -103,7 +103,8 @@ func (b *Backlog) proceed() {
 			return
 		}
 		w, state := b.queue[0], b.broker.Catalog()
-		if b.blocked = b.unfinished.has(w.Ordering.After); b.blocked {
+		b.blocked = b.unfinished.has(w.Ordering.After)
+		if b.blocked {
 			b.mu.Unlock()
 			return
 		}

@@ -95,7 +95,8 @@ func (a *Account) Close() {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if a.open--; a.open == 0 {
+	a.open--
+	if a.open == 0 {
 		delete(b.accounts, a.name)
 	}
 }

@@ -44,7 +44,8 @@ func (h *Hold) admitRecords(maxBytes, reserved int) (allowed, kept int) {
 	if short {
 		kept = 0
 	}
-	if h.add(kept); kept < reserved {
+	h.add(kept)
+	if kept < reserved {
 		b.grant()
 	}
 	b.mu.Unlock()

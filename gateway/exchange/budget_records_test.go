@@ -20,14 +20,16 @@ func TestRecordsLeaveRoomForRequests(t *testing.T) {
 		admitted, last := 0, want
 		for i := range 1000 {
 			h := b.Account(fmt.Sprint(i % clients)).Hold()
-			if holds = append(holds, h); !h.Try(want) {
+			holds = append(holds, h)
+			if !h.Try(want) {
 				t.Fatalf("%d clients: no room for request %d", clients, i)
 			}
 			allowed, kept := h.admitRecords(want, want)
 			if allowed > last || i < 16 && allowed != want {
 				t.Fatalf("%d clients: response %d may have %d bytes, the one before %d", clients, i, allowed, last)
 			}
-			if last = allowed; kept > 0 {
+			last = allowed
+			if kept > 0 {
 				admitted++
 			} else if h.Try(want) {
 				t.Fatalf("%d clients: response %d was not admitted, but got room", clients, i)

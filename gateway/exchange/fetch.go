@@ -257,7 +257,8 @@ func (f *Fetch) due() []ask {
 
 // nextPass queues the partitions that have more, if enough room is left for another pass.
 func (f *Fetch) nextPass() {
-	if f.passes++; f.passes >= maxFetchPasses || f.MaxBytes-f.total < max(f.MaxBytes/8, 1) {
+	f.passes++
+	if f.passes >= maxFetchPasses || f.MaxBytes-f.total < max(f.MaxBytes/8, 1) {
 		return
 	}
 	for n := range f.Parts {

@@ -77,7 +77,8 @@ func (f *Fetch) windowSize() int {
 				largest = min(max(t.Effective().MaxBatchBytes, largest), batch.MaxBytes)
 			}
 		}
-		if room -= largest; room < 0 {
+		room -= largest
+		if room < 0 {
 			return max(n, 1)
 		}
 	}

@@ -51,7 +51,8 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 	var last batch.Header
 	if n := len(a.Batches); (err == nil || a.Verified) && n > 0 {
 		var broken error
-		if last, broken = batch.ParseHeader(a.Batches[n-1]); broken != nil {
+		last, broken = batch.ParseHeader(a.Batches[n-1])
+		if broken != nil {
 			err, a.Verified = fmt.Errorf("%w: %w", partitions.ErrDamaged, broken), false
 		}
 	}

@@ -72,7 +72,8 @@ func (e *FetchEntry) startPoll(offset id.Offset) bool {
 		giveUp := s.broker.Fetch(e.partition, request, func(a partitions.FetchAnswer) { e.pollEnded(poll, &a) })
 		s.mu.Lock()
 		defer s.unlock()
-		if poll.giveUp = giveUp; e.poll != poll {
+		poll.giveUp = giveUp
+		if e.poll != poll {
 			s.deferred = append(s.deferred, giveUp)
 		}
 	})

@@ -97,7 +97,8 @@ func (f *Fetch) consider(part int) {
 	if p.Err != nil || p.pending {
 		return
 	}
-	if p.resting = f.rest(p); !p.resting {
+	p.resting = f.rest(p)
+	if !p.resting {
 		p.pending = true
 		f.queue = append(f.queue, part)
 	}
@@ -118,7 +119,8 @@ func (f *Fetch) rest(p *FetchPart) bool {
 	if e == nil || e.removed() {
 		return false
 	}
-	if e.watch(); !e.local {
+	e.watch()
+	if !e.local {
 		return f.Until != 0 && e.startPoll(p.Next)
 	}
 	if b := &e.bounds; !e.contains(p.Next) || p.Next < f.Isolation.End(b.HighWatermark, b.Withheld) {

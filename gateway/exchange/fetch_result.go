@@ -6,7 +6,8 @@ package exchange
 // request came, and topic returns the name of a part's topic.
 func (f *Fetch) Recheck(seen CatalogView, topic func(part int) string) {
 	now := seen
-	if now.State = f.set.broker.Catalog(); now.Security == seen.Security {
+	now.State = f.set.broker.Catalog()
+	if now.Security == seen.Security {
 		return
 	}
 	for i := range f.Parts {

@@ -174,7 +174,8 @@ func (e *FetchEntry) watch() {
 		return
 	}
 	var bounds partitions.Bounds
-	if bounds, e.local, e.unwatch = e.set.broker.Watch(e.partition, (*entryObserver)(e)); e.local {
+	bounds, e.local, e.unwatch = e.set.broker.Watch(e.partition, (*entryObserver)(e))
+	if e.local {
 		e.bounds = bounds
 	}
 }

@@ -176,7 +176,8 @@ func testPartition(n int) id.Partition { return id.Partition{Topic: 1, Number: i
 // must not be empty if there were records.
 func (c *testConsumer) fetch(wait time.Duration) {
 	r, before := c.request, slices.Clone(c.broker.logs)
-	if r.Hold = c.parking.shared.Bytes.Hold(); wait > 0 {
+	r.Hold = c.parking.shared.Bytes.Hold()
+	if wait > 0 {
 		r.Until = c.broker.now + wait
 	}
 	for n := 0; r.Set == nil && n < len(c.next); n++ {
@@ -200,10 +201,12 @@ func (c *testConsumer) fetch(wait time.Duration) {
 			if p.HighWatermark == NotTold && f.Total() > 0 {
 				continue
 			}
-			if c.ends[n] = p.HighWatermark; p.HighWatermark < before[n].HighWatermark || p.Offset != c.next[n] {
+			c.ends[n] = p.HighWatermark
+			if p.HighWatermark < before[n].HighWatermark || p.Offset != c.next[n] {
 				c.t.Fatalf("partition %d ended at %d, and returned %+v", n, before[n].HighWatermark, p)
 			}
-			if c.next[n] = p.Next; r.Set != nil && p.Next != p.Offset {
+			c.next[n] = p.Next
+			if r.Set != nil && p.Next != p.Offset {
 				c.entries[n].Seek(p.Next, 1<<20)
 			}
 		}
@@ -211,7 +214,8 @@ func (c *testConsumer) fetch(wait time.Duration) {
 }
 
 func (c *testConsumer) close() {
-	if c.closed = true; c.request.Set != nil {
+	c.closed = true
+	if c.request.Set != nil {
 		c.request.Set.Close()
 	}
 	c.parking.Close()
@@ -238,7 +242,8 @@ func TestFetchCostIsIndependentOfIdlePartitions(t *testing.T) {
 			c.fetch(time.Second)
 			b.settle()
 			b.produce(n)
-			if b.settle(); c.waiting || c.next[n] != 1 {
+			b.settle()
+			if c.waiting || c.next[n] != 1 {
 				t.Fatalf("%+v: record %d was not delivered", test, n)
 			}
 			if test.withSet && n > warmUp && len(c.last.Parts) > 3 {
@@ -259,15 +264,18 @@ func TestFetchWaitsForTheStableOffset(t *testing.T) {
 	c.fetch(0)
 	c.fetch(time.Second)
 	b.change(1, func(l *watchedLog) { l.HighWatermark, l.Withheld.Unstable = 1, 1 })
-	if b.pass(999 * time.Millisecond); !c.waiting {
+	b.pass(999 * time.Millisecond)
+	if !c.waiting {
 		t.Fatal("an open transaction ended the wait")
 	}
-	if b.pass(time.Millisecond); c.waiting || len(c.last.Parts) != 1 || c.ends[1] != 1 || b.fetches != 0 {
+	b.pass(time.Millisecond)
+	if c.waiting || len(c.last.Parts) != 1 || c.ends[1] != 1 || b.fetches != 0 {
 		t.Fatalf("after %d reads, the high watermarks are %v", b.fetches, c.ends)
 	}
 	c.fetch(time.Second)
 	b.change(1, func(l *watchedLog) { l.Withheld.Unstable = 0 })
-	if b.settle(); c.next[1] != 1 {
+	b.settle()
+	if c.next[1] != 1 {
 		t.Error("the commit did not wake the fetch")
 	}
 }
@@ -304,7 +312,8 @@ func TestFetchEndsTheSetsPreviousFetch(t *testing.T) {
 	Start(b, c.parking, r, func(*Fetch, error) { ended = true })
 	c.fetch(time.Second)
 	b.produce(1)
-	if b.settle(); !ended || c.next[1] != 1 {
+	b.settle()
+	if !ended || c.next[1] != 1 {
 		t.Errorf("the first fetch ended: %v; the second read up to %v", ended, c.next)
 	}
 	c.fetch(time.Second)
@@ -326,7 +335,8 @@ func TestLateAnswerWakesTheNextFetch(t *testing.T) {
 	b.pass(time.Second) // the fetch asks the leader to confirm that there is nothing
 	c.fetch(time.Second)
 	b.deliver(1)
-	if b.settle(); c.next[0] != 1 {
+	b.settle()
+	if c.next[0] != 1 {
 		t.Error("the second fetch did not get the record")
 	}
 }

@@ -29,7 +29,8 @@ func (h *Hold) Frame(n int) []byte {
 	if !h.Try(1 << class) {
 		return nil
 	}
-	if h.frame, _ = framePools[class].Get().(*[]byte); h.frame == nil {
+	h.frame, _ = framePools[class].Get().(*[]byte)
+	if h.frame == nil {
 		h.frame = new(make([]byte, 1<<class))
 	}
 	return (*h.frame)[:n:n]

@@ -109,7 +109,8 @@ func (p *Pipeline) Append(a Append) {
 	}
 	l := p.lanes[a.Partition]
 	if l == nil {
-		if l, p.spare = p.spare, nil; l == nil {
+		l, p.spare = p.spare, nil
+		if l == nil {
 			l = new(lane)
 		}
 		*l = lane{partition: a.Partition, window: math.MaxInt32}
@@ -121,7 +122,8 @@ func (p *Pipeline) Append(a Append) {
 		a.Done(refusal(err))
 		return
 	}
-	if l.queue = append(l.queue, &queuedBatch{Append: a}); len(l.queue) > 1 {
+	l.queue = append(l.queue, &queuedBatch{Append: a})
+	if len(l.queue) > 1 {
 		l.short[0] = nil // the queue has moved
 	}
 	p.advanceAndUnlock(l)

@@ -114,7 +114,8 @@ func TestPipelineKeepsOrder(t *testing.T) {
 func TestPipelineSendsConcurrently(t *testing.T) {
 	refusals := 1
 	m := &modelLeader{refuse: func() error {
-		if refusals--; refusals >= 0 {
+		refusals--
+		if refusals >= 0 {
 			return partitions.ErrThrottled
 		}
 		return nil
@@ -163,7 +164,8 @@ func TestPipelineWaitsAreBounded(t *testing.T) {
 		}
 		m.refuse = func() error { return nil }
 		appendValue(t, p, a, 2, results)
-		if m.run(); len(m.log) != 1 {
+		m.run()
+		if len(m.log) != 1 {
 			t.Errorf("%s: a lane without a fence must go on: %v", name, results)
 		}
 	}

@@ -172,7 +172,8 @@ func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp
 		oldest := noTimestamp
 		for _, b := range a.Batches {
 			if h, err := batch.ParseHeader(b); err == nil && h.Records > 0 {
-				if oldest = min(h.FirstTimestamp, h.MaxTimestamp); h.AppendTime() {
+				oldest = min(h.FirstTimestamp, h.MaxTimestamp)
+				if h.AppendTime() {
 					oldest = h.MaxTimestamp
 				}
 				break
@@ -252,7 +253,8 @@ func (q *Queues) Reset(name string, resets []QueueReset, dryRun bool, done func(
 }
 
 func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus, dryRun bool, done func()) {
-	if r.Before = -1; status.Started {
+	r.Before = -1
+	if status.Started {
 		r.Before = status.Start
 	}
 	moveTo := func(offset id.Offset, err error) {
@@ -266,7 +268,8 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 		default:
 			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished}
 			q.Do(config.Name, r.Partition, request, func(a queues.Answer) {
-				if r.Err = a.Err; a.Err == nil {
+				r.Err = a.Err
+				if a.Err == nil {
 					r.Offset = a.Status.Next
 				}
 				done()

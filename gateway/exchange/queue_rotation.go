@@ -47,7 +47,8 @@ func (r *Rotation) begin(parts []QueuePart, now time.Duration) int {
 		p := &parts[i]
 		h, known := r.hints[p.Partition]
 		p.ready = int(h.ready)
-		if p.stale = !known || h.ready == 0 && now-h.at >= interval; p.stale {
+		p.stale = !known || h.ready == 0 && now-h.at >= interval
+		if p.stale {
 			r.hints[p.Partition] = hint{at: now} // one probe at a time, even if it hangs
 		}
 	}
@@ -67,7 +68,8 @@ func (r *Rotation) served(part int, now time.Duration) {
 	if part != r.first || r.turns == 0 {
 		r.first, r.turns, r.since = part, 0, now
 	}
-	if r.turns++; r.turns >= turnRequests || now-r.since >= turnTime {
+	r.turns++
+	if r.turns >= turnRequests || now-r.since >= turnTime {
 		r.first, r.turns = part+1, 0
 	}
 }

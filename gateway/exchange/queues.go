@@ -40,7 +40,8 @@ func (q *Queues) Do(name string, p id.Partition, r queues.Request, done func(que
 		return
 	}
 	q.broker.Refresh(func(err error) { // another broker may just have opened the queue
-		switch r.Queue = q.broker.Catalog().QueueID(name, p.Topic); {
+		r.Queue = q.broker.Catalog().QueueID(name, p.Topic)
+		switch {
 		case r.Queue != 0:
 			q.broker.Queue(p, r, done)
 		case err != nil:

@@ -90,7 +90,8 @@ func (q *Queues) Redrive(r *Redrive, done func(error)) {
 	s := &redriveStep{Redrive: r, queues: q, done: done, position: catalog.RedrivePrefix + r.Queue}
 	state := q.broker.Catalog()
 	name := state.QueueSettings(r.Queue).DeadLetterTopic
-	if s.topic = state.Topic(name); s.topic == nil {
+	s.topic = state.Topic(name)
+	if s.topic == nil {
 		done(fmt.Errorf("the dead-letter topic %q does not exist: %w", name, partitions.ErrUnknownTopic))
 		return
 	}
@@ -127,7 +128,8 @@ func (s *redriveStep) plan() {
 				s.Cursor = append(s.Cursor, r)
 			}
 		}
-		if s.Done = len(s.Cursor) == 0; s.Done {
+		s.Done = len(s.Cursor) == 0
+		if s.Done {
 			s.done(nil)
 			return
 		}
@@ -142,7 +144,8 @@ func (s *redriveStep) letterError(p id.Partition, err error) error {
 // describe reads which letters of the cursor's first partition are pending, and fetches the next ones.
 func (s *redriveStep) describe() {
 	r := s.Cursor[0]
-	if s.at = (id.Partition{Topic: s.topic.ID, Number: r.Partition}); int(r.Partition) >= len(s.topic.Partitions) {
+	s.at = (id.Partition{Topic: s.topic.ID, Number: r.Partition})
+	if int(r.Partition) >= len(s.topic.Partitions) {
 		s.done(fmt.Errorf("the redrive cursor names a partition that dead-letter topic %q does not have: %w",
 			s.topic.Name, queues.ErrInvalid))
 		return
@@ -239,7 +242,8 @@ func (s *redriveStep) collect(d *batch.Decompressor, batches [][]byte) error {
 		if err != nil {
 			return err
 		}
-		if s.read.Next = max(s.read.Next, NextOffset(b)); s.read.Next >= end {
+		s.read.Next = max(s.read.Next, NextOffset(b))
+		if s.read.Next >= end {
 			break
 		}
 	}
@@ -296,7 +300,8 @@ func (s *redriveStep) store() {
 		}
 		for i := range s.letters {
 			if l := &s.letters[i]; l.fate == fateMissing {
-				if s.Gone++; l.compacted {
+				s.Gone++
+				if l.compacted {
 					s.Compacted++
 				}
 			}
@@ -306,7 +311,8 @@ func (s *redriveStep) store() {
 }
 
 func (s *redriveStep) advanceCursor(next id.Offset) {
-	if s.Cursor[0].Next = next; next >= s.Cursor[0].End {
+	s.Cursor[0].Next = next
+	if next >= s.Cursor[0].End {
 		s.Cursor = s.Cursor[1:]
 	}
 	s.Done = len(s.Cursor) == 0

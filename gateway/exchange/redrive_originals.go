@@ -43,7 +43,8 @@ func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catal
 		}
 		p := id.Partition{Topic: t.ID, Number: l.Partition}
 		if l.fate == fateMissing && !l.mayBeFrom(t) { // the topic may have another size now
-			if p.Number %= int32(len(t.Partitions)); l.record.Key != nil {
+			p.Number %= int32(len(t.Partitions))
+			if l.record.Key != nil {
 				p.Number = batch.PartitionFor(l.record.Key, int32(len(t.Partitions)))
 			}
 		}
@@ -182,7 +183,8 @@ func (s *redriveStep) redriveSource(src *source, mayStart bool, done func()) {
 			return
 		}
 		defer done()
-		if src.fail(a.Err); a.Err != nil {
+		src.fail(a.Err)
+		if a.Err != nil {
 			return
 		}
 		redriven := a.Redriven
@@ -222,7 +224,8 @@ func (s *redriveStep) copyMissing(done func()) {
 			l.record.Key == nil && t.Effective().RequireKey {
 			return nil
 		}
-		if l.compacted = l.compacted || t.Compacted(); l.compacted { // the policy may just have changed
+		l.compacted = l.compacted || t.Compacted()
+		if l.compacted { // the policy may just have changed
 			return nil
 		}
 		return t

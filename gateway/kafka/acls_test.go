@@ -136,7 +136,8 @@ func TestScramUsers(t *testing.T) {
 		t.Errorf("left is %+v", u)
 	}
 	asked := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "bob"}, {Name: "ann"}}}
-	if told = tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, asked); told.Results[0].ErrorCode != codeResourceNotFound || told.Results[1].ErrorCode != 0 {
+	told = tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, asked)
+	if told.Results[0].ErrorCode != codeResourceNotFound || told.Results[1].ErrorCode != 0 {
 		t.Errorf("asked for two: %+v", told.Results)
 	}
 }

@@ -210,7 +210,8 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 func clusterConfigs(state *catalog.State) (all []config) {
 	for _, setting := range catalog.ScopeCluster.Settings() {
 		o := config{Setting: setting}
-		if o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings); o.sources != nil {
+		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings)
+		if o.sources != nil {
 			all = append(all, o)
 		}
 	}

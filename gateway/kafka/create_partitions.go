@@ -96,7 +96,8 @@ func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.Cre
 	for i, a := range assignment {
 		lists[i] = a.Replicas
 	}
-	if placements, err = p.placeAll(lists); placements != nil && len(placements[0])|1 != replicas|1 {
+	placements, err = p.placeAll(lists)
+	if placements != nil && len(placements[0])|1 != replicas|1 {
 		err = fmt.Errorf("each replica list has %d brokers, but the topic's replication factor is %d: %w",
 			len(lists[0]), replicas, catalog.ErrInvalidAssignment)
 	}

@@ -69,7 +69,8 @@ func (s *Session) deleteBefore(c *call, seen exchange.CatalogView, topic string,
 	}
 	order := partitions.DeleteRecords{Before: id.Offset(asked.Offset)}
 	s.terms.Broker.DeleteRecords(id.Partition{Topic: t.ID, Number: asked.Partition}, order, func(a partitions.DeleteAnswer) {
-		if told.ErrorCode = c.code(a.Err); a.Err == nil {
+		told.ErrorCode = c.code(a.Err)
+		if a.Err == nil {
 			told.LowWatermark = int64(a.LogStart)
 		}
 		done()

@@ -43,7 +43,8 @@ func (s *Session) describeProducers(c *call, r *kmsg.DescribeProducersRequest) {
 				if wrongName(t.Topic) && errors.Is(err, partitions.ErrUnknownTopic) {
 					err = catalog.ErrInvalidName
 				}
-				if results[i].ErrorCode, results[i].ErrorMessage = c.refusal(err); err == nil {
+				results[i].ErrorCode, results[i].ErrorMessage = c.refusal(err)
+				if err == nil {
 					queue = append(queue, producersQuery{id.Partition{Topic: topic.ID, Number: number}, &results[i]})
 				}
 			}

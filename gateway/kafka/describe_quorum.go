@@ -29,7 +29,8 @@ var describeQuorumAPI = api{
 // describeQuorum describes the raft group of the catalog, as its leader sees it.
 func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeQuorumResponse)
-	if resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check()); resp.ErrorCode != codeNone {
+	resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check())
+	if resp.ErrorCode != codeNone {
 		c.reply(resp)
 		return
 	}

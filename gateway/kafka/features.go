@@ -76,7 +76,8 @@ var updateFeaturesAPI = api{
 // updateFeatures accepts a request only if every feature is at the requested level already.
 func (s *Session) updateFeatures(c *call, r *kmsg.UpdateFeaturesRequest) {
 	resp := r.ResponseKind().(*kmsg.UpdateFeaturesResponse)
-	if resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check()); resp.ErrorCode != codeNone {
+	resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check())
+	if resp.ErrorCode != codeNone {
 		c.reply(resp)
 		return
 	}

@@ -57,7 +57,8 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	f.MinBytes = min(int(r.MinBytes), most)
 	seen := c.view(nil)
 	answer := &fetched{request: r}
-	if answer.session, answer.code = s.enterSession(c, r, seen, &f); answer.code != codeNone {
+	answer.session, answer.code = s.enterSession(c, r, seen, &f)
+	if answer.code != codeNone {
 		c.sendFetched(answer)
 		return
 	}
@@ -105,7 +106,8 @@ func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.Catal
 		t := &r.Topics[i]
 		var topic *catalog.Topic
 		var unknown error
-		if t.Topic, unknown = c.topicName(seen, t.Topic, t.TopicID); unknown == nil {
+		t.Topic, unknown = c.topicName(seen, t.Topic, t.TopicID)
+		if unknown == nil {
 			topic, unknown = seen.Resolve(t.Topic, 0)
 		}
 		for j := range t.Partitions {
@@ -127,7 +129,8 @@ func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.Catal
 
 // setParts takes the outcome of the fetch.
 func (a *fetched) setParts(parts []exchange.FetchPart) {
-	if a.parts = parts; a.session != nil {
+	a.parts = parts
+	if a.session != nil {
 		a.parts = a.session.candidates(parts)
 	}
 }

@@ -140,7 +140,8 @@ func (a *fetched) frame(c *call) protocol.Frame {
 	var changed []listed
 	if a.session != nil {
 		var current bool
-		if changed, current = a.session.changes(a.parts); !current {
+		changed, current = a.session.changes(a.parts)
+		if !current {
 			code = codeInvalidSessionEpoch
 		}
 		session = a.session.session.id

@@ -69,7 +69,8 @@ func TestPartitionsWithOversizedBatchesTakeTurns(t *testing.T) {
 			for _, p := range read[*kmsg.FetchResponse](t, c.request, (*c.frames)[0]).Topics[0].Partitions {
 				served[p.Partition] += min(len(p.RecordBatches), 1)
 			}
-			if c.receive(); served[1]+served[2] > before+1 {
+			c.receive()
+			if served[1]+served[2] > before+1 {
 				t.Errorf("session %v: a response has two oversized batches", session)
 			}
 		}

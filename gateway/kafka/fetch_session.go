@@ -275,7 +275,8 @@ func (s *fetchSession) resolve(seen exchange.CatalogView, p *sessionPartition) (
 	t := p.topic
 	var byID *catalog.Topic
 	if s.usesTopicIDs {
-		if byID = find(seen.State, nil, t.uuid); byID != nil {
+		byID = find(seen.State, nil, t.uuid)
+		if byID != nil {
 			t.knownAs, p.named = string(byID.Name), true
 		}
 		if !p.named {
@@ -283,7 +284,8 @@ func (s *fetchSession) resolve(seen exchange.CatalogView, p *sessionPartition) (
 		}
 	}
 	topic, err := seen.Resolve(t.knownAs, 0)
-	if t.resolved = topic; err == nil {
+	t.resolved = topic
+	if err == nil {
 		err = seen.Serves(topic, p.number)
 	}
 	switch {

@@ -271,7 +271,8 @@ func (c *FetchSessions) unlink(s *fetchSession) {
 	c.charge(s, sessionSize{})
 	o := s.slot.owner
 	c.lru.Remove(s.slot.inCache)
-	if o.lru.Remove(s.slot.inOwner); o.lru.Len() == 0 {
+	o.lru.Remove(s.slot.inOwner)
+	if o.lru.Len() == 0 {
 		delete(c.owners, o.name)
 	}
 	delete(c.byID, s.id)

@@ -63,7 +63,8 @@ func (s *Session) enterSession(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 	default:
 		code = codeFetchSessionNotFound
 	}
-	if f.Set, f.Parts = nil, nil; full {
+	f.Set, f.Parts = nil, nil
+	if full {
 		return nil, codeNone
 	}
 	return nil, code
@@ -93,7 +94,8 @@ func (s *Session) attach(session *fetchSession) {
 	var surplus *fetchSession
 	a.mu.Lock()
 	a.all = slices.DeleteFunc(a.all, func(other *fetchSession) bool { return other == session || !other.attachedTo(s) })
-	if a.all = append(a.all, session); len(a.all) > maxAttachedSessions {
+	a.all = append(a.all, session)
+	if len(a.all) > maxAttachedSessions {
 		surplus = a.all[0]
 		a.all = slices.Delete(a.all, 0, 1)
 	}

@@ -50,7 +50,8 @@ func (b *leader) change(f func(*catalog.State)) {
 // allow grants or revokes every user's right to read the topic.
 func (b *leader) allow(allowed bool) {
 	rules := allowing(catalog.ResourceTopic)
-	if rules[0].Principal = "User:*"; !allowed {
+	rules[0].Principal = "User:*"
+	if !allowed {
 		rules = nil
 	}
 	b.change(func(state *catalog.State) { state.Security = &catalog.Security{Rules: rules} })
@@ -135,7 +136,8 @@ func (c *consumer) continues(other *consumer) *consumer {
 func (c *consumer) send(wait bool, offset int64, numbers ...int32) {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MinBytes, r.MaxBytes, r.SessionID, r.SessionEpoch = 12, 1, 50<<20, c.id, c.epoch
-	if r.Topics = []kmsg.FetchRequestTopic{{Topic: "ab"}}; wait {
+	r.Topics = []kmsg.FetchRequestTopic{{Topic: "ab"}}
+	if wait {
 		r.MaxWaitMillis = 500
 	}
 	for _, n := range numbers {
@@ -154,7 +156,8 @@ func (c *consumer) receive() string {
 	resp := read[*kmsg.FetchResponse](c.t, c.request, (*c.frames)[0])
 	*c.frames = (*c.frames)[1:]
 	var words []string
-	if c.id = resp.SessionID; resp.ErrorCode != codeNone {
+	c.id = resp.SessionID
+	if resp.ErrorCode != codeNone {
 		return fmt.Sprint("error ", resp.ErrorCode)
 	} else if c.id == noSession {
 		c.epoch, words = initialEpoch, append(words, "sessionless")
@@ -298,7 +301,8 @@ func TestSessionEpochWraps(t *testing.T) {
 	c := connect(t, newLeader(t, 1), cache, "ann").subscribe(1)
 	c.epoch, cache.byID[c.id].epoch = math.MaxInt32, math.MaxInt32
 	c.fetch("", 0)
-	if c.fetch("", 0); c.request.SessionEpoch != 1 {
+	c.fetch("", 0)
+	if c.request.SessionEpoch != 1 {
 		t.Errorf("epoch %d follows the largest", c.request.SessionEpoch)
 	}
 }

@@ -59,7 +59,8 @@ func (s *Session) joinGroup(c *call, r *kmsg.JoinGroupRequest) {
 			answer.Members = append(answer.Members,
 				kmsg.JoinGroupResponseMember{MemberID: m.Member, InstanceID: orNull(m.Instance), ProtocolMetadata: m.Metadata})
 		}
-		if answer.SkipAssignment = a.Keeps; a.Keeps && answer.Version < skipAssignmentVersion {
+		answer.SkipAssignment = a.Keeps
+		if a.Keeps && answer.Version < skipAssignmentVersion {
 			answer.LeaderID, answer.Members = "", nil // a client that is not the leader assigns nothing
 		}
 		c.reply(answer)
@@ -96,7 +97,8 @@ func (s *Session) syncGroup(c *call, r *kmsg.SyncGroupRequest) {
 		q.Assignments = append(q.Assignments, groups.Assigned{Member: a.MemberID, Assignment: a.MemberAssignment})
 	}
 	done := func(a *groups.ClassicSynced) {
-		if answer.ErrorCode = c.memberCode(a.Err); a.Err == nil {
+		answer.ErrorCode = c.memberCode(a.Err)
+		if a.Err == nil {
 			answer.ProtocolType, answer.Protocol, answer.MemberAssignment = &a.Type, &a.Protocol, a.Assignment
 		}
 		c.reply(answer)
@@ -125,7 +127,8 @@ func (c *call) detach(q groups.Request) error {
 		*b = bytes.Clone(*b)
 	}
 	if more := c.reserved - held; more > 0 {
-		if c.hold.GiveBack(more); !c.waited { // as in expect
+		c.hold.GiveBack(more)
+		if !c.waited { // as in expect
 			c.reserved = held
 		}
 	}

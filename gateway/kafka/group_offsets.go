@@ -116,7 +116,8 @@ func (c *call) tell(codes []*int16, a *groups.Committed) {
 		whole = codeIllegalGeneration
 	}
 	for i, code := range codes {
-		if *code = whole; i < len(a.Errors) && a.Err == nil {
+		*code = whole
+		if i < len(a.Errors) && a.Err == nil {
 			*code = c.partitionCode(a.Errors[i])
 		}
 	}
@@ -156,7 +157,8 @@ func (s *Session) offsetDelete(c *call, r *kmsg.OffsetDeleteRequest) {
 		}
 	}
 	ask(c, r.Group, q, func(a *groups.Committed) {
-		if answer.ErrorCode = c.groupCode(a.Err); a.Err != nil {
+		answer.ErrorCode = c.groupCode(a.Err)
+		if a.Err != nil {
 			answer.Topics = nil
 		} else {
 			c.tell(codes, a)
@@ -214,7 +216,8 @@ func (s *Session) offsetFetch(c *call, r *kmsg.OffsetFetchRequest) {
 // nothing can be said.
 func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.OffsetFetchRequestGroup, told *kmsg.OffsetFetchResponseGroup, done func()) {
 	refuse := func(code int16) {
-		if told.ErrorCode = code; c.version < groupErrorVersion {
+		told.ErrorCode = code
+		if c.version < groupErrorVersion {
 			told.Topics = wantedCommits(seen, c.version, asked.Topics, &groups.Fetched{})
 		}
 		done()

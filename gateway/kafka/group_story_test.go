@@ -98,7 +98,8 @@ func (c *client) send(r kmsg.Request) {
 	c.t.Helper()
 	for _, a := range apis {
 		if a.key == r.Key() {
-			if r.SetVersion(a.maxVersion); c.oldest {
+			r.SetVersion(a.maxVersion)
+			if c.oldest {
 				r.SetVersion(a.minVersion)
 			}
 		}

@@ -164,7 +164,8 @@ func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
 	for i, name := range r.Groups {
 		told := &answer.Groups[i]
 		told.Default()
-		if told.Group = name; r.IncludeAuthorizedOperations {
+		told.Group = name
+		if r.IncludeAuthorizedOperations {
 			told.AuthorizedOperations = s.groupOperations(name)
 		}
 		ask(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
@@ -270,7 +271,8 @@ func (s *Session) deleteGroups(c *call, r *kmsg.DeleteGroupsRequest) {
 			answer.Groups[i].Group = name
 			s.deleteGroup(c, seen, name, func(err error) {
 				result := &answer.Groups[i]
-				if result.ErrorCode, result.ErrorMessage = c.shareGroupRefusal(err); errors.Is(err, groups.ErrInvalidGroup) {
+				result.ErrorCode, result.ErrorMessage = c.shareGroupRefusal(err)
+				if errors.Is(err, groups.ErrInvalidGroup) {
 					result.ErrorCode = codeUnknownGroup
 				}
 				all.Done()

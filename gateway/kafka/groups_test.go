@@ -170,7 +170,8 @@ func TestJoinByVersion(t *testing.T) {
 		b.says = func(groups.Request) groups.Answer {
 			return &groups.ClassicJoined{Member: "new", Leader: "new", Members: []groups.Joined{{Member: "new"}}, Keeps: true}
 		}
-		if a = tell[*kmsg.JoinGroupResponse](t, b, r); (a.LeaderID == a.MemberID) != a.SkipAssignment || a.SkipAssignment != (version >= 9) {
+		a = tell[*kmsg.JoinGroupResponse](t, b, r)
+		if (a.LeaderID == a.MemberID) != a.SkipAssignment || a.SkipAssignment != (version >= 9) {
 			t.Errorf("version %d: leader %q is to skip the assignment: %v", version, a.LeaderID, a.SkipAssignment)
 		}
 		if q := b.asked[1].(*groups.ClassicJoin); q.Client != "test" || version == 0 && q.Rebalance != 0 || version > 0 && q.Rebalance != 7000 {

@@ -81,7 +81,8 @@ func (h *hints) leader(p id.Partition) (leader Broker, epoch int32, ok bool) {
 	if at < 0 {
 		return Broker{}, 0, false
 	}
-	if leader = h.view.Brokers[at]; !slices.Contains(h.named, leader) {
+	leader = h.view.Brokers[at]
+	if !slices.Contains(h.named, leader) {
 		h.named = append(h.named, leader)
 	}
 	return leader, int32(term), true

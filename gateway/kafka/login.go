@@ -92,7 +92,8 @@ func (s *Session) saslAuthenticate(c *call, r *kmsg.SASLAuthenticateRequest) {
 		refuse(codeLoginFailed, err.Error())
 		return
 	}
-	if answer.SASLAuthBytes = said; done {
+	answer.SASLAuthBytes = said
+	if done {
 		s.login.mechanism = "" // another login begins with a handshake
 	}
 	c.reply(answer)

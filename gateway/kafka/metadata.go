@@ -171,7 +171,8 @@ func (s *Session) named(c *call, r *kmsg.MetadataRequest, i int, seen exchange.C
 	told.Topic, told.TopicID = asked.Topic, asked.TopicID
 	var denied error // of a topic that was named; one that was asked for by an id looks unknown
 	if asked.Topic != nil {
-		if denied = seen.CheckTopic(*asked.Topic); denied == nil && s.creates && seen.Doubt == nil && (r.Version < 4 || r.AllowAutoTopicCreation) {
+		denied = seen.CheckTopic(*asked.Topic)
+		if denied == nil && s.creates && seen.Doubt == nil && (r.Version < 4 || r.AllowAutoTopicCreation) {
 			denied = s.mayCreate(*asked.Topic)
 		}
 	}

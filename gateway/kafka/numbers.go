@@ -77,7 +77,8 @@ func (v View) alive(n id.Node) bool {
 // If the leader is dead or unknown, a live replica is a guess. A guess has no epoch, because
 // clients ignore metadata that is older than the newest epoch they have seen.
 func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node, term id.Term) (number, epoch int32) {
-	if epoch = int32(term); term == 0 { // the leader is known only from a response without a term
+	epoch = int32(term)
+	if term == 0 { // the leader is known only from a response without a term
 		epoch = anyEpoch
 	}
 	switch {
@@ -161,7 +162,8 @@ func (a Advertised) Look(b exchange.Broker) View {
 		if e.Node == own.Node {
 			view.add(node, own.Listener)
 		} else if own.Lists(e) {
-			if hasPeers = true; view.alive(e.Node) || view.isolated && (e.Host != own.Host || e.Port != own.Port) {
+			hasPeers = true
+			if view.alive(e.Node) || view.isolated && (e.Host != own.Host || e.Port != own.Port) {
 				view.add(node, e.Listener)
 			}
 		}
@@ -185,7 +187,8 @@ func (v View) inMinority(b exchange.Topology, state *catalog.State) bool {
 	members, reached := 0, 0
 	for n, node := range state.Nodes { // any order: it only counts
 		if node.State != catalog.Gone {
-			if members++; v.alive(n) {
+			members++
+			if v.alive(n) {
 				reached++
 			}
 		}

@@ -93,7 +93,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 		}
 		// What a damaged log still holds verifies. Where it ends says nothing of the partition, and here there is no word for that.
 		if a.Err != nil && !(a.Verified && (question.At == partitions.OffsetEarliest || a.Found())) {
-			if told.ErrorCode = c.readCode(a.Err); told.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
+			told.ErrorCode = c.readCode(a.Err)
+			if told.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
 				told.ErrorCode = codeLeaderNotAvailable
 			}
 			return

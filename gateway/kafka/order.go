@@ -40,7 +40,8 @@ func (o *order) ready(t *turn, r exchange.Reply) {
 	n := 0
 	for ; n < len(o.turns) && o.turns[n].ready; n++ {
 		reply := o.turns[n].reply
-		if o.muted = o.muted || o.turns[n].last; o.muted {
+		o.muted = o.muted || o.turns[n].last
+		if o.muted {
 			reply.Encode = noResponse
 		}
 		o.send(reply)

@@ -90,13 +90,15 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	now := s.terms.Broker.Now()
 	p := &produced{call: c, request: r, seen: seen, now: now.Time, elapsed: now.Elapsed}
 	answer, single := &p.answer, len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1
-	if answer.Version, answer.Topics = r.Version, p.oneTopic[:]; !single {
+	answer.Version, answer.Topics = r.Version, p.oneTopic[:]
+	if !single {
 		answer.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	}
 	for i := range r.Topics { // before the first partition can complete: without any, the answer leaves at once
 		asked, told := &r.Topics[i], &answer.Topics[i]
 		told.Topic, _ = c.topicName(seen, asked.Topic, asked.TopicID)
-		if told.TopicID, told.Partitions = asked.TopicID, p.onePartition[:]; !single {
+		told.TopicID, told.Partitions = asked.TopicID, p.onePartition[:]
+		if !single {
 			told.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
 		}
 		p.parts += len(asked.Partitions)

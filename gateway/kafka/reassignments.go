@@ -30,7 +30,8 @@ var alterPartitionReassignmentsAPI = api{
 func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 	answer := r.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	answer.AllowReplicationFactorChange = r.AllowReplicationFactorChange
-	if answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check()); answer.ErrorCode != codeNone {
+	answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check())
+	if answer.ErrorCode != codeNone {
 		c.reply(answer)
 		return
 	}
@@ -51,7 +52,8 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 				told := &answer.Topics[i].Partitions[k]
 				told.Partition = r.Topics[i].Partitions[k].Partition
 				done := func(_ *catalog.Topic, err error) {
-					if told.ErrorCode, told.ErrorMessage = c.refusal(err); errors.Is(err, errNoneUnderWay) {
+					told.ErrorCode, told.ErrorMessage = c.refusal(err)
+					if errors.Is(err, errNoneUnderWay) {
 						told.ErrorCode = codeNoReassignment
 					}
 					all.Done()
@@ -154,7 +156,8 @@ var listPartitionReassignmentsAPI = api{
 // listReassignments tells which partitions move: those that are asked for, or all.
 func (s *Session) listReassignments(c *call, r *kmsg.ListPartitionReassignmentsRequest) {
 	answer := r.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
-	if answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check()); answer.ErrorCode != codeNone {
+	answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check())
+	if answer.ErrorCode != codeNone {
 		c.reply(answer)
 		return
 	}
@@ -187,7 +190,8 @@ func moving(number int32, a catalog.Assignment, view View) kmsg.ListPartitionRea
 	told.Partition = number
 	for _, p := range a.Replicas {
 		broker := view.number(p.Node)
-		if told.Replicas = add(told.Replicas, broker); fresh(a, p.Replica) {
+		told.Replicas = add(told.Replicas, broker)
+		if fresh(a, p.Replica) {
 			told.AddingReplicas = add(told.AddingReplicas, broker)
 		}
 	}

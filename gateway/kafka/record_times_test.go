@@ -47,7 +47,8 @@ func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		answer, whole := kmsg.NewPtrProduceResponse(), (*frames)[0].Payload()[4:]
-		if answer.Version = version; version >= 9 {
+		answer.Version = version
+		if version >= 9 {
 			whole = whole[1:]
 		}
 		if err := answer.ReadFrom(whole); err != nil {

@@ -124,7 +124,8 @@ func (s *Session) serve(c *call, payload []byte) error {
 	key := int16(binary.BigEndian.Uint16(payload))
 	c.version = int16(binary.BigEndian.Uint16(payload[2:]))
 	c.correlation = binary.BigEndian.Uint32(payload[4:])
-	if c.api = s.lookUp(key); c.api == nil {
+	c.api = s.lookUp(key)
+	if c.api == nil {
 		return fmt.Errorf("%w: API key %d", errUnknownAPI, key)
 	}
 	if c.version < c.api.minVersion || c.version > c.api.maxVersion {

@@ -141,7 +141,8 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 				}
 				answer := kmsg.ResponseForKey(a.key)
 				answer.SetVersion(version)
-				if whole = whole[4:]; version >= a.flexible && a.key != keyApiVersions {
+				whole = whole[4:]
+				if version >= a.flexible && a.key != keyApiVersions {
 					whole = whole[1:]
 				}
 				if err := answer.ReadFrom(whole); err != nil {

@@ -106,7 +106,8 @@ func (w *walker) fields(shape []field) {
 			w.list(f)
 		case optionalField:
 			present := len(w.rest) > 0 && w.rest[0] != 0xff
-			if w.skip(1); present {
+			w.skip(1)
+			if present {
 				w.structure(f.items)
 			}
 		}

@@ -54,7 +54,8 @@ func TestShapes(t *testing.T) {
 				}
 				body := r.AppendTo(nil)
 				w := walker{rest: body, version: version, flexible: version >= a.flexible}
-				if w.structure(a.shape); w.bad || len(w.rest) != 0 {
+				w.structure(a.shape)
+				if w.bad || len(w.rest) != 0 {
 					t.Fatalf("bad: %v, %d of %d bytes are left", w.bad, len(w.rest), len(body))
 				}
 				for cut := range body {

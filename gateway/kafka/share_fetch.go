@@ -83,7 +83,8 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 			a.MinBytes = int(req.MinBytes)
 			a.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 		}
-		if a.Reserved = limits.FetchReserve(a.MaxBytes); !c.expect(a.Reserved) {
+		a.Reserved = limits.FetchReserve(a.MaxBytes)
+		if !c.expect(a.Reserved) {
 			a, r.throttleMillis = exchange.AcquireRequest{}, int32(s.terms.Shared.ThrottleMillis())
 		}
 	}

@@ -88,7 +88,8 @@ func (b *queueBroker) deliver(r queues.Request) queues.Answer {
 func (b *queueBroker) released() (numbers []int32) {
 	for _, r := range b.requests {
 		if r.Op == queues.OpReleaseAll {
-			if numbers = append(numbers, r.partition); r.Holder.Session == 0 {
+			numbers = append(numbers, r.partition)
+			if r.Holder.Session == 0 {
 				b.t.Error("the locks of all the member's sessions were released")
 			}
 		}
@@ -122,7 +123,8 @@ type shareConn struct {
 
 func (b *queueBroker) connect(user string) *shareConn {
 	s, shared, frames := converse(b)
-	if s.shareSessions = b.sessions; user != "" {
+	s.shareSessions = b.sessions
+	if user != "" {
 		s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
 	}
 	return &shareConn{s, b, shared, frames}
@@ -265,11 +267,13 @@ func TestShareSessionEndsWithItsConnection(t *testing.T) {
 	if got := b.last().Holder; got != holder {
 		t.Errorf("the reopened session is %+v, want %+v, which has the locks", got, holder)
 	}
-	if old.Close(); b.released() != nil {
+	old.Close()
+	if b.released() != nil {
 		t.Error("the previous connection released the locks of a reopened session")
 	}
 	c.fetch(c.request(1), codeNone)
-	if c.Close(); !slices.Equal(b.released(), []int32{0, 1}) {
+	c.Close()
+	if !slices.Equal(b.released(), []int32{0, 1}) {
 		t.Error("want a release in both partitions, including the one that is no longer fetched")
 	}
 	c.fetch(c.request(0, 0), codeShareSessionNotFound) // a request that was read before the connection ended
@@ -277,7 +281,8 @@ func TestShareSessionEndsWithItsConnection(t *testing.T) {
 		t.Errorf("%d sessions are left", n)
 	}
 	c = b.connect("")
-	if c.fetch(c.request(0, 0), codeNone); b.last().Holder.Session == holder.Session {
+	c.fetch(c.request(0, 0), codeNone)
+	if b.last().Holder.Session == holder.Session {
 		t.Error("a new session has the number of a closed one, so a late release could take its locks")
 	}
 }
@@ -292,7 +297,8 @@ func TestAbandonedShareFetchReturnsItsRecords(t *testing.T) {
 			b := newQueueBroker(t)
 			c := b.connect("")
 			waiting := c.park(0)
-			if abandon(c, b.connect("")); !*waiting.gaveUp {
+			abandon(c, b.connect(""))
+			if !*waiting.gaveUp {
 				t.Error("the fetch still waits")
 			}
 			waiting.done(b.deliver(waiting.Request))
@@ -388,7 +394,8 @@ func TestShareFetchIsChargedForItsSession(t *testing.T) {
 		t.Errorf("without memory: got %d topics and a throttle time of %d ms", len(resp.Topics), resp.ThrottleMillis)
 	}
 	large := c.openShares[0].rotation
-	if c.fetch(c.request(0), codeNone); c.openShares[0].rotation == large {
+	c.fetch(c.request(0), codeNone)
+	if c.openShares[0].rotation == large {
 		t.Error("an emptied session still remembers its partitions")
 	}
 }

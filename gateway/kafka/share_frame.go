@@ -78,7 +78,8 @@ func (r *shareRequest) partition(w *writer, h *hints, p *sharePart) {
 
 // outcome writes an error code and its message, and returns the code.
 func (w *writer) outcome(code int16, message *string) int16 {
-	if w.int16(code); message == nil {
+	w.int16(code)
+	if message == nil {
 		w.noText()
 	} else {
 		w.text(*message)

@@ -207,7 +207,8 @@ func (s *Session) shareGroupDescribe(c *call, r *kmsg.ShareGroupDescribeRequest)
 				case !c.hold.Try(shareGroupBytes(&a.Group)):
 					group.ErrorCode = codeCoordinatorNotAvailable // the client retries
 				default:
-					if describeShareMembers(group, a, seen.State); r.IncludeAuthorizedOperations {
+					describeShareMembers(group, a, seen.State)
+					if r.IncludeAuthorizedOperations {
 						group.AuthorizedOperations = s.groupOperations(name)
 					}
 				}

@@ -220,7 +220,8 @@ func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOff
 			result := &out.Partitions[i]
 			result.Partition = p.Partition
 			topic, err := seen.ResolvePartition(t.Topic, 0, p.Partition)
-			if result.ErrorCode, result.ErrorMessage = c.shareTopicRefusal(err); err == nil {
+			result.ErrorCode, result.ErrorMessage = c.shareTopicRefusal(err)
+			if err == nil {
 				partition := id.Partition{Topic: topic.ID, Number: p.Partition}
 				resets = append(resets, exchange.QueueReset{
 					Partition: partition, Offset: id.Offset(max(p.StartOffset, 0)), ByPolicy: p.StartOffset == noStartOffset,
@@ -262,7 +263,8 @@ func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsReq
 		if err == nil && seen.QueueID(r.GroupID, topic.ID) == 0 {
 			err = fmt.Errorf("the group has no offsets in topic %q: %w", t.Topic, partitions.ErrUnknownTopic)
 		}
-		if out.ErrorCode, out.ErrorMessage = c.shareTopicRefusal(err); err == nil {
+		out.ErrorCode, out.ErrorMessage = c.shareTopicRefusal(err)
+		if err == nil {
 			out.TopicID, command.Topics = uuidOf(seen.Cluster, topic.ID), append(command.Topics, topic.ID)
 		}
 		resp.Topics = append(resp.Topics, out)

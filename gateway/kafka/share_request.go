@@ -143,7 +143,8 @@ func (r *shareRequest) merge(keys []shareKey) {
 			continue
 		}
 		for ; len(keys) > 0 && keys[0].compare(p.shareKey) <= 0; keys = keys[1:] {
-			if p.fetches = keys[0] == p.shareKey; !p.fetches {
+			p.fetches = keys[0] == p.shareKey
+			if !p.fetches {
 				r.parts = append(r.parts, sharePart{shareKey: keys[0], fetches: true})
 			}
 		}
@@ -166,7 +167,8 @@ func (r *shareRequest) resolve() (config *queues.Config) {
 				config, _ = r.seen.QueueConfig(r.seen.QueueID(r.group, topic.ID))
 			}
 		}
-		if p.err = topicErr; topicErr == nil {
+		p.err = topicErr
+		if topicErr == nil {
 			p.topic, p.partition = string(topic.Name), id.Partition{Topic: topic.ID, Number: p.number}
 			p.err = r.seen.Serves(topic, p.number)
 		}
@@ -202,7 +204,8 @@ func (r *shareRequest) run(a exchange.AcquireRequest) {
 		if !config.Renew && renewsLocks(p.acks) {
 			p.acks, p.ackErr = nil, errRenewDisabled
 		}
-		if a.Parts[i] = (exchange.QueuePart{Acks: p.acks, AckOnly: !p.fetches, Err: p.err}); p.err == nil {
+		a.Parts[i] = (exchange.QueuePart{Acks: p.acks, AckOnly: !p.fetches, Err: p.err})
+		if p.err == nil {
 			a.Parts[i].Partition = p.partition // the rotation must not remember partitions that do not exist
 		}
 	}
@@ -239,7 +242,8 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	// Only the first response of a session lists partitions about which there is nothing to say.
 	bytes := 0
 	r.parts = slices.DeleteFunc(r.parts, func(p sharePart) bool {
-		if bytes += p.bytes(); !p.fetches {
+		bytes += p.bytes()
+		if !p.fetches {
 			return !p.acknowledges
 		}
 		return r.epoch != 0 && !p.acknowledges && p.err == nil && len(p.acquired) == 0

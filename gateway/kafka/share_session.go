@@ -145,7 +145,8 @@ func (s *shareSession) update(change shareChange) error {
 	if err := s.all.resize(len(s.partitions), len(next)); err != nil {
 		return err
 	}
-	if s.peak = max(s.peak, len(next)); s.rotation == nil || len(next) < s.peak/2 {
+	s.peak = max(s.peak, len(next))
+	if s.rotation == nil || len(next) < s.peak/2 {
 		s.rotation, s.peak = new(exchange.Rotation), len(next) // it has an entry for each former partition
 	}
 	s.partitions = slices.Clone(next) // without the spare capacity, which the limit does not count

@@ -50,7 +50,8 @@ func TestOrderingAndWaitingArePinned(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(pinned)) {
-		if line = strings.TrimSpace(line); !slices.Contains(got, line) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(got, line) {
 			t.Errorf("no longer true: %s", line)
 		}
 	}

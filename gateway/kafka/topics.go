@@ -166,7 +166,8 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 	}
 	p := s.newPlacer()
 	command.Partitions, command.Pinned = int32(len(lists)), p.pins()
-	if command.Placements, err = p.placeAll(lists); len(command.Placements) > 0 {
+	command.Placements, err = p.placeAll(lists)
+	if len(command.Placements) > 0 {
 		command.Settings = replicasOf(len(command.Placements[0]))
 	}
 	return err

@@ -51,7 +51,8 @@ func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {
 	finish := func(a *groups.Committed) {
 		whole := c.transactionalCommitCode(a.Err)
 		for i, code := range codes {
-			if *code = whole; a.Err == nil && i < len(a.Errors) {
+			*code = whole
+			if a.Err == nil && i < len(a.Errors) {
 				*code = c.partitionCode(a.Errors[i])
 			}
 		}

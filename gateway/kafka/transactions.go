@@ -69,7 +69,8 @@ func (s *Session) initTransactional(c *call, r *kmsg.InitProducerIDRequest, resp
 		Writer: writerOf(r.ProducerID, r.ProducerEpoch),
 	}
 	s.fencingBroker().Transact(q, func(a transactions.Answer) {
-		switch resp.ErrorCode = c.transactionCode(a.Refused()); {
+		resp.ErrorCode = c.transactionCode(a.Refused())
+		switch {
 		case errors.Is(a.Refused(), exchange.ErrRedirect):
 			resp.ErrorCode = codeNotCoordinator
 		case resp.ErrorCode == codeNone:
@@ -108,7 +109,8 @@ func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest)
 		results := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, len(t.Partitions))
 		resp.Topics[i] = kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic, Partitions: results}
 		for j, number := range t.Partitions {
-			if results[j].Partition, results[j].ErrorCode = number, denied; denied != codeNone {
+			results[j].Partition, results[j].ErrorCode = number, denied
+			if denied != codeNone {
 				continue
 			}
 			p, err := resolveWritablePartition(seen, t.Topic, number)
@@ -209,7 +211,8 @@ var endTxnAPI = api{
 func (s *Session) endTxn(c *call, r *kmsg.EndTxnRequest) {
 	resp := r.ResponseKind().(*kmsg.EndTxnResponse)
 	resp.ProducerID, resp.ProducerEpoch = -1, -1
-	if resp.ErrorCode = c.transactionCode(c.checkTransaction(r.TransactionalID)); resp.ErrorCode != codeNone {
+	resp.ErrorCode = c.transactionCode(c.checkTransaction(r.TransactionalID))
+	if resp.ErrorCode != codeNone {
 		c.reply(resp)
 		return
 	}
@@ -221,7 +224,8 @@ func (s *Session) endTxn(c *call, r *kmsg.EndTxnRequest) {
 		if !q.Bump && a.Number > 0 {
 			s.stamps.set(q.ID, a.Number)
 		}
-		if resp.ErrorCode = c.transactionCode(a.Err); a.Err == nil {
+		resp.ErrorCode = c.transactionCode(a.Err)
+		if a.Err == nil {
 			resp.ProducerID, resp.ProducerEpoch = int64(a.Producer), a.Epoch
 		}
 		c.reply(resp)

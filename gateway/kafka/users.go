@@ -43,7 +43,8 @@ func (s *Session) describeUsers(c *call, r *kmsg.DescribeUserSCRAMCredentialsReq
 		return
 	}
 	c.secure(func(now *catalog.Security, err error) {
-		if answer.ErrorCode, answer.ErrorMessage = c.securityRefusal(err); err != nil {
+		answer.ErrorCode, answer.ErrorMessage = c.securityRefusal(err)
+		if err != nil {
 			c.reply(answer)
 			return
 		}

@@ -18,7 +18,8 @@ var apiVersionsAPI = api{
 // apiVersions tells what is carried out here.
 func (s *Session) apiVersions(c *call, r *kmsg.ApiVersionsRequest) {
 	answer := r.ResponseKind().(*kmsg.ApiVersionsResponse)
-	if answer.ErrorCode = s.checkIdentity(r); answer.ErrorCode == codeNone {
+	answer.ErrorCode = s.checkIdentity(r)
+	if answer.ErrorCode == codeNone {
 		answer.ApiKeys = s.advertised()
 		describeFeatures(answer, s.terms.Broker.Catalog())
 	}

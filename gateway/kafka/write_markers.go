@@ -44,7 +44,8 @@ func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
 		var queue []abortRequest
 		for i, m := range r.Markers {
 			marker, refused := &resp.Markers[i], denied
-			if marker.ProducerID = m.ProducerID; refused == nil && m.Committed {
+			marker.ProducerID = m.ProducerID
+			if refused == nil && m.Committed {
 				refused = errCommitMarker
 			}
 			for _, t := range m.Topics {
@@ -56,7 +57,8 @@ func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
 					if refused != nil {
 						err = refused
 					}
-					if results[j].Partition, results[j].ErrorCode = number, c.abortCode(err); err == nil {
+					results[j].Partition, results[j].ErrorCode = number, c.abortCode(err)
+					if err == nil {
 						writer := writerOf(m.ProducerID, m.ProducerEpoch)
 						queue = append(queue, abortRequest{p, writer, &results[j].ErrorCode})
 					}

@@ -109,14 +109,16 @@ var record = flag.String("record", "", "record the answers of the Kafka at this 
 func TestAnswers(t *testing.T) {
 	page, ran := readDifferences(t), 0
 	t.Run("scenes", func(t *testing.T) {
-		if ran++; *record != "" {
+		ran++
+		if *record != "" {
 			recordScenes(t)
 		}
 		compareScenes(t, page)
 	})
 	for i, s := range suites() {
 		t.Run(s.name, func(t *testing.T) {
-			if ran++; *record != "" {
+			ran++
+			if *record != "" {
 				suites()[i].record(t) // a copy, because share members keep their connections
 			}
 			s.compare(t, page)

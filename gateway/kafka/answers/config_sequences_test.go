@@ -255,7 +255,8 @@ func (res *resource) change(b *broker, send func() int16) (o outcome) {
 	code := send()
 	b.awaitConfigs()
 	after, _ := b.configs(res.kind, res.name)
-	if o.addError("ErrorCode", code); code != 0 && maps.Equal(before, after) {
+	o.addError("ErrorCode", code)
+	if code != 0 && maps.Equal(before, after) {
 		return o
 	}
 	return append(o, res.changed(after)...)

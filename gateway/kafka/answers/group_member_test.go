@@ -55,7 +55,8 @@ func (m *member) poll(alone bool) (idle bool, code int16) {
 		return false, code
 	}
 	if m.epoch > 0 && !m.unsentTopics {
-		if code = m.heartbeat(m.epoch); code != kerr.RebalanceInProgress.Code {
+		code = m.heartbeat(m.epoch)
+		if code != kerr.RebalanceInProgress.Code {
 			return true, code
 		}
 	}

@@ -115,7 +115,8 @@ func (g *group) start() step {
 
 func (g *group) add(b *broker, name string, p profile) {
 	m := &member{conn: b.fork(b.t), group: g.name, protocol: p.protocol, topics: p.topics}
-	if g.joins++; p.protocol == consumer {
+	g.joins++
+	if p.protocol == consumer {
 		m.id = fmt.Sprint(name, g.joins)
 	}
 	if p.static {
@@ -185,7 +186,8 @@ func (g *group) rebalance(b *broker) (o outcome) {
 			}
 		}
 		if idleRounds > 0 {
-			if listed = g.listed(b); listed.GroupState != "Stable" && listed.GroupState != "Empty" && listed.Group != "" {
+			listed = g.listed(b)
+			if listed.GroupState != "Stable" && listed.GroupState != "Empty" && listed.Group != "" {
 				idleRounds = 0
 			}
 		}
@@ -333,7 +335,8 @@ func (g *group) describe() step {
 				members = append(members, g.nameOf(m.MemberID, m.InstanceID))
 			}
 		}
-		if slices.Sort(members); len(members) > 0 {
+		slices.Sort(members)
+		if len(members) > 0 {
 			o.add("Members", strings.Join(members, ","))
 		}
 		return o

@@ -68,7 +68,8 @@ func (p *page) check(t *testing.T, d difference) bool {
 	text := strings.Join([]string{d.request, d.field, d.kafka, d.got}, " | ")
 	for _, r := range p.rows {
 		if r.pattern.MatchString(text) {
-			if r.used = true; testing.Verbose() {
+			r.used = true
+			if testing.Verbose() {
 				t.Logf("%v (explained by %s)", d, r.text)
 			}
 			return true

@@ -207,7 +207,8 @@ func (m *shareMember) request(b *broker, options []shareOption) *kmsg.ShareFetch
 
 // advance notes a response's top-level fields.
 func (m *shareMember) advance(o *outcome, epoch int32, code int16, lockMillis int32) {
-	if o.addError("ErrorCode", code); code == 0 {
+	o.addError("ErrorCode", code)
+	if code == 0 {
 		m.epoch = epoch + 1
 	}
 	if lockMillis != 0 {
@@ -358,7 +359,8 @@ func acks(first, last int64, types ...int8) shareOption { return acksIn(0, first
 func acksIn(partition int32, first, last int64, types ...int8) shareOption {
 	var names []string
 	for _, t := range types {
-		if names = append(names, strconv.Itoa(int(t))); gap <= t && t <= renew {
+		names = append(names, strconv.Itoa(int(t)))
+		if gap <= t && t <= renew {
 			names[len(names)-1] = [...]string{"gap", "accept", "release", "reject", "renew"}[t]
 		}
 	}

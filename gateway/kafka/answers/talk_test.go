@@ -121,7 +121,8 @@ func (b *broker) ask(r kmsg.Request) (kmsg.Response, error) {
 	} else if got != expected {
 		b.t.Fatalf("%T version %d: the answer is to request %d, want %d", r, r.GetVersion(), got, expected)
 	}
-	if payload = payload[4:]; answer.IsFlexible() && r.Key() != apiVersions {
+	payload = payload[4:]
+	if answer.IsFlexible() && r.Key() != apiVersions {
 		payload = payload[1:]
 	}
 	if err := answer.ReadFrom(payload); err != nil {

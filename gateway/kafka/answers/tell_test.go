@@ -125,7 +125,8 @@ func (t *teller) list(of string, v reflect.Value) {
 	})
 	last, times := "", 0
 	for _, e := range elements {
-		if times++; e.key != last {
+		times++
+		if e.key != last {
 			last, times = e.key, 1
 		}
 		name := fmt.Sprintf("%s[%s]", of, strings.ReplaceAll(e.key, " ", "_"))
@@ -232,7 +233,8 @@ func (t *teller) batches(of string, all []byte) {
 			return
 		}
 		t.add(of, "Offsets", fmt.Sprintf("%d-%d", h.BaseOffset, h.NextOffset()-1))
-		if t.add(of, "Codec", h.Codec().String()); h.AppendTime() {
+		t.add(of, "Codec", h.Codec().String())
+		if h.AppendTime() {
 			t.add(of, "AppendTime", "yes")
 		}
 		t.add(of, "Newest", t.number("Timestamp", int64(h.MaxTimestamp)))
