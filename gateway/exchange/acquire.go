@@ -17,16 +17,16 @@ const (
 	acquireWindow = 16
 	// StallTime is how long a partition may delay the records of the others.
 	StallTime = 250 * time.Millisecond
-	// writePatience replaces StallTime where giving up loses more: for acknowledgements, whose outcome
+	// writeTimeout replaces StallTime where giving up loses more: for acknowledgements, whose outcome
 	// is then unknown, and for locks if no other partition has records.
-	writePatience = 2 * time.Second
+	writeTimeout = 2 * time.Second
 	// retryInterval is how often a waiting request asks a partition again that has failed.
 	retryInterval = 250 * time.Millisecond
 )
 
 var (
 	errAcksStalled = fmt.Errorf("the partition's leader did not respond within %v: %w",
-		writePatience, partitions.ErrOutcomeUnknown)
+		writeTimeout, partitions.ErrOutcomeUnknown)
 	errAcksNotSent = fmt.Errorf("the request was canceled before its acknowledgements reached the leader: %w", partitions.ErrNotReady)
 )
 
@@ -118,7 +118,7 @@ type partState struct {
 // The broker is never called under mu, because it may complete before it returns.
 type Acquisition struct {
 	AcquireRequest
-	// Refusal is a *LimitError if a limit left no room to wait or for any batch. The results of the
+	// Refusal is a *LimitError if a limit prevented the wait or any batch. The results of the
 	// acknowledgements are valid all the same.
 	Refusal error
 

@@ -111,14 +111,14 @@ func (a *Acquisition) reconsider(part int, later bool) {
 
 // take keeps as many of an answer's records as the budgets allow, and returns the rest.
 func (a *Acquisition) take(p *QueuePart, answer *queues.Answer) {
-	room, bytes := a.MaxRecords-a.records, bytesOf(answer.Batches)
-	if a.records > 0 && a.bytes+bytes > a.MaxBytes || room > 0 && !a.afford(bytes) {
-		room = 0
+	free, bytes := a.MaxRecords-a.records, bytesOf(answer.Batches)
+	if a.records > 0 && a.bytes+bytes > a.MaxBytes || free > 0 && !a.afford(bytes) {
+		free = 0
 	}
-	if a.WholeBatches && room > 0 {
-		room = countAcquired(answer.Acquired)
+	if a.WholeBatches && free > 0 {
+		free = countAcquired(answer.Acquired)
 	}
-	kept, excess := splitAcquired(answer.Acquired, room)
+	kept, excess := splitAcquired(answer.Acquired, free)
 	if len(excess) > 0 {
 		partition, queue, lock := p.Partition, p.Queue, answer.Lock
 		a.deferred = append(a.deferred, func() { a.giveBack(partition, queue, lock, excess) })

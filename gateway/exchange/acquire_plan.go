@@ -126,17 +126,17 @@ func (a *Acquisition) promised() (records int) {
 // estimates are old: so the parts also share what is left over, together with those that get a write
 // for their acknowledgements anyway.
 func (a *Acquisition) allot(calls []queueCall, now time.Duration, first bool) []queueCall {
-	room := a.MaxRecords - a.promised()
+	free := a.MaxRecords - a.promised()
 	var buffer [acquireWindow]int
 	chosen := buffer[:0]
 	choose := func(want func(*QueuePart) int) {
 		a.idle = slices.DeleteFunc(a.idle, func(i int) bool {
 			p := &a.Parts[i]
-			n := min(want(p), room)
+			n := min(want(p), free)
 			if n <= 0 || p.AckOnly || p.needsStart || len(chosen) == acquireWindow {
 				return false
 			}
-			p.budget, room, chosen = n, room-n, append(chosen, i)
+			p.budget, free, chosen = n, free-n, append(chosen, i)
 			return true
 		})
 	}
@@ -146,9 +146,9 @@ func (a *Acquisition) allot(calls []queueCall, now time.Duration, first bool) []
 	}
 	for n, i := range chosen {
 		if first || a.sources == 1 {
-			extra := room / (len(chosen) - n)
+			extra := free / (len(chosen) - n)
 			a.Parts[i].budget += extra
-			room -= extra
+			free -= extra
 		}
 		calls = append(calls, a.acquireCall(i, now))
 	}
@@ -256,7 +256,7 @@ func (a *Acquisition) deadline(now time.Duration, writes bool) time.Duration {
 		since = max(a.Until, a.overdueAt)
 	}
 	if a.acking > 0 || writes && a.records == 0 {
-		return since + writePatience
+		return since + writeTimeout
 	}
 	return since + StallTime
 }

@@ -247,7 +247,7 @@ func TestHangingPartitionDelaysOthersBriefly(t *testing.T) {
 	w.acquire(t, 1, 0)
 	c.queues[0].hangs, c.queues[1].available = true, 100
 	a, took := w.acquire(t, 1, 30*time.Second)
-	if a.Records() != 1 || took > StallTime+writePatience || !errors.Is(a.Parts[0].AckResult(0), partitions.ErrOutcomeUnknown) {
+	if a.Records() != 1 || took > StallTime+writeTimeout || !errors.Is(a.Parts[0].AckResult(0), partitions.ErrOutcomeUnknown) {
 		t.Errorf("%d records after %v, acknowledgement: %v", a.Records(), took, a.Parts[0].AckResult(0))
 	}
 	for range 20 {

@@ -8,7 +8,8 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// Audited returns a broker that tells the audit log of every change that one client makes to users, rules, topics and the cluster.
+// Audited returns a broker that writes to the audit log every change that one client makes to
+// users, ACLs, topics, queues and the cluster.
 func Audited(b Broker, by *access.Identity) Broker {
 	return &audited{FullBroker: withAllRoles(b), original: b, by: by}
 }
@@ -29,7 +30,7 @@ func optional[T any](b Broker) T {
 	return t
 }
 
-// topicChange tells of a change to a topic once it has been made.
+// topicChange wraps done so that a successful change to a topic is logged.
 func (a *audited) topicChange(what string, done func(*catalog.Topic, error), attributes ...any) func(*catalog.Topic, error) {
 	return func(t *catalog.Topic, err error) {
 		if err == nil {
@@ -89,7 +90,7 @@ func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
 	a.FullBroker.Assign(c, a.topicChange("replica assignment changed", done, "partition", c.Partition.Number,
-		"brokers", texts(c.Nodes)))
+		"brokers", nodeNames(c.Nodes)))
 }
 
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
@@ -153,8 +154,8 @@ func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	a.FullBroker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
 }
 
-// texts writes brokers as every command shows them.
-func texts(nodes []id.Node) []string {
+// nodeNames formats broker IDs as the commands print them.
+func nodeNames(nodes []id.Node) []string {
 	all := make([]string, len(nodes))
 	for i, n := range nodes {
 		all[i] = n.String()

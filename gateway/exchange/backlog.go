@@ -8,24 +8,26 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Backlog holds back requests of a conversation that name something that this broker's catalog does not have, or that its client has no right to.
-// They wait until the catalog is known to be as new as the cluster's was when they came. Later requests wait behind them, so that nothing overtakes
-// them. It also holds back a request until the earlier ones that its Ordering names have finished.
-// Mostly the backlog is empty.
+// Backlog delays those requests of a connection that name something missing from this broker's
+// catalog, or that the client's ACLs do not allow. They wait until the catalog is at least as new
+// as the cluster's was when they arrived. Later requests wait behind them, so that none overtakes
+// them. A request also waits until the earlier ones that its Ordering names have finished. Usually
+// the backlog is empty.
 //
-// Invariants: while it is occupied, one goroutine at a time carries out the waiting requests in order, in proceed. If there is none, the first
-// request in the queue waits for a refresh of the catalog, or blocked is set. Only the goroutine that takes requests makes it occupied.
+// Invariants: while it is occupied, at most one goroutine executes the waiting requests, in order,
+// in proceed. If none does, the first request waits for a catalog refresh, or blocked is set. Only
+// the goroutine that reads requests sets occupied.
 type Backlog struct {
 	broker CatalogReader
-	run    func(func()) // runs work that would hold up a completion of the broker
+	run    func(func()) // runs work that would block a broker completion
 
-	mu       sync.Mutex
-	occupied bool
-	closed   bool // requests no longer wait for the catalog
-	queue    []waiting
-	asked    int // number of the last refresh
-	awaited  int // number of the refresh that the first request waits for; 0: none
-	covered  int // how many requests came before that refresh was asked for
+	mu          sync.Mutex
+	occupied    bool
+	closed      bool // requests no longer wait for the catalog
+	queue       []waiting
+	lastRefresh int // number of the last refresh that was requested
+	awaited     int // number of the refresh that the first request waits for, or 0
+	covered     int // how many requests were queued when that refresh was requested
 
 	unfinished unfinished
 	blocked    bool // the first request waits for unfinished ones
@@ -37,21 +39,22 @@ func NewBacklog(broker Broker, run func(func())) *Backlog { return &Backlog{brok
 // Waiting is a request that may have to wait.
 type Waiting struct {
 	Ordering Ordering
-	// Knows tells whether a state of the catalog has all that the request names, and the rights for it.
+	// Knows reports whether a catalog has everything that the request names, and the ACLs for it.
 	Knows func(*catalog.State) bool
-	// CarryOut carries the request out. doubt is the reason why state may be older than the request; nil if it is not, or has all that the request
-	// names.
-	CarryOut func(state *catalog.State, doubt error)
+	// CarryOut executes the request. staleErr is the error of the refresh that the request waited
+	// for, so state may be older than the request. It is nil if the refresh succeeded or none was
+	// needed.
+	CarryOut func(state *catalog.State, staleErr error)
 }
 
 // waiting is a request in the queue.
 type waiting struct {
 	Waiting
-	sure  bool  // a refresh has come since, so the request need not wait
-	doubt error // the error of that refresh
+	refreshed bool  // a refresh has ended since the request arrived, so it need not wait
+	staleErr  error // the error of that refresh
 }
 
-// TryBegin reports whether a request may be carried out at once. If not, the caller must Add it.
+// TryBegin reports whether a request may be executed at once. If not, the caller must Add it.
 // Either way, Finish must be called when the request has taken effect.
 func (b *Backlog) TryBegin(o Ordering) bool {
 	b.mu.Lock()
@@ -63,7 +66,8 @@ func (b *Backlog) TryBegin(o Ordering) bool {
 	return true
 }
 
-// Finish lets the requests go on that wait for one with this Ordering.Is.
+// Finish records that a request with this Ordering.Is has finished, and resumes those waiting for
+// it.
 func (b *Backlog) Finish(is Effects) {
 	if is == 0 {
 		return
@@ -80,7 +84,7 @@ func (b *Backlog) Finish(is Effects) {
 	}
 }
 
-// Add makes a request wait, if it must. It may be carried out before Add returns.
+// Add queues a request. It may be executed before Add returns.
 func (b *Backlog) Add(w Waiting) {
 	b.mu.Lock()
 	first := !b.occupied
@@ -92,7 +96,7 @@ func (b *Backlog) Add(w Waiting) {
 	}
 }
 
-// proceed carries out requests until the first one has to wait, or none is left.
+// proceed executes requests until the first one has to wait, or none is left.
 func (b *Backlog) proceed() {
 	for {
 		b.mu.Lock()
@@ -108,8 +112,8 @@ func (b *Backlog) proceed() {
 			b.mu.Unlock()
 			return
 		}
-		if !w.sure && !w.Knows(state) {
-			if number, asks := b.await(); asks {
+		if !w.refreshed && !w.Knows(state) {
+			if number, send := b.await(); send {
 				b.mu.Unlock()
 				b.broker.Refresh(func(err error) { b.refreshed(number, err) })
 				return
@@ -120,31 +124,32 @@ func (b *Backlog) proceed() {
 		b.queue = b.queue[1:]
 		b.unfinished.add(w.Ordering.Is, 1)
 		b.mu.Unlock()
-		w.CarryOut(state, w.doubt)
+		w.CarryOut(state, w.staleErr)
 	}
 }
 
-// errLeft is the doubt of requests that still wait when the conversation ends.
-var errLeft = fmt.Errorf("%w: the connection closed while waiting for a metadata refresh", partitions.ErrNotReady)
+// errClosedWhileWaiting is the staleErr of requests that are still waiting when the connection
+// closes.
+var errClosedWhileWaiting = fmt.Errorf("%w: the connection closed while waiting for a metadata refresh", partitions.ErrNotReady)
 
-// await makes the queue wait for another refresh. asks says that the caller must ask the broker for it. After Close nothing waits. The caller holds
-// mu.
-func (b *Backlog) await() (number int, asks bool) {
+// await makes the queue wait for another refresh. If send is true, the caller must request it from
+// the broker. After Close nothing waits. The caller holds mu.
+func (b *Backlog) await() (number int, send bool) {
 	b.covered = len(b.queue)
 	if b.closed {
-		b.settle(errLeft)
+		b.settle(errClosedWhileWaiting)
 		return 0, false
 	}
-	b.asked++
-	b.awaited = b.asked
+	b.lastRefresh++
+	b.awaited = b.lastRefresh
 	return b.awaited, true
 }
 
-// settle gives the requests that a refresh covers its outcome. The caller holds mu.
+// settle records the result of a refresh in the requests that it covers. The caller holds mu.
 func (b *Backlog) settle(err error) {
 	for i := range b.queue[:b.covered] {
-		if w := &b.queue[i]; !w.sure {
-			w.sure, w.doubt = true, err
+		if w := &b.queue[i]; !w.refreshed {
+			w.refreshed, w.staleErr = true, err
 		}
 	}
 	b.awaited, b.covered = 0, 0
@@ -163,12 +168,12 @@ func (b *Backlog) refreshed(number int, err error) {
 	}
 }
 
-// Close ends all waits for the catalog. The requests are carried out with the catalog as it is known, and later ones do not wait. It may be called at any time, more
-// than once.
+// Close ends all waits for the catalog. Waiting requests are executed with the current catalog, and
+// later ones do not wait. It may be called at any time, more than once.
 func (b *Backlog) Close() {
 	b.mu.Lock()
 	b.closed = true
 	awaited := b.awaited
 	b.mu.Unlock()
-	b.refreshed(awaited, errLeft)
+	b.refreshed(awaited, errClosedWhileWaiting)
 }

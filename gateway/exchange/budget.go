@@ -6,31 +6,36 @@ import (
 	"troupe/partitions"
 )
 
-// Budget bounds the memory of the requests of all connections together: frames from their first byte on, and the responses.
+// Budget bounds the memory that the requests of all connections use: frames from their first byte
+// on, and responses.
 //
-// A frame waits for room, and its socket is not read meanwhile. A response does not wait, but is refused (THROTTLED). Room goes first to the client
-// that holds the least, over all its connections, and within a client to the frame that asked first. So clients get equal shares when the budget is
-// short. A client that holds next to nothing gets room even if others have taken everything: enough for a login, a heartbeat or a small request.
+// A frame waits for memory, and its socket is not read meanwhile. A response does not wait, but
+// fails with THROTTLED. Memory goes first to the client that holds the least over all its
+// connections, and within a client to the oldest waiting frame. So clients get equal shares when
+// memory is short. A client that holds almost nothing gets memory even if others have taken all of
+// it: enough for a login, a heartbeat or a small request.
 //
-// A frame takes room step by step, as its bytes come, so announcing a large frame takes nothing from others. But frames that hold a part and wait for
-// more could wait for one another for ever. Therefore one frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
-// could wait in the same way, and have a reserve for that: see tryReserve. The most that is ever held is limit, spare, the reserve and one frame.
+// A frame reserves memory in steps as its bytes arrive, so announcing a large frame takes nothing
+// from others. But partly read frames could then deadlock, each waiting for more. Therefore one
+// frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
+// could deadlock in the same way, and have a reserve for that: see tryReserve. The total never
+// exceeds limit plus spare, the reserve and one frame.
 //
 // Fetched records may use only a part of the limit: see budget_records.go.
 type Budget struct {
 	limit int
-	spare int    // room beyond limit for clients that hold little
-	Short func() // called without the lock when something found no room
+	spare int    // bytes beyond limit for clients that hold little
+	Short func() // called without the lock when a reservation fails
 
-	nobody *Account // for holds without an account
+	anonymous *Account // for holds without an account
 
 	mu        sync.Mutex
 	used      int
 	reserved  int                 // the part of used that tryReserve has given beyond limit
 	records   int                 // the part of used that is for fetched records
-	accounts  map[string]*Account // that connections have open
-	overdrawn *Hold               // of the frame that may exceed limit; nil: none
-	waiting   []*waiter           // frames in the order in which they came
+	accounts  map[string]*Account // those that some connection has open
+	overdrawn *Hold               // of the frame that may exceed limit, or nil
+	waiting   []*waiter           // in order of arrival
 }
 
 // Account is the part of a budget that one client holds, over all its connections.
@@ -54,28 +59,28 @@ type Hold struct {
 	fetches  bool // set by admitRecords: bytes that are taken or returned since then are for records
 }
 
-// waiter is a frame that waits for room.
+// waiter is a frame that waits for memory.
 type waiter struct {
 	hold    *Hold
 	more    int
-	granted chan struct{} // closed when the frame gets its room; budget.mu is held then
+	granted chan struct{} // closed, under budget.mu, when the frame gets its memory
 }
 
 // Shares of the limit.
 const (
-	spareShare  = 8  // an eighth more, for clients that hold little
-	littleShare = 32 // a client with less than a 32nd holds little; by default that is a whole frame
+	spareShare       = 8  // an eighth more, for clients that hold little
+	smallClientShare = 32 // a client with less than a 32nd holds little; by default that is a whole frame
 )
 
-// NewBudget returns a budget of so many bytes.
+// NewBudget returns a budget of limit bytes.
 func NewBudget(limit int) *Budget {
 	b := &Budget{limit: limit, spare: limit / spareShare, Short: func() {}, accounts: map[string]*Account{}}
-	b.nobody = &Account{budget: b}
+	b.anonymous = &Account{budget: b}
 	return b
 }
 
 // Hold returns an empty hold without an account.
-func (b *Budget) Hold() *Hold { return b.nobody.Hold() }
+func (b *Budget) Hold() *Hold { return b.anonymous.Hold() }
 
 // Account opens a client's account. Connections with the same name share it.
 func (b *Budget) Account(name string) *Account {
@@ -114,26 +119,27 @@ func (b *Budget) Used() int {
 	return b.used
 }
 
-// Waiting returns how many frames wait for room.
+// Waiting returns how many frames are waiting for memory.
 func (b *Budget) Waiting() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.waiting)
 }
 
-// Try takes n more bytes if there is room, and no frame of a client that holds as little waits for it.
+// Try reserves n more bytes without waiting, and reports whether it succeeded. Waiting frames of
+// clients that hold no more than this one have priority.
 func (h *Hold) Try(n int) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	there := (b.fits(n) && !b.awaited(h.account) || b.spares(h, n)) && (!h.fetches || b.fitsRecords(h, n))
-	if there {
+	ok := (b.fits(n) && !b.hasWaiterBefore(h.account) || b.fitsSpare(h, n)) && (!h.fetches || b.fitsRecords(h, n))
+	if ok {
 		h.add(n)
 	}
 	b.mu.Unlock()
-	if !there {
+	if !ok {
 		b.Short()
 	}
-	return there
+	return ok
 }
 
 // tryReserve is Try with a fallback to the budget's reserve, which is as large as spare, or one
@@ -154,8 +160,8 @@ func (h *Hold) tryReserve(n int) bool {
 	return true
 }
 
-// Wait waits for its turn and takes n more bytes. It returns false if gone is closed first.
-func (h *Hold) Wait(n int, gone <-chan struct{}) bool {
+// Wait blocks until it has reserved n more bytes. It returns false if cancel is closed first.
+func (h *Hold) Wait(n int, cancel <-chan struct{}) bool {
 	b := h.account.budget
 	b.mu.Lock()
 	w := &waiter{hold: h, more: n, granted: make(chan struct{})}
@@ -165,7 +171,7 @@ func (h *Hold) Wait(n int, gone <-chan struct{}) bool {
 	select {
 	case <-w.granted:
 		return true
-	case <-gone:
+	case <-cancel:
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -217,13 +223,13 @@ func (h *Hold) add(n int) {
 
 func (b *Budget) fits(n int) bool { return b.used+n <= b.limit }
 
-// spares tells whether a client that holds little may take n bytes beyond the limit.
-func (b *Budget) spares(h *Hold, n int) bool {
-	return h.account.held+n <= b.limit/littleShare && b.used+n <= b.limit+b.spare
+// fitsSpare reports whether h's client holds so little that it may take n bytes beyond the limit.
+func (b *Budget) fitsSpare(h *Hold, n int) bool {
+	return h.account.held+n <= b.limit/smallClientShare && b.used+n <= b.limit+b.spare
 }
 
-// awaited tells whether a frame waits whose client comes before this one.
-func (b *Budget) awaited(a *Account) bool {
+// hasWaiterBefore reports whether a frame is waiting whose client has priority over a.
+func (b *Budget) hasWaiterBefore(a *Account) bool {
 	for _, w := range b.waiting {
 		if w.hold.account.held <= a.held {
 			return true
@@ -232,20 +238,21 @@ func (b *Budget) awaited(a *Account) bool {
 	return false
 }
 
-// next returns the frame whose turn it is, among those that may be given room: the first one of the client that holds the least. nil: none.
-func (b *Budget) next(may func(*waiter) bool) *waiter {
+// next returns the oldest eligible frame of the client that holds the least, or nil.
+func (b *Budget) next(eligible func(*waiter) bool) *waiter {
 	var first *waiter
 	for _, w := range b.waiting {
-		if (first == nil || w.hold.account.held < first.hold.account.held) && may(w) {
+		if (first == nil || w.hold.account.held < first.hold.account.held) && eligible(w) {
 			first = w
 		}
 	}
 	return first
 }
 
-// grant gives room to frames in turn. If there is none left and no frame exceeds the budget, it lets the first that has begun do so.
+// grant gives memory to waiting frames in priority order. When it runs out, one partly read frame
+// may exceed the budget.
 func (b *Budget) grant() {
-	for w := b.next(anyWaiter); w != nil && (b.fits(w.more) || b.spares(w.hold, w.more)); w = b.next(anyWaiter) {
+	for w := b.next(anyWaiter); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(anyWaiter) {
 		b.give(w)
 	}
 	begun := b.next(func(w *waiter) bool { return b.overdrawn == w.hold || b.overdrawn == nil && w.hold.bytes > 0 })
@@ -257,7 +264,7 @@ func (b *Budget) grant() {
 
 func anyWaiter(*waiter) bool { return true }
 
-// give gives a waiting frame its room.
+// give reserves a waiting frame's memory and wakes it.
 func (b *Budget) give(w *waiter) {
 	b.drop(w)
 	w.hold.add(w.more)

@@ -21,7 +21,7 @@ func (b *Budget) recordsLimit() int { return b.limit - b.limit/4 }
 // fitsRecords reports whether a hold may take n more bytes for records. The caller holds the lock.
 func (b *Budget) fitsRecords(h *Hold, n int) bool {
 	limit := b.recordsLimit()
-	if h.account.held+n <= b.limit/littleShare {
+	if h.account.held+n <= b.limit/smallClientShare {
 		limit += b.limit / spareShare
 	}
 	return b.records+n <= limit

@@ -14,7 +14,7 @@ import (
 // However many clients fetch and never read, the rest of the budget is left for requests.
 func TestRecordsLeaveRoomForRequests(t *testing.T) {
 	const limit, want = 256 << 20, 6 << 20
-	for clients, most := range map[int]int{1: limit * 3 / 4, 1000: limit * 7 / 8} {
+	for clients, maxUsed := range map[int]int{1: limit * 3 / 4, 1000: limit * 7 / 8} {
 		b := NewBudget(limit)
 		var holds []*Hold
 		admitted, last := 0, want
@@ -35,8 +35,8 @@ func TestRecordsLeaveRoomForRequests(t *testing.T) {
 				t.Fatalf("%d clients: response %d was not admitted, but got room", clients, i)
 			}
 		}
-		if b.Used() > most || admitted < 50 {
-			t.Errorf("%d clients: %d responses hold %d bytes, want at most %d", clients, admitted, b.Used(), most)
+		if b.Used() > maxUsed || admitted < 50 {
+			t.Errorf("%d clients: %d responses hold %d bytes, want at most %d", clients, admitted, b.Used(), maxUsed)
 		}
 		for _, h := range holds {
 			h.Release()
@@ -63,13 +63,13 @@ func TestFetchHoldsLessAsMemoryGetsShort(t *testing.T) {
 			b.batches = append(b.batches, one)
 			r.Parts = append(r.Parts, FetchPart{Partition: id.Partition{Topic: 1, Number: int32(n)}, MostBytes: 1 << 20})
 		}
-		total, refusal := -1, error(partitions.ErrNotReady)
-		Start(b, parking, r, func(f *Fetch, err error) { total, refusal = f.Total(), err })
+		total, rejection := -1, error(partitions.ErrNotReady)
+		Start(b, parking, r, func(f *Fetch, err error) { total, rejection = f.Total(), err })
 		if held := budget.Used() - c.othersMiB<<20; total != c.batches*len(one) || held != total {
 			t.Errorf("beside %d MiB: read %d bytes and holds %d, want %d batches", c.othersMiB, total, held, c.batches)
 		}
-		if refused := errors.Is(refusal, ErrBytesInAll); refused != (c.batches == 0) || refused && b.read > 0 {
-			t.Errorf("beside %d MiB: read %d bytes, error %v", c.othersMiB, b.read, refusal)
+		if refused := errors.Is(rejection, ErrBytesInAll); refused != (c.batches == 0) || refused && b.read > 0 {
+			t.Errorf("beside %d MiB: read %d bytes, error %v", c.othersMiB, b.read, rejection)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// queued fails the test unless n frames wait for room once nothing goes on any more.
+// queued fails the test unless n frames are waiting once all goroutines are blocked.
 func (b *Budget) queued(t *testing.T, n int) {
 	t.Helper()
 	synctest.Wait()
@@ -19,7 +19,7 @@ func (b *Budget) queued(t *testing.T, n int) {
 	}
 }
 
-// Frames get room in the order in which they asked; a smaller one, or a response, does not slip past.
+// Frames get memory in order of arrival. Neither a smaller frame nor a response overtakes them.
 func TestBudgetIsFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(10)
@@ -89,7 +89,7 @@ func TestBudgetDoesNotLock(t *testing.T) {
 	})
 }
 
-// Who gives up leaves no gap in the queue.
+// A frame that stops waiting leaves the queue.
 func TestBudgetForgetsWhoGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(10)

@@ -9,21 +9,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// CatalogView is the catalog as one request may see it. It checks the client's rights before it looks whether something exists.
+// CatalogView is the catalog as one request may see it. It checks the client's ACLs before it
+// checks whether something exists.
 type CatalogView struct {
 	*catalog.State
 	Identity *access.Identity // of the client
-	Needs    access.Needs     // rights for the request
-	// Doubt is the reason why the state may be older than the request; nil: it is not, so what it does not have did not exist.
+	Needs    access.Needs     // the ACLs that the request requires
+	// Doubt is the error of a failed refresh: the state may be older than the request. If it is
+	// nil, what the state lacks did not exist.
 	Doubt error
 }
 
-// CheckTopic returns *access.Denied if the client has no right to make this request about a topic.
+// CheckTopic returns *access.Denied if the client may not make this request about a topic.
 func (s CatalogView) CheckTopic(name string) error {
 	return s.Identity.CheckTopic(s.Security, s.Needs, name)
 }
 
-// Lists tells whether a list of topics may show this one to the client.
+// Lists reports whether a listing may show this topic to the client.
 func (s CatalogView) Lists(name string) bool {
 	return s.Needs.Topic == 0 || s.Identity.May(s.Security, s.Needs.Topic, catalog.ResourceTopic, name)
 }
@@ -36,24 +38,25 @@ func (s CatalogView) ListsGroup(name string) bool {
 	return s.Identity.May(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
 }
 
-// Knows tells whether the catalog has what a request names, and the client the right to it. If not, both may have been created through another broker
-// a moment ago.
+// Knows reports whether the catalog has a partition, and allows the client to use it. If not, the
+// partition or the ACL may just have been created through another broker.
 func (s CatalogView) Knows(name string, topic id.TopicID, number int32) bool {
-	// Ids only rise: a higher one belongs to a topic that this broker does not know yet.
+	// IDs only grow, so a higher one belongs to a topic that this broker does not know yet.
 	t := s.Topic(id.Topic(name))
 	return t != nil && topic <= t.ID && int(number) < len(t.Partitions) && s.CheckTopic(name) == nil
 }
 
 // missing returns the error for a topic or a partition that the catalog does not have.
-func (s CatalogView) missing(sentence string) error {
+func (s CatalogView) missing(message string) error {
 	if s.Doubt != nil {
-		return fmt.Errorf("%s (this broker's metadata may be stale): %w", sentence, s.Doubt)
+		return fmt.Errorf("%s (this broker's metadata may be stale): %w", message, s.Doubt)
 	}
-	return fmt.Errorf("%s: %w", sentence, partitions.ErrUnknownTopic)
+	return fmt.Errorf("%s: %w", message, partitions.ErrUnknownTopic)
 }
 
-// Resolve returns the topic that a request names. With an id other than 0, the topic must have that id. Errors: *access.Denied, ErrUnknownTopic and
-// ErrTopicRecreated, or the doubt in place of the latter two.
+// Resolve returns the topic that a request names. If topic is not 0, it must be that topic's ID.
+// The error is *access.Denied, ErrUnknownTopic or ErrTopicRecreated. Doubt replaces the last two if
+// a newer catalog could have the topic.
 func (s CatalogView) Resolve(name string, topic id.TopicID) (*catalog.Topic, error) {
 	if err := s.CheckTopic(name); err != nil {
 		return nil, err
@@ -107,7 +110,8 @@ func (s CatalogView) Holds(t *catalog.Topic, number int32) error {
 	return nil
 }
 
-// ResolveWritable is Resolve for requests that change the topic or its records. It refuses the broker's own topics.
+// ResolveWritable is Resolve for requests that change the topic or its records. It rejects internal
+// topics.
 func (s CatalogView) ResolveWritable(name string, topic id.TopicID) (*catalog.Topic, error) {
 	t, err := s.Resolve(name, topic)
 	if err != nil {
@@ -119,5 +123,5 @@ func (s CatalogView) ResolveWritable(name string, topic id.TopicID) (*catalog.To
 	return t, nil
 }
 
-// Internal tells whether the topic is the broker's own.
+// Internal reports whether the topic is one of the broker's own.
 func Internal(t *catalog.Topic) bool { return t.ID < catalog.FirstUserTopic }

@@ -13,20 +13,22 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// Codes maps the sentinels of the rooms behind the gateway to codes. An error unwraps to one of them; the first match
-// counts.
+// Codes maps the sentinel errors of the packages behind the gateway to protocol codes. The first
+// sentinel that an error wraps decides.
 var Codes = []struct {
 	Sentinel error
 	Code     protocol.Code
 }{
-	// First: an unknown outcome tells why it is unknown, and that reason alone may be one that means "not done".
+	// This comes first, because an unknown outcome also wraps its cause, which alone could mean
+	// "not done".
 	{partitions.ErrOutcomeUnknown, protocol.CodeOutcomeUnknown},
 	{access.ErrNotAuthorized, protocol.CodeNotAuthorized},
 	{partitions.ErrNotLeader, protocol.CodeNotLeader},
 	{partitions.ErrStaleLeader, protocol.CodeStaleLeader},
 	{partitions.ErrNotReady, protocol.CodeNotReady},
 	{partitions.ErrThrottled, protocol.CodeThrottled},
-	// Before the range: a damaged log that holds less than it did must not make a client begin elsewhere.
+	// This precedes ErrOffsetOutOfRange: a damaged log that has shrunk must not make a client reset
+	// its offset.
 	{partitions.ErrDamaged, protocol.CodeDamaged},
 	{partitions.ErrOffsetOutOfRange, protocol.CodeOffsetOutOfRange},
 	{partitions.ErrOffsetMismatch, protocol.CodeOffsetMismatch},
@@ -41,11 +43,11 @@ var Codes = []struct {
 	{partitions.ErrUnknownTopic, protocol.CodeUnknownTopic},
 	{partitions.ErrTopicRecreated, protocol.CodeTopicRecreated},
 
-	// A log that refuses to open: nothing was proposed to it.
+	// The log did not open, so nothing was proposed to it.
 	{partitions.ErrMisplaced, protocol.CodeUnavailable},
 	{partitions.ErrNewer, protocol.CodeUnavailable},
 	{partitions.ErrMalformed, protocol.CodeUnavailable},
-	// A log that failed or closed under a request: it may have been written.
+	// The log failed or closed during the request, which may have been written.
 	{partitions.ErrPoisoned, protocol.CodeOutcomeUnknown},
 	{partitions.ErrClosed, protocol.CodeOutcomeUnknown},
 
@@ -106,7 +108,7 @@ var Codes = []struct {
 	{queues.ErrInUse, protocol.CodeQueueInUse},
 	{queues.ErrLimit, protocol.CodeQueueLimit},
 
-	// What only the broker itself can cause.
+	// Only the broker itself can cause these.
 	{groups.ErrMemberNamed, protocol.CodeInternal},
 	{catalog.ErrBootstrapped, protocol.CodeInternal},
 	{catalog.ErrInvalidCommand, protocol.CodeInternal},
@@ -120,7 +122,8 @@ var Codes = []struct {
 	{batch.ErrTooLarge, protocol.CodeBatchTooLarge},
 }
 
-// CodeOf returns the code of an error, and the sentinel by which it was found: INTERNAL and nil for one that no table knows.
+// CodeOf returns an error's code and the sentinel that matched, or CodeInternal and nil if none
+// did.
 func CodeOf(err error) (protocol.Code, error) {
 	for _, c := range Codes {
 		if errors.Is(err, c.Sentinel) {

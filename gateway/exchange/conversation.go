@@ -7,27 +7,28 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Protocol is the protocol of a listener's clients.
+// Protocol is the wire protocol that a listener serves.
 type Protocol interface {
 	// Begin returns a conversation with a new client.
 	Begin(ConnConfig) Conversation
-	// TurnedAway returns what a client gets when a limit turns it away; nil: its connection is closed without an answer.
+	// TurnedAway returns the frame for a client whose connection a limit rejects. If it is nil, the
+	// connection is closed without a response.
 	TurnedAway(*LimitError) protocol.Frame
-	// NeedsTLS returns what a client gets that does not speak TLS where it must; nil: likewise.
+	// NeedsTLS returns the frame, or nil, for a client that sends plaintext to a TLS listener.
 	NeedsTLS() protocol.Frame
 }
 
-// ConnConfig are what a conversation needs.
+// ConnConfig is what a Conversation needs from its connection and server.
 type ConnConfig struct {
 	Broker Broker
 	Limits Limits
 	Shared *Shared
 	Client string // the client's address without its port
-	// Identity is the client's user and rights. It is never nil.
+	// Identity holds the client's user and permissions. It is never nil.
 	Identity *access.Identity
 	// Send takes the reply to each request, on any goroutine, perhaps before Take returns. It does not block, and does not call the conversation.
 	Send func(Reply)
-	// Run runs work that would hold up a completion of the broker.
+	// Run runs work that would block a broker completion.
 	Run func(func())
 	// HangUp stops reading requests, and closes the connection once those that were read have their
 	// replies. It may be called on any goroutine and does not block. If it is nil, the connection
@@ -36,70 +37,75 @@ type ConnConfig struct {
 	// Disconnected reports whether the client has closed its side of the connection, even if the
 	// reader has not noticed yet. It may be nil, and may be called on any goroutine.
 	Disconnected func() bool
-	// Began returns, while Take runs, when the first byte of its frame came. It may be nil.
+	// Began returns, during Take, when the first byte of the frame arrived. It may be nil.
 	Began func() time.Time
 }
 
 // Conversation handles the requests of one client. It has no socket, no goroutine and no clock. One goroutine at a time calls its methods, except for
 // Close.
 type Conversation interface {
-	// FrameLimit returns the longest next frame, without its length field.
+	// FrameLimit returns the maximum size of the next frame, without its length field.
 	FrameLimit() int
-	// Greeted tells whether the client has proved that it speaks the language. It has HandshakeTime for that.
+	// Greeted reports whether the client has completed the protocol's handshake, which it must do
+	// within HandshakeTime.
 	Greeted() bool
 	// Take handles a frame without its length field. held accounts for its memory. Take returns how many bytes the request holds until its reply has
 	// been written. After an error the connection must be closed once its replies are written.
 	Take(payload []byte, held *Hold, arrived time.Time) (reserved int, err error)
-	// TooLarge answers a frame that is too long to be read, and returns err. TimedOut answers a client that has exceeded a time limit.
+	// TooLarge responds to a frame that is too large to read, and returns err. TimedOut responds to
+	// a client that has exceeded a time limit.
 	TooLarge(err error, arrived time.Time) error
 	TimedOut(limit string, after time.Duration, arrived time.Time)
 	// Close ends all waits. It may be called at any time, more than once.
 	Close()
 }
 
-// BriefParts is how many partitions the answer of a brief reply may tell of.
+// BriefParts is the maximum number of partitions in a Brief reply.
 const BriefParts = 16
 
-// Reply is an answer for a client. Its frame is encoded by the goroutine that writes it, not by the actor that answered.
+// Reply is a response to a client. Its frame is encoded by the goroutine that writes it, not by the
+// actor that completed the request.
 type Reply struct {
 	// Reserved is what Take returned for the request.
 	Reserved int
-	// API is the request's name in its language; "" if it could not be read.
+	// API is the request's name in its protocol, or "" if it could not be parsed.
 	API string
-	// Arrived is when the request came, by the caller's clock; zero: it measures nothing.
+	// Arrived is when the request arrived, by the caller's clock. If it is zero, no latency is
+	// measured.
 	Arrived time.Time
-	// Wait is how long this reply, and all later ones, are held back. Only failed logins have one.
+	// Wait is how long this reply, and all later ones, are delayed. Only failed logins set it.
 	Wait time.Duration
 	// Brief marks a frame that is small and encoded within microseconds. A goroutine that sends for many clients may encode it.
 	Brief bool
-	// Hold accounts for the memory of the request and its answer; nil: none.
+	// Hold accounts for the memory of the request and its response. It may be nil.
 	Hold *Hold
-	// Request describes the request for the log, if it took long; nil: API says enough.
+	// Request describes the request for the slow request log. It may be nil.
 	Request Describer
-	// Ready is when the answer was there. The connection sets it.
+	// Ready is when the response became available. The connection sets it.
 	Ready time.Time
-	// Trace is the request's trace; nil: it has none.
+	// Trace is the request's trace, or nil.
 	Trace *Trace
-	// Encode makes the frame, and returns the error codes in it. It may decompress batches, and takes the memory of the whole response. An empty
-	// frame means that the request gets no answer.
+	// Encode builds the frame, and returns the error codes in it. It may decompress batches, and
+	// allocates the whole response. An empty frame means that the request gets no response.
 	Encode func() (protocol.Frame, []protocol.Code)
 }
 
-// Trace is what a request's span needs beside the reply.
+// Trace holds what a request's span needs in addition to the reply.
 type Trace struct {
 	*protocol.TraceContext
-	Began  time.Time       // when the request's first byte came; zero: the whole frame was there
-	Errors []protocol.Code // in the answer; the connection sets them
+	Began  time.Time       // when the request's first byte arrived; zero if the whole frame was buffered
+	Errors []protocol.Code // in the response; the connection sets them
 }
 
-// Describer describes a request. It is asked before the reply's Done, and only if the request took long or has a Trace.
+// Describer describes a request. It is called before the reply's Done, and only if the request was
+// slow or has a Trace.
 type Describer interface{ Describe() Description }
 
 // Description describes a request for the log or its span.
 type Description struct {
-	About   string        // the topic, or the partition that answered last; "": the API says enough
+	About   string        // the topic, or the partition that completed last; may be empty
 	MayWait time.Duration // how long the client allowed the broker to wait for records
-	Taken   time.Duration // when that partition took the request, as partitions.Moment.Elapsed; 0: unknown
+	Taken   time.Duration // when that partition received the request, as partitions.Moment.Elapsed; 0 if unknown
 }
 
 // Frame encodes the reply.

@@ -8,16 +8,16 @@ import (
 	"troupe/partitions/groups"
 )
 
-// Waits are the requests to coordinators of groups that one conversation has under way: some wait long, for other members or for news.
-// The zero value is ready.
+// Waits tracks a connection's outstanding requests to group coordinators. Some of them wait long,
+// for other members or for a change. The zero value is ready to use.
 type Waits struct {
 	mu     sync.Mutex
 	last   int
 	closed bool
-	giveUp map[int]func() // by number; nil until it is known
+	giveUp map[int]func() // by request number; nil until Broker.Coordinate has returned
 }
 
-// Coordinate takes a request to the coordinator of its group. Close ends its wait.
+// Coordinate sends a request to its group's coordinator. Close ends its wait.
 func (w *Waits) Coordinate(b Broker, q groups.Request, done func(groups.Answer)) {
 	w.mu.Lock()
 	w.last++
@@ -38,14 +38,14 @@ func (w *Waits) Coordinate(b Broker, q groups.Request, done func(groups.Answer))
 	if waits {
 		w.giveUp[number] = giveUp
 	}
-	over := w.closed
+	closed := w.closed
 	w.mu.Unlock()
-	if waits && over {
+	if waits && closed {
 		giveUp()
 	}
 }
 
-// Close ends every wait, in the order in which the requests came, and those of requests that come later.
+// Close ends every wait, in order of arrival. Later requests do not wait.
 func (w *Waits) Close() {
 	w.mu.Lock()
 	w.closed = true

@@ -2,11 +2,12 @@ package exchange
 
 import "troupe/partitions/batch"
 
-// Decompressors are lent to whoever looks into batches. Their number bounds the memory that decompression takes over all
-// connections: each holds at most DecompressedBytes and a window while it works.
+// Decompressors is a pool for code that inspects batches. Its size bounds the memory that all
+// connections use for decompression: each holds at most DecompressedBytes and a window while it
+// works.
 type Decompressors chan *batch.Decompressor
 
-// NewDecompressors returns n of them.
+// NewDecompressors returns a pool of n decompressors.
 func NewDecompressors(n int) Decompressors {
 	d := make(Decompressors, n)
 	for range n {
@@ -15,7 +16,7 @@ func NewDecompressors(n int) Decompressors {
 	return d
 }
 
-// Admit checks a batch that a client sent, which may be changed: see batch.Decompressor.
+// Admit validates a client's batch, and may modify it: see batch.Decompressor.
 func (d Decompressors) Admit(b []byte, limits batch.Limits) (header batch.Header, err error) {
 	if h, parsed := batch.ParseHeader(b); parsed == nil && h.Codec() == batch.None {
 		return batch.Validate(b, limits)
@@ -24,8 +25,8 @@ func (d Decompressors) Admit(b []byte, limits batch.Limits) (header batch.Header
 	return header, err
 }
 
-// With calls f with a decompressor, waiting for one if all are at work: f must not wait for anything. In a simulation,
-// where one goroutine does all the work, one is always free.
+// With calls f with a decompressor, and blocks while all are in use. f must not block. In a
+// simulation, where one goroutine does all the work, one is always free.
 func (d Decompressors) With(f func(*batch.Decompressor)) {
 	one := <-d
 	defer func() { d <- one }()

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// fetchWindow is how many partitions are read at the same time while the fetch does not wait. Each of them may return one batch beyond what was asked
-// for, so it is fewer where batches may be large: see windowSize.
+// fetchWindow is how many partitions are read concurrently before the fetch waits. Each of them may
+// exceed its share by one batch, so the window shrinks if batches may be large: see windowSize.
 const fetchWindow = 16
 
 // minRead is the smallest share of a partition in a large response. Each read from disk has a fixed
@@ -32,7 +32,7 @@ type fetchStage uint8
 const (
 	fetchReading fetchStage = iota // reads the partitions; none of them waits for records
 	fetchWaiting                   // waits for records, until there are enough
-	fetchEnding                    // waits no more; some answers are still to come
+	fetchEnding                    // has stopped waiting; some responses are outstanding
 	fetchEnded                     // has called its completion
 )
 
@@ -58,19 +58,19 @@ type Fetch struct {
 	catalog  *catalog.State // as it was when the fetch began
 
 	// set.mu guards the rest, and Parts.
-	stage       fetchStage
-	queue       []int // parts to ask in this pass, in order
-	passes      int   // that were begun after the first
-	total       int   // bytes of batches so far
-	answerBytes int   // estimated size of the next answer with batches; 0 if unknown
-	refusal     error
-	outstanding int    // parts that were asked and have not answered
-	launching   bool   // a goroutine is in advance; completions leave the next step to it
-	final       bool   // no partition is asked any more
-	stopTimer   func() // set if a timer ends the wait; without one, every part is asked to wait
+	stage         fetchStage
+	queue         []int // parts to read in this pass, in order
+	passes        int   // that were begun after the first
+	total         int   // bytes of batches so far
+	responseBytes int   // estimated size of the next response with batches; 0 if unknown
+	rejection     error
+	outstanding   int    // reads that have not completed
+	launching     bool   // a goroutine is in advance; completions leave the next step to it
+	final         bool   // no further read is started
+	stopTimer     func() // set if a timer ends the wait; without one, every part is asked to wait
 }
 
-// FetchRequest says what is to be read.
+// FetchRequest describes what a fetch reads.
 type FetchRequest struct {
 	// Set holds the partitions of a consumer whose requests do not list them all. Parts then holds
 	// only parts with an error, and the fetch appends a part for each entry that is due. If the set's
@@ -87,19 +87,21 @@ type FetchRequest struct {
 	// StrictParts makes Cut apply each part's MostBytes too, as Kafka does. Without it, a part may
 	// exceed MostBytes by one batch.
 	StrictParts bool
-	// Until is the monotonic time at which the wait ends; 0: the fetch does not wait.
+	// Until is the monotonic time at which the wait ends. If it is 0, the fetch does not wait.
 	Until time.Duration
-	// First is the part to serve first. A conversation counts its fetches with it, so that each partition comes first in turn and none starves behind
-	// those that fill the answers. A Set keeps its own order.
+	// First is the part to serve first. Each connection passes its count of fetches, so that
+	// partitions take turns and none starves behind those that fill the responses. A Set keeps its
+	// own order.
 	First int
-	// Hold accounts for the batches. At the beginning it holds Reserved bytes for them, and while the fetch waits, and afterwards, only what was
-	// read. If the responses of other fetches hold much memory, the fetch lowers MaxBytes.
+	// Hold accounts for the batches. It starts with Reserved bytes for them. While the fetch waits,
+	// and afterwards, it holds only what was read. If the responses of other fetches hold much
+	// memory, the fetch lowers MaxBytes.
 	Hold     *Hold
 	Reserved int
 }
 
-// Start begins a fetch. It calls done once, perhaps before it returns. The error is a *LimitError if a limit left no room for any answer. Otherwise
-// the parts have their answers, and do not change any more.
+// Start begins a fetch. It calls done once, possibly before it returns. The error is a *LimitError
+// if a limit prevented any result. Otherwise the parts hold their final results.
 func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, error)) {
 	f := &Fetch{FetchRequest: r, set: r.Set, parking: parking, done: done}
 	if f.set == nil {
@@ -113,7 +115,7 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 	f.set.mu.Lock()
 	f.attach()
 	f.resumeLarge()
-	for n := 0; n < len(f.Parts) && f.refusal == nil; n++ {
+	for n := 0; n < len(f.Parts) && f.rejection == nil; n++ {
 		f.consider(f.Turn(n))
 	}
 	f.set.unlock()
@@ -125,7 +127,7 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 func (f *Fetch) admit() {
 	maxBytes, reserved := f.Hold.admitRecords(f.MaxBytes, f.Reserved)
 	if reserved == 0 && f.Reserved > 0 {
-		f.stage, f.final, f.refusal = fetchEnding, true, ErrBytesInAll
+		f.stage, f.final, f.rejection = fetchEnding, true, ErrBytesInAll
 	}
 	f.reduced = maxBytes < f.MaxBytes
 	f.MinBytes, f.MaxBytes, f.Reserved = min(f.MinBytes, maxBytes), maxBytes, reserved
@@ -139,22 +141,22 @@ func (f *Fetch) hasMore(p *FetchPart) bool {
 	return p.Err == nil && !p.dry && p.Next < f.Isolation.End(p.HighWatermark, p.Withheld)
 }
 
-// ask is one call of the broker. It is prepared under the lock and made without it.
-type ask struct {
+// partRead is one call of Broker.Fetch. It is prepared under the lock and made without it.
+type partRead struct {
 	part    int
-	number  int // FetchPart.asks
+	number  int // FetchPart.calls
 	p       id.Partition
 	request partitions.Fetch
 }
 
-// advance makes the calls that are due, until everything else depends on a completion. Only one goroutine at a time is in it, and it also handles
-// completions that come meanwhile.
+// advance makes the calls that are due, until further progress needs a completion. Only one
+// goroutine makes calls at a time, and it also handles the completions that arrive meanwhile.
 func (f *Fetch) advance() {
 	s := f.set
 	s.mu.Lock()
 	for !f.launching && f.stage != fetchEnded {
-		asks := f.due()
-		if len(asks) == 0 {
+		reads := f.due()
+		if len(reads) == 0 {
 			if f.outstanding == 0 && (f.stage != fetchWaiting || f.stopTimer == nil) {
 				f.stage = fetchEnded
 				f.detach()
@@ -166,7 +168,7 @@ func (f *Fetch) advance() {
 		}
 		f.launching = true
 		s.unlock()
-		for _, a := range asks {
+		for _, a := range reads {
 			f.launch(a)
 		}
 		s.mu.Lock()
@@ -192,9 +194,9 @@ func (f *Fetch) end() {
 	}
 	f.rememberLarge()
 	if f.total > 0 {
-		f.refusal = nil // the client's next fetch will meet the limit
+		f.rejection = nil // the client's next fetch will meet the limit
 	}
-	f.done(f, f.refusal)
+	f.done(f, f.rejection)
 }
 
 // releaseUnused returns the part of the reservation that was not needed, because a slow client keeps
@@ -213,16 +215,16 @@ func (f *Fetch) releaseUnused() {
 	f.Reserved = f.total
 }
 
-func (f *Fetch) launch(a ask) {
+func (f *Fetch) launch(a partRead) {
 	s := f.set
-	giveUp := s.broker.Fetch(a.p, a.request, func(answer partitions.FetchAnswer) { f.answered(a.part, answer) })
+	giveUp := s.broker.Fetch(a.p, a.request, func(answer partitions.FetchAnswer) { f.onResponse(a.part, answer) })
 	if a.request.Until == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.unlock()
 	switch p := &f.Parts[a.part]; {
-	case p.asks != a.number || !p.pending: // it has answered
+	case p.calls != a.number || !p.pending: // it has completed
 	case f.stage >= fetchEnding:
 		s.deferred = append(s.deferred, giveUp)
 	default:
@@ -232,14 +234,14 @@ func (f *Fetch) launch(a ask) {
 
 // due returns the next calls. If it returns none and none is outstanding, the fetch ends, unless it
 // waits for its timer.
-func (f *Fetch) due() []ask {
+func (f *Fetch) due() []partRead {
 	switch {
 	case f.stage == fetchReading && f.outstanding == 0:
 		if len(f.queue) == 0 {
 			f.nextPass()
 		}
-		if asks := f.window(); len(asks) > 0 || f.Until == 0 || f.enough() {
-			return asks
+		if reads := f.window(); len(reads) > 0 || f.Until == 0 || f.enough() {
+			return reads
 		}
 		return f.beginWait()
 	case f.stage == fetchWaiting:
@@ -247,7 +249,7 @@ func (f *Fetch) due() []ask {
 		return f.window()
 	case f.stage == fetchEnding && f.outstanding == 0 && !f.final:
 		f.final, f.queue = true, nil
-		if f.total == 0 && f.refusal == nil && !f.enough() {
+		if f.total == 0 && f.rejection == nil && !f.enough() {
 			f.queueUnconfirmed()
 		}
 		return f.window()
@@ -255,7 +257,7 @@ func (f *Fetch) due() []ask {
 	return nil
 }
 
-// nextPass queues the partitions that have more, if enough room is left for another pass.
+// nextPass queues the partitions that have more, if enough of MaxBytes is left for another pass.
 func (f *Fetch) nextPass() {
 	f.passes++
 	if f.passes >= maxFetchPasses || f.MaxBytes-f.total < max(f.MaxBytes/8, 1) {
@@ -263,16 +265,16 @@ func (f *Fetch) nextPass() {
 	}
 	for n := range f.Parts {
 		i := f.Turn(n)
-		if p := &f.Parts[i]; p.asks > 0 && f.hasMore(p) && f.hasRoom(p) {
+		if p := &f.Parts[i]; p.calls > 0 && f.hasMore(p) && f.belowPartLimit(p) {
 			p.pending = true
 			f.queue = append(f.queue, i)
 		}
 	}
 }
 
-// hasRoom reports whether a part's limit makes another read worthwhile. With StrictParts, Cut would
+// belowPartLimit reports whether a part's limit makes another read worthwhile. With StrictParts, Cut would
 // drop a batch that does not fit, and the next batch is probably as large as the last.
-func (f *Fetch) hasRoom(p *FetchPart) bool {
+func (f *Fetch) belowPartLimit(p *FetchPart) bool {
 	if n := len(p.Batches); f.StrictParts && n > 0 {
 		return p.bytes+len(p.Batches[n-1]) <= p.MostBytes
 	}
@@ -280,39 +282,39 @@ func (f *Fetch) hasRoom(p *FetchPart) bool {
 }
 
 // window takes parts from the queue and gives each a share of the bytes that are left.
-func (f *Fetch) window() []ask {
-	room := f.MaxBytes - f.total
+func (f *Fetch) window() []partRead {
+	free := f.MaxBytes - f.total
 	if f.full() || len(f.queue) == 0 {
-		f.queue = nil // the answer is full; the client's next fetch reads the rest
+		f.queue = nil // the response is full; the client's next fetch reads the rest
 		return nil
 	}
-	share := max(room/len(f.queue), 1)
+	share := max(free/len(f.queue), 1)
 	n := len(f.queue)
 	if f.stage == fetchReading {
-		n = min(f.windowSize(), max(room/max(f.answerBytes, 1), 1))
+		n = min(f.windowSize(), max(free/max(f.responseBytes, 1), 1))
 		if f.MaxBytes >= 4*minRead {
-			share = max(share, min(room, minRead))
+			share = max(share, min(free, minRead))
 		}
 	}
-	asks := make([]ask, 0, n)
+	reads := make([]partRead, 0, n)
 	for _, i := range f.queue[:n] {
 		p := &f.Parts[i]
-		p.asks++
+		p.calls++
 		request := partitions.Fetch{Offset: p.Next, MaxBytes: min(share, max(p.MostBytes-p.bytes, 1)), Isolation: f.Isolation}
 		if f.stage == fetchWaiting {
 			request.Until = f.Until
 		}
-		asks = append(asks, ask{part: i, number: p.asks, p: p.Partition, request: request})
+		reads = append(reads, partRead{part: i, number: p.calls, p: p.Partition, request: request})
 	}
 	f.queue = f.queue[n:]
 	f.outstanding += n
-	return asks
+	return reads
 }
 
 // full reports whether reading further partitions is pointless, because Cut would drop their batches.
 func (f *Fetch) full() bool {
-	room := f.MaxBytes - f.total
-	return f.total > 0 && (room <= 0 || f.total >= f.MinBytes && room < min(f.answerBytes, f.MaxBytes/8))
+	free := f.MaxBytes - f.total
+	return f.total > 0 && (free <= 0 || f.total >= f.MinBytes && free < min(f.responseBytes, f.MaxBytes/8))
 }
 
 // enough reports whether the fetch must not wait: it has MinBytes, a partition failed, one has more
@@ -329,15 +331,15 @@ func (f *Fetch) enough() bool {
 	return false
 }
 
-// beginWait asks the partitions that cannot rest to wait for records. Meanwhile the fetch holds only
-// the memory of what it has read, because waiting fetches are many. If the conversation has ended,
-// the fetch does not wait. Neither does it if too many others do: then it is refused unless it has
+// beginWait asks the partitions that cannot rest to wait for records. Meanwhile the fetch holds
+// only the memory of what it has read, because many fetches may be waiting. If the connection has
+// closed, the fetch does not wait. Nor does it if too many others do: it then fails unless it has
 // read something.
-func (f *Fetch) beginWait() []ask {
+func (f *Fetch) beginWait() []partRead {
 	if err := f.parking.park(f); err != nil {
 		f.Until = 0 // look once more without waiting
 		if limit := (*LimitError)(nil); errors.As(err, &limit) && f.total == 0 {
-			f.refusal = err
+			f.rejection = err
 			return nil
 		}
 	}
@@ -372,8 +374,8 @@ func (f *Fetch) timeUp() {
 	f.advance()
 }
 
-// answered handles a partition's answer.
-func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
+// onResponse handles a partition's response.
+func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 	f.set.mu.Lock()
 	f.outstanding--
 	p := &f.Parts[part]
@@ -384,16 +386,16 @@ func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
 			p.Entry.wake() // a later fetch may rest on the poll that this answer has stopped
 		}
 	}
-	if !f.afford(a) {
+	if !f.reserveFor(a) {
 		a.Batches = nil // the client's next fetch reads them
 		f.endWaits()
 	}
 	if a.Lease != nil && a.Batches != nil {
 		f.Hold.leases = append(f.Hold.leases, a.Lease)
 	}
-	if brought := p.take(a); brought > 0 {
-		f.total += brought
-		f.answerBytes = max(brought, f.answerBytes/2)
+	if added := p.take(a); added > 0 {
+		f.total += added
+		f.responseBytes = max(added, f.responseBytes/2)
 	}
 	if f.stage == fetchWaiting {
 		if p.dry || f.enough() {
@@ -406,9 +408,10 @@ func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
 	f.advance()
 }
 
-// afford reserves the bytes that an answer brings beyond the reservation. That happens after a wait, or if several partitions each returned more than
-// their share. A reduced fetch does not keep an answer of which Cut would drop everything.
-func (f *Fetch) afford(a partitions.FetchAnswer) bool {
+// reserveFor reserves the bytes by which a response exceeds the reservation, and reports whether
+// its batches may be kept. That happens after a wait, or if several partitions each returned more
+// than their share. A reduced fetch does not keep a response of which Cut would drop everything.
+func (f *Fetch) reserveFor(a partitions.FetchAnswer) bool {
 	if f.reduced && f.total > 0 && len(a.Batches) > 0 && f.total+len(a.Batches[0]) > f.MaxBytes {
 		return false
 	}
@@ -418,7 +421,7 @@ func (f *Fetch) afford(a partitions.FetchAnswer) bool {
 		return true
 	}
 	if f.total == 0 {
-		f.refusal = ErrBytesInAll
+		f.rejection = ErrBytesInAll
 	}
 	return false
 }
@@ -431,7 +434,7 @@ func (f *Fetch) giveUp() {
 	f.advance()
 }
 
-// endWaits moves on to fetchEnding, and has the partitions that were asked to wait answer now.
+// endWaits moves on to fetchEnding, and makes the waiting partitions respond now.
 func (f *Fetch) endWaits() {
 	f.stage = max(f.stage, fetchEnding)
 	for i := 0; i < len(f.Parts) && f.outstanding > 0; i++ {

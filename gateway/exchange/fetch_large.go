@@ -18,8 +18,8 @@ type largeBatches struct {
 	// skipped is the first partition that a full response left out, or the zero value. It is read
 	// first next time: partitions take turns, and a large batch may only fit as the first one.
 	skipped id.Partition
-	// answerBytes is the last fetch's estimate of what one partition returns.
-	answerBytes int
+	// responseBytes is the last fetch's estimate of what one partition returns.
+	responseBytes int
 }
 
 // resumeLarge applies what the connection remembers. It is called before the fetch begins.
@@ -27,7 +27,7 @@ func (f *Fetch) resumeLarge() {
 	f.parking.mu.Lock()
 	large := f.parking.large
 	f.parking.mu.Unlock()
-	f.serial, f.answerBytes, f.catalog = large.seen, large.answerBytes, f.set.broker.Catalog()
+	f.serial, f.responseBytes, f.catalog = large.seen, large.responseBytes, f.set.broker.Catalog()
 	if large.skipped == (id.Partition{}) {
 		return
 	}
@@ -41,7 +41,7 @@ func (f *Fetch) rememberLarge() {
 	if f.total == 0 {
 		return
 	}
-	large := largeBatches{answerBytes: f.answerBytes}
+	large := largeBatches{responseBytes: f.responseBytes}
 	before := 0
 	for n := range f.Parts {
 		p := &f.Parts[f.Turn(n)]
@@ -49,7 +49,7 @@ func (f *Fetch) rememberLarge() {
 			large.seen = true
 		}
 		cut := len(p.Batches) > 0 && !f.fits(p, p.Batches[0], before, 0)
-		if (cut || p.pending && p.asks == 0) && large.skipped == (id.Partition{}) {
+		if (cut || p.pending && p.calls == 0) && large.skipped == (id.Partition{}) {
 			large.skipped = p.Partition
 		}
 		before += p.bytes
@@ -68,7 +68,7 @@ func (f *Fetch) windowSize() int {
 	var (
 		topic   id.TopicID
 		largest = ordinaryBatchBytes
-		room    = fetchWindow * ordinaryBatchBytes
+		free    = fetchWindow * ordinaryBatchBytes
 	)
 	for n, i := range f.queue {
 		if next := f.Parts[i].Partition.Topic; next != topic {
@@ -77,8 +77,8 @@ func (f *Fetch) windowSize() int {
 				largest = min(max(t.Effective().MaxBatchBytes, largest), batch.MaxBytes)
 			}
 		}
-		room -= largest
-		if room < 0 {
+		free -= largest
+		if free < 0 {
 			return max(n, 1)
 		}
 	}

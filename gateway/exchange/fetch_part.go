@@ -9,16 +9,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// FetchPart is one partition of a fetch, with its answer.
+// FetchPart is one partition of a fetch, with its result.
 type FetchPart struct {
 	Partition id.Partition
 	Offset    id.Offset // of the first record to read
-	MostBytes int       // to read of this partition
+	MostBytes int       // the limit for this partition
 	// Entry is set by the fetch. With a Set, it is nil only in the parts that the request had.
 	Entry *FetchEntry
 
-	// Err says why the partition is not read, or not further. If it is set before the fetch begins, the partition is not asked. Together with batches
-	// it is partitions.ErrDamaged: the batches are sound, and later ones are lost.
+	// Err is why the partition was not read, or not read further. If it is set before the fetch
+	// begins, the partition is skipped. If there are also batches, it is partitions.ErrDamaged:
+	// those batches are intact, and later ones are lost.
 	Err     error
 	Batches [][]byte
 	Next    id.Offset // where the next fetch continues
@@ -35,25 +36,25 @@ type FetchPart struct {
 	pending bool   // it is queued, or was asked and has not answered
 	resting bool   // its entry is at rest at Next
 	giveUp  func() // ends the wait of the last call of the broker
-	asks    int    // counts these calls, so that an older one's giveUp does not replace a newer one's
+	calls   int    // counts these calls, so that an older one's giveUp does not replace a newer one's
 }
 
 // NotTold stands for an unknown offset.
 const NotTold id.Offset = -1
 
-// take adds an answer to the part and returns how many bytes it brought. An error after something was read is dropped: the client's next fetch will
-// meet it.
-func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
+// take adds a response to the part and returns how many bytes it added. An error after something
+// was read is dropped: the client's next fetch will get it.
+func (p *FetchPart) take(a partitions.FetchAnswer) (added int) {
 	if p.overlaps(a.Batches) {
 		a.Batches = nil // the client's next fetch reads them
 	}
 	err := a.Err
 	var last batch.Header
 	if n := len(a.Batches); (err == nil || a.Verified) && n > 0 {
-		var broken error
-		last, broken = batch.ParseHeader(a.Batches[n-1])
-		if broken != nil {
-			err, a.Verified = fmt.Errorf("%w: %w", partitions.ErrDamaged, broken), false
+		var parseErr error
+		last, parseErr = batch.ParseHeader(a.Batches[n-1])
+		if parseErr != nil {
+			err, a.Verified = fmt.Errorf("%w: %w", partitions.ErrDamaged, parseErr), false
 		}
 	}
 	p.dry = err != nil || len(a.Batches) == 0
@@ -76,15 +77,15 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 		}
 		return 0
 	}
-	brought = bytesOf(a.Batches)
+	added = bytesOf(a.Batches)
 	if p.Batches == nil {
-		p.Batches = a.Batches[:len(a.Batches):len(a.Batches)] // what follows goes elsewhere: the rest of the list may be the broker's
+		p.Batches = a.Batches[:len(a.Batches):len(a.Batches)] // cap the slice, because the rest of its array may be the broker's
 	} else {
 		p.Batches = append(p.Batches, a.Batches...)
 	}
 	p.Next = max(p.Next, last.NextOffset())
-	p.bytes += brought
-	return brought
+	p.bytes += added
+	return added
 }
 
 // overlaps reports whether further batches would repeat offsets that the part already has. Batch

@@ -84,7 +84,7 @@ func (f *Fetch) partOf(e *FetchEntry) int {
 	if e.round != f.set.round {
 		e.round, e.part = f.set.round, len(f.Parts)
 		f.Parts = append(f.Parts, FetchPart{
-			Partition: e.partition, Offset: e.offset, MostBytes: e.mostBytes, Entry: e,
+			Partition: e.partition, Offset: e.offset, MostBytes: e.maxBytes, Entry: e,
 			Next: e.offset, LogStart: NotTold, HighWatermark: NotTold,
 		})
 	}
@@ -185,7 +185,7 @@ func (f *Fetch) requeue() {
 		case e == nil:
 		case p.bytes > 0 && f.fits(p, p.Batches[0], bytes, 0): // Cut keeps a batch
 			served, e.due = append(served, e), true // which keeps it out of the list for now
-		case !p.resting || p.Next != e.offset || f.refusal != nil:
+		case !p.resting || p.Next != e.offset || f.rejection != nil:
 			e.markDue()
 		}
 		bytes += p.bytes

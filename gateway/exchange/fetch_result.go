@@ -2,8 +2,9 @@ package exchange
 
 // This file has what a protocol does with a completed fetch, before and after it encodes the response.
 
-// Recheck drops what the client may no longer read, because users and rules may have changed during the wait. seen is the catalog as it was when the
-// request came, and topic returns the name of a part's topic.
+// Recheck drops what the client may no longer read, because users and ACLs may have changed during
+// the wait. seen is the catalog as it was when the request arrived, and topic returns the name of a
+// part's topic.
 func (f *Fetch) Recheck(seen CatalogView, topic func(part int) string) {
 	now := seen
 	now.State = f.set.broker.Catalog()

@@ -50,7 +50,7 @@ type FetchEntry struct {
 	set       *FetchSet
 	partition id.Partition
 	offset    id.Offset
-	mostBytes int
+	maxBytes  int
 	index     int    // in set.entries; -1 once removed
 	round     uint64 // of the last fetch that had a part for this entry
 	part      int    // index of that part
@@ -79,12 +79,12 @@ func (s *FetchSet) unlock() {
 	}
 }
 
-// Add adds a partition, to be read from offset and up to mostBytes per fetch.
-func (s *FetchSet) Add(p id.Partition, offset id.Offset, mostBytes int, owner any) *FetchEntry {
+// Add adds a partition, to be read from offset and up to maxBytes per fetch.
+func (s *FetchSet) Add(p id.Partition, offset id.Offset, maxBytes int, owner any) *FetchEntry {
 	s.mu.Lock()
 	defer s.unlock()
 	e := s.add(p)
-	e.Owner, e.offset, e.mostBytes = owner, offset, mostBytes
+	e.Owner, e.offset, e.maxBytes = owner, offset, maxBytes
 	e.markDue()
 	return e
 }
@@ -113,10 +113,10 @@ func (s *FetchSet) Close() {
 }
 
 // Seek sets where the next fetches read the partition, and how much. It makes the entry due.
-func (e *FetchEntry) Seek(offset id.Offset, mostBytes int) {
+func (e *FetchEntry) Seek(offset id.Offset, maxBytes int) {
 	e.set.mu.Lock()
 	defer e.set.unlock()
-	e.offset, e.mostBytes = offset, mostBytes
+	e.offset, e.maxBytes = offset, maxBytes
 	e.markDue()
 }
 

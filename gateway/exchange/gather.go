@@ -7,7 +7,7 @@ import (
 	"troupe/partitions"
 )
 
-// Gather calls then after a known number of completions, on the goroutine of the last one.
+// Gather calls a function after a known number of completions, on the goroutine of the last one.
 type Gather struct {
 	left atomic.Int32
 	// shared is set if a part was not Copied.
@@ -19,7 +19,7 @@ type Gather struct {
 type Part struct {
 	Topic  string
 	Number int32
-	Taken  time.Duration // when its leader took the request: see partitions.ProduceAnswer
+	Taken  time.Duration // when its leader received the request: see partitions.ProduceAnswer
 	// Copied reports that nothing refers to the part's bytes in the request any more. The last part
 	// of a Gather has it only if all parts do.
 	Copied bool
@@ -31,11 +31,12 @@ func AppendedPart(topic string, number int32, a partitions.ProduceAnswer) Part {
 	return Part{Topic: topic, Number: number, Taken: a.Taken, Copied: a.Err == nil && a.Taken != 0}
 }
 
-// NewGather waits for n completions; for none, then is called at once. What then makes use of and no completion stands for has to be there
-// before.
+// NewGather returns a Gather that calls then after n completions, or at once if n is 0. Anything
+// else that then uses must be set up before the last completion.
 func NewGather(n int, then func()) *Gather { return NewGatherParts(n, func(Part) { then() }) }
 
-// NewGatherParts is NewGather for completions by DonePart: then is told of the last, the one that all others had to wait for.
+// NewGatherParts is NewGather for completions by DonePart. It passes the last part, which is the
+// slowest, to then.
 func NewGatherParts(n int, then func(last Part)) *Gather {
 	g := &Gather{then: then}
 	g.left.Store(int32(n))
@@ -45,10 +46,10 @@ func NewGatherParts(n int, then func(last Part)) *Gather {
 	return g
 }
 
-// Done is one completion.
+// Done counts one completion.
 func (g *Gather) Done() { g.DonePart(Part{}) }
 
-// DonePart is the completion of a partition's part.
+// DonePart counts the completion of a partition's part.
 func (g *Gather) DonePart(p Part) {
 	if !p.Copied {
 		g.shared.Store(true)

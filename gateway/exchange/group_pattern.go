@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// GroupPattern remembers which topics a member's pattern means, for as long as the catalog is the same: heartbeats come every few seconds, and
-// there may be thousands of topics.
+// GroupPattern caches the topics that a member's pattern matches until the catalog changes.
+// Heartbeats arrive every few seconds, and there may be thousands of topics.
 type GroupPattern struct {
 	// Operation is what the client must be allowed to do to a matching topic. The default is Read.
 	Operation catalog.Operation
@@ -19,11 +19,11 @@ type GroupPattern struct {
 	pattern string
 	version id.Offset // of the catalog
 	topics  []id.Topic
-	all     bool // the client may read every topic that the pattern describes
+	all     bool // the client may read every topic that the pattern matches
 }
 
-// Subscribe tells a group which topics a member wants, by names and by a pattern. Names that the client may not know of are left out, as if there
-// were no such topics.
+// Subscribe sets a heartbeat's subscription from names and a pattern. Names that the client may not
+// see are left out, as if the topics did not exist.
 func (p *GroupPattern) Subscribe(q *groups.Beat, seen CatalogView, names []string, pattern string) {
 	for _, name := range names {
 		if seen.Lists(name) {
@@ -37,15 +37,16 @@ func (p *GroupPattern) Subscribe(q *groups.Beat, seen CatalogView, names []strin
 	q.Topics = slices.Compact(q.Topics)
 }
 
-// narrow returns what a heartbeat's pattern comes to: itself, or names where the client may not read all that it describes. The group's
-// coordinator knows no rights: it would give the member partitions that are refused to it, and that nobody else reads then.
+// narrow returns the pattern itself or, if the client may not read every match, the names of those
+// that it may read. The coordinator does not check ACLs: it would assign the member partitions that
+// it cannot read, and no other member would read them.
 func (p *GroupPattern) narrow(seen CatalogView, pattern string) (kept string, topics []id.Topic) {
 	if pattern == "" || seen.Identity.Unrestricted(seen.Security) {
 		return pattern, nil
 	}
 	if p.pattern != pattern || p.version != seen.Version {
 		if groups.CheckPattern(pattern) != nil {
-			return pattern, nil // the coordinator refuses it
+			return pattern, nil // the coordinator rejects it
 		}
 		whole, err := regexp.Compile("^(?:" + pattern + ")$")
 		if err != nil {

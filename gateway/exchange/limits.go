@@ -11,17 +11,17 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Limits bound what clients can make the gateway hold or wait for. A field that is zero takes its default. Hello tells all
-// of them, and what happens at each stands in docs/PROTOCOL.md.
+// Limits bound what clients can make the gateway hold or wait for. A zero field takes its default.
+// The Hello response reports all of them, and docs/PROTOCOL.md describes what happens at each.
 //
-// The default of BatchBytes is the largest batch that the limits that are set leave room for, and
-// the defaults of FrameBytes, DecompressedBytes and BatchRecords follow from BatchBytes.
+// BatchBytes defaults to the largest batch that the configured limits allow, and the defaults of
+// FrameBytes, DecompressedBytes and BatchRecords follow from BatchBytes.
 type Limits struct {
-	FrameBytes        int // longest frame after Hello, either way; default 66 MiB
+	FrameBytes        int // largest frame after Hello, in either direction; default 66 MiB
 	BatchBytes        int // largest record batch, whatever its topic allows; default 64 MiB
 	BatchRecords      int // records in one batch; default 1,048,576
 	BatchHeaders      int // headers in one batch, over all its records; default 1,048,576
-	RecordHeaders     int // headers of one record; default and most 1,024
+	RecordHeaders     int // headers of one record; default and maximum 1,024
 	DecompressedBytes int // what one batch may decompress to; default 64 MiB
 	Decompressions    int // batches being decompressed at the same time, over all connections; default 4
 
@@ -34,32 +34,32 @@ type Limits struct {
 	ParkedFetchesInAll int // of all connections; default 16,384
 	ThrottleMillis     int // how long a throttled client is asked to wait; default 100
 
-	Topics          int // that are not internal, in the cluster; default and most 10,000
-	TopicPartitions int // of one topic; default and most 10,000
-	Partitions      int // of all topics; default and most 50,000
+	Topics          int // in the cluster, without internal ones; default and maximum 10,000
+	TopicPartitions int // of one topic; default and maximum 10,000
+	Partitions      int // of all topics; default and maximum 50,000
 
 	Connections           int           // open at the same time; default 4,096
 	ConnectionsPerAddress int           // from one IP address; default 1,024
 	HandshakeTime         time.Duration // from accepting a connection to its Hello; default 10 s
 	IdleTime              time.Duration // without a request, while none is unanswered; default 10 min
 	FrameTime             time.Duration // from the first byte of a frame to its last; default 30 s
-	WriteTime             time.Duration // for which a client may read nothing of a response, and up to an eighth more; default 30 s
+	WriteTime             time.Duration // how long a client may read nothing of a response, plus up to an eighth; default 30 s
 	LingerTime            time.Duration // for a client to read the last replies before its connection is closed; default 1 s
 }
 
 // ErrLimits is returned by Validate for limits that contradict one another.
 var ErrLimits = errors.New("gateway: invalid limits")
 
-// Headroom is kept free in a fetch response for everything but batches, and for the batch that is larger than what was
-// asked for.
+// Headroom is kept free in a fetch response for everything but batches, and for a batch that
+// exceeds the requested size.
 const Headroom = 2 << 20
 
 const (
-	// ordinaryBatchBytes is the largest batch that is provided for before one is seen. The default of
-	// BatchBytes is never lower.
+	// ordinaryBatchBytes is the batch size that is reserved for until a larger batch is seen. The
+	// default of BatchBytes is never lower.
 	ordinaryBatchBytes = 4 << 20
-	// longestAnswerBytes is what InflightBytesInAll must hold besides one frame.
-	longestAnswerBytes = 32 << 20
+	// maxResponseBytes is what InflightBytesInAll must hold besides one frame.
+	maxResponseBytes = 32 << 20
 )
 
 // defaultBatchBytes returns the largest batch that the limits that are set allow.
@@ -69,7 +69,7 @@ func (l Limits) defaultBatchBytes() int {
 		{l.FrameBytes, Headroom},
 		{l.DecompressedBytes, 0},
 		{l.InflightBytes, Headroom},
-		{l.InflightBytesInAll, Headroom + longestAnswerBytes},
+		{l.InflightBytesInAll, Headroom + maxResponseBytes},
 	} {
 		if bound.limit != 0 {
 			n = min(n, bound.limit-bound.overhead)
@@ -78,7 +78,8 @@ func (l Limits) defaultBatchBytes() int {
 	return max(n, ordinaryBatchBytes)
 }
 
-// WithDefaults returns the limits with every zero replaced: what a server that is given them lives by.
+// WithDefaults returns the limits with every zero replaced by its default, as a server applies
+// them.
 func (l Limits) WithDefaults() Limits {
 	l.BatchBytes = cmp.Or(l.BatchBytes, l.defaultBatchBytes())
 	largest := min(l.BatchBytes, batch.MaxBytes)
@@ -110,21 +111,21 @@ func (l Limits) WithDefaults() Limits {
 	return l
 }
 
-// Validate tells whether clients can work within the limits, defaults in place of zeros: ErrLimits, wrapped, names the two
-// that contradict each other.
+// Validate checks that the limits, with defaults applied, are consistent. Its error wraps
+// ErrLimits, and names the invalid limit or the two that conflict.
 func (l Limits) Validate() error {
 	l = l.WithDefaults()
-	told := l.Told()
-	for _, f := range told.Fields() {
+	advertised := l.Told()
+	for _, f := range advertised.Fields() {
 		if *f.Value < 1 {
 			return fmt.Errorf("invalid value %d for %s: must be greater than 0: %w", *f.Value, f.Name, ErrLimits)
 		}
 	}
 	for _, rule := range []struct {
-		low     string
-		lowest  int
-		high    string
-		highest int
+		low       string
+		lowValue  int
+		high      string
+		highValue int
 	}{
 		{"the Hello frame size", protocol.HelloFrameBytes, "frame_bytes", l.FrameBytes},
 		{"frame_bytes", l.FrameBytes, "the maximum frame size", protocol.MaxFrameBytes},
@@ -135,7 +136,7 @@ func (l Limits) Validate() error {
 		// A connection below inflight_bytes may read one more frame of any size.
 		{"the frame size", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
 		{"inflight_bytes", l.InflightBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
-		{"the sum of frame_bytes and 32 MiB (reserved for the largest response)", l.FrameBytes + longestAnswerBytes,
+		{"the sum of frame_bytes and 32 MiB (reserved for the largest response)", l.FrameBytes + maxResponseBytes,
 			"inflight_bytes_in_all", l.InflightBytesInAll},
 		{"parked_fetches", l.ParkedFetches, "parked_fetches_in_all", l.ParkedFetchesInAll},
 		{"topics", l.Topics, "the maximum number of topics per cluster", catalog.MaxTopics},
@@ -144,15 +145,16 @@ func (l Limits) Validate() error {
 		{"topic_partitions", min(l.TopicPartitions, l.Partitions), "cluster_partitions", l.Partitions},
 		{"connections_per_address", min(l.ConnectionsPerAddress, l.Connections), "connections", l.Connections},
 	} {
-		if rule.lowest > rule.highest {
-			return fmt.Errorf("%s is %d, but must not exceed %s (%d): %w", rule.low, rule.lowest, rule.high, rule.highest,
+		if rule.lowValue > rule.highValue {
+			return fmt.Errorf("%s is %d, but must not exceed %s (%d): %w", rule.low, rule.lowValue, rule.high, rule.highValue,
 				ErrLimits)
 		}
 	}
 	return nil
 }
 
-// Batches is what batch.Validate is to enforce for a topic that takes batches of at most topicBytes.
+// Batches returns the limits for batch.Validate in a topic that accepts batches of at most
+// topicBytes.
 func (l Limits) Batches(topicBytes int) batch.Limits {
 	return batch.Limits{
 		Bytes: min(topicBytes, l.BatchBytes, batch.MaxBytes), Decompressed: l.DecompressedBytes,
@@ -173,13 +175,13 @@ func (l Limits) FitInto(n int) Limits {
 		smallest := l
 		smallest.BatchBytes = cmp.Or(l.BatchBytes, ordinaryBatchBytes)
 		smallest = smallest.WithDefaults()
-		n = max(n, smallest.InflightBytes, smallest.FrameBytes+longestAnswerBytes)
+		n = max(n, smallest.InflightBytes, smallest.FrameBytes+maxResponseBytes)
 		l.InflightBytesInAll = min(n, smallest.InflightBytesInAll)
 	}
 	return l.WithDefaults()
 }
 
-// Told is what Hello says of the limits.
+// Told returns the limits as the Hello response reports them.
 func (l Limits) Told() protocol.Limits {
 	return protocol.Limits{
 		HelloFrameBytes:       int64(min(protocol.HelloFrameBytes, l.FrameBytes)),
@@ -213,5 +215,5 @@ func (l Limits) Told() protocol.Limits {
 	}
 }
 
-// millis rounds up: a time that is not 0 is not told as 0, which would mean "not told".
+// millis rounds up, because 0 on the wire means that a limit is not reported.
 func millis(d time.Duration) int64 { return (d + time.Millisecond - 1).Milliseconds() }

@@ -6,31 +6,32 @@ import (
 	"sync"
 )
 
-// LimitError tells that a limit on what clients hold or wait for left no room. Nothing was done, and it may be tried again soon.
+// LimitError reports that a request has hit a limit on what clients hold or wait for. The request
+// had no effect, and may be retried soon.
 type LimitError struct {
-	Limit    string // its name among the settings of the gateway, and in Hello
+	Limit    string // its name in the gateway's settings and in Hello
 	Sentence string
 }
 
-// Error says which limit it was.
+// Error returns the message and the limit's name.
 func (e *LimitError) Error() string { return e.Sentence + " (" + e.Limit + ")" }
 
-// The limits that requests meet.
+// Errors for the limits that requests can hit.
 var (
 	ErrBytesInAll = &LimitError{"inflight_bytes_in_all",
 		"the broker has reached its memory limit for in-flight requests"}
-	errParked        = &LimitError{"parked_fetches", "too many fetches are waiting for records on this connection"}
-	errParkedInAll   = &LimitError{"parked_fetches_in_all", "too many fetches are waiting for records on this broker"}
-	errNobodyToServe = errors.New("gateway: connection is closing")
+	errParked            = &LimitError{"parked_fetches", "too many fetches are waiting for records on this connection"}
+	errParkedInAll       = &LimitError{"parked_fetches_in_all", "too many fetches are waiting for records on this broker"}
+	errConnectionClosing = errors.New("gateway: connection is closing")
 )
 
-// Parking is where the fetches of one conversation wait for records.
+// Parking tracks the fetches of one connection that wait for records.
 type Parking struct {
 	shared *Shared
-	most   [2]int // of this conversation, and of all
+	limits [2]int // on parked requests: of this connection, and of all
 
 	mu     sync.Mutex
-	closed bool                // nobody waits any more
+	closed bool                // no request may wait any more
 	parked map[*Fetch]struct{} // empty once closed
 	// acquisitions wait for records of queues, and count as fetches. They are in order of arrival.
 	acquisitions []*Acquisition
@@ -38,12 +39,12 @@ type Parking struct {
 	sets         []*FetchSet // idle, the least recently used first; empty once closed
 }
 
-// NewParking returns a parking for a conversation that draws on what all share.
+// NewParking returns the Parking of one connection.
 func NewParking(shared *Shared, limits Limits) *Parking {
-	return &Parking{shared: shared, most: [2]int{limits.ParkedFetches, limits.ParkedFetchesInAll}, parked: map[*Fetch]struct{}{}}
+	return &Parking{shared: shared, limits: [2]int{limits.ParkedFetches, limits.ParkedFetchesInAll}, parked: map[*Fetch]struct{}{}}
 }
 
-// park notes that f waits, and returns nothing; or which limit is against it, or that the conversation ends.
+// park records that f waits. It fails if a limit is reached or the connection is closing.
 func (p *Parking) park(f *Fetch) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,10 +81,10 @@ func (p *Parking) unparkAcquisition(a *Acquisition) (closed bool) {
 func (p *Parking) admit() error {
 	switch {
 	case p.closed:
-		return errNobodyToServe
-	case len(p.parked)+len(p.acquisitions) >= p.most[0]:
+		return errConnectionClosing
+	case len(p.parked)+len(p.acquisitions) >= p.limits[0]:
 		return errParked
-	case !p.shared.park(p.most[1]):
+	case !p.shared.park(p.limits[1]):
 		return errParkedInAll
 	}
 	return nil
@@ -98,7 +99,8 @@ func (p *Parking) unpark(f *Fetch) {
 	}
 }
 
-// Close gives up every wait: what is parked ends with what there is. Later fetches do not wait. It may be called repeatedly.
+// Close ends every wait: parked requests complete with what is available. Later fetches do not
+// wait. It may be called repeatedly.
 func (p *Parking) Close() {
 	p.mu.Lock()
 	p.closed = true
@@ -110,7 +112,7 @@ func (p *Parking) Close() {
 	p.sets = nil
 	p.mu.Unlock()
 	p.closeSets(sets)
-	// In the order they came: what happens must not depend on the order of a map.
+	// Sort by arrival, so that the result does not depend on map order.
 	slices.SortFunc(parked, func(a, b *Fetch) int { return a.First - b.First })
 	for _, f := range parked {
 		f.giveUp()

@@ -76,7 +76,7 @@ type lane struct {
 	short     [1]*queuedBatch // the memory of queue until it grows
 	sent      int
 	inFlight  int
-	// window bounds inFlight. It is 1 after a refusal and grows with each success, so that a busy
+	// window bounds inFlight. It is 1 after a rejection and grows with each success, so that a busy
 	// partition is not sent the whole queue with every retry.
 	window  int
 	refused bool // a batch in queue[:sent] has an error
@@ -119,7 +119,7 @@ func (p *Pipeline) Append(a Append) {
 	}
 	if err := l.fenced; err != nil {
 		p.mu.Unlock()
-		a.Done(refusal(err))
+		a.Done(rejection(err))
 		return
 	}
 	l.queue = append(l.queue, &queuedBatch{Append: a})
@@ -210,7 +210,7 @@ func (p *Pipeline) prepared(l *lane, b *queuedBatch, batch []byte, err error) {
 	if err == nil {
 		b.Produce.Batch, b.Prepare = batch, nil
 	} else {
-		b.answer, l.refused = refusal(err), true
+		b.answer, l.refused = rejection(err), true
 	}
 	p.advanceAndUnlock(l)
 }
@@ -231,7 +231,7 @@ func (p *Pipeline) answered(l *lane, b *queuedBatch, a partitions.ProduceAnswer)
 	p.advanceAndUnlock(l)
 }
 
-// restart decides what follows a refusal, once every attempt has its answer. The first batch of
+// restart decides what follows a rejection, once every attempt has completed. The first batch of
 // the queue is the first that failed. The errors behind it are mere consequences, unless they
 // leave the outcome unknown.
 func (p *Pipeline) restart(l *lane) func() {
@@ -294,7 +294,7 @@ func (l *lane) failAll() func() {
 	}
 	for i, b := range failed {
 		if i > 0 && classify(b.answer.Err) != failureUnknown {
-			b.answer = refusal(behind)
+			b.answer = rejection(behind)
 		}
 		if b.Fence {
 			l.fenced = behind
@@ -308,7 +308,7 @@ func (l *lane) failAll() func() {
 	}
 }
 
-func refusal(err error) partitions.ProduceAnswer {
+func rejection(err error) partitions.ProduceAnswer {
 	return partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1, LogStart: -1, HighWatermark: -1}
 }
 

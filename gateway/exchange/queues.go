@@ -93,9 +93,9 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 }
 
 // Start is Open, and then applies the start policy in every partition of the topics. It waits for
-// them at most for patience, and ignores their errors: a partition that is left out starts when it is
+// them at most for timeout, and ignores their errors: a partition that is left out starts when it is
 // first read. See startPartition for how close that comes to the same position.
-func (q *Queues) Start(name string, topics []id.TopicID, patience time.Duration, done func(error)) {
+func (q *Queues) Start(name string, topics []id.TopicID, timeout time.Duration, done func(error)) {
 	q.Open(name, topics, func(err error) {
 		if err != nil {
 			done(err)
@@ -103,7 +103,7 @@ func (q *Queues) Start(name string, topics []id.TopicID, patience time.Duration,
 		}
 		all := PartitionsOf(q.broker.Catalog(), topics)
 		finish := sync.OnceFunc(func() { done(nil) })
-		cancel := q.broker.Timer(patience, finish)
+		cancel := q.broker.Timer(timeout, finish)
 		each(len(all), partitionWindow, func(i int, next func()) {
 			q.startPartition(name, all[i], func(error) { next() })
 		}, func() {

@@ -9,13 +9,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// TimesError refuses a batch for records whose timestamps are further from the broker's clock than their topic allows. The others of the batch
-// may be sent again without them.
+// TimesError rejects a batch that has records whose timestamps are further from the broker's clock
+// than the topic allows. The batch's other records may be sent again without them.
 type TimesError struct {
-	Records []int32      // their places in the batch, from 0 on: batch.MaxRecordErrors at most
-	First   id.Timestamp // the time of the first of them
-	Count   int32        // records of the batch
-	Now     id.Timestamp // what the clock shows
+	Records []int32      // their indexes in the batch; at most batch.MaxRecordErrors
+	First   id.Timestamp // the timestamp of the first of them
+	Count   int32        // number of records in the batch
+	Now     id.Timestamp // the broker's time
 	// If First is after Now, Latest is the newest time that is accepted, and Earliest is 0. Otherwise
 	// Earliest is the oldest, and Latest is 0.
 	Earliest, Latest id.Timestamp
@@ -64,27 +64,27 @@ func (a *Admission) CheckTimes(b []byte, newest id.Timestamp) error {
 }
 
 func (a *Admission) findTimes(b []byte) (err error) {
-	refusal := &TimesError{Now: a.Now}
+	rejection := &TimesError{Now: a.Now}
 	a.shared.Inflate.With(func(one *batch.Decompressor) {
 		err = one.Walk(b, a.Limits.Decompressed, a.Limits.RecordHeaders, func(r *batch.Record) bool {
 			keyless, invalid := a.Limits.RequireKey && r.Key == nil, a.tooLate(r.Timestamp) || a.tooEarly(r.Timestamp)
-			if invalid && !keyless && len(refusal.Records) < batch.MaxRecordErrors {
-				if refusal.Records == nil {
-					refusal.First = r.Timestamp
+			if invalid && !keyless && len(rejection.Records) < batch.MaxRecordErrors {
+				if rejection.Records == nil {
+					rejection.First = r.Timestamp
 				}
-				refusal.Records = append(refusal.Records, refusal.Count)
+				rejection.Records = append(rejection.Records, rejection.Count)
 			}
-			refusal.Count++
+			rejection.Count++
 			return true
 		})
 	})
-	if err != nil || refusal.Records == nil {
+	if err != nil || rejection.Records == nil {
 		return err
 	}
-	if refusal.First > a.Now {
-		refusal.Latest = a.Now + id.Timestamp(a.topic.MostAhead)
+	if rejection.First > a.Now {
+		rejection.Latest = a.Now + id.Timestamp(a.topic.MostAhead)
 	} else {
-		refusal.Earliest = a.Now - id.Timestamp(a.topic.MostBehind)
+		rejection.Earliest = a.Now - id.Timestamp(a.topic.MostBehind)
 	}
-	return refusal
+	return rejection
 }

@@ -2,8 +2,9 @@ package exchange
 
 import "net/netip"
 
-// RuleHost returns the host of a rule as the catalog keeps it, and as the addresses of clients are written: an address has several spellings,
-// and a rule in another one would never hold. What is no address stays as it is; "" is any.
+// RuleHost returns an ACL's host in the canonical form that the catalog and client addresses use.
+// An IP address has several spellings, and an ACL with another one would never match. "" becomes
+// "*", and anything else that is not an address is returned unchanged.
 func RuleHost(host string) string {
 	if host == "" {
 		return "*"

@@ -2,7 +2,7 @@ package exchange
 
 import "sync/atomic"
 
-// Shared is what the connections of a server draw on together.
+// Shared holds the resources that all connections of a server share.
 type Shared struct {
 	Inflate  Decompressors
 	Bytes    *Budget
@@ -14,10 +14,10 @@ type Shared struct {
 	transcoders transcoders
 
 	throttleMillis int
-	throttled      atomic.Uint32 // counts the waits that were told
+	throttled      atomic.Uint32 // counts the calls of ThrottleMillis
 }
 
-// NewShared returns what connections share that live within the limits.
+// NewShared returns the shared resources for a server with the given limits.
 func NewShared(limits Limits, decompressors int) *Shared {
 	return &Shared{
 		Inflate: NewDecompressors(decompressors), transcoders: newTranscoders(decompressors),
@@ -26,17 +26,17 @@ func NewShared(limits Limits, decompressors int) *Shared {
 	}
 }
 
-// ThrottleMillis returns how long the next client that is throttled is asked to wait: half of Limits.ThrottleMillis more or less, so that those
-// who are refused together do not come back together.
+// ThrottleMillis returns how long the next throttled client should wait: Limits.ThrottleMillis with
+// a jitter of up to 50%, so that clients that are rejected together do not retry together.
 func (s *Shared) ThrottleMillis() int {
 	const step, steps = 61, 101 // successive multiples lie far apart
 	part := int(s.throttled.Add(1)*step%steps) - steps/2
 	return max(s.throttleMillis+s.throttleMillis*part/(steps-1), 1)
 }
 
-// park counts one more parked fetch unless there are most already.
-func (s *Shared) park(most int) bool {
-	if s.parked.Add(1) <= int64(most) {
+// park counts one more parked fetch, unless that would exceed limit.
+func (s *Shared) park(limit int) bool {
+	if s.parked.Add(1) <= int64(limit) {
 		return true
 	}
 	s.parked.Add(-1)
