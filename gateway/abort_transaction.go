@@ -45,7 +45,7 @@ var abortPartitionTransactionAPI = api{
 func (s *Session) abortPartitionTransaction(c call, req *protocol.AbortPartitionTransactionRequest,
 	seen exchange.CatalogView) {
 	if e := s.checkTransactionLevel(seen); e != nil {
-		c.refuse(e)
+		c.reject(e)
 		return
 	}
 	a := partitionAbort{call: c, subject: subjectPartition(req.Topic, req.Partition)}
@@ -72,7 +72,7 @@ type partitionAbort struct {
 	subject   string
 }
 
-func (a partitionAbort) fail(err error) { a.refuse(a.session.refusal(a.subject, err)) }
+func (a partitionAbort) fail(err error) { a.reject(a.session.clientError(a.subject, err)) }
 
 func (a partitionAbort) succeed(open partitions.OpenTransaction, orphan bool) {
 	a.reply(&protocol.AbortPartitionTransactionResponse{
@@ -101,8 +101,8 @@ func (a partitionAbort) findOldest(next func(partitions.OpenTransaction), check 
 }
 
 func (a partitionAbort) askCoordinator(open partitions.OpenTransaction) {
-	a.session.broker.Transact(&transactions.Abort{ID: open.ID, Number: open.Number}, func(answer transactions.Answer) {
-		switch err := answer.Refused(); {
+	a.session.broker.Transact(&transactions.Abort{ID: open.ID, Number: open.Number}, func(resp transactions.Answer) {
+		switch err := resp.Refused(); {
 		case err == nil:
 			a.succeed(open, false)
 		case errors.Is(err, partitions.ErrTransactionState), errors.Is(err, transactions.ErrUnknownID):
@@ -122,9 +122,9 @@ func (a partitionAbort) askCoordinator(open partitions.OpenTransaction) {
 // markOrphan also fences the producer, which would otherwise continue without the aborted records.
 func (a partitionAbort) markOrphan(open partitions.OpenTransaction) {
 	marker := partitions.Marker{Producer: open.Producer, Epoch: min(open.Epoch, transactions.MaxEpoch) + 1, Number: open.Number}
-	a.session.broker.Mark(a.partition, marker, func(answer partitions.MarkerAnswer) {
-		if answer.Err != nil {
-			a.fail(answer.Err)
+	a.session.broker.Mark(a.partition, marker, func(resp partitions.MarkerAnswer) {
+		if resp.Err != nil {
+			a.fail(resp.Err)
 			return
 		}
 		a.succeed(open, true)

@@ -10,18 +10,19 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Absent tells every client that comes to a listener why nobody is served there yet, until the context ends. The listener stays open
-// for the Server that takes it over. The error should be one that may be tried again.
+// Absent sends the error from why to every client that connects to l, until ctx ends. It is for a
+// broker that cannot serve yet. The listener stays open for the Server that takes it over. The
+// error should be retriable.
 func Absent(ctx context.Context, l *net.TCPListener, e Encryption, limits Limits, why func() *protocol.Error) {
 	limits = limits.WithDefaults()
-	from := port{Encryption: e, language: own{limits}, turns: newTurns()}
+	from := port{Encryption: e, protocol: nativeProtocol{limits}, handshakes: newHandshakeSlots()}
 	woken := make(chan struct{})
 	context.AfterFunc(ctx, func() {
 		_ = l.SetDeadline(time.Now())
 		close(woken)
 	})
-	var told sync.WaitGroup
-	turns := make(chan struct{}, mostTurned)
+	var senders sync.WaitGroup
+	slots := make(chan struct{}, maxRejecting)
 	for {
 		conn, err := l.Accept()
 		if err != nil {
@@ -32,22 +33,23 @@ func Absent(ctx context.Context, l *net.TCPListener, e Encryption, limits Limits
 			continue
 		}
 		select {
-		case turns <- struct{}{}:
-			told.Go(func() {
-				from.dismiss(conn, protocol.EncodeError(0, why()), limits.LingerTime)
-				<-turns
+		case slots <- struct{}{}:
+			senders.Go(func() {
+				from.sendAndClose(conn, protocol.EncodeError(0, why()), limits.LingerTime)
+				<-slots
 			})
 		default:
 			conn.Close()
 		}
 	}
-	told.Wait()
+	senders.Wait()
 	<-woken
 	_ = l.SetDeadline(time.Time{})
 }
 
-// dismiss tells a client something in place of an answer to its first request, and closes its connection.
-func (p *port) dismiss(conn net.Conn, last protocol.Frame, lingerTime time.Duration) {
+// sendAndClose sends last in place of the response to a client's first request, and closes the
+// connection.
+func (p *port) sendAndClose(conn net.Conn, last protocol.Frame, lingerTime time.Duration) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(lingerTime))
 	if p.TLS != nil {
@@ -57,8 +59,8 @@ func (p *port) dismiss(conn net.Conn, last protocol.Frame, lingerTime time.Durat
 		from := bufio.NewReader(conn)
 		first, err := from.Peek(1)
 		switch {
-		case err == nil && first[0] == firstOfTLS:
-			if secure, err := encrypt(conn, from, p.TLS, p.turns); err == nil && secure.writeAll(net.Buffers(last)) == nil {
+		case err == nil && first[0] == tlsFirstByte:
+			if secure, err := serverHandshake(conn, from, p.TLS, p.handshakes); err == nil && secure.writeAll(net.Buffers(last)) == nil {
 				secure.close()
 				linger(conn, lingerTime)
 			}
@@ -66,12 +68,12 @@ func (p *port) dismiss(conn net.Conn, last protocol.Frame, lingerTime time.Durat
 		case err != nil && !p.Plain:
 			return
 		case !p.Plain:
-			last = p.language.NeedsTLS()
+			last = p.protocol.NeedsTLS()
 		}
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(lingerTime))
 	buffers := net.Buffers(last)
-	if _, err := buffers.WriteTo(conn); err == nil { // otherwise the client is gone: there is nobody to tell
+	if _, err := buffers.WriteTo(conn); err == nil { // otherwise the client is gone
 		linger(conn, lingerTime)
 	}
 }

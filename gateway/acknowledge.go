@@ -49,12 +49,12 @@ func ackCodes(results []protocol.AckResult) (codes []protocol.Code) {
 
 func (s *Session) acknowledge(c call, r *protocol.AcknowledgeRequest, seen exchange.CatalogView) {
 	if err := checkQueue(seen, r.Queue, false); err != nil {
-		c.refuse(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueRefusal(r.Queue, err))
 		return
 	}
 	acks, parts := sortAcks(seen, r.Queue, r.Acks, nil, func(id.Partition) int { return -1 })
 	s.queues.Acknowledge(r.Queue, queues.Holder{}, parts, func(parts []exchange.QueuePart) {
-		c.send(&answer{call: c, brief: len(r.Acks) <= exchange.BriefParts, make: func() (protocol.Message, *protocol.Error) {
+		c.send(&response{call: c, brief: len(r.Acks) <= exchange.BriefParts, build: func() (protocol.Message, *protocol.Error) {
 			return &protocol.AcknowledgeResponse{Acks: s.ackResults(r.Acks, acks, parts)}, nil
 		}})
 	})
@@ -136,7 +136,7 @@ func (s *Session) ackResults(acks []protocol.Ack, placed []placedAck, parts []ex
 			}
 		}
 		if at.err != nil {
-			result.Err = s.refusal(subjectPartition(a.Topic, a.Partition), at.err)
+			result.Err = s.clientError(subjectPartition(a.Topic, a.Partition), at.err)
 		} else if a.Type == protocol.AckRenew {
 			result.LockMillis = parts[at.part].LockDuration.Milliseconds()
 		}

@@ -22,8 +22,8 @@ const (
 	// These bound the selections of a queue and topics that a connection remembers, and their partitions.
 	maxRotations          = 64
 	maxRotationPartitions = 20_000
-	// startPatience is how long a request that only starts a queue waits for its partitions.
-	startPatience = 2 * time.Second
+	// startTimeout is how long a request that only starts a queue waits for its partitions.
+	startTimeout = 2 * time.Second
 )
 
 var acquireAPI = api{
@@ -53,7 +53,7 @@ var acquireAPI = api{
 func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.CatalogView) {
 	topics, err := acquiredTopics(seen, r)
 	if err != nil {
-		c.refuse(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueRefusal(r.Queue, err))
 		return
 	}
 	rotation := s.rotations.of(r.Queue, topics)
@@ -61,13 +61,13 @@ func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.Cata
 		s.take(c, r, seen, topics, rotation)
 		return
 	}
-	patience := startPatience
+	timeout := startTimeout
 	if r.MaxRecords > 0 {
-		patience = exchange.StallTime
+		timeout = exchange.StallTime
 	}
-	s.queues.Start(r.Queue, topicIDs(topics), patience, func(err error) {
+	s.queues.Start(r.Queue, topicIDs(topics), timeout, func(err error) {
 		if err != nil {
-			c.refuse(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueRefusal(r.Queue, err))
 			return
 		}
 		seen.State = s.broker.Catalog()
@@ -162,7 +162,7 @@ func (s *Session) take(c call, r *protocol.AcquireRequest, seen exchange.Catalog
 	s.queues.Acquire(request, func(a *exchange.Acquisition) {
 		s.recheckAcquired(a, seen)
 		brief := len(acks) <= exchange.BriefParts && count <= exchange.BriefParts && a.Bytes() <= briefDeliveryBytes
-		c.send(&answer{call: c, brief: brief, make: func() (protocol.Message, *protocol.Error) {
+		c.send(&response{call: c, brief: brief, build: func() (protocol.Message, *protocol.Error) {
 			resp := &protocol.AcquireResponse{Acks: s.ackResults(r.Acks, acks, a.Parts), Deliveries: s.deliveries(a, seen)}
 			if limit := (*exchange.LimitError)(nil); errors.As(a.Refusal, &limit) {
 				resp.Err = s.throttled(limit)
@@ -200,7 +200,7 @@ func (s *Session) deliveries(a *exchange.Acquisition, seen exchange.CatalogView)
 		}
 		d := protocol.Delivery{Topic: string(t.Name), TopicID: t.ID, Partition: p.Partition.Number}
 		if p.Err != nil {
-			d.Err = s.readRefusal(subjectPartition(d.Topic, d.Partition), p.Err)
+			d.Err = s.readError(subjectPartition(d.Topic, d.Partition), p.Err)
 			all = append(all, d)
 			continue
 		}

@@ -15,11 +15,11 @@ import (
 type queueing struct {
 	*fakeBroker
 	requests []queues.Request
-	answer   func(queues.Answer)
+	resp     func(queues.Answer)
 }
 
 func (b *queueing) Queue(_ id.Partition, r queues.Request, done func(queues.Answer)) func() {
-	b.requests, b.answer = append(b.requests, r), done
+	b.requests, b.resp = append(b.requests, r), done
 	return func() {}
 }
 
@@ -58,7 +58,7 @@ func TestAcquireChecksPermissionsAgainAfterItsWait(t *testing.T) {
 		denial := revoked.rule()
 		denial.Permission = catalog.PermissionDeny
 		b.apply(catalog.PutRules{Rules: []catalog.Rule{denial}})
-		b.answer(queues.Answer{
+		b.resp(queues.Answer{
 			Acquired: []queues.Acquired{{Span: queues.Span{Next: 1}}}, Batches: [][]byte{batchOf(t, "v", 1, testStart)}, Lock: 7,
 		})
 		d := as[*protocol.AcquireResponse](t, c.must(n)).Deliveries[0]

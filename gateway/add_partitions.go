@@ -18,27 +18,28 @@ var addPartitionsAPI = api{
 	}),
 }
 
-// addPartitions proposes more partitions for a topic; where their replicas go is the broker's choice.
+// addPartitions adds partitions to a topic. The broker places their replicas.
 func (s *Session) addPartitions(c call, r *protocol.AddPartitionsRequest, seen exchange.CatalogView) {
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err == nil {
-		err = s.mayAdd(seen.State, topic, r.Partitions)
+		err = s.checkAddPartitions(seen.State, topic, r.Partitions)
 	}
 	if err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	s.broker.AddPartitions(catalog.AddPartitions{Topic: topic.ID, Partitions: r.Partitions}, func(t *catalog.Topic, err error) {
 		if err != nil {
-			c.refuse(s.refusal(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.AddPartitionsResponse{TopicID: t.ID, Partitions: int32(len(t.Partitions)), Catalog: s.broker.Catalog().Version})
 	})
 }
 
-// mayAdd holds a request for more partitions to this broker's limits; the catalog holds it to the most that any may be set to.
-func (s *Session) mayAdd(state *catalog.State, topic *catalog.Topic, wanted int32) error {
+// checkAddPartitions applies this broker's limits. The catalog checks again, against the highest
+// limits that a broker can have.
+func (s *Session) checkAddPartitions(state *catalog.State, topic *catalog.Topic, wanted int32) error {
 	if int(wanted) > s.limits.TopicPartitions {
 		return fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w", wanted,
 			s.limits.TopicPartitions, catalog.ErrInvalidPartitions)

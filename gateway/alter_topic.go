@@ -17,21 +17,21 @@ var alterTopicAPI = api{
 	}),
 }
 
-// alterTopic proposes other settings for a topic. What no state of the catalog would accept is refused before it is
-// proposed.
+// alterTopic changes a topic's settings. Settings that are invalid in any catalog state are
+// rejected without a proposal.
 func (s *Session) alterTopic(c call, r *protocol.AlterTopicRequest, seen exchange.CatalogView) {
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err == nil {
 		err = catalog.AlterTopic{Set: r.Settings, Unset: r.Unset}.Validate()
 	}
 	if err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	command := catalog.AlterTopic{Topic: topic.ID, Set: r.Settings, Unset: r.Unset}
 	s.broker.AlterTopic(command, func(t *catalog.Topic, err error) {
 		if err != nil {
-			c.refuse(s.refusal(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		resp := &protocol.AlterTopicResponse{TopicID: t.ID, Settings: t.Settings}

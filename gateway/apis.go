@@ -7,7 +7,9 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// api describes one kind of request. Its row stands beside its handler.
+// api is the row of one API: everything that the session needs to know about its requests, except
+// versions and layout, which are in package protocol. Each row is declared beside its handler and
+// listed in apis.
 type api struct {
 	number protocol.API
 	// ordering is one of the values in ordering.go. It is not used if beforeLogin is set.
@@ -18,18 +20,21 @@ type api struct {
 	beforeLogin bool
 	// needs lists the ACLs that a request requires.
 	needs access.Needs
-	// run carries out a request.
+	// run executes a request.
 	run func(*Session, call, protocol.Message, exchange.CatalogView)
-	// knows tells whether the catalog has everything that the request names and the client may use it; nil: the request names nothing.
+	// knows reports whether the catalog has everything that a request names, and allows the client
+	// to use it. It is nil if requests name nothing.
 	knows func(exchange.CatalogView, protocol.Message) bool
-	// size returns the most bytes that an answer with many parts can take; nil: the answer has few parts.
+	// size returns an upper bound on the bytes of a response. It is nil if responses are always
+	// small.
 	size func(*Session, protocol.Message, *catalog.State) int
-	// errors returns the errors of single parts of an answer; nil: its parts have none.
+	// errors returns the error codes of a response's parts. It is nil if parts have no errors.
 	errors func(protocol.Message) []protocol.Code
 }
 
-// apis are the rows, indexed by number. Sessions have this table in a field, because handlers cannot name a variable that names them.
-var apis = arrange(
+// apis holds the rows, indexed by API number. Handlers reach it through Session.apis, because
+// naming it would be an initialization cycle.
+var apis = newTable(
 	helloAPI, pingAPI, authenticateAPI, metadataAPI, describeClusterAPI, drainNodeAPI, dismissNodeAPI, planMovesAPI, clusterSettingsAPI,
 	createTopicAPI, deleteTopicAPI, describeTopicAPI, alterTopicAPI, addPartitionsAPI, assignReplicasAPI, recoverPartitionAPI, compareReplicasAPI,
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI, compactAPI,
@@ -45,7 +50,7 @@ var apis = arrange(
 	checkRestoreAPI,
 )
 
-func arrange(rows ...api) []*api {
+func newTable(rows ...api) []*api {
 	var all []*api
 	for i := range rows {
 		for int(rows[i].number) >= len(all) {
@@ -56,7 +61,7 @@ func arrange(rows ...api) []*api {
 	return all
 }
 
-// row returns the row of an API; nil if there is none.
+// row returns the row of an API, or nil.
 func (s *Session) row(number protocol.API) *api {
 	if int(number) >= len(s.apis) {
 		return nil
@@ -64,7 +69,7 @@ func (s *Session) row(number protocol.API) *api {
 	return s.apis[number]
 }
 
-// The functions of a row take the messages of their own API. These wrappers make them take any message.
+// These wrappers adapt functions of one message type to the fields of a row.
 
 func by[R protocol.Message](run func(*Session, call, R, exchange.CatalogView)) func(*Session, call, protocol.Message, exchange.CatalogView) {
 	return func(s *Session, c call, m protocol.Message, seen exchange.CatalogView) { run(s, c, m.(R), seen) }
@@ -78,7 +83,7 @@ func sized[R protocol.Message](size func(*Session, R, *catalog.State) int) func(
 	return func(s *Session, m protocol.Message, state *catalog.State) int { return size(s, m.(R), state) }
 }
 
-// parts makes the errors function of a row whose answer A has a list of parts, each with an error of its own.
+// parts returns a row's errors function for a response A whose parts each have their own error.
 func parts[A protocol.Message, P any](of func(A) []P, err func(*P) *protocol.Error) func(protocol.Message) []protocol.Code {
 	return func(m protocol.Message) (codes []protocol.Code) {
 		all := of(m.(A))

@@ -20,15 +20,16 @@ var assignReplicasAPI = api{
 	}),
 }
 
-// assignReplicas proposes other brokers for a partition's replicas. The broker's own topics move like others. Brokers that
-// nobody has seen are refused here: the catalog takes them, since it knows less.
-func (s *Session) assignReplicas(c call, r *protocol.AssignReplicasRequest, known exchange.CatalogView) {
-	topic, err := known.ResolvePartition(r.Topic, r.TopicID, r.Partition)
+// assignReplicas moves a partition's replicas to other brokers. Internal topics can be moved too.
+// Unknown brokers are rejected here, because the catalog does not know gossip's members and would
+// accept them.
+func (s *Session) assignReplicas(c call, r *protocol.AssignReplicasRequest, seen exchange.CatalogView) {
+	topic, err := seen.ResolvePartition(r.Topic, r.TopicID, r.Partition)
 	if err == nil {
-		err = s.seen(known.State, r.Nodes)
+		err = s.checkNodesKnown(seen.State, r.Nodes)
 	}
 	if err != nil {
-		c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
+		c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
 		return
 	}
 	command := catalog.Assign{
@@ -36,7 +37,7 @@ func (s *Session) assignReplicas(c call, r *protocol.AssignReplicasRequest, know
 	}
 	s.broker.Assign(command, func(t *catalog.Topic, err error) {
 		if err != nil {
-			c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
+			c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
 			return
 		}
 		a := t.Partitions[r.Partition]
@@ -44,8 +45,8 @@ func (s *Session) assignReplicas(c call, r *protocol.AssignReplicasRequest, know
 	})
 }
 
-// seen tells whether every node is one that gossip or the catalog knows: ErrUnknownNode if not.
-func (s *Session) seen(state *catalog.State, nodes []id.Node) error {
+// checkNodesKnown returns ErrUnknownNode if a node is known to neither gossip nor the catalog.
+func (s *Session) checkNodesKnown(state *catalog.State, nodes []id.Node) error {
 	view := s.broker.Cluster().Nodes
 	for _, n := range nodes {
 		if state.Nodes[n] == nil && !slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n }) {

@@ -53,15 +53,15 @@ func TestAssignReplicas(t *testing.T) {
 func TestMetadataTellsTheLeader(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	c := newTalk(t, b, Limits{})
-	told := func() protocol.MetadataPartition {
+	route := func() protocol.MetadataPartition {
 		return as[*protocol.MetadataResponse](t, c.ask(&protocol.MetadataRequest{Topics: []string{"orders"}})).Topics[0].Partitions[0]
 	}
 	b.leads = map[id.Partition]id.Node{{Topic: 16}: 0xb2}
-	if diff := cmp.Diff(protocol.MetadataPartition{Leader: 0xb2, Term: 8, Replicas: []id.Node{testNode}}, told()); diff != "" {
+	if diff := cmp.Diff(protocol.MetadataPartition{Leader: 0xb2, Term: 8, Replicas: []id.Node{testNode}}, route()); diff != "" {
 		t.Error(diff)
 	}
 	b.leads[id.Partition{Topic: 16}] = 0
-	if diff := cmp.Diff(protocol.MetadataPartition{Leader: testNode, Replicas: []id.Node{testNode}}, told()); diff != "" {
+	if diff := cmp.Diff(protocol.MetadataPartition{Leader: testNode, Replicas: []id.Node{testNode}}, route()); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestChangesAreTold: the audit log has who changed what, and nothing of what only reads or writes.
+// The audit log records changes and their user, but no reads or writes.
 func TestChangesAreTold(t *testing.T) {
 	var log bytes.Buffer
 	b := newFakeBroker(t, topic("orders", 1))
@@ -27,7 +27,7 @@ func TestChangesAreTold(t *testing.T) {
 	c.ask(&protocol.HelloRequest{})
 	for _, row := range []struct {
 		request protocol.Message
-		told    string
+		logged  string
 	}{
 		{&protocol.MetadataRequest{}, ""},
 		{produceTo("orders", 0, batchOf(t, "v", 1, testStart)), ""},
@@ -41,9 +41,9 @@ func TestChangesAreTold(t *testing.T) {
 	} {
 		log.Reset()
 		a := c.ask(row.request)
-		if text := log.String(); row.told == "" && text != "" ||
-			row.told != "" && (!strings.Contains(text, `"audit":{"user":"ann","client":"10.1.2.3",`) || !strings.Contains(text, row.told)) {
-			t.Errorf("%v (%v) is told as %q, want %q", row.request.API(), a.err, text, row.told)
+		if text := log.String(); row.logged == "" && text != "" ||
+			row.logged != "" && (!strings.Contains(text, `"audit":{"user":"ann","client":"10.1.2.3",`) || !strings.Contains(text, row.logged)) {
+			t.Errorf("%v (%v) is told as %q, want %q", row.request.API(), a.err, text, row.logged)
 		}
 	}
 }

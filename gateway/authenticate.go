@@ -8,7 +8,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// missingLogin says why a client has to log in.
+// missingLogin audits a request that lacks a login, and returns the explanation for the client.
 func (s *Session) missingLogin(request protocol.API) string {
 	s.identity.TellMissingLogin(s.broker.Now().Elapsed, request.String())
 	if user := s.identity.User(); user != "" {
@@ -25,13 +25,13 @@ var authenticateAPI = api{
 	needs: access.Needs{Anyone: true}, run: by((*Session).authenticate),
 }
 
-// authenticate takes one message of a login. The connection ends with a login that fails.
+// authenticate handles one message of a login. A failed login closes the connection.
 func (s *Session) authenticate(c call, r *protocol.AuthenticateRequest, _ exchange.CatalogView) {
-	answer, failure := s.identity.Login(s.broker.Catalog().Security, s.broker.Now().Elapsed, r.Mechanism, r.Data)
+	resp, failure := s.identity.Login(s.broker.Catalog().Security, s.broker.Now().Elapsed, r.Mechanism, r.Data)
 	if failure != nil {
-		s.ends, c.late = failure, failure.Wait
-		c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%s", failure.Sentence))
+		s.closeErr, c.delay = failure, failure.Wait
+		c.reject(protocol.NewError(protocol.CodeLoginFailed, "%s", failure.Sentence))
 		return
 	}
-	c.reply(&protocol.AuthenticateResponse{Data: answer.Data, Done: answer.Done})
+	c.reply(&protocol.AuthenticateResponse{Data: resp.Data, Done: resp.Done})
 }

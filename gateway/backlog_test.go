@@ -163,7 +163,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 	}
 }
 
-// Those who came while a refresh was under way share the next one, however many they are.
+// Requests that arrive during a refresh share the next one, however many they are.
 func TestBacklogSharesRefreshes(t *testing.T) {
 	b := newFakeBroker(t)
 	c := newTalk(t, b, Limits{})
@@ -183,7 +183,8 @@ func TestBacklogSharesRefreshes(t *testing.T) {
 	}
 }
 
-// A session that closes waits for nothing: who is unknown is not said to be so, and everyone is answered once.
+// A closing session waits for nothing. It reports no topic as missing, and responds to every
+// request once.
 func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
 	b := unheardOf(t)
 	c := newTalk(t, b, Limits{})

@@ -2,7 +2,7 @@ package gateway
 
 import "troupe/gateway/exchange"
 
-// Broker is what a Session asks: see package exchange.
+// Broker is the interface through which a Session executes requests: see package exchange.
 type Broker = exchange.Broker
 
 // Limits bound what clients can make the gateway hold or wait for: see package exchange.

@@ -19,7 +19,7 @@ func queued(t *testing.T, b *exchange.Budget, n int) {
 	}
 }
 
-// near tells whether a client is asked to wait for about so long.
+// near reports whether a client is asked to wait for about the given time.
 func near(wait int64, throttleMillis int64) bool {
 	return wait >= throttleMillis/2 && wait <= throttleMillis+throttleMillis/2
 }
@@ -83,7 +83,7 @@ func TestParkedFetchesHoldNothing(t *testing.T) {
 	waits := c.send(fetchOf("a", 60_000, 0))
 	c.pending(waits)
 	all := c.session.shared.Bytes
-	if held := all.Used(); held > 2*answerBytes {
+	if held := all.Used(); held > 2*partBytes {
 		t.Errorf("a parked fetch holds %d bytes", held)
 	}
 	taken := all.Hold()
@@ -187,8 +187,8 @@ func TestPipeliningStarvesNobody(t *testing.T) {
 	})
 }
 
-// A client that has taken the whole budget, with as many connections as it likes, holds up nobody who needs a little; nor do those who are
-// throttled come back together.
+// A client that has taken the whole budget, over any number of connections, delays no client that
+// needs little. Throttled clients do not retry together.
 func TestOneClientTakesNothingFromTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))

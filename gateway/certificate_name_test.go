@@ -24,10 +24,10 @@ func TestCertificatesLogIn(t *testing.T) {
 		code     protocol.Code
 		says     string
 	}{
-		{access.CommonName, own{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
-		{access.DistinguishedName, own{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
+		{access.CommonName, nativeProtocol{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
+		{access.DistinguishedName, nativeProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
 		{access.DistinguishedName, silent{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
-		{access.AlternativeName, own{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
+		{access.AlternativeName, nativeProtocol{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := secure(t, newFakeBroker(t), Limits{}, false, c.language)

@@ -17,7 +17,7 @@ var describeClusterAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationDescribe}, run: by((*Session).describeCluster),
 }
 
-// describeCluster tells how the cluster looks from here.
+// describeCluster describes the cluster as this broker sees it.
 func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, _ exchange.CatalogView) {
 	c.reply(describeClusterWith(s.broker, s.limits.Topics, s.limits.Partitions))
 }
@@ -30,28 +30,29 @@ func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
 // describeClusterWith is DescribeCluster for a broker with the given limits on topics and partitions.
 func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.DescribeClusterResponse {
 	state, view := b.Catalog(), b.Cluster()
-	answer := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
+	resp := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
 		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}
-	answer.Notices = append(answer.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
+	resp.Notices = append(resp.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
 	if view.Epoch != 0 {
-		answer.Epoch = view.Epoch.String()
+		resp.Epoch = view.Epoch.String()
 	}
 	for t := range state.Topics.Values() {
 		if !exchange.Internal(t) {
-			answer.Topics++
-			answer.Partitions += int64(len(t.Partitions))
+			resp.Topics++
+			resp.Partitions += int64(len(t.Partitions))
 		}
 	}
-	answer.Nodes = clusterNodes(state, view)
-	answer.Leaderless, answer.UnderReplicated = count(b, state, answer.Nodes)
+	resp.Nodes = clusterNodes(state, view)
+	resp.Leaderless, resp.UnderReplicated = count(b, state, resp.Nodes)
 	leader, _ := b.Leader(catalog.Partition())
-	if slices.ContainsFunc(answer.Nodes, func(n protocol.ClusterNode) bool { return n.Node == leader && n.Alive }) {
-		answer.CatalogLeader = leader
+	if slices.ContainsFunc(resp.Nodes, func(n protocol.ClusterNode) bool { return n.Node == leader && n.Alive }) {
+		resp.CatalogLeader = leader
 	}
-	return answer
+	return resp
 }
 
-// clusterNodes lists the brokers that are seen, and those that the catalog expects and nobody sees, ordered by node.
+// clusterNodes lists the brokers that gossip sees and those that only the catalog has, ordered by
+// node ID.
 func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.ClusterNode {
 	var nodes []protocol.ClusterNode
 	for _, n := range view.Nodes {
@@ -96,7 +97,7 @@ func count(b exchange.Topology, state *catalog.State, nodes []protocol.ClusterNo
 	down := func(p partitions.Placed) bool { return at[p.Node] == nil || !at[p.Node].Alive }
 	for t := range state.Topics.Values() {
 		for number, a := range t.Partitions {
-			for _, p := range a.All() { // those that leave are still there
+			for _, p := range a.All() { // including replicas that are leaving
 				if n := at[p.Node]; n != nil {
 					n.Replicas++
 				}

@@ -17,7 +17,7 @@ var clusterSettingsAPI = api{
 func (s *Session) clusterSettings(c call, r *protocol.ClusterSettingsRequest, seen exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.refuse(s.refusal("cluster settings", err))
+			c.reject(s.clientError("cluster settings", err))
 			return
 		}
 		c.reply(&protocol.ClusterSettingsResponse{Settings: s.broker.Catalog().ClusterSettings})

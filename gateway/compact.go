@@ -22,7 +22,7 @@ var compactAPI = api{
 	}),
 	size: sized(func(_ *Session, r *protocol.CompactRequest, state *catalog.State) int {
 		if t := state.Topic(id.Topic(r.Topic)); t != nil {
-			return answerBytes * len(t.Partitions)
+			return partBytes * len(t.Partitions)
 		}
 		return 0
 	}),
@@ -34,16 +34,16 @@ var compactAPI = api{
 func (s *Session) compact(c call, r *protocol.CompactRequest, seen exchange.CatalogView) {
 	topic, err := seen.ResolveCompacted(r.Topic, r.TopicID)
 	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		c.refuse(protocol.NewError(protocol.CodeUpgradeNeeded, "%s", spoken(err.Error(), catalog.ErrLevel)))
+		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel)))
 		return
 	} else if err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	numbers := slices.Compact(slices.Sorted(slices.Values(r.Partitions)))
 	for _, n := range numbers {
 		if err := seen.Holds(topic, n); err != nil {
-			c.refuse(s.refusal(subjectPartition(r.Topic, n), err))
+			c.reject(s.clientError(subjectPartition(r.Topic, n), err))
 			return
 		}
 	}
@@ -59,7 +59,7 @@ func (s *Session) compact(c call, r *protocol.CompactRequest, seen exchange.Cata
 			resp.Partitions[i] = protocol.CompactedPartition{Partition: n, Point: a.Through}
 			if a.Err != nil {
 				resp.Partitions[i].Point = protocol.NoOffset
-				resp.Partitions[i].Err = s.refusal(subjectPartition(r.Topic, n), a.Err)
+				resp.Partitions[i].Err = s.clientError(subjectPartition(r.Topic, n), a.Err)
 			}
 			all.Done()
 		})

@@ -21,30 +21,30 @@ var compareScopes = map[string]partitions.CompareScope{
 	protocol.CompareScopeLog: partitions.CompareLog, protocol.CompareScopeCompacted: partitions.CompareCompacted,
 }
 
-// compareReplicas has one piece of a partition's replicas compared.
-func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, known exchange.CatalogView) {
-	topic, err := known.ResolvePartition(r.Topic, r.TopicID, r.Partition)
+// compareReplicas compares one range of a partition's replicas.
+func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, seen exchange.CatalogView) {
+	topic, err := seen.ResolvePartition(r.Topic, r.TopicID, r.Partition)
 	if err != nil {
-		c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
+		c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
 		return
 	}
 	at := id.Partition{Topic: topic.ID, Number: r.Partition}
 	req := partitions.Compare{From: r.From, End: r.End, Scope: compareScopes[r.Scope], FromOffset: r.FromOffset}
 	s.broker.Compare(at, req, func(a partitions.Comparison) {
 		if a.Err != nil {
-			c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), a.Err))
+			c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), a.Err))
 			return
 		}
-		told := &protocol.CompareReplicasResponse{
+		resp := &protocol.CompareReplicasResponse{
 			TopicID: topic.ID, From: a.From, Through: a.Through, End: a.End,
 			LogStart: a.LogStart, HighWatermark: a.HighWatermark, Offset: a.Offset, Bytes: a.Bytes,
 			CompactedEnd: a.CompactedEnd, NextOffset: a.NextOffset, Records: a.Records, Pending: a.Pending,
 		}
 		for _, p := range a.Replicas {
-			told.Replicas = append(told.Replicas, protocol.ComparedReplica{
+			resp.Replicas = append(resp.Replicas, protocol.ComparedReplica{
 				Node: p.Node, Replica: p.Replica, Verdict: p.Verdict.String(), Index: p.Index, Offset: p.Offset, Reason: p.Reason,
 			})
 		}
-		c.reply(told)
+		c.reply(resp)
 	})
 }

@@ -19,60 +19,64 @@ import (
 // readBuffer is the size of each connection's buffer. Larger frames are read into memory of their own.
 const readBuffer = 16 << 10
 
-// connection joins a socket and a session. The reader stops while too many requests, or too many of their bytes, are unanswered. So a client that
-// sends faster than the broker answers, or does not read the answers, finds its socket full.
+// connection joins a socket and a session. The reader pauses while too many requests, or too many
+// of their bytes, are outstanding. This applies back-pressure to a client that sends faster than
+// the broker responds, or does not read the responses.
 type connection struct {
 	server  *Server
 	port    *port
-	conn    net.Conn   // the socket
-	secure  *encrypted // TLS over the socket; nil: not encrypted
+	conn    net.Conn // the socket
+	secure  *tlsConn // TLS over the socket, or nil
 	session exchange.Conversation
 	client  *access.Identity
 
-	address string        // of the client, for limits by address
+	address string        // of the client, for per-address limits
 	account memoryAccount // of its requests; only the reader touches it
-	gone    chan struct{} // closed when no more requests are read
+	stopped chan struct{} // closed when no more requests are read
 	readBy  time.Time     // the socket's read deadline, as the reader set it; only the reader touches it
-	began   time.Time     // when the newest frame's first byte came; zero: the whole frame was there. Only the reader touches it
-	largest int           // size of the largest complete frame; only the reader touches it
-	// accepted is when the client's time for Hello began. Only the reader touches it.
-	accepted time.Time
-	place    *loginRate // where the client's login under way is counted; nil: nowhere. Only the reader touches it
+	// when the newest frame's first byte arrived; zero if the whole frame was buffered. Only the
+	// reader touches it
+	began   time.Time
+	largest int // size of the largest complete frame; only the reader touches it
+	// accepted is when the handshake timeout started. Only the reader touches it.
+	accepted  time.Time
+	loginSlot *loginRate // the rate limit that the current login counts against, or nil. Only the reader touches it
 
-	mu       sync.Mutex
-	changed  *sync.Cond // broadcast when a field below has changed
-	requests int        // read, and not yet answered on the socket
-	bytes    int        // that these requests hold
-	draining bool       // no more requests are read
-	broken   bool       // writing has failed; replies are dropped
-	left     bool       // gone is closed
+	mu         sync.Mutex
+	changed    *sync.Cond // broadcast when a field below has changed
+	requests   int        // that were read, and whose replies are not yet written
+	bytes      int        // that these requests hold
+	draining   bool       // no more requests are read
+	broken     bool       // writing has failed; replies are dropped
+	stopClosed bool       // stopped has been closed
 	sending
 }
 
 func newConnection(s *Server, conn net.Conn, from *port) *connection {
-	c := &connection{server: s, port: from, conn: conn, address: addressOf(conn), gone: make(chan struct{})}
+	c := &connection{server: s, port: from, conn: conn, address: addressOf(conn), stopped: make(chan struct{})}
 	c.changed = sync.NewCond(&c.mu)
 	c.direct = newDirectWriter(conn)
 	c.begin()
 	return c
 }
 
-// begin starts the conversation. It is called again if TLS shows who the client is before the first request.
+// begin starts the conversation. It is called again after a TLS handshake, which may identify the
+// client.
 func (c *connection) begin() {
 	s, client := c.server, c.port.policy.Begin(c.peer())
 	if client.Revoked(s.broker.Catalog().Security) == nil {
 		client.TellCertificate(s.broker.Now().Elapsed)
 	}
-	session := c.port.language.Begin(exchange.ConnConfig{
+	session := c.port.protocol.Begin(exchange.ConnConfig{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
 		Disconnected: func() bool { return peerClosed(c.conn) },
 	})
 	c.mu.Lock()
 	c.session, c.client = session, client
-	late := c.draining
+	draining := c.draining
 	c.mu.Unlock()
-	if late {
+	if draining {
 		session.Close()
 	}
 }
@@ -102,7 +106,7 @@ func (c *connection) run() {
 		c.server.log.Debug("client connection closed", "client", c.conn.RemoteAddr().String(), "error", err)
 	}
 	c.session.Close()
-	c.awaitAnswers()
+	c.awaitReplies()
 	if c.secure != nil {
 		c.secure.close()
 	}
@@ -110,13 +114,13 @@ func (c *connection) run() {
 	c.conn.Close()
 }
 
-// change changes fields under the lock, and wakes the goroutines that wait for a change.
+// change calls f under the lock, and wakes the goroutines that wait for a change.
 func (c *connection) change(f func()) {
 	c.mu.Lock()
 	f()
-	if (c.draining || c.broken) && !c.left {
-		c.left = true
-		close(c.gone)
+	if (c.draining || c.broken) && !c.stopClosed {
+		c.stopClosed = true
+		close(c.stopped)
 	}
 	c.mu.Unlock()
 	c.changed.Broadcast()
@@ -125,36 +129,36 @@ func (c *connection) change(f func()) {
 // read hands frames to the session until the client closes the connection, breaks the protocol or takes too long, or the server drains.
 func (c *connection) read() error {
 	c.accepted = time.Now()
-	from, err := c.enter()
+	from, err := c.negotiateTLS()
 	if from == nil || err != nil {
 		return err
 	}
 	defer c.account.close()
 	arrived := c.accepted // of the newest request
-	for c.room() {
-		hurry := deadline{c.accepted.Add(c.server.limits.HandshakeTime), "handshake_ms", c.server.limits.HandshakeTime}
+	for c.awaitCapacity() {
+		until := deadline{c.accepted.Add(c.server.limits.HandshakeTime), "handshake_ms", c.server.limits.HandshakeTime}
 		if c.session.Greeted() {
-			hurry = deadline{arrived.Add(c.server.limits.IdleTime), "idle_ms", c.server.limits.IdleTime}
+			until = deadline{arrived.Add(c.server.limits.IdleTime), "idle_ms", c.server.limits.IdleTime}
 		}
-		switch err := c.await(from, hurry); {
+		switch err := c.await(from, until); {
 		case err == nil:
-		case errors.Is(err, os.ErrDeadlineExceeded) && c.session.Greeted() && c.unanswered():
+		case errors.Is(err, os.ErrDeadlineExceeded) && c.session.Greeted() && c.hasOutstanding():
 			arrived = time.Now()
-			continue // the client waits for an answer, so it is not idle
+			continue // a client that waits for a response is not idle
 		default:
-			return c.ends(err, hurry)
+			return c.handleReadError(err, until)
 		}
 		held := c.account.hold(c)
-		payload, hurry, err := c.frame(from, held, hurry)
+		payload, until, err := c.readFrame(from, held, until)
 		if err != nil {
 			held.Release()
-			return c.ends(err, hurry)
+			return c.handleReadError(err, until)
 		}
-		arrived = c.request(len(payload))
+		arrived = c.countRequest(len(payload))
 		reserved, err := c.session.Take(payload, held, arrived)
 		c.charge(0, reserved)
 		if err != nil {
-			c.refused(err)
+			c.recordLoginFailure(err)
 			return err
 		}
 		c.loggedIn()
@@ -162,15 +166,16 @@ func (c *connection) read() error {
 	return nil
 }
 
-// request counts a request of so many bytes, and returns its time of arrival.
-func (c *connection) request(bytes int) (arrived time.Time) {
+// countRequest counts a request of the given size, and returns its time of arrival.
+func (c *connection) countRequest(bytes int) (arrived time.Time) {
 	c.port.meter.Received(bytes)
 	c.charge(1, 0)
 	return time.Now()
 }
 
-// charge adds to the unanswered requests and their bytes. Unlike change it wakes nobody: no goroutine waits for these to grow, and a wake-up costs
-// more than the rest of the work for a small request.
+// charge adds to the outstanding requests and their bytes. Unlike change it wakes no goroutine:
+// none waits for these to grow, and a wake-up costs more than the rest of the work for a small
+// request.
 func (c *connection) charge(requests, bytes int) {
 	c.mu.Lock()
 	c.requests += requests
@@ -185,15 +190,15 @@ type deadline struct {
 	after time.Duration
 }
 
-// errLeaving ends the reading of a connection that is being drained or cut.
-var errLeaving = errors.New("gateway: connection is closing")
+// errClosing stops the reader of a connection that is being drained or aborted.
+var errClosing = errors.New("gateway: connection is closing")
 
 // await waits for the first byte of a frame. If the socket already has an earlier deadline, it keeps that and sets the new one only when the earlier
 // has passed: setting a deadline costs as much as decoding a small request.
 func (c *connection) await(from *bufio.Reader, until deadline) error {
 	for from.Buffered() == 0 {
 		if c.readBy.IsZero() || c.readBy.After(until.at) {
-			if err := c.hurry(until); err != nil {
+			if err := c.setReadDeadline(until); err != nil {
 				return err
 			}
 		}
@@ -206,23 +211,24 @@ func (c *connection) await(from *bufio.Reader, until deadline) error {
 	return nil
 }
 
-// hurry sets the read deadline. It returns errLeaving if drain or cut has set one before, which must stand.
-func (c *connection) hurry(until deadline) error {
+// setReadDeadline sets the read deadline. It returns errClosing if the connection is being drained
+// or aborted, because it may have overwritten the deadline that was meant to wake the reader.
+func (c *connection) setReadDeadline(until deadline) error {
 	c.readBy = until.at
 	if err := c.conn.SetReadDeadline(until.at); err != nil {
 		return err
 	}
 	select {
-	case <-c.gone:
-		return errLeaving
+	case <-c.stopped:
+		return errClosing
 	default:
 		return nil
 	}
 }
 
-// frame reads the rest of a frame within FrameTime; before Hello, also within the handshake's time. Time that it waits for memory does not count
-// against the client.
-func (c *connection) frame(from *bufio.Reader, held *exchange.Hold, begun deadline) ([]byte, deadline, error) {
+// readFrame reads the rest of a frame within FrameTime, and before Hello also within HandshakeTime.
+// Time spent waiting for memory does not count against the client.
+func (c *connection) readFrame(from *bufio.Reader, held *exchange.Hold, begun deadline) ([]byte, deadline, error) {
 	until := begun
 	c.began = time.Time{}
 	if !holdsFrame(from) {
@@ -232,7 +238,7 @@ func (c *connection) frame(from *bufio.Reader, held *exchange.Hold, begun deadli
 		if !c.session.Greeted() && begun.at.Before(until.at) {
 			until = begun
 		}
-		if err := c.hurry(until); err != nil {
+		if err := c.setReadDeadline(until); err != nil {
 			return nil, until, err
 		}
 	}
@@ -243,12 +249,12 @@ func (c *connection) frame(from *bufio.Reader, held *exchange.Hold, begun deadli
 		if held.Try(more) {
 			return nil
 		}
-		asked := time.Now()
-		if !held.Wait(more, c.gone) {
-			return errLeaving
+		waitStart := time.Now()
+		if !held.Wait(more, c.stopped) {
+			return errClosing
 		}
-		until.at = until.at.Add(time.Since(asked))
-		return c.hurry(until)
+		until.at = until.at.Add(time.Since(waitStart))
+		return c.setReadDeadline(until)
 	})
 	c.largest = max(c.largest, len(payload))
 	return payload, until, err
@@ -285,41 +291,43 @@ func (c *connection) pooledFrame(from *bufio.Reader, held *exchange.Hold) ([]byt
 // lengthBytes is the size of the length that precedes a frame, in both protocols.
 const lengthBytes = 4
 
-// holdsFrame tells whether a whole frame is in the buffer, as most small ones are. Such a frame needs no deadline.
+// holdsFrame reports whether a whole frame is in the buffer, as most small ones are. Such a frame
+// needs no deadline.
 func holdsFrame(from *bufio.Reader) bool {
-	there := from.Buffered()
-	if there < lengthBytes {
+	buffered := from.Buffered()
+	if buffered < lengthBytes {
 		return false
 	}
 	length, err := from.Peek(lengthBytes)
-	return err == nil && int64(binary.BigEndian.Uint32(length)) <= int64(there-lengthBytes)
+	return err == nil && int64(binary.BigEndian.Uint32(length)) <= int64(buffered-lengthBytes)
 }
 
-// ends tells the client why its connection ends, if it has exceeded a limit.
-func (c *connection) ends(err error, until deadline) error {
+// handleReadError sends the client an error if it has exceeded a limit, and returns the error to
+// log.
+func (c *connection) handleReadError(err error, until deadline) error {
 	select {
-	case <-c.gone:
+	case <-c.stopped:
 		return nil
 	default:
 	}
 	switch {
 	case errors.Is(err, protocol.ErrFrameTooLarge):
-		c.warnOfForeign(err)
-		return c.session.TooLarge(err, c.request(0))
+		c.warnWrongProtocol(err)
+		return c.session.TooLarge(err, c.countRequest(0))
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		c.session.TimedOut(until.limit, until.after, c.request(0))
+		c.session.TimedOut(until.limit, until.after, c.countRequest(0))
 	}
 	return ignoreEnd(err)
 }
 
-// unanswered tells whether the client waits for an answer.
-func (c *connection) unanswered() bool {
+// hasOutstanding reports whether the client is waiting for a response.
+func (c *connection) hasOutstanding() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.requests > 0
 }
 
-// ignoreEnd returns nil for the usual end of a connection.
+// ignoreEnd returns nil if err is a normal close of the connection.
 func ignoreEnd(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
 		return nil
@@ -327,8 +335,8 @@ func ignoreEnd(err error) error {
 	return err
 }
 
-// room waits until another request may be read. It returns false if no more will be.
-func (c *connection) room() bool {
+// awaitCapacity waits until another request may be read. It returns false if no more will be.
+func (c *connection) awaitCapacity() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !c.draining && !c.broken && (c.requests >= c.server.limits.InflightRequests || c.bytes >= c.server.limits.InflightBytes) {
@@ -339,12 +347,12 @@ func (c *connection) room() bool {
 
 // linger gives the client time to read the last replies. Closing a socket with unread requests in it resets the connection, and the reset can
 // overtake those replies.
-func linger(conn net.Conn, most time.Duration) {
+func linger(conn net.Conn, timeout time.Duration) {
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil {
 		return
 	}
-	if conn.SetReadDeadline(time.Now().Add(most)) == nil {
+	if conn.SetReadDeadline(time.Now().Add(timeout)) == nil {
 		_, _ = io.Copy(io.Discard, conn) // ends with the client, or with the deadline
 	}
 }
@@ -358,7 +366,7 @@ func addressOf(conn net.Conn) string {
 	return whole
 }
 
-// drain ends the connection once the requests that were read are answered.
+// drain closes the connection once the requests that were read have their responses.
 func (c *connection) drain() {
 	c.change(func() { c.draining = true })
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader
@@ -375,8 +383,8 @@ func (c *connection) hangUp(reason error) {
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader
 }
 
-// cut ends the connection at once, without answers.
-func (c *connection) cut() {
+// abort closes the connection at once, without responses.
+func (c *connection) abort() {
 	c.change(func() { c.broken = true })
 	c.conn.Close()
 }

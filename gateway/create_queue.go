@@ -40,7 +40,7 @@ func (s *Session) createQueue(c call, r *protocol.CreateQueueRequest, seen excha
 	case r.Bare && exists:
 		change.settings.Set = nil
 	case exists:
-		c.refuse(protocol.NewError(protocol.CodeQueueExists, "queue %s already exists", quote(r.Queue)))
+		c.reject(protocol.NewError(protocol.CodeQueueExists, "queue %s already exists", quote(r.Queue)))
 		return
 	case len(r.Topics) == 0 && !r.Bare:
 		err = fmt.Errorf("a queue needs at least one topic: %w", queues.ErrInvalid)
@@ -94,7 +94,7 @@ func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
 	next = func(err error) {
 		switch {
 		case err != nil:
-			c.refuse(s.queueRefusal(name, err))
+			c.reject(s.queueRefusal(name, err))
 		case len(steps) == 0:
 			reply(queueInfo(s.view(c, s.broker.Catalog(), nil), name))
 		default:
@@ -260,5 +260,5 @@ func (q *queueChange) open(done func(error)) {
 		exchange.QueueBrokerOf(s.broker).ChangeQueues(s.queues.OpenCommand(name, topics), done)
 		return
 	}
-	s.queues.Start(name, topics, startPatience, done)
+	s.queues.Start(name, topics, startTimeout, done)
 }

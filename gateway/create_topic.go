@@ -15,23 +15,23 @@ var createTopicAPI = api{
 	needs: access.Needs{Topic: catalog.OperationCreate, OrCluster: true}, run: by((*Session).createTopic),
 }
 
-// createTopic proposes a topic; where its replicas go is the broker's choice. What no state of the catalog would accept is
-// refused before it is proposed.
+// createTopic creates a topic. The broker places its replicas. A topic that is invalid in any
+// catalog state is rejected without a proposal.
 func (s *Session) createTopic(c call, r *protocol.CreateTopicRequest, seen exchange.CatalogView) {
 	if err := seen.CheckTopic(r.Topic); err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	command := catalog.CreateTopic{
 		Name: id.Topic(r.Topic), Partitions: r.Partitions, Settings: r.Settings, At: s.broker.Now().Time,
 	}
 	if err := s.checkCreate(command, s.broker.Catalog()); err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	s.broker.CreateTopic(command, func(t *catalog.Topic, err error) {
 		if err != nil {
-			c.refuse(s.refusal(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.CreateTopicResponse{Topic: string(t.Name), TopicID: t.ID, Partitions: int32(len(t.Partitions)),

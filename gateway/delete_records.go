@@ -23,39 +23,39 @@ var deleteRecordsAPI = api{
 		return true
 	}),
 	size: sized(func(_ *Session, r *protocol.DeleteRecordsRequest, _ *catalog.State) int {
-		return answerBytes * len(r.Partitions)
+		return partBytes * len(r.Partitions)
 	}),
 	errors: parts(func(a *protocol.DeleteRecordsResponse) []protocol.DeletedRecords { return a.Partitions },
 		func(p *protocol.DeletedRecords) *protocol.Error { return p.Err }),
 }
 
-// deleteRecords moves the log start of every partition named, all at once.
+// deleteRecords advances the log start of the given partitions, concurrently.
 func (s *Session) deleteRecords(c call, r *protocol.DeleteRecordsRequest, seen exchange.CatalogView) {
-	answer := &protocol.DeleteRecordsResponse{Partitions: make([]protocol.DeletedRecords, len(r.Partitions))}
-	all := exchange.NewGather(len(r.Partitions), func() { c.reply(answer) })
+	resp := &protocol.DeleteRecordsResponse{Partitions: make([]protocol.DeletedRecords, len(r.Partitions))}
+	all := exchange.NewGather(len(r.Partitions), func() { c.reply(resp) })
 	for i := range r.Partitions {
-		asked, deleted := r.Partitions[i], &answer.Partitions[i]
+		req, deleted := r.Partitions[i], &resp.Partitions[i]
 		*deleted = protocol.DeletedRecords{
-			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition,
+			Topic: req.Topic, TopicID: req.TopicID, Partition: req.Partition,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		topic, err := seen.ResolvePartition(asked.Topic, asked.TopicID, asked.Partition)
+		topic, err := seen.ResolvePartition(req.Topic, req.TopicID, req.Partition)
 		if err == nil {
-			topic, err = seen.ResolveWritable(asked.Topic, asked.TopicID)
+			topic, err = seen.ResolveWritable(req.Topic, req.TopicID)
 		}
 		if err != nil {
-			deleted.Err = s.refusal(subjectPartition(asked.Topic, asked.Partition), err)
+			deleted.Err = s.clientError(subjectPartition(req.Topic, req.Partition), err)
 			all.Done()
 			continue
 		}
 		deleted.TopicID = topic.ID
-		order := partitions.DeleteRecords{Before: asked.Before}
-		s.broker.DeleteRecords(id.Partition{Topic: topic.ID, Number: asked.Partition}, order, func(a partitions.DeleteAnswer) {
-			deleted.Err = s.refusal(subjectPartition(asked.Topic, asked.Partition), a.Err)
+		command := partitions.DeleteRecords{Before: req.Before}
+		s.broker.DeleteRecords(id.Partition{Topic: topic.ID, Number: req.Partition}, command, func(a partitions.DeleteAnswer) {
+			deleted.Err = s.clientError(subjectPartition(req.Topic, req.Partition), a.Err)
 			switch {
 			case a.Err == nil:
 				deleted.LogStart, deleted.HighWatermark, deleted.Term = a.LogStart, a.HighWatermark, a.Term
-			case errors.Is(a.Err, partitions.ErrOffsetOutOfRange): // by what a leader knows, which may have been deposed
+			case errors.Is(a.Err, partitions.ErrOffsetOutOfRange): // the client needs the term, because this leader may have been deposed
 				deleted.Term = a.Term
 			}
 			all.Done()

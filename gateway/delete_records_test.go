@@ -19,8 +19,8 @@ func TestDeleteRecords(t *testing.T) {
 		c.produced("orders", p, batchOf(t, "x", 4, testStart))
 	}
 	b.fail(id.Partition{Topic: catalog.FirstUserTopic, Number: 3}, partitions.ErrOutcomeUnknown)
-	ask := func(topic string, life id.TopicID, n int32, before id.Offset) protocol.DeletePartition {
-		return protocol.DeletePartition{Topic: topic, TopicID: life, Partition: n, Before: before}
+	ask := func(topic string, topicID id.TopicID, n int32, before id.Offset) protocol.DeletePartition {
+		return protocol.DeletePartition{Topic: topic, TopicID: topicID, Partition: n, Before: before}
 	}
 	got := as[*protocol.DeleteRecordsResponse](t, c.ask(&protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{
 		ask("orders", 0, 0, 3), ask("orders", 0, 1, protocol.EverythingSoFar), ask("orders", 0, 2, 5), ask("orders", 0, 3, 1),

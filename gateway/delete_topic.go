@@ -15,16 +15,16 @@ var deleteTopicAPI = api{
 	}),
 }
 
-// deleteTopic proposes that a topic be no more.
+// deleteTopic deletes a topic.
 func (s *Session) deleteTopic(c call, r *protocol.DeleteTopicRequest, seen exchange.CatalogView) {
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
 	s.broker.DeleteTopic(topic.ID, func(err error) {
 		if err != nil {
-			c.refuse(s.refusal(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.DeleteTopicResponse{TopicID: topic.ID})

@@ -16,13 +16,13 @@ var listQueuesAPI = api{
 	run: by((*Session).listQueues), knows: neverKnown,
 	needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
 	size: sized(func(_ *Session, _ *protocol.ListQueuesRequest, state *catalog.State) int {
-		return answerBytes * state.Queues.Len()
+		return partBytes * state.Queues.Len()
 	}),
 }
 
 func (s *Session) listQueues(c call, _ *protocol.ListQueuesRequest, seen exchange.CatalogView) {
 	if err := doubted(seen, nil); err != nil {
-		c.refuse(s.refusal("cannot list queues", err))
+		c.reject(s.clientError("cannot list queues", err))
 		return
 	}
 	resp := &protocol.ListQueuesResponse{}
@@ -58,7 +58,7 @@ var describeQueueAPI = api{
 	number: protocol.APIDescribeQueue, ordering: afterChanges,
 	needs: describeQueueNeeds, run: by((*Session).describeQueue), knows: neverKnown,
 	size: sized(func(_ *Session, r *protocol.DescribeQueueRequest, state *catalog.State) int {
-		return answerBytes * queuePartitions(state, r.Queue)
+		return partBytes * queuePartitions(state, r.Queue)
 	}),
 	errors: parts(func(a *protocol.DescribeQueueResponse) []protocol.QueuePartition { return a.Partitions },
 		func(p *protocol.QueuePartition) *protocol.Error { return p.Err }),
@@ -71,7 +71,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		topics, err = queueTopics(seen, r.Queue, nil)
 	}
 	if err != nil {
-		c.refuse(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueRefusal(r.Queue, err))
 		return
 	}
 	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue)}
@@ -123,7 +123,7 @@ func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus)
 	totals, number := &status.Totals, status.Partition.Number
 	p := protocol.QueuePartition{
 		Topic: string(t.Name), TopicID: t.ID, Partition: number, Started: status.Started,
-		Err:   s.readRefusal(subjectPartition(string(t.Name), number), status.Err),
+		Err:   s.readError(subjectPartition(string(t.Name), number), status.Err),
 		Start: status.Start, Next: status.Next, LogStart: status.LogStart, HighWatermark: status.HighWatermark,
 		Waiting: status.Waiting, Locked: status.Locked, Delayed: status.Delayed, Dead: status.Dead, OldestAgeMillis: -1,
 		Delivered: totals.Delivered, Accepted: totals.Accepted, Released: totals.Released, Expired: totals.Expired,

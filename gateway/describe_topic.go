@@ -26,27 +26,27 @@ var describeTopicAPI = api{
 	}),
 }
 
-// describeTopic asks every partition's leader how it is.
+// describeTopic collects the status of the selected partitions from their leaders.
 func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen exchange.CatalogView) {
 	topic, err := seen.Resolve(r.Topic, r.TopicID)
 	if err != nil {
-		c.refuse(s.readRefusal(subject(r.Topic), err))
+		c.reject(s.readError(subject(r.Topic), err))
 		return
 	}
 	first, selected := selectedPartitions(topic, r)
-	answer := &protocol.DescribeTopicResponse{
+	resp := &protocol.DescribeTopicResponse{
 		Topic: string(topic.Name), TopicID: topic.ID, Created: topic.Created, Level: topic.Level,
 		Partitions: make([]protocol.DescribedPartition, len(selected)),
 		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)),
 	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
-		describeSettings(answer, topic, c.version)
+		describeSettings(resp, topic, c.version)
 	} else {
-		answer.SettingsHidden = true
+		resp.SettingsHidden = true
 	}
-	all := exchange.NewGather(len(selected), func() { c.reply(answer) })
+	all := exchange.NewGather(len(selected), func() { c.reply(resp) })
 	for i, a := range selected {
-		at, p := id.Partition{Topic: topic.ID, Number: int32(first + i)}, &answer.Partitions[i]
+		at, p := id.Partition{Topic: topic.ID, Number: int32(first + i)}, &resp.Partitions[i]
 		s.broker.Describe(at, func(st partitions.Status) {
 			*p = protocol.DescribedPartition{
 				Partition: at.Number, Leader: st.LeaderNode, Role: roleText(st), Ready: st.Ready, Term: st.Term,
@@ -55,7 +55,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 				Members: members(a, st), Recoveries: recoveries(a),
 			}
 			if c.version >= compactionVersion {
-				p.Compaction = compactionState(st, answer.Compacted)
+				p.Compaction = compactionState(st, resp.Compacted)
 			}
 			if c.version >= describeTransactionsVersion {
 				p.Transactions = partitionTransactions(seen, st)
@@ -64,7 +64,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 				p.Gaps = st.Gaps
 			}
 			if r.Replicas && p.Compaction != nil {
-				s.describeReplicas(at, p, answer.Compacted, all.Done)
+				s.describeReplicas(at, p, resp.Compacted, all.Done)
 				return
 			}
 			all.Done()
@@ -90,15 +90,15 @@ const inheritedVersion = 5
 
 // describeSettings fills in a topic's settings. An older client takes a setting that is not listed
 // for the built-in default, and would show a topic with the default retention as keeping everything.
-func describeSettings(answer *protocol.DescribeTopicResponse, t *catalog.Topic, version uint16) {
-	answer.Settings, answer.Inherited, answer.LegacyPolicy = t.Settings, t.InheritedSettings(), t.LegacyPolicy
-	if version < inheritedVersion && answer.Inherited != nil {
-		answer.Settings = maps.Clone(answer.Inherited)
-		maps.Copy(answer.Settings, t.Settings)
+func describeSettings(resp *protocol.DescribeTopicResponse, t *catalog.Topic, version uint16) {
+	resp.Settings, resp.Inherited, resp.LegacyPolicy = t.Settings, t.InheritedSettings(), t.LegacyPolicy
+	if version < inheritedVersion && resp.Inherited != nil {
+		resp.Settings = maps.Clone(resp.Inherited)
+		maps.Copy(resp.Settings, t.Settings)
 	}
 }
 
-// roleText is what the replica that answered is doing; "" where none did.
+// roleText returns the role of the replica that responded, or "" if none did.
 func roleText(st partitions.Status) string {
 	if st.Replica == 0 {
 		return ""
@@ -106,10 +106,10 @@ func roleText(st partitions.Status) string {
 	return st.Role.String()
 }
 
-// describedBytes bounds what the answer takes.
+// describedBytes returns an upper bound on the size of the response.
 func describedBytes(t *catalog.Topic, r *protocol.DescribeTopicRequest) int {
 	_, selected := selectedPartitions(t, r)
-	n, perMember := answerBytes*len(selected), memberBytes
+	n, perMember := partBytes*len(selected), memberBytes
 	if r.Replicas {
 		perMember += compactionBytes
 	}
@@ -122,10 +122,11 @@ func describedBytes(t *catalog.Topic, r *protocol.DescribeTopicRequest) int {
 	return n
 }
 
-// members describes every replica that is assigned, or that the replica that answered knows as a member.
+// members describes every replica that is assigned, or that the responding replica knows as a
+// member.
 func members(a catalog.Assignment, st partitions.Status) []protocol.DescribedReplica {
 	all := a.All()
-	for _, p := range slices.Concat(st.Voters, st.Learners) { // of a configuration that follows an older assignment
+	for _, p := range slices.Concat(st.Voters, st.Learners) { // the Raft configuration may reflect an older assignment
 		if !slices.Contains(all, p) {
 			all = append(all, p)
 		}
@@ -152,7 +153,7 @@ func members(a catalog.Assignment, st partitions.Status) []protocol.DescribedRep
 	return list
 }
 
-// memberRole is what a replica is in its partition, as protocol.DescribedReplica words it.
+// memberRole returns a replica's role for protocol.DescribedReplica.
 func memberRole(p partitions.Placed, a catalog.Assignment, st partitions.Status) string {
 	switch {
 	case p.Replica == st.Leader:

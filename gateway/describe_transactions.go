@@ -47,14 +47,14 @@ var listTransactionsAPI = api{
 	run:   by((*Session).listTransactions),
 	needs: access.Needs{Transaction: catalog.OperationDescribe},
 	knows: func(seen exchange.CatalogView, _ protocol.Message) bool { return seen.Level >= catalog.Transactions },
-	size:  func(*Session, protocol.Message, *catalog.State) int { return answerBytes * transactionsPage },
+	size:  func(*Session, protocol.Message, *catalog.State) int { return partBytes * transactionsPage },
 }
 
 // listTransactions returns a page of the transactional ids that the client may describe. An id
 // determines its coordinator, so the last id of a page is enough to continue.
 func (s *Session) listTransactions(c call, req *protocol.ListTransactionsRequest, seen exchange.CatalogView) {
 	if e := s.checkTransactionLevel(seen); e != nil {
-		c.refuse(e)
+		c.reject(e)
 		return
 	}
 	q := transactions.List{After: req.After}
@@ -64,7 +64,7 @@ func (s *Session) listTransactions(c call, req *protocol.ListTransactionsRequest
 	for _, name := range req.States {
 		state, ok := transactions.ParseState(name)
 		if !ok {
-			c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "invalid transaction state %s: must be Empty, "+
+			c.reject(protocol.NewError(protocol.CodeInvalidRequest, "invalid transaction state %s: must be Empty, "+
 				"Ongoing, PrepareCommit, PrepareAbort, CompleteCommit or CompleteAbort", quote(name)))
 			return
 		}
@@ -78,7 +78,7 @@ func (s *Session) fillTransactionsPage(c call, seen exchange.CatalogView, q tran
 	resp *protocol.ListTransactionsResponse) {
 	s.broker.Transact(&q, func(a transactions.Answer) {
 		if err := a.Refused(); err != nil {
-			c.refuse(s.readRefusal("cannot list transactions", err))
+			c.reject(s.readError("cannot list transactions", err))
 			return
 		}
 		listed := a.(*transactions.Listed)

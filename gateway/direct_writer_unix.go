@@ -11,12 +11,12 @@ import (
 // directWriter writes to a socket without waiting. It must be used by one goroutine at a time.
 type directWriter struct {
 	raw  syscall.RawConn
-	once func(fd uintptr) bool // try, as a value: to make one for each write would allocate
+	once func(fd uintptr) bool // try, as a value: creating one for each write would allocate
 	rest []byte
 	err  error
 }
 
-// newDirectWriter returns nil if conn is no socket.
+// newDirectWriter returns nil if conn is not a socket.
 func newDirectWriter(conn net.Conn) *directWriter {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {

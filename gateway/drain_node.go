@@ -15,9 +15,9 @@ var drainNodeAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).drainNode),
 }
 
-// drainNode proposes that a broker be emptied, or filled again.
+// drainNode starts or cancels the draining of a broker.
 func (s *Session) drainNode(c call, r *protocol.DrainNodeRequest, _ exchange.CatalogView) {
-	s.broker.Drain(catalog.Drain{Node: r.Node, On: r.On}, s.concludeNode(c, r.Node, &protocol.DrainNodeResponse{}))
+	s.broker.Drain(catalog.Drain{Node: r.Node, On: r.On}, s.nodeCompletion(c, r.Node, &protocol.DrainNodeResponse{}))
 }
 
 var dismissNodeAPI = api{
@@ -25,18 +25,18 @@ var dismissNodeAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).dismissNode),
 }
 
-// dismissNode proposes that a broker leave for ever.
+// dismissNode decommissions a broker permanently.
 func (s *Session) dismissNode(c call, r *protocol.DismissNodeRequest, _ exchange.CatalogView) {
-	s.broker.Dismiss(catalog.Dismiss{Node: r.Node}, s.concludeNode(c, r.Node, &protocol.DismissNodeResponse{}))
+	s.broker.Dismiss(catalog.Dismiss{Node: r.Node}, s.nodeCompletion(c, r.Node, &protocol.DismissNodeResponse{}))
 }
 
-// concludeNode answers a request about a broker.
-func (s *Session) concludeNode(c call, node id.Node, answer protocol.Message) func(error) {
+// nodeCompletion returns the completion that responds to a request about a broker.
+func (s *Session) nodeCompletion(c call, node id.Node, resp protocol.Message) func(error) {
 	return func(err error) {
 		if err != nil {
-			c.refuse(s.refusal(fmt.Sprintf("broker %v", node), err))
+			c.reject(s.clientError(fmt.Sprintf("broker %v", node), err))
 			return
 		}
-		c.reply(answer)
+		c.reply(resp)
 	}
 }

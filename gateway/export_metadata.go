@@ -27,13 +27,13 @@ var exportMetadataAPI = api{
 func (s *Session) exportMetadata(c call, r *protocol.ExportMetadataRequest, _ exchange.CatalogView) {
 	s.broker.Refresh(func(err error) {
 		if err != nil {
-			c.refuse(s.refusal("export metadata", err))
+			c.reject(s.clientError("export metadata", err))
 			return
 		}
 		state := s.broker.Catalog()
 		if r.Credentials && state.Security.Users.Len() > 0 {
 			if s.identity.User() != catalog.Operator {
-				c.refuse(protocol.NewError(protocol.CodeNotAuthorized, "exporting credentials requires the cluster "+
+				c.reject(protocol.NewError(protocol.CodeNotAuthorized, "exporting credentials requires the cluster "+
 					"secret; use --secret-file, or leave the users out with --no-credentials"))
 				return
 			}

@@ -23,7 +23,7 @@ var fetchAPI = api{
 		return true
 	}),
 	size: sized(func(s *Session, r *protocol.FetchRequest, _ *catalog.State) int {
-		return answerBytes*len(r.Partitions) + s.responseBytes(r)
+		return partBytes*len(r.Partitions) + s.responseBytes(r)
 	}),
 	errors: parts(func(a *protocol.FetchResponse) []protocol.FetchedPartition { return a.Partitions },
 		func(p *protocol.FetchedPartition) *protocol.Error { return p.Err }),
@@ -69,11 +69,11 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 	}
 	exchange.Start(s.broker, s.parking, f, func(f *exchange.Fetch, err error) {
 		if limit := (*exchange.LimitError)(nil); errors.As(err, &limit) {
-			c.refuse(s.throttled(limit))
+			c.reject(s.throttled(limit))
 			return
 		}
 		f.Recheck(seen, func(part int) string { return r.Partitions[part].Topic })
-		answer := fetchAnswer{Fetch: f, session: s, request: r, hold: c.hold, limitHoles: limitHoles}
-		c.replyWith(answer.response)
+		result := fetchResult{Fetch: f, session: s, request: r, hold: c.hold, limitHoles: limitHoles}
+		c.replyWith(result.response)
 	})
 }

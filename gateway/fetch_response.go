@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// fetchAnswer is a fetch that has ended, on its way to its response.
-type fetchAnswer struct {
+// fetchResult is a completed fetch whose response has not been built yet.
+type fetchResult struct {
 	*exchange.Fetch
 	session *Session
 	request *protocol.FetchRequest
@@ -21,62 +21,62 @@ type fetchAnswer struct {
 	limitHoles bool // see holeLimiter
 }
 
-// response makes the answer: cut to max_bytes, and in the form asked for. Records take memory of their own, which a fetch that waited must
-// find room for.
-func (f fetchAnswer) response() (protocol.Message, *protocol.Error) {
+// response builds the response, cut to max_bytes and in the requested form. Decoded records need
+// memory of their own, which a fetch that has waited must reserve again.
+func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 	f.Cut()
-	answer := &protocol.FetchResponse{Partitions: make([]protocol.FetchedPartition, len(f.Parts))}
+	resp := &protocol.FetchResponse{Partitions: make([]protocol.FetchedPartition, len(f.Parts))}
 	for i := range f.Parts {
-		asked, p := &f.request.Partitions[i], &f.Parts[i]
-		answer.Partitions[i] = protocol.FetchedPartition{
-			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, LogStart: p.LogStart, Term: p.Term,
+		req, p := &f.request.Partitions[i], &f.Parts[i]
+		resp.Partitions[i] = protocol.FetchedPartition{
+			Topic: req.Topic, TopicID: req.TopicID, Partition: req.Partition, LogStart: p.LogStart, Term: p.Term,
 			HighWatermark: visibleEnd(f.request.Isolation, p.HighWatermark, p.Withheld),
 			StableOffset:  p.Withheld.StableOffset(p.HighWatermark), LogEnd: p.HighWatermark,
 			NextOffset: p.Next, Batches: hideMarkers(p.Batches),
-			Err: f.session.readRefusal(subjectPartition(asked.Topic, asked.Partition), p.Err),
+			Err: f.session.readError(subjectPartition(req.Topic, req.Partition), p.Err),
 		}
 		if p.Partition.Topic != 0 {
-			answer.Partitions[i].TopicID = p.Partition.Topic
+			resp.Partitions[i].TopicID = p.Partition.Topic
 		}
 		if f.limitHoles {
-			f.session.holes.limit(p, asked.Offset, &answer.Partitions[i])
+			f.session.holes.limit(p, req.Offset, &resp.Partitions[i])
 		}
 	}
 	if f.request.Form == protocol.FormRecords && f.Total() > 0 {
 		if more := f.MaxBytes - f.Reserved; more > 0 && !f.hold.Try(more) {
 			return nil, f.session.throttled(exchange.ErrBytesInAll)
 		}
-		f.session.shared.Inflate.With(func(d *batch.Decompressor) { f.spellOut(d, answer.Partitions) })
+		f.session.shared.Inflate.With(func(d *batch.Decompressor) { f.decodeRecords(d, resp.Partitions) })
 		// The hold covers one copy of the data, and a slow client can keep the response for long.
 		for i := range f.Parts {
 			f.Parts[i].Batches = nil
 		}
 		f.hold.RecycleBatches()
 	}
-	return answer, nil
+	return resp, nil
 }
 
-// recordElements is how many msgpack values a record takes, headers aside: the array, its five elements and the headers'
-// array counts among them.
+// recordElements is how many msgpack values a record takes without its headers: the array and its
+// five elements, one of which is the array of headers.
 const recordElements = 6
 
-// spellOut turns batches into records, from the offset asked for, until max_bytes or the bound of a frame's elements is
-// reached. A response always holds at least one record if there is any.
-func (f fetchAnswer) spellOut(d *batch.Decompressor, answers []protocol.FetchedPartition) {
+// decodeRecords replaces batches by their records, from the requested offset on, until max_bytes or
+// a frame's limit on elements is reached. A response holds at least one record if there is any.
+func (f fetchResult) decodeRecords(d *batch.Decompressor, results []protocol.FetchedPartition) {
 	bytes, elements := 0, 0
 	for n := range f.Parts {
 		i := f.Turn(n)
-		p := &spelling{FetchedPartition: &answers[i], asked: f.Parts[i].Offset}
+		p := &decodedPartition{FetchedPartition: &results[i], from: f.Parts[i].Offset}
 		batches := p.Batches
 		if len(batches) == 0 {
 			continue // and next_offset may have skipped a gap
 		}
-		p.Batches, p.NextOffset = nil, p.asked
+		p.Batches, p.NextOffset = nil, p.from
 		w := protocol.NewRecordsWriter()
 		for _, b := range batches {
-			full, err := f.spellBatch(d, b, p, w, &bytes, &elements)
+			full, err := f.decodeBatch(d, b, p, w, &bytes, &elements)
 			if err != nil && w.Len() == 0 {
-				p.Err = f.session.readRefusal(subjectPartition(p.Topic, p.Partition), err)
+				p.Err = f.session.readError(subjectPartition(p.Topic, p.Partition), err)
 			}
 			if full || err != nil {
 				break
@@ -87,17 +87,17 @@ func (f fetchAnswer) spellOut(d *batch.Decompressor, answers []protocol.FetchedP
 	}
 }
 
-// spelling is a partition whose batches become records.
-type spelling struct {
+// decodedPartition is a partition whose batches are being decoded into records.
+type decodedPartition struct {
 	*protocol.FetchedPartition
-	asked id.Offset
+	from id.Offset
 }
 
-// spellBatch appends one batch's records; full tells that some did not fit.
-func (f fetchAnswer) spellBatch(d *batch.Decompressor, b []byte, p *spelling, w *protocol.RecordsWriter, bytes, elements *int) (full bool, err error) {
+// decodeBatch appends one batch's records. full reports that some did not fit.
+func (f fetchResult) decodeBatch(d *batch.Decompressor, b []byte, p *decodedPartition, w *protocol.RecordsWriter, bytes, elements *int) (full bool, err error) {
 	var tooLarge error
 	err = d.Walk(b, f.session.limits.DecompressedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
-		if r.Offset < p.asked {
+		if r.Offset < p.from {
 			return true
 		}
 		rec := protocol.Record{Key: r.Key, Value: r.Value, Timestamp: r.Timestamp, Offset: r.Offset}

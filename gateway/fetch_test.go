@@ -87,7 +87,7 @@ func TestLongPollWakesUp(t *testing.T) {
 	if b.parked() != 0 {
 		t.Errorf("%d fetches still wait", b.parked())
 	}
-	c.produced("a", 2, batchOf(t, "y", 1, testStart)) // nobody is woken twice: take would complain
+	c.produced("a", 2, batchOf(t, "y", 1, testStart)) // take would fail on a second reply
 }
 
 func TestLongPollEnds(t *testing.T) {
@@ -140,7 +140,7 @@ func TestLongPollCollectsMinBytes(t *testing.T) {
 	}
 }
 
-// Closing a session answers what waits with what there is; nobody waits on it again.
+// Closing a session completes waiting fetches with what is available. Later fetches do not wait.
 func TestCloseGivesUpWaits(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
 	c := newTalk(t, b, Limits{})
@@ -197,7 +197,8 @@ func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 	}
 }
 
-// max_bytes is shared by those who have records; at least one batch is returned, and nobody starves.
+// Partitions with records share max_bytes. At least one batch is returned, and no partition
+// starves.
 func TestFetchSharesMaxBytes(t *testing.T) {
 	const count = 40 // more than a window
 	b := newFakeBroker(t, topic("a", count))
@@ -365,7 +366,7 @@ func TestFetchRecordsThatCannotBeSpeltOut(t *testing.T) {
 	}
 }
 
-// Whatever completes when, and on whichever goroutine: one reply, and nobody is left waiting.
+// Whatever the order and goroutine of completions, there is one reply and no read is left waiting.
 func TestFetchUnderConcurrency(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 4))
 	c := newTalk(t, b, Limits{ParkedFetches: 1000})
@@ -385,7 +386,7 @@ func TestFetchUnderConcurrency(t *testing.T) {
 	var sent []uint64
 	for range 200 {
 		sent = append(sent, c.send(r))
-		if a, ok := c.answer(sent[0]); ok && a.err == nil {
+		if a, ok := c.responseTo(sent[0]); ok && a.err == nil {
 			for i, p := range a.message.(*protocol.FetchResponse).Partitions {
 				r.Partitions[i].Offset = max(r.Partitions[i].Offset, p.NextOffset)
 			}

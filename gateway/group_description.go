@@ -22,18 +22,18 @@ var listGroupsAPI = api{
 	needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
 }
 
-// listGroups asks every partition that groups live in.
+// listGroups queries the coordinator of every group partition.
 func (s *Session) listGroups(c call, _ *protocol.ListGroupsRequest, seen exchange.CatalogView) {
-	answer := &protocol.ListGroupsResponse{}
+	resp := &protocol.ListGroupsResponse{}
 	var mu sync.Mutex
-	var refused error
+	var firstErr error
 	all := exchange.NewGather(int(groups.Partitions), func() {
-		if refused != nil {
-			c.refuse(s.readRefusal("cannot list groups", refused))
+		if firstErr != nil {
+			c.reject(s.readError("cannot list groups", firstErr))
 			return
 		}
-		slices.SortFunc(answer.Groups, func(a, b protocol.ListedGroup) int { return strings.Compare(a.Group, b.Group) })
-		c.reply(answer)
+		slices.SortFunc(resp.Groups, func(a, b protocol.ListedGroup) int { return strings.Compare(a.Group, b.Group) })
+		c.reply(resp)
 	})
 	for number := range groups.Partitions {
 		s.coordination.Coordinate(s.broker, &groups.List{Number: number}, func(a groups.Answer) {
@@ -42,9 +42,9 @@ func (s *Session) listGroups(c call, _ *protocol.ListGroupsRequest, seen exchang
 				if !seen.ListsGroup(g.Name) || g.Kind == groups.Share { // queues have their own list
 					continue
 				}
-				answer.Groups = append(answer.Groups, protocol.ListedGroup{Group: g.Name, Kind: g.Kind.String(), State: g.State.String(), Members: g.Members})
+				resp.Groups = append(resp.Groups, protocol.ListedGroup{Group: g.Name, Kind: g.Kind.String(), State: g.State.String(), Members: g.Members})
 			}
-			refused = cmp.Or(refused, a.Refused())
+			firstErr = cmp.Or(firstErr, a.Refused())
 			mu.Unlock()
 			all.Done()
 		})
@@ -57,54 +57,54 @@ var describeGroupAPI = api{
 	needs: access.Needs{Group: catalog.OperationDescribe},
 }
 
-// describeGroup tells of a group and its members, in the same words whoever divides the partitions.
+// describeGroup describes a group and its members, in the same form for every kind of group.
 func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen exchange.CatalogView) {
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		g, state := &a.Group, s.broker.Catalog()
-		answer := &protocol.DescribeGroupResponse{Kind: g.Kind.String(), State: a.State.String(), Epoch: g.Epoch, Protocol: g.Protocol}
+		resp := &protocol.DescribeGroupResponse{Kind: g.Kind.String(), State: a.State.String(), Epoch: g.Epoch, Protocol: g.Protocol}
 		for i := range g.Members {
 			m := &g.Members[i]
-			told := protocol.GroupMember{Member: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Epoch: m.Epoch, Pattern: m.Pattern}
+			member := protocol.GroupMember{Member: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Epoch: m.Epoch, Pattern: m.Pattern}
 			if g.Kind == groups.Classic {
-				told.Epoch = g.Epoch
-				told.Topics, told.Partitions = consumer(state, g, m)
+				member.Epoch = g.Epoch
+				member.Topics, member.Partitions = classicSubscription(state, g, m)
 			} else {
 				for _, name := range m.Topics {
-					told.Topics = append(told.Topics, string(name))
+					member.Topics = append(member.Topics, string(name))
 				}
-				told.Partitions = byTopic(seen, m.Owned)
+				member.Partitions = byTopic(seen, m.Owned)
 				if g.Kind == groups.Share {
-					told.Partitions = byTopic(seen, m.Target)
+					member.Partitions = byTopic(seen, m.Target)
 				}
 			}
-			answer.Members = append(answer.Members, told)
+			resp.Members = append(resp.Members, member)
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// consumer reads what a member of a classic group of consumers wants, and has. Other groups, such as Connect's workers, say it in ways of
-// their own.
-func consumer(state *catalog.State, g *groups.Group, m *groups.Member) (topics []string, has []protocol.GroupPartitions) {
+// classicSubscription decodes the subscription and assignment of a member of a classic consumer
+// group. Other classic groups, such as Connect's workers, have their own formats.
+func classicSubscription(state *catalog.State, g *groups.Group, m *groups.Member) (topics []string, assigned []protocol.GroupPartitions) {
 	if g.Type != "consumer" {
 		return nil, nil
 	}
 	for _, p := range m.Protocols {
-		var wants kmsg.ConsumerMemberMetadata
-		if p.Name == g.Protocol && wants.ReadFrom(p.Metadata) == nil {
-			topics = wants.Topics
+		var subscription kmsg.ConsumerMemberMetadata
+		if p.Name == g.Protocol && subscription.ReadFrom(p.Metadata) == nil {
+			topics = subscription.Topics
 		}
 	}
-	var got kmsg.ConsumerMemberAssignment
-	if got.ReadFrom(m.Assignment) != nil {
+	var assignment kmsg.ConsumerMemberAssignment
+	if assignment.ReadFrom(m.Assignment) != nil {
 		return topics, nil
 	}
-	for _, p := range got.Topics {
+	for _, p := range assignment.Topics {
 		named := protocol.GroupPartitions{Topic: p.Topic, Partitions: p.Partitions}
 		if t := state.Topic(id.Topic(p.Topic)); t != nil {
 			named.TopicID = t.ID
 		}
-		has = append(has, named)
+		assigned = append(assigned, named)
 	}
-	return topics, has
+	return topics, assigned
 }

@@ -20,7 +20,7 @@ var groupLagAPI = api{
 func (s *Session) groupLag(c call, req *protocol.GroupLagRequest, seen exchange.CatalogView) {
 	if req.Topic != "" {
 		if _, err := seen.Resolve(req.Topic, 0); err != nil {
-			c.refuse(s.readRefusal(subject(req.Topic), err))
+			c.reject(s.readError(subject(req.Topic), err))
 			return
 		}
 	}
@@ -33,7 +33,7 @@ func (s *Session) groupLag(c call, req *protocol.GroupLagRequest, seen exchange.
 						"is %d; request fewer groups, or one topic", n, protocol.MaxLagRows)
 			}
 			resp := report.Response()
-			resp.Err = s.readRefusal("the lag of some groups is unknown", report.Err())
+			resp.Err = s.readError("the lag of some groups is unknown", report.Err())
 			return resp, nil
 		})
 	})

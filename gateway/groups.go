@@ -14,37 +14,38 @@ import (
 	"troupe/partitions/id"
 )
 
-// Where a member does not say how long it may be silent, or take to stop reading a partition, in milliseconds.
+// Defaults for a member's session timeout and rebalance timeout.
 const (
-	usualSession   = 45_000
-	usualRebalance = 60_000
+	defaultSessionMillis   = 45_000
+	defaultRebalanceMillis = 60_000
 )
 
-// coordinate takes a request to the coordinator of its group, and an answer that is no refusal to answered.
-func coordinate[A groups.Answer](s *Session, c call, group string, q groups.Request, answered func(A)) {
+// coordinate checks the group's ACL and sends a request to its coordinator. It passes a successful
+// response to onSuccess, and otherwise rejects the call.
+func coordinate[A groups.Answer](s *Session, c call, group string, q groups.Request, onSuccess func(A)) {
 	allowed := func() error { return s.identity.CheckGroup(s.broker.Catalog().Security, c.row.needs, group) }
 	if allowed() == nil {
-		coordinateAllowed(s, c, group, q, allowed, answered)
+		coordinateAllowed(s, c, group, q, allowed, onSuccess)
 		return
 	}
-	s.broker.Refresh(func(error) { // the right may have been given through another broker a moment ago
+	s.broker.Refresh(func(error) { // the ACL may just have been created through another broker
 		s.run(func() {
 			if err := allowed(); err != nil {
-				c.refuse(s.refusal("group "+quote(group), err))
+				c.reject(s.clientError("group "+quote(group), err))
 				return
 			}
-			coordinateAllowed(s, c, group, q, allowed, answered)
+			coordinateAllowed(s, c, group, q, allowed, onSuccess)
 		})
 	})
 }
 
-func coordinateAllowed[A groups.Answer](s *Session, c call, group string, q groups.Request, allowed func() error, answered func(A)) {
+func coordinateAllowed[A groups.Answer](s *Session, c call, group string, q groups.Request, allowed func() error, onSuccess func(A)) {
 	s.coordination.Coordinate(s.broker, q, func(a groups.Answer) {
-		if err := cmp.Or(a.Refused(), allowed()); err != nil { // the answer may have taken long
-			c.refuse(s.refusal("group "+quote(group), err))
+		if err := cmp.Or(a.Refused(), allowed()); err != nil { // the ACLs may have changed during the wait
+			c.reject(s.clientError("group "+quote(group), err))
 			return
 		}
-		answered(a.(A))
+		onSuccess(a.(A))
 	})
 }
 
@@ -54,16 +55,16 @@ var groupHeartbeatAPI = api{
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 }
 
-// groupHeartbeat has a member of a group told what it is to read.
+// groupHeartbeat keeps a member in its group, and returns its assignment.
 func (s *Session) groupHeartbeat(c call, r *protocol.GroupHeartbeatRequest, seen exchange.CatalogView) {
 	q := &groups.Beat{
 		Group: r.Group, Member: r.Member, Instance: r.Instance, Client: s.client, Host: s.address, Epoch: r.Epoch,
-		Session: cmp.Or(r.SessionMillis, usualSession), Rebalance: cmp.Or(r.RebalanceMillis, usualRebalance),
+		Session: cmp.Or(r.SessionMillis, defaultSessionMillis), Rebalance: cmp.Or(r.RebalanceMillis, defaultRebalanceMillis),
 		Assignor: r.Assignor, Wait: min(r.WaitMillis, int32(s.limits.WaitMillis)),
 	}
 	s.pattern.Subscribe(q, seen, r.Topics, r.Pattern)
 	for _, p := range r.Reads {
-		// A topic that is no more, or whose name means another one now, is read by nobody.
+		// Ignore topics that were deleted or re-created.
 		if t, err := seen.Resolve(p.Topic, p.TopicID); err == nil {
 			q.Owned = appendPartitions(q.Owned, t.ID, p.Partitions)
 		}
@@ -82,20 +83,20 @@ var leaveGroupAPI = api{
 	needs: access.Needs{Group: catalog.OperationRead},
 }
 
-// leaveGroup takes members out of a group.
+// leaveGroup removes members from a group.
 func (s *Session) leaveGroup(c call, r *protocol.LeaveGroupRequest, _ exchange.CatalogView) {
 	q := &groups.Leave{Group: r.Group}
 	for _, m := range r.Members {
 		q.Members = append(q.Members, groups.Leaving{Member: m.Member, Instance: m.Instance})
 	}
 	coordinate(s, c, r.Group, q, func(a *groups.Left) {
-		answer := &protocol.LeaveGroupResponse{}
+		resp := &protocol.LeaveGroupResponse{}
 		for i, m := range r.Members {
 			left := protocol.LeftMember{Member: m.Member, Instance: m.Instance}
-			left.Err = s.refusal("member "+quote(cmp.Or(m.Member, m.Instance)), errorOf(a.Errors, i))
-			answer.Members = append(answer.Members, left)
+			left.Err = s.clientError("member "+quote(cmp.Or(m.Member, m.Instance)), errorOf(a.Errors, i))
+			resp.Members = append(resp.Members, left)
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
@@ -111,19 +112,19 @@ var commitOffsetsAPI = api{
 		return r.TransactionalID == "" || allowsTransaction(seen, catalog.OperationWrite, r.TransactionalID)
 	}),
 	size: sized(func(_ *Session, r *protocol.CommitOffsetsRequest, _ *catalog.State) int {
-		return answerBytes * len(r.Offsets)
+		return partBytes * len(r.Offsets)
 	}),
 	errors: parts(func(a *protocol.CommitOffsetsResponse) []protocol.GroupOffset { return a.Offsets },
 		func(p *protocol.GroupOffset) *protocol.Error { return p.Err }),
 }
 
-// commitOffsets remembers how far a group has come, in those of the partitions that there are.
+// commitOffsets commits a group's offsets for those of the partitions that exist.
 func (s *Session) commitOffsets(c call, r *protocol.CommitOffsetsRequest, seen exchange.CatalogView) {
 	q := &groups.CommitOffsets{Group: r.Group, Member: r.Member, Instance: r.Instance, Epoch: r.Epoch}
 	var request groups.Request = q
 	if r.TransactionalID != "" {
 		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
-			c.refuse(e)
+			c.reject(e)
 			return
 		}
 		pending := &groups.CommitInTransaction{
@@ -132,30 +133,30 @@ func (s *Session) commitOffsets(c call, r *protocol.CommitOffsetsRequest, seen e
 		}
 		request, q = pending, &pending.CommitOffsets
 	}
-	answer := &protocol.CommitOffsetsResponse{Offsets: make([]protocol.GroupOffset, len(r.Offsets))}
-	asked := make([]*protocol.GroupOffset, 0, len(r.Offsets)) // in the order of q.Offsets
+	resp := &protocol.CommitOffsetsResponse{Offsets: make([]protocol.GroupOffset, len(r.Offsets))}
+	sent := make([]*protocol.GroupOffset, 0, len(r.Offsets)) // in the order of q.Offsets
 	for i, o := range r.Offsets {
-		told := &answer.Offsets[i]
+		result := &resp.Offsets[i]
 		topic, err := seen.ResolvePartition(o.Topic, o.TopicID, o.Partition)
-		*told = s.groupOffset(o.Topic, o.TopicID, o.Partition, err)
+		*result = s.groupOffset(o.Topic, o.TopicID, o.Partition, err)
 		if err != nil {
 			continue
 		}
-		told.TopicID, told.Offset, told.Metadata = topic.ID, o.Offset, o.Metadata
+		result.TopicID, result.Offset, result.Metadata = topic.ID, o.Offset, o.Metadata
 		q.Offsets = append(q.Offsets, groups.Commit{
 			Partition: id.Partition{Topic: topic.ID, Number: o.Partition}, Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata,
 		})
-		asked = append(asked, told)
+		sent = append(sent, result)
 	}
 	coordinate(s, c, r.Group, request, func(a *groups.Committed) {
-		s.tell(asked, a.Errors)
+		s.setOffsetErrors(sent, a.Errors)
 		now := s.broker.Now().Time
-		for _, told := range asked {
-			if told.Err == nil {
-				told.Time = now
+		for _, result := range sent {
+			if result.Err == nil {
+				result.Time = now
 			}
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
@@ -167,14 +168,14 @@ var groupOffsetsAPI = api{
 		func(p *protocol.GroupOffset) *protocol.Error { return p.Err }),
 }
 
-// groupOffsets tells how far a group has come.
+// groupOffsets returns a group's committed offsets.
 func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exchange.CatalogView) {
-	answer := &protocol.GroupOffsetsResponse{}
+	resp := &protocol.GroupOffsetsResponse{}
 	q := &groups.FetchOffsets{Group: r.Group, All: len(r.Partitions) == 0}
 	if r.IgnorePending {
 		q.Pending = groups.IgnorePending
 	}
-	answer.Offsets, q.Partitions = s.named(r.Partitions, seen)
+	resp.Offsets, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
 		known := make(map[id.Partition]groups.Commit, len(a.Offsets))
 		for _, o := range a.Offsets {
@@ -183,16 +184,16 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 			}
 			known[o.Partition] = o
 			if t := s.broker.Catalog().Topics.At(o.Partition.Topic); q.All && t != nil && seen.Lists(string(t.Name)) {
-				answer.Offsets = append(answer.Offsets, s.groupOffset(string(t.Name), t.ID, o.Partition.Number, nil))
+				resp.Offsets = append(resp.Offsets, s.groupOffset(string(t.Name), t.ID, o.Partition.Number, nil))
 			}
 		}
-		for i := range answer.Offsets {
-			told := &answer.Offsets[i]
-			if o, found := known[id.Partition{Topic: told.TopicID, Number: told.Partition}]; found && told.Err == nil {
-				told.Offset, told.Metadata, told.Time = o.Offset, o.Metadata, o.At
+		for i := range resp.Offsets {
+			result := &resp.Offsets[i]
+			if o, found := known[id.Partition{Topic: result.TopicID, Number: result.Partition}]; found && result.Err == nil {
+				result.Offset, result.Metadata, result.Time = o.Offset, o.Metadata, o.At
 			}
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
@@ -204,20 +205,20 @@ var deleteGroupOffsetsAPI = api{
 		func(p *protocol.GroupOffset) *protocol.Error { return p.Err }),
 }
 
-// deleteGroupOffsets forgets how far a group has come.
+// deleteGroupOffsets deletes a group's committed offsets.
 func (s *Session) deleteGroupOffsets(c call, r *protocol.DeleteGroupOffsetsRequest, seen exchange.CatalogView) {
-	answer := &protocol.DeleteGroupOffsetsResponse{}
+	resp := &protocol.DeleteGroupOffsetsResponse{}
 	q := &groups.DeleteOffsets{Group: r.Group}
-	answer.Offsets, q.Partitions = s.named(r.Partitions, seen)
-	var asked []*protocol.GroupOffset
-	for i := range answer.Offsets {
-		if answer.Offsets[i].Err == nil {
-			asked = append(asked, &answer.Offsets[i])
+	resp.Offsets, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
+	var sent []*protocol.GroupOffset
+	for i := range resp.Offsets {
+		if resp.Offsets[i].Err == nil {
+			sent = append(sent, &resp.Offsets[i])
 		}
 	}
 	coordinate(s, c, r.Group, q, func(a *groups.Committed) {
-		s.tell(asked, a.Errors)
-		c.reply(answer)
+		s.setOffsetErrors(sent, a.Errors)
+		c.reply(resp)
 	})
 }
 
@@ -239,45 +240,46 @@ func (s *Session) deleteGroup(c call, r *protocol.DeleteGroupRequest, seen excha
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		if a.Group.Kind == groups.Share {
 			err := fmt.Errorf("it is a queue; run `troupe queue delete`: %w", groups.ErrUnknownGroup)
-			c.refuse(s.refusal("group "+quote(r.Group), err))
+			c.reject(s.clientError("group "+quote(r.Group), err))
 			return
 		}
 		s.run(remove)
 	})
 }
 
-// named resolves partitions that a request names: an answer for each, and those that there are.
-func (s *Session) named(all []protocol.GroupPartitions, seen exchange.CatalogView) (answers []protocol.GroupOffset, there []id.Partition) {
+// resolveGroupPartitions returns a result for each partition that a request names, and the
+// partitions that exist.
+func (s *Session) resolveGroupPartitions(all []protocol.GroupPartitions, seen exchange.CatalogView) (results []protocol.GroupOffset, found []id.Partition) {
 	for _, p := range all {
 		for _, number := range p.Partitions {
 			topic, err := seen.ResolvePartition(p.Topic, p.TopicID, number)
-			told := s.groupOffset(p.Topic, p.TopicID, number, err)
+			result := s.groupOffset(p.Topic, p.TopicID, number, err)
 			if err == nil {
-				told.TopicID = topic.ID
-				there = append(there, id.Partition{Topic: topic.ID, Number: number})
+				result.TopicID = topic.ID
+				found = append(found, id.Partition{Topic: topic.ID, Number: number})
 			}
-			answers = append(answers, told)
+			results = append(results, result)
 		}
 	}
-	return answers, there
+	return results, found
 }
 
-// groupOffset is an answer that knows of no offset.
+// groupOffset returns a result without an offset.
 func (s *Session) groupOffset(name string, topic id.TopicID, number int32, err error) protocol.GroupOffset {
 	return protocol.GroupOffset{
 		Topic: name, TopicID: topic, Partition: number, Offset: protocol.NoOffset, Time: protocol.NoTimestamp,
-		Err: s.refusal(subjectPartition(name, number), err),
+		Err: s.clientError(subjectPartition(name, number), err),
 	}
 }
 
-// tell puts into each answer why nothing was done; nil where something was.
-func (s *Session) tell(asked []*protocol.GroupOffset, errs []error) {
-	for i, told := range asked {
-		told.Err = s.refusal(subjectPartition(told.Topic, told.Partition), errorOf(errs, i))
+// setOffsetErrors copies the coordinator's errors into the results.
+func (s *Session) setOffsetErrors(results []*protocol.GroupOffset, errs []error) {
+	for i, result := range results {
+		result.Err = s.clientError(subjectPartition(result.Topic, result.Partition), errorOf(errs, i))
 	}
 }
 
-// errorOf returns the error at a place of a list that is nil where there are none.
+// errorOf returns errs[at], or nil. The list is nil if there are no errors.
 func errorOf(errs []error, at int) error {
 	if at < len(errs) {
 		return errs[at]
@@ -298,7 +300,8 @@ func sortPartitions(all []id.Partition) {
 	})
 }
 
-// byTopic names ordered partitions as clients know them. Those of topics that are no more, or that the client may not know of, are left out.
+// byTopic groups sorted partitions by topic name. It leaves out topics that were deleted, or that
+// the client may not see.
 func byTopic(seen exchange.CatalogView, all []id.Partition) []protocol.GroupPartitions {
 	var named []protocol.GroupPartitions
 	for _, p := range all {

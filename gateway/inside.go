@@ -2,6 +2,6 @@ package gateway
 
 import "troupe/gateway/exchange"
 
-// Begin begins a conversation with a client that has no socket, since it runs in the broker's own process. It is asked, refused and held to
-// the limits as one that has.
+// Begin returns a session for a client without a socket, which runs in the broker's own process.
+// The same logins, ACLs and limits apply as to other clients.
 func Begin(t exchange.ConnConfig) *Session { return newSession(t) }

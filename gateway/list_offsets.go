@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// offsetsAt translates the word on the wire into the partitions' question.
+// offsetsAt maps the protocol's positions to those of package partitions.
 var offsetsAt = [...]partitions.OffsetAt{
 	protocol.OffsetEarliest: partitions.OffsetEarliest,
 	protocol.OffsetLatest:   partitions.OffsetLatest,
@@ -28,33 +28,33 @@ var listOffsetsAPI = api{
 		return true
 	}),
 	size: sized(func(_ *Session, r *protocol.ListOffsetsRequest, _ *catalog.State) int {
-		return answerBytes * len(r.Partitions)
+		return partBytes * len(r.Partitions)
 	}),
 	errors: parts(func(a *protocol.ListOffsetsResponse) []protocol.ListedOffset { return a.Partitions },
 		func(p *protocol.ListedOffset) *protocol.Error { return p.Err }),
 }
 
-// listOffsets asks every partition named, all at once.
+// listOffsets queries the given partitions concurrently.
 func (s *Session) listOffsets(c call, r *protocol.ListOffsetsRequest, seen exchange.CatalogView) {
-	answer := &protocol.ListOffsetsResponse{Partitions: make([]protocol.ListedOffset, len(r.Partitions))}
-	all := exchange.NewGather(len(r.Partitions), func() { c.reply(answer) })
+	resp := &protocol.ListOffsetsResponse{Partitions: make([]protocol.ListedOffset, len(r.Partitions))}
+	all := exchange.NewGather(len(r.Partitions), func() { c.reply(resp) })
 	for i := range r.Partitions {
-		asked, listed := r.Partitions[i], &answer.Partitions[i]
+		req, listed := r.Partitions[i], &resp.Partitions[i]
 		*listed = protocol.ListedOffset{
-			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Offset: protocol.NoOffset,
+			Topic: req.Topic, TopicID: req.TopicID, Partition: req.Partition, Offset: protocol.NoOffset,
 			Time: protocol.NoTimestamp, LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 			StableOffset: protocol.NoOffset, LogEnd: protocol.NoOffset,
 		}
-		topic, err := seen.ResolveRecords(asked.Topic, asked.TopicID, asked.Partition)
+		topic, err := seen.ResolveRecords(req.Topic, req.TopicID, req.Partition)
 		if err != nil {
-			listed.Err = s.readRefusal(subjectPartition(asked.Topic, asked.Partition), err)
+			listed.Err = s.readError(subjectPartition(req.Topic, req.Partition), err)
 			all.Done()
 			continue
 		}
 		listed.TopicID = topic.ID
-		question := partitions.ListOffsets{At: offsetsAt[asked.At], Time: asked.Time, Isolation: isolations[r.Isolation]}
-		s.broker.ListOffsets(id.Partition{Topic: topic.ID, Number: asked.Partition}, question, func(a partitions.OffsetAnswer) {
-			listed.Err = s.readRefusal(subjectPartition(asked.Topic, asked.Partition), a.Err)
+		query := partitions.ListOffsets{At: offsetsAt[req.At], Time: req.Time, Isolation: isolations[r.Isolation]}
+		s.broker.ListOffsets(id.Partition{Topic: topic.ID, Number: req.Partition}, query, func(a partitions.OffsetAnswer) {
+			listed.Err = s.readError(subjectPartition(req.Topic, req.Partition), a.Err)
 			if a.Err == nil || a.Verified {
 				listed.Offset, listed.Time = a.Offset, a.Time
 				listed.LogStart, listed.HighWatermark, listed.Term = a.LogStart, visibleEnd(r.Isolation, a.HighWatermark, a.Withheld), a.Term

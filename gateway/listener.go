@@ -8,40 +8,41 @@ import (
 	"troupe/gateway/exchange"
 )
 
-// Listener is where clients come in, and what holds for them there.
+// Listener is a net.Listener with the protocol and security settings for its clients.
 type Listener struct {
 	net.Listener
-	// Language is what they speak; nil: the gateway's own.
+	// Language is the protocol that clients speak. Nil means the native protocol.
 	Language exchange.Protocol
-	// Meters are told what they do, beside the server's.
+	// Meters count this listener's traffic, in addition to the server's meter.
 	Meters []Meter
-	// Policy is what they are asked for, and may do; nil: nobody need log in.
+	// Policy governs logins and permissions. If it is nil, no login is required.
 	Policy *access.Policy
 	Encryption
 }
 
-// Encryption is whether connections of a listener are encrypted. Its zero value is that none is.
+// Encryption holds a listener's TLS settings. The zero value means plaintext.
 type Encryption struct {
-	// TLS encrypts; nil: nothing does. Each handshake asks it anew, so that its functions can change certificates while clients are connected.
+	// TLS is the configuration, or nil for plaintext. Each handshake consults it, so its callbacks
+	// can change certificates while clients are connected.
 	TLS *tls.Config
-	// Plain takes connections that are not encrypted beside those that are: the first byte tells.
+	// Plain also accepts plaintext connections. The first byte distinguishes them from TLS.
 	Plain bool
 }
 
-// port is what a connection knows of the listener that it came from.
+// port holds the settings of the listener that accepted a connection.
 type port struct {
 	Encryption
-	language exchange.Protocol
-	policy   *access.Policy
-	meter    Meter
-	turns    turns // of handshakes
+	protocol   exchange.Protocol
+	policy     *access.Policy
+	meter      Meter
+	handshakes handshakeSlots // shared by all listeners
 }
 
-// portOf returns what connections of a listener are to know.
+// portOf returns a listener's settings, with defaults applied.
 func (s *Server) portOf(l Listener) *port {
-	p := &port{Encryption: l.Encryption, language: l.Language, policy: l.Policy, meter: s.meter, turns: s.handshakes}
-	if p.language == nil {
-		p.language = own{s.limits}
+	p := &port{Encryption: l.Encryption, protocol: l.Language, policy: l.Policy, meter: s.meter, handshakes: s.handshakes}
+	if p.protocol == nil {
+		p.protocol = nativeProtocol{s.limits}
 	}
 	if p.policy == nil {
 		p.policy = &access.Policy{Open: true}

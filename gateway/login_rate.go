@@ -13,58 +13,60 @@ import (
 	"troupe/gateway/access"
 )
 
-// Bounds for logins from an address where some fail. A login takes a processor about a millisecond, and several if PLAIN has a password checked.
-// Together they get a tenth of a processor.
+// The token bucket for logins from an address with recent failures. A login takes about a
+// millisecond of CPU, and several if PLAIN checks a password. Together they get about a tenth of a
+// CPU.
 const (
-	loginsAtOnce = 20
-	loginEvery   = 10 * time.Millisecond
+	loginBurst    = 20
+	loginInterval = 10 * time.Millisecond
 )
 
 const (
-	// failuresCount is how long other logins of an address are bounded after a failed one.
-	failuresCount = time.Minute
-	// mostLoginRates bounds how many addresses are remembered.
-	mostLoginRates = 4096
+	// failureMemory is how long an address stays rate-limited after a failed login.
+	failureMemory = time.Minute
+	// maxLoginRates bounds how many addresses are remembered.
+	maxLoginRates = 4096
 )
 
-// LoginRates bounds how many logins begin from addresses where logins have failed lately. Several servers can share it. The zero value is ready for
-// use.
+// LoginRates limits the rate of logins from addresses with recent failed logins. Several servers
+// can share it. The zero value is ready for use.
 type LoginRates struct {
 	mu sync.Mutex
 	of map[string]*loginRate // by access.Network
 }
 
-// loginRate is the rate of one address. The lock of LoginRates guards it.
+// loginRate is the token bucket of one address. LoginRates.mu guards it.
 type loginRate struct {
-	places int // how many logins may begin now. A successful login returns its place at once, and the places of others come back with time
-	// waiting has the logins that wait for a place; it is empty while there is one. The newest gets the next place. Clients with a wrong password
-	// return again and again, and in order of arrival their queue would be so long that no client with the right one got through.
-	// that a queue of them would be longer than anybody's patience, and whoever knows the password would never get through.
-	waiting []chan struct{}
-	failed  time.Time // when a login last failed
-	filling bool      // a timer will return a place
+	tokens int // how many logins may begin now. A successful login returns its token at once; the others are refilled over time
+	// waiting holds the logins that wait for a token, and is empty while one is available. The
+	// newest gets the next token. Clients with a wrong password keep retrying, so in order of
+	// arrival the queue would be so long that a client with the right one would time out.
+	waiting   []chan struct{}
+	failed    time.Time // when a login last failed
+	refilling bool      // a timer will add a token
 }
 
-// fails notes that a login from an address has failed.
-func (l *LoginRates) fails(address string) {
+// recordFailure notes that a login from an address has failed.
+func (l *LoginRates) recordFailure(address string) {
 	network := access.Network(address)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.of[network]
 	if r == nil {
-		r = &loginRate{places: loginsAtOnce}
+		r = &loginRate{tokens: loginBurst}
 		l.add(network, r)
 	}
 	r.failed = time.Now()
 }
 
-// add remembers an address. If there are too many, it forgets any other one, which comes back with its next failure. The caller holds the lock.
+// add remembers an address. If there are too many, it evicts an arbitrary one, which its next
+// failure adds again. The caller holds the lock.
 func (l *LoginRates) add(network string, r *loginRate) {
 	if l.of == nil {
 		l.of = make(map[string]*loginRate)
 	}
 	for other := range l.of {
-		if len(l.of) < mostLoginRates {
+		if len(l.of) < maxLoginRates {
 			break
 		}
 		delete(l.of, other)
@@ -72,8 +74,8 @@ func (l *LoginRates) add(network string, r *loginRate) {
 	l.of[network] = r
 }
 
-// at returns the rate of an address; nil: no login has failed there lately.
-func (l *LoginRates) at(address string) *loginRate {
+// lookUp returns the bucket of an address, or nil if it has no recent failure.
+func (l *LoginRates) lookUp(address string) *loginRate {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.of) == 0 {
@@ -81,73 +83,74 @@ func (l *LoginRates) at(address string) *loginRate {
 	}
 	network := access.Network(address)
 	r := l.of[network]
-	if r != nil && time.Since(r.failed) > failuresCount {
+	if r != nil && time.Since(r.failed) > failureMemory {
 		delete(l.of, network)
 		return nil
 	}
 	return r
 }
 
-// take takes a place. It returns false if there is none.
+// take takes a token. It returns false if there is none.
 func (l *LoginRates) take(r *loginRate) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if r.places == 0 {
+	if r.tokens == 0 {
 		return false
 	}
-	r.places--
+	r.tokens--
 	l.refill(r)
 	return true
 }
 
-// refill returns one place after a while, and the next ones until all are back. The caller holds the lock.
+// refill adds one token per loginInterval until the bucket is full. The caller holds the lock.
 func (l *LoginRates) refill(r *loginRate) {
-	if r.filling || r.places == loginsAtOnce {
+	if r.refilling || r.tokens == loginBurst {
 		return
 	}
-	r.filling = true
-	time.AfterFunc(loginEvery, func() {
+	r.refilling = true
+	time.AfterFunc(loginInterval, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		r.filling = false
+		r.refilling = false
 		r.giveBack()
 		l.refill(r)
 	})
 }
 
-// giveBack returns a place, for the next login. The caller holds the lock.
+// giveBack passes a token to the newest waiting login, or adds it to the bucket. The caller holds
+// the lock.
 func (r *loginRate) giveBack() {
 	if last := len(r.waiting) - 1; last >= 0 {
 		close(r.waiting[last])
 		r.waiting = slices.Delete(r.waiting, last, last+1)
 		return
 	}
-	r.places = min(r.places+1, loginsAtOnce)
+	r.tokens = min(r.tokens+1, loginBurst)
 }
 
-// giveBack returns a place of an address, for the next login.
+// giveBack returns a token to an address's bucket.
 func (l *LoginRates) giveBack(r *loginRate) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r.giveBack()
 }
 
-// wait returns a channel that is closed when the caller gets a place.
+// wait returns a channel that is closed when the caller gets a token.
 func (l *LoginRates) wait(r *loginRate) chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	turn := make(chan struct{})
 	r.waiting = append(r.waiting, turn)
-	if r.places > 0 { // one has become free meanwhile
-		r.places--
+	if r.tokens > 0 { // one has become free meanwhile
+		r.tokens--
 		r.giveBack()
 	}
 	l.refill(r)
 	return turn
 }
 
-// leave ends a wait. If it has already led to a place, leave returns that.
-func (l *LoginRates) leave(r *loginRate, turn chan struct{}) {
+// cancelWait ends a wait. If it has already got a token, that is given back.
+func (l *LoginRates) cancelWait(r *loginRate, turn chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if at := slices.Index(r.waiting, turn); at >= 0 {
@@ -157,29 +160,29 @@ func (l *LoginRates) leave(r *loginRate, turn chan struct{}) {
 	r.giveBack()
 }
 
-// allow tells whether a login from an address may begin at once, and if so takes a place for it.
+// allow reports whether a login from an address may begin at once, and if so takes a token for it.
 func (l *LoginRates) allow(address string) bool {
-	r := l.at(address)
+	r := l.lookUp(address)
 	return r == nil || l.take(r)
 }
 
 // Begin is for logins outside of a server's connections. It waits until a login from an address may begin, or returns an error when the context ends
 // first. The caller must call end when the login is over.
 func (l *LoginRates) Begin(ctx context.Context, address string) (end func(failed bool), err error) {
-	r := l.at(address)
+	r := l.lookUp(address)
 	if r != nil && !l.take(r) {
 		turn := l.wait(r)
 		select {
 		case <-turn:
 		case <-ctx.Done():
-			l.leave(r, turn)
+			l.cancelWait(r, turn)
 			return nil, errLoginRate
 		}
 	}
 	return func(failed bool) {
 		switch {
 		case failed:
-			l.fails(address)
+			l.recordFailure(address)
 		case r != nil:
 			l.giveBack(r)
 		}
@@ -191,25 +194,26 @@ var (
 	errGaveUp    = errors.New("gateway: client disconnected before logging in")
 )
 
-// queueForLogin waits until the client's login may begin. That is at once unless logins of its address fail. from has the client's first byte.
+// queueForLogin waits until the client's login may begin, which is at once unless its address has
+// recent failures. The client's first byte is buffered in from.
 func (c *connection) queueForLogin(from *bufio.Reader) error {
-	rates, most := c.server.logins, c.server.limits.HandshakeTime
-	r := rates.at(c.address)
+	rates, timeout := c.server.logins, c.server.limits.HandshakeTime
+	r := rates.lookUp(c.address)
 	if r == nil {
 		return nil
 	}
 	if !rates.take(r) {
 		began := time.Now()
-		turn, over := rates.wait(r), time.NewTimer(most)
-		defer over.Stop()
+		turn, timer := rates.wait(r), time.NewTimer(timeout)
+		defer timer.Stop()
 		select {
 		case <-turn:
-		case <-c.gone:
-			rates.leave(r, turn)
-			return errLeaving
-		case <-over.C:
-			rates.leave(r, turn)
-			c.warnOfLoginRate()
+		case <-c.stopped:
+			rates.cancelWait(r, turn)
+			return errClosing
+		case <-timer.C:
+			rates.cancelWait(r, turn)
+			c.warnLoginRate()
 			return errLoginRate
 		}
 		if c.hasLeft(from) {
@@ -218,15 +222,15 @@ func (c *connection) queueForLogin(from *bufio.Reader) error {
 		}
 		c.accepted = c.accepted.Add(time.Since(began))
 	}
-	c.place = r
+	c.loginSlot = r
 	return nil
 }
 
-// hasLeft tells whether a client has closed its connection during the wait. Many do after a second or two, and their handshakes would take places
-// from clients that are still there.
+// hasLeft reports whether a client has closed its connection during the wait. Many do after a
+// second or two, and their handshakes would take tokens from clients that are still connected.
 func (c *connection) hasLeft(from *bufio.Reader) bool {
 	// With a deadline in the past, nothing would be read.
-	if err := c.hurry(deadline{at: time.Now().Add(time.Millisecond)}); err != nil {
+	if err := c.setReadDeadline(deadline{at: time.Now().Add(time.Millisecond)}); err != nil {
 		return true
 	}
 	c.readBy = time.Time{}
@@ -234,28 +238,29 @@ func (c *connection) hasLeft(from *bufio.Reader) bool {
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, bufio.ErrBufferFull)
 }
 
-func (c *connection) warnOfLoginRate() {
-	c.server.warnOf("login rate", func(clients int) {
+func (c *connection) warnLoginRate() {
+	c.server.warnRateLimited("login rate", func(clients int) {
 		c.server.log.Warn("connections rejected: too many failed logins from the same address",
 			"client", c.conn.RemoteAddr().String(), "listener", c.conn.LocalAddr().String(), "clients", clients,
 			"next", "search the log for `login failed` to find the users and addresses that sent a wrong password")
 	})
 }
 
-// loggedIn returns the place of a client that has logged in.
+// loggedIn gives back the token of a client that has logged in.
 func (c *connection) loggedIn() {
-	if c.place != nil && c.session.Greeted() {
-		c.server.logins.giveBack(c.place)
-		c.place = nil
+	if c.loginSlot != nil && c.session.Greeted() {
+		c.server.logins.giveBack(c.loginSlot)
+		c.loginSlot = nil
 	}
 }
 
-// refused counts a connection's last error if it is a failed login.
-func (c *connection) refused(err error) {
+// recordLoginFailure counts a connection's last error if it is a failed login.
+func (c *connection) recordLoginFailure(err error) {
 	if errors.As(err, new(*access.Failure)) {
-		c.server.logins.fails(c.address)
+		c.server.logins.recordFailure(c.address)
 	}
 }
 
-// spread changes a wait by up to half of it, so that clients whose answers were held back together do not return together.
-func spread(wait time.Duration) time.Duration { return wait/2 + rand.N(wait) }
+// jitter varies a wait by up to 50%, so that clients whose responses were delayed together do not
+// retry together.
+func jitter(wait time.Duration) time.Duration { return wait/2 + rand.N(wait) }

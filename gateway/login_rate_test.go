@@ -75,20 +75,21 @@ func TestLoginsBeginAtARateWhereSomeFail(t *testing.T) {
 		all.Wait()
 		slices.Sort(took)
 		for n, got := range took {
-			if want := time.Duration(max(0, n+1-loginsAtOnce)) * loginEvery; got < want || got > want+2*time.Millisecond {
+			if want := time.Duration(max(0, n+1-loginBurst)) * loginInterval; got < want || got > want+2*time.Millisecond {
 				t.Fatalf("login %d begins after %v, want %v", n+1, got, want)
 			}
 		}
 	})
 }
 
-// Who logs in holds up nobody: hundreds of clients behind one address come back at once, though one of them has a wrong password.
+// Successful logins delay no others: hundreds of clients behind one address reconnect at once,
+// although one has a wrong password.
 func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := asking(t)
 		s.plain().fail()
 		began := time.Now()
-		for range 2 * loginsAtOnce {
+		for range 2 * loginBurst {
 			l := s.dial().hello()
 			l.send(plainly("right"))
 			if _, a := l.receive(); a.err != nil {
@@ -103,7 +104,7 @@ func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 
 // crowd has many clients of an address wait for their login.
 func (s *secured) crowd(address string) (waiting []*line) {
-	for range 20 * loginsAtOnce {
+	for range 20 * loginBurst {
 		l := s.at(address)
 		l.greet()
 		waiting = append(waiting, l)
@@ -112,7 +113,8 @@ func (s *secured) crowd(address string) (waiting []*line) {
 	return waiting
 }
 
-// Whoever comes next has his turn before hundreds who have waited: they are mostly those with the wrong password, and come again and again.
+// The newest login goes before hundreds of waiting ones, which mostly have a wrong password and
+// keep retrying.
 func TestNewcomersGetTheNextLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := asking(t)
@@ -120,18 +122,18 @@ func TestNewcomersGetTheNextLogin(t *testing.T) {
 		s.crowd("10.0.0.9")
 		began := time.Now()
 		s.at("10.0.0.9").hello()
-		if took := time.Since(began); took > 2*loginEvery {
+		if took := time.Since(began); took > 2*loginInterval {
 			t.Errorf("a newcomer waits %v", took)
 		}
 	})
 }
 
-// Who gives up while waiting takes nobody's place.
+// A login that stops waiting uses no token.
 func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := asking(t)
 		s.at("10.0.0.9").fail()
-		for range loginsAtOnce {
+		for range loginBurst {
 			s.at("10.0.0.9").hello()
 		}
 		patient := s.at("10.0.0.9")
@@ -144,7 +146,7 @@ func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 		if _, a := patient.receive(); a.err != nil {
 			t.Error(a.err)
 		}
-		if took := time.Since(began); took > 2*loginEvery {
+		if took := time.Since(began); took > 2*loginInterval {
 			t.Errorf("the one who is there waits %v", took)
 		}
 	})
@@ -154,19 +156,19 @@ func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 func TestLoginRatesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l LoginRates
-		for n := range 2 * mostLoginRates {
-			l.fails(fmt.Sprintf("10.0.%d.%d", n>>8, n&255))
+		for n := range 2 * maxLoginRates {
+			l.recordFailure(fmt.Sprintf("10.0.%d.%d", n>>8, n&255))
 		}
-		if len(l.of) != mostLoginRates {
+		if len(l.of) != maxLoginRates {
 			t.Errorf("%d addresses are remembered", len(l.of))
 		}
-		l.fails("10.1.0.1")
-		<-time.After(failuresCount)
-		if l.at("10.1.0.1") == nil {
+		l.recordFailure("10.1.0.1")
+		<-time.After(failureMemory)
+		if l.lookUp("10.1.0.1") == nil {
 			t.Error("forgotten too early")
 		}
 		<-time.After(1)
-		if l.at("10.1.0.1") != nil {
+		if l.lookUp("10.1.0.1") != nil {
 			t.Error("not forgotten")
 		}
 	})
@@ -180,10 +182,10 @@ func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 		forgotten(s.Server)
 		s.limits.ConnectionsPerAddress = 1
 		s.at("10.0.0.9").hello()
-		for n := range 2 * loginsAtOnce {
+		for n := range 2 * loginBurst {
 			l := s.at("10.0.0.9")
 			l.greet()
-			if n >= loginsAtOnce-1 { // the one that is served has a place
+			if n >= loginBurst-1 { // the one that is served has a place
 				l.ends()
 			} else if _, a := l.receive(); codeOf(a.err) != protocol.CodeThrottled {
 				t.Fatalf("client %d got %v", n, a.err)
@@ -207,8 +209,8 @@ func TestLoginsThatComeAnotherWay(t *testing.T) {
 			end(failed)
 			return time.Since(began)
 		}
-		for n := range 2 * loginsAtOnce { // the first failure is the first that counts
-			if took, want := begin(true), max(0, n-loginsAtOnce)*int(loginEvery); (took != 0) != (want != 0) {
+		for n := range 2 * loginBurst { // the first failure is the first that counts
+			if took, want := begin(true), max(0, n-loginBurst)*int(loginInterval); (took != 0) != (want != 0) {
 				t.Errorf("wrong login %d begins after %v", n+1, took)
 			}
 		}
@@ -218,12 +220,12 @@ func TestLoginsThatComeAnotherWay(t *testing.T) {
 			t.Error("a connection does not wait behind them")
 		}
 		<-time.After(time.Second)
-		for range 2 * loginsAtOnce {
+		for range 2 * loginBurst {
 			if took := begin(false); took != 0 {
 				t.Errorf("a right login waits %v", took)
 			}
 		}
-		for range loginsAtOnce {
+		for range loginBurst {
 			begin(true)
 		}
 		over, cancel := context.WithCancel(t.Context())

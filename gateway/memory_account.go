@@ -2,8 +2,8 @@ package gateway
 
 import "troupe/gateway/exchange"
 
-// memoryAccount is where the memory of one connection's requests is counted, in the budget that all connections share: at the user who has logged in,
-// or else at the client's address.
+// memoryAccount is the account in the shared budget that a connection's requests are charged to:
+// that of the logged-in user, or else that of the client's address.
 type memoryAccount struct {
 	user  string
 	inner *exchange.Account // nil before the first request

@@ -23,21 +23,21 @@ var metadataAPI = api{
 	listsAll: func(m protocol.Message) bool { return len(m.(*protocol.MetadataRequest).Topics) == 0 },
 }
 
-// metadata answers from what this broker knows, without asking anyone: where it heard that a partition's leader is, is where
-// a client does best to go, and any other broker forwards.
+// metadata responds from this broker's own knowledge, without contacting others. Its leaders are
+// only hints: the leader is the best broker to send a request to, but any other forwards it.
 func (s *Session) metadata(c call, r *protocol.MetadataRequest, seen exchange.CatalogView) {
 	view := s.broker.Cluster()
 	if n := listed(seen.State, r.Topics); n > catalog.MaxPartitionsInAll {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest,
 			"Metadata: the requested topics have %d partitions in total, which exceeds the limit of %d per request; "+
 				"remove duplicate topic names from the request", n, catalog.MaxPartitionsInAll))
 		return
 	}
-	// Made when it is written: the answers that a client does not read cost nothing.
+	// Build it when it is written, so that responses that a client does not read cost nothing.
 	c.replyWith(func() (protocol.Message, *protocol.Error) { return s.describeRoutes(seen, view, r), nil })
 }
 
-// listed counts the partitions that the answer tells of; no names stand for all topics.
+// listed counts the partitions in the response. No names means all topics.
 func listed(state *catalog.State, names []string) (n int) {
 	if len(names) == 0 {
 		_, n = state.Count()
@@ -50,40 +50,41 @@ func listed(state *catalog.State, names []string) (n int) {
 	return n
 }
 
-// metadataBytes bounds what the answer takes. A cluster's partitions have as many replicas as it has nodes at most.
+// metadataBytes estimates the size of the response. A partition has no more replicas than the
+// cluster has brokers.
 func (s *Session) metadataBytes(r *protocol.MetadataRequest, state *catalog.State) int {
 	topics, replicas := len(r.Topics), min(len(s.broker.Cluster().Nodes), 5)
 	if topics == 0 {
 		topics, _ = state.Count()
 	}
-	return answerBytes*topics + (routeBytes+replicas*replicaBytes)*min(listed(state, r.Topics), catalog.MaxPartitionsInAll)
+	return partBytes*topics + (routeBytes+replicas*replicaBytes)*min(listed(state, r.Topics), catalog.MaxPartitionsInAll)
 }
 
-// describeRoutes makes the answer.
+// describeRoutes builds the response.
 func (s *Session) describeRoutes(seen exchange.CatalogView, view partitions.ClusterView, r *protocol.MetadataRequest) *protocol.MetadataResponse {
-	answer := &protocol.MetadataResponse{Cluster: view.Cluster, Catalog: seen.Version, Nodes: make([]protocol.MetadataNode, len(view.Nodes))}
+	resp := &protocol.MetadataResponse{Cluster: view.Cluster, Catalog: seen.Version, Nodes: make([]protocol.MetadataNode, len(view.Nodes))}
 	alive := make(map[id.Node]bool, len(view.Nodes))
 	for i, n := range view.Nodes {
-		answer.Nodes[i] = protocol.MetadataNode{Node: n.Node, Gateway: n.Gateway, Alive: n.Alive}
+		resp.Nodes[i] = protocol.MetadataNode{Node: n.Node, Gateway: n.Gateway, Alive: n.Alive}
 		alive[n.Node] = n.Alive
 	}
 	names := r.Topics
 	if len(names) == 0 {
 		names = userTopics(seen)
 	}
-	answer.Topics = make([]protocol.MetadataTopic, len(names))
+	resp.Topics = make([]protocol.MetadataTopic, len(names))
 	for i, name := range names {
 		topic, err := seen.Resolve(name, 0)
 		if err != nil {
-			answer.Topics[i] = protocol.MetadataTopic{Topic: name, Err: s.readRefusal(subject(name), err)}
+			resp.Topics[i] = protocol.MetadataTopic{Topic: name, Err: s.readError(subject(name), err)}
 			continue
 		}
-		answer.Topics[i] = protocol.MetadataTopic{Topic: name, TopicID: topic.ID, Partitions: s.routes(topic, alive)}
+		resp.Topics[i] = protocol.MetadataTopic{Topic: name, TopicID: topic.ID, Partitions: s.routes(topic, alive)}
 	}
-	return answer
+	return resp
 }
 
-// userTopics lists the names of all topics that are not the broker's own and that the client may know of, sorted.
+// userTopics returns the sorted names of the non-internal topics that the client may see.
 func userTopics(seen exchange.CatalogView) []string {
 	names := make([]string, 0, seen.Topics.Len())
 	for name, topic := range seen.ByName.All() {
@@ -94,8 +95,8 @@ func userTopics(seen exchange.CatalogView) []string {
 	return names
 }
 
-// routes tells for each partition where its replicas are and who leads it: where nobody has told of a leader, the first
-// living replica is a guess, of term 0.
+// routes returns each partition's replicas and leader. If no leader is known, it guesses the first
+// live replica, with term 0.
 func (s *Session) routes(topic *catalog.Topic, alive map[id.Node]bool) []protocol.MetadataPartition {
 	list := make([]protocol.MetadataPartition, len(topic.Partitions))
 	for i, a := range topic.Partitions {

@@ -6,25 +6,27 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Meter is told what clients do and get, for whoever keeps count. Its methods are called by connections at the same time,
-// a few times for each request, never for each record. They must not block.
+// Meter counts connections and requests. Connections call its methods concurrently, a few times per
+// request and never per record. They must not block.
 type Meter interface {
-	// Connected and Disconnected tell of a connection that is served; TurnedAway of one that met a limit.
+	// Connected and Disconnected report a connection that is served, and TurnedAway one that a
+	// limit rejected.
 	Connected()
 	Disconnected()
 	TurnedAway()
-	// Received tells of a request: a whole frame of so many bytes, or one that was refused while it came.
+	// Received reports a request: a whole frame of the given size, or one that was rejected while
+	// it arrived.
 	Received(bytes int)
-	// Answered tells what became of it; once for each Received.
+	// Answered reports a request's result. It is called once for each Received.
 	Answered(Answered)
 }
 
-// Answered is what became of one request.
+// Answered is the result of one request.
 type Answered struct {
-	API    string          // the request's name in its language; "" when it could not be read
-	Took   time.Duration   // from the request's last byte until its answer was made
-	Bytes  int             // of the answer, handed to the socket; 0 when there was nobody left to send it to
-	Errors []protocol.Code // of the whole request, or of single partitions in the answer
+	API    string          // the request's name in its protocol; "" if it could not be parsed
+	Took   time.Duration   // from the request's last byte until its response was encoded
+	Bytes  int             // of the response, as handed to the socket; 0 if the connection was broken
+	Errors []protocol.Code // of the whole request, or of single partitions in the response
 }
 
 type unmetered struct{}
@@ -35,7 +37,7 @@ func (unmetered) TurnedAway()       {}
 func (unmetered) Received(int)      {}
 func (unmetered) Answered(Answered) {}
 
-// meters are told the same, one after the other.
+// meters passes each call to several meters in turn.
 type meters []Meter
 
 func (all meters) Connected() {

@@ -101,7 +101,7 @@ func TestMetersOfOneListener(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = server.ServeIn(own{server.limits}, l, some) }()
+	go func() { _ = server.ServeIn(nativeProtocol{server.limits}, l, some) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

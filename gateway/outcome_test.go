@@ -15,7 +15,7 @@ func TestUnknownOutcomeIsNeverToldAsNotDone(t *testing.T) {
 	s := &Session{}
 	for _, r := range exchange.Codes {
 		err := fmt.Errorf("%w: %w", partitions.ErrOutcomeUnknown, r.Sentinel)
-		if got := s.refusal("topic", err); got.Code != protocol.CodeOutcomeUnknown {
+		if got := s.clientError("topic", err); got.Code != protocol.CodeOutcomeUnknown {
 			t.Errorf("%v is told as %v", err, got.Code)
 		}
 	}
@@ -26,7 +26,7 @@ func TestUnknownOutcomeIsNeverToldAsNotDone(t *testing.T) {
 func TestDamageIsNeverToldAsRange(t *testing.T) {
 	s := &Session{}
 	err := fmt.Errorf("%w: %w", partitions.ErrDamaged, &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: 9, LogEnd: 3})
-	if got := s.refusal("topic", err); got.Code != protocol.CodeDamaged {
+	if got := s.clientError("topic", err); got.Code != protocol.CodeDamaged {
 		t.Errorf("%v is told as %v", err, got.Code)
 	}
 }

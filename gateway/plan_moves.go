@@ -16,11 +16,11 @@ var planMovesAPI = api{
 	size: sized(func(_ *Session, _ *protocol.PlanMovesRequest, state *catalog.State) int { return planBytes(state) }),
 }
 
-// planMoves tells what is to move in the cluster.
+// planMoves returns the cluster's planned replica moves.
 func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.CatalogView) {
 	s.broker.Plan(func(p partitions.MovePlan, err error) {
 		if err != nil {
-			c.refuse(s.refusal("cannot get the reassignment plan", err))
+			c.reject(s.clientError("cannot get the reassignment plan", err))
 			return
 		}
 		state := s.broker.Catalog()
@@ -30,21 +30,22 @@ func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.Cat
 	})
 }
 
-// plannedMoves names the topics. One that was deleted meanwhile does not move any more.
+// plannedMoves adds topic names to moves, and leaves out topics that have been deleted.
 func plannedMoves(state *catalog.State, moves []partitions.Move) []protocol.PlannedMove {
 	var all []protocol.PlannedMove
 	for _, m := range moves {
 		if t := state.Topics.At(m.Partition.Topic); t != nil {
 			all = append(all, protocol.PlannedMove{
 				Topic: string(t.Name), TopicID: t.ID, Partition: m.Partition.Number, Assigned: m.Assigned, From: m.From, To: m.To,
-				Why: strings.TrimPrefix(m.Why, state.Name(m.Partition)+" "), // which stands beside it, by name
+				Why: strings.TrimPrefix(m.Why, state.Name(m.Partition)+" "), // the partition has its own fields
 			})
 		}
 	}
 	return all
 }
 
-// planBytes bounds what a plan takes: each partition stands in it once at most.
+// planBytes returns an upper bound on the size of a plan, in which each partition appears at most
+// once.
 func planBytes(state *catalog.State) (bytes int) {
 	for t := range state.Topics.Values() {
 		bytes += len(t.Partitions) * (routeBytes + 2*protocol.MaxReplicas*replicaBytes + len(t.Name) + planWhyBytes)

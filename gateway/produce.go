@@ -26,57 +26,57 @@ var produceAPI = api{
 			(r.TransactionalID == "" || allowsTransaction(seen, catalog.OperationWrite, r.TransactionalID))
 	}),
 	size: sized(func(_ *Session, r *protocol.ProduceRequest, _ *catalog.State) int {
-		return answerBytes * len(r.Partitions)
+		return partBytes * len(r.Partitions)
 	}),
 	errors: parts(func(a *protocol.ProduceResponse) []protocol.ProducedPartition { return a.Partitions },
 		func(p *protocol.ProducedPartition) *protocol.Error { return p.Err }),
 }
 
-// busyWait is how long a batch waits for a busy partition before it is refused with THROTTLED. It is
-// well below the time that clients wait for a response.
+// busyWait is how long a batch waits for a busy partition before it is rejected with THROTTLED. It
+// is well below the time that clients wait for a response.
 const busyWait = 10 * time.Second
 
-// produce checks each batch and hands it to its partition's leader. Each partition succeeds or fails on its own. The answer is sent when all are
-// known.
+// produce checks each batch and hands it to its partition's leader. Each partition succeeds or
+// fails on its own. The response is sent when all have completed.
 func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.CatalogView) {
 	if r.TransactionalID != "" {
 		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
-			c.refuse(e)
+			c.reject(e)
 			return
 		}
 	}
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err != nil {
-		c.refuse(s.refusal(subject(r.Topic), err))
+		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
-	told := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
+	resp := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
 		if last.Copied {
 			c.hold.RecycleFrame()
 		}
-		c.send(&answer{call: c, message: told, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
+		c.send(&response{call: c, message: resp, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
 	})
 	now := s.broker.Now()
 	deadline, admission := now.Elapsed+busyWait, s.shared.Admission(&s.limits, topic.Effective(), now.Time)
 	admission.Limits.AllowTransactional = true // admit has the better error
 	transaction := partitions.Transactional{ID: r.TransactionalID, Add: r.TransactionalID != ""}
 	for i := range r.Partitions {
-		wanted, produced := &r.Partitions[i], &told.Partitions[i]
+		wanted, produced := &r.Partitions[i], &resp.Partitions[i]
 		*produced = protocol.ProducedPartition{
 			Partition: wanted.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
 		checked, err := admit(&admission, seen, topic, r, wanted)
 		if err != nil {
-			produced.Err = s.refuseBatch(r.Topic, wanted.Partition, err)
+			produced.Err = s.batchError(r.Topic, wanted.Partition, err)
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition})
 			continue
 		}
 		done := func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
-				produced.Err = s.refuseBatch(r.Topic, wanted.Partition, a.Err)
-				if errors.Is(a.Err, partitions.ErrOffsetMismatch) { // the client must know which term's leader said so: it may have been deposed
+				produced.Err = s.batchError(r.Topic, wanted.Partition, a.Err)
+				if errors.Is(a.Err, partitions.ErrOffsetMismatch) { // the client needs the term, because this leader may have been deposed
 					produced.Term = a.Term
 				}
 			} else if produced.Term = a.Term; r.Acks != protocol.AcksNone {
@@ -99,12 +99,12 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	}
 }
 
-// refuseBatch returns the error for a batch that was not appended.
-func (s *Session) refuseBatch(topic string, number int32, err error) *protocol.Error {
+// batchError returns the error for a batch that was not appended.
+func (s *Session) batchError(topic string, number int32, err error) *protocol.Error {
 	if e, ok := err.(*protocol.Error); ok {
 		return e
 	}
-	return s.refusal(subjectPartition(topic, number), err)
+	return s.clientError(subjectPartition(topic, number), err)
 }
 
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
@@ -140,7 +140,8 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	return wanted.Batch, nil
 }
 
-// build makes a batch of single records, and returns the newest time in it. Records without a time get the broker's.
+// build makes a batch from single records, and returns its largest timestamp. Records without a
+// timestamp get the broker's time.
 func build(records *protocol.Records, admission *exchange.Admission) (built []byte, newest id.Timestamp, err error) {
 	now, limits := admission.Now, admission.Limits
 	if records.Len() > limits.Records {

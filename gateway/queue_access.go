@@ -138,7 +138,7 @@ func queuePartitions(state *catalog.State, name string, more ...string) (n int) 
 // queueRefusal is refusal for a request about a queue.
 func (s *Session) queueRefusal(name string, err error) *protocol.Error {
 	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", spoken(err.Error(), catalog.ErrLevel))
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
 	}
-	return s.refusal("queue "+quote(name), err)
+	return s.clientError("queue "+quote(name), err)
 }

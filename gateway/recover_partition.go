@@ -20,17 +20,18 @@ var recoverPartitionAPI = api{
 	}),
 }
 
-// recoverPartition has a partition that lost its majority go on with what one replica has.
-func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, known exchange.CatalogView) {
+// recoverPartition restarts a partition that has lost its quorum from the log of one surviving
+// replica.
+func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, seen exchange.CatalogView) {
 	if !r.AcceptLoss && !r.DryRun {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest,
 			"%s: recovery permanently discards records stored only on the lost replicas; set accept_loss to confirm",
 			subjectPartition(r.Topic, r.Partition)))
 		return
 	}
-	topic, err := known.ResolvePartition(r.Topic, r.TopicID, r.Partition)
+	topic, err := seen.ResolvePartition(r.Topic, r.TopicID, r.Partition)
 	if err != nil {
-		c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
+		c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
 		return
 	}
 	if r.DryRun {
@@ -39,7 +40,7 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 	}
 	s.broker.Recover(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(t *catalog.Topic, err error) {
 		if err != nil {
-			c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
+			c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
 			return
 		}
 		all := recoveries(t.Partitions[r.Partition])
@@ -52,7 +53,7 @@ func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topi
 	subject := subjectPartition(r.Topic, r.Partition)
 	planner := exchange.RecoveryPlannerOf(s.broker)
 	if planner == nil {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: this broker does not support dry_run", subject))
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%s: this broker does not support dry_run", subject))
 		return
 	}
 	planner.PlanRecovery(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(found partitions.RecoveryPlan, err error) {
@@ -72,26 +73,26 @@ func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topi
 		case errors.Is(err, partitions.ErrNotRecoverable):
 			plan.State = protocol.RecoveryRefused
 		default:
-			c.refuse(s.refusal(subject, err))
+			c.reject(s.clientError(subject, err))
 			return
 		}
 		if err != nil {
-			plan.Reason = s.refusal(subject, err).Message
+			plan.Reason = s.clientError(subject, err).Message
 		}
 		none := protocol.Recovery{At: protocol.NoTimestamp, Assigned: protocol.NoOffset}
 		c.reply(&protocol.RecoverPartitionResponse{TopicID: topic.ID, Recovery: none, Plan: plan})
 	})
 }
 
-// recoveries lists how a partition went on after it had lost its majority, oldest first.
+// recoveries lists a partition's past recoveries, oldest first.
 func recoveries(a catalog.Assignment) []protocol.Recovery {
 	var all []protocol.Recovery
 	for _, r := range a.Recoveries {
-		told := protocol.Recovery{At: r.At, Node: r.Survivor.Node, Survivor: r.Survivor.Replica, Heir: r.Heir, Assigned: r.Version}
+		recovery := protocol.Recovery{At: r.At, Node: r.Survivor.Node, Survivor: r.Survivor.Replica, Heir: r.Heir, Assigned: r.Version}
 		for _, p := range r.GivenUp {
-			told.GivenUp, told.Nodes = append(told.GivenUp, p.Replica), append(told.Nodes, p.Node)
+			recovery.GivenUp, recovery.Nodes = append(recovery.GivenUp, p.Replica), append(recovery.Nodes, p.Node)
 		}
-		all = append(all, told)
+		all = append(all, recovery)
 	}
 	return all
 }

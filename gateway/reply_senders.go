@@ -5,12 +5,13 @@ import (
 	"sync"
 )
 
-// replySenders send the brief replies of all connections. One fsync answers many clients at once. One goroutine that writes to their sockets in turn
-// needs less processor time than a wake-up of one goroutine for each client. Senders never wait for a client.
+// replySenders sends the brief replies of all connections. One fsync completes the requests of many
+// clients at once, and one goroutine that writes to their sockets in turn needs less CPU than a
+// wake-up per client. Senders never wait for a client.
 //
-// Senders start when there are replies and end when there are none. While the server has connections,
-// one parks instead, because a new goroutine would have to grow its stack again for every reply.
-// The zero value is ready to use.
+// Senders start when there are replies and end when there are none. While the server has
+// connections, one parks instead, because a new goroutine would have to grow its stack again for
+// every reply. The zero value is ready to use.
 type replySenders struct {
 	mu      sync.Mutex
 	waiting []*connection // with replies to send, in turn; each is in here at most once
@@ -26,16 +27,16 @@ const senderShare = 32
 func (s *replySenders) add(c *connection) {
 	s.mu.Lock()
 	s.waiting = append(s.waiting, c)
-	helps := s.working == 0 || len(s.waiting) > s.working*senderShare && s.working < runtime.GOMAXPROCS(0)
+	startSender := s.working == 0 || len(s.waiting) > s.working*senderShare && s.working < runtime.GOMAXPROCS(0)
 	var wake chan struct{}
-	if helps {
+	if startSender {
 		s.working++
 		wake, s.parked = s.parked, nil
 	}
 	s.mu.Unlock()
 	if wake != nil {
 		wake <- struct{}{}
-	} else if helps {
+	} else if startSender {
 		go s.work()
 	}
 }

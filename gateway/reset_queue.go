@@ -18,7 +18,7 @@ var resetQueueAPI = api{
 	number: protocol.APIResetQueue, ordering: afterChanges,
 	needs: workerNeeds, run: by((*Session).resetQueue), knows: neverKnown,
 	size: sized(func(_ *Session, r *protocol.ResetQueueRequest, state *catalog.State) int {
-		return answerBytes * queuePartitions(state, r.Queue)
+		return partBytes * queuePartitions(state, r.Queue)
 	}),
 	errors: parts(func(a *protocol.ResetQueueResponse) []protocol.ResetPartition { return a.Partitions },
 		func(p *protocol.ResetPartition) *protocol.Error { return p.Err }),
@@ -27,7 +27,7 @@ var resetQueueAPI = api{
 func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchange.CatalogView) {
 	all, err := partitionsToReset(seen, r)
 	if err != nil {
-		c.refuse(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueRefusal(r.Queue, err))
 		return
 	}
 	reset := exchange.QueueReset{ByTime: r.To == protocol.ResetTime, Time: r.Time}
@@ -46,7 +46,7 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 	}
 	s.queues.Reset(r.Queue, resets, r.DryRun, func(err error) {
 		if err != nil {
-			c.refuse(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueRefusal(r.Queue, err))
 			return
 		}
 		resp := &protocol.ResetQueueResponse{}
@@ -54,7 +54,7 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 			topic, number := string(seen.Topics.At(result.Partition.Topic).Name), result.Partition.Number
 			p := protocol.ResetPartition{Topic: topic, Partition: number, Before: result.Before, Offset: result.Offset}
 			if result.Err != nil {
-				p.Offset, p.Err = protocol.NoOffset, s.refusal(subjectPartition(topic, number), result.Err)
+				p.Offset, p.Err = protocol.NoOffset, s.clientError(subjectPartition(topic, number), result.Err)
 			}
 			resp.Partitions = append(resp.Partitions, p)
 		}
@@ -113,7 +113,7 @@ var redriveQueueAPI = api{
 func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exchange.CatalogView) {
 	topic, err := deadLetterTopic(seen, r.Queue)
 	if err != nil {
-		c.refuse(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueRefusal(r.Queue, err))
 		return
 	}
 	step := &exchange.Redrive{
@@ -159,7 +159,7 @@ var deleteQueueAPI = api{
 func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.refuse(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueRefusal(r.Queue, err))
 			return
 		}
 		c.reply(&protocol.DeleteQueueResponse{})

@@ -21,9 +21,9 @@ var restorePhases = []string{"", protocol.RestoreLoading, protocol.RestoreLoaded
 // restoreError returns the client's error for a failed step of a restore.
 func (s *Session) restoreError(subject string, err error) *protocol.Error {
 	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", spoken(err.Error(), catalog.ErrLevel))
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
 	}
-	return s.refusal(subject, err)
+	return s.clientError(subject, err)
 }
 
 var restoreUserAPI = api{
@@ -35,7 +35,7 @@ func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange
 	command := restoreUserCommand(r.ExportedUser)
 	s.broker.ChangeSecurity(command, func(err error) {
 		if err != nil {
-			c.refuse(s.restoreError("restore user", err))
+			c.reject(s.restoreError("restore user", err))
 			return
 		}
 		// Salts are random, so they identify a credential without revealing anything about its keys.
@@ -63,7 +63,7 @@ var restoreGroupAPI = api{
 func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.refuse(s.restoreError("group "+quote(r.Group), err))
+			c.reject(s.restoreError("group "+quote(r.Group), err))
 			return
 		}
 		c.reply(&protocol.RestoreGroupResponse{})
@@ -106,7 +106,7 @@ func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exc
 			}
 		}
 		if err != nil {
-			c.refuse(s.restoreError(subject(r.Topic), err))
+			c.reject(s.restoreError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.RestoreTopicResponse{TopicID: t.ID, Phase: restorePhases[t.Restore.Phase]})
@@ -135,13 +135,13 @@ var advanceRestoreAPI = api{
 func (s *Session) advanceRestore(c call, r *protocol.AdvanceRestoreRequest, seen exchange.CatalogView) {
 	to := slices.Index(restorePhases, r.Phase)
 	if to < int(catalog.RestoreLoaded) {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "invalid phase %s: must be %s or %s",
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "invalid phase %s: must be %s or %s",
 			quote(r.Phase), protocol.RestoreLoaded, protocol.RestoreConfirmed))
 		return
 	}
 	done := func(err error) {
 		if err != nil {
-			c.refuse(s.restoreError(subject(r.Topic), err))
+			c.reject(s.restoreError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.AdvanceRestoreResponse{})

@@ -26,7 +26,7 @@ func (s *Session) checkRestore(c call, r *protocol.CheckRestoreRequest, _ exchan
 	}
 	s.broker.Refresh(func(err error) {
 		if err != nil {
-			c.refuse(s.refusal("check restore", err))
+			c.reject(s.clientError("check restore", err))
 			return
 		}
 		trial := &restoreTrial{

@@ -25,23 +25,23 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 	about := subjectPartition(r.Topic, r.Partition)
 	t, err := seen.ResolvePartition(r.Topic, r.TopicID, r.Partition)
 	if err != nil {
-		c.refuse(s.refusal(about, err))
+		c.reject(s.clientError(about, err))
 		return
 	}
 	if t.Restore.Phase != catalog.RestoreLoading {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: the topic is not being restored", about))
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%s: the topic is not being restored", about))
 		return
 	}
 	produces, err := s.restoredRange(r, seen.Level)
 	if err != nil {
-		c.refuse(s.refusal(about, err))
+		c.reject(s.clientError(about, err))
 		return
 	}
 	p := id.Partition{Topic: t.ID, Number: r.Partition}
 	if len(produces) == 0 {
 		s.broker.ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
 			if a.Err != nil {
-				c.refuse(s.readRefusal(about, a.Err))
+				c.reject(s.readError(about, a.Err))
 				return
 			}
 			c.reply(&protocol.RestoreRecordsResponse{HighWatermark: a.HighWatermark})
@@ -52,7 +52,7 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 	all := exchange.NewGather(len(produces), func() {
 		for _, a := range answers {
 			if a.Err != nil { // the first error is the cause of the others
-				c.refuse(s.refusal(about, a.Err))
+				c.reject(s.clientError(about, a.Err))
 				return
 			}
 		}

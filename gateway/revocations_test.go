@@ -18,7 +18,7 @@ import (
 
 // Brokers do not issue session tickets, but a program that embeds the gateway may.
 func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
-	for name, language := range map[string]exchange.Protocol{"native": nil, "other protocol": silent{own{Limits{}.WithDefaults()}}} {
+	for name, language := range map[string]exchange.Protocol{"native": nil, "other protocol": silent{nativeProtocol{Limits{}.WithDefaults()}}} {
 		t.Run(name, func(t *testing.T) {
 			b := newFakeBroker(t)
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})

@@ -31,7 +31,8 @@ func (r right) rule() catalog.Rule {
 
 func (r right) String() string { return fmt.Sprintf("%v %v", r.op, r.of) }
 
-// gives tells whether a rule about one right gives another, as Kafka's documentation has it.
+// gives reports whether an ACL for one operation implies another, according to Kafka's
+// documentation.
 func (r right) gives(other right) bool {
 	implies := map[catalog.Operation][]catalog.Operation{
 		catalog.OperationDescribe:        {catalog.OperationRead, catalog.OperationWrite, catalog.OperationDelete, catalog.OperationAlter},
@@ -51,13 +52,13 @@ func everyRight() (all []right) {
 	return all
 }
 
-// asked is a request of each API, and the rights that it takes: one of the alternatives, whole.
-type asked struct {
+// aclCase is a request of each API, and the rights that it takes: one of the alternatives, whole.
+type aclCase struct {
 	request protocol.Message
 	takes   [][]right
 }
 
-func everyRequest(t testing.TB) map[protocol.API]asked {
+func everyRequest(t testing.TB) map[protocol.API]aclCase {
 	topic := func(op catalog.Operation) right { return right{op, catalog.ResourceTopic} }
 	group := func(op catalog.Operation) right { return right{op, catalog.ResourceGroup} }
 	cluster := func(op catalog.Operation) right { return right{op, catalog.ResourceCluster} }
@@ -67,7 +68,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 	offset := []protocol.GroupPartitions{{Topic: "orders", Partitions: []int32{0}}}
 	orders, worker := []string{"orders"}, one(group(read), topic(read))
 	ack := protocol.Ack{Topic: "orders", QueueID: 1, Lock: 1, Count: 1}
-	return map[protocol.API]asked{
+	return map[protocol.API]aclCase{
 		protocol.APIHello:                {&protocol.HelloRequest{}, one()},
 		protocol.APIPing:                 {&protocol.PingRequest{}, one()},
 		protocol.APIAuthenticate:         {&protocol.AuthenticateRequest{Mechanism: "SCRAM-SHA-256", Data: []byte("n,,n=ann,r=x")}, one()},
@@ -164,7 +165,7 @@ func (b grouping) Transact(q transactions.Request, done func(transactions.Answer
 	done(a)
 }
 
-// ruled returns a conversation of ann's, who has these rights and no others.
+// ruled returns a session of the user ann, with exactly these permissions.
 func ruled(t testing.TB, b *fakeBroker, rights ...right) *talk {
 	var rules []catalog.Rule
 	for _, r := range rights {

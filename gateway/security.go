@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// What one user, and one rule, take in a response.
+// Upper bounds on the size of one user and one ACL in a response.
 const (
 	listedUserBytes = 512
 	listedRuleBytes = 1 << 10
@@ -25,18 +25,18 @@ var listUsersAPI = api{
 	}),
 }
 
-// listUsers tells who can log in with a password.
+// listUsers lists the users that can log in with a password.
 func (s *Session) listUsers(c call, _ *protocol.ListUsersRequest, _ exchange.CatalogView) {
 	s.listSecurity(c, func(now *catalog.Security) protocol.Message {
-		answer := &protocol.ListUsersResponse{Users: make([]protocol.ListedUser, 0, now.Users.Len())}
+		resp := &protocol.ListUsersResponse{Users: make([]protocol.ListedUser, 0, now.Users.Len())}
 		for u := range now.Users.Values() {
-			told := protocol.ListedUser{User: u.Name}
+			user := protocol.ListedUser{User: u.Name}
 			for _, one := range u.Credentials {
-				told.Credentials = append(told.Credentials, protocol.ListedCredential{Mechanism: one.Mechanism.String(), Iterations: one.Iterations})
+				user.Credentials = append(user.Credentials, protocol.ListedCredential{Mechanism: one.Mechanism.String(), Iterations: one.Iterations})
 			}
-			answer.Users = append(answer.Users, told)
+			resp.Users = append(resp.Users, user)
 		}
-		return answer
+		return resp
 	})
 }
 
@@ -48,7 +48,7 @@ var listRulesAPI = api{
 	}),
 }
 
-// listRules tells who may do what.
+// listRules lists the ACLs.
 func (s *Session) listRules(c call, _ *protocol.ListRulesRequest, _ exchange.CatalogView) {
 	s.listSecurity(c, func(now *catalog.Security) protocol.Message {
 		return &protocol.ListRulesResponse{Rules: listedRules(now.Rules)}
@@ -67,15 +67,16 @@ func listedRules(all []catalog.Rule) []protocol.Rule {
 	return listed
 }
 
-// listSecurity answers from a catalog that is as new as the cluster's: an administrator may have changed it through another broker just now.
-func (s *Session) listSecurity(c call, tell func(*catalog.Security) protocol.Message) {
+// listSecurity refreshes the catalog before it responds, because an administrator may just have
+// changed it through another broker.
+func (s *Session) listSecurity(c call, build func(*catalog.Security) protocol.Message) {
 	s.broker.Refresh(func(err error) {
 		if err != nil {
-			c.refuse(s.refusal("users and ACLs", err))
+			c.reject(s.clientError("users and ACLs", err))
 			return
 		}
 		now := s.broker.Catalog().Security
-		c.replyWith(func() (protocol.Message, *protocol.Error) { return tell(now), nil })
+		c.replyWith(func() (protocol.Message, *protocol.Error) { return build(now), nil })
 	})
 }
 
@@ -84,16 +85,16 @@ var putUserAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putUser),
 }
 
-// putUser has a user log in by more mechanisms, or with another password.
+// putUser creates a user, adds mechanisms, or changes a password.
 func (s *Session) putUser(c call, r *protocol.PutUserRequest, _ exchange.CatalogView) {
 	command := catalog.PutCredentials{User: r.User}
 	for _, one := range r.Credentials {
-		made, err := access.NewCredential(catalog.MechanismNamed(one.Mechanism), one.Salt, one.SaltedPassword, one.Iterations)
+		credential, err := access.NewCredential(catalog.MechanismNamed(one.Mechanism), one.Salt, one.SaltedPassword, one.Iterations)
 		if err != nil {
-			c.refuse(s.refusal(fmt.Sprintf("user %q, mechanism %q", r.User, one.Mechanism), err))
+			c.reject(s.clientError(fmt.Sprintf("user %q, mechanism %q", r.User, one.Mechanism), err))
 			return
 		}
-		command.Credentials = append(command.Credentials, made)
+		command.Credentials = append(command.Credentials, credential)
 	}
 	s.changeSecurity(c, command, &protocol.PutUserResponse{})
 }
@@ -103,7 +104,7 @@ var deleteUserAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).deleteUser),
 }
 
-// deleteUser deletes a user, or some of his credentials.
+// deleteUser deletes a user, or some of the user's credentials.
 func (s *Session) deleteUser(c call, r *protocol.DeleteUserRequest, _ exchange.CatalogView) {
 	command := catalog.DeleteCredentials{User: r.User}
 	for _, name := range r.Mechanisms {
@@ -130,9 +131,9 @@ func (s *Session) deleteRules(c call, r *protocol.DeleteRulesRequest, _ exchange
 	s.changeSecurity(c, catalog.DeleteRules{Rules: rules(r.Rules)}, &protocol.DeleteRulesResponse{})
 }
 
-// rules are what a client's mean to the catalog, which refuses what there is not.
+// rules converts the protocol's ACLs to the catalog's. The catalog rejects invalid ones.
 func rules(all []protocol.Rule) []catalog.Rule {
-	made := make([]catalog.Rule, len(all))
+	converted := make([]catalog.Rule, len(all))
 	for i, r := range all {
 		one := catalog.Rule{
 			Resource: catalog.ResourceNamed(r.Resource), Pattern: catalog.PatternLiteral, Name: r.Name, Principal: catalog.UserPrincipal + r.User,
@@ -147,25 +148,25 @@ func rules(all []protocol.Rule) []catalog.Rule {
 		if one.Resource == catalog.ResourceCluster && one.Name == "" {
 			one.Name = catalog.ClusterName
 		}
-		made[i] = one
+		converted[i] = one
 	}
-	return made
+	return converted
 }
 
-func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, answer protocol.Message) {
+func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, resp protocol.Message) {
 	s.broker.ChangeSecurity(command, func(err error) {
 		if err != nil {
-			c.refuse(s.securityRefusal("users and ACLs", err))
+			c.reject(s.securityError("users and ACLs", err))
 			return
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// securityRefusal returns the error for a failed ChangeSecurity.
-func (s *Session) securityRefusal(subject string, err error) *protocol.Error {
+// securityError returns the error for a failed ChangeSecurity.
+func (s *Session) securityError(subject string, err error) *protocol.Error {
 	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
 		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrLevel.Error()))
 	}
-	return s.refusal(subject, err)
+	return s.clientError(subject, err)
 }

@@ -8,19 +8,20 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// sending is the part of a connection that sends replies. No goroutine waits for replies: queue starts the sending when none is under way. Brief
-// replies go to the server's replySenders. The connection gets a goroutine of its own for other replies, and while the client does not take
-// everything at once.
+// sending is the part of a connection that sends replies. No goroutine waits for replies: queue
+// starts a sender if none is running. Brief replies go to the server's replySenders. The connection
+// gets its own goroutine for other replies, and while the socket's buffer is full.
 //
-// Invariants: replies is empty unless busy. One goroutine at a time sends, so replies keep their order.
+// Invariants: replies is empty unless busy. One goroutine at a time sends, so replies keep their
+// order.
 type sending struct {
-	direct *directWriter // nil: every write may wait for the client
+	direct *directWriter // if nil, every write may block
 
 	// Guarded by connection.mu:
 	replies []Reply // not yet taken for sending; never more than requests
 	busy    bool    // a goroutine sends, or will
 
-	// writeBy is the socket's write deadline; zero: none. Only the goroutine that writes touches it.
+	// writeBy is the socket's write deadline, or zero. Only the writing goroutine touches it.
 	writeBy time.Time
 
 	batch []Reply // being sent; only the sending goroutine touches it
@@ -30,15 +31,15 @@ type sending struct {
 func (c *connection) queue(r Reply) {
 	r.Ready = time.Now()
 	if r.Wait > 0 {
-		r.Wait = spread(r.Wait)
+		r.Wait = jitter(r.Wait)
 	}
 	c.mu.Lock()
 	c.replies = append(c.replies, r)
-	begins := !c.busy
+	idle := !c.busy
 	c.busy = true
 	c.mu.Unlock()
 	switch {
-	case !begins:
+	case !idle:
 	case c.isBrief(&r):
 		c.server.senders.add(c)
 	default:
@@ -78,13 +79,13 @@ func (c *connection) sendBrief() (more bool) {
 	rest, err := c.direct.write(c.encode(c.batch))
 	switch {
 	case err != nil:
-		c.breaks(err)
+		c.markBroken(err)
 	case len(rest) > 0:
-		go c.writeOn(rest)
+		go c.resumeWrite(rest)
 		return false
 	}
-	c.settle(c.batch)
-	return c.goesOn()
+	c.release(c.batch)
+	return c.finishBatch()
 }
 
 // encode joins the frames of brief replies.
@@ -92,7 +93,7 @@ func (c *connection) encode(replies []Reply) (all []byte) {
 	now := time.Now()
 	for i := range replies {
 		frame, errors := replies[i].Encode()
-		c.answered(&replies[i], now, frame.Len(), errors)
+		c.meterReply(&replies[i], now, frame.Len(), errors)
 		for _, part := range frame {
 			if all == nil {
 				all = slices.Clip(part) // usually the only part
@@ -104,8 +105,9 @@ func (c *connection) encode(replies []Reply) (all []byte) {
 	return all
 }
 
-// goesOn ends a batch, and reports whether its sender has more to send. If not, the next reply starts another sender.
-func (c *connection) goesOn() bool {
+// finishBatch ends a batch, and reports whether its sender has more to send. If not, the next reply
+// starts another sender.
+func (c *connection) finishBatch() bool {
 	clear(c.batch) // so that their memory can be freed
 	c.batch = c.batch[:0]
 	c.mu.Lock()
@@ -117,25 +119,25 @@ func (c *connection) goesOn() bool {
 	return c.busy
 }
 
-// write sends replies until none is left, and waits for the client to take them.
+// write sends replies until none is left. It blocks while the client does not read.
 func (c *connection) write() {
-	for more := true; more; more = c.goesOn() {
+	for more := true; more; more = c.finishBatch() {
 		c.mu.Lock()
 		c.batch, c.replies = c.replies, c.batch
 		c.mu.Unlock()
 		for rest := c.batch; len(rest) > 0; {
 			n := c.send(rest)
-			c.settle(rest[:n])
+			c.release(rest[:n])
 			rest = rest[n:]
 		}
 	}
 }
 
-// writeOn writes the rest of the current batch's frames, and goes on as write does.
-func (c *connection) writeOn(rest []byte) {
-	c.put(net.Buffers{rest})
-	c.settle(c.batch)
-	if c.goesOn() {
+// resumeWrite writes the rest of the current batch's frames, and continues as write does.
+func (c *connection) resumeWrite(rest []byte) {
+	c.writeBuffers(net.Buffers{rest})
+	c.release(c.batch)
+	if c.finishBatch() {
 		c.write()
 	}
 }
@@ -143,34 +145,34 @@ func (c *connection) writeOn(rest []byte) {
 // writeBytes bounds how many bytes of replies are encoded and written at once. One reply is always written, however large.
 const writeBytes = 1 << 20
 
-// send writes the first of the replies in one system call, if possible, and returns how many it has dealt with. If the client does not take them, the
-// connection is broken and all are dropped.
+// send writes the first replies, in one system call if possible, and returns how many it has
+// handled. If the connection is broken, it drops all of them.
 func (c *connection) send(replies []Reply) (n int) {
 	if c.isBroken() {
 		for i := range replies {
-			c.answered(&replies[i], time.Now(), 0, nil)
+			c.meterReply(&replies[i], time.Now(), 0, nil)
 		}
 		return len(replies)
 	}
 	if wait := replies[0].Wait; wait > 0 {
 		select {
 		case <-time.After(wait):
-		case <-c.gone:
+		case <-c.stopped:
 		}
 	}
 	var buffers net.Buffers
 	for size := 0; n < len(replies) && size < writeBytes && (n == 0 || replies[n].Wait == 0); n++ {
 		frame, errors := replies[n].Encode()
-		c.answered(&replies[n], time.Now(), frame.Len(), errors)
+		c.meterReply(&replies[n], time.Now(), frame.Len(), errors)
 		size += frame.Len()
 		buffers = append(buffers, frame...)
 	}
-	c.put(buffers)
+	c.writeBuffers(buffers)
 	return n
 }
 
-// put writes buffers, and waits for the client to take them.
-func (c *connection) put(buffers net.Buffers) {
+// writeBuffers writes buffers. It blocks while the client does not read.
+func (c *connection) writeBuffers(buffers net.Buffers) {
 	var err error
 	if c.secure != nil {
 		err = c.secure.writeAll(buffers)
@@ -178,29 +180,29 @@ func (c *connection) put(buffers net.Buffers) {
 		err = (*socketWriter)(c).writeAll(buffers)
 	}
 	if err != nil {
-		c.breaks(err)
+		c.markBroken(err)
 	}
 }
 
-// breaks ends a connection whose socket takes no more.
-func (c *connection) breaks(err error) {
+// markBroken ends a connection after a failed write.
+func (c *connection) markBroken(err error) {
 	c.server.log.Debug("cannot write response to client", "client", c.conn.RemoteAddr().String(), "error", err)
 	c.change(func() { c.broken = true })
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader, which must end, too
 }
 
-// answered tells the meter of an answered request.
-func (c *connection) answered(r *Reply, now time.Time, bytes int, errors []protocol.Code) {
+// meterReply reports a completed request to the meter and to its trace.
+func (c *connection) meterReply(r *Reply, now time.Time, bytes int, errors []protocol.Code) {
 	if r.Trace != nil {
 		r.Trace.Errors = errors
 	}
 	c.port.meter.Answered(Answered{API: r.API, Took: now.Sub(r.Arrived), Bytes: bytes, Errors: errors})
 }
 
-// settle releases what requests have held whose replies are written or dropped.
-func (c *connection) settle(replies []Reply) {
-	c.tellSlow(replies)
-	c.tellSpans(replies)
+// release frees what requests have held, once their replies are written or dropped.
+func (c *connection) release(replies []Reply) {
+	c.logSlow(replies)
+	c.emitSpans(replies)
 	bytes := 0
 	for i := range replies {
 		bytes += replies[i].Reserved
@@ -222,8 +224,9 @@ func (c *connection) isBroken() bool {
 	return c.broken
 }
 
-// awaitAnswers waits until the reply to every request is written or dropped. The reader calls it when it reads no more.
-func (c *connection) awaitAnswers() {
+// awaitReplies waits until the reply to every request is written or dropped. The reader calls it
+// when it has stopped reading.
+func (c *connection) awaitReplies() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.requests > 0 || c.busy {

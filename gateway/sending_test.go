@@ -68,7 +68,8 @@ func TestDirectWriterReturnsWhatIsLeft(t *testing.T) {
 	}
 }
 
-// A client that sends many requests and reads no answers holds up nobody. Once it reads, it gets every answer, in order.
+// A client that sends many requests and reads no responses delays no other client. Once it reads,
+// it gets every response, in order.
 func TestBriefRepliesThatTheClientDoesNotTake(t *testing.T) {
 	s, _ := serve(t, newFakeBroker(t, topic("a", 1)), Limits{InflightRequests: 1 << 20})
 	slow, other := dialSocket(t, s).hello(), dialSocket(t, s).hello()

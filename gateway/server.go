@@ -15,7 +15,8 @@ import (
 // ErrServerClosed is what Serve returns after Close.
 var ErrServerClosed = errors.New("gateway: server closed")
 
-// Server accepts clients' connections. Each has one goroutine that reads. How replies leave is in sending.go.
+// Server accepts client connections. Each has one goroutine that reads. See sending.go for how
+// replies are written.
 type Server struct {
 	broker Broker
 	limits Limits
@@ -23,31 +24,32 @@ type Server struct {
 	log    *slog.Logger
 	meter  Meter
 
-	handshakes turns // of all listeners
+	handshakes handshakeSlots // of all listeners
 	logins     *LoginRates
 	senders    replySenders
 	slow       slowRequests
 	shortage   memoryShortage
-	tracer     Tracer // nil: none
+	tracer     Tracer // may be nil
 
-	mu          sync.Mutex
-	closed      bool // no more connections
-	listeners   map[net.Listener]struct{}
-	connections map[*connection]struct{}
-	addresses   map[string]int      // connections of each; no zeros
-	turned      int                 // clients that are being turned away with an explanation
-	crowded     warning             // about clients that were turned away
-	troubles    map[string]*warning // about other trouble with clients, see warnOf
-	ended       sync.WaitGroup      // counts connections, and clients that are being turned away
+	mu           sync.Mutex
+	closed       bool // no more connections
+	listeners    map[net.Listener]struct{}
+	connections  map[*connection]struct{}
+	addresses    map[string]int      // number of connections per address; no zeros
+	rejecting    int                 // rejected clients that are being sent the reason
+	limitWarning warning             // about rejected connections
+	warnings     map[string]*warning // about other client problems; see warnRateLimited
+	ended        sync.WaitGroup      // counts connections, including rejected ones that are still open
 }
 
-// NewServer makes a server for a broker; it does nothing until Serve. Zero limits take their defaults.
+// NewServer returns a server for a broker. It does nothing until Serve. Zero limits take their
+// defaults.
 func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 	limits = limits.WithDefaults()
 	s := &Server{
 		broker: broker, limits: limits, shared: exchange.NewShared(limits, limits.Decompressions), log: log, meter: unmetered{},
 		listeners: make(map[net.Listener]struct{}), connections: make(map[*connection]struct{}), addresses: make(map[string]int),
-		troubles: make(map[string]*warning), handshakes: newTurns(), logins: &LoginRates{},
+		warnings: make(map[string]*warning), handshakes: newHandshakeSlots(), logins: &LoginRates{},
 	}
 	s.shared.Bytes.Short = s.shortage.note
 	return s
@@ -56,23 +58,25 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 // Tell sets the meter for the clients of all listeners. It may be called once, before Serve.
 func (s *Server) Tell(m Meter) { s.meter = m }
 
-// ShareLogins has the server count its logins with others that do not come over it, such as those of a console. It is called before Serve.
+// ShareLogins makes the server share its login rate limits with others, such as the console. It
+// must be called before Serve.
 func (s *Server) ShareLogins(l *LoginRates) { s.logins = l }
 
-// acceptPause is how long Serve waits after a failed Accept, such as one for want of file descriptors.
+// acceptPause is how long Serve waits after a failed Accept, for example when file descriptors have
+// run out.
 const acceptPause = 50 * time.Millisecond
 
 // Serve accepts connections until Close, and then returns ErrServerClosed. If the listener fails or is closed by its owner, it returns that error. It
 // closes the listener.
 func (s *Server) Serve(l net.Listener) error { return s.ServeAt(Listener{Listener: l}) }
 
-// ServeIn is Serve for clients that speak another language. Limits and budgets are shared by the clients of all listeners. more are meters for the
-// clients of this listener alone.
-func (s *Server) ServeIn(language exchange.Protocol, l net.Listener, more ...Meter) error {
-	return s.ServeAt(Listener{Listener: l, Language: language, Meters: more})
+// ServeIn is Serve for clients that speak another protocol. Limits and budgets are shared by the
+// clients of all listeners. more are meters for this listener alone.
+func (s *Server) ServeIn(p exchange.Protocol, l net.Listener, more ...Meter) error {
+	return s.ServeAt(Listener{Listener: l, Language: p, Meters: more})
 }
 
-// ServeAt is Serve for a listener with rules of its own.
+// ServeAt is Serve for a listener with its own settings.
 func (s *Server) ServeAt(l Listener) error {
 	if !s.add(l.Listener) {
 		return errors.Join(ErrServerClosed, l.Close())
@@ -96,8 +100,8 @@ func (s *Server) ServeAt(l Listener) error {
 	}
 }
 
-// Take serves an open connection in the background. It closes it at once if the server is closed. It turns the client away if there are too many
-// connections, in all or from its address.
+// Take serves an open connection in the background. It closes it at once if the server is closed,
+// and rejects it if there are too many connections, in total or from its address.
 func (s *Server) Take(conn net.Conn) { s.take(conn, s.portOf(Listener{})) }
 
 func (s *Server) take(conn net.Conn, from *port) {
@@ -110,9 +114,9 @@ func (s *Server) take(conn net.Conn, from *port) {
 	c := newConnection(s, conn, from)
 	switch {
 	case len(s.connections) >= s.limits.Connections:
-		s.turnAway(c, "connections", s.limits.Connections)
+		s.rejectConnection(c, "connections", s.limits.Connections)
 	case s.addresses[c.address] >= s.limits.ConnectionsPerAddress:
-		s.turnAway(c, "connections_per_address", s.limits.ConnectionsPerAddress)
+		s.rejectConnection(c, "connections_per_address", s.limits.ConnectionsPerAddress)
 	default:
 		s.connections[c] = struct{}{}
 		s.addresses[c.address]++
@@ -123,30 +127,32 @@ func (s *Server) take(conn net.Conn, from *port) {
 	}
 }
 
-// mostTurned bounds how many clients are told at one time why they are turned away. Further ones are only disconnected.
-const mostTurned = 256
+// maxRejecting bounds how many rejected clients are being sent the reason at one time. Further ones
+// are only disconnected.
+const maxRejecting = 256
 
-// turnAway tells a client which limit is reached, and to come back later. The caller holds mu.
-func (s *Server) turnAway(c *connection, limit string, most int) {
+// rejectConnection sends a client a retriable error that names the limit, and closes the
+// connection. The caller holds mu.
+func (s *Server) rejectConnection(c *connection, limit string, value int) {
 	c.port.meter.TurnedAway()
-	s.crowded.count(func(clients int) {
+	s.limitWarning.count(func(clients int) {
 		s.log.Warn("connections rejected: connection limit reached", "client", c.conn.RemoteAddr().String(),
-			"limit", limit, "most", most, "clients", clients,
+			"limit", limit, "most", value, "clients", clients,
 			"next", "raise the setting gateway."+limit+" or close idle connections")
 	})
-	if s.turned >= min(mostTurned, s.limits.Connections) || !s.logins.allow(c.address) {
+	if s.rejecting >= min(maxRejecting, s.limits.Connections) || !s.logins.allow(c.address) {
 		c.conn.Close()
 		return
 	}
-	last := c.port.language.TurnedAway(&exchange.LimitError{Limit: limit,
-		Sentence: fmt.Sprintf("the limit of %d connections is reached", most)})
-	s.turned++
+	last := c.port.protocol.TurnedAway(&exchange.LimitError{Limit: limit,
+		Sentence: fmt.Sprintf("the limit of %d connections is reached", value)})
+	s.rejecting++
 	s.ended.Add(1)
 	go func() {
 		defer s.ended.Done()
-		c.port.dismiss(c.conn, last, s.limits.LingerTime)
+		c.port.sendAndClose(c.conn, last, s.limits.LingerTime)
 		s.mu.Lock()
-		s.turned--
+		s.rejecting--
 		s.mu.Unlock()
 	}()
 }
@@ -165,8 +171,9 @@ func (s *Server) forget(c *connection) {
 	s.ended.Done()
 }
 
-// Close drains the server. It accepts no more connections, reads no more requests and ends the waits of parked fetches. It returns when every request
-// that was read is answered and all connections are closed. If ctx ends first, it cuts the connections and returns ctx's error.
+// Close drains the server. It accepts no more connections, reads no more requests and ends the
+// waits of parked fetches. It returns when every request that was read has its response and all
+// connections are closed. If ctx ends first, it aborts the connections and returns ctx's error.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true
@@ -190,7 +197,7 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	for c := range s.connections {
-		c.cut()
+		c.abort()
 	}
 	s.mu.Unlock()
 	return ctx.Err()

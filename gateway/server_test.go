@@ -181,7 +181,7 @@ func TestInflightRequestsHoldBackTheSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := produceTo("a", 0, batchOf(t, "v", 1, testStart))
 		size := protocol.EncodeRequest(correlation(9, r.API()), r).Len()
-		for _, limits := range []Limits{{InflightRequests: 2}, {InflightBytes: (size + answerBytes) * 3 / 2}} {
+		for _, limits := range []Limits{{InflightRequests: 2}, {InflightBytes: (size + partBytes) * 3 / 2}} {
 			b := newFakeBroker(t, topic("a", 1))
 			_, dial := serve(t, b, limits)
 			l := dial().hello()
@@ -260,7 +260,7 @@ func TestCloseCutsWhenItsContextEnds(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		l.ends()
-		b.release() // the late answer harms nobody
+		b.release() // the late response is harmless
 		forgotten(s)
 	})
 }
@@ -305,8 +305,9 @@ func (d *deadlines) SetReadDeadline(t time.Time) error {
 	return d.Conn.SetReadDeadline(t)
 }
 
-// A client that greets a byte at a time has no more time than one that says nothing: every byte finds the deadline of the first.
-// Its last byte never comes, because whoever is slow must not be taken for fast by a timer that is late.
+// A client that sends Hello byte by byte gets no more time than a silent one: every byte has the
+// deadline of the first. Its last byte never arrives, so that a late timer cannot make the slow
+// client pass.
 func TestASlowGreetingIsLetGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serve(t, newFakeBroker(t), Limits{HandshakeTime: 20 * time.Millisecond})

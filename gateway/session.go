@@ -13,14 +13,16 @@ import (
 	"troupe/partitions/queues"
 )
 
-// errHelloRequired ends a connection whose first request was another one.
+// errHelloRequired closes a connection whose first request was not Hello.
 var errHelloRequired = errors.New("gateway: the first request was not Hello")
 
-// Session is the conversation with one client: frames go in, replies come out. It has no socket, no goroutine and no clock.
+// Session handles the requests of one client: frames go in, replies come out. It has no socket,
+// goroutine or clock.
 //
-// One goroutine at a time may call Receive and Take. Close, and the completions of the broker, may come on any other.
+// One goroutine at a time may call Receive and Take. Close, and the broker's completions, may run
+// on any other.
 type Session struct {
-	apis         []*api // a field, because handlers cannot name the table that names them
+	apis         []*api // a field, to avoid an initialization cycle between the table and its handlers
 	broker       Broker
 	limits       Limits
 	shared       *exchange.Shared
@@ -30,8 +32,8 @@ type Session struct {
 	coordination exchange.Waits
 	holes        holeLimiter
 	send         func(Reply)
-	run          func(func())     // runs work that would hold up a completion of the broker
-	began        func() time.Time // when the first byte of the present frame came; may be nil
+	run          func(func())     // runs work that would block a broker completion
+	began        func() time.Time // when the first byte of the current frame arrived; may be nil
 
 	identity *access.Identity
 
@@ -39,12 +41,12 @@ type Session struct {
 	disconnected func() bool // as in exchange.ConnConfig
 
 	// The rest is used by Take, and by the goroutine that reads the connection.
-	greeted bool   // Hello has succeeded
-	begun   bool   // Hello has succeeded, and the login, if one is needed
-	client  string // the client's name for itself
-	ends    error  // set by a request after which the connection must end
+	greeted  bool   // Hello has succeeded
+	admitted bool   // Hello has succeeded, and the login, if one is needed
+	client   string // the client's name for itself
+	closeErr error  // set by a request after which the connection must end
 
-	// Only the goroutine that carries out requests uses these: see exchange.Backlog.
+	// Only the goroutine that executes requests uses these: see exchange.Backlog.
 	fetches   int                   // counts fetches, so that each begins with another partition
 	pattern   exchange.GroupPattern // of the group's member that uses this connection
 	rotations rotations
@@ -53,10 +55,12 @@ type Session struct {
 	pipeline *exchange.Pipeline
 }
 
-// NewSession begins a conversation without a login. Zero limits take their defaults. It calls send once for every frame received, on any goroutine,
-// perhaps before Receive returns. send must not block or call the session, and every Reply's Done must be called.
+// NewSession returns a session that requires no login. Zero limits take their defaults. It calls
+// send once for every frame received, on any goroutine, possibly before Receive returns. send must
+// not block or call the session, and every Reply's Done must be called.
 //
-// Requests that wait for the catalog are carried out within the broker's completion. A Server gives them a goroutine instead.
+// Requests that wait for the catalog are executed within the broker's completion. A Server gives
+// them a goroutine instead.
 func NewSession(broker Broker, limits Limits, send func(Reply)) *Session {
 	limits = limits.WithDefaults()
 	return newSession(exchange.ConnConfig{
@@ -74,24 +78,24 @@ func newSession(t exchange.ConnConfig) *Session {
 	}
 }
 
-// Greeted tells whether Hello has succeeded, and the login, if one is needed.
+// Greeted reports whether Hello has succeeded, and the login too if one is required.
 func (s *Session) Greeted() bool {
-	s.begun = s.begun || s.greeted && s.identity.Admitted(s.broker.Catalog().Security)
-	return s.begun
+	s.admitted = s.admitted || s.greeted && s.identity.Admitted(s.broker.Catalog().Security)
+	return s.admitted
 }
 
-// expect reserves the bytes that a response may take before any work is done for it. If there are none left, it refuses the request and returns
-// false.
-func (c *call) expect(bytes int) bool {
+// reserve reserves the bytes that a response may take before any work is done for it. If memory is
+// short, it rejects the request and returns false.
+func (c *call) reserve(bytes int) bool {
 	if c.hold.Try(bytes) {
 		c.reserved += bytes
 		return true
 	}
-	c.refuse(c.session.throttled(exchange.ErrBytesInAll))
+	c.reject(c.session.throttled(exchange.ErrBytesInAll))
 	return false
 }
 
-// throttled returns the error for a request that met a limit on what clients hold or wait for.
+// throttled returns the error for a request that hit a limit on what clients hold or wait for.
 func (s *Session) throttled(limit *exchange.LimitError) *protocol.Error {
 	return throttled(s.shared.ThrottleMillis(), limit)
 }
@@ -102,7 +106,7 @@ func throttled(waitMillis int, limit *exchange.LimitError) *protocol.Error {
 	return e
 }
 
-// FrameLimit returns the longest next frame, without its length field.
+// FrameLimit returns the maximum size of the next frame, without its length field.
 func (s *Session) FrameLimit() int {
 	if !s.Greeted() {
 		return min(protocol.HelloFrameBytes, s.limits.FrameBytes)
@@ -110,10 +114,12 @@ func (s *Session) FrameLimit() int {
 	return s.limits.FrameBytes
 }
 
-// Receive takes a frame without its length field. The session keeps the memory: batches in it go to the broker without a copy.
+// Receive handles a frame without its length field. The session keeps the memory: batches in it go
+// to the broker without a copy.
 //
-// It returns how many bytes the request holds until its reply has been written. After an error the connection must be closed once its replies are
-// written; the client has been told the reason. The error is protocol.ErrMalformed, protocol.ErrFrameTooLarge, errHelloRequired
+// It returns how many bytes the request holds until its reply has been written. After an error the
+// connection must be closed once its replies are written; the last one gives the client the reason.
+// The error is protocol.ErrMalformed, protocol.ErrFrameTooLarge, errHelloRequired, *access.Failure
 // or *access.Revoked.
 func (s *Session) Receive(payload []byte) (reserved int, err error) {
 	return s.Take(payload, s.shared.Bytes.Hold(), time.Time{})
@@ -130,34 +136,34 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 	header, body, err := protocol.ParseRequest(payload)
 	c.correlation, c.api = header.Correlation, header.API
 	if err != nil {
-		c.refuse(protocol.NewError(protocol.CodeMalformed, "%v", err))
+		c.reject(protocol.NewError(protocol.CodeMalformed, "%v", err))
 		return c.reserved, err
 	}
 	if !s.greeted && header.API != protocol.APIHello {
-		c.refuse(protocol.NewError(protocol.CodeHelloRequired, "received %v before Hello; send Hello first",
+		c.reject(protocol.NewError(protocol.CodeHelloRequired, "received %v before Hello; send Hello first",
 			header.API))
 		return c.reserved, errHelloRequired
 	}
 	state := s.broker.Catalog()
 	if revoked := s.identity.Revoked(state.Security); revoked != nil && header.API != protocol.APIHello {
 		s.identity.AuditRevoked(s.broker.Now().Elapsed, revoked)
-		c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%v", revoked))
+		c.reject(protocol.NewError(protocol.CodeLoginFailed, "%v", revoked))
 		return c.reserved, revoked
 	}
 	row := s.row(header.API)
 	if (row == nil || !row.beforeLogin) && !s.identity.Admitted(state.Security) {
-		c.refuse(protocol.NewError(protocol.CodeLoginRequired, "%v: %s", header.API, s.missingLogin(header.API)))
+		c.reject(protocol.NewError(protocol.CodeLoginRequired, "%v: %s", header.API, s.missingLogin(header.API)))
 		return c.reserved, nil
 	}
 	request := header.API.NewRequest()
 	c.row = row
 	if request == nil || c.row == nil {
-		c.refuse(protocol.NewError(protocol.CodeUnknownAPI,
+		c.reject(protocol.NewError(protocol.CodeUnknownAPI,
 			"%v is not supported by this broker; the Hello response lists the supported APIs", header.API))
 		return c.reserved, nil
 	}
 	if newest := header.API.MaxVersion(); header.Version < 1 || header.Version > newest {
-		c.refuse(protocol.NewError(protocol.CodeUnsupportedVersion,
+		c.reject(protocol.NewError(protocol.CodeUnsupportedVersion,
 			"%v version %d is not supported: this broker supports versions 1 to %d",
 			header.API, header.Version, newest))
 		return c.reserved, nil
@@ -168,12 +174,12 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 		c.trace = s.trace(trace)
 	}
 	if err != nil {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%v: %v", header.API, err))
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%v: %v", header.API, err))
 		return c.reserved, nil
 	}
 	c.request = request
 	s.dispatch(&c, request, state)
-	return c.reserved, s.ends
+	return c.reserved, s.closeErr
 }
 
 func (s *Session) trace(context *protocol.TraceContext) *exchange.Trace {
@@ -184,58 +190,62 @@ func (s *Session) trace(context *protocol.TraceContext) *exchange.Trace {
 	return t
 }
 
-// TooLarge tells the client that its frame is too long to be read, and returns err.
+// TooLarge responds to a frame that is too large to read, and returns err.
 func (s *Session) TooLarge(err error, arrived time.Time) error {
 	e := protocol.NewError(protocol.CodeFrameTooLarge, "%v", err)
 	e.Details.Limit = "frame_bytes"
 	if !s.Greeted() {
 		e.Details.Limit = "hello_frame_bytes"
 	}
-	call{session: s, arrived: arrived}.refuse(e)
+	call{session: s, arrived: arrived}.reject(e)
 	return err
 }
 
-// TimedOut tells the client which time limit it has exceeded. Its connection is closed next.
+// TimedOut responds with the time limit that the client has exceeded. Its connection is closed
+// next.
 func (s *Session) TimedOut(limit string, after time.Duration, arrived time.Time) {
 	e := protocol.NewError(protocol.CodeTimedOut, "connection timed out after %v (%s)", after, limit)
 	e.Details.Limit = limit
-	call{session: s, arrived: arrived}.refuse(e)
+	call{session: s, arrived: arrived}.reject(e)
 }
 
 // Bounds for the parts of a response other than batches, in memory and in the frame.
 const (
-	answerBytes  = 1 << 10 // for one partition or topic, its error included
+	partBytes    = 1 << 10 // for one partition or topic, its error included
 	routeBytes   = 128     // for one partition in Metadata, and
 	replicaBytes = 32      // for each of its replicas
 	memberBytes  = 256     // for each replica of a partition in DescribeTopic
 )
 
-// dispatch carries a request out now, or puts it behind earlier ones that wait. It adds the bytes of the response to the call.
+// dispatch reserves memory for the response, and then executes the request or adds it to the
+// backlog.
 func (s *Session) dispatch(c *call, request protocol.Message, state *catalog.State) {
-	bytes := s.answerSize(*c, request, state)
-	if bytes > 0 && !c.expect(bytes) {
+	bytes := s.responseSize(*c, request, state)
+	if bytes > 0 && !c.reserve(bytes) {
 		return
 	}
-	if seen := s.view(*c, state, nil); !s.waits(c, bytes, request, seen) {
-		s.carryOut(*c, request, seen)
+	if seen := s.view(*c, state, nil); !s.enqueueIfBlocked(c, bytes, request, seen) {
+		s.execute(*c, request, seen)
 	}
 }
 
-// view returns the catalog as this client may see it. doubt is the reason why the state may be outdated, or nil.
-func (s *Session) view(c call, state *catalog.State, doubt error) exchange.CatalogView {
-	return exchange.CatalogView{State: state, Identity: s.identity, Needs: c.row.needs, Doubt: doubt}
+// view returns the catalog as this client may see it. staleErr is why the state may be outdated, or
+// nil.
+func (s *Session) view(c call, state *catalog.State, staleErr error) exchange.CatalogView {
+	return exchange.CatalogView{State: state, Identity: s.identity, Needs: c.row.needs, Doubt: staleErr}
 }
 
-func (s *Session) carryOut(c call, request protocol.Message, seen exchange.CatalogView) {
+func (s *Session) execute(c call, request protocol.Message, seen exchange.CatalogView) {
 	if err := s.identity.Check(seen.Security, c.row.needs); err != nil {
-		c.refuse(s.refusal(c.api.String(), err))
+		c.reject(s.clientError(c.api.String(), err))
 		return
 	}
 	c.row.run(s, c, request, seen)
 }
 
-// answerSize returns the most bytes that a response with many parts can take; 0 for other responses.
-func (s *Session) answerSize(c call, request protocol.Message, state *catalog.State) int {
+// responseSize returns an upper bound on the size of a response with many parts, and 0 for other
+// responses.
+func (s *Session) responseSize(c call, request protocol.Message, state *catalog.State) int {
 	if c.row.size == nil {
 		return 0
 	}
@@ -247,19 +257,19 @@ var helloAPI = api{
 	needs: access.Needs{Anyone: true}, run: by((*Session).hello),
 }
 
-// hello answers the first request of a connection.
+// hello handles the first request of a connection.
 func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView) {
 	s.greeted, s.client = true, r.Client
 	view := s.broker.Cluster()
-	answer := &protocol.HelloResponse{
+	resp := &protocol.HelloResponse{
 		Cluster: view.Cluster, Node: view.Self, APIs: protocol.Versions(), Limits: s.limits.Told(),
 	}
 	for _, n := range view.Nodes {
 		if n.Node == view.Self {
-			answer.Version = n.Version
+			resp.Version = n.Version
 		}
 	}
-	c.reply(answer)
+	c.reply(resp)
 }
 
 var pingAPI = api{
@@ -267,13 +277,14 @@ var pingAPI = api{
 	needs: access.Needs{Anyone: true}, run: by((*Session).ping),
 }
 
-// ping answers with the broker's time.
+// ping responds with the broker's time.
 func (s *Session) ping(c call, _ *protocol.PingRequest, _ exchange.CatalogView) {
-	c.send(&answer{call: c, message: &protocol.PingResponse{Now: s.broker.Now().Time}, brief: true})
+	c.send(&response{call: c, message: &protocol.PingResponse{Now: s.broker.Now().Time}, brief: true})
 }
 
-// Close ends every wait. Parked requests are answered with what there is, those that wait for the catalog from its known state. Later requests do not
-// wait. It may be called at any time, more than once.
+// Close ends every wait. Parked requests complete with what is available, and those that wait for
+// the catalog use its current state. Later requests do not wait. It may be called at any time, more
+// than once.
 func (s *Session) Close() {
 	s.closed.Store(true)
 	s.pipeline.Close()

@@ -10,29 +10,31 @@ import (
 
 // slowRequests logs requests that take long, and where their time went. The zero value logs none.
 type slowRequests struct {
-	after time.Duration // 0: never
+	threshold time.Duration // 0: never
 
-	mu     sync.Mutex
-	told   time.Time // when the last line was logged
-	others int       // slow requests since then that were not logged
+	mu         sync.Mutex
+	lastLogged time.Time // when the last line was logged
+	others     int       // slow requests since then that were not logged
 }
 
-// slowEvery is the least time between two lines, because a disk that stalls makes all requests slow.
+// slowEvery is the minimum time between two log lines, because a stalled disk makes all requests
+// slow.
 const slowEvery = time.Second
 
-// TellSlow logs each request that takes longer than after, from its last byte until the client has taken the answer; 0: none. It leaves out the time
-// for which the client let the broker wait for records or a group's members. It may be called once, before Serve.
-func (s *Server) TellSlow(after time.Duration) { s.slow.after = after }
+// TellSlow makes the server log requests that take longer than after, from their last byte until
+// the response is written. Zero disables it. The time that the client allowed for waiting on
+// records or group members does not count. It may be called once, before Serve.
+func (s *Server) TellSlow(after time.Duration) { s.slow.threshold = after }
 
-// tellSlow looks at replies that were written or dropped.
-func (c *connection) tellSlow(replies []Reply) {
+// logSlow logs those of the written or dropped replies that were slow.
+func (c *connection) logSlow(replies []Reply) {
 	slow := &c.server.slow
-	if slow.after <= 0 {
+	if slow.threshold <= 0 {
 		return
 	}
 	now := time.Now()
 	for i := range replies {
-		if r := &replies[i]; !r.Arrived.IsZero() && r.Request != nil && now.Sub(r.Arrived) > slow.after {
+		if r := &replies[i]; !r.Arrived.IsZero() && r.Request != nil && now.Sub(r.Arrived) > slow.threshold {
 			c.describeSlow(r, now)
 		}
 	}
@@ -41,17 +43,17 @@ func (c *connection) tellSlow(replies []Reply) {
 func (c *connection) describeSlow(r *Reply, now time.Time) {
 	slow, d := &c.server.slow, r.Request.Describe()
 	took := now.Sub(r.Arrived)
-	if took-d.MayWait-r.Wait <= slow.after {
+	if took-d.MayWait-r.Wait <= slow.threshold {
 		return
 	}
 	slow.mu.Lock()
-	if now.Sub(slow.told) < slowEvery {
+	if now.Sub(slow.lastLogged) < slowEvery {
 		slow.others++
 		slow.mu.Unlock()
 		return
 	}
 	others := slow.others
-	slow.told, slow.others = now, 0
+	slow.lastLogged, slow.others = now, 0
 	slow.mu.Unlock()
 	stages := []any{"broker", r.Ready.Sub(r.Arrived).String()}
 	if taken := c.taken(r, d); !taken.IsZero() {
@@ -66,8 +68,9 @@ func (c *connection) describeSlow(r *Reply, now time.Time) {
 	c.server.log.Warn("slow request", line...)
 }
 
-// taken returns when a partition took the request; zero: unknown. It compares two clocks, and a busy machine may pause between reading them. So a
-// time before the request's arrival counts as that arrival.
+// taken returns when a partition received the request, or zero if that is unknown. It compares two
+// clocks, and a busy machine may pause between reading them, so the result is clamped to the
+// request's lifetime.
 func (c *connection) taken(r *Reply, d exchange.Description) time.Time {
 	if d.Taken == 0 {
 		return time.Time{}

@@ -73,4 +73,4 @@ func TestSlowRequestsAreTold(t *testing.T) {
 	})
 }
 
-var _ exchange.Describer = (*answer)(nil)
+var _ exchange.Describer = (*response)(nil)

@@ -85,7 +85,7 @@ func (w *socketWriter) exceeded(stalled time.Duration) string {
 }
 
 func (w *socketWriter) warn(limit string, stalled time.Duration) {
-	w.server.warnOf(limit, func(clients int) {
+	w.server.warnRateLimited(limit, func(clients int) {
 		w.server.log.Warn("connection closed: the client does not read its responses",
 			"client", w.conn.RemoteAddr().String(), "stalled", stalled.String(), "clients", clients,
 			"next", "check the client and its network, or raise the setting "+limit)

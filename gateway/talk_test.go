@@ -83,8 +83,8 @@ func (c *talk) send(m protocol.Message) uint64 {
 	return n
 }
 
-// answer returns a request's answer, if it has come.
-func (c *talk) answer(n uint64) (answered, bool) {
+// responseTo returns a request's answer, if it has come.
+func (c *talk) responseTo(n uint64) (answered, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a, ok := c.answers[n]
@@ -94,7 +94,7 @@ func (c *talk) answer(n uint64) (answered, bool) {
 // must returns a request's answer, which has to have come.
 func (c *talk) must(n uint64) answered {
 	c.t.Helper()
-	a, ok := c.answer(n)
+	a, ok := c.responseTo(n)
 	if !ok {
 		c.t.Fatalf("%v is not answered", responseOf(n))
 	}
@@ -104,7 +104,7 @@ func (c *talk) must(n uint64) answered {
 // pending fails the test if the request has been answered.
 func (c *talk) pending(n uint64) {
 	c.t.Helper()
-	if a, ok := c.answer(n); ok {
+	if a, ok := c.responseTo(n); ok {
 		c.t.Fatalf("%v is answered already: %v %v", responseOf(n), a.message, a.err)
 	}
 }

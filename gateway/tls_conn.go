@@ -9,108 +9,109 @@ import (
 	"sync"
 )
 
-// encrypted is a connection over TLS.
-type encrypted struct {
+// tlsConn is a TLS connection.
+type tlsConn struct {
 	*tls.Conn
-	small   *bufio.Writer // puts small parts of frames together: each would be a record of its own
-	records *records
+	small   *bufio.Writer // coalesces small parts of frames, each of which would otherwise be its own TLS record
+	records *tlsTransport
 }
 
-// smallWrite is up to which length parts are put together.
+// smallWrite is the size up to which parts are coalesced.
 const smallWrite = 4 << 10
 
-// encrypt shakes hands with a client over a socket, of which ahead has read already, within the socket's deadlines.
-func encrypt(socket net.Conn, ahead *bufio.Reader, config *tls.Config, turns turns) (*encrypted, error) {
-	r := &records{Conn: socket, out: socket, ahead: ahead, turns: turns}
+// serverHandshake performs the TLS handshake within the socket's deadlines. peeked holds the bytes
+// that were already read from the socket.
+func serverHandshake(socket net.Conn, peeked *bufio.Reader, config *tls.Config, slots handshakeSlots) (*tlsConn, error) {
+	r := &tlsTransport{Conn: socket, out: socket, peeked: peeked, slots: slots}
 	conn := tls.Server(r, config)
-	turns.take()
+	slots.take()
 	err := conn.Handshake()
-	turns.giveBack()
-	r.turns = nil
-	return &encrypted{Conn: conn, small: bufio.NewWriterSize(conn, smallWrite), records: r}, err
+	slots.giveBack()
+	r.slots = nil
+	return &tlsConn{Conn: conn, small: bufio.NewWriterSize(conn, smallWrite), records: r}, err
 }
 
 // writeAll writes the parts of frames.
-func (e *encrypted) writeAll(parts net.Buffers) error {
-	e.records.gather()
+func (e *tlsConn) writeAll(parts net.Buffers) error {
+	e.records.startBuffering()
 	for _, part := range parts {
 		_, _ = e.small.Write(part) // Flush returns its error
 	}
-	return errors.Join(e.small.Flush(), e.records.send())
+	return errors.Join(e.small.Flush(), e.records.flush())
 }
 
-// close tells the client that nothing more comes. The socket stays open.
-func (e *encrypted) close() {
+// close sends close_notify. The socket stays open.
+func (e *tlsConn) close() {
 	e.records.writeTo(e.records.Conn) // CloseWrite sets its own deadline
-	_ = e.CloseWrite()                // a client that does not take it is gone
+	_ = e.CloseWrite()                // an error means that the client is gone
 }
 
-// records carries TLS records between a socket and what encrypts them. It writes several at once: each call of the system costs about as much as
-// encrypting a record.
-type records struct {
+// tlsTransport carries TLS records between a socket and crypto/tls. It writes several at once,
+// because a system call costs about as much as encrypting a record.
+type tlsTransport struct {
 	net.Conn
-	ahead *bufio.Reader // what was read before the client was known to speak TLS; nil: nothing is left
-	turns turns         // of the handshake; nil after it
+	peeked *bufio.Reader  // what was read before the client was known to speak TLS; nil once consumed
+	slots  handshakeSlots // for the handshake; nil after it
 
-	mu       sync.Mutex    // what reads may answer a record while answers are written
+	mu       sync.Mutex    // the reader may respond to a TLS record while replies are being written
 	out      io.Writer     // writes to the socket
-	gathered *bufio.Writer // records that wait for send; nil: none does
+	buffered *bufio.Writer // records that wait for flush, or nil
 }
 
-// gatherers hold a few records of 16 KiB.
-var gatherers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
+// recordBuffers each hold a few records of 16 KiB.
+var recordBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
 
-// Read reads records. A handshake that waits for its client leaves its turn to others.
-func (r *records) Read(b []byte) (int, error) {
-	if r.ahead != nil && r.ahead.Buffered() > 0 {
-		return r.ahead.Read(b)
+// Read reads records. A handshake gives up its slot while it waits for the client.
+func (r *tlsTransport) Read(b []byte) (int, error) {
+	if r.peeked != nil && r.peeked.Buffered() > 0 {
+		return r.peeked.Read(b)
 	}
-	r.ahead = nil
-	if r.turns != nil {
-		r.turns.giveBack()
-		defer r.turns.take()
+	r.peeked = nil
+	if r.slots != nil {
+		r.slots.giveBack()
+		defer r.slots.take()
 	}
 	return r.Conn.Read(b)
 }
 
-// Write writes a record, or keeps it for send.
-func (r *records) Write(b []byte) (int, error) {
+// Write writes a record, or buffers it for flush.
+func (r *tlsTransport) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.gathered != nil {
-		return r.gathered.Write(b)
+	if r.buffered != nil {
+		return r.buffered.Write(b)
 	}
-	if r.turns != nil {
-		r.turns.giveBack()
-		defer r.turns.take()
+	if r.slots != nil {
+		r.slots.giveBack()
+		defer r.slots.take()
 	}
 	return r.out.Write(b)
 }
 
 // writeTo replaces the writer for the socket.
-func (r *records) writeTo(out io.Writer) {
+func (r *tlsTransport) writeTo(out io.Writer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.out = out
 }
 
-// gather has records wait for send, or until there are many.
-func (r *records) gather() {
-	w := gatherers.Get().(*bufio.Writer)
+// startBuffering makes Write buffer records until flush, or until the buffer is full.
+func (r *tlsTransport) startBuffering() {
+	w := recordBuffers.Get().(*bufio.Writer)
 	r.mu.Lock()
 	w.Reset(r.out)
-	r.gathered = w
+	r.buffered = w
 	r.mu.Unlock()
 }
 
-// send writes the records that wait.
-func (r *records) send() error {
+// flush writes the buffered records.
+func (r *tlsTransport) flush() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := r.gathered
-	r.gathered = nil
+	w := r.buffered
+	r.buffered = nil
 	err := w.Flush()
-	w.Reset(nil) // the socket is not to be kept alive
-	gatherers.Put(w)
+	w.Reset(nil) // do not keep the socket alive
+	recordBuffers.Put(w)
 	return err
 }

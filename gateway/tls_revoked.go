@@ -12,7 +12,7 @@ import (
 // listener rejects the certificate. The native protocol returns an error with the reason instead.
 func (c *connection) tlsConfig() *tls.Config {
 	base := c.port.TLS
-	if _, native := c.port.language.(own); native {
+	if _, native := c.port.protocol.(nativeProtocol); native {
 		return base
 	}
 	config := base.Clone()

@@ -53,7 +53,7 @@ func clientTLS(server *tls.Config) *tls.Config {
 }
 
 // silent is a language that has no word for anything, as Kafka's.
-type silent struct{ own }
+type silent struct{ nativeProtocol }
 
 func (silent) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
 func (silent) NeedsTLS() protocol.Frame                       { return nil }
@@ -141,7 +141,8 @@ func TestServerOverTLS(t *testing.T) {
 	}
 }
 
-// The first byte tells who speaks TLS. Where all must, another client is told so if its language has a word for it, and gets no byte otherwise.
+// The first byte identifies TLS. If TLS is required, a plaintext client gets an error if its
+// protocol has one, and no bytes otherwise.
 func TestTheFirstByteTells(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -150,8 +151,8 @@ func TestTheFirstByteTells(t *testing.T) {
 		code     protocol.Code // that ends a client without TLS; 0: none does
 		bytes    bool          // there are any
 	}{
-		{"both are taken", true, own{}, 0, true},
-		{"only TLS", false, own{}, protocol.CodeTLSRequired, true},
+		{"both are taken", true, nativeProtocol{}, 0, true},
+		{"only TLS", false, nativeProtocol{}, protocol.CodeTLSRequired, true},
 		{"only TLS, to a client that would not understand", false, silent{}, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -174,7 +175,7 @@ func TestTheFirstByteTells(t *testing.T) {
 				l.conn.Close()
 				encrypted.conn.Close()
 				forgotten(s.Server)
-				if told := strings.Contains(s.log.String(), "security.protocol=SASL_SSL"); told == c.plain {
+				if logged := strings.Contains(s.log.String(), "security.protocol=SASL_SSL"); logged == c.plain {
 					t.Errorf("the log says %q", s.log.String())
 				}
 			})
@@ -189,7 +190,7 @@ func TestStalledHandshakes(t *testing.T) {
 		var stalled []*line
 		for range 3 * cap(s.handshakes) {
 			l := s.plain()
-			if _, err := l.conn.Write([]byte{firstOfTLS, 3, 1, 0, 200}); err != nil {
+			if _, err := l.conn.Write([]byte{tlsFirstByte, 3, 1, 0, 200}); err != nil {
 				t.Fatal(err)
 			}
 			stalled = append(stalled, l)
@@ -210,7 +211,7 @@ func TestStalledHandshakes(t *testing.T) {
 	})
 }
 
-// A client that leaves without a word, or in the middle of a handshake, is nobody's trouble.
+// A client that disconnects silently, or in the middle of a handshake, causes no warning.
 func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, plain := range []bool{true, false} {
@@ -218,7 +219,7 @@ func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 			mute, l := s.plain(), s.plain()
 			synctest.Wait() // until both are listened to
 			mute.conn.Close()
-			if _, err := l.conn.Write([]byte{firstOfTLS, 3, 1}); err != nil {
+			if _, err := l.conn.Write([]byte{tlsFirstByte, 3, 1}); err != nil {
 				t.Fatal(err)
 			}
 			l.conn.Close()
@@ -236,7 +237,7 @@ func TestCloseDrainsTLS(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
 		s := secure(t, b, Limits{}, false, nil)
 		l, shaking := s.dial().hello(), s.plain()
-		if _, err := shaking.conn.Write([]byte{firstOfTLS, 3, 1}); err != nil {
+		if _, err := shaking.conn.Write([]byte{tlsFirstByte, 3, 1}); err != nil {
 			t.Fatal(err)
 		}
 		b.hold()
@@ -280,7 +281,7 @@ type farAway struct{ net.Conn }
 
 func (farAway) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 9), Port: 4711} }
 
-// Who could be encrypted and is not is served, and the log tells of it where others could listen.
+// If TLS is optional, a plaintext client is served, and logged if it is on another machine.
 func TestPlainClientsFromElsewhereAreToldOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := secure(t, newFakeBroker(t), Limits{}, true, nil)

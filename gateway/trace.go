@@ -6,30 +6,32 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Tracer takes the spans of requests that belong to a trace. Connections call it at the same time. It must not block.
+// Tracer receives the spans of requests that belong to a trace. Connections call it concurrently.
+// It must not block.
 type Tracer interface{ Trace(Span) }
 
-// Span is where the time of one request went.
+// Span holds the timing of one request.
 type Span struct {
 	Context *protocol.TraceContext
 	API     string          // the request's name
-	About   string          // the topic, the partition that answered last; "": the API says it all
-	Client  string          // the address that it came from
-	User    string          // "": nobody has logged in
-	Errors  []protocol.Code // of the whole request, or of single partitions in the answer
+	About   string          // the topic, or the partition that completed last; may be empty
+	Client  string          // the client's address
+	User    string          // "" without a login
+	Errors  []protocol.Code // of the whole request, or of single partitions in the response
 
-	Began   time.Time // the request's first byte came
-	Arrived time.Time // its last byte had come
-	Taken   time.Time // the partition took it; zero: another broker has that partition, or there is none
-	Ready   time.Time // the answer was there: for a write, as many replicas as it asks for had it on disk
-	Ended   time.Time // the client had taken the answer, or was gone
+	Began   time.Time // the request's first byte arrived
+	Arrived time.Time // its last byte arrived
+	Taken   time.Time // the partition received it; zero if the partition is on another broker, or there is none
+	Ready   time.Time // the response was available; for a write, the required replicas had it on disk
+	Ended   time.Time // the response was written, or the client was gone
 }
 
-// TellSpans has a tracer given the spans of the requests that bring a trace context. It is called before Serve, at most once.
+// TellSpans sets the tracer for requests that carry a trace context. It may be called once, before
+// Serve.
 func (s *Server) TellSpans(t Tracer) { s.tracer = t }
 
-// tellSpans looks at replies that the client has taken, or never will.
-func (c *connection) tellSpans(replies []Reply) {
+// emitSpans passes the spans of written or dropped replies to the tracer.
+func (c *connection) emitSpans(replies []Reply) {
 	for i := range replies {
 		if r := &replies[i]; r.Trace != nil && c.server.tracer != nil {
 			c.server.tracer.Trace(c.span(r, time.Now()))

@@ -27,8 +27,8 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		var log strings.Builder
 		server.log = slog.New(slog.NewTextHandler(&log, nil))
 		server.TellSlow(time.Second)
-		told := &spanned{}
-		server.TellSpans(told)
+		tracer := &spanned{}
+		server.TellSpans(tracer)
 		client := dial().hello()
 		ask := func(m protocol.Message, traceparent string) {
 			t.Helper()
@@ -50,10 +50,10 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		produce := produceTo("orders", 7, batchOf(t, "v", 1, testStart))
 		began := time.Now()
 		ask(produce, traceparent)
-		if len(told.spans) != 1 {
-			t.Fatalf("%d spans of one request", len(told.spans))
+		if len(tracer.spans) != 1 {
+			t.Fatalf("%d spans of one request", len(tracer.spans))
 		}
-		s, after := told.spans[0], func(at time.Time) time.Duration { return at.Sub(began) }
+		s, after := tracer.spans[0], func(at time.Time) time.Duration { return at.Sub(began) }
 		got := []time.Duration{after(s.Began), after(s.Arrived), after(s.Taken), after(s.Ready), after(s.Ended)}
 		if diff := cmp.Diff([]time.Duration{0, 2 * time.Second, 3 * time.Second, 4 * time.Second, 5 * time.Second}, got); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
@@ -67,11 +67,11 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		log.Reset()
 		ask(produce, "")
 		ask(produce, traceparent[1:])
-		if len(told.spans) != 1 || strings.Contains(log.String(), "trace=") {
-			t.Errorf("a request without a trace context has a span: %+v; %s", told.spans[1:], log.String())
+		if len(tracer.spans) != 1 || strings.Contains(log.String(), "trace=") {
+			t.Errorf("a request without a trace context has a span: %+v; %s", tracer.spans[1:], log.String())
 		}
 		ask(produceTo("orders", 99, batchOf(t, "v", 1, testStart)), traceparent)
-		if errors := told.spans[len(told.spans)-1].Errors; len(errors) != 1 || errors[0] != protocol.CodeUnknownTopic {
+		if errors := tracer.spans[len(tracer.spans)-1].Errors; len(errors) != 1 || errors[0] != protocol.CodeUnknownTopic {
 			t.Errorf("the span of a refused produce has the errors %v", errors)
 		}
 	})
@@ -82,8 +82,8 @@ func TestRequestsAreTakenWhileTheyAreHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 1))
 		server, dial := serve(t, takingBroker{b, time.Minute}, Limits{})
-		told := &spanned{}
-		server.TellSpans(told)
+		tracer := &spanned{}
+		server.TellSpans(tracer)
 		client := dial().hello()
 		b.hold()
 		m := produceTo("orders", 0, batchOf(t, "v", 1, testStart))
@@ -96,8 +96,8 @@ func TestRequestsAreTakenWhileTheyAreHere(t *testing.T) {
 			t.Fatal(a.err)
 		}
 		synctest.Wait()
-		if len(told.spans) != 1 || !told.spans[0].Taken.Equal(told.spans[0].Arrived) {
-			t.Errorf("taken before it came: %+v", told.spans)
+		if len(tracer.spans) != 1 || !tracer.spans[0].Taken.Equal(tracer.spans[0].Arrived) {
+			t.Errorf("taken before it came: %+v", tracer.spans)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func allowsTransaction(seen exchange.CatalogView, op catalog.Operation, transact
 // checkTransaction is allowsTransaction with the reason. It returns nil if the request is allowed.
 func (s *Session) checkTransaction(seen exchange.CatalogView, op catalog.Operation, txID string) *protocol.Error {
 	if err := s.identity.Require(seen.Security, op, catalog.ResourceTransactionalID, txID); err != nil {
-		return s.refusal(subjectTransaction(txID), err)
+		return s.clientError(subjectTransaction(txID), err)
 	}
 	return s.checkTransactionLevel(seen)
 }
@@ -31,7 +31,7 @@ func (s *Session) checkTransactionLevel(seen exchange.CatalogView) *protocol.Err
 	case seen.Level >= catalog.Transactions:
 		return nil
 	case seen.Doubt != nil:
-		return s.readRefusal("cannot determine the cluster's feature level", seen.Doubt)
+		return s.readError("cannot determine the cluster's feature level", seen.Doubt)
 	}
 	return protocol.NewError(protocol.CodeUpgradeNeeded, "transactions need feature level %d, but the cluster is at "+
 		"level %d; `troupe cluster status` lists the brokers to upgrade", catalog.Transactions, seen.Level)
@@ -47,7 +47,7 @@ func subjectTransaction(transactionalID string) string {
 func transact[A transactions.Answer](s *Session, c call, seen exchange.CatalogView, txID string,
 	q transactions.Request, respond func(A) protocol.Message) {
 	if e := s.checkTransaction(seen, c.row.needs.Transaction, txID); e != nil {
-		c.refuse(e)
+		c.reject(e)
 		return
 	}
 	broker := s.broker
@@ -59,9 +59,9 @@ func transact[A transactions.Answer](s *Session, c call, seen exchange.CatalogVi
 		case err == nil:
 			c.reply(respond(a.(A)))
 		case transactions.Reads(q):
-			c.refuse(s.readRefusal(subjectTransaction(txID), err))
+			c.reject(s.readError(subjectTransaction(txID), err))
 		default:
-			c.refuse(s.refusal(subjectTransaction(txID), err))
+			c.reject(s.clientError(subjectTransaction(txID), err))
 		}
 	})
 }
@@ -78,7 +78,7 @@ var initTransactionsAPI = api{
 // initTransactions starts a producer session.
 func (s *Session) initTransactions(c call, req *protocol.InitTransactionsRequest, seen exchange.CatalogView) {
 	if (req.Producer < 0) != (req.Epoch < 0) {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest,
 			"%v: invalid producer %d with epoch %d: if one of them is -1, the other must also be -1",
 			c.api, req.Producer, req.Epoch))
 		return

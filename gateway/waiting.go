@@ -6,10 +6,11 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// waits puts a request into the backlog if it must wait; false: it may be carried out. bytes are reserved for its response.
-func (s *Session) waits(c *call, bytes int, request protocol.Message, seen exchange.CatalogView) bool {
+// enqueueIfBlocked adds a request to the backlog if it must wait, and reports whether it did. bytes
+// is what has been reserved for its response.
+func (s *Session) enqueueIfBlocked(c *call, bytes int, request protocol.Message, seen exchange.CatalogView) bool {
 	if c.row.beforeLogin {
-		return false // they have nothing to do with topics, and only Receive may greet
+		return false // these do not involve topics, and only Take's goroutine may change the login state
 	}
 	known := s.knows(*c, request, seen)
 	ordering := c.row.orderingOf(request, known)
@@ -26,21 +27,23 @@ func (s *Session) queue(c call, bytes int, request protocol.Message, ordering ex
 	s.backlog.Add(exchange.Waiting{
 		Ordering: ordering,
 		Knows:    func(state *catalog.State) bool { return s.knows(c, request, s.view(c, state, nil)) },
-		CarryOut: func(state *catalog.State, doubt error) { s.resume(c, bytes, request, s.view(c, state, doubt)) },
+		CarryOut: func(state *catalog.State, staleErr error) { s.resume(c, bytes, request, s.view(c, state, staleErr)) },
 	})
 }
 
-// resume carries out a request that has waited. What its response takes may be more than it was when the request came; the
-// connection counts no more than Receive has told it.
+// resume executes a request that has waited. Its response may need more memory than when the
+// request arrived. The budget is charged for that, but the connection counts only what Take
+// returned.
 func (s *Session) resume(c call, bytes int, request protocol.Message, seen exchange.CatalogView) {
-	if more := s.answerSize(c, request, seen.State) - bytes; more > 0 && !c.hold.Try(more) {
-		c.refuse(s.throttled(exchange.ErrBytesInAll))
+	if more := s.responseSize(c, request, seen.State) - bytes; more > 0 && !c.hold.Try(more) {
+		c.reject(s.throttled(exchange.ErrBytesInAll))
 		return
 	}
-	s.carryOut(c, request, seen)
+	s.execute(c, request, seen)
 }
 
-// knows tells whether the catalog has everything that a request names and the rights that it takes.
+// knows reports whether the catalog has everything that a request names, and the ACLs that it
+// requires.
 func (s *Session) knows(c call, request protocol.Message, seen exchange.CatalogView) bool {
 	return s.identity.Check(seen.Security, c.row.needs) == nil && (c.row.knows == nil || c.row.knows(seen, request))
 }

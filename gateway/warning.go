@@ -2,17 +2,18 @@ package gateway
 
 import "time"
 
-// warnEvery is the least time between two lines of the log about the same trouble with clients: whoever comes again and again for days must
-// not fill the disk with them.
+// warnEvery is the minimum time between two log lines about the same kind of client problem, so
+// that a client that keeps reconnecting for days does not fill the disk.
 const warnEvery = time.Minute
 
-// warning is one kind of trouble with clients. The server's lock guards it.
+// warning rate-limits the log lines about one kind of client problem. The server's lock guards it.
 type warning struct {
-	logged  time.Time // when the log was last told
-	clients int       // that had this trouble since then
+	logged  time.Time // when the last line was logged
+	clients int       // that had this problem since then
 }
 
-// count counts a client, and calls log with the number of all since its last call if that is long enough ago.
+// count counts a client. At most once per warnEvery, it calls log with the count since the last
+// call.
 func (w *warning) count(log func(clients int)) {
 	w.clients++
 	if now := time.Now(); !now.Before(w.logged.Add(warnEvery)) {
@@ -21,12 +22,12 @@ func (w *warning) count(log func(clients int)) {
 	}
 }
 
-// warnOf counts a client that has one kind of trouble, by its name, of which there are few.
-func (s *Server) warnOf(trouble string, log func(clients int)) {
+// warnRateLimited is warning.count for a named kind of problem. There must be few such names.
+func (s *Server) warnRateLimited(kind string, log func(clients int)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.troubles[trouble] == nil {
-		s.troubles[trouble] = new(warning)
+	if s.warnings[kind] == nil {
+		s.warnings[kind] = new(warning)
 	}
-	s.troubles[trouble].count(log)
+	s.warnings[kind].count(log)
 }

@@ -44,10 +44,10 @@ func TestEverySentinelHasACode(t *testing.T) {
 		}
 		seen[text] = true
 		s := NewSession(newFakeBroker(t), Limits{}, nil)
-		if got := s.refusal("x", fmt.Errorf("context: %w", r.Sentinel)); got.Code != r.Code || !strings.Contains(got.Message, "context") {
+		if got := s.clientError("x", fmt.Errorf("context: %w", r.Sentinel)); got.Code != r.Code || !strings.Contains(got.Message, "context") {
 			t.Errorf("%q becomes %v", text, got)
 		}
-		if got := s.readRefusal("x", r.Sentinel); got.Outcome() == protocol.Unknown && got.Code != protocol.CodeInternal {
+		if got := s.readError("x", r.Sentinel); got.Outcome() == protocol.Unknown && got.Code != protocol.CodeInternal {
 			t.Errorf("reading: %q becomes %v, whose outcome is unknown", text, got)
 		}
 	}
@@ -83,28 +83,28 @@ func sentinels(t *testing.T, path string) []string {
 
 func TestRefusalsCarryDetails(t *testing.T) {
 	s := NewSession(newFakeBroker(t), Limits{ThrottleMillis: 250}, nil)
-	if s.refusal("x", nil) != nil || s.readRefusal("x", nil) != nil {
+	if s.clientError("x", nil) != nil || s.readError("x", nil) != nil {
 		t.Error("no error is refused")
 	}
-	e := s.refusal("x", fmt.Errorf("far: %w", &partitions.RangeError{Err: partitions.ErrOffsetMismatch, Asked: 5, LogStart: 1, LogEnd: 9}))
+	e := s.clientError("x", fmt.Errorf("far: %w", &partitions.RangeError{Err: partitions.ErrOffsetMismatch, Asked: 5, LogStart: 1, LogEnd: 9}))
 	if e.Code != protocol.CodeOffsetMismatch || (e.Details != protocol.Details{Asked: 5, LogStart: 1, LogEnd: 9}) {
 		t.Errorf("got %v %+v", e, e.Details)
 	}
-	if e := s.refusal("x", partitions.ErrThrottled); !near(e.Details.WaitMillis, 250) {
+	if e := s.clientError("x", partitions.ErrThrottled); !near(e.Details.WaitMillis, 250) {
 		t.Errorf("got %+v", e.Details)
 	}
 	for node, gateway := range map[id.Node]string{0: "", 0xb2: "127.0.0.1:9742", 0xff: ""} {
-		e := s.refusal("x", fmt.Errorf("here: %w", &partitions.NotLeaderError{Leader: node, Term: 4}))
+		e := s.clientError("x", fmt.Errorf("here: %w", &partitions.NotLeaderError{Leader: node, Term: 4}))
 		if e.Code != protocol.CodeNotLeader || (e.Details != protocol.Details{Leader: node, Gateway: gateway, Term: 4}) {
 			t.Errorf("leader %v: got %v %+v", node, e, e.Details)
 		}
 	}
-	if e := s.refusal("x", errors.New("surprise")); e.Code != protocol.CodeInternal || e.Outcome() != protocol.Unknown || e.Retriable {
+	if e := s.clientError("x", errors.New("surprise")); e.Code != protocol.CodeInternal || e.Outcome() != protocol.Unknown || e.Retriable {
 		t.Errorf("got %v", e)
 	}
 }
 
-// TestRefusalsNameTheCause begins with who is down where nobody leads, and not where somebody does.
+// An error begins with the number of brokers that are down only if the partition has no leader.
 func TestRefusalsNameTheCause(t *testing.T) {
 	b := newFakeBroker(t)
 	for _, command := range []catalog.Command{catalog.Enlist{Node: 0xb2}, catalog.Enlist{Node: 0xb3}, catalog.Enlist{Node: 0xb4}, catalog.Dismiss{Node: 0xb4}} {
@@ -122,18 +122,18 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		{&partitions.NotLeaderError{Term: 2, Leader: testNode}, `topic "a": `},
 		{fmt.Errorf("there is no such topic: %w", partitions.ErrUnknownTopic), `topic "a": `},
 	} {
-		if got := s.refusal(subject("a"), c.err); !strings.HasPrefix(got.Message, c.want) {
+		if got := s.clientError(subject("a"), c.err); !strings.HasPrefix(got.Message, c.want) {
 			t.Errorf("%v is told as %q, want %q", c.err, got.Message, c.want)
 		}
 	}
 }
 
-// TestRefusalsWithoutALeaderAreCheap: whoever fetches from thousands of partitions is refused for each of them while brokers are down, and
-// to describe the cluster looks at all partitions.
+// While brokers are down, a fetch from thousands of partitions gets an error for each, and
+// describing the cluster visits all partitions.
 func TestRefusalsWithoutALeaderAreCheap(t *testing.T) {
 	b := newFakeBroker(t)
 	s := NewSession(b, Limits{}, func(Reply) {})
-	s.refusal(subject("a"), &partitions.NotLeaderError{Term: 2})
+	s.clientError(subject("a"), &partitions.NotLeaderError{Term: 2})
 	if n := b.described.Load(); n != 0 {
 		t.Errorf("the cluster was described %d times for one refusal", n)
 	}
@@ -153,7 +153,7 @@ func TestRefusalsSpeak(t *testing.T) {
 		{fmt.Errorf("t17/0: no broker lives: %w", partitions.ErrNotReady), `topic "a": no broker lives`},
 		{fmt.Errorf("partition t17/0: 2 replicas: %w", catalog.ErrInvalidAssignment), `topic "a": 2 replicas`},
 	} {
-		if got := s.refusal(subject("a"), c.err); got.Message != c.want {
+		if got := s.clientError(subject("a"), c.err); got.Message != c.want {
 			t.Errorf("%v is told as %q, want %q", c.err, got.Message, c.want)
 		}
 	}

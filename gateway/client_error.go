@@ -16,22 +16,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// refusal turns an error into the one that the client gets. subject names the partition or topic. An error that no table has becomes INTERNAL, with
-// an unknown outcome. nil stays nil.
-func (s *Session) refusal(subject string, err error) *protocol.Error {
+// clientError converts an error to the one that the client gets. subject names the partition or
+// topic. An error that is not in exchange.Codes becomes INTERNAL, with an unknown outcome. It
+// returns nil for nil.
+func (s *Session) clientError(subject string, err error) *protocol.Error {
 	if err == nil {
 		return nil
 	}
 	code, sentinel := exchange.CodeOf(err)
 	text := err.Error()
 	if sentinel != nil {
-		text = spoken(text, sentinel)
+		text = withoutSentinel(text, sentinel)
 	}
-	said := sentence(subject, text)
+	message := withSubject(subject, text)
 	if cause := s.cause(code, err); cause != "" {
-		said = cause + ": " + said
+		message = cause + ": " + message
 	}
-	e := protocol.NewError(code, "%s", said)
+	e := protocol.NewError(code, "%s", message)
 	if denied := (*access.Denied)(nil); code == protocol.CodeNotAuthorized && errors.As(err, &denied) {
 		s.identity.TellRefusal(s.broker.Now().Elapsed, denied)
 	}
@@ -55,10 +56,10 @@ func (s *Session) refusal(subject string, err error) *protocol.Error {
 	return e
 }
 
-// cause says that brokers are down, if that is why a partition has no leader; "" otherwise.
+// cause returns a note that brokers are down, if that may be why a partition has no leader, or "".
 func (s *Session) cause(code protocol.Code, err error) string {
 	var leader *partitions.NotLeaderError
-	if led := errors.As(err, &leader) && leader.Leader != 0; led || code != protocol.CodeNotLeader && code != protocol.CodeNotReady {
+	if hasLeader := errors.As(err, &leader) && leader.Leader != 0; hasLeader || code != protocol.CodeNotLeader && code != protocol.CodeNotReady {
 		return ""
 	}
 	return partitions.BrokersDown(s.broker.Down())
@@ -77,17 +78,18 @@ func (s *Session) gatewayOf(node id.Node) string {
 	return ""
 }
 
-// readRefusal is refusal for requests that change nothing. Their outcome cannot be unknown: the client may just send them again.
-func (s *Session) readRefusal(subject string, err error) *protocol.Error {
-	e := s.refusal(subject, err)
+// readError is clientError for requests that change nothing. Their outcome cannot be unknown: the
+// client may just retry them.
+func (s *Session) readError(subject string, err error) *protocol.Error {
+	e := s.clientError(subject, err)
 	if e != nil && e.Code == protocol.CodeOutcomeUnknown {
-		return protocol.NewError(protocol.CodeUnavailable, "%s", sentence(subject, err.Error()))
+		return protocol.NewError(protocol.CodeUnavailable, "%s", withSubject(subject, err.Error()))
 	}
 	return e
 }
 
-// spoken returns an error's text without that of its sentinel, which the code already expresses.
-func spoken(text string, sentinel error) string {
+// withoutSentinel returns an error's text without that of its sentinel, which the code already expresses.
+func withoutSentinel(text string, sentinel error) string {
 	word := sentinel.Error()
 	if rest, ok := strings.CutSuffix(text, ": "+word); ok {
 		return rest
@@ -95,8 +97,9 @@ func spoken(text string, sentinel error) string {
 	return strings.Replace(text, word+": ", "", 1)
 }
 
-// sentence begins the text with the subject, unless it does so already, and drops the internal number of a topic or partition.
-func sentence(subject, text string) string {
+// withSubject prefixes the text with the subject, unless it has that prefix already, and drops the
+// internal ID of a topic or partition.
+func withSubject(subject, text string) string {
 	if strings.HasPrefix(text, subject) {
 		return text
 	}
@@ -106,7 +109,7 @@ func sentence(subject, text string) string {
 	return subject + ": " + text
 }
 
-// numbered matches such a number at the beginning of a text.
+// numbered matches such an ID at the beginning of a text.
 var numbered = regexp.MustCompile(`^(partition )?t[0-9]+(/[0-9]+)?: `)
 
 // subject names a topic in a message.
@@ -117,7 +120,8 @@ func subjectPartition(topic string, number int32) string {
 	return fmt.Sprintf("topic %s partition %d", quote(topic), number)
 }
 
-// quote quotes a topic's name as the client wrote it. It cuts what is longer than any name, so that an answer cannot be a multiple of the request.
+// quote quotes a name as the client wrote it. It truncates overlong names, so that a response
+// cannot be many times larger than its request.
 func quote(name string) string {
 	if len(name) <= catalog.MaxNameBytes {
 		return strconv.Quote(name)

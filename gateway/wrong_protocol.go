@@ -7,9 +7,10 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// foreign names the protocol of a client whose first bytes, read as the length of a frame, gave err; "" if it cannot be told. A TLS handshake
-// begins with 22 and the version's major number 3, a request of HTTP with its method.
-func foreign(err error) (name, next string) {
+// guessProtocol names the protocol of a client whose first bytes, read as a frame length, caused
+// err, and returns advice for the log. It returns "" if it cannot tell. A TLS handshake begins with
+// 22 and the major version 3, and an HTTP request with its method.
+func guessProtocol(err error) (name, next string) {
 	var length *protocol.LengthError
 	if !errors.As(err, &length) {
 		return "", ""
@@ -26,13 +27,14 @@ func foreign(err error) (name, next string) {
 	return "", ""
 }
 
-// warnOfForeign tells the log of a client that speaks another protocol: such a client sees its connection closed, and seldom says why.
-func (c *connection) warnOfForeign(err error) {
-	name, next := foreign(err)
+// warnWrongProtocol logs a client that speaks another protocol. Such a client only sees its
+// connection closed, and seldom reports why.
+func (c *connection) warnWrongProtocol(err error) {
+	name, next := guessProtocol(err)
 	if name == "" {
 		return
 	}
-	c.server.warnOf(name, func(clients int) {
+	c.server.warnRateLimited(name, func(clients int) {
 		c.server.log.Warn("client used the wrong protocol for this listener", "client", c.conn.RemoteAddr().String(),
 			"protocol", name, "listener", c.conn.LocalAddr().String(), "clients", clients, "next", next)
 	})
