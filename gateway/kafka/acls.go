@@ -14,17 +14,19 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// ruleBytes is what a rule takes in an answer, at most.
+// ruleBytes is an upper bound on the size of one ACL in a response.
 const ruleBytes = 1 << 10
 
-// secure calls back with users and rules as new as the cluster's: an administrator may have changed them through another broker just now.
-func (c *call) secure(then func(*catalog.Security, error)) {
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { then(seen.State.Security, seen.Doubt) })
+// withSecurity refreshes the catalog and calls then with its users and ACLs. An administrator may
+// just have changed them through another broker.
+func (c *call) withSecurity(then func(*catalog.Security, error)) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { then(seen.State.Security, seen.Doubt) })
 }
 
-// securityRefusal is refusal for users and rules. While a broker is too old for them nothing is gained by trying again.
-func (c *call) securityRefusal(err error) (int16, *string) {
-	code, sentence := c.refusal(err)
+// securityError is codeAndMessage for users and ACLs. It reports ErrLevel as not retriable, because
+// that lasts until the brokers are upgraded.
+func (c *call) securityError(err error) (int16, *string) {
+	code, message := c.codeAndMessage(err)
 	switch {
 	case errors.Is(err, catalog.ErrLevel):
 		code = codeUnsupportedVersion
@@ -33,7 +35,7 @@ func (c *call) securityRefusal(err error) (int16, *string) {
 	case errors.Is(err, errRepeated):
 		code = codeDuplicateResource
 	}
-	return code, sentence
+	return code, message
 }
 
 var describeACLsAPI = api{
@@ -44,48 +46,49 @@ var describeACLsAPI = api{
 	serve:    by((*Session).describeACLs),
 }
 
-// describeACLs lists the rules that a filter lets through.
+// describeACLs lists the ACLs that match a filter.
 func (s *Session) describeACLs(c *call, r *kmsg.DescribeACLsRequest) {
-	answer := r.ResponseKind().(*kmsg.DescribeACLsResponse)
-	wanted, err := filter(kmsg.DeleteACLsRequestFilter{
+	resp := r.ResponseKind().(*kmsg.DescribeACLsResponse)
+	matches, err := filter(kmsg.DeleteACLsRequestFilter{
 		ResourceType: r.ResourceType, ResourceName: r.ResourceName, ResourcePatternType: r.ResourcePatternType, Principal: r.Principal,
 		Host: r.Host, Operation: r.Operation, PermissionType: r.PermissionType,
 	})
 	if err = cmp.Or(c.check(), err); err != nil {
-		answer.ErrorCode, answer.ErrorMessage = c.securityRefusal(err)
-		c.reply(answer)
+		resp.ErrorCode, resp.ErrorMessage = c.securityError(err)
+		c.reply(resp)
 		return
 	}
-	if bytes := ruleBytes * len(s.terms.Broker.Catalog().Security.Rules); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeAcls needs %d bytes", errNoRoom, bytes))
+	if bytes := ruleBytes * len(s.cfg.Broker.Catalog().Security.Rules); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DescribeAcls needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	c.secure(func(now *catalog.Security, err error) {
-		answer.ErrorCode, answer.ErrorMessage = c.securityRefusal(err)
+	c.withSecurity(func(now *catalog.Security, err error) {
+		resp.ErrorCode, resp.ErrorMessage = c.securityError(err)
 		if err != nil {
-			c.reply(answer)
+			c.reply(resp)
 			return
 		}
 		for i, rule := range now.Rules {
-			if !wanted(rule) {
+			if !matches(rule) {
 				continue
 			}
-			if n := len(answer.Resources); n == 0 || !isOf(&answer.Resources[n-1], now.Rules[i]) { // rules about one resource stand together
-				answer.Resources = append(answer.Resources, kmsg.DescribeACLsResponseResource{
+			// the ACLs of one resource are adjacent
+			if n := len(resp.Resources); n == 0 || !sameResource(&resp.Resources[n-1], now.Rules[i]) {
+				resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{
 					ResourceType: kmsg.ACLResourceType(rule.Resource), ResourceName: rule.Name, ResourcePatternType: kmsg.ACLResourcePatternType(rule.Pattern),
 				})
 			}
-			of := &answer.Resources[len(answer.Resources)-1]
+			of := &resp.Resources[len(resp.Resources)-1]
 			of.ACLs = append(of.ACLs, kmsg.DescribeACLsResponseResourceACL{
 				Principal: rule.Principal, Host: rule.Host, Operation: kmsg.ACLOperation(rule.Operation), PermissionType: kmsg.ACLPermissionType(rule.Permission),
 			})
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-func isOf(told *kmsg.DescribeACLsResponseResource, r catalog.Rule) bool {
-	return told.ResourceType == kmsg.ACLResourceType(r.Resource) && told.ResourceName == r.Name && told.ResourcePatternType == kmsg.ACLResourcePatternType(r.Pattern)
+func sameResource(resource *kmsg.DescribeACLsResponseResource, r catalog.Rule) bool {
+	return resource.ResourceType == kmsg.ACLResourceType(r.Resource) && resource.ResourceName == r.Name && resource.ResourcePatternType == kmsg.ACLResourcePatternType(r.Pattern)
 }
 
 var createACLsAPI = api{
@@ -96,12 +99,12 @@ var createACLsAPI = api{
 	serve: by((*Session).createACLs),
 }
 
-// createACLs adds rules. Those that there cannot be are refused one by one, and the others hold.
+// createACLs adds ACLs. Invalid ones are rejected individually, and the others are created.
 func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
-	answer := r.ResponseKind().(*kmsg.CreateACLsResponse)
-	answer.Results = make([]kmsg.CreateACLsResponseResult, len(r.Creations))
+	resp := r.ResponseKind().(*kmsg.CreateACLsResponse)
+	resp.Results = make([]kmsg.CreateACLsResponseResult, len(r.Creations))
 	var rules []catalog.Rule
-	var told []*kmsg.CreateACLsResponseResult // beside the rules
+	var results []*kmsg.CreateACLsResponseResult // parallel to rules
 	denied := c.check()
 	for i, one := range r.Creations {
 		rule := catalog.Rule{
@@ -110,24 +113,25 @@ func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 			Permission: catalog.Permission(one.PermissionType),
 		}
 		if err := cmp.Or(denied, rule.Validate()); err != nil {
-			answer.Results[i].ErrorCode, answer.Results[i].ErrorMessage = c.securityRefusal(err)
+			resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = c.securityError(err)
 			continue
 		}
-		rules, told = append(rules, rule), append(told, &answer.Results[i])
+		rules, results = append(rules, rule), append(results, &resp.Results[i])
 	}
 	s.changeRules(rules, func(some []catalog.Rule) catalog.SecurityCommand { return catalog.PutRules{Rules: some} }, func(i int, err error) {
-		told[i].ErrorCode, told[i].ErrorMessage = c.securityRefusal(err)
-	}, func() { c.reply(answer) })
+		results[i].ErrorCode, results[i].ErrorMessage = c.securityError(err)
+	}, func() { c.reply(resp) })
 }
 
-// changeRules proposes a change of rules, as many at once as may be, and tells of each what came of it.
-func (s *Session) changeRules(rules []catalog.Rule, command func([]catalog.Rule) catalog.SecurityCommand, tell func(int, error), done func()) {
+// changeRules proposes a change of ACLs in chunks of the maximum size, and reports the result for
+// each ACL.
+func (s *Session) changeRules(rules []catalog.Rule, command func([]catalog.Rule) catalog.SecurityCommand, report func(int, error), done func()) {
 	chunks := slices.Collect(slices.Chunk(rules, catalog.MaxRulesAtOnce))
 	all := exchange.NewGather(len(chunks), done)
 	for n, some := range chunks {
-		s.terms.Broker.ChangeSecurity(command(some), func(err error) {
+		s.cfg.Broker.ChangeSecurity(command(some), func(err error) {
 			for i := range some {
-				tell(n*catalog.MaxRulesAtOnce+i, err)
+				report(n*catalog.MaxRulesAtOnce+i, err)
 			}
 			all.Done()
 		})
@@ -142,53 +146,54 @@ var deleteACLsAPI = api{
 	serve: by((*Session).deleteACLs),
 }
 
-// deleteACLs deletes the rules that some filter lets through, and tells which they were.
+// deleteACLs deletes the ACLs that match any of the filters, and lists them in the response.
 func (s *Session) deleteACLs(c *call, r *kmsg.DeleteACLsRequest) {
-	if bytes := ruleBytes * len(s.terms.Broker.Catalog().Security.Rules); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DeleteAcls needs %d bytes", errNoRoom, bytes))
+	if bytes := ruleBytes * len(s.cfg.Broker.Catalog().Security.Rules); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DeleteAcls needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	answer := r.ResponseKind().(*kmsg.DeleteACLsResponse)
-	answer.Results = make([]kmsg.DeleteACLsResponseResult, len(r.Filters))
+	resp := r.ResponseKind().(*kmsg.DeleteACLsResponse)
+	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(r.Filters))
 	denied := c.check()
-	c.secure(func(now *catalog.Security, doubt error) {
+	c.withSecurity(func(now *catalog.Security, staleErr error) {
 		var rules []catalog.Rule
-		var told []func() *kmsg.DeleteACLsResponseResultMatchingACL // beside the rules: where each is told of
-		gone := map[catalog.Rule]bool{}
+		// parallel to rules; functions, because append may move the results
+		var results []func() *kmsg.DeleteACLsResponseResultMatchingACL
+		deleted := map[catalog.Rule]bool{}
 		for i := range r.Filters {
-			result := &answer.Results[i]
-			wanted, err := filter(r.Filters[i])
-			if err = cmp.Or(denied, doubt, err); err != nil {
-				result.ErrorCode, result.ErrorMessage = c.securityRefusal(err)
+			result := &resp.Results[i]
+			matches, err := filter(r.Filters[i])
+			if err = cmp.Or(denied, staleErr, err); err != nil {
+				result.ErrorCode, result.ErrorMessage = c.securityError(err)
 				continue
 			}
 			for _, rule := range now.Rules {
-				if !wanted(rule) || gone[rule] { // the first filter takes it
+				if !matches(rule) || deleted[rule] { // it is listed under the first filter that matches
 					continue
 				}
-				gone[rule] = true
+				deleted[rule] = true
 				at := len(result.MatchingACLs)
 				result.MatchingACLs = append(result.MatchingACLs, matching(rule))
-				rules, told = append(rules, rule), append(told, func() *kmsg.DeleteACLsResponseResultMatchingACL { return &result.MatchingACLs[at] })
+				rules, results = append(rules, rule), append(results, func() *kmsg.DeleteACLsResponseResultMatchingACL { return &result.MatchingACLs[at] })
 			}
 		}
 		s.changeRules(rules, func(some []catalog.Rule) catalog.SecurityCommand { return catalog.DeleteRules{Rules: some} }, func(i int, err error) {
-			match := told[i]()
-			match.ErrorCode, match.ErrorMessage = c.securityRefusal(err)
-		}, func() { c.reply(answer) })
+			match := results[i]()
+			match.ErrorCode, match.ErrorMessage = c.securityError(err)
+		}, func() { c.reply(resp) })
 	})
 }
 
 func matching(r catalog.Rule) kmsg.DeleteACLsResponseResultMatchingACL {
-	told := kmsg.NewDeleteACLsResponseResultMatchingACL()
-	told.ResourceType, told.ResourcePatternType, told.ResourceName = kmsg.ACLResourceType(r.Resource), kmsg.ACLResourcePatternType(r.Pattern), r.Name
-	told.Principal, told.Host = r.Principal, r.Host
-	told.Operation, told.PermissionType = kmsg.ACLOperation(r.Operation), kmsg.ACLPermissionType(r.Permission)
-	return told
+	acl := kmsg.NewDeleteACLsResponseResultMatchingACL()
+	acl.ResourceType, acl.ResourcePatternType, acl.ResourceName = kmsg.ACLResourceType(r.Resource), kmsg.ACLResourcePatternType(r.Pattern), r.Name
+	acl.Principal, acl.Host = r.Principal, r.Host
+	acl.Operation, acl.PermissionType = kmsg.ACLOperation(r.Operation), kmsg.ACLPermissionType(r.Permission)
+	return acl
 }
 
-// filter makes a predicate of Kafka's filter: "any" and null let everything through, and the pattern "match" lets through each rule that is about
-// the resource of that name.
+// filter converts a Kafka ACL filter to a predicate. ANY and null match everything, and the pattern
+// type MATCH selects every ACL that applies to the named resource.
 func filter(f kmsg.DeleteACLsRequestFilter) (func(catalog.Rule) bool, error) {
 	if f.ResourceType == kmsg.ACLResourceTypeUnknown || f.ResourcePatternType == kmsg.ACLResourcePatternTypeUnknown ||
 		f.Operation == kmsg.ACLOperationUnknown || f.PermissionType == kmsg.ACLPermissionTypeUnknown {
@@ -204,12 +209,12 @@ func filter(f kmsg.DeleteACLsRequestFilter) (func(catalog.Rule) bool, error) {
 		return (f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == kmsg.ACLResourceType(r.Resource)) &&
 			(f.Operation == kmsg.ACLOperationAny || f.Operation == kmsg.ACLOperation(r.Operation)) &&
 			(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == kmsg.ACLPermissionType(r.Permission)) &&
-			is(f.Principal, r.Principal) && is(f.Host, r.Host) && names(f, r)
+			is(f.Principal, r.Principal) && is(f.Host, r.Host) && matchesName(f, r)
 	}, nil
 }
 
-// names tells whether a rule is about resources that the filter names.
-func names(f kmsg.DeleteACLsRequestFilter, r catalog.Rule) bool {
+// matchesName reports whether an ACL's resource name and pattern type match the filter.
+func matchesName(f kmsg.DeleteACLsRequestFilter, r catalog.Rule) bool {
 	switch f.ResourcePatternType {
 	case kmsg.ACLResourcePatternTypeMatch:
 		return f.ResourceName == nil || *f.ResourceName == r.Name ||

@@ -80,8 +80,8 @@ func TestACLs(t *testing.T) {
 			Operation: c.filter.Operation, PermissionType: c.filter.PermissionType,
 		}
 		var got []string
-		for _, told := range tell[*kmsg.DescribeACLsResponse](t, b, r).Resources {
-			got = append(got, told.ResourceName)
+		for _, result := range tell[*kmsg.DescribeACLsResponse](t, b, r).Resources {
+			got = append(got, result.ResourceName)
 		}
 		if d := cmp.Diff(c.want, got); d != "" {
 			t.Errorf("pattern %d (-want +got):\n%s", c.filter.ResourcePatternType, d)
@@ -119,9 +119,9 @@ func TestScramUsers(t *testing.T) {
 	if d := cmp.Diff(map[string]int16{"ann": 0, "bob": codeUnacceptableCredential, "eve": codeDuplicateResource}, codes); d != "" {
 		t.Errorf("put (-want +got):\n%s", d)
 	}
-	told := tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, &kmsg.DescribeUserSCRAMCredentialsRequest{})
-	if len(told.Results) != 1 || len(told.Results[0].CredentialInfos) != 2 || told.Results[0].CredentialInfos[1].Iterations != 8192 {
-		t.Errorf("users %+v", told.Results)
+	result := tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, &kmsg.DescribeUserSCRAMCredentialsRequest{})
+	if len(result.Results) != 1 || len(result.Results[0].CredentialInfos) != 2 || result.Results[0].CredentialInfos[1].Iterations != 8192 {
+		t.Errorf("users %+v", result.Results)
 	}
 	since := b.fold.State().Security.Users.At("ann").Since
 	codes = alter(b, []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann", Mechanism: 2}, {Name: "bob", Mechanism: 1}}, put("ann", 1, 4097))
@@ -129,15 +129,15 @@ func TestScramUsers(t *testing.T) {
 		t.Errorf("deleted (-want +got):\n%s", d)
 	}
 	r := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "bob", Mechanism: 1}}}
-	if said := tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; said == nil || !strings.Contains(*said, "does not exist or has no password") {
-		t.Errorf("of an unknown user is said %v", orEmpty(said))
+	if challenge := tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; challenge == nil || !strings.Contains(*challenge, "does not exist or has no password") {
+		t.Errorf("of an unknown user is said %v", orEmpty(challenge))
 	}
 	if u := b.fold.State().Security.Users.At("ann"); u.Since != since || len(u.Credentials) != 1 || u.Credentials[0].Iterations != 4097 {
 		t.Errorf("left is %+v", u)
 	}
-	asked := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "bob"}, {Name: "ann"}}}
-	told = tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, asked)
-	if told.Results[0].ErrorCode != codeResourceNotFound || told.Results[1].ErrorCode != 0 {
-		t.Errorf("asked for two: %+v", told.Results)
+	req := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "bob"}, {Name: "ann"}}}
+	result = tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, req)
+	if result.Results[0].ErrorCode != codeResourceNotFound || result.Results[1].ErrorCode != 0 {
+		t.Errorf("asked for two: %+v", result.Results)
 	}
 }

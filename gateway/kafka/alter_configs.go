@@ -51,7 +51,7 @@ func (s *Session) alterConfigs(c *call, r *kmsg.AlterConfigsRequest) {
 		resp.Resources[i].ResourceType, resp.Resources[i].ResourceName = req.ResourceType, req.ResourceName
 	}
 	s.alter(c, wanted, r.ValidateOnly, func(i int, err error) {
-		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.refusal(err)
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.codeAndMessage(err)
 	}, func() { c.reply(resp) })
 }
 
@@ -76,7 +76,7 @@ func (s *Session) incrementalAlterConfigs(c *call, r *kmsg.IncrementalAlterConfi
 		resp.Resources[i].ResourceType, resp.Resources[i].ResourceName = req.ResourceType, req.ResourceName
 	}
 	s.alter(c, wanted, r.ValidateOnly, func(i int, err error) {
-		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.refusal(err)
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.codeAndMessage(err)
 	}, func() { c.reply(resp) })
 }
 
@@ -84,7 +84,7 @@ func (s *Session) incrementalAlterConfigs(c *call, r *kmsg.IncrementalAlterConfi
 // then is called after the last. The commands depend on the stored settings, which another broker
 // may just have changed, so the catalog is always refreshed first.
 func (s *Session) alter(c *call, wanted []alteration, validateOnly bool, report func(int, error), then func()) {
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		all := exchange.NewGather(len(wanted), then)
 		for i, a := range wanted {
 			done := func(err error) {
@@ -115,7 +115,7 @@ func (s *Session) alterTopic(seen exchange.CatalogView, a alteration, validateOn
 		done(err)
 		return
 	}
-	s.terms.Broker.AlterTopic(command, func(_ *catalog.Topic, err error) { done(err) })
+	s.cfg.Broker.AlterTopic(command, func(_ *catalog.Topic, err error) { done(err) })
 }
 
 // topicCommand returns a validated command. It names no setting if nothing is to be done.
@@ -143,7 +143,7 @@ func (s *Session) alterScoped(seen exchange.CatalogView, a alteration, validateO
 		done(err)
 		return
 	}
-	s.terms.Broker.AlterSettings(command, done)
+	s.cfg.Broker.AlterSettings(command, done)
 }
 
 // scopedCommand returns a validated command. It names no setting if nothing is to be done.
@@ -176,7 +176,7 @@ func (a alteration) changes(current []catalog.Value, own map[string]string) (set
 	for _, e := range a.edits {
 		switch {
 		case named[e.name]:
-			return nil, nil, errTwice(e.name)
+			return nil, nil, errDuplicate(e.name)
 		case e.op == kmsg.IncrementalAlterConfigOpDelete:
 			if _, ok := own[e.name]; ok {
 				unset = append(unset, e.name)

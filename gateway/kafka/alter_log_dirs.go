@@ -28,8 +28,8 @@ var alterReplicaLogDirsAPI = api{
 // file, and retries while a replica has not been assigned here yet.
 func (s *Session) alterReplicaLogDirs(c *call, r *kmsg.AlterReplicaLogDirsRequest) {
 	denied := c.check()
-	c.see(func(exchange.CatalogView) bool { return denied != nil }, func(seen exchange.CatalogView) {
-		resp, view := r.ResponseKind().(*kmsg.AlterReplicaLogDirsResponse), s.numbers.Look(s.terms.Broker)
+	c.withCatalog(func(exchange.CatalogView) bool { return denied != nil }, func(seen exchange.CatalogView) {
+		resp, view := r.ResponseKind().(*kmsg.AlterReplicaLogDirsResponse), s.numbers.Look(s.cfg.Broker)
 		index := map[string]int{} // of a topic in the response
 		for _, dir := range r.Dirs {
 			for _, t := range dir.Topics {
@@ -47,7 +47,7 @@ func (s *Session) alterReplicaLogDirs(c *call, r *kmsg.AlterReplicaLogDirsReques
 						result.ErrorCode = codeLogDirNotFound
 					case err != nil && seen.Doubt == nil:
 						result.ErrorCode = c.code(err)
-					case err != nil, !resident(topic.Partitions[number], view):
+					case err != nil, !hasLocalReplica(topic.Partitions[number], view):
 						result.ErrorCode = codeReplicaNotAvailable
 					}
 					resp.Topics[at].Partitions = append(resp.Topics[at].Partitions, result)

@@ -13,61 +13,61 @@ import (
 	"troupe/partitions"
 )
 
-// call is one request on its way to its reply.
+// call is one request until it gets its reply.
 type call struct {
 	session     *Session
-	api         *api // nil when the request could not be read
+	api         *api // nil if the request could not be parsed
 	version     int16
 	correlation uint32
-	client      string // what the client calls itself
+	client      string // the client ID
 	arrived     time.Time
-	hold        *exchange.Hold // nil: the connection itself speaks
+	hold        *exchange.Hold // nil if the connection itself created the call
 	reserved    int            // bytes of hold
-	late        time.Duration  // for how long the reply is to be held back
+	delay       time.Duration  // how long the reply is delayed
 	turn        turn
-	frame       func() protocol.Frame // makes the answer
-	request     kmsg.Request          // nil when it could not be read
+	frame       func() protocol.Frame // encodes the response
+	request     kmsg.Request          // nil if it could not be decoded
 	brief       bool                  // see exchange.Reply
-	last        exchange.Part         // the partition that answered last, where that is known
-	ends        error                 // what the connection ends with after this; only Take and what it calls touch it
-	effects     exchange.Effects      // what the backlog counts the request as until it is answered
-	waited      bool                  // Take has returned, perhaps, before the request is carried out
-	// doubt is why the catalog could not be refreshed while the request waited for that, or nil.
-	doubt error
-	stamp partitions.TransactionNumber // of an EndTxn: see stampEndTxn
+	last        exchange.Part         // the partition that completed last, if known
+	closeErr    error                 // closes the connection after this request; only Take and its callees touch it
+	effects     exchange.Effects      // what the backlog counts the request as until its reply
+	waited      bool                  // Take may have returned before the request is executed
+	// staleErr is the error of the catalog refresh that the request waited for, or nil.
+	staleErr error
+	stamp    partitions.TransactionNumber // of an EndTxn: see stampEndTxn
 
 	mu     sync.Mutex
-	errors []protocol.Code // that the reply tells of
+	errors []protocol.Code // in the response, for the meter
 }
 
-// flexible tells whether the request has compact lengths and tagged fields.
+// flexible reports whether the request has compact lengths and tagged fields.
 func (c *call) flexible() bool { return c.version >= c.api.flexible }
 
-// expect takes so many bytes more of the budget of all connections; false: there are none.
-func (c *call) expect(bytes int) bool {
-	there := c.hold.Try(bytes)
-	if there && !c.waited { // the connection counts no more than Take has told it
+// reserve takes more bytes from the shared budget, and reports whether they were available.
+func (c *call) reserve(bytes int) bool {
+	ok := c.hold.Try(bytes)
+	if ok && !c.waited { // the connection counts only what Take returns
 		c.reserved += bytes
 	}
-	return there
+	return ok
 }
 
-// reply answers the request.
+// reply sends the response.
 func (c *call) reply(r kmsg.Response) { c.send(func() protocol.Frame { return c.framed(r) }) }
 
-// replyWith has the answer made when its frame is.
-func (c *call) replyWith(make func() kmsg.Response) {
-	c.send(func() protocol.Frame { return c.framed(make()) })
+// replyWith sends a response that is built when it is encoded.
+func (c *call) replyWith(build func() kmsg.Response) {
+	c.send(func() protocol.Frame { return c.framed(build()) })
 }
 
-// framed encodes an answer.
+// framed encodes a response.
 func (c *call) framed(r kmsg.Response) protocol.Frame {
 	frame := r.AppendTo(c.header())
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return protocol.Frame{frame}
 }
 
-// header begins a frame: room for its length, the correlation, and no tagged fields.
+// header begins a frame: space for its length, the correlation ID, and no tagged fields.
 func (c *call) header() []byte {
 	frame := binary.BigEndian.AppendUint32(make([]byte, 4, 128), c.correlation)
 	if c.flexible() && c.api.key != keyApiVersions {
@@ -76,29 +76,30 @@ func (c *call) header() []byte {
 	return frame
 }
 
-// hangUp ends the connection once what came before is answered: clients come again by themselves, and Kafka has no better word for it. It is
-// for handlers that Take has called and that have not returned yet.
+// hangUp omits the response, and closes the connection once the earlier responses are written. It
+// is for failures that Kafka has no error code for: clients reconnect by themselves. Unless the
+// request has waited in the backlog, it must be called before Take returns.
 func (c *call) hangUp(err error) {
-	c.endWith(err)
+	c.closeAfter(err)
 	c.turn.last = true
-	c.silence()
+	c.omitResponse()
 }
 
-// endWith has the connection end after this request.
-func (c *call) endWith(err error) {
+// closeAfter closes the connection after this request.
+func (c *call) closeAfter(err error) {
 	if c.waited {
 		c.session.end(err)
 		return
 	}
-	c.ends = err
+	c.closeErr = err
 }
 
-// silence ends a request that gets no answer.
-func (c *call) silence() { c.send(func() protocol.Frame { return nil }) }
+// omitResponse completes a request without a response.
+func (c *call) omitResponse() { c.send(func() protocol.Frame { return nil }) }
 
 func (c *call) send(frame func() protocol.Frame) {
 	c.frame = frame
-	r := exchange.Reply{Reserved: c.reserved, Arrived: c.arrived, Wait: c.late, Brief: c.brief, Hold: c.hold, Encode: c.encode, Request: c}
+	r := exchange.Reply{Reserved: c.reserved, Arrived: c.arrived, Wait: c.delay, Brief: c.brief, Hold: c.hold, Encode: c.encode, Request: c}
 	if c.api != nil {
 		r.API = c.api.label
 	}
@@ -106,7 +107,7 @@ func (c *call) send(frame func() protocol.Frame) {
 	c.session.backlog.Finish(c.effects)
 }
 
-// encode makes the frame, and tells which errors are in it.
+// encode builds the frame, and returns the error codes in it.
 func (c *call) encode() (protocol.Frame, []protocol.Code) {
 	frame := c.frame()
 	c.mu.Lock()
@@ -126,5 +127,5 @@ func (c *call) Describe() exchange.Description {
 	return d
 }
 
-// mostSyncWait is more than any group's members may take to agree.
-const mostSyncWait = time.Hour
+// maxSyncWait exceeds the time that any group may take to rebalance.
+const maxSyncWait = time.Hour

@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/access"
 )
 
-// The kinds of endpoints that Kafka has. Here are those of brokers only.
+// Kafka's endpoint types. Troupe has only broker endpoints.
 const (
 	brokerEndpoints     = 1
 	controllerEndpoints = 2
@@ -25,30 +25,30 @@ var describeClusterAPI = api{
 
 // describeCluster lists the brokers as Metadata does.
 func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {
-	answer := r.ResponseKind().(*kmsg.DescribeClusterResponse)
+	resp := r.ResponseKind().(*kmsg.DescribeClusterResponse)
 	if r.Version >= 1 && r.EndpointType != brokerEndpoints {
-		sentence := "unsupported endpoint type: only broker endpoints can be described"
-		answer.ErrorCode, answer.ErrorMessage = codeUnsupportedEndpoint, &sentence
+		message := "unsupported endpoint type: only broker endpoints can be described"
+		resp.ErrorCode, resp.ErrorMessage = codeUnsupportedEndpoint, &message
 		if r.EndpointType == controllerEndpoints {
-			answer.ErrorCode = codeMismatchedEndpoint
+			resp.ErrorCode = codeMismatchedEndpoint
 		}
-		c.reply(answer)
+		c.reply(resp)
 		return
 	}
-	view := s.numbers.Look(s.terms.Broker)
-	answer.ClusterID, answer.ControllerID = view.Cluster.String(), s.controller(view)
+	view := s.numbers.Look(s.cfg.Broker)
+	resp.ClusterID, resp.ControllerID = view.Cluster.String(), s.controller(view)
 	for _, b := range view.Brokers {
-		told := kmsg.NewDescribeClusterResponseBroker()
-		told.NodeID, told.Host, told.Port, told.Rack = b.Number, b.Host, b.Port, b.rack()
-		answer.Brokers = append(answer.Brokers, told)
+		broker := kmsg.NewDescribeClusterResponseBroker()
+		broker.NodeID, broker.Host, broker.Port, broker.Rack = b.Number, b.Host, b.Port, b.rack()
+		resp.Brokers = append(resp.Brokers, broker)
 	}
 	if r.IncludeFencedBrokers {
-		answer.Brokers = append(answer.Brokers, s.fencedBrokers(view)...)
+		resp.Brokers = append(resp.Brokers, s.fencedBrokers(view)...)
 	}
 	if r.IncludeClusterAuthorizedOperations {
-		answer.ClusterAuthorizedOperations = s.clusterOperations()
+		resp.ClusterAuthorizedOperations = s.clusterOperations()
 	}
-	c.reply(answer)
+	c.reply(resp)
 }
 
 // fencedBrokers lists the brokers that are down but still part of the cluster, by number.
@@ -56,7 +56,7 @@ func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBr
 	if view.numbers == nil {
 		return nil
 	}
-	state := s.terms.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
 	numbers, _ := s.numbers.(Advertised)
 	for _, e := range state.KafkaEndpoints(numbers.Listener) {
 		if node := state.Nodes[e.Node]; !view.alive(e.Node) && !view.listed(e.Node) {

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/batch"
 )
 
-// The codes of Kafka's errors that are told here.
+// Kafka's error codes.
 const (
 	codeNone                    int16 = 0
 	codeUnknownServerError      int16 = -1
@@ -58,7 +58,8 @@ const (
 	codeSessionTopicIDError     int16 = 106
 )
 
-// codes are what Kafka's clients are told of the gateway's codes: those that may try again are told so, and no others.
+// codes maps the native protocol's codes to Kafka's. A Kafka code is retriable only where a retry
+// may help.
 var codes = map[protocol.Code]int16{
 	protocol.CodeUnknownTopic:       codeUnknownTopic,
 	protocol.CodeTopicRecreated:     codeUnknownTopicID,
@@ -76,7 +77,7 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeStaleLeader:        codeNotLeader,
 	protocol.CodeNotReady:           codeNotLeader,
 	protocol.CodeThrottled:          codeNotEnoughReplicas,
-	protocol.CodeOutcomeUnknown:     codeRequestTimedOut, // an idempotent producer sends again safely
+	protocol.CodeOutcomeUnknown:     codeRequestTimedOut, // an idempotent producer can retry safely
 	protocol.CodeUnavailable:        codeStorageError,
 	protocol.CodeDamaged:            codeStorageError,
 	protocol.CodeDiskFull:           codeStorageError,
@@ -105,13 +106,13 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeInvalidTransactionalID: codeInvalidRequest,
 }
 
-// errReplicas: no partition can have so many replicas.
+// errReplicas rejects a replication factor that no partition can have.
 var errReplicas = errors.New("kafka: invalid replication factor")
 
-// errInvalidRequest: the request contradicts itself, or asks for what there is not in any cluster.
+// errInvalidRequest rejects a request that contradicts itself, or is invalid in any cluster.
 var errInvalidRequest = errors.New("kafka: invalid request")
 
-// code notes an error for the meter and returns what a client is told of it.
+// code records an error for the meter and returns its Kafka code.
 func (c *call) code(err error) int16 {
 	if err == nil {
 		return codeNone
@@ -123,7 +124,7 @@ func (c *call) code(err error) int16 {
 	c.mu.Lock()
 	c.errors = append(c.errors, code)
 	c.mu.Unlock()
-	if denied, ok := c.tellDenied(err); ok {
+	if denied, ok := c.auditDenied(err); ok {
 		return denied
 	}
 	switch {
@@ -139,14 +140,15 @@ func (c *call) code(err error) int16 {
 	case errors.As(err, new(*exchange.TimesError)):
 		return codeInvalidTimestamp
 	}
-	if told, known := codes[code]; known {
-		return told
+	if kafkaCode, known := codes[code]; known {
+		return kafkaCode
 	}
 	return codeUnknownServerError
 }
 
-// refusal is code with a sentence beside it, which ends where the code says the rest; null for no error.
-func (c *call) refusal(err error) (code int16, sentence *string) {
+// codeAndMessage returns code's result and the error's text without its sentinel, which the code
+// already expresses. The message is nil if err is.
+func (c *call) codeAndMessage(err error) (code int16, message *string) {
 	if err == nil {
 		return codeNone, nil
 	}
@@ -157,13 +159,14 @@ func (c *call) refusal(err error) (code int16, sentence *string) {
 	return c.code(err), &text
 }
 
-// readCode is code for requests that change nothing. Java's consumer stops for good at any code of a fetch that is not among those told here.
+// readCode is code for requests that change nothing. The Java consumer treats any other code in a
+// fetch response as fatal.
 func (c *call) readCode(err error) int16 {
 	if err == nil {
 		return codeNone
 	}
-	if told := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
-		return told
+	if kafkaCode := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
+		return kafkaCode
 	}
 	if epoch := (*epochError)(nil); errors.As(err, &epoch) {
 		return epoch.code()
@@ -189,10 +192,10 @@ func (c *call) readCode(err error) int16 {
 	return codeStorageError
 }
 
-// producerCode is code for InitProducerId, of whose errors clients try only some again.
+// producerCode is code for InitProducerId, for which clients retry only a few errors.
 func (c *call) producerCode(err error) int16 {
-	if told := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
-		return told
+	if kafkaCode := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
+		return kafkaCode
 	}
 	return codeCoordinatorNotAvailable
 }

@@ -44,11 +44,11 @@ func (s *Session) listConfigResources(c *call, r *kmsg.ListConfigResourcesReques
 		c.reply(resp)
 		return
 	}
-	if topics, _ := s.terms.Broker.Catalog().Count(); !c.expect(routeBytes * topics) {
-		c.hangUp(fmt.Errorf("%w: ListConfigResources for %d topics", errNoRoom, topics))
+	if topics, _ := s.cfg.Broker.Catalog().Count(); !c.reserve(routeBytes * topics) {
+		c.hangUp(fmt.Errorf("%w: ListConfigResources for %d topics", errNoMemory, topics))
 		return
 	}
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		for _, kind := range configResourceTypes {
 			if len(r.ResourceTypes) > 0 && !slices.Contains(r.ResourceTypes, kind) {
 				continue
@@ -72,7 +72,7 @@ func (s *Session) resourceNames(kind int8, seen exchange.CatalogView) (names []s
 	case groupResource:
 		names = slices.Collect(seen.GroupSettings.Keys())
 	case brokerResource:
-		for _, b := range s.numbers.Look(s.terms.Broker).Brokers {
+		for _, b := range s.numbers.Look(s.cfg.Broker).Brokers {
 			names = append(names, strconv.Itoa(int(b.Number)))
 		}
 	}

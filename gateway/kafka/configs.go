@@ -29,11 +29,11 @@ var describeConfigsAPI = api{
 
 // describeConfigs returns the settings of topics, groups, brokers and the cluster.
 func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
-	if bytes := describedBytes(r, s.terms.Broker.Catalog()); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeConfigs needs %d bytes", errNoRoom, bytes))
+	if bytes := describedBytes(r, s.cfg.Broker.Catalog()); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DescribeConfigs needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return !slices.ContainsFunc(r.Resources, func(one kmsg.DescribeConfigsRequestResource) bool {
 			return one.ResourceType == kmsg.ConfigResourceTypeTopic && lacks(seen, &one.ResourceName, [16]byte{})
 		})
@@ -43,7 +43,7 @@ func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 			req, resource := &r.Resources[i], kmsg.NewDescribeConfigsResponseResource()
 			resource.ResourceType, resource.ResourceName = req.ResourceType, req.ResourceName
 			all, err := s.configs(seen, req.ResourceType, req.ResourceName)
-			resource.ErrorCode, resource.ErrorMessage = c.refusal(err)
+			resource.ErrorCode, resource.ErrorMessage = c.codeAndMessage(err)
 			for _, one := range all {
 				if len(req.ConfigNames) == 0 || slices.Contains(req.ConfigNames, one.Name) {
 					resource.Configs = append(resource.Configs, one.describe(r))
@@ -144,7 +144,7 @@ func (s *Session) configs(seen exchange.CatalogView, of kmsg.ConfigResourceType,
 // resolveConfigured finds the topic that a config request names.
 func resolveConfigured(name string, resolve func(string, id.TopicID) (*catalog.Topic, error)) (*catalog.Topic, error) {
 	t, err := resolve(name, 0)
-	if err != nil && !errors.Is(err, access.ErrNotAuthorized) && wrongName(name) {
+	if err != nil && !errors.Is(err, access.ErrNotAuthorized) && invalidTopicName(name) {
 		err = fmt.Errorf("invalid topic name %q: %w", name, catalog.ErrInvalidName)
 	}
 	return t, err
@@ -218,7 +218,7 @@ func clusterConfigs(state *catalog.State) (all []config) {
 	return all
 }
 
-// brokerConfigs lists the settings of the broker that answers, by Kafka's names.
+// brokerConfigs lists this broker's settings under Kafka's names.
 func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config, _ error) {
 	if own := s.ownNumber(); name != own {
 		return nil, fmt.Errorf("broker %s cannot describe broker %q: each broker describes only itself: %w",
@@ -239,10 +239,10 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 		o.from(kmsg.ConfigSourceStaticBrokerConfig, name, value)
 		all = append(all, o)
 	}
-	static("auto.create.topics.enable", strconv.FormatBool(s.creates),
+	static("auto.create.topics.enable", strconv.FormatBool(s.createsTopics),
 		"whether topics are created on first use; set by kafka.create_topics in the broker configuration",
 		catalog.TypeBoolean)
-	if s.creates {
+	if s.createsTopics {
 		all[len(all)-1].sources[0].Source = kmsg.ConfigSourceDefaultConfig
 	}
 	static("broker.id", name, "the id of this broker in the Kafka protocol", catalog.TypeInt)
@@ -267,6 +267,6 @@ func transactionConfigs() (all []config) {
 
 // ownNumber returns the name that this broker has in config requests.
 func (s *Session) ownNumber() string {
-	view := s.numbers.Look(s.terms.Broker)
+	view := s.numbers.Look(s.cfg.Broker)
 	return strconv.Itoa(int(view.number(view.Self)))
 }

@@ -16,10 +16,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// Kafka's newer protocol for groups (group.protocol=consumer): members send heartbeats, and the coordinator divides partitions. Its clients wait
-// for no news: one that is to get partitions is told to come again soon.
+// This file implements Kafka's newer group protocol (group.protocol=consumer): members send
+// heartbeats, and the coordinator assigns partitions. Heartbeats are not long polls, so a member
+// that is about to get partitions is given a short heartbeat interval.
 
-// The codes of Kafka's errors that only members of such groups meet.
+// Kafka's error codes for this protocol.
 const (
 	codeFencedEpoch         int16 = 110
 	codeInstanceInUse       int16 = 111
@@ -31,8 +32,8 @@ const (
 // epochLeaves is the epoch of a heartbeat by which a member leaves.
 const epochLeaves = -1
 
-// assignors are what Kafka's clients call the ways to divide partitions. They name none unless they are told to.
-var assignors = []struct{ theirs, ours string }{{"", ""}, {"uniform", groups.AssignSticky}, {"range", groups.AssignRange}}
+// assignors maps Kafka's assignor names to those of package groups. By default clients name none.
+var assignors = []struct{ requested, name string }{{"", ""}, {"uniform", groups.AssignSticky}, {"range", groups.AssignRange}}
 
 var consumerGroupHeartbeatAPI = api{
 	key: 68, name: "ConsumerGroupHeartbeat", minVersion: 0, maxVersion: 1, flexible: 0,
@@ -47,61 +48,62 @@ var consumerGroupHeartbeatAPI = api{
 	serve:    by((*Session).consumerGroupHeartbeat),
 }
 
-// consumerGroupHeartbeat has a member enter a group, or tells it what it is to read.
+// consumerGroupHeartbeat joins, stays in or leaves a group, and returns the member's assignment.
 func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) {
-	answer, state := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse), s.terms.Broker.Catalog()
-	refuse := func(code int16, message string) {
-		answer.ErrorCode, answer.ErrorMessage = code, &message
-		c.reply(answer)
+	resp, state := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse), s.cfg.Broker.Catalog()
+	reject := func(code int16, message string) {
+		resp.ErrorCode, resp.ErrorMessage = code, &message
+		c.reply(resp)
 	}
 	if err := cmp.Or(c.checkGroup(r.Group), checkSubscription(c.view(nil), r)); err != nil {
-		refuse(c.groupCode(err), err.Error())
+		reject(c.groupCode(err), err.Error())
 		return
 	}
 	if r.Version == 0 && r.MemberID == "" && r.MemberEpoch == 0 {
 		r.MemberID = rand.Text() // from version 1 on, the client generates its id
 	}
 	if r.MemberEpoch == epochLeaves {
-		ask(c, r.Group, &groups.Leave{Group: r.Group, Members: []groups.Leaving{{Member: r.MemberID}}}, func(a *groups.Left) {
+		coordinate(c, r.Group, &groups.Leave{Group: r.Group, Members: []groups.Leaving{{Member: r.MemberID}}}, func(a *groups.Left) {
 			if a.Err == nil && len(a.Errors) > 0 {
 				a.Err = a.Errors[0]
 			}
 			if a.Err != nil {
-				refuse(c.heartbeatCode(a.Err), a.Err.Error())
+				reject(c.heartbeatCode(a.Err), a.Err.Error())
 				return
 			}
-			answer.MemberID, answer.MemberEpoch = &r.MemberID, epochLeaves
-			c.reply(answer)
+			resp.MemberID, resp.MemberEpoch = &r.MemberID, epochLeaves
+			c.reply(resp)
 		})
 		return
 	}
-	q, code, why := s.beat(c, r)
+	q, code, message := s.beat(c, r)
 	if code != codeNone {
-		refuse(code, why)
+		reject(code, message)
 		return
 	}
-	ask(c, r.Group, q, func(a *groups.Beaten) {
+	coordinate(c, r.Group, q, func(a *groups.Beaten) {
 		if a.Err != nil {
-			refuse(c.heartbeatCode(a.Err), a.Err.Error())
+			reject(c.heartbeatCode(a.Err), a.Err.Error())
 			return
 		}
-		answer.MemberID, answer.MemberEpoch, answer.HeartbeatIntervalMillis = &r.MemberID, a.Epoch, a.Every
-		if a.Epoch != r.MemberEpoch || r.Topics != nil && a.Epoch > 0 { // the client has not heard of it, or may have lost it
-			answer.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
+		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &r.MemberID, a.Epoch, a.Every
+		if a.Epoch != r.MemberEpoch || r.Topics != nil && a.Epoch > 0 { // the assignment is new, or the client may have lost it
+			resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 			for _, t := range byTopic(a.Partitions) {
-				answer.Assignment.Topics = append(answer.Assignment.Topics,
+				resp.Assignment.Topics = append(resp.Assignment.Topics,
 					kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: uuidOf(state.Cluster, t.id), Partitions: t.numbers})
 			}
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// beat returns what a heartbeat means, or a code and a sentence about what is wrong with it. What a client leaves out has not changed.
-func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *groups.Beat, code int16, why string) {
+// beat translates a heartbeat, or returns an error code and message. Fields that the client omits
+// are unchanged.
+func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *groups.Beat, code int16, message string) {
 	seen := c.view(nil)
 	q = &groups.Beat{
-		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.terms.Client, Epoch: r.MemberEpoch,
+		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.cfg.Client, Epoch: r.MemberEpoch,
 		Rebalance: max(0, r.RebalanceTimeoutMillis),
 	}
 	for _, same := range []struct {
@@ -137,18 +139,19 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 		}
 	}
 	slices.SortFunc(q.Owned, id.Partition.Compare)
-	theirs := orEmpty(r.ServerAssignor)
+	requested := orEmpty(r.ServerAssignor)
 	for _, a := range assignors {
-		if a.theirs == theirs {
-			q.Assignor = a.ours
+		if a.requested == requested {
+			q.Assignor = a.name
 			return q, codeNone, ""
 		}
 	}
 	return nil, codeUnsupportedAssignor,
-		fmt.Sprintf("unsupported assignor %q: must be %q or %q", theirs, "uniform", "range")
+		fmt.Sprintf("unsupported assignor %q: must be %q or %q", requested, "uniform", "range")
 }
 
-// heartbeatCode is groupCode for members of such groups: each of these codes has clients do something else.
+// heartbeatCode is groupCode for this protocol, whose clients react differently to each of these
+// codes.
 func (c *call) heartbeatCode(err error) int16 {
 	switch {
 	case errors.Is(err, groups.ErrFencedMember):
@@ -163,17 +166,17 @@ func (c *call) heartbeatCode(err error) int16 {
 	return c.groupCode(err)
 }
 
-// numbersOf are partitions of one topic.
-type numbersOf struct {
+// topicNumbers holds partition numbers of one topic.
+type topicNumbers struct {
 	id      id.TopicID
 	numbers []int32
 }
 
-// byTopic gathers ordered partitions.
-func byTopic(partitions []id.Partition) (topics []numbersOf) {
+// byTopic groups sorted partitions by topic.
+func byTopic(partitions []id.Partition) (topics []topicNumbers) {
 	for _, p := range partitions {
 		if len(topics) == 0 || topics[len(topics)-1].id != p.Topic {
-			topics = append(topics, numbersOf{id: p.Topic})
+			topics = append(topics, topicNumbers{id: p.Topic})
 		}
 		last := &topics[len(topics)-1]
 		last.numbers = append(last.numbers, p.Number)
@@ -192,31 +195,32 @@ var consumerGroupDescribeAPI = api{
 	serve:    by((*Session).consumerGroupDescribe),
 }
 
-// consumerGroupDescribe tells who is in groups of this kind. Of others it says that they are not there: clients then ask DescribeGroups.
+// consumerGroupDescribe describes groups of this protocol. It reports other groups as not found,
+// and clients then fall back to DescribeGroups.
 func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRequest) {
-	answer, state := r.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse), s.terms.Broker.Catalog()
-	answer.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(r.Groups))
-	all := exchange.NewGather(len(r.Groups), func() { c.reply(answer) })
+	resp, state := r.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse), s.cfg.Broker.Catalog()
+	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(r.Groups))
+	all := exchange.NewGather(len(r.Groups), func() { c.reply(resp) })
 	for i, name := range r.Groups {
-		told := &answer.Groups[i]
-		told.Default()
-		told.Group = name
-		ask(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
+		result := &resp.Groups[i]
+		result.Default()
+		result.Group = name
+		coordinate(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
 			if a.Err == nil && a.Group.Kind != groups.Heartbeat {
 				a.Err = fmt.Errorf("%q is a %s group, not one with group.protocol=consumer: %w",
 					name, groupTypes[a.Group.Kind], groups.ErrUnknownGroup)
 			}
 			if a.Err == nil && !s.mayDescribeTopics(&a.Group, state) {
-				told.ErrorCode = deniedCodes[catalog.ResourceTopic]
-				told.ErrorMessage = new("not authorized to describe all topics that the group consumes")
-			} else if told.ErrorCode = c.groupCode(a.Err); a.Err != nil {
+				result.ErrorCode = deniedCodes[catalog.ResourceTopic]
+				result.ErrorMessage = new("not authorized to describe all topics that the group consumes")
+			} else if result.ErrorCode = c.groupCode(a.Err); a.Err != nil {
 				text := a.Err.Error()
-				told.ErrorMessage = &text
+				result.ErrorMessage = &text
 			} else {
 				if r.IncludeAuthorizedOperations {
-					told.AuthorizedOperations = s.groupOperations(name)
+					result.AuthorizedOperations = s.groupOperations(name)
 				}
-				c.describeConsumers(told, a, state)
+				c.describeConsumers(result, a, state)
 			}
 			all.Done()
 		})
@@ -229,7 +233,7 @@ func (s *Session) mayDescribeTopics(g *groups.Group, state *catalog.State) bool 
 		for _, t := range byTopic(slices.Concat(g.Members[i].Owned, g.Members[i].Target)) {
 			topic := state.Topics.At(t.id)
 			if topic != nil &&
-				!s.terms.Identity.May(state.Security, catalog.OperationDescribe, catalog.ResourceTopic, string(topic.Name)) {
+				!s.cfg.Identity.May(state.Security, catalog.OperationDescribe, catalog.ResourceTopic, string(topic.Name)) {
 				return false
 			}
 		}
@@ -237,10 +241,10 @@ func (s *Session) mayDescribeTopics(g *groups.Group, state *catalog.State) bool 
 	return true
 }
 
-// consumerStates are what Kafka calls the states of such a group.
+// consumerStates holds Kafka's names for the states of such a group.
 var consumerStates = map[groups.State]string{groups.Empty: "Empty", groups.Assigning: "Reconciling", groups.Stable: "Stable"}
 
-func (c *call) describeConsumers(told *kmsg.ConsumerGroupDescribeResponseGroup, a *groups.Described, state *catalog.State) {
+func (c *call) describeConsumers(result *kmsg.ConsumerGroupDescribeResponseGroup, a *groups.Described, state *catalog.State) {
 	bytes := groupBytes
 	for i := range a.Group.Members {
 		m := &a.Group.Members[i]
@@ -250,12 +254,12 @@ func (c *call) describeConsumers(told *kmsg.ConsumerGroupDescribeResponseGroup, 
 		}
 	}
 	if !c.hold.Try(bytes) {
-		told.ErrorCode = codeCoordinatorNotAvailable // it may be tried again soon
+		result.ErrorCode = codeCoordinatorNotAvailable // retriable
 		return
 	}
-	told.State, told.Epoch, told.AssignmentEpoch, told.AssignorName = consumerStates[a.State], a.Group.Epoch, a.Group.Epoch, "uniform"
+	result.State, result.Epoch, result.AssignmentEpoch, result.AssignorName = consumerStates[a.State], a.Group.Epoch, a.Group.Epoch, "uniform"
 	if a.Group.Assignor() == groups.AssignRange {
-		told.AssignorName = "range"
+		result.AssignorName = "range"
 	}
 	for i := range a.Group.Members {
 		m := &a.Group.Members[i]
@@ -269,11 +273,11 @@ func (c *call) describeConsumers(told *kmsg.ConsumerGroupDescribeResponseGroup, 
 		for _, t := range m.Topics {
 			one.SubscribedTopics = append(one.SubscribedTopics, string(t))
 		}
-		told.Members = append(told.Members, one)
+		result.Members = append(result.Members, one)
 	}
 }
 
-// assigned tells partitions with the names of their topics.
+// assigned converts partitions to an assignment with topic names.
 func assigned(partitions []id.Partition, state *catalog.State) (a kmsg.Assignment) {
 	for _, t := range byTopic(partitions) {
 		if topic := state.Topics.At(t.id); topic != nil {

@@ -13,9 +13,9 @@ import (
 
 // TestConsumerGroupHeartbeat has what a client leaves out stay as it was, and tells partitions by the ids of their topics.
 func TestConsumerGroupHeartbeat(t *testing.T) {
-	var asked groups.Request
-	var answer groups.Answer
-	b := newScripted(t, func(q groups.Request) groups.Answer { asked = q; return answer })
+	var received groups.Request
+	var resp groups.Answer
+	b := newScripted(t, func(q groups.Request) groups.Answer { received = q; return resp })
 	cluster := b.Catalog().Cluster
 	beat := func(change func(r *kmsg.ConsumerGroupHeartbeatRequest)) *kmsg.ConsumerGroupHeartbeatResponse {
 		t.Helper()
@@ -27,9 +27,9 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 		return read[*kmsg.ConsumerGroupHeartbeatResponse](t, r, (*frames)[0])
 	}
 
-	answer = &groups.Beaten{Member: "m", Epoch: 4, Every: 5000, Partitions: []id.Partition{{Topic: 16, Number: 1}, {Topic: 16, Number: 2}, {Topic: 17}}}
+	resp = &groups.Beaten{Member: "m", Epoch: 4, Every: 5000, Partitions: []id.Partition{{Topic: 16, Number: 1}, {Topic: 16, Number: 2}, {Topic: 17}}}
 	a := beat(func(*kmsg.ConsumerGroupHeartbeatRequest) {})
-	q := asked.(*groups.Beat)
+	q := received.(*groups.Beat)
 	if q.Epoch != 3 || q.Same != groups.SameTopics|groups.SamePattern|groups.SameAssignor|groups.SameRebalance|groups.SameOwned {
 		t.Errorf("%+v", q)
 	}
@@ -48,9 +48,9 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 			{TopicID: uuidOf(cluster+1, 16), Partitions: []int32{3}}, // of another cluster
 		}
 	})
-	q = asked.(*groups.Beat)
+	q = received.(*groups.Beat)
 	if q.Same != 0 || q.Rebalance != 9 || q.Pattern != pattern || q.Assignor != groups.AssignSticky || !cmp.Equal(q.Topics, []id.Topic{"t"}) ||
-		!cmp.Equal(q.Owned, answer.(*groups.Beaten).Partitions) {
+		!cmp.Equal(q.Owned, resp.(*groups.Beaten).Partitions) {
 		t.Errorf("%+v", q)
 	}
 
@@ -63,12 +63,12 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 		groups.ErrUnknownMember: codeUnknownMember, groups.ErrUnknownGroup: codeUnknownGroup, groups.ErrOtherProtocol: codeUnknownGroup,
 		groups.ErrInvalidGroup: codeInvalidRequest,
 	} {
-		answer = (&groups.Beat{}).Refuse(err)
+		resp = (&groups.Beat{}).Refuse(err)
 		if a := beat(func(*kmsg.ConsumerGroupHeartbeatRequest) {}); a.ErrorCode != code || a.ErrorMessage == nil {
 			t.Errorf("%v: %+v", err, a)
 		}
 	}
-	answer = &groups.Left{Errors: []error{groups.ErrUnknownMember}}
+	resp = &groups.Left{Errors: []error{groups.ErrUnknownMember}}
 	if a := beat(func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = epochLeaves }); a.ErrorCode != codeUnknownMember {
 		t.Errorf("%+v", a)
 	}

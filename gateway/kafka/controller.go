@@ -41,10 +41,10 @@ func controllerWait(r kmsg.Request) time.Duration {
 // so at the deadline and when the session closes: the handler then meets the missing leader itself,
 // and call.code reports NOT_CONTROLLER.
 func (s *Session) awaitController(deadline time.Duration, handle func()) {
-	broker := s.terms.Broker
+	broker := s.cfg.Broker
 	broker.Refresh(func(err error) {
 		if !exchange.NoLeader(err) || s.closed.Load() || broker.Now().Elapsed+controllerRetryPause > deadline {
-			s.terms.Run(handle)
+			s.cfg.Run(handle)
 			return
 		}
 		broker.After(controllerRetryPause, func() { s.awaitController(deadline, handle) })

@@ -14,16 +14,16 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// The kinds of coordinators that clients look for. Later versions have more.
+// Coordinator types. Later versions have more.
 const (
 	groupCoordinator       = 0
 	transactionCoordinator = 1
 )
 
-// The versions of FindCoordinator from which on clients say more.
+// Versions of FindCoordinator.
 const (
 	flexibleVersion    = 3 // librdkafka stays below
-	severalKeysVersion = 4 // they ask for several groups
+	severalKeysVersion = 4 // a request can name several groups
 )
 
 var findCoordinatorAPI = api{
@@ -42,17 +42,17 @@ var findCoordinatorAPI = api{
 	serve:    by((*Session).findCoordinator),
 }
 
-// findCoordinator sends clients to the brokers that coordinate their groups or transactions.
+// findCoordinator returns the brokers that coordinate groups or transactions.
 func (s *Session) findCoordinator(c *call, r *kmsg.FindCoordinatorRequest) {
-	answer, view := r.ResponseKind().(*kmsg.FindCoordinatorResponse), s.numbers.Look(s.terms.Broker)
+	resp, view := r.ResponseKind().(*kmsg.FindCoordinatorResponse), s.numbers.Look(s.cfg.Broker)
 	if r.Version < severalKeysVersion {
-		told := s.coordinator(c, r.CoordinatorType, r.CoordinatorKey, view)
-		answer.ErrorCode, answer.ErrorMessage, answer.NodeID, answer.Host, answer.Port = told.ErrorCode, told.ErrorMessage, told.NodeID, told.Host, told.Port
+		result := s.coordinator(c, r.CoordinatorType, r.CoordinatorKey, view)
+		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Host, resp.Port = result.ErrorCode, result.ErrorMessage, result.NodeID, result.Host, result.Port
 	}
 	for _, key := range r.CoordinatorKeys {
-		answer.Coordinators = append(answer.Coordinators, s.coordinator(c, r.CoordinatorType, key, view))
+		resp.Coordinators = append(resp.Coordinators, s.coordinator(c, r.CoordinatorType, key, view))
 	}
-	c.reply(answer)
+	c.reply(resp)
 }
 
 // coordinatorKeys returns the groups or transactional ids that a request names.
@@ -66,26 +66,26 @@ func coordinatorKeys(r *kmsg.FindCoordinatorRequest) []string {
 // coordinator returns the broker that leads the partition of a group or a transactional id. If that
 // broker is unknown or down, it returns this one: any broker forwards requests.
 func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.FindCoordinatorResponseCoordinator {
-	told := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
+	result := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
 	p, code, reason := c.coordinatedAt(kind, key)
 	if code != codeNone {
-		told.ErrorCode, told.ErrorMessage = code, &reason
-		return told
+		result.ErrorCode, result.ErrorMessage = code, &reason
+		return result
 	}
-	leader, _ := s.terms.Broker.Leader(p)
+	leader, _ := s.cfg.Broker.Leader(p)
 	b := view.Brokers[0]
 	for _, number := range []int32{view.number(view.Self), view.number(leader)} {
 		if i := slices.IndexFunc(view.Brokers, func(b Broker) bool { return b.Number == number }); i >= 0 {
 			b = view.Brokers[i]
 		}
 	}
-	told.NodeID, told.Host, told.Port = b.Number, b.Host, b.Port
-	return told
+	result.NodeID, result.Host, result.Port = b.Number, b.Host, b.Port
+	return result
 }
 
 // coordinatedAt returns the partition of a group or a transactional id, or an error code and message.
 func (c *call) coordinatedAt(kind int8, key string) (p id.Partition, code int16, reason string) {
-	seen := c.view(c.doubt)
+	seen := c.view(c.staleErr)
 	switch kind {
 	case groupCoordinator:
 		if err := c.checkGroup(key); err != nil {
@@ -105,7 +105,7 @@ func (c *call) coordinatedAt(kind int8, key string) (p id.Partition, code int16,
 			return transactions.PartitionOf(key), codeNone, ""
 		case seen.Doubt != nil:
 			return p, codeCoordinatorNotAvailable, err.Error()
-		case c.version < flexibleVersion: // librdkafka goes on asking, unless a right is missing
+		case c.version < flexibleVersion: // librdkafka retries any error but an authorization failure
 			return p, deniedCodes[catalog.ResourceTransactionalID], err.Error()
 		default:
 			return p, codeUnsupportedVersion, err.Error()

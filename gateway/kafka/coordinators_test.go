@@ -22,7 +22,8 @@ func (pair) Look(exchange.Broker) View {
 	}
 }
 
-// divided is a broker of a cluster where the partition of a group tells who leads it: node 1, 2 or 3 (which is down), or nobody.
+// divided is a broker whose leader for a group partition depends on its number: node 1, 2 or 3
+// (which is down), or none.
 type divided struct{ *scripted }
 
 func (divided) Leader(p id.Partition) (id.Node, id.Term) { return id.Node(p.Number % 4), 1 }
@@ -44,14 +45,14 @@ func TestFindCoordinator(t *testing.T) {
 	b.change(t, catalog.Raise{Level: catalog.Groups})
 	names := []string{"a", "b", "c", "d", "e", "f", "g", "h"}
 	seen := map[id.Node]bool{}
-	for i, told := range find(5, groupCoordinator, names...).Coordinators {
+	for i, result := range find(5, groupCoordinator, names...).Coordinators {
 		leader, _ := b.Leader(groups.PartitionOf(names[i]))
 		want := int32(0)
 		if leader == 2 {
 			want = 1
 		}
-		if old := find(0, groupCoordinator, names[i]); told.Key != names[i] || told.NodeID != want || old.NodeID != want || old.Host != told.Host {
-			t.Errorf("group %s, led by %v: %+v, in version 0 %+v", names[i], leader, told, old)
+		if old := find(0, groupCoordinator, names[i]); result.Key != names[i] || result.NodeID != want || old.NodeID != want || old.Host != result.Host {
+			t.Errorf("group %s, led by %v: %+v, in version 0 %+v", names[i], leader, result, old)
 		}
 		seen[leader] = true
 	}
@@ -70,7 +71,8 @@ func TestFindCoordinator(t *testing.T) {
 	}
 }
 
-// TestListGroups has each broker list the groups that it leads, and those that nobody may; where one stands for all, it lists all.
+// Each broker lists the groups that it coordinates and those without a known leader. A single
+// advertised broker lists all.
 func TestListGroups(t *testing.T) {
 	b := divided{newScripted(t, func(q groups.Request) groups.Answer {
 		number := q.(*groups.List).Number

@@ -21,55 +21,55 @@ var createPartitionsAPI = api{
 	serve: by((*Session).createPartitions),
 }
 
-// createPartitions adds partitions to topics, one topic beside another; each succeeds or fails by itself.
+// createPartitions adds partitions to topics concurrently. Each topic succeeds or fails on its own.
 func (s *Session) createPartitions(c *call, r *kmsg.CreatePartitionsRequest) {
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return !slices.ContainsFunc(r.Topics, func(t kmsg.CreatePartitionsRequestTopic) bool { return lacks(seen, &t.Topic, [16]byte{}) })
 	}, func(seen exchange.CatalogView) {
-		topics, repeated := once(r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
-		answer := r.ResponseKind().(*kmsg.CreatePartitionsResponse)
-		answer.Topics = make([]kmsg.CreatePartitionsResponseTopic, len(topics))
-		all := exchange.NewGather(len(topics), func() { c.reply(answer) })
+		topics, repeated := deduplicate(r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
+		resp := r.ResponseKind().(*kmsg.CreatePartitionsResponse)
+		resp.Topics = make([]kmsg.CreatePartitionsResponseTopic, len(topics))
+		all := exchange.NewGather(len(topics), func() { c.reply(resp) })
 		for i := range topics {
-			told := &answer.Topics[i]
-			told.Default()
-			told.Topic = topics[i].Topic
+			result := &resp.Topics[i]
+			result.Default()
+			result.Topic = topics[i].Topic
 			done := func(_ *catalog.Topic, err error) {
-				told.ErrorCode, told.ErrorMessage = c.refusal(err)
+				result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
 				all.Done()
 			}
-			if repeated[told.Topic] {
-				done(nil, errTwice(told.Topic))
+			if repeated[result.Topic] {
+				done(nil, errDuplicate(result.Topic))
 				continue
 			}
-			command, err := s.addition(seen, &topics[i])
+			command, err := s.addPartitionsCommand(seen, &topics[i])
 			if err != nil || r.ValidateOnly {
 				done(nil, err)
 				continue
 			}
-			s.terms.Broker.AddPartitions(command, done)
+			s.cfg.Broker.AddPartitions(command, done)
 		}
 	})
 }
 
-// addition is what a Kafka client's wish means here. As many partitions as there are are too few for Kafka's brokers: they do not expect to
-// be asked twice.
-func (s *Session) addition(seen exchange.CatalogView, r *kmsg.CreatePartitionsRequestTopic) (catalog.AddPartitions, error) {
+// addPartitionsCommand translates the request for one topic. As in Kafka, asking for the current
+// count is an error, so the request is not idempotent.
+func (s *Session) addPartitionsCommand(seen exchange.CatalogView, r *kmsg.CreatePartitionsRequestTopic) (catalog.AddPartitions, error) {
 	t, err := seen.ResolveWritable(r.Topic, 0)
 	if err != nil {
 		return catalog.AddPartitions{}, err
 	}
 	command := catalog.AddPartitions{Topic: t.ID, Partitions: r.Count}
-	if int(r.Count) > s.terms.Limits.TopicPartitions {
+	if int(r.Count) > s.cfg.Limits.TopicPartitions {
 		return command, fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w",
-			r.Count, s.terms.Limits.TopicPartitions, catalog.ErrInvalidPartitions)
+			r.Count, s.cfg.Limits.TopicPartitions, catalog.ErrInvalidPartitions)
 	}
 	more, err := t.Missing(r.Count)
 	if err == nil && more == 0 {
 		err = fmt.Errorf("topic %q already has %d partitions: %w", t.Name, r.Count, catalog.ErrInvalidPartitions)
 	}
 	if err == nil {
-		err = seen.Room(more, math.MaxInt, s.terms.Limits.Partitions)
+		err = seen.Room(more, math.MaxInt, s.cfg.Limits.Partitions)
 	}
 	if err == nil {
 		err = seen.CanAddPartitions()

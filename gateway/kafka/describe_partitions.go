@@ -28,11 +28,11 @@ var describeTopicPartitionsAPI = api{
 // request's cursor on. A request without topics covers all of them.
 func (s *Session) describeTopicPartitions(c *call, r *kmsg.DescribeTopicPartitionsRequest) {
 	limit := int(max(1, min(r.ResponsePartitionLimit, maxDescribedPartitions)))
-	if _, n := s.terms.Broker.Catalog().Count(); !c.expect(routeBytes * min(limit, n)) {
-		c.hangUp(fmt.Errorf("%w: DescribeTopicPartitions for %d partitions", errNoRoom, limit))
+	if _, n := s.cfg.Broker.Catalog().Count(); !c.reserve(routeBytes * min(limit, n)) {
+		c.hangUp(fmt.Errorf("%w: DescribeTopicPartitions for %d partitions", errNoMemory, limit))
 		return
 	}
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return allowedAll(r.Topics, func(t *kmsg.DescribeTopicPartitionsRequestTopic) bool { return !lacks(seen, &t.Topic, [16]byte{}) })
 	}, func(seen exchange.CatalogView) {
 		c.replyWith(func() kmsg.Response { return s.partitionsPage(c, r, seen, limit) })
@@ -54,7 +54,7 @@ func (s *Session) partitionsPage(c *call, r *kmsg.DescribeTopicPartitionsRequest
 		}
 		names = names[at:]
 	}
-	view := s.numbers.Look(s.terms.Broker)
+	view := s.numbers.Look(s.cfg.Broker)
 	for _, name := range names {
 		if limit == 0 {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name}
@@ -105,7 +105,7 @@ func (c *call) missingTopicCode(seen exchange.CatalogView, name string, err erro
 	switch code := c.code(err); {
 	case errors.Is(err, access.ErrNotAuthorized):
 		return code
-	case wrongName(name):
+	case invalidTopicName(name):
 		return codeInvalidTopic
 	case seen.Doubt != nil:
 		return codeLeaderNotAvailable

@@ -27,7 +27,7 @@ var describeProducersAPI = api{
 // describeProducers lists the idempotent and transactional producers of partitions. The partitions are
 // asked one after another, because each may read its log and return 10,000 producers.
 func (s *Session) describeProducers(c *call, r *kmsg.DescribeProducersRequest) {
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return allowedAll(r.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool {
 			return allowedAll(t.Partitions, func(p *int32) bool { return seen.Knows(t.Topic, 0, *p) })
 		})
@@ -40,10 +40,10 @@ func (s *Session) describeProducers(c *call, r *kmsg.DescribeProducersRequest) {
 			for i, number := range t.Partitions {
 				results[i].Partition = number
 				topic, err := seen.ResolvePartition(t.Topic, 0, number)
-				if wrongName(t.Topic) && errors.Is(err, partitions.ErrUnknownTopic) {
+				if invalidTopicName(t.Topic) && errors.Is(err, partitions.ErrUnknownTopic) {
 					err = catalog.ErrInvalidName
 				}
-				results[i].ErrorCode, results[i].ErrorMessage = c.refusal(err)
+				results[i].ErrorCode, results[i].ErrorMessage = c.codeAndMessage(err)
 				if err == nil {
 					queue = append(queue, producersQuery{id.Partition{Topic: topic.ID, Number: number}, &results[i]})
 				}
@@ -64,19 +64,19 @@ func (s *Session) listProducers(c *call, queue []producersQuery, done func()) {
 		return
 	}
 	result := queue[0].result
-	s.terms.Broker.Producers(queue[0].partition, func(all []partitions.ActiveProducer, err error) {
+	s.cfg.Broker.Producers(queue[0].partition, func(all []partitions.ActiveProducer, err error) {
 		if len(all) > 0 && !c.hold.Try(len(all)*activeProducerBytes) {
 			all, err = nil, fmt.Errorf("not enough memory to list %d producers: %w",
 				len(all), partitions.ErrThrottled)
 		}
-		result.ErrorCode, result.ErrorMessage = c.refusal(err)
+		result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
 		if errors.Is(err, catalog.ErrLevel) || errors.Is(err, partitions.ErrThrottled) {
 			result.ErrorCode = codeNotLeader // the only code on which Kafka's admin client retries
 		}
 		for _, p := range all {
 			result.ActiveProducers = append(result.ActiveProducers, describeProducer(p))
 		}
-		s.terms.Run(func() { s.listProducers(c, queue[1:], done) })
+		s.cfg.Run(func() { s.listProducers(c, queue[1:], done) })
 	})
 }
 

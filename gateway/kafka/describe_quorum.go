@@ -29,7 +29,7 @@ var describeQuorumAPI = api{
 // describeQuorum describes the raft group of the catalog, as its leader sees it.
 func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeQuorumResponse)
-	resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check())
+	resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(c.check())
 	if resp.ErrorCode != codeNone {
 		c.reply(resp)
 		return
@@ -45,21 +45,21 @@ func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {
 		err := fmt.Errorf("only partition 0 of %s can be described: %w", metadataTopic, partitions.ErrUnknownTopic)
 		for _, t := range resp.Topics {
 			for i := range t.Partitions {
-				t.Partitions[i].ErrorCode, t.Partitions[i].ErrorMessage = c.refusal(err)
+				t.Partitions[i].ErrorCode, t.Partitions[i].ErrorMessage = c.codeAndMessage(err)
 			}
 		}
 		c.reply(resp)
 		return
 	}
-	s.terms.Broker.Describe(catalog.Partition(), func(status partitions.Status) {
+	s.cfg.Broker.Describe(catalog.Partition(), func(status partitions.Status) {
 		c.replyWith(func() kmsg.Response {
 			quorum := &resp.Topics[0].Partitions[0]
 			if !status.Ready {
 				quorum.LeaderID = -1
-				quorum.ErrorCode, quorum.ErrorMessage = c.refusal(fmt.Errorf("the catalog has no leader: %w", partitions.ErrNotLeader))
+				quorum.ErrorCode, quorum.ErrorMessage = c.codeAndMessage(fmt.Errorf("the catalog has no leader: %w", partitions.ErrNotLeader))
 				return resp
 			}
-			view := s.numbers.Look(s.terms.Broker)
+			view := s.numbers.Look(s.cfg.Broker)
 			s.fillQuorum(quorum, status, view)
 			for _, b := range view.Brokers {
 				if hasReplica(quorum.CurrentVoters, b.Number) {
@@ -80,7 +80,7 @@ func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {
 func (s *Session) fillQuorum(quorum *kmsg.DescribeQuorumResponseTopicPartition, leader partitions.Status, view View) {
 	quorum.LeaderID, quorum.LeaderEpoch = view.number(leader.Node), int32(leader.Term)
 	quorum.HighWatermark = int64(leader.HighWatermark)
-	now := int64(s.terms.Broker.Now().Time)
+	now := int64(s.cfg.Broker.Now().Time)
 	add := func(to *[]replicaState, node id.Node, end id.Offset, active bool) {
 		state := replicaState{ReplicaID: view.number(node), LogEndOffset: int64(end), LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1}
 		if state.ReplicaID < 0 || hasReplica(quorum.CurrentVoters, state.ReplicaID) || hasReplica(quorum.Observers, state.ReplicaID) {

@@ -43,7 +43,7 @@ func (s *Session) describeTransactions(c *call, r *kmsg.DescribeTransactionsRequ
 			c.reply(resp)
 			return
 		}
-		all := exchange.NewGather(len(ids), func() { s.terms.Run(func() { describeFrom(first + len(ids)) }) })
+		all := exchange.NewGather(len(ids), func() { s.cfg.Run(func() { describeFrom(first + len(ids)) }) })
 		for i, transactionalID := range ids {
 			result := &resp.TransactionStates[first+i]
 			result.TransactionalID = transactionalID
@@ -59,16 +59,16 @@ func (s *Session) describeTransaction(c *call, result *kmsg.DescribeTransactions
 		done()
 		return
 	}
-	s.terms.Broker.Transact(&transactions.Describe{ID: result.TransactionalID}, func(answer transactions.Answer) {
+	s.cfg.Broker.Transact(&transactions.Describe{ID: result.TransactionalID}, func(resp transactions.Answer) {
 		defer done()
-		a := answer.(*transactions.Described)
+		a := resp.(*transactions.Described)
 		t, err := &a.Transaction, a.Err
 		if len(t.Partitions) > 0 && !c.hold.Try(enlistedBytes*len(t.Partitions)) {
-			err = errNoRoom
+			err = errNoMemory
 		}
 		result.ErrorCode = c.transactionCode(err)
 		switch {
-		case errors.Is(err, transactions.ErrUnknownID), errors.Is(err, catalog.ErrLevel) && c.doubt == nil:
+		case errors.Is(err, transactions.ErrUnknownID), errors.Is(err, catalog.ErrLevel) && c.staleErr == nil:
 			result.ErrorCode = codeUnknownTransactionalID
 		case err == nil:
 			result.State, result.TimeoutMillis = t.State.String(), t.TimeoutMillis

@@ -48,12 +48,12 @@ func (s *Session) electLeaders(c *call, r *kmsg.ElectLeadersRequest) {
 		invalid = fmt.Errorf("invalid election type %d: must be 0 or 1: %w", r.ElectionType, errInvalidRequest)
 	}
 	resp.ErrorCode = c.code(invalid)
-	if _, n := s.terms.Broker.Catalog().Count(); r.Topics == nil && invalid == nil && !c.expect(routeBytes*n) {
-		c.hangUp(fmt.Errorf("%w: ElectLeaders for %d partitions", errNoRoom, n))
+	if _, n := s.cfg.Broker.Catalog().Count(); r.Topics == nil && invalid == nil && !c.reserve(routeBytes*n) {
+		c.hangUp(fmt.Errorf("%w: ElectLeaders for %d partitions", errNoMemory, n))
 		return
 	}
-	deadline := s.terms.Broker.Now().Elapsed + min(time.Duration(r.TimeoutMillis)*time.Millisecond, maxElectionWait)
-	c.see(func(exchange.CatalogView) bool { return invalid != nil }, func(seen exchange.CatalogView) {
+	deadline := s.cfg.Broker.Now().Elapsed + min(time.Duration(r.TimeoutMillis)*time.Millisecond, maxElectionWait)
+	c.withCatalog(func(exchange.CatalogView) bool { return invalid != nil }, func(seen exchange.CatalogView) {
 		topics, n := r.Topics, 0
 		if topics == nil && invalid == nil {
 			topics = allPartitions(seen.State)
@@ -63,7 +63,7 @@ func (s *Session) electLeaders(c *call, r *kmsg.ElectLeadersRequest) {
 			resp.Topics = append(resp.Topics, kmsg.ElectLeadersResponseTopic{Topic: t.Topic, Partitions: results})
 			n += len(results)
 		}
-		view := s.numbers.Look(s.terms.Broker)
+		view := s.numbers.Look(s.cfg.Broker)
 		all := exchange.NewGather(n, func() {
 			if r.Topics == nil {
 				omitUnneeded(resp)
@@ -76,7 +76,7 @@ func (s *Session) electLeaders(c *call, r *kmsg.ElectLeadersRequest) {
 				e.result.Partition = number
 				topic, err := seen.ResolvePartition(t.Topic, 0, number)
 				if err = cmp.Or(invalid, err); err != nil {
-					e.result.ErrorCode, e.result.ErrorMessage = c.refusal(err)
+					e.result.ErrorCode, e.result.ErrorMessage = c.codeAndMessage(err)
 					all.Done()
 					continue
 				}
@@ -123,7 +123,7 @@ type election struct {
 }
 
 func (e *election) begin(kind int8, view View) {
-	broker := e.session.terms.Broker
+	broker := e.session.cfg.Broker
 	switch {
 	case kind == uncleanElection:
 		broker.Describe(e.partition, func(s partitions.Status) {
@@ -143,8 +143,8 @@ func (e *election) begin(kind int8, view View) {
 
 // transfer asks the leader to hand over, until the preferred replica leads or the deadline passes.
 func (e *election) transfer() {
-	terms := &e.session.terms
-	terms.Broker.TransferLeader(e.partition, e.preferred.Replica, func(leads bool, err error) {
+	cfg := &e.session.cfg
+	cfg.Broker.TransferLeader(e.partition, e.preferred.Replica, func(leads bool, err error) {
 		switch {
 		case leads && !e.retried:
 			e.fail(codeElectionNotNeeded, "the preferred replica is already the leader")
@@ -154,9 +154,9 @@ func (e *election) transfer() {
 			e.fail(codeUnknownTopic, "the topic was deleted")
 		case errors.Is(err, partitions.ErrUnavailable):
 			e.fail(codePreferredLeaderNotAvailable, err.Error())
-		case terms.Broker.Now().Elapsed < e.deadline:
+		case cfg.Broker.Now().Elapsed < e.deadline:
 			e.retried = true
-			terms.Broker.After(electionPoll, func() { terms.Run(e.transfer) })
+			cfg.Broker.After(electionPoll, func() { cfg.Run(e.transfer) })
 		case err != nil:
 			e.fail(codePreferredLeaderNotAvailable, err.Error())
 		default:

@@ -30,12 +30,12 @@ func TestTopicsWithoutPartitionsAreAnswered(t *testing.T) {
 			if _, err := s.Take(kmsg.NewRequestFormatter().AppendRequest(nil, r, 7)[4:], shared.Bytes.Hold(), time.Time{}); err != nil {
 				t.Fatal(err)
 			}
-			answer := r.ResponseKind()
-			if err := answer.ReadFrom((*frames)[0].Payload()[4:]); err != nil {
+			resp := r.ResponseKind()
+			if err := resp.ReadFrom((*frames)[0].Payload()[4:]); err != nil {
 				t.Fatal(err)
 			}
 			var names []string
-			switch a := answer.(type) {
+			switch a := resp.(type) {
 			case *kmsg.ProduceResponse:
 				for _, topic := range a.Topics {
 					names = append(names, topic.Topic)

@@ -39,12 +39,12 @@ func (s *Session) extendEpochs(queue []epochExtension, done func()) {
 // read uncommitted records can have advanced.
 func (s *Session) extendEpoch(e epochExtension, isolation partitions.Isolation, reads int, done func()) {
 	q := partitions.Fetch{Offset: id.Offset(*e.end), MaxBytes: epochReadBytes, Isolation: isolation}
-	s.terms.Broker.Fetch(e.partition, q, func(a partitions.FetchAnswer) {
+	s.cfg.Broker.Fetch(e.partition, q, func(a partitions.FetchAnswer) {
 		next, found := firstRecord(a.Batches, q.Offset)
 		if a.Err == nil {
 			*e.end = int64(next)
 		}
-		s.terms.Run(func() {
+		s.cfg.Run(func() {
 			switch {
 			case a.Err != nil, found, next >= a.HighWatermark, reads == 1:
 				done()

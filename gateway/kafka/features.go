@@ -76,12 +76,12 @@ var updateFeaturesAPI = api{
 // updateFeatures accepts a request only if every feature is at the requested level already.
 func (s *Session) updateFeatures(c *call, r *kmsg.UpdateFeaturesRequest) {
 	resp := r.ResponseKind().(*kmsg.UpdateFeaturesResponse)
-	resp.ErrorCode, resp.ErrorMessage = c.refusal(c.check())
+	resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(c.check())
 	if resp.ErrorCode != codeNone {
 		c.reply(resp)
 		return
 	}
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		for _, u := range r.FeatureUpdates {
 			if reason := whyNotUpdated(features(seen.State), u.Feature, u.MaxVersionLevel); reason != "" {
 				message := fmt.Sprintf("invalid level %d for feature %s: %s", u.MaxVersionLevel, u.Feature, reason)

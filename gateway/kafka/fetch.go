@@ -50,45 +50,45 @@ var fetchAPI = api{
 
 // fetch reads batches, and waits for some if there are none.
 func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
-	limits, most := &s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
-	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(most)}
+	limits, maxBytes := &s.cfg.Limits, min(int(max(r.MaxBytes, 0)), s.cfg.Limits.FetchBytes)
+	f := exchange.FetchRequest{MaxBytes: maxBytes, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(maxBytes)}
 	f.Isolation, f.Sparse, f.StrictParts = isolationOf(r.IsolationLevel), true, true
 	s.fetches++
-	f.MinBytes = min(int(r.MinBytes), most)
+	f.MinBytes = min(int(r.MinBytes), maxBytes)
 	seen := c.view(nil)
-	answer := &fetched{request: r}
-	answer.session, answer.code = s.enterSession(c, r, seen, &f)
-	if answer.code != codeNone {
-		c.sendFetched(answer)
+	resp := &fetchResponse{request: r}
+	resp.session, resp.code = s.enterSession(c, r, seen, &f)
+	if resp.code != codeNone {
+		c.sendFetched(resp)
 		return
 	}
 	var count int // of partitions
-	if answer.session != nil {
-		count = answer.session.size.partitions
+	if resp.session != nil {
+		count = resp.session.size.partitions
 	} else {
-		f.Parts = s.listedParts(c, r, seen, most)
+		f.Parts = s.listedParts(c, r, seen, maxBytes)
 		count = len(f.Parts)
 	}
 	if wait := min(int(r.MaxWaitMillis), limits.WaitMillis); wait > 0 && f.MinBytes > 0 && count > 0 {
-		f.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
+		f.Until = s.cfg.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 	}
-	if !c.expect(f.Reserved) {
-		s.throttle(c, answer, f.Parts)
+	if !c.reserve(f.Reserved) {
+		s.throttle(c, resp, f.Parts)
 		return
 	}
-	exchange.Start(s.terms.Broker, s.parking, f, func(f *exchange.Fetch, err error) {
-		if answer.session != nil {
-			answer.session.identify(f.Parts)
+	exchange.Start(s.cfg.Broker, s.parking, f, func(f *exchange.Fetch, err error) {
+		if resp.session != nil {
+			resp.session.identify(f.Parts)
 		}
 		if err != nil {
-			s.throttle(c, answer, f.Parts)
+			s.throttle(c, resp, f.Parts)
 			return
 		}
-		f.Recheck(seen, answer.topicOf)
+		f.Recheck(seen, resp.topicOf)
 		f.Cut()
-		answer.setParts(f.Parts)
-		c.brief = len(answer.parts) <= exchange.BriefParts && f.Total() <= briefFetchBytes
-		s.confirm(answer.parts, func() { s.fillWatermarks(answer.parts, func() { c.sendFetched(answer) }) })
+		resp.setParts(f.Parts)
+		c.brief = len(resp.parts) <= exchange.BriefParts && f.Total() <= briefFetchBytes
+		s.confirmOutOfRange(resp.parts, func() { s.fillWatermarks(resp.parts, func() { c.sendFetched(resp) }) })
 	})
 }
 
@@ -111,15 +111,15 @@ func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.Catal
 			topic, unknown = seen.Resolve(t.Topic, 0)
 		}
 		for j := range t.Partitions {
-			asked := &t.Partitions[j]
-			p := exchange.FetchPart{Offset: id.Offset(asked.FetchOffset), Err: unknown}
-			p.MostBytes = min(int(max(asked.PartitionMaxBytes, 1)), maxBytes)
+			req := &t.Partitions[j]
+			p := exchange.FetchPart{Offset: id.Offset(req.FetchOffset), Err: unknown}
+			p.MostBytes = min(int(max(req.PartitionMaxBytes, 1)), maxBytes)
 			if p.Err == nil {
-				p.Err = seen.Serves(topic, asked.Partition)
+				p.Err = seen.Serves(topic, req.Partition)
 			}
 			if p.Err == nil {
-				p.Partition = id.Partition{Topic: topic.ID, Number: asked.Partition}
-				p.Err = s.fenced(p.Partition, asked.CurrentLeaderEpoch)
+				p.Partition = id.Partition{Topic: topic.ID, Number: req.Partition}
+				p.Err = s.fenced(p.Partition, req.CurrentLeaderEpoch)
 			}
 			parts = append(parts, p)
 		}
@@ -128,7 +128,7 @@ func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.Catal
 }
 
 // setParts takes the outcome of the fetch.
-func (a *fetched) setParts(parts []exchange.FetchPart) {
+func (a *fetchResponse) setParts(parts []exchange.FetchPart) {
 	a.parts = parts
 	if a.session != nil {
 		a.parts = a.session.candidates(parts)
@@ -136,14 +136,14 @@ func (a *fetched) setParts(parts []exchange.FetchPart) {
 }
 
 // topicOf returns the name of a part's topic.
-func (a *fetched) topicOf(part int) string {
+func (a *fetchResponse) topicOf(part int) string {
 	if a.session != nil {
 		return a.session.topicOf(part)
 	}
 	return topicAt(a.request, part)
 }
 
-// topicAt names the topic of a partition by its place in the request.
+// topicAt returns the topic of the partition at an index in the request.
 func topicAt(r *kmsg.FetchRequest, part int) string {
 	for i := range r.Topics {
 		if n := len(r.Topics[i].Partitions); part >= n {
@@ -155,19 +155,19 @@ func topicAt(r *kmsg.FetchRequest, part int) string {
 	return ""
 }
 
-// throttle answers a fetch for which there is no room with nothing, and asks the client to wait: of Kafka's errors there is none that all
-// clients take for that.
-func (s *Session) throttle(c *call, answer *fetched, parts []exchange.FetchPart) {
-	answer.throttle = int32(s.terms.Shared.ThrottleMillis())
+// throttle responds to a fetch that hit a limit with no records and a throttle time. Kafka has no
+// error code that all clients understand as that.
+func (s *Session) throttle(c *call, resp *fetchResponse, parts []exchange.FetchPart) {
+	resp.throttle = int32(s.cfg.Shared.ThrottleMillis())
 	for i := range parts {
 		p := &parts[i]
 		p.Batches, p.LogStart, p.HighWatermark = nil, exchange.NotTold, exchange.NotTold
 		p.Withheld, p.Next = partitions.Withheld{}, p.Offset
 	}
-	answer.setParts(parts)
-	s.fillWatermarks(answer.parts, func() { c.sendFetched(answer) })
+	resp.setParts(parts)
+	s.fillWatermarks(resp.parts, func() { c.sendFetched(resp) })
 }
 
-func (c *call) sendFetched(answer *fetched) {
-	c.send(func() protocol.Frame { return answer.frame(c) })
+func (c *call) sendFetched(resp *fetchResponse) {
+	c.send(func() protocol.Frame { return resp.frame(c) })
 }

@@ -9,9 +9,9 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// fetched is the answer to a fetch. It is the one that kmsg does not encode: kmsg copies the batches into the frame, and here they go to the
-// socket from where they are.
-type fetched struct {
+// fetchResponse is the response to a fetch. It is encoded here, because kmsg would copy the batches
+// into the frame instead of passing them to the socket in place.
+type fetchResponse struct {
 	request  *kmsg.FetchRequest
 	session  *sessionFetch        // nil if the request has no session
 	parts    []exchange.FetchPart // in the order of the request, or of session.members
@@ -19,7 +19,8 @@ type fetched struct {
 	throttle int32                // milliseconds
 }
 
-// writer makes a frame of pieces: what it is given by put, and what it encodes between them.
+// writer builds a frame from pieces: the slices passed to put, and the bytes that it encodes
+// between them.
 type writer struct {
 	frame    protocol.Frame
 	piece    []byte // not in the frame yet
@@ -39,7 +40,7 @@ func (w *writer) length(n int) {
 	w.int32(int32(n))
 }
 
-// null stands for a list that is not there.
+// null writes a null list.
 func (w *writer) null() {
 	if w.flexible {
 		w.piece = append(w.piece, 0)
@@ -57,7 +58,7 @@ func (w *writer) text(s string) {
 	w.piece = append(w.piece, s...)
 }
 
-// topic names a topic in the way of a version of Produce or Fetch.
+// topic writes a topic's name or ID, depending on the version of Produce or Fetch.
 func (w *writer) topic(version int16, name string, uuid [16]byte) {
 	if version >= topicIDsFrom {
 		w.piece = append(w.piece, uuid[:]...)
@@ -66,8 +67,8 @@ func (w *writer) topic(version int16, name string, uuid [16]byte) {
 	w.text(name)
 }
 
-// noText stands for a text that is not there.
-func (w *writer) noText() {
+// nullText writes a null string.
+func (w *writer) nullText() {
 	if w.flexible {
 		w.piece = append(w.piece, 0)
 		return
@@ -82,7 +83,7 @@ func (w *writer) noTags() {
 	}
 }
 
-// leader ends a partition with one tagged field, number 1 of 9 bytes: who leads it, and in which epoch.
+// leader ends a partition with one tagged field (tag 1, 9 bytes): the current leader and its epoch.
 func (w *writer) leader(number, epoch int32) {
 	w.piece = append(w.piece, 1, 1, 9)
 	w.int32(number)
@@ -109,7 +110,7 @@ func (w *writer) brokers(brokers []Broker) {
 		w.text(b.Host)
 		w.int32(b.Port)
 		if b.Rack == "" {
-			w.noText()
+			w.nullText()
 		} else {
 			w.text(b.Rack)
 		}
@@ -117,7 +118,7 @@ func (w *writer) brokers(brokers []Broker) {
 	}
 }
 
-// put has memory of others follow, without a copy.
+// put appends slices to the frame without copying them.
 func (w *writer) put(parts [][]byte) {
 	if len(parts) == 0 {
 		return
@@ -126,14 +127,14 @@ func (w *writer) put(parts [][]byte) {
 	w.frame = append(w.frame, parts...)
 }
 
-// cut moves the piece into the frame. What is appended later lies behind it, in the same memory or another.
+// cut moves the current piece into the frame. Later appends do not overwrite it.
 func (w *writer) cut() {
 	w.frame = append(w.frame, w.piece)
 	w.piece = w.piece[len(w.piece):]
 }
 
-// frame encodes the answer in the version of its request, 4 to 18.
-func (a *fetched) frame(c *call) protocol.Frame {
+// frame encodes the response in the version of its request, 4 to 18.
+func (a *fetchResponse) frame(c *call) protocol.Frame {
 	version := a.request.Version
 	w, h := writer{piece: c.header(), flexible: c.flexible()}, hints{session: c.session}
 	code, session := a.code, int32(noSession)
@@ -167,7 +168,7 @@ func (a *fetched) frame(c *call) protocol.Frame {
 }
 
 // requestedTopics encodes every partition of a request without a session.
-func (a *fetched) requestedTopics(w *writer, c *call, h *hints) {
+func (a *fetchResponse) requestedTopics(w *writer, c *call, h *hints) {
 	w.length(len(a.request.Topics))
 	rest := a.parts
 	for i := range a.request.Topics {
@@ -184,7 +185,7 @@ func (a *fetched) requestedTopics(w *writer, c *call, h *hints) {
 }
 
 // changedTopics encodes partitions of a session, which are ordered by topic.
-func (a *fetched) changedTopics(w *writer, c *call, h *hints, changed []listed) {
+func (a *fetchResponse) changedTopics(w *writer, c *call, h *hints, changed []listed) {
 	topics := 0
 	for i := range changed {
 		if i == 0 || changed[i].topic != changed[i-1].topic {
@@ -216,7 +217,7 @@ func finishPart(p *exchange.FetchPart, leaderEpoch int32) {
 
 // partition encodes a finished part. An error beside batches is left for the client's next fetch,
 // because clients ignore the records of a partition that has an error.
-func (a *fetched) partition(w *writer, c *call, h *hints, number int32, p *exchange.FetchPart) {
+func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p *exchange.FetchPart) {
 	version, batches, code := a.request.Version, p.Batches, codeNone
 	if len(batches) == 0 {
 		code = c.readCode(p.Err)
@@ -234,7 +235,7 @@ func (a *fetched) partition(w *writer, c *call, h *hints, number int32, p *excha
 		w.null()
 	}
 	if version >= 11 {
-		w.int32(-1) // no other replica is better to read from
+		w.int32(-1) // no preferred read replica
 	}
 	bytes := 0
 	for _, b := range batches {

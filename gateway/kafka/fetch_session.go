@@ -135,14 +135,14 @@ func (s *fetchSession) advance(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 	all := s.conn != c.session || s.isolation != r.IsolationLevel
 	if s.conn != c.session {
 		replaced = s.dropSet()
-		s.conn, s.set = c.session, exchange.NewFetchSet(c.session.terms.Broker)
+		s.conn, s.set = c.session, exchange.NewFetchSet(c.session.cfg.Broker)
 		s.generation++
 	}
 	if all || s.catalog != seen.State {
 		s.review(seen, all)
 	}
 	s.catalog, s.isolation = seen.State, r.IsolationLevel
-	s.update(r, c.session.terms.Limits.FetchBytes)
+	s.update(r, c.session.cfg.Limits.FetchBytes)
 	s.peakBytes = max(s.peakBytes, s.bytes)
 	fetch := &sessionFetch{session: s, generation: s.generation}
 	if r.SessionEpoch == initialEpoch {
@@ -172,16 +172,16 @@ func (s *fetchSession) update(r *kmsg.FetchRequest, maxBytes int) {
 			s.bytes += sessionTopicBytes + len(key.name)
 		}
 		for j := range listed.Partitions {
-			asked := &listed.Partitions[j]
-			p := s.partitions[partitionKey{t, asked.Partition}]
+			req := &listed.Partitions[j]
+			p := s.partitions[partitionKey{t, req.Partition}]
 			if p == nil {
-				p = &sessionPartition{partitionKey: partitionKey{t, asked.Partition}, sent: unsent}
+				p = &sessionPartition{partitionKey: partitionKey{t, req.Partition}, sent: unsent}
 				s.partitions[p.partitionKey] = p
 				t.partitions++
 				s.bytes += sessionPartitionBytes
 			}
-			p.offset, p.leaderEpoch = id.Offset(asked.FetchOffset), asked.CurrentLeaderEpoch
-			p.maxBytes = min(int(max(asked.PartitionMaxBytes, 1)), maxBytes)
+			p.offset, p.leaderEpoch = id.Offset(req.FetchOffset), req.CurrentLeaderEpoch
+			p.maxBytes = min(int(max(req.PartitionMaxBytes, 1)), maxBytes)
 			s.markPending(p)
 		}
 	}

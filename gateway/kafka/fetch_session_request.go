@@ -43,7 +43,7 @@ func (s *Session) enterSession(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 		cache.remove(session)
 		session = nil
 	}
-	now := s.terms.Broker.Now().Elapsed
+	now := s.cfg.Broker.Now().Elapsed
 	if cache != nil && r.SessionEpoch == initialEpoch {
 		session = cache.create(s.sessionOwner(), r.Version >= topicIDsFrom, sizeOfFull(r), now)
 	}
@@ -70,12 +70,12 @@ func (s *Session) enterSession(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 	return nil, code
 }
 
-// sessionOwner returns who owns the fetch sessions that the connection creates.
+// sessionOwner returns the owner of the fetch sessions that the connection creates.
 func (s *Session) sessionOwner() sessionOwnerName {
-	if user := s.terms.Identity.User(); user != "" {
+	if user := s.cfg.Identity.User(); user != "" {
 		return sessionOwnerName{user: user}
 	}
-	return sessionOwnerName{address: s.terms.Client}
+	return sessionOwnerName{address: s.cfg.Client}
 }
 
 // maxAttachedSessions is how many fetch sessions one connection keeps. Clients need one, but some

@@ -122,7 +122,7 @@ func newCache(sessions int) *FetchSessions {
 func connect(t testing.TB, b exchange.Broker, cache *FetchSessions, user string) *consumer {
 	c := &consumer{t: t}
 	c.conn, c.shared, c.frames = converse(b)
-	c.conn.fetchSessions, c.conn.terms.Identity = cache, (&access.Policy{}).Begin(access.Peer{Certificate: user})
+	c.conn.fetchSessions, c.conn.cfg.Identity = cache, (&access.Policy{}).Begin(access.Peer{Certificate: user})
 	return c
 }
 
@@ -231,7 +231,7 @@ func TestSessionBelongsToItsOwner(t *testing.T) {
 
 	anonymous := func(address string) *consumer {
 		c := connect(t, b, cache, "")
-		c.conn.terms.Identity, c.conn.terms.Client = access.Anybody(), address
+		c.conn.cfg.Identity, c.conn.cfg.Client = access.Anybody(), address
 		return c
 	}
 	first := anonymous("10.0.0.1").subscribe(2)
@@ -312,7 +312,7 @@ func TestThrottledFetchKeepsItsSession(t *testing.T) {
 	b := newLeader(t, 2)
 	b.write(0)
 	c := connect(t, b, newCache(8), "ann")
-	other, limit := c.shared.Bytes.Account("other").Hold(), c.conn.terms.Limits.InflightBytesInAll
+	other, limit := c.shared.Bytes.Account("other").Hold(), c.conn.cfg.Limits.InflightBytesInAll
 	if !other.Try(limit) || !c.shared.Bytes.Hold().Try(limit/32-64<<10) { // and what a small client may still take
 		t.Fatal("no room")
 	}

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/groups"
 )
 
-// The codes of Kafka's errors that only requests about groups meet.
+// Kafka's error codes for groups.
 const (
 	codeMetadataTooLong    int16 = 12
 	codeNotCoordinator     int16 = 16
@@ -29,7 +29,7 @@ const (
 	codeSubscribed         int16 = 86
 )
 
-// groupCodes are what Kafka's clients are told of the errors of groups. The first match counts.
+// groupCodes maps the errors of package groups to Kafka's codes. The first match decides.
 var groupCodes = []struct {
 	sentinel error
 	code     int16
@@ -45,7 +45,7 @@ var groupCodes = []struct {
 	{groups.ErrInstanceInUse, codeFencedInstance},
 	{groups.ErrHeartbeatDue, codeStaleMember},
 	{groups.ErrStaleEpoch, codeIllegalGeneration},
-	{groups.ErrFencedMember, codeUnknownMember}, // members of classic groups know no other word for it
+	{groups.ErrFencedMember, codeUnknownMember}, // the classic protocol has no code for fenced members
 	{groups.ErrRebalancing, codeRebalancing},
 	{groups.ErrInvalidSession, codeInvalidSession},
 	{groups.ErrInvalidRequest, codeInvalidRequest},
@@ -64,8 +64,9 @@ func ownGroupCode(err error) (code int16, ok bool) {
 	return codeNone, false
 }
 
-// groupCode is code for what groups are asked. Whatever may be tried again is told as one of two codes at which every client looks for the
-// coordinator anew, whatever it asked; Java's consumer ends for good at others that would say the same (14 in answer to SyncGroup).
+// groupCode is code for group requests. Retriable errors become one of the two codes that make
+// every client rediscover the coordinator, whatever the request. The Java consumer treats similar
+// codes as fatal, such as COORDINATOR_LOAD_IN_PROGRESS in response to SyncGroup.
 func (c *call) groupCode(err error) int16 {
 	if err == nil {
 		return codeNone
@@ -73,8 +74,8 @@ func (c *call) groupCode(err error) int16 {
 	if code, ok := ownGroupCode(err); ok {
 		return code
 	}
-	if told := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
-		return told
+	if kafkaCode := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
+		return kafkaCode
 	}
 	switch code, _ := exchange.CodeOf(err); code {
 	case protocol.CodeNotLeader, protocol.CodeStaleLeader:
@@ -85,7 +86,8 @@ func (c *call) groupCode(err error) int16 {
 	return codeCoordinatorNotAvailable
 }
 
-// memberCode is groupCode for what members ask: of a group that is not there nobody is a member.
+// memberCode is groupCode for a member's requests: if the group does not exist, the member is
+// unknown.
 func (c *call) memberCode(err error) int16 {
 	if errors.Is(err, groups.ErrUnknownGroup) {
 		return codeUnknownMember

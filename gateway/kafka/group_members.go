@@ -12,10 +12,10 @@ import (
 	"troupe/partitions/groups"
 )
 
-// The versions of JoinGroup from which on clients understand more.
+// Versions of JoinGroup.
 const (
-	joinTwiceVersion      = 4 // a first join may be refused with a member id to come again with
-	skipAssignmentVersion = 9 // a leader can be told that there is nothing to assign
+	joinTwiceVersion      = 4 // a first join may be rejected with a member ID to retry with
+	skipAssignmentVersion = 9 // the leader can be asked to skip the assignment
 )
 
 var joinGroupAPI = api{
@@ -35,41 +35,41 @@ var joinGroupAPI = api{
 	}),
 }
 
-// joinGroup has a client enter a group. The answer comes when all members have.
+// joinGroup adds a client to a group. The response is sent when all members have joined.
 func (s *Session) joinGroup(c *call, r *kmsg.JoinGroupRequest) {
-	answer, member := r.ResponseKind().(*kmsg.JoinGroupResponse), r.MemberID
+	resp, member := r.ResponseKind().(*kmsg.JoinGroupResponse), r.MemberID
 	q := &groups.ClassicJoin{
-		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.terms.Client,
+		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.cfg.Client,
 		Session: r.SessionTimeoutMillis, Rebalance: max(0, r.RebalanceTimeoutMillis), Type: r.ProtocolType, Named: r.Version >= joinTwiceVersion,
 	}
 	for _, p := range r.Protocols {
 		q.Protocols = append(q.Protocols, groups.Protocol{Name: p.Name, Metadata: p.Metadata})
 	}
 	done := func(a *groups.ClassicJoined) {
-		answer.ErrorCode, answer.Generation, answer.MemberID = c.memberCode(a.Err), -1, member
+		resp.ErrorCode, resp.Generation, resp.MemberID = c.memberCode(a.Err), -1, member
 		if a.Member != "" {
-			answer.MemberID = a.Member
+			resp.MemberID = a.Member
 		}
 		if a.Err != nil {
-			c.reply(answer)
+			c.reply(resp)
 			return
 		}
-		answer.Generation, answer.ProtocolType, answer.Protocol, answer.LeaderID = a.Epoch, &a.Type, &a.Protocol, a.Leader
+		resp.Generation, resp.ProtocolType, resp.Protocol, resp.LeaderID = a.Epoch, &a.Type, &a.Protocol, a.Leader
 		for _, m := range a.Members {
-			answer.Members = append(answer.Members,
+			resp.Members = append(resp.Members,
 				kmsg.JoinGroupResponseMember{MemberID: m.Member, InstanceID: orNull(m.Instance), ProtocolMetadata: m.Metadata})
 		}
-		answer.SkipAssignment = a.Keeps
-		if a.Keeps && answer.Version < skipAssignmentVersion {
-			answer.LeaderID, answer.Members = "", nil // a client that is not the leader assigns nothing
+		resp.SkipAssignment = a.Keeps
+		if a.Keeps && resp.Version < skipAssignmentVersion {
+			resp.LeaderID, resp.Members = "", nil // a client that is not the leader assigns nothing
 		}
-		c.reply(answer)
+		c.reply(resp)
 	}
 	if err := c.detach(q); err != nil {
 		done(&groups.ClassicJoined{Outcome: groups.Outcome{Err: err}})
 		return
 	}
-	await(c, r.Group, q, done)
+	coordinateAndWait(c, r.Group, q, done)
 }
 
 var syncGroupAPI = api{
@@ -82,13 +82,14 @@ var syncGroupAPI = api{
 	ordering: polling,
 	serve:    by((*Session).syncGroup),
 	describe: describing(func(d *exchange.Description, r *kmsg.SyncGroupRequest) {
-		d.MayWait, d.About = mostSyncWait, fmt.Sprintf("group %q", r.Group) // it waits for the group's leader
+		d.MayWait, d.About = maxSyncWait, fmt.Sprintf("group %q", r.Group) // it waits for the group's leader
 	}),
 }
 
-// syncGroup takes what a group's leader has assigned, and tells each member its part once that is there.
+// syncGroup accepts the leader's assignment, and returns each member its part once that has
+// arrived.
 func (s *Session) syncGroup(c *call, r *kmsg.SyncGroupRequest) {
-	answer := r.ResponseKind().(*kmsg.SyncGroupResponse)
+	resp := r.ResponseKind().(*kmsg.SyncGroupResponse)
 	q := &groups.ClassicSync{
 		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Epoch: r.Generation,
 		Type: orEmpty(r.ProtocolType), Protocol: orEmpty(r.Protocol),
@@ -97,26 +98,28 @@ func (s *Session) syncGroup(c *call, r *kmsg.SyncGroupRequest) {
 		q.Assignments = append(q.Assignments, groups.Assigned{Member: a.MemberID, Assignment: a.MemberAssignment})
 	}
 	done := func(a *groups.ClassicSynced) {
-		answer.ErrorCode = c.memberCode(a.Err)
+		resp.ErrorCode = c.memberCode(a.Err)
 		if a.Err == nil {
-			answer.ProtocolType, answer.Protocol, answer.MemberAssignment = &a.Type, &a.Protocol, a.Assignment
+			resp.ProtocolType, resp.Protocol, resp.MemberAssignment = &a.Type, &a.Protocol, a.Assignment
 		}
-		c.reply(answer)
+		c.reply(resp)
 	}
 	if err := c.detach(q); err != nil {
 		done(&groups.ClassicSynced{Outcome: groups.Outcome{Err: err}})
 		return
 	}
-	await(c, r.Group, q, done)
+	coordinateAndWait(c, r.Group, q, done)
 }
 
-// waitingBytes is what a request that waits for other members holds beside what it brings.
+// waitingBytes is the memory that a request holds while it waits for other members, without its
+// payload.
 const waitingBytes = 1 << 10
 
-// detach has a request that is to wait hold what it brings, and its frame no longer: nothing may use that any more. It returns an error for one
-// that brings more than a group may hold: it would not even reach a coordinator on another broker.
+// detach copies a request's payload out of its frame before a long wait, and releases the rest of
+// the frame's memory. The frame must not be used afterwards. It returns an error if the payload
+// exceeds what a group may hold: it would not even reach a coordinator on another broker.
 func (c *call) detach(q groups.Request) error {
-	parts, held := brings(q), waitingBytes
+	parts, held := frameSlices(q), waitingBytes
 	for _, b := range parts {
 		held += len(*b)
 	}
@@ -128,15 +131,15 @@ func (c *call) detach(q groups.Request) error {
 	}
 	if more := c.reserved - held; more > 0 {
 		c.hold.GiveBack(more)
-		if !c.waited { // as in expect
+		if !c.waited { // as in reserve
 			c.reserved = held
 		}
 	}
 	return nil
 }
 
-// brings returns where a request has bytes of its frame.
-func brings(q groups.Request) (parts []*[]byte) {
+// frameSlices returns the fields of a request that point into its frame.
+func frameSlices(q groups.Request) (parts []*[]byte) {
 	switch q := q.(type) {
 	case *groups.ClassicJoin:
 		for i := range q.Protocols {
@@ -161,13 +164,13 @@ var heartbeatAPI = api{
 	serve:    by((*Session).heartbeat),
 }
 
-// heartbeat tells a group that a member lives, and the member whether it is to join anew.
+// heartbeat keeps a member alive. The response says whether it must rejoin.
 func (s *Session) heartbeat(c *call, r *kmsg.HeartbeatRequest) {
-	answer := r.ResponseKind().(*kmsg.HeartbeatResponse)
+	resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
 	q := &groups.ClassicBeat{Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Epoch: r.Generation}
-	ask(c, r.Group, q, func(a *groups.Done) {
-		answer.ErrorCode = c.memberCode(a.Err)
-		c.reply(answer)
+	coordinate(c, r.Group, q, func(a *groups.Done) {
+		resp.ErrorCode = c.memberCode(a.Err)
+		c.reply(resp)
 	})
 }
 
@@ -182,36 +185,37 @@ var leaveGroupAPI = api{
 	serve:    by((*Session).leaveGroup),
 }
 
-// leaveGroup takes members out of a group: the one that asks, or in later versions any that it names.
+// leaveGroup removes members from a group: the sender, or from version 3 on those that it names.
 func (s *Session) leaveGroup(c *call, r *kmsg.LeaveGroupRequest) {
-	answer, q := r.ResponseKind().(*kmsg.LeaveGroupResponse), &groups.Leave{Group: r.Group}
+	resp, q := r.ResponseKind().(*kmsg.LeaveGroupResponse), &groups.Leave{Group: r.Group}
 	if r.Version < 3 {
 		q.Members = []groups.Leaving{{Member: r.MemberID}}
 	}
 	for _, m := range r.Members {
 		q.Members = append(q.Members, groups.Leaving{Member: m.MemberID, Instance: orEmpty(m.InstanceID)})
-		answer.Members = append(answer.Members, kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID})
+		resp.Members = append(resp.Members, kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID})
 	}
-	ask(c, r.Group, q, func(a *groups.Left) {
+	coordinate(c, r.Group, q, func(a *groups.Left) {
 		switch code := c.memberCode(a.Err); {
-		case answer.Version < 3 && a.Err == nil && len(a.Errors) > 0:
-			answer.ErrorCode = c.memberCode(a.Errors[0])
-		case code == codeUnknownMember && answer.Version >= 3:
-			for i := range answer.Members {
-				answer.Members[i].ErrorCode = code
+		case resp.Version < 3 && a.Err == nil && len(a.Errors) > 0:
+			resp.ErrorCode = c.memberCode(a.Errors[0])
+		case code == codeUnknownMember && resp.Version >= 3:
+			for i := range resp.Members {
+				resp.Members[i].ErrorCode = code
 			}
 		case a.Err != nil:
-			answer.ErrorCode, answer.Members = code, nil
+			resp.ErrorCode, resp.Members = code, nil
 		default:
 			for i := range a.Errors {
-				answer.Members[i].ErrorCode = c.memberCode(a.Errors[i])
+				resp.Members[i].ErrorCode = c.memberCode(a.Errors[i])
 			}
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// orEmpty and orNull turn what a client leaves out into what groups have for that, and back.
+// orEmpty and orNull convert between Kafka's nullable strings and the empty strings of package
+// groups.
 func orEmpty(s *string) string {
 	if s == nil {
 		return ""

@@ -28,47 +28,47 @@ var offsetCommitAPI = api{
 	serve:    by((*Session).offsetCommit),
 }
 
-// offsetCommit remembers how far a group has come. Commits follow a life of a topic, not its name: to one made anew under the same name they
-// say nothing.
+// offsetCommit commits a group's offsets. They belong to a topic's ID, not its name, so they do not
+// apply to a topic that is re-created.
 func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
-	seen, answer := c.view(nil), r.ResponseKind().(*kmsg.OffsetCommitResponse)
-	answer.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
+	seen, resp := c.view(nil), r.ResponseKind().(*kmsg.OffsetCommitResponse)
+	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	q := &groups.CommitOffsets{Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Epoch: r.Generation}
 	denied := c.checkGroup(r.Group) // comes before any error of a topic
-	var codes []*int16              // where what became of each of q.Offsets is told
+	var codes []*int16              // where the code for each of q.Offsets goes
 	metadata := 0                   // bytes
 	for i := range r.Topics {
-		asked, told := &r.Topics[i], &answer.Topics[i]
-		told.Topic, told.Partitions = asked.Topic, make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
-		told.TopicID = asked.TopicID
-		name, known := offsetsTopic(seen, r.Version, asked.Topic, asked.TopicID)
-		for j := range asked.Partitions {
-			p := &asked.Partitions[j]
-			told.Partitions[j].Partition = p.Partition
+		req, result := &r.Topics[i], &resp.Topics[i]
+		result.Topic, result.Partitions = req.Topic, make([]kmsg.OffsetCommitResponseTopicPartition, len(req.Partitions))
+		result.TopicID = req.TopicID
+		name, known := offsetsTopic(seen, r.Version, req.Topic, req.TopicID)
+		for j := range req.Partitions {
+			p := &req.Partitions[j]
+			result.Partitions[j].Partition = p.Partition
 			if denied != nil {
-				told.Partitions[j].ErrorCode = c.groupCode(denied)
+				result.Partitions[j].ErrorCode = c.groupCode(denied)
 				continue
 			}
 			if !known {
-				told.Partitions[j].ErrorCode = codeUnknownTopicID
+				result.Partitions[j].ErrorCode = codeUnknownTopicID
 				continue
 			}
 			topic, err := seen.ResolvePartition(name, 0, p.Partition)
 			if err != nil {
-				told.Partitions[j].ErrorCode = c.partitionCode(err)
+				result.Partitions[j].ErrorCode = c.partitionCode(err)
 				continue
 			}
 			q.Offsets = append(q.Offsets, groups.Commit{
 				Partition: id.Partition{Topic: topic.ID, Number: p.Partition},
 				Offset:    id.Offset(p.Offset), LeaderEpoch: p.LeaderEpoch, Metadata: orEmpty(p.Metadata),
 			})
-			codes = append(codes, &told.Partitions[j].ErrorCode)
+			codes = append(codes, &result.Partitions[j].ErrorCode)
 			metadata += len(orEmpty(p.Metadata))
 		}
 	}
 	then := func(a *groups.Committed) {
-		c.tell(codes, a)
-		c.reply(answer)
+		c.setCommitCodes(codes, a)
+		c.reply(resp)
 	}
 	switch {
 	case len(q.Offsets) == 0:
@@ -76,7 +76,7 @@ func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
 	case metadata > groups.DefaultLimits.GroupBytes: // as in detach
 		then(q.Refuse(groups.ErrGroupFull).(*groups.Committed))
 	default:
-		ask(c, r.Group, q, then)
+		coordinate(c, r.Group, q, then)
 	}
 }
 
@@ -106,8 +106,8 @@ func allowedCommits(seen exchange.CatalogView, r *kmsg.OffsetCommitRequest) bool
 	})
 }
 
-// tell puts what became of each partition where its code goes.
-func (c *call) tell(codes []*int16, a *groups.Committed) {
+// setCommitCodes stores each partition's result in its error code.
+func (c *call) setCommitCodes(codes []*int16, a *groups.Committed) {
 	whole := c.groupCode(a.Err)
 	switch {
 	case whole == codeGroupFull:
@@ -136,44 +136,44 @@ var offsetDeleteAPI = api{
 	serve:    by((*Session).offsetDelete),
 }
 
-// offsetDelete forgets how far a group has come in some partitions.
+// offsetDelete deletes a group's committed offsets in some partitions.
 func (s *Session) offsetDelete(c *call, r *kmsg.OffsetDeleteRequest) {
-	seen, answer := c.view(nil), r.ResponseKind().(*kmsg.OffsetDeleteResponse)
-	answer.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
+	seen, resp := c.view(nil), r.ResponseKind().(*kmsg.OffsetDeleteResponse)
+	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
 	q := &groups.DeleteOffsets{Group: r.Group}
 	var codes []*int16 // as in offsetCommit
 	for i := range r.Topics {
-		asked, told := &r.Topics[i], &answer.Topics[i]
-		told.Topic, told.Partitions = asked.Topic, make([]kmsg.OffsetDeleteResponseTopicPartition, len(asked.Partitions))
-		for j, p := range asked.Partitions {
-			told.Partitions[j].Partition = p.Partition
-			topic, err := seen.ResolvePartition(asked.Topic, 0, p.Partition)
+		req, result := &r.Topics[i], &resp.Topics[i]
+		result.Topic, result.Partitions = req.Topic, make([]kmsg.OffsetDeleteResponseTopicPartition, len(req.Partitions))
+		for j, p := range req.Partitions {
+			result.Partitions[j].Partition = p.Partition
+			topic, err := seen.ResolvePartition(req.Topic, 0, p.Partition)
 			if err != nil {
-				told.Partitions[j].ErrorCode = c.partitionCode(err)
+				result.Partitions[j].ErrorCode = c.partitionCode(err)
 				continue
 			}
 			q.Partitions = append(q.Partitions, id.Partition{Topic: topic.ID, Number: p.Partition})
-			codes = append(codes, &told.Partitions[j].ErrorCode)
+			codes = append(codes, &result.Partitions[j].ErrorCode)
 		}
 	}
-	ask(c, r.Group, q, func(a *groups.Committed) {
-		answer.ErrorCode = c.groupCode(a.Err)
+	coordinate(c, r.Group, q, func(a *groups.Committed) {
+		resp.ErrorCode = c.groupCode(a.Err)
 		if a.Err != nil {
-			answer.Topics = nil
+			resp.Topics = nil
 		} else {
-			c.tell(codes, a)
+			c.setCommitCodes(codes, a)
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// The versions of OffsetFetch from which on an answer has room for more.
+// Versions of OffsetFetch.
 const (
-	groupErrorVersion    = 2 // an error of the group; before, there are only those of partitions
+	groupErrorVersion    = 2 // the response has a group-level error; before, only partitions have errors
 	severalGroupsVersion = 8
 )
 
-// commitBytes bounds what a commit takes in an answer, but for its metadata.
+// commitBytes bounds the size of one committed offset in a response, without its metadata.
 const commitBytes = 128
 
 var offsetFetchAPI = api{
@@ -187,10 +187,10 @@ var offsetFetchAPI = api{
 	serve:    by((*Session).offsetFetch),
 }
 
-// offsetFetch tells how far groups have come. It looks at the newest catalog: a broker that has not heard yet that a topic was made anew would
-// tell how far a group had come in the old one.
+// offsetFetch returns the committed offsets of groups. It refreshes the catalog first: a broker
+// that has missed the re-creation of a topic would return the old topic's offsets.
 func (s *Session) offsetFetch(c *call, r *kmsg.OffsetFetchRequest) {
-	asked := r.Groups
+	requested := r.Groups
 	if r.Version < severalGroupsVersion {
 		one := kmsg.OffsetFetchRequestGroup{Group: r.Group}
 		if r.Topics != nil {
@@ -199,38 +199,38 @@ func (s *Session) offsetFetch(c *call, r *kmsg.OffsetFetchRequest) {
 		for _, t := range r.Topics {
 			one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 		}
-		asked = []kmsg.OffsetFetchRequestGroup{one}
+		requested = []kmsg.OffsetFetchRequestGroup{one}
 	}
-	answer := r.ResponseKind().(*kmsg.OffsetFetchResponse)
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
-		answer.Groups = make([]kmsg.OffsetFetchResponseGroup, len(asked))
-		all := exchange.NewGather(len(asked), func() { c.replyWith(func() kmsg.Response { return oneGroup(answer) }) })
-		for i := range asked {
-			answer.Groups[i].Group = asked[i].Group
-			s.fetchOffsets(c, seen, &asked[i], &answer.Groups[i], all.Done)
+	resp := r.ResponseKind().(*kmsg.OffsetFetchResponse)
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+		resp.Groups = make([]kmsg.OffsetFetchResponseGroup, len(requested))
+		all := exchange.NewGather(len(requested), func() { c.replyWith(func() kmsg.Response { return toSingleGroupForm(resp) }) })
+		for i := range requested {
+			resp.Groups[i].Group = requested[i].Group
+			s.fetchOffsets(c, seen, &requested[i], &resp.Groups[i], all.Done)
 		}
 	})
 }
 
-// fetchOffsets tells of one group. One that is not there has come nowhere, as in Kafka; only where a topic may be newer than this broker knows
-// nothing can be said.
-func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.OffsetFetchRequestGroup, told *kmsg.OffsetFetchResponseGroup, done func()) {
-	refuse := func(code int16) {
-		told.ErrorCode = code
+// fetchOffsets fills in the result for one group. As in Kafka, a missing group has no offsets. A
+// missing topic is an error only if the catalog may be stale.
+func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, req *kmsg.OffsetFetchRequestGroup, result *kmsg.OffsetFetchResponseGroup, done func()) {
+	reject := func(code int16) {
+		result.ErrorCode = code
 		if c.version < groupErrorVersion {
-			told.Topics = wantedCommits(seen, c.version, asked.Topics, &groups.Fetched{})
+			result.Topics = requestedCommits(seen, c.version, req.Topics, &groups.Fetched{})
 		}
 		done()
 	}
-	q := &groups.FetchOffsets{Group: asked.Group, All: asked.Topics == nil, Pending: groups.IgnorePending}
+	q := &groups.FetchOffsets{Group: req.Group, All: req.Topics == nil, Pending: groups.IgnorePending}
 	if c.request.(*kmsg.OffsetFetchRequest).RequireStable {
 		q.Pending = groups.ReportPending
 	}
-	for _, t := range asked.Topics {
+	for _, t := range req.Topics {
 		name, _ := offsetsTopic(seen, c.version, t.Topic, t.TopicID)
 		topic, err := seen.Resolve(name, 0)
 		if err != nil && seen.Doubt != nil {
-			refuse(c.groupCode(err))
+			reject(c.groupCode(err))
 			return
 		}
 		for _, number := range t.Partitions {
@@ -239,7 +239,7 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 			}
 		}
 	}
-	ask(c, asked.Group, q, func(a *groups.Fetched) {
+	coordinate(c, req.Group, q, func(a *groups.Fetched) {
 		bytes := commitBytes * len(a.Unstable)
 		for i := range a.Offsets {
 			bytes += commitBytes + len(a.Offsets[i].Metadata)
@@ -247,28 +247,29 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 		code := c.groupCode(a.Err)
 		switch {
 		case code != codeNone && code != codeUnknownGroup && code != codeInvalidGroup:
-			refuse(code)
+			reject(code)
 			return
 		case !c.hold.Try(bytes):
-			refuse(codeCoordinatorNotAvailable) // it may be tried again soon
+			reject(codeCoordinatorNotAvailable) // retriable
 			return
 		case q.All:
-			told.Topics = everyCommit(seen, a)
+			result.Topics = everyCommit(seen, a)
 		default:
-			told.Topics = wantedCommits(seen, c.version, asked.Topics, a)
+			result.Topics = requestedCommits(seen, c.version, req.Topics, a)
 		}
 		done()
 	})
 }
 
-// wantedCommits lists what was asked for, in its order: offset -1 where there is no commit.
-func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.OffsetFetchRequestGroupTopic, a *groups.Fetched) []kmsg.OffsetFetchResponseGroupTopic {
+// requestedCommits lists the requested partitions in request order, with offset -1 where nothing is
+// committed.
+func requestedCommits(seen exchange.CatalogView, version int16, requested []kmsg.OffsetFetchRequestGroupTopic, a *groups.Fetched) []kmsg.OffsetFetchResponseGroupTopic {
 	found := fetchedOffsets(a)
-	topics := make([]kmsg.OffsetFetchResponseGroupTopic, len(asked))
-	for i, t := range asked {
+	topics := make([]kmsg.OffsetFetchResponseGroupTopic, len(requested))
+	for i, t := range requested {
 		topics[i].Topic, topics[i].TopicID = t.Topic, t.TopicID
 		name, resolved := offsetsTopic(seen, version, t.Topic, t.TopicID)
-		var topic id.TopicID // 0, which none has, where there is no such topic
+		var topic id.TopicID // 0, which no topic has, if it does not exist
 		if known := seen.Topic(id.Topic(name)); known != nil {
 			topic = known.ID
 		}
@@ -277,18 +278,19 @@ func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.Offset
 			code = codeUnknownTopicID
 		}
 		for _, number := range t.Partitions {
-			told, ok := found[id.Partition{Topic: topic, Number: number}]
+			result, ok := found[id.Partition{Topic: topic, Number: number}]
 			if !ok {
-				told = tellCommit(number, nil)
+				result = commitResult(number, nil)
 			}
-			told.ErrorCode = cmp.Or(code, told.ErrorCode)
-			topics[i].Partitions = append(topics[i].Partitions, told)
+			result.ErrorCode = cmp.Or(code, result.ErrorCode)
+			topics[i].Partitions = append(topics[i].Partitions, result)
 		}
 	}
 	return topics
 }
 
-// everyCommit lists all commits by topic. Those of topics that were deleted are left out: their names may mean others by now.
+// everyCommit lists all committed offsets by topic. Deleted topics are left out, because their
+// names may have been reused.
 func everyCommit(seen exchange.CatalogView, a *groups.Fetched) (topics []kmsg.OffsetFetchResponseGroupTopic) {
 	var last id.TopicID
 	found := fetchedOffsets(a)
@@ -301,8 +303,8 @@ func everyCommit(seen exchange.CatalogView, a *groups.Fetched) (topics []kmsg.Of
 			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: string(topic.Name), TopicID: uuidOf(seen.Cluster, topic.ID)})
 		}
 		last = p.Topic
-		told := &topics[len(topics)-1]
-		told.Partitions = append(told.Partitions, found[p])
+		result := &topics[len(topics)-1]
+		result.Partitions = append(result.Partitions, found[p])
 	}
 	return topics
 }
@@ -312,40 +314,40 @@ func fetchedOffsets(a *groups.Fetched) map[id.Partition]kmsg.OffsetFetchResponse
 	found := make(map[id.Partition]kmsg.OffsetFetchResponseGroupTopicPartition, len(a.Offsets)+len(a.Unstable))
 	for i := range a.Offsets {
 		p := a.Offsets[i].Partition
-		found[p] = tellCommit(p.Number, &a.Offsets[i])
+		found[p] = commitResult(p.Number, &a.Offsets[i])
 	}
 	for _, p := range a.Unstable {
-		result := tellCommit(p.Number, nil)
+		result := commitResult(p.Number, nil)
 		result.ErrorCode = codeUnstableOffsets
 		found[p] = result
 	}
 	return found
 }
 
-// tellCommit tells of one partition; nil: there is no commit.
-func tellCommit(number int32, commit *groups.Commit) kmsg.OffsetFetchResponseGroupTopicPartition {
-	told := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: number, Offset: -1, LeaderEpoch: -1, Metadata: new(string)}
+// commitResult returns the result for one partition. commit is nil if nothing is committed.
+func commitResult(number int32, commit *groups.Commit) kmsg.OffsetFetchResponseGroupTopicPartition {
+	result := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: number, Offset: -1, LeaderEpoch: -1, Metadata: new(string)}
 	if commit != nil {
-		told.Offset, told.LeaderEpoch, told.Metadata = int64(commit.Offset), commit.LeaderEpoch, &commit.Metadata
+		result.Offset, result.LeaderEpoch, result.Metadata = int64(commit.Offset), commit.LeaderEpoch, &commit.Metadata
 	}
-	return told
+	return result
 }
 
-// oneGroup puts the one group of older versions where they have it.
-func oneGroup(answer *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
-	if answer.Version >= severalGroupsVersion {
-		return answer
+// toSingleGroupForm moves the only group's result to the top level for older versions.
+func toSingleGroupForm(resp *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
+	if resp.Version >= severalGroupsVersion {
+		return resp
 	}
-	group := &answer.Groups[0]
-	answer.ErrorCode = group.ErrorCode
+	group := &resp.Groups[0]
+	resp.ErrorCode = group.ErrorCode
 	for _, t := range group.Topics {
-		told := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		result := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			told.Partitions = append(told.Partitions, kmsg.OffsetFetchResponseTopicPartition{
+			result.Partitions = append(result.Partitions, kmsg.OffsetFetchResponseTopicPartition{
 				Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: p.Metadata, ErrorCode: cmp.Or(group.ErrorCode, p.ErrorCode),
 			})
 		}
-		answer.Topics = append(answer.Topics, told)
+		resp.Topics = append(resp.Topics, result)
 	}
-	return answer
+	return resp
 }

@@ -29,7 +29,7 @@ func newGroupClient(t *testing.T, user string, says func(groups.Request) groups.
 	c.topic = c.Catalog().Topic("orders").ID
 	s, shared, frames := converse(c.scripted)
 	if user != "" {
-		s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
+		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
 		c.allow(catalog.OperationRead, catalog.ResourceGroup, "g")
 	}
 	c.do = func(r kmsg.Request) kmsg.Response {
@@ -56,15 +56,15 @@ func (c *groupClient) heartbeat(epoch int32, names []string, pattern *string) (i
 	if code := c.do(r).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode; code != codeNone {
 		return code, nil
 	}
-	return codeNone, c.asked[len(c.asked)-1].(*groups.Beat)
+	return codeNone, c.requests[len(c.requests)-1].(*groups.Beat)
 }
 
 func acceptAll(q groups.Request) groups.Answer { return q.Refuse(nil) }
 
 func TestSubscriptionWithoutACLIsReported(t *testing.T) {
 	c := newGroupClient(t, "ann", acceptAll)
-	if code, _ := c.heartbeat(0, []string{"orders"}, nil); code != deniedCodes[catalog.ResourceTopic] || len(c.asked) > 0 {
-		t.Errorf("error %d, the coordinator got %v", code, c.asked)
+	if code, _ := c.heartbeat(0, []string{"orders"}, nil); code != deniedCodes[catalog.ResourceTopic] || len(c.requests) > 0 {
+		t.Errorf("error %d, the coordinator got %v", code, c.requests)
 	}
 	c.allow(catalog.OperationDescribe, catalog.ResourceTopic, "orders")
 	if code, q := c.heartbeat(0, []string{"orders"}, nil); code != codeNone || !slices.Equal(q.Topics, []id.Topic{"orders"}) {
@@ -96,7 +96,7 @@ func TestHeartbeatVersion0GetsAMemberID(t *testing.T) {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.SubscribedTopicNames = "g", []string{"orders"}
 	resp := c.do(r).(*kmsg.ConsumerGroupHeartbeatResponse)
-	if member := c.asked[0].(*groups.Beat).Member; member == "" || orEmpty(resp.MemberID) != member {
+	if member := c.requests[0].(*groups.Beat).Member; member == "" || orEmpty(resp.MemberID) != member {
 		t.Errorf("member %q, response %+v", member, resp)
 	}
 }

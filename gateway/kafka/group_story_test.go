@@ -173,7 +173,7 @@ func (c *client) commit(offset int64) int16 {
 	r := kmsg.NewPtrOffsetCommitRequest()
 	r.Group, r.MemberID, r.Generation = "g", c.member, c.epoch
 	r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "ab", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 1, Offset: offset}}}}
-	state := c.s.terms.Broker.Catalog()
+	state := c.s.cfg.Broker.Catalog()
 	r.Topics[0].TopicID = uuidOf(state.Cluster, state.Topic("ab").ID)
 	c.send(r)
 	return receive[*kmsg.OffsetCommitResponse](c).Topics[0].Partitions[0].ErrorCode
@@ -191,7 +191,7 @@ func (c *client) leave() int16 {
 	return a.ErrorCode
 }
 
-// state returns what the group is said to do, and who has what.
+// state returns the group's reported state and its members' assignments.
 func (c *client) state() string {
 	c.t.Helper()
 	list := kmsg.NewPtrListGroupsRequest()

@@ -2,8 +2,9 @@ package kafka
 
 import "troupe/partitions/groups"
 
-// ask asks the coordinator of a group, if the client may. A is the answer that belongs to the request.
-func ask[A groups.Answer](c *call, group string, q groups.Request, done func(A)) {
+// coordinate checks the group's ACL and sends a request to its coordinator. A is the request's
+// response type.
+func coordinate[A groups.Answer](c *call, group string, q groups.Request, done func(A)) {
 	if err := c.checkGroup(group); err != nil {
 		done(q.Refuse(err).(A))
 		return
@@ -11,9 +12,9 @@ func ask[A groups.Answer](c *call, group string, q groups.Request, done func(A))
 	c.session.groupBroker(q).Coordinate(q, func(a groups.Answer) { done(a.(A)) })
 }
 
-// await is ask for what is only answered when other members have come, or have done their part: the end of the conversation gives it up. Rules
-// may have changed meanwhile.
-func await[A groups.Answer](c *call, group string, q groups.Request, done func(A)) {
+// coordinateAndWait is coordinate for requests that wait for other members. Closing the session
+// ends the wait. The ACL is checked again afterwards, because it may have changed.
+func coordinateAndWait[A groups.Answer](c *call, group string, q groups.Request, done func(A)) {
 	if err := c.checkGroup(group); err != nil {
 		done(q.Refuse(err).(A))
 		return

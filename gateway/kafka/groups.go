@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// What Kafka calls the states of a group. One that is not there is "Dead".
+// groupStates holds Kafka's names for the states of a group. A missing group is "Dead".
 var groupStates = map[groups.State]string{
 	groups.Empty: "Empty", groups.Joining: "PreparingRebalance", groups.Assigning: "CompletingRebalance", groups.Stable: "Stable",
 }
@@ -26,15 +26,15 @@ const unknownGroupState = "Dead"
 // describeNotFoundVersion is the first version of DescribeGroups in which a missing group is an error.
 const describeNotFoundVersion = 6
 
-// consumerType is what Kafka calls members that divide topics among them.
+// consumerType is the protocol type of consumer groups.
 const consumerType = "consumer"
 
-// groupTypes are what Kafka calls the kinds of groups.
+// groupTypes holds Kafka's names for the kinds of groups.
 var groupTypes = map[groups.Kind]string{
 	groups.Offsets: "classic", groups.Classic: "classic", groups.Heartbeat: "consumer", groups.Share: shareType,
 }
 
-// groupBytes and memberBytes bound what a group and a member take in an answer, but for what clients have put there.
+// Upper bounds on the size of a group and of a member in a response, without client-supplied data.
 const (
 	groupBytes  = 512
 	memberBytes = 512
@@ -48,18 +48,18 @@ var listGroupsAPI = api{
 	serve:    by((*Session).listGroups),
 }
 
-// listGroups lists the groups that this broker coordinates; where one broker stands for all, those of all. Clients ask every broker that they
-// are told of.
+// listGroups lists the groups that this broker coordinates, or all groups if it presents the
+// cluster as a single broker. Clients query every broker in their metadata.
 func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
-	answer := r.ResponseKind().(*kmsg.ListGroupsResponse)
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
+	resp := r.ResponseKind().(*kmsg.ListGroupsResponse)
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
 		topic, count := seen.Topics.At(groups.TopicID), groups.Partitions
-		if topic == nil { // nobody has needed it yet, unless this broker does not know
-			answer.ErrorCode = c.listCode(seen.Doubt)
+		if topic == nil { // it has not been created yet, unless the catalog is stale
+			resp.ErrorCode = c.listCode(seen.Doubt)
 		} else {
 			count = int32(len(topic.Partitions))
 		}
-		view, here := s.numbers.Look(s.terms.Broker), []int32(nil)
+		view, here := s.numbers.Look(s.cfg.Broker), []int32(nil)
 		for number := range count {
 			if s.lists(id.Partition{Topic: groups.TopicID, Number: number}, view) {
 				here = append(here, number)
@@ -70,9 +70,9 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 			c.replyWith(func() kmsg.Response {
 				for i, l := range lists {
 					l.Groups = withQueues(l.Groups, here[i], seen.State)
-					c.list(answer, r, l, seen)
+					c.list(resp, r, l, seen)
 				}
-				return answer
+				return resp
 			})
 		})
 		for i, number := range here {
@@ -81,7 +81,7 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 				all.Done()
 				continue
 			}
-			s.terms.Broker.Coordinate(&groups.List{Number: number}, func(a groups.Answer) {
+			s.cfg.Broker.Coordinate(&groups.List{Number: number}, func(a groups.Answer) {
 				lists[i] = a.(*groups.Listed)
 				all.Done()
 			})
@@ -89,22 +89,23 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 	})
 }
 
-// lists reports whether the groups or transactional ids of a partition are listed here. Where its leader is not known they are: better twice than not at all.
+// lists reports whether this broker lists the groups or transactional ids of a partition. It does
+// if the leader is unknown, because a duplicate is better than an omission.
 func (s *Session) lists(p id.Partition, view View) bool {
-	leader, _ := s.terms.Broker.Leader(p)
+	leader, _ := s.cfg.Broker.Leader(p)
 	if leader != 0 && !view.listed(leader) {
 		return view.proxy(p, nil) == view.number(view.Self)
 	}
 	return leader == 0 || view.number(leader) == view.number(view.Self)
 }
 
-// list adds the groups of one partition as far as they were asked for.
-func (c *call) list(answer *kmsg.ListGroupsResponse, r *kmsg.ListGroupsRequest, l *groups.Listed, seen exchange.CatalogView) {
+// list adds those groups of one partition that match the request's filters.
+func (c *call) list(resp *kmsg.ListGroupsResponse, r *kmsg.ListGroupsRequest, l *groups.Listed, seen exchange.CatalogView) {
 	if l.Err == nil && !c.hold.Try(groupBytes*len(l.Groups)) {
-		l.Err = errNoRoom
+		l.Err = errNoMemory
 	}
 	if l.Err != nil {
-		answer.ErrorCode = c.listCode(l.Err)
+		resp.ErrorCode = c.listCode(l.Err)
 		return
 	}
 	for i := range l.Groups {
@@ -113,14 +114,14 @@ func (c *call) list(answer *kmsg.ListGroupsResponse, r *kmsg.ListGroupsRequest, 
 		if g.Kind == groups.Heartbeat {
 			state = consumerStates[g.State]
 		}
-		if seen.ListsGroup(g.Name) && wants(r.StatesFilter, state) && wants(r.TypesFilter, kind) {
-			answer.Groups = append(answer.Groups,
+		if seen.ListsGroup(g.Name) && matchesFilter(r.StatesFilter, state) && matchesFilter(r.TypesFilter, kind) {
+			resp.Groups = append(resp.Groups,
 				kmsg.ListGroupsResponseGroup{Group: g.Name, ProtocolType: typeOf(g.Kind, g.Type), GroupState: state, GroupType: kind})
 		}
 	}
 }
 
-// listCode is groupCode for lists, which Java's client tries again at one code only.
+// listCode is groupCode for listings, which the Java client retries for only one code.
 func (c *call) listCode(err error) int16 {
 	if err == nil {
 		return codeNone
@@ -129,12 +130,13 @@ func (c *call) listCode(err error) int16 {
 	return codeCoordinatorNotAvailable
 }
 
-// wants tells whether a filter lets a word through. An empty one lets all.
-func wants(filter []string, word string) bool {
+// matchesFilter reports whether a filter contains a word, ignoring case. An empty filter matches
+// everything.
+func matchesFilter(filter []string, word string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(wanted string) bool { return strings.EqualFold(wanted, word) })
 }
 
-// typeOf is what Kafka's clients are told that the members of a group are.
+// typeOf returns a group's protocol type.
 func typeOf(k groups.Kind, classic string) string {
 	switch k {
 	case groups.Heartbeat:
@@ -156,41 +158,41 @@ var describeGroupsAPI = api{
 	serve:    by((*Session).describeGroups),
 }
 
-// describeGroups tells who is in groups, and what each member has.
+// describeGroups returns the members of groups and their assignments.
 func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
-	answer, state := r.ResponseKind().(*kmsg.DescribeGroupsResponse), s.terms.Broker.Catalog()
-	answer.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(r.Groups))
-	all := exchange.NewGather(len(r.Groups), func() { c.reply(answer) })
+	resp, state := r.ResponseKind().(*kmsg.DescribeGroupsResponse), s.cfg.Broker.Catalog()
+	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(r.Groups))
+	all := exchange.NewGather(len(r.Groups), func() { c.reply(resp) })
 	for i, name := range r.Groups {
-		told := &answer.Groups[i]
-		told.Default()
-		told.Group = name
+		result := &resp.Groups[i]
+		result.Default()
+		result.Group = name
 		if r.IncludeAuthorizedOperations {
-			told.AuthorizedOperations = s.groupOperations(name)
+			result.AuthorizedOperations = s.groupOperations(name)
 		}
-		ask(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
-			c.describeGroup(told, a, state)
+		coordinate(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
+			c.describeGroup(result, a, state)
 			all.Done()
 		})
 	}
 }
 
-func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.Described, state *catalog.State) {
+func (c *call) describeGroup(result *kmsg.DescribeGroupsResponseGroup, a *groups.Described, state *catalog.State) {
 	if a.Group.Kind == groups.Share {
 		a.Err = fmt.Errorf("%q is a share group, not a consumer group: %w", a.Group.Name, groups.ErrUnknownGroup)
 	}
 	code, g, protocol := c.groupCode(a.Err), &a.Group, ""
 	if code == codeUnknownGroup || code == codeInvalidGroup {
-		told.State, code = unknownGroupState, codeUnknownGroup
+		result.State, code = unknownGroupState, codeUnknownGroup
 		if c.version < describeNotFoundVersion {
 			return
 		}
 	}
 	if code != codeNone {
-		told.ErrorCode, told.ErrorMessage, told.AuthorizedOperations = code, new(a.Err.Error()), math.MinInt32
+		result.ErrorCode, result.ErrorMessage, result.AuthorizedOperations = code, new(a.Err.Error()), math.MinInt32
 		return
 	}
-	if a.State == groups.Stable { // before, members may go by another one
+	if a.State == groups.Stable { // during a rebalance the protocol may still change
 		protocol = g.Protocol
 	}
 	bytes := groupBytes
@@ -198,10 +200,10 @@ func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.D
 		bytes += memberBytes + len(metadataOf(&g.Members[i], protocol)) + len(g.Members[i].Assignment)
 	}
 	if !c.hold.Try(bytes) {
-		told.ErrorCode = codeCoordinatorNotAvailable // it may be tried again soon
+		result.ErrorCode = codeCoordinatorNotAvailable // retriable
 		return
 	}
-	told.State, told.ProtocolType, told.Protocol = groupStates[a.State], typeOf(g.Kind, g.Type), protocol
+	result.State, result.ProtocolType, result.Protocol = groupStates[a.State], typeOf(g.Kind, g.Type), protocol
 	for i := range g.Members {
 		m := &g.Members[i]
 		one := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.ID, InstanceID: orNull(m.Instance), ClientID: m.Client, ClientHost: "/" + m.Host}
@@ -210,11 +212,11 @@ func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.D
 		} else {
 			one.ProtocolMetadata, one.MemberAssignment = metadataOf(m, protocol), m.Assignment
 		}
-		told.Members = append(told.Members, one)
+		result.Members = append(result.Members, one)
 	}
 }
 
-// metadataOf is what a member of a classic group tells whoever divides partitions by a protocol.
+// metadataOf returns the metadata that a member of a classic group has sent for a protocol.
 func metadataOf(m *groups.Member, protocol string) []byte {
 	i := slices.IndexFunc(m.Protocols, func(p groups.Protocol) bool { return p.Name == protocol })
 	if i < 0 {
@@ -223,7 +225,8 @@ func metadataOf(m *groups.Member, protocol string) []byte {
 	return m.Protocols[i].Metadata
 }
 
-// subscription and assignment tell of a member of a heartbeat group as Kafka's consumers tell one another.
+// subscription and assignment encode a member of a heartbeat group in the classic consumer
+// protocol's formats.
 func subscription(m *groups.Member) []byte {
 	s := kmsg.ConsumerMemberMetadata{}
 	for _, t := range m.Topics {
@@ -244,8 +247,8 @@ func assignment(m *groups.Member, state *catalog.State) []byte {
 			a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: string(topic.Name)})
 		}
 		last = p.Topic
-		told := &a.Topics[len(a.Topics)-1]
-		told.Partitions = append(told.Partitions, p.Number)
+		entry := &a.Topics[len(a.Topics)-1]
+		entry.Partitions = append(entry.Partitions, p.Number)
 	}
 	return a.AppendTo(nil)
 }
@@ -261,17 +264,17 @@ var deleteGroupsAPI = api{
 	serve:    by((*Session).deleteGroups),
 }
 
-// deleteGroups ends groups without members, and forgets how far they had come.
+// deleteGroups deletes empty groups and their committed offsets.
 func (s *Session) deleteGroups(c *call, r *kmsg.DeleteGroupsRequest) {
-	answer := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
-	answer.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
-		all := exchange.NewGather(len(r.Groups), func() { c.reply(answer) })
+	resp := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
+	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
+		all := exchange.NewGather(len(r.Groups), func() { c.reply(resp) })
 		for i, name := range r.Groups {
-			answer.Groups[i].Group = name
+			resp.Groups[i].Group = name
 			s.deleteGroup(c, seen, name, func(err error) {
-				result := &answer.Groups[i]
-				result.ErrorCode, result.ErrorMessage = c.shareGroupRefusal(err)
+				result := &resp.Groups[i]
+				result.ErrorCode, result.ErrorMessage = c.shareGroupError(err)
 				if errors.Is(err, groups.ErrInvalidGroup) {
 					result.ErrorCode = codeUnknownGroup
 				}

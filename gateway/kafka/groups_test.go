@@ -19,10 +19,10 @@ import (
 // scripted is a broker whose coordinators say what a test has them say, or nothing until it does.
 type scripted struct {
 	mute
-	asked   []groups.Request
-	waiting []func(groups.Answer)
-	gaveUp  int
-	says    func(groups.Request) groups.Answer // nil answers later
+	requests []groups.Request
+	waiting  []func(groups.Answer)
+	gaveUp   int
+	says     func(groups.Request) groups.Answer // nil answers later
 }
 
 func newScripted(t testing.TB, says func(groups.Request) groups.Answer) *scripted {
@@ -30,7 +30,7 @@ func newScripted(t testing.TB, says func(groups.Request) groups.Answer) *scripte
 }
 
 func (b *scripted) Coordinate(q groups.Request, done func(groups.Answer)) func() {
-	b.asked = append(b.asked, q)
+	b.requests = append(b.requests, q)
 	if a := b.says(q); a != nil {
 		done(a)
 	} else {
@@ -68,15 +68,15 @@ func give(t testing.TB, s *Session, shared *exchange.Shared, r kmsg.Request) {
 // read decodes the answer to a request.
 func read[A kmsg.Response](t testing.TB, r kmsg.Request, frame protocol.Frame) A {
 	t.Helper()
-	answer := r.ResponseKind()
+	resp := r.ResponseKind()
 	payload := frame.Payload()[4:]
 	if r.IsFlexible() && r.Key() != keyApiVersions {
 		payload = payload[1:]
 	}
-	if err := answer.ReadFrom(payload); err != nil {
-		t.Fatalf("%T: %v", answer, err)
+	if err := resp.ReadFrom(payload); err != nil {
+		t.Fatalf("%T: %v", resp, err)
 	}
-	return answer.(A)
+	return resp.(A)
 }
 
 // tell gives a request to a new session, whose broker answers at once.
@@ -139,12 +139,12 @@ func TestWaitingMemberHoldsLittle(t *testing.T) {
 
 // TestTooMuchForAGroup brings more than a group may hold: no coordinator is asked, and clients do not try again.
 func TestTooMuchForAGroup(t *testing.T) {
-	b, most := newScripted(t, nil), groups.DefaultLimits.GroupBytes
-	if code := tell[*kmsg.JoinGroupResponse](t, b, joinRequest(5, most)).ErrorCode; code != codeGroupFull {
+	b, maxBytes := newScripted(t, nil), groups.DefaultLimits.GroupBytes
+	if code := tell[*kmsg.JoinGroupResponse](t, b, joinRequest(5, maxBytes)).ErrorCode; code != codeGroupFull {
 		t.Errorf("a join is told %d", code)
 	}
 	r, metadata := kmsg.NewPtrOffsetCommitRequest(), string(make([]byte, 30_000))
-	r.Version, r.Topics = 8, []kmsg.OffsetCommitRequestTopic{{Topic: "ab", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, most/30_000+1)}}
+	r.Version, r.Topics = 8, []kmsg.OffsetCommitRequestTopic{{Topic: "ab", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, maxBytes/30_000+1)}}
 	for i := range r.Topics[0].Partitions {
 		r.Topics[0].Partitions[i].Metadata = &metadata
 	}
@@ -174,7 +174,7 @@ func TestJoinByVersion(t *testing.T) {
 		if (a.LeaderID == a.MemberID) != a.SkipAssignment || a.SkipAssignment != (version >= 9) {
 			t.Errorf("version %d: leader %q is to skip the assignment: %v", version, a.LeaderID, a.SkipAssignment)
 		}
-		if q := b.asked[1].(*groups.ClassicJoin); q.Client != "test" || version == 0 && q.Rebalance != 0 || version > 0 && q.Rebalance != 7000 {
+		if q := b.requests[1].(*groups.ClassicJoin); q.Client != "test" || version == 0 && q.Rebalance != 0 || version > 0 && q.Rebalance != 7000 {
 			t.Errorf("version %d: asked %+v", version, q)
 		}
 	}
@@ -220,7 +220,7 @@ func TestGroupCodes(t *testing.T) {
 	}
 }
 
-// TestCommitsFollowTheTopic commits in a topic that is then deleted and made anew: the new one has no commit.
+// Offsets that were committed in a topic do not apply after it is deleted and re-created.
 func TestCommitsFollowTheTopic(t *testing.T) {
 	var kept []groups.Commit
 	b := newScripted(t, func(q groups.Request) groups.Answer {
@@ -239,9 +239,9 @@ func TestCommitsFollowTheTopic(t *testing.T) {
 		{Topic: "nowhere", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
 		{Topic: "ab", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 2}, {Partition: 1, Offset: 5, LeaderEpoch: 3}, {Partition: 0}}},
 	}
-	told := tell[*kmsg.OffsetCommitResponse](t, b, commit)
-	codes := []int16{told.Topics[0].Partitions[0].ErrorCode}
-	for _, p := range told.Topics[1].Partitions {
+	result := tell[*kmsg.OffsetCommitResponse](t, b, commit)
+	codes := []int16{result.Topics[0].Partitions[0].ErrorCode}
+	for _, p := range result.Topics[1].Partitions {
 		codes = append(codes, p.ErrorCode)
 	}
 	if d := cmp.Diff([]int16{codeUnknownTopic, codeUnknownTopic, codeNone, codeMetadataTooLong}, codes); d != "" {

@@ -82,7 +82,7 @@ func (s *Session) epochEnd(seen exchange.CatalogView, topic string, req kmsg.Off
 	if req.LeaderEpoch > 0 && seen.Level >= catalog.KafkaParity {
 		q = partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: id.Term(req.LeaderEpoch)}
 	}
-	s.terms.Broker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {
+	s.cfg.Broker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {
 		if a.Err == nil {
 			a.Err = checkEpoch(req.CurrentLeaderEpoch, a.Term)
 		}

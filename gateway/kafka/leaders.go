@@ -11,68 +11,73 @@ import (
 	"troupe/partitions/id"
 )
 
-// anyEpoch is the leader epoch in requests of clients that count on none.
+// anyEpoch is the leader epoch in requests that expect no particular one.
 const anyEpoch = -1
 
-// counts tells whether a client counts on a leader epoch. No partition is led in term 0, and nobody is told of it: some clients leave the field so.
-func counts(epoch int32) bool { return epoch != anyEpoch && epoch != 0 }
+// hasEpoch reports whether a request expects a leader epoch. Some clients leave the field 0, which
+// is safe to ignore because no partition has a leader in term 0.
+func hasEpoch(epoch int32) bool { return epoch != anyEpoch && epoch != 0 }
 
-// epochError: the client counts on another leader epoch than the one in which the partition is led. Clients then look the leader up.
+// epochError reports that the client expects another leader epoch than the current one. Clients
+// then refresh their metadata.
 type epochError struct {
-	asked int32
-	led   id.Term
+	requested int32
+	current   id.Term
 }
 
 func (e *epochError) Error() string {
 	return fmt.Sprintf("request has leader epoch %d, but the current leader epoch is %d: %v",
-		e.asked, e.led, partitions.ErrNotLeader)
+		e.requested, e.current, partitions.ErrNotLeader)
 }
 
 // Unwrap returns partitions.ErrNotLeader.
 func (e *epochError) Unwrap() error { return partitions.ErrNotLeader }
 
 func (e *epochError) code() int16 {
-	if int64(e.asked) < int64(e.led) {
+	if int64(e.requested) < int64(e.current) {
 		return codeFencedLeaderEpoch
 	}
 	return codeUnknownLeaderEpoch
 }
 
-// checkEpoch compares the epoch that a client counts on with the term in which a leader has answered; 0 where none has.
-func checkEpoch(asked int32, led id.Term) error {
-	if !counts(asked) || led == 0 || int64(asked) == int64(led) {
+// checkEpoch compares a request's epoch with the term of the leader that responded, which is 0 if
+// none did.
+func checkEpoch(requested int32, current id.Term) error {
+	if !hasEpoch(requested) || current == 0 || int64(requested) == int64(current) {
 		return nil
 	}
-	return &epochError{asked, led}
+	return &epochError{requested, current}
 }
 
-// fenced tells before anybody is asked that a client counts on an epoch that is over. Of a later one this broker may not have heard: its
-// leader decides.
-func (s *Session) fenced(p id.Partition, asked int32) error {
-	if !counts(asked) {
+// fenced returns an error if this broker already knows that the request's epoch is over. A later
+// epoch may just be unknown here, so the leader decides about it.
+func (s *Session) fenced(p id.Partition, requested int32) error {
+	if !hasEpoch(requested) {
 		return nil
 	}
-	if _, term := s.terms.Broker.Leader(p); int64(asked) < int64(term) {
-		return &epochError{asked, term}
+	if _, term := s.cfg.Broker.Leader(p); int64(requested) < int64(term) {
+		return &epochError{requested, term}
 	}
 	return nil
 }
 
-// hints tell clients that were sent away who leads instead, so that they need not ask for Metadata. They name the same brokers as Metadata
-// does, or nobody: a client that goes back and forth between two answers writes nothing.
+// hints adds the current leader to NOT_LEADER errors, which saves clients a Metadata request. A
+// hint names the same broker as Metadata does, or none: a client that alternates between two
+// brokers never gets a write through.
 type hints struct {
 	session *Session
-	view    *View    // of the one look at the cluster that an answer takes; nil: none yet
-	named   []Broker // that leader has returned, each once
+	view    *View    // taken once per response; nil until it is needed
+	named   []Broker // the brokers that leader has returned, each once
 }
 
-// leader returns who leads a partition; ok is false where that is not known, or where one broker stands for all.
+// leader returns a partition's leader. ok is false if it is unknown, or the cluster is presented as
+// a single broker.
 func (h *hints) leader(p id.Partition) (leader Broker, epoch int32, ok bool) {
 	if h.view == nil {
-		view := h.session.numbers.Look(h.session.terms.Broker)
+		view := h.session.numbers.Look(h.session.cfg.Broker)
 		h.view = &view
 	}
-	node, term := h.session.terms.Broker.Leader(p)
+	node, term := h.session.cfg.Broker.Leader(p)
 	if h.view.numbers == nil || node == 0 || term == 0 {
 		return Broker{}, 0, false
 	}
@@ -88,27 +93,27 @@ func (h *hints) leader(p id.Partition) (leader Broker, epoch int32, ok bool) {
 	return leader, int32(term), true
 }
 
-// hintsFrom is the first version of Produce whose answers have room for hints.
+// hintsFrom is the first version of Produce whose responses can carry hints.
 const hintsFrom = 10
 
-// hintProduced adds who leads the partitions whose leader was not found.
-func (s *Session) hintProduced(seen exchange.CatalogView, answer *kmsg.ProduceResponse) {
+// hintProduced adds hints to the partitions that failed with NOT_LEADER.
+func (s *Session) hintProduced(seen exchange.CatalogView, resp *kmsg.ProduceResponse) {
 	h := hints{session: s}
-	for i := range answer.Topics {
-		for j := range answer.Topics[i].Partitions {
-			told := &answer.Topics[i].Partitions[j]
-			if answer.Version < hintsFrom || told.ErrorCode != codeNotLeader {
+	for i := range resp.Topics {
+		for j := range resp.Topics[i].Partitions {
+			result := &resp.Topics[i].Partitions[j]
+			if resp.Version < hintsFrom || result.ErrorCode != codeNotLeader {
 				continue
 			}
-			topic := seen.ByName.At(id.Topic(answer.Topics[i].Topic))
-			leader, epoch, ok := h.leader(id.Partition{Topic: topic, Number: told.Partition})
+			topic := seen.ByName.At(id.Topic(resp.Topics[i].Topic))
+			leader, epoch, ok := h.leader(id.Partition{Topic: topic, Number: result.Partition})
 			if !ok {
 				continue
 			}
-			told.CurrentLeader.LeaderID, told.CurrentLeader.LeaderEpoch = leader.Number, epoch
+			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leader.Number, epoch
 		}
 	}
 	for _, b := range h.named {
-		answer.Brokers = append(answer.Brokers, kmsg.ProduceResponseBroker{NodeID: b.Number, Host: b.Host, Port: b.Port, Rack: b.rack()})
+		resp.Brokers = append(resp.Brokers, kmsg.ProduceResponseBroker{NodeID: b.Number, Host: b.Host, Port: b.Port, Rack: b.rack()})
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// led is a broker of a cluster where node leads in term, as far as it has heard. Whoever is asked answers in the term answers, or refuses.
+// led is a broker that believes that node leads in term. Its requests complete in the term answers,
+// or fail.
 type led struct {
 	*scripted
 	node    id.Node
@@ -51,7 +52,7 @@ func TestLeaderEpochsAreCompared(t *testing.T) {
 				r := fetchOne(version, epoch)
 				give(t, s, shared, r)
 				got := read[*kmsg.FetchResponse](t, r, (*frames)[0]).Topics[0].Partitions[0].ErrorCode
-				if told := version >= 9; told && got != want || !told && got != 0 {
+				if reported := version >= 9; reported && got != want || !reported && got != 0 {
 					t.Errorf("%s: fetch version %d counts on %d: %d, want %d", name, version, epoch, got, want)
 				}
 			}
@@ -63,7 +64,7 @@ func TestLeaderEpochsAreCompared(t *testing.T) {
 				r.Version, r.Topics = version, []kmsg.ListOffsetsRequestTopic{{Topic: "ab", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 				give(t, s, shared, r)
 				got := read[*kmsg.ListOffsetsResponse](t, r, (*frames)[0]).Topics[0].Partitions[0].ErrorCode
-				if told := version >= 4; told && got != want || !told && got != 0 {
+				if reported := version >= 4; reported && got != want || !reported && got != 0 {
 					t.Errorf("%s: offsets version %d count on %d: %d, want %d", name, version, epoch, got, want)
 				}
 			}
@@ -78,7 +79,7 @@ func TestClientsAreSentToTheLeader(t *testing.T) {
 	for _, c := range []struct {
 		numbers Numbers
 		leader  id.Node
-		want    int32 // its number; -1: nobody is named
+		want    int32 // its number, or -1 for no hint
 	}{{pair{}, 2, 1}, {pair{}, 0, -1}, {pair{}, 3, -1}, {pair{}, 9, -1}, {OneAddress{Host: "here", Port: 1}, 2, -1}} {
 		b.node = c.leader
 		epoch := int32(7)
@@ -104,14 +105,14 @@ func TestClientsAreSentToTheLeader(t *testing.T) {
 			produce.Version, produce.Acks = version, -1
 			produce.Topics = []kmsg.ProduceRequestTopic{{Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 1, Records: batchOf(t, 1)}}}}
 			give(t, s, shared, produce)
-			told := read[*kmsg.ProduceResponse](t, produce, (*frames)[1])
+			result := read[*kmsg.ProduceResponse](t, produce, (*frames)[1])
 			number := int32(-1)
 			if version >= hintsFrom {
 				number = c.want
 			}
-			if p := told.Topics[0].Partitions[0]; p.ErrorCode != codeNotLeader || p.CurrentLeader.LeaderID != number || (number >= 0) != (len(told.Brokers) == 1) ||
-				number >= 0 && (told.Brokers[0].NodeID != number || told.Brokers[0].Host != "b") {
-				t.Errorf("produce version %d, led by %v: %+v, %+v", version, c.leader, p, told.Brokers)
+			if p := result.Topics[0].Partitions[0]; p.ErrorCode != codeNotLeader || p.CurrentLeader.LeaderID != number || (number >= 0) != (len(result.Brokers) == 1) ||
+				number >= 0 && (result.Brokers[0].NodeID != number || result.Brokers[0].Host != "b") {
+				t.Errorf("produce version %d, led by %v: %+v, %+v", version, c.leader, p, result.Brokers)
 			}
 		}
 	}

@@ -42,7 +42,7 @@ var listTransactionsAPI = api{
 func (s *Session) listTransactions(c *call, r *kmsg.ListTransactionsRequest) {
 	l := &transactionListing{call: c, req: r, resp: r.ResponseKind().(*kmsg.ListTransactionsResponse)}
 	if !c.hold.Try(groups.PatternMemory(orEmpty(r.TransactionalIDPattern))) {
-		l.finish(errNoRoom)
+		l.finish(errNoMemory)
 		return
 	}
 	if err := l.parseFilters(); err != nil {
@@ -52,7 +52,7 @@ func (s *Session) listTransactions(c *call, r *kmsg.ListTransactionsRequest) {
 		return
 	}
 	// The topic and the ACLs may have been created through another broker a moment ago.
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		l.seen = seen
 		if seen.Topics.At(transactions.TopicID) == nil || len(r.StateFilters) > 0 && len(l.states) == 0 {
 			l.finish(seen.Doubt)
@@ -91,7 +91,7 @@ func (l *transactionListing) findPartitions() {
 	s, errs := l.session, make([]error, transactions.Partitions)
 	all := exchange.NewGather(len(errs), func() {
 		var own []int32
-		view := s.numbers.Look(s.terms.Broker)
+		view := s.numbers.Look(s.cfg.Broker)
 		for number := range transactions.Partitions {
 			if s.lists(id.Partition{Topic: transactions.TopicID, Number: number}, view) {
 				own = append(own, number)
@@ -106,7 +106,7 @@ func (l *transactionListing) findPartitions() {
 	latest := partitions.ListOffsets{At: partitions.OffsetLatest}
 	for number := range transactions.Partitions {
 		p := id.Partition{Topic: transactions.TopicID, Number: number}
-		s.terms.Broker.ListOffsets(p, latest, func(a partitions.OffsetAnswer) {
+		s.cfg.Broker.ListOffsets(p, latest, func(a partitions.OffsetAnswer) {
 			errs[number] = a.Err
 			all.Done()
 		})
@@ -120,10 +120,10 @@ func (l *transactionListing) listPage(numbers []int32, after string) {
 		l.finish(nil)
 		return
 	}
-	terms := &l.session.terms
+	cfg := &l.session.cfg
 	q := &transactions.List{Number: numbers[0], States: l.states, After: after}
-	terms.Broker.Transact(q, func(a transactions.Answer) {
-		terms.Run(func() {
+	cfg.Broker.Transact(q, func(a transactions.Answer) {
+		cfg.Run(func() {
 			page := a.(*transactions.Listed)
 			switch err := cmp.Or(page.Err, l.add(page.Transactions)); {
 			case err != nil:
@@ -139,14 +139,14 @@ func (l *transactionListing) listPage(numbers []int32, after string) {
 
 // add adds the transactions that pass the filters to the response.
 func (l *transactionListing) add(page []transactions.Transaction) error {
-	now := l.session.terms.Broker.Now().Time
+	now := l.session.cfg.Broker.Now().Time
 	for i := range page {
 		t := &page[i]
 		if !l.matches(t, now) || l.seen.Identity.CheckTransaction(l.seen.Security, l.seen.Needs, t.ID) != nil {
 			continue
 		}
 		if !l.hold.Try(transactionBytes + 2*len(t.ID)) {
-			return errNoRoom
+			return errNoMemory
 		}
 		l.resp.TransactionStates = append(l.resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
 			TransactionalID: t.ID, ProducerID: int64(t.Producer), TransactionState: t.State.String(),

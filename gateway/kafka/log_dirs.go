@@ -24,67 +24,69 @@ var describeLogDirsAPI = api{
 	serve:    by((*Session).describeLogDirs),
 }
 
-// describeLogDirs tells how large this broker's own replicas are. Where one broker stands for all, it has one replica of each partition, as
-// Metadata says: the leader's.
+// describeLogDirs returns the sizes of this broker's replicas. If the cluster is presented as a
+// single broker, that has one replica of each partition, as in Metadata: the leader's.
 func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 	if err := c.check(); err != nil {
-		answer := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
-		answer.ErrorCode = c.code(err)
-		c.reply(answer)
+		resp := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
+		resp.ErrorCode = c.code(err)
+		c.reply(resp)
 		return
 	}
-	view, state := s.numbers.Look(s.terms.Broker), s.terms.Broker.Catalog()
-	describe := s.terms.Broker.DescribeHere
+	view, state := s.numbers.Look(s.cfg.Broker), s.cfg.Broker.Catalog()
+	describe := s.cfg.Broker.DescribeHere
 	if view.numbers == nil {
-		describe = s.terms.Broker.Describe
+		describe = s.cfg.Broker.Describe
 	}
-	answer := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
+	resp := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
 	directory := kmsg.NewDescribeLogDirsResponseDir()
 	directory.Dir = s.logDir(view)
-	if space := s.terms.Broker.DiskSpace(); space.Total > 0 {
+	if space := s.cfg.Broker.DiskSpace(); space.Total > 0 {
 		directory.TotalBytes, directory.UsableBytes = space.Total, space.Free
 	}
 	if self := state.Nodes[view.Self]; self != nil && view.numbers != nil {
 		directory.IsCordoned = self.State == catalog.Draining
 	}
-	var asked []id.Partition // beside where their sizes go
+	var selected []id.Partition // parallel to sizes
 	var sizes []*kmsg.DescribeLogDirsResponseDirTopicPartition
 	for t := range state.Topics.Values() {
-		told := kmsg.NewDescribeLogDirsResponseDirTopic()
-		told.Topic = string(t.Name)
-		told.Partitions = make([]kmsg.DescribeLogDirsResponseDirTopicPartition, 0, len(t.Partitions)) // which never moves
+		result := kmsg.NewDescribeLogDirsResponseDirTopic()
+		result.Topic = string(t.Name)
+		// never reallocated, because sizes points into it
+		result.Partitions = make([]kmsg.DescribeLogDirsResponseDirTopicPartition, 0, len(t.Partitions))
 		for number, a := range t.Partitions {
-			if !resident(a, view) || !wantsSize(r, told.Topic, int32(number)) {
+			if !hasLocalReplica(a, view) || !wantsSize(r, result.Topic, int32(number)) {
 				continue
 			}
-			told.Partitions = append(told.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(number)})
-			asked = append(asked, id.Partition{Topic: t.ID, Number: int32(number)})
-			sizes = append(sizes, &told.Partitions[len(told.Partitions)-1])
+			result.Partitions = append(result.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(number)})
+			selected = append(selected, id.Partition{Topic: t.ID, Number: int32(number)})
+			sizes = append(sizes, &result.Partitions[len(result.Partitions)-1])
 		}
-		if len(told.Partitions) > 0 {
-			directory.Topics = append(directory.Topics, told)
+		if len(result.Partitions) > 0 {
+			directory.Topics = append(directory.Topics, result)
 		}
 	}
-	if bytes := routeBytes * len(asked); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoRoom, bytes))
+	if bytes := routeBytes * len(selected); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	answer.Dirs = append(answer.Dirs, directory)
-	all := exchange.NewGather(len(asked), func() { c.reply(answer) })
-	for i := range asked {
-		describe(asked[i], func(st partitions.Status) {
+	resp.Dirs = append(resp.Dirs, directory)
+	all := exchange.NewGather(len(selected), func() { c.reply(resp) })
+	for i := range selected {
+		describe(selected[i], func(st partitions.Status) {
 			sizes[i].Size = st.Log.Bytes
 			all.Done()
 		})
 	}
 }
 
-// resident tells whether the broker that answers has a replica of a partition; the one that stands for all has.
-func resident(a catalog.Assignment, view View) bool {
+// hasLocalReplica reports whether this broker has a replica of a partition. A broker that stands
+// for the whole cluster always has.
+func hasLocalReplica(a catalog.Assignment, view View) bool {
 	return view.numbers == nil || slices.ContainsFunc(a.All(), func(p partitions.Placed) bool { return p.Node == view.Self })
 }
 
-// wantsSize tells whether a partition is asked for; no list asks for all.
+// wantsSize reports whether a request selects a partition. A null list selects all.
 func wantsSize(r *kmsg.DescribeLogDirsRequest, topic string, number int32) bool {
 	return r.Topics == nil || slices.ContainsFunc(r.Topics, func(t kmsg.DescribeLogDirsRequestTopic) bool {
 		return t.Topic == topic && slices.Contains(t.Partitions, number)

@@ -14,35 +14,37 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The codes of Kafka's errors that logins meet.
+// Kafka's error codes for logins.
 const (
 	codeUnsupportedMechanism int16 = 33
 	codeIllegalLogin         int16 = 34
 	codeLoginFailed          int16 = 58
 )
 
-// What ends the connection of a client that has not logged in where that is asked for: Kafka has no word for it.
+// errLoginRequired closes the connection of a client that has skipped a required login. Kafka has
+// no error code for that.
 var errLoginRequired = errors.New(
 	"kafka: the listener requires a login; set sasl.mechanism, a user name and a password in the client")
 
-// login is how far a client's login has come. Only Take touches it.
+// login is the state of a client's login. Only Take touches it.
 type login struct {
-	begun     bool // the client had logged in, or needed not
+	complete  bool // the client has logged in, or did not need to
 	mechanism string
-	// bare has the client's next frames be the messages of its mechanism, without a header: so it goes on after version 0 of SaslHandshake.
+	// bare is set after version 0 of SaslHandshake: the next frames are raw SASL messages without a
+	// header.
 	bare bool
 }
 
-// admitted tells whether the client may ask for anything but a login.
+// admitted reports whether the client may send requests other than those for logging in.
 func (s *Session) admitted() bool {
-	return s.terms.Identity.Admitted(s.terms.Broker.Catalog().Security)
+	return s.cfg.Identity.Admitted(s.cfg.Broker.Catalog().Security)
 }
 
-// Greeted is true once the client has logged in, or need not: Kafka's language has no other greeting, and some clients open connections well
-// before they need them.
+// Greeted reports whether the client has logged in, or need not. Kafka has no other handshake, and
+// some clients open connections long before they use them.
 func (s *Session) Greeted() bool {
-	s.login.begun = s.login.begun || s.admitted()
-	return s.login.begun
+	s.login.complete = s.login.complete || s.admitted()
+	return s.login.complete
 }
 
 var saslHandshakeAPI = api{
@@ -53,17 +55,17 @@ var saslHandshakeAPI = api{
 	serve:    by((*Session).saslHandshake),
 }
 
-// saslHandshake has a client choose a mechanism.
+// saslHandshake selects the SASL mechanism.
 func (s *Session) saslHandshake(c *call, r *kmsg.SASLHandshakeRequest) {
-	answer := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
-	answer.SupportedMechanisms = s.terms.Identity.Mechanisms()
-	if !slices.Contains(answer.SupportedMechanisms, r.Mechanism) {
-		answer.ErrorCode = codeUnsupportedMechanism
-		c.reply(answer)
+	resp := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
+	resp.SupportedMechanisms = s.cfg.Identity.Mechanisms()
+	if !slices.Contains(resp.SupportedMechanisms, r.Mechanism) {
+		resp.ErrorCode = codeUnsupportedMechanism
+		c.reply(resp)
 		return
 	}
 	s.login.mechanism, s.login.bare = r.Mechanism, r.Version == 0
-	c.reply(answer)
+	c.reply(resp)
 }
 
 var saslAuthenticateAPI = api{
@@ -74,52 +76,53 @@ var saslAuthenticateAPI = api{
 	serve:    by((*Session).saslAuthenticate),
 }
 
-// saslAuthenticate takes one message of a login. The connection ends with a login that fails.
+// saslAuthenticate handles one message of a login. A failed login closes the connection.
 func (s *Session) saslAuthenticate(c *call, r *kmsg.SASLAuthenticateRequest) {
-	answer := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-	refuse := func(code int16, sentence string) {
-		answer.ErrorCode, answer.ErrorMessage = code, &sentence
+	resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+	reject := func(code int16, message string) {
+		resp.ErrorCode, resp.ErrorMessage = code, &message
 		c.errors = append(c.errors, protocol.CodeLoginFailed)
-		c.reply(answer)
+		c.reply(resp)
 	}
 	if s.login.mechanism == "" {
-		refuse(codeIllegalLogin, "SaslHandshake must be sent before SaslAuthenticate")
+		reject(codeIllegalLogin, "SaslHandshake must be sent before SaslAuthenticate")
 		return
 	}
-	said, done, err := s.logIn(c, r.SASLAuthBytes)
+	challenge, done, err := s.logIn(c, r.SASLAuthBytes)
 	if err != nil {
-		c.ends = err
-		refuse(codeLoginFailed, err.Error())
+		c.closeErr = err
+		reject(codeLoginFailed, err.Error())
 		return
 	}
-	answer.SASLAuthBytes = said
+	resp.SASLAuthBytes = challenge
 	if done {
 		s.login.mechanism = "" // another login begins with a handshake
 	}
-	c.reply(answer)
+	c.reply(resp)
 }
 
-func (s *Session) logIn(c *call, message []byte) (said []byte, done bool, err error) {
-	answer, failure := s.terms.Identity.Login(s.terms.Broker.Catalog().Security, s.terms.Broker.Now().Elapsed, s.login.mechanism, message)
+func (s *Session) logIn(c *call, message []byte) (challenge []byte, done bool, err error) {
+	resp, failure := s.cfg.Identity.Login(s.cfg.Broker.Catalog().Security, s.cfg.Broker.Now().Elapsed, s.login.mechanism, message)
 	if failure != nil {
-		c.late = failure.Wait
+		c.delay = failure.Wait
 		return nil, false, failure
 	}
-	return append([]byte{}, answer.Data...), answer.Done, nil
+	return append([]byte{}, resp.Data...), resp.Done, nil
 }
 
-// takeBare takes a message of a login that came without a header. A failure has no words there: the connection just ends, late.
+// takeBare handles a raw SASL message. That form cannot carry an error, so a failure closes the
+// connection after the delay.
 func (s *Session) takeBare(message []byte, held *exchange.Hold, arrived time.Time) (reserved int, err error) {
 	c := &call{session: s, hold: held, reserved: len(message), arrived: arrived, api: s.lookUp(keySaslAuthenticate)}
 	s.order.next(&c.turn)
-	said, done, err := s.logIn(c, message)
+	challenge, done, err := s.logIn(c, message)
 	if err != nil {
-		c.silence()
+		c.omitResponse()
 		return c.reserved, fmt.Errorf("login: %w", err)
 	}
 	s.login.bare = !done
 	c.send(func() protocol.Frame {
-		return protocol.Frame{append(binary.BigEndian.AppendUint32(nil, uint32(len(said))), said...)}
+		return protocol.Frame{append(binary.BigEndian.AppendUint32(nil, uint32(len(challenge))), challenge...)}
 	})
 	return c.reserved, nil
 }

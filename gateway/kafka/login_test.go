@@ -20,7 +20,7 @@ func guarded(t testing.TB) (s *Session, ask func(kmsg.Request) (protocol.Frame, 
 	c.StoredKey, c.ServerKey = access.Keys(c.Mechanism, access.SaltedPassword(c.Mechanism, "right", c.Salt, c.Iterations))
 	b.state.Security.Users = b.state.Security.Users.With("ann", &catalog.User{Name: "ann", Since: 3, Credentials: []catalog.Credential{c}})
 	s, shared, frames := converse(b)
-	s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Encrypted: true})
+	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Encrypted: true})
 	take := func(payload []byte) (protocol.Frame, error) {
 		_, err := s.Take(payload, shared.Bytes.Hold(), time.Time{})
 		return (*frames)[len(*frames)-1], err

@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// routeBytes bounds what a partition takes in Metadata.
+// routeBytes bounds the size of one partition in a Metadata response.
 const routeBytes = 256
 
 var metadataAPI = api{
@@ -28,17 +28,18 @@ var metadataAPI = api{
 	serve:    by((*Session).metadata),
 }
 
-// metadata tells of brokers and topics. A topic is said not to be there only once the catalog is known to be as new as the request.
+// metadata describes brokers and topics. It reports a topic as missing only once the catalog is
+// known to be as new as the request.
 func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
-	state := s.terms.Broker.Catalog()
-	if bytes := routeBytes * s.listed(r, state); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: Metadata needs %d bytes", errNoRoom, bytes))
+	state := s.cfg.Broker.Catalog()
+	if bytes := routeBytes * s.listed(r, state); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: Metadata needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	c.see(func(seen exchange.CatalogView) bool {
-		return s.all(r) || !slices.ContainsFunc(r.Topics, func(t kmsg.MetadataRequestTopic) bool { return lacks(seen, t.Topic, t.TopicID) })
+	c.withCatalog(func(seen exchange.CatalogView) bool {
+		return s.wantsAllTopics(r) || !slices.ContainsFunc(r.Topics, func(t kmsg.MetadataRequestTopic) bool { return lacks(seen, t.Topic, t.TopicID) })
 	}, func(seen exchange.CatalogView) {
-		if !s.creates || seen.Doubt != nil || r.Version >= 4 && !r.AllowAutoTopicCreation {
+		if !s.createsTopics || seen.Doubt != nil || r.Version >= 4 && !r.AllowAutoTopicCreation {
 			s.describe(c, r, seen)
 			return
 		}
@@ -46,7 +47,8 @@ func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
 	})
 }
 
-// createMissing creates the topics that are asked for by name and are not there, as Kafka's brokers do. What cannot be created stays unknown.
+// createMissing creates the missing topics that the request names, as Kafka's brokers do. Those
+// that cannot be created stay unknown.
 func (s *Session) createMissing(c *call, r *kmsg.MetadataRequest, seen exchange.CatalogView, then func(exchange.CatalogView)) {
 	var missing []kmsg.CreateTopicsRequestTopic
 	for i := range r.Topics {
@@ -60,32 +62,33 @@ func (s *Session) createMissing(c *call, r *kmsg.MetadataRequest, seen exchange.
 	}
 }
 
-// creation is what it takes to create a topic, whichever request does.
+// creation is the ACL that any request needs to create a topic.
 var creation = access.Needs{Topic: catalog.OperationCreate, OrCluster: true}
 
 func (s *Session) mayCreate(name string) error {
-	return s.terms.Identity.CheckTopic(s.terms.Broker.Catalog().Security, creation, name)
+	return s.cfg.Identity.CheckTopic(s.cfg.Broker.Catalog().Security, creation, name)
 }
 
-// see goes on with the catalog as it is if that is known to do; otherwise with one that is as new as the cluster's is now. Requests that come
-// behind may overtake this one: it is for those whose order does not count.
-func (c *call) see(does func(exchange.CatalogView) bool, then func(exchange.CatalogView)) {
-	if seen := c.view(nil); does(seen) {
+// withCatalog calls then with the current catalog if suffices accepts it, and otherwise after a
+// refresh. Later requests can overtake this one meanwhile, unless its ordering holds them back.
+func (c *call) withCatalog(suffices func(exchange.CatalogView) bool, then func(exchange.CatalogView)) {
+	if seen := c.view(nil); suffices(seen) {
 		then(seen)
 		return
 	}
-	terms := &c.session.terms
-	terms.Broker.Refresh(func(err error) { terms.Run(func() { then(c.view(err)) }) })
+	cfg := &c.session.cfg
+	cfg.Broker.Refresh(func(err error) { cfg.Run(func() { then(c.view(err)) }) })
 }
 
-// all tells whether the request asks for every topic: by no list, and in the first version by an empty one.
-func (s *Session) all(r *kmsg.MetadataRequest) bool {
+// wantsAllTopics reports whether the request selects every topic: with a null list, or in version 0
+// an empty one.
+func (s *Session) wantsAllTopics(r *kmsg.MetadataRequest) bool {
 	return r.Topics == nil || r.Version == 0 && len(r.Topics) == 0
 }
 
-// listed counts the partitions that the answer tells of.
+// listed counts the partitions in the response.
 func (s *Session) listed(r *kmsg.MetadataRequest, state *catalog.State) (n int) {
-	if s.all(r) {
+	if s.wantsAllTopics(r) {
 		_, n = state.Count()
 	}
 	for i := range r.Topics {
@@ -96,7 +99,8 @@ func (s *Session) listed(r *kmsg.MetadataRequest, state *catalog.State) (n int) 
 	return n
 }
 
-// find returns the topic that is asked for by name or by id; nil if it is not there.
+// find returns the topic with the given name or, if that is nil, UUID. It returns nil if there is
+// none.
 func find(state *catalog.State, name *string, uuid [16]byte) *catalog.Topic {
 	if name != nil {
 		return state.Topic(id.Topic(*name))
@@ -108,51 +112,53 @@ func find(state *catalog.State, name *string, uuid [16]byte) *catalog.Topic {
 	return state.Topics.At(topic)
 }
 
-// uuidOf is how Kafka's clients know one life of a topic: its cluster's id and its own.
+// uuidOf returns a topic's Kafka UUID, which consists of the cluster ID and the topic ID.
 func uuidOf(cluster id.Cluster, topic id.TopicID) (uuid [16]byte) {
 	binary.BigEndian.PutUint64(uuid[:], uint64(cluster))
 	binary.BigEndian.PutUint64(uuid[8:], uint64(topic))
 	return uuid
 }
 
-// topicOf is the topic that uuidOf made a UUID of; ours is false for one of another cluster.
+// topicOf is the inverse of uuidOf. ours is false for a UUID of another cluster.
 func topicOf(cluster id.Cluster, uuid [16]byte) (topic id.TopicID, ours bool) {
 	return id.TopicID(binary.BigEndian.Uint64(uuid[8:])), id.Cluster(binary.BigEndian.Uint64(uuid[:])) == cluster
 }
 
-// describe makes the answer when it is written: those that a client does not read cost nothing.
+// describe builds the response when it is written, so that responses that a client does not read
+// cost nothing.
 func (s *Session) describe(c *call, r *kmsg.MetadataRequest, seen exchange.CatalogView) {
 	c.replyWith(func() kmsg.Response {
-		answer := r.ResponseKind().(*kmsg.MetadataResponse)
-		view := s.numbers.Look(s.terms.Broker)
+		resp := r.ResponseKind().(*kmsg.MetadataResponse)
+		view := s.numbers.Look(s.cfg.Broker)
 		cluster := view.Cluster.String()
-		answer.ClusterID = &cluster
+		resp.ClusterID = &cluster
 		for _, b := range view.Brokers {
-			told := kmsg.MetadataResponseBroker{NodeID: b.Number, Host: b.Host, Port: b.Port, Rack: b.rack()}
-			answer.Brokers = append(answer.Brokers, told)
+			broker := kmsg.MetadataResponseBroker{NodeID: b.Number, Host: b.Host, Port: b.Port, Rack: b.rack()}
+			resp.Brokers = append(resp.Brokers, broker)
 		}
-		answer.ControllerID = s.controller(view)
+		resp.ControllerID = s.controller(view)
 		if r.IncludeClusterAuthorizedOperations {
-			answer.AuthorizedOperations = s.clusterOperations()
+			resp.AuthorizedOperations = s.clusterOperations()
 		}
-		if s.all(r) {
+		if s.wantsAllTopics(r) {
 			for t := range seen.Topics.Values() {
 				if !exchange.Internal(t) && seen.Lists(string(t.Name)) {
-					answer.Topics = append(answer.Topics, s.topic(r, t, view))
+					resp.Topics = append(resp.Topics, s.topic(r, t, view))
 				}
 			}
-			return answer
+			return resp
 		}
 		for i := range r.Topics {
-			answer.Topics = append(answer.Topics, s.named(c, r, i, seen, view))
+			resp.Topics = append(resp.Topics, s.requestedTopic(c, r, i, seen, view))
 		}
-		return answer
+		return resp
 	})
 }
 
-// controller names the broker for requests that change the cluster. Any takes them; the one that leads the catalog need not forward them.
+// controller returns the broker for admin requests. Any broker accepts them, but the catalog's
+// leader need not forward them.
 func (s *Session) controller(view View) int32 {
-	leader, _ := s.terms.Broker.Leader(catalog.Partition())
+	leader, _ := s.cfg.Broker.Leader(catalog.Partition())
 	number := view.number(leader)
 	if slices.ContainsFunc(view.Brokers, func(b Broker) bool { return b.Number == number }) {
 		return number
@@ -160,93 +166,94 @@ func (s *Session) controller(view View) int32 {
 	return view.Brokers[0].Number
 }
 
-// named describes a topic that was asked for.
-func (s *Session) named(c *call, r *kmsg.MetadataRequest, i int, seen exchange.CatalogView, view View) kmsg.MetadataResponseTopic {
-	asked := &r.Topics[i]
-	t := find(seen.State, asked.Topic, asked.TopicID)
+// requestedTopic describes the i-th topic of a request.
+func (s *Session) requestedTopic(c *call, r *kmsg.MetadataRequest, i int, seen exchange.CatalogView, view View) kmsg.MetadataResponseTopic {
+	req := &r.Topics[i]
+	t := find(seen.State, req.Topic, req.TopicID)
 	if t != nil && seen.Lists(string(t.Name)) {
 		return s.topic(r, t, view)
 	}
-	told := kmsg.NewMetadataResponseTopic()
-	told.Topic, told.TopicID = asked.Topic, asked.TopicID
-	var denied error // of a topic that was named; one that was asked for by an id looks unknown
-	if asked.Topic != nil {
-		denied = seen.CheckTopic(*asked.Topic)
-		if denied == nil && s.creates && seen.Doubt == nil && (r.Version < 4 || r.AllowAutoTopicCreation) {
-			denied = s.mayCreate(*asked.Topic)
+	result := kmsg.NewMetadataResponseTopic()
+	result.Topic, result.TopicID = req.Topic, req.TopicID
+	var denied error // only for a named topic; one that was requested by ID looks unknown
+	if req.Topic != nil {
+		denied = seen.CheckTopic(*req.Topic)
+		if denied == nil && s.createsTopics && seen.Doubt == nil && (r.Version < 4 || r.AllowAutoTopicCreation) {
+			denied = s.mayCreate(*req.Topic)
 		}
 	}
 	switch {
 	case denied != nil:
-		told.ErrorCode = c.code(denied)
+		result.ErrorCode = c.code(denied)
 	case seen.Doubt != nil:
-		told.ErrorCode = codeLeaderNotAvailable
+		result.ErrorCode = codeLeaderNotAvailable
 		c.code(seen.Doubt)
-	case asked.Topic != nil && wrongName(*asked.Topic):
-		told.ErrorCode = c.code(catalog.ErrInvalidName)
-	case asked.Topic == nil:
-		told.ErrorCode = codeUnknownTopicID
+	case req.Topic != nil && invalidTopicName(*req.Topic):
+		result.ErrorCode = c.code(catalog.ErrInvalidName)
+	case req.Topic == nil:
+		result.ErrorCode = codeUnknownTopicID
 		c.code(partitions.ErrUnknownTopic)
 	default:
-		told.ErrorCode = c.code(partitions.ErrUnknownTopic)
+		result.ErrorCode = c.code(partitions.ErrUnknownTopic)
 	}
-	if told.Topic == nil && r.Version < 12 {
-		told.Topic = new(string)
+	if result.Topic == nil && r.Version < 12 {
+		result.Topic = new(string)
 	}
-	return told
+	return result
 }
 
-// wrongName tells whether no topic can be called so.
-func wrongName(name string) bool {
+// invalidTopicName reports whether no topic can have this name.
+func invalidTopicName(name string) bool {
 	return errors.Is(catalog.CreateTopic{Name: id.Topic(name), Partitions: 1}.Validate(), catalog.ErrInvalidName)
 }
 
-// topic describes a topic and where its partitions are led.
+// topic describes a topic and the leaders of its partitions.
 func (s *Session) topic(r *kmsg.MetadataRequest, t *catalog.Topic, view View) kmsg.MetadataResponseTopic {
-	told := kmsg.NewMetadataResponseTopic()
+	result := kmsg.NewMetadataResponseTopic()
 	name := string(t.Name)
-	told.Topic, told.TopicID, told.IsInternal = &name, uuidOf(view.Cluster, t.ID), exchange.Internal(t)
+	result.Topic, result.TopicID, result.IsInternal = &name, uuidOf(view.Cluster, t.ID), exchange.Internal(t)
 	if r.IncludeTopicAuthorizedOperations {
-		told.AuthorizedOperations = s.topicOperations(name)
+		result.AuthorizedOperations = s.topicOperations(name)
 	}
-	told.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
+	result.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
 	for i := range t.Partitions {
-		told.Partitions[i] = s.route(id.Partition{Topic: t.ID, Number: int32(i)}, t.Partitions[i], view)
+		result.Partitions[i] = s.route(id.Partition{Topic: t.ID, Number: int32(i)}, t.Partitions[i], view)
 	}
-	return told
+	return result
 }
 
 // route describes the leader and the replicas of a partition.
 func (s *Session) route(p id.Partition, a catalog.Assignment, view View) kmsg.MetadataResponseTopicPartition {
-	told := kmsg.NewMetadataResponseTopicPartition()
-	told.Partition = p.Number
-	leader, term := s.terms.Broker.Leader(p)
-	told.Leader, told.LeaderEpoch = view.leader(p, a.Replicas, leader, term)
+	result := kmsg.NewMetadataResponseTopicPartition()
+	result.Partition = p.Number
+	leader, term := s.cfg.Broker.Leader(p)
+	result.Leader, result.LeaderEpoch = view.leader(p, a.Replicas, leader, term)
 	var online []int32
 	for _, r := range a.All() { // as in Kafka, a move lists both the new and the old replicas
 		number := view.number(r.Node)
-		told.Replicas = add(told.Replicas, number)
+		result.Replicas = appendBroker(result.Replicas, number)
 		if !view.alive(r.Node) {
 			continue
 		}
-		online = add(online, number)
-		if r.Node == leader || !fresh(a, r.Replica) && !slices.Contains(a.Ruined, r.Replica) {
-			told.ISR = add(told.ISR, number)
+		online = appendBroker(online, number)
+		if r.Node == leader || !isAdding(a, r.Replica) && !slices.Contains(a.Ruined, r.Replica) {
+			result.ISR = appendBroker(result.ISR, number)
 		}
 	}
-	for _, number := range told.Replicas {
+	for _, number := range result.Replicas {
 		if !slices.Contains(online, number) {
-			told.OfflineReplicas = append(told.OfflineReplicas, number)
+			result.OfflineReplicas = append(result.OfflineReplicas, number)
 		}
 	}
-	if told.Leader < 0 {
-		told.ErrorCode = codeLeaderNotAvailable
+	if result.Leader < 0 {
+		result.ErrorCode = codeLeaderNotAvailable
 	}
-	return told
+	return result
 }
 
-// add adds a broker's number to those of others, unless it is there: one number may stand for several brokers.
-func add(numbers []int32, number int32) []int32 {
+// appendBroker appends a broker's number unless it is negative or already present. One number may
+// stand for several brokers.
+func appendBroker(numbers []int32, number int32) []int32 {
 	if number < 0 || slices.Contains(numbers, number) {
 		return numbers
 	}

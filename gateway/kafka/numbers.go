@@ -10,20 +10,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// Numbers tells how Kafka's clients know the brokers: by small numbers, each with one address.
+// Numbers maps brokers to the small integer IDs and the addresses by which Kafka clients know them.
 type Numbers interface {
-	// Look tells it as it is now. An answer looks once: brokers come and go meanwhile.
+	// Look returns the current mapping. Call it once per response, because brokers come and go.
 	Look(exchange.Broker) View
 }
 
-// View is a cluster as one answer tells of it.
+// View is the cluster as one response presents it.
 //
-// Either every broker has a number of its own, or all have the same. Requests for a broker that
-// is not listed are forwarded to it, so both work, and such a broker can still lead partitions.
+// Either every broker has its own number, or all have the same. Requests for a broker that is not
+// listed are forwarded to it, so both work, and such a broker can still lead partitions.
 type View struct {
 	partitions.ClusterView
-	Brokers []Broker          // that clients are told of, ascending by number: one at least
-	numbers map[id.Node]int32 // nil: the one broker stands for every node
+	Brokers []Broker          // those listed to clients, ascending by number; at least one
+	numbers map[id.Node]int32 // nil if one broker stands for every node
 	// isolated is set if this broker may be the one that is cut off. It then lists the brokers that it
 	// cannot reach too, because a client that knows only this broker could never leave it.
 	isolated bool
@@ -31,13 +31,13 @@ type View struct {
 
 // Broker is a broker as Kafka's clients know it.
 type Broker struct {
-	Number int32 // from 0; clients count on it to be far below 2^30
+	Number int32 // from 0; clients rely on it being far below 2^30
 	Host   string
 	Port   int32
-	Rack   string // "": none
+	Rack   string // may be empty
 }
 
-// rack is the broker's rack as answers have it: null for none.
+// rack returns the broker's rack as a nullable string.
 func (b Broker) rack() *string {
 	if b.Rack == "" {
 		return nil
@@ -45,7 +45,7 @@ func (b Broker) rack() *string {
 	return &b.Rack
 }
 
-// number returns what a node is called; -1 if clients do not know it.
+// number returns a node's broker number, or -1 if it has none.
 func (v View) number(n id.Node) int32 {
 	if v.numbers == nil {
 		return v.Brokers[0].Number
@@ -102,7 +102,8 @@ func (v View) proxy(p id.Partition, replicas []partitions.Placed) int32 {
 	return v.Brokers[int(p.Number)%len(v.Brokers)].Number
 }
 
-// node returns the node that clients know by a number; false: there is none. A number that stands for every node is this one's.
+// node returns the node with a broker number, and whether there is one. A number that stands for
+// every node means this one.
 func (v View) node(number int32) (id.Node, bool) {
 	if v.numbers == nil {
 		return v.Self, number == v.Brokers[0].Number
@@ -121,7 +122,7 @@ type OneAddress struct {
 	Port int32
 }
 
-// Look tells of the one.
+// Look returns the single broker.
 func (a OneAddress) Look(b exchange.Broker) View { return a.view(b.Cluster()) }
 
 func (a OneAddress) view(cluster partitions.ClusterView) View {

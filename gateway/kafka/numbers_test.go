@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// numbered is a Broker that knows a catalog and who is alive, and nothing else.
+// numbered is a Broker that has only a catalog and a list of live brokers.
 type numbered struct {
 	exchange.Broker
 	fold *catalog.StateMachine

@@ -13,12 +13,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Times that stand for a place in the log.
+// Special timestamps that select a position in the log.
 const (
 	latestTime   = -1
 	earliestTime = -2
-	newestTime   = -3 // the newest record by its own time; from version 7 on
-	localTime    = -4 // the earliest that no other storage holds, which is the earliest; from version 8 on
+	newestTime   = -3 // the record with the largest timestamp; from version 7 on
+	localTime    = -4 // the earliest local offset, which is the earliest; from version 8 on
 	// There is no tiered storage, so these two find nothing, as on a Kafka topic without it.
 	lastTieredTime    = -5 // from version 9 on
 	pendingUploadTime = -6 // from version 11 on
@@ -39,92 +39,93 @@ var listOffsetsAPI = api{
 	serve:    by((*Session).listOffsets),
 }
 
-// listOffsets asks the leaders for offsets: the first, the next, or that of a time.
+// listOffsets queries the leaders for the first offset, the next one, or that of a timestamp.
 func (s *Session) listOffsets(c *call, r *kmsg.ListOffsetsRequest) {
 	seen := c.view(nil)
-	answer := r.ResponseKind().(*kmsg.ListOffsetsResponse)
-	answer.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
+	resp := r.ResponseKind().(*kmsg.ListOffsetsResponse)
+	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
 	n := 0
-	for i := range r.Topics { // before the first partition can complete: without any, the answer leaves at once
-		asked, told := &r.Topics[i], &answer.Topics[i]
-		told.Topic, told.Partitions = asked.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
-		n += len(asked.Partitions)
+	for i := range r.Topics { // before NewGather, which sends the response at once if there are no partitions
+		req, result := &r.Topics[i], &resp.Topics[i]
+		result.Topic, result.Partitions = req.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(req.Partitions))
+		n += len(req.Partitions)
 	}
-	all := exchange.NewGather(n, func() { c.reply(answer) })
+	all := exchange.NewGather(n, func() { c.reply(resp) })
 	for i := range r.Topics {
-		asked, told := &r.Topics[i], &answer.Topics[i]
-		for j := range asked.Partitions {
-			s.listOffset(c, seen, asked.Topic, &asked.Partitions[j], &told.Partitions[j], all.Done)
+		req, result := &r.Topics[i], &resp.Topics[i]
+		for j := range req.Partitions {
+			s.listOffset(c, seen, req.Topic, &req.Partitions[j], &result.Partitions[j], all.Done)
 		}
 	}
 }
 
-func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, asked *kmsg.ListOffsetsRequestTopicPartition,
-	told *kmsg.ListOffsetsResponseTopicPartition, done func()) {
-	told.Default()
-	told.Partition, told.Timestamp, told.Offset, told.LeaderEpoch = asked.Partition, -1, -1, -1
-	question, known := question(asked.Timestamp, c.version)
+func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, req *kmsg.ListOffsetsRequestTopicPartition,
+	result *kmsg.ListOffsetsResponseTopicPartition, done func()) {
+	result.Default()
+	result.Partition, result.Timestamp, result.Offset, result.LeaderEpoch = req.Partition, -1, -1, -1
+	question, known := offsetQuery(req.Timestamp, c.version)
 	question.Isolation = isolationOf(c.request.(*kmsg.ListOffsetsRequest).IsolationLevel)
-	tiered := asked.Timestamp == lastTieredTime && c.version >= 9 || asked.Timestamp == pendingUploadTime && c.version >= 11
+	tiered := req.Timestamp == lastTieredTime && c.version >= 9 || req.Timestamp == pendingUploadTime && c.version >= 11
 	if !known && !tiered {
-		told.ErrorCode = codeUnsupportedVersion
+		result.ErrorCode = codeUnsupportedVersion
 		done()
 		return
 	}
-	topic, err := seen.ResolveRecords(name, 0, asked.Partition)
+	topic, err := seen.ResolveRecords(name, 0, req.Partition)
 	var p id.Partition
 	if err == nil {
-		p = id.Partition{Topic: topic.ID, Number: asked.Partition}
-		err = s.fenced(p, asked.CurrentLeaderEpoch)
+		p = id.Partition{Topic: topic.ID, Number: req.Partition}
+		err = s.fenced(p, req.CurrentLeaderEpoch)
 	}
 	if err != nil || tiered {
-		told.ErrorCode = c.readCode(err)
+		result.ErrorCode = c.readCode(err)
 		done()
 		return
 	}
-	ask := s.terms.Broker.ListOffsets
-	if asked.Timestamp == newestTime {
-		ask = s.newest
+	send := s.cfg.Broker.ListOffsets
+	if req.Timestamp == newestTime {
+		send = s.newest
 	}
-	ask(p, question, func(a partitions.OffsetAnswer) {
+	send(p, question, func(a partitions.OffsetAnswer) {
 		defer done()
 		if a.Err == nil {
-			a.Err = checkEpoch(asked.CurrentLeaderEpoch, a.Term)
+			a.Err = checkEpoch(req.CurrentLeaderEpoch, a.Term)
 		}
-		// What a damaged log still holds verifies. Where it ends says nothing of the partition, and here there is no word for that.
+		// The records that a damaged log still holds are valid, but its end may not be the
+		// partition's, and Kafka's response cannot say so.
 		if a.Err != nil && !(a.Verified && (question.At == partitions.OffsetEarliest || a.Found())) {
-			told.ErrorCode = c.readCode(a.Err)
-			if told.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
-				told.ErrorCode = codeLeaderNotAvailable
+			result.ErrorCode = c.readCode(a.Err)
+			if result.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
+				result.ErrorCode = codeLeaderNotAvailable
 			}
 			return
 		}
 		if question.At == partitions.OffsetAtTime && !a.Found() {
-			return // no record is that young
+			return // no record is that recent
 		}
 		if question.At == partitions.OffsetLatest && question.Isolation == partitions.ReadCommitted {
 			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}
-		told.Offset, told.Timestamp, told.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
+		result.Offset, result.Timestamp, result.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
 		if a.Epoch == 0 && seen.Level >= catalog.Compaction {
 			// The record is compacted. Clients order positions by epoch, so a guess must not be too high.
-			told.LeaderEpoch = -1
+			result.LeaderEpoch = -1
 		}
 	})
 }
 
-// newest finds the first of the records with the highest time. Times may fall along a log, so that its end tells nothing: the time is
-// searched for by halves, in at most 64 questions.
+// newest finds the first record with the largest timestamp. Timestamps need not increase along a
+// log, so it does a binary search over time, in at most 64 queries.
 func (s *Session) newest(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
-	var best partitions.OffsetAnswer     // to the highest time so far at or after which there is a record
-	above := id.Timestamp(math.MaxInt64) // there is none from here on
-	begun := false
-	var ask func()
-	answered := func(a partitions.OffsetAnswer) {
+	var best partitions.OffsetAnswer     // the result for the highest time so far that has a record at or after it
+	above := id.Timestamp(math.MaxInt64) // no record is at or after this time
+	found := false
+	var send func()
+	onResponse := func(a partitions.OffsetAnswer) {
 		switch {
 		case a.Found():
-			best, begun = a, true
-		case a.Err != nil && !a.Verified, !begun: // it fails, or there is no record at all
+			best, found = a, true
+		case a.Err != nil && !a.Verified, !found: // it failed, or there are no records
 			done(a)
 			return
 		default:
@@ -135,14 +136,14 @@ func (s *Session) newest(p id.Partition, q partitions.ListOffsets, done func(par
 			return
 		}
 		q.Time = best.Time + (above-best.Time)/2
-		s.terms.Run(ask) // a completion must not go on for long
+		s.cfg.Run(send) // a completion must not run for long
 	}
-	ask = func() { s.terms.Broker.ListOffsets(p, q, answered) }
-	ask()
+	send = func() { s.cfg.Broker.ListOffsets(p, q, onResponse) }
+	send()
 }
 
-// question puts a time as Kafka's clients ask for it into the words of a partition.
-func question(time int64, version int16) (question partitions.ListOffsets, known bool) {
+// offsetQuery translates a Kafka timestamp into a partition's query.
+func offsetQuery(time int64, version int16) (offsetQuery partitions.ListOffsets, known bool) {
 	switch {
 	case time == latestTime:
 		return partitions.ListOffsets{At: partitions.OffsetLatest}, true

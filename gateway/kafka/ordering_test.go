@@ -172,7 +172,7 @@ func TestProduceFailures(t *testing.T) {
 		b := &deferring{mute: newMute(t, nil), produceErrors: c.errs}
 		s, shared, frames := converse(b)
 		closed := false
-		s.terms.HangUp = func(error) { closed = true }
+		s.cfg.HangUp = func(error) { closed = true }
 		r := produceOne(t, c.acks, c.sequence)
 		give(t, s, shared, r)
 		b.completeAll()

@@ -23,8 +23,8 @@ type placer struct {
 }
 
 func (s *Session) newPlacer() *placer {
-	view := s.numbers.Look(s.terms.Broker) // first, so that the state knows every broker in it
-	return &placer{state: s.terms.Broker.Catalog(), view: view, added: map[id.Node]int{}}
+	view := s.numbers.Look(s.cfg.Broker) // first, so that the state knows every broker in it
+	return &placer{state: s.cfg.Broker.Catalog(), view: view, added: map[id.Node]int{}}
 }
 
 // named reports whether clients can name single brokers. In single-address mode they know only one

@@ -15,24 +15,25 @@ import (
 	"troupe/partitions/id"
 )
 
-// batchVersion is the first version of Produce whose records are the batches that a log holds. librdkafka compresses nothing for brokers that
-// do not advertise the older ones too: they are, and each of their record sets is refused.
+// batchVersion is the first version of Produce with the record batch format that logs use. Older
+// versions are advertised too, because librdkafka otherwise disables compression, but their record
+// sets are rejected.
 const batchVersion = 3
 
 const (
 	// leaderWait is how long a batch waits for its partition to elect a leader. It is short because
 	// this broker may be the one that is cut off, and the client can try another.
 	leaderWait = 3 * time.Second
-	// minUnacknowledgedWait is the least time that a batch with acks=0 waits, for room or for a
-	// leader. Its client never retries, and Kafka ignores the timeout of such a request.
+	// minUnacknowledgedWait is the minimum time that a batch with acks=0 waits for a busy partition
+	// or for a leader. Its client never retries, and Kafka ignores the timeout of such a request.
 	minUnacknowledgedWait = 30 * time.Second
 )
 
-// produced is a Produce on its way to its answer.
-type produced struct {
+// produceCall is a Produce request in progress.
+type produceCall struct {
 	*call
 	request  *kmsg.ProduceRequest
-	answer   kmsg.ProduceResponse
+	resp     kmsg.ProduceResponse
 	seen     exchange.CatalogView
 	parts    int              // partitions of the request
 	deadline time.Duration    // monotonic time until which its batches wait for busy partitions
@@ -82,26 +83,27 @@ var produceAPI = api{
 	serve:    by((*Session).produce),
 }
 
-// produce checks every batch and hands it to its partition's leader. Partitions succeed and fail one by one; the answer leaves when the last
-// is known. With acks=0 there is none: like Kafka's brokers, this one then closes the connection over a batch that it does not take.
-// A busy partition makes its batches wait: see exchange.Pipeline.
+// produce checks every batch and hands it to its partition's leader. Each partition succeeds or
+// fails on its own, and the response is sent when all have completed. With acks=0 there is no
+// response, so a rejected batch closes the connection, as in Kafka. A busy partition makes its
+// batches wait: see exchange.Pipeline.
 func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	seen := c.view(nil)
-	now := s.terms.Broker.Now()
-	p := &produced{call: c, request: r, seen: seen, now: now.Time, elapsed: now.Elapsed}
-	answer, single := &p.answer, len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1
-	answer.Version, answer.Topics = r.Version, p.oneTopic[:]
+	now := s.cfg.Broker.Now()
+	p := &produceCall{call: c, request: r, seen: seen, now: now.Time, elapsed: now.Elapsed}
+	resp, single := &p.resp, len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1
+	resp.Version, resp.Topics = r.Version, p.oneTopic[:]
 	if !single {
-		answer.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+		resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	}
-	for i := range r.Topics { // before the first partition can complete: without any, the answer leaves at once
-		asked, told := &r.Topics[i], &answer.Topics[i]
-		told.Topic, _ = c.topicName(seen, asked.Topic, asked.TopicID)
-		told.TopicID, told.Partitions = asked.TopicID, p.onePartition[:]
+	for i := range r.Topics { // before NewGatherParts, which sends the response at once if there are no partitions
+		req, result := &r.Topics[i], &resp.Topics[i]
+		result.Topic, _ = c.topicName(seen, req.Topic, req.TopicID)
+		result.TopicID, result.Partitions = req.TopicID, p.onePartition[:]
 		if !single {
-			told.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
+			result.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(req.Partitions))
 		}
-		p.parts += len(asked.Partitions)
+		p.parts += len(req.Partitions)
 	}
 	timeout := requestTimeout(r.TimeoutMillis)
 	if r.Acks == 0 {
@@ -110,87 +112,87 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	p.deadline = now.Elapsed + timeout
 	p.all = exchange.NewGatherParts(p.parts, p.end)
 	for i := range r.Topics {
-		asked, told := &r.Topics[i], &answer.Topics[i]
+		req, result := &r.Topics[i], &resp.Topics[i]
 		var topic *catalog.Topic
-		name, missing := c.topicName(seen, asked.Topic, asked.TopicID)
+		name, missing := c.topicName(seen, req.Topic, req.TopicID)
 		if missing == nil {
 			topic, missing = seen.ResolveWritable(name, 0)
 		}
-		for j := range asked.Partitions {
+		for j := range req.Partitions {
 			err := missing
 			if err == nil {
-				err = seen.Serves(topic, asked.Partitions[j].Partition)
+				err = seen.Serves(topic, req.Partitions[j].Partition)
 			}
 			if err == nil && r.TransactionID != nil && seen.Level < catalog.Transactions {
-				err = c.doubt // the level may have risen, and clients do not retry an invalid batch
+				err = c.staleErr // the level may have risen, and clients do not retry an invalid batch
 			}
-			p.append(topic, err, &asked.Partitions[j], &told.Partitions[j])
+			p.append(topic, err, &req.Partitions[j], &result.Partitions[j])
 		}
 	}
 }
 
-// end answers when every partition has.
-func (p *produced) end(last exchange.Part) {
+// end responds once every partition has completed.
+func (p *produceCall) end(last exchange.Part) {
 	if last.Copied {
 		p.hold.RecycleFrame()
 	}
 	p.last, p.brief = last, p.parts <= exchange.BriefParts
 	if p.request.Acks == 0 {
 		p.turn.last = p.failed() // a later response would suggest that the batches were appended
-		p.silence()
+		p.omitResponse()
 		return
 	}
-	p.session.hintProduced(p.seen, &p.answer)
-	p.send(p.encodeAnswer)
+	p.session.hintProduced(p.seen, &p.resp)
+	p.send(p.encodeResponse)
 }
 
 // append appends the batch of one partition, unless err says that there is no such partition.
-func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRequestTopicPartition, told *kmsg.ProduceResponseTopicPartition) {
-	told.Default()
-	told.Partition, told.BaseOffset = asked.Partition, -1
+func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceRequestTopicPartition, result *kmsg.ProduceResponseTopicPartition) {
+	result.Default()
+	result.Partition, result.BaseOffset = req.Partition, -1
 	var admission exchange.Admission
-	terms := &p.session.terms
+	cfg := &p.session.cfg
 	if err == nil {
-		admission = terms.Shared.Admission(&terms.Limits, p.session.written.settingsOf(topic), p.now)
+		admission = cfg.Shared.Admission(&cfg.Limits, p.session.written.settingsOf(topic), p.now)
 		admission.Limits.AllowTransactional = p.seen.Level >= catalog.Transactions
 	}
-	header, code, err := admit(p.call, p.request, &admission, err, asked)
+	header, code, err := admit(p.call, p.request, &admission, err, req)
 	if err == nil && header.Transactional() {
 		code, err = p.authorizeTransaction()
 	}
 	if err != nil {
 		if p.request.Acks == 0 {
-			p.endWith(err)
+			p.closeAfter(err)
 		}
-		p.refuseBatch(topic, told, code, err)
+		p.rejectBatch(topic, result, code, err)
 		return
 	}
-	partition := id.Partition{Topic: topic.ID, Number: asked.Partition}
-	if p.request.Acks != 0 { // a client with acks=0 would not learn of the refusal
+	partition := id.Partition{Topic: topic.ID, Number: req.Partition}
+	if p.request.Acks != 0 { // a client with acks=0 would not learn of the error
 		if err := p.session.redirector.admit(partition, header, p.elapsed); err != nil {
 			if errors.Is(err, errWouldOvertake) {
 				p.session.end(err)
 			}
-			told.LogStartOffset = -1
-			p.refuse(told, p.code(err), err)
+			result.LogStartOffset = -1
+			p.reject(result, p.code(err), err)
 			return
 		}
 	}
-	next := p.batch(partition, asked.Records, header)
+	next := p.batch(partition, req.Records, header)
 	fence, transactional := next.Fence, header.Transactional()
 	next.Done = func(a partitions.ProduceAnswer) {
-		told.LogStartOffset = int64(a.LogStart)
+		result.LogStartOffset = int64(a.LogStart)
 		if a.Err != nil {
 			if p.request.Acks == 0 || fence && exchange.Retriable(a.Err) {
 				p.session.end(a.Err)
 			}
-			p.refuse(told, p.produceCode(a.Err, transactional), a.Err)
+			p.reject(result, p.produceCode(a.Err, transactional), a.Err)
 			return
 		}
-		told.BaseOffset, told.LogAppendTime = int64(a.Base), int64(a.AppendTime)
-		p.all.DonePart(exchange.AppendedPart(string(topic.Name), asked.Partition, a))
+		result.BaseOffset, result.LogAppendTime = int64(a.Base), int64(a.AppendTime)
+		p.all.DonePart(exchange.AppendedPart(string(topic.Name), req.Partition, a))
 	}
-	if err := admission.Recompress(&next, p.hold, terms.Run); err != nil {
+	if err := admission.Recompress(&next, p.hold, cfg.Run); err != nil {
 		next.Done(partitions.ProduceAnswer{Err: err, LogStart: -1})
 		return
 	}
@@ -198,7 +200,7 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 }
 
 // authorizeTransaction returns an error and its code if the request may not have transactional batches.
-func (p *produced) authorizeTransaction() (int16, error) {
+func (p *produceCall) authorizeTransaction() (int16, error) {
 	name := p.request.TransactionID
 	if name == nil {
 		p.code(errNoTransactionalID)
@@ -216,7 +218,7 @@ func (p *produced) authorizeTransaction() (int16, error) {
 func needsFence(h batch.Header) bool { return !h.Idempotent() || h.FirstSequence == 0 }
 
 // batch returns how a batch of the request is appended.
-func (p *produced) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
+func (p *produceCall) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
 	a := exchange.Append{
 		Partition: partition, Deadline: p.deadline, LeaderWait: leaderWait,
 		Produce: partitions.Produce{Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation},
@@ -244,15 +246,15 @@ func (p *produced) batch(partition id.Partition, records []byte, header batch.He
 	return a
 }
 
-// refuse tells why a batch was not appended.
-func (p *produced) refuse(told *kmsg.ProduceResponseTopicPartition, code int16, err error) {
-	sentence := err.Error()
-	told.ErrorCode, told.ErrorMessage = code, &sentence
-	told.ErrorRecords = recordErrors(err)
+// reject records why a batch was not appended, and completes its partition.
+func (p *produceCall) reject(result *kmsg.ProduceResponseTopicPartition, code int16, err error) {
+	message := err.Error()
+	result.ErrorCode, result.ErrorMessage = code, &message
+	result.ErrorRecords = recordErrors(err)
 	p.all.Done()
 }
 
-// What a Produce is refused for that concerns all of it.
+// Errors that apply to a whole Produce request.
 var (
 	errAcks              = errors.New("invalid acks: must be -1, 0 or 1")
 	errNoTransactionalID = fmt.Errorf("a transactional batch needs a transactional id: %w", errInvalidRequest)
@@ -260,9 +262,10 @@ var (
 		"use a client that supports Produce version 3 or later")
 )
 
-// admit checks a batch, and mends the time in its header as Kafka's brokers do: some clients leave it out, or take another record's.
+// admit checks a batch, and corrects the maximum timestamp in its header as Kafka's brokers do:
+// some clients omit it, or use another record's.
 func admit(c *call, r *kmsg.ProduceRequest, admission *exchange.Admission, err error,
-	asked *kmsg.ProduceRequestTopicPartition) (batch.Header, int16, error) {
+	req *kmsg.ProduceRequestTopicPartition) (batch.Header, int16, error) {
 	switch {
 	case err != nil:
 		return batch.Header{}, c.code(err), err
@@ -271,7 +274,7 @@ func admit(c *call, r *kmsg.ProduceRequest, admission *exchange.Admission, err e
 	case r.Version < batchVersion:
 		return batch.Header{}, codeOldFormat, errOldFormat
 	}
-	batch.ClearBrokerAttributes(asked.Records)
-	header, err := admission.Check(asked.Records, true)
-	return header, malformedCode(c.code(err), err, asked.Records), err
+	batch.ClearBrokerAttributes(req.Records)
+	header, err := admission.Check(req.Records, true)
+	return header, malformedCode(c.code(err), err, req.Records), err
 }

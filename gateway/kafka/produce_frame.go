@@ -8,17 +8,18 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// encodeAnswer makes the frame of an answer. Where every batch was appended it is made here: kmsg compares structures by reflection for each
-// partition before it leaves out what has no value. What tells of errors is left to kmsg.
-func (p *produced) encodeAnswer() protocol.Frame {
-	version := p.answer.Version
+// encodeResponse builds the response's frame. If every batch was appended it encodes it directly,
+// because kmsg compares structures by reflection for each partition to omit default values.
+// Responses with errors are left to kmsg.
+func (p *produceCall) encodeResponse() protocol.Frame {
+	version := p.resp.Version
 	if version < batchVersion || p.failed() {
-		return p.framed(&p.answer)
+		return p.framed(&p.resp)
 	}
 	w := writer{piece: p.header(), flexible: p.flexible()}
-	w.length(len(p.answer.Topics))
-	for i := range p.answer.Topics {
-		t := &p.answer.Topics[i]
+	w.length(len(p.resp.Topics))
+	for i := range p.resp.Topics {
+		t := &p.resp.Topics[i]
 		w.topic(version, t.Topic, t.TopicID)
 		w.length(len(t.Partitions))
 		for j := range t.Partitions {
@@ -32,11 +33,11 @@ func (p *produced) encodeAnswer() protocol.Frame {
 	return protocol.Frame{w.piece}
 }
 
-// failed tells whether a batch was not appended.
-func (p *produced) failed() bool {
-	for i := range p.answer.Topics {
-		for j := range p.answer.Topics[i].Partitions {
-			if p.answer.Topics[i].Partitions[j].ErrorCode != codeNone {
+// failed reports whether some batch was not appended.
+func (p *produceCall) failed() bool {
+	for i := range p.resp.Topics {
+		for j := range p.resp.Topics[i].Partitions {
+			if p.resp.Topics[i].Partitions[j].ErrorCode != codeNone {
 				return true
 			}
 		}
@@ -44,7 +45,7 @@ func (p *produced) failed() bool {
 	return false
 }
 
-// appended encodes what became of a batch that was appended.
+// appended encodes the result of an appended batch.
 func (w *writer) appended(version int16, p *kmsg.ProduceResponseTopicPartition) {
 	w.int32(p.Partition)
 	w.int16(codeNone)
@@ -54,8 +55,8 @@ func (w *writer) appended(version int16, p *kmsg.ProduceResponseTopicPartition) 
 		w.int64(p.LogStartOffset)
 	}
 	if version >= 8 {
-		w.length(0) // no record is to blame
-		w.noText()
+		w.length(0) // no record errors
+		w.nullText()
 	}
 	w.noTags()
 }

@@ -24,14 +24,14 @@ var initProducerIDAPI = api{
 	serve:    by((*Session).initProducerID),
 }
 
-// initProducerID hands out a producer id: a new one each time, also to a producer that has had one.
-// A producer with a transactional id gets its own from its coordinator.
+// initProducerID allocates a new producer ID, even for a producer that already has one. A producer
+// with a transactional id gets its ID from its coordinator.
 func (s *Session) initProducerID(c *call, r *kmsg.InitProducerIDRequest) {
-	answer := r.ResponseKind().(*kmsg.InitProducerIDResponse)
-	answer.ProducerID, answer.ProducerEpoch = -1, -1
+	resp := r.ResponseKind().(*kmsg.InitProducerIDResponse)
+	resp.ProducerID, resp.ProducerEpoch = -1, -1
 	if r.TransactionalID != nil && *r.TransactionalID == "" || (r.ProducerID == -1) != (r.ProducerEpoch == -1) {
-		answer.ErrorCode = c.code(errInvalidRequest)
-		c.reply(answer)
+		resp.ErrorCode = c.code(errInvalidRequest)
+		c.reply(resp)
 		return
 	}
 	denied := c.check()
@@ -39,20 +39,20 @@ func (s *Session) initProducerID(c *call, r *kmsg.InitProducerIDRequest) {
 		denied = c.checkTransaction(*r.TransactionalID)
 	}
 	if denied != nil {
-		answer.ErrorCode = c.code(denied)
-		c.reply(answer)
+		resp.ErrorCode = c.code(denied)
+		c.reply(resp)
 		return
 	}
 	if r.TransactionalID != nil {
-		s.initTransactional(c, r, answer)
+		s.initTransactional(c, r, resp)
 		return
 	}
-	s.terms.Broker.InitProducer(func(p id.Producer, epoch int16, err error) {
+	s.cfg.Broker.InitProducer(func(p id.Producer, epoch int16, err error) {
 		if err != nil {
-			answer.ErrorCode = c.producerCode(err)
+			resp.ErrorCode = c.producerCode(err)
 		} else {
-			answer.ProducerID, answer.ProducerEpoch = int64(p), epoch
+			resp.ProducerID, resp.ProducerEpoch = int64(p), epoch
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }

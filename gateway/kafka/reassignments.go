@@ -14,8 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// errNoneUnderWay: a move is to be given up that is not under way.
-var errNoneUnderWay = errors.New("kafka: no reassignment is in progress")
+// errNoReassignment rejects the cancellation of a move that is not in progress.
+var errNoReassignment = errors.New("kafka: no reassignment is in progress")
 
 var alterPartitionReassignmentsAPI = api{
 	key: 45, name: "AlterPartitionReassignments", minVersion: 0, maxVersion: 1, flexible: 0,
@@ -25,36 +25,36 @@ var alterPartitionReassignmentsAPI = api{
 	serve: by((*Session).reassign),
 }
 
-// reassign moves partitions to the brokers that a client names, one beside another; each succeeds or fails by itself. The moves go on after the
-// answer.
+// reassign moves partitions to the brokers that a client names. Each partition succeeds or fails on
+// its own. The moves continue after the response.
 func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
-	answer := r.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
-	answer.AllowReplicationFactorChange = r.AllowReplicationFactorChange
-	answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check())
-	if answer.ErrorCode != codeNone {
-		c.reply(answer)
+	resp := r.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
+	resp.AllowReplicationFactorChange = r.AllowReplicationFactorChange
+	resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(c.check())
+	if resp.ErrorCode != codeNone {
+		c.reply(resp)
 		return
 	}
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return allowedAll(r.Topics, func(t *kmsg.AlterPartitionAssignmentsRequestTopic) bool { return !lacks(seen, &t.Topic, [16]byte{}) })
 	}, func(seen exchange.CatalogView) {
 		n := 0
 		for i := range r.Topics {
-			told := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-			told.Topic, told.Partitions = r.Topics[i].Topic, make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(r.Topics[i].Partitions))
-			answer.Topics = append(answer.Topics, told)
-			n += len(told.Partitions)
+			result := kmsg.NewAlterPartitionAssignmentsResponseTopic()
+			result.Topic, result.Partitions = r.Topics[i].Topic, make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(r.Topics[i].Partitions))
+			resp.Topics = append(resp.Topics, result)
+			n += len(result.Partitions)
 		}
-		all, placer := exchange.NewGather(n, func() { c.reply(withControllerError(answer)) }), s.newPlacer()
+		all, placer := exchange.NewGather(n, func() { c.reply(withControllerError(resp)) }), s.newPlacer()
 		keepFactor := r.Version >= 1 && !r.AllowReplicationFactorChange
 		for i := range r.Topics {
 			for k := range r.Topics[i].Partitions {
-				told := &answer.Topics[i].Partitions[k]
-				told.Partition = r.Topics[i].Partitions[k].Partition
+				result := &resp.Topics[i].Partitions[k]
+				result.Partition = r.Topics[i].Partitions[k].Partition
 				done := func(_ *catalog.Topic, err error) {
-					told.ErrorCode, told.ErrorMessage = c.refusal(err)
-					if errors.Is(err, errNoneUnderWay) {
-						told.ErrorCode = codeNoReassignment
+					result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
+					if errors.Is(err, errNoReassignment) {
+						result.ErrorCode = codeNoReassignment
 					}
 					all.Done()
 				}
@@ -87,7 +87,7 @@ func withControllerError(r *kmsg.AlterPartitionAssignmentsResponse) *kmsg.AlterP
 // partitions follow: once all partitions have it, or at once if the partition is not pinned, since
 // the planner would otherwise change it back.
 func (s *Session) move(command catalog.Assign, before *catalog.Topic, done func(*catalog.Topic, error)) {
-	s.terms.Broker.Assign(command, func(t *catalog.Topic, err error) {
+	s.cfg.Broker.Assign(command, func(t *catalog.Topic, err error) {
 		n := len(command.Nodes)
 		other := func(a catalog.Assignment) bool { return len(a.Replicas) != n }
 		if err != nil || n%2 == 0 || !other(before.Partitions[command.Partition.Number]) ||
@@ -95,7 +95,7 @@ func (s *Session) move(command catalog.Assign, before *catalog.Topic, done func(
 			done(t, err)
 			return
 		}
-		s.terms.Broker.AlterTopic(catalog.AlterTopic{Topic: before.ID, Set: replicasOf(n)}, done)
+		s.cfg.Broker.AlterTopic(catalog.AlterTopic{Topic: before.ID, Set: replicasOf(n)}, done)
 	})
 }
 
@@ -117,10 +117,10 @@ func reassignment(seen exchange.CatalogView, p *placer, topic string,
 	command := catalog.Assign{Partition: id.Partition{Topic: t.ID, Number: req.Partition}, If: catalog.AnyVersion}
 	if req.Replicas == nil {
 		if !now.Moving() {
-			return command, errNoneUnderWay
+			return command, errNoReassignment
 		}
 		for _, r := range now.All() {
-			if !fresh(now, r.Replica) {
+			if !isAdding(now, r.Replica) {
 				command.Nodes = append(command.Nodes, r.Node)
 			}
 		}
@@ -142,8 +142,8 @@ func reassignment(seen exchange.CatalogView, p *placer, topic string,
 	return command, err
 }
 
-// fresh tells whether a replica came with the move that is under way.
-func fresh(a catalog.Assignment, r id.Replica) bool { return a.Fresh != 0 && r >= a.Fresh }
+// isAdding reports whether a replica is being added by the current move.
+func isAdding(a catalog.Assignment, r id.Replica) bool { return a.Fresh != 0 && r >= a.Fresh }
 
 var listPartitionReassignmentsAPI = api{
 	key: 46, name: "ListPartitionReassignments", minVersion: 0, maxVersion: 0, flexible: 0,
@@ -153,56 +153,56 @@ var listPartitionReassignmentsAPI = api{
 	serve:    by((*Session).listReassignments),
 }
 
-// listReassignments tells which partitions move: those that are asked for, or all.
+// listReassignments lists the selected partitions that are moving.
 func (s *Session) listReassignments(c *call, r *kmsg.ListPartitionReassignmentsRequest) {
-	answer := r.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
-	answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check())
-	if answer.ErrorCode != codeNone {
-		c.reply(answer)
+	resp := r.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
+	resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(c.check())
+	if resp.ErrorCode != codeNone {
+		c.reply(resp)
 		return
 	}
-	_, partitions := s.terms.Broker.Catalog().Count()
-	if bytes := routeBytes * partitions; !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: ListPartitionReassignments needs %d bytes", errNoRoom, bytes))
+	_, partitions := s.cfg.Broker.Catalog().Count()
+	if bytes := routeBytes * partitions; !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: ListPartitionReassignments needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
-		view := s.numbers.Look(s.terms.Broker)
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+		view := s.numbers.Look(s.cfg.Broker)
 		for t := range seen.Topics.Values() {
-			told := kmsg.NewListPartitionReassignmentsResponseTopic()
-			told.Topic = string(t.Name)
+			result := kmsg.NewListPartitionReassignmentsResponseTopic()
+			result.Topic = string(t.Name)
 			for number, a := range t.Partitions {
-				if a.Moving() && wantsMove(r, told.Topic, int32(number)) {
-					told.Partitions = append(told.Partitions, moving(int32(number), a, view))
+				if a.Moving() && wantsMove(r, result.Topic, int32(number)) {
+					result.Partitions = append(result.Partitions, moving(int32(number), a, view))
 				}
 			}
-			if len(told.Partitions) > 0 {
-				answer.Topics = append(answer.Topics, told)
+			if len(result.Partitions) > 0 {
+				resp.Topics = append(resp.Topics, result)
 			}
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// moving tells where the replicas of a partition are, where some are to be, and which are to go.
+// moving describes a move: all replicas, those being added, and those being removed.
 func moving(number int32, a catalog.Assignment, view View) kmsg.ListPartitionReassignmentsResponseTopicPartition {
-	told := kmsg.NewListPartitionReassignmentsResponseTopicPartition()
-	told.Partition = number
+	result := kmsg.NewListPartitionReassignmentsResponseTopicPartition()
+	result.Partition = number
 	for _, p := range a.Replicas {
 		broker := view.number(p.Node)
-		told.Replicas = add(told.Replicas, broker)
-		if fresh(a, p.Replica) {
-			told.AddingReplicas = add(told.AddingReplicas, broker)
+		result.Replicas = appendBroker(result.Replicas, broker)
+		if isAdding(a, p.Replica) {
+			result.AddingReplicas = appendBroker(result.AddingReplicas, broker)
 		}
 	}
 	for _, p := range a.Leaving {
 		broker := view.number(p.Node)
-		told.Replicas, told.RemovingReplicas = add(told.Replicas, broker), add(told.RemovingReplicas, broker)
+		result.Replicas, result.RemovingReplicas = appendBroker(result.Replicas, broker), appendBroker(result.RemovingReplicas, broker)
 	}
-	return told
+	return result
 }
 
-// wantsMove tells whether a partition is asked for; no list asks for all.
+// wantsMove reports whether a request selects a partition. A null list selects all.
 func wantsMove(r *kmsg.ListPartitionReassignmentsRequest, topic string, number int32) bool {
 	return r.Topics == nil || slices.ContainsFunc(r.Topics, func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
 		return t.Topic == topic && slices.Contains(t.Partitions, number)

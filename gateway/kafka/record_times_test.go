@@ -46,15 +46,15 @@ func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 		if _, err := s.Take(kmsg.NewRequestFormatter().AppendRequest(nil, r, 7)[4:], shared.Bytes.Hold(), time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		answer, whole := kmsg.NewPtrProduceResponse(), (*frames)[0].Payload()[4:]
-		answer.Version = version
+		resp, whole := kmsg.NewPtrProduceResponse(), (*frames)[0].Payload()[4:]
+		resp.Version = version
 		if version >= 9 {
 			whole = whole[1:]
 		}
-		if err := answer.ReadFrom(whole); err != nil {
+		if err := resp.ReadFrom(whole); err != nil {
 			t.Fatal(err)
 		}
-		got := answer.Topics[0].Partitions[0]
+		got := resp.Topics[0].Partitions[0]
 		if got.ErrorCode != codeInvalidTimestamp {
 			t.Errorf("version %d: code %d", version, got.ErrorCode)
 		}

@@ -108,8 +108,8 @@ func (r *redirector) admit(p id.Partition, h batch.Header, now time.Duration) er
 // fencingBroker returns the broker for a request that fences an earlier producer or member. If such
 // a request were forwarded late, it would fence the successor that its own client has started.
 func (s *Session) fencingBroker() exchange.Broker {
-	connected := exchange.WhileConnected(&s.closed, s.terms.Disconnected)
-	return exchange.WithGuard(s.terms.Broker, func(target id.Node) error {
+	connected := exchange.WhileConnected(&s.closed, s.cfg.Disconnected)
+	return exchange.WithGuard(s.cfg.Broker, func(target id.Node) error {
 		if err := connected(target); err != nil {
 			return err
 		}
@@ -131,5 +131,5 @@ func (s *Session) groupBroker(q groups.Request) exchange.Broker {
 	if fences {
 		return s.fencingBroker()
 	}
-	return s.terms.Broker
+	return s.cfg.Broker
 }

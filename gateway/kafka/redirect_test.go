@@ -148,7 +148,7 @@ func TestProduceIsNotForwardedToListedLeader(t *testing.T) {
 func TestFencingRequestsAreGuarded(t *testing.T) {
 	f, s, ask := forwarderSession(t)
 	disconnected := false
-	s.terms.Disconnected = func() bool { return disconnected }
+	s.cfg.Disconnected = func() bool { return disconnected }
 	for _, c := range []struct {
 		target       id.Node
 		disconnected bool

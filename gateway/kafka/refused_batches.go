@@ -11,21 +11,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// refuseBatch refuses a batch that admit has rejected. If its content is at fault, the response has
+// rejectBatch refuses a batch that admit has rejected. If its content is at fault, the response has
 // the log start offset, as in Kafka. Only a leader on this broker is asked, so that the error never
 // waits for another broker or an election.
-func (p *produced) refuseBatch(topic *catalog.Topic, resp *kmsg.ProduceResponseTopicPartition, code int16, err error) {
+func (p *produceCall) rejectBatch(topic *catalog.Topic, resp *kmsg.ProduceResponseTopicPartition, code int16, err error) {
 	invalid := code == codeInvalidRecord || code == codeInvalidTimestamp || code == codeUnsupportedCodec ||
 		code == codeInvalidProducerEpoch
 	if !invalid || p.request.Acks == 0 {
-		p.refuse(resp, code, err)
+		p.reject(resp, code, err)
 		return
 	}
-	p.session.terms.Broker.DescribeHere(id.Partition{Topic: topic.ID, Number: resp.Partition}, func(s partitions.Status) {
+	p.session.cfg.Broker.DescribeHere(id.Partition{Topic: topic.ID, Number: resp.Partition}, func(s partitions.Status) {
 		if s.Ready {
 			resp.LogStartOffset = int64(s.LogStart)
 		}
-		p.refuse(resp, code, err)
+		p.reject(resp, code, err)
 	})
 }
 

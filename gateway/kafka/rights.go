@@ -8,12 +8,12 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// deniedCodes are what Kafka's clients are told of a missing right, by what it is about.
+// deniedCodes holds Kafka's authorization error for each resource type.
 var deniedCodes = map[catalog.ResourceType]int16{
 	catalog.ResourceTopic: 29, catalog.ResourceGroup: 30, catalog.ResourceCluster: 31, catalog.ResourceTransactionalID: 53,
 }
 
-// deniedCode returns the code of a missing right; ok is false for another error.
+// deniedCode returns the code of an authorization error. ok is false for other errors.
 func deniedCode(err error) (code int16, ok bool) {
 	if denied := (*access.Denied)(nil); errors.As(err, &denied) {
 		return deniedCodes[denied.Resource], true
@@ -21,46 +21,49 @@ func deniedCode(err error) (code int16, ok bool) {
 	return 0, false
 }
 
-// tellDenied tells the audit log of a missing right, and returns its code; ok is false for another error.
-func (c *call) tellDenied(err error) (code int16, ok bool) {
+// auditDenied is deniedCode, and also writes an authorization error to the audit log.
+func (c *call) auditDenied(err error) (code int16, ok bool) {
 	if denied := (*access.Denied)(nil); errors.As(err, &denied) {
-		c.session.terms.Identity.TellRefusal(c.session.terms.Broker.Now().Elapsed, denied)
+		c.session.cfg.Identity.TellRefusal(c.session.cfg.Broker.Now().Elapsed, denied)
 	}
 	return deniedCode(err)
 }
 
-// view is the catalog as the request is to see it now; doubt is why it may be too old.
-func (c *call) view(doubt error) exchange.CatalogView {
-	return exchange.CatalogView{State: c.session.terms.Broker.Catalog(), Identity: c.session.terms.Identity, Needs: c.api.needs, Doubt: doubt}
+// view returns the current catalog as the request may see it. staleErr is why it may be outdated,
+// or nil.
+func (c *call) view(staleErr error) exchange.CatalogView {
+	return exchange.CatalogView{State: c.session.cfg.Broker.Catalog(), Identity: c.session.cfg.Identity, Needs: c.api.needs, Doubt: staleErr}
 }
 
-// check tells whether the client may send such a request at all: *access.Denied if not. What it names is another matter.
+// check returns *access.Denied if the client may not send such a request at all. It does not check
+// the resources that the request names.
 func (c *call) check() error {
-	return c.session.terms.Identity.Check(c.session.terms.Broker.Catalog().Security, c.api.needs)
+	return c.session.cfg.Identity.Check(c.session.cfg.Broker.Catalog().Security, c.api.needs)
 }
 
-// checkGroup tells whether the request may be about a group: *access.Denied if not.
+// checkGroup returns *access.Denied if the request may not name a group.
 func (c *call) checkGroup(group string) error {
-	return c.session.terms.Identity.CheckGroup(c.session.terms.Broker.Catalog().Security, c.api.needs, group)
+	return c.session.cfg.Identity.CheckGroup(c.session.cfg.Broker.Catalog().Security, c.api.needs, group)
 }
 
-// lacks tells whether the catalog has to be newer to say that a topic is not there, or that the client has no right to it.
+// lacks reports whether a topic is missing or denied in this catalog. The catalog must then be
+// refreshed before that is reported.
 func lacks(seen exchange.CatalogView, name *string, uuid [16]byte) bool {
 	return find(seen.State, name, uuid) == nil || name != nil && seen.CheckTopic(*name) != nil
 }
 
-// operations is what the client may do to a resource, as the bit field that clients ask for.
+// operations returns Kafka's bit field of the operations that the client may perform on a resource.
 func (s *Session) operations(of catalog.ResourceType, name string, all ...catalog.Operation) (bits int32) {
-	security := s.terms.Broker.Catalog().Security
+	security := s.cfg.Broker.Catalog().Security
 	for _, op := range all {
-		if s.terms.Identity.May(security, op, of, name) {
+		if s.cfg.Identity.May(security, op, of, name) {
 			bits |= 1 << op
 		}
 	}
 	return bits
 }
 
-// The operations that there are on resources of each type.
+// These list the operations that exist for each resource type.
 
 func (s *Session) clusterOperations() int32 {
 	return s.operations(catalog.ResourceCluster, catalog.ClusterName, catalog.OperationCreate, catalog.OperationAlter, catalog.OperationDescribe,

@@ -50,7 +50,8 @@ var takes = map[string][]string{
 // implied are the operations that others give.
 var implied = map[string]string{"read": "describe", "write": "describe", "delete": "describe", "alter": "describe", "alter-configs": "describe-configs"}
 
-// suffices tells whether rights, each an operation and a type, are what one of the alternatives takes.
+// suffices reports whether permissions, each an operation and a resource type, satisfy one of the
+// alternatives.
 func suffices(alternatives []string, has []string) bool {
 	return slices.ContainsFunc(alternatives, func(whole string) bool {
 		for needed := range strings.SplitSeq(whole, ", ") {
@@ -187,21 +188,21 @@ func ruledBy(t testing.TB, rules ...catalog.Rule) ruled {
 // askAs sends a request of ann's and returns its answer; nil where the connection ended instead.
 func askAs(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
 	s, shared, frames := converse(b)
-	s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
+	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	payload := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, r, 7)[4:]
 	if _, err := s.Take(payload, shared.Bytes.Hold(), time.Time{}); err != nil && len((*frames)[0]) == 0 {
 		return nil
 	}
-	answer := kmsg.ResponseForKey(r.Key())
-	answer.SetVersion(r.GetVersion())
+	resp := kmsg.ResponseForKey(r.Key())
+	resp.SetVersion(r.GetVersion())
 	whole := (*frames)[0].Payload()[4:]
-	if answer.IsFlexible() && r.Key() != keyApiVersions {
+	if resp.IsFlexible() && r.Key() != keyApiVersions {
 		whole = whole[1:]
 	}
-	if err := answer.ReadFrom(whole); err != nil {
+	if err := resp.ReadFrom(whole); err != nil {
 		t.Fatal(err)
 	}
-	return answer
+	return resp
 }
 
 // TestEveryRequestTakesItsRights walks every API with no rule, each rule, and each pair of them; and with each
@@ -241,13 +242,13 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			for _, rule := range rules {
 				has = append(has, fmt.Sprintf("%v %v", rule.Operation, rule.Resource))
 			}
-			answer := askAs(t, ruledBy(t, rules...), r)
-			codes := codesIn(reflect.ValueOf(answer))
-			got := answer != nil && !slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 || code == 53 })
-			if l, ok := answer.(*kmsg.ListGroupsResponse); ok {
+			resp := askAs(t, ruledBy(t, rules...), r)
+			codes := codesIn(reflect.ValueOf(resp))
+			got := resp != nil && !slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 || code == 53 })
+			if l, ok := resp.(*kmsg.ListGroupsResponse); ok {
 				got = len(l.Groups) > 0
 			}
-			if l, ok := answer.(*kmsg.ListTransactionsResponse); ok {
+			if l, ok := resp.(*kmsg.ListTransactionsResponse); ok {
 				got = len(l.TransactionStates) > 0
 			}
 			if want := suffices(alternatives, has); got != want {

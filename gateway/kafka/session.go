@@ -12,10 +12,10 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Protocol is Kafka's.
+// Protocol is the exchange.Protocol for Kafka clients.
 type Protocol struct {
 	Numbers Numbers // how clients know the brokers
-	// CreatesTopics has a topic made when a client asks for one that is not there, and does not say that it only looks.
+	// CreatesTopics makes Metadata create missing topics, unless the request disables that.
 	CreatesTopics bool
 	// FetchSessions is shared by all Kafka listeners of a broker. If it is nil, no client gets a session.
 	FetchSessions *FetchSessions
@@ -26,26 +26,28 @@ type Protocol struct {
 // Begin returns a Session.
 func (l Protocol) Begin(t exchange.ConnConfig) exchange.Conversation { return NewSession(t, l) }
 
-// TurnedAway is nothing: Kafka has no word for it. A client whose connection is closed comes back by itself, after a while.
+// TurnedAway returns nil, because Kafka has no error for this. Clients reconnect by themselves
+// after a backoff.
 func (Protocol) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
 
-// NeedsTLS is nothing, either. A Java client that is told something takes its first bytes for a length, and runs out of memory.
+// NeedsTLS returns nil too. A Java client would take the first bytes of a response for a length,
+// and run out of memory.
 func (Protocol) NeedsTLS() protocol.Frame { return nil }
 
-// Session is one client's conversation in Kafka's language.
+// Session handles the requests of one Kafka client.
 type Session struct {
-	terms    exchange.ConnConfig
-	apis     []api // the table: handlers cannot name it, since it names them
-	numbers  Numbers
-	creates  bool // see Protocol.CreatesTopics
-	parking  *exchange.Parking
-	waits    exchange.Waits
-	order    order
-	backlog  *exchange.Backlog
-	pipeline *exchange.Pipeline
-	stamps   stamps
-	closed   atomic.Bool
-	ended    atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
+	cfg           exchange.ConnConfig
+	apis          []api // a field, to avoid an initialization cycle between the table and its handlers
+	numbers       Numbers
+	createsTopics bool // see Protocol.CreatesTopics
+	parking       *exchange.Parking
+	waits         exchange.Waits
+	order         replyOrder
+	backlog       *exchange.Backlog
+	pipeline      *exchange.Pipeline
+	stamps        stamps
+	closed        atomic.Bool
+	ended         atomic.Pointer[error] // if set, the next request closes the connection with this error
 
 	redirector *redirector
 
@@ -56,47 +58,50 @@ type Session struct {
 	shareSessions *ShareSessions
 	openShares    []*shareSession // that end with this connection; ShareSessions.mu guards it
 
-	// Only whoever carries out requests touches it: see exchange.Backlog.
+	// Only the goroutine that executes requests uses these: see exchange.Backlog.
 	fetches    int // counts fetches, so that each begins at another partition
 	subscribed subscribed
 	written    writtenTopic
 
 	// Only Take touches what follows.
-	client string // what the client called itself in its newest request
+	client string // the client ID in the newest request
 	login  login
 	// retriesEnd is set once the client is known to retry an EndTxn: see stampEndTxn.
 	retriesEnd bool
 }
 
-// NewSession begins a conversation.
+// NewSession returns the session for a new connection.
 func NewSession(t exchange.ConnConfig, l Protocol) *Session {
 	return &Session{
-		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
+		cfg: t, apis: apis, numbers: l.Numbers, createsTopics: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: replyOrder{send: t.Send},
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
 		queues: exchange.NewQueues(t.Broker, queues.StartLatest), shareSessions: l.ShareSessions,
 		redirector: newRedirector(t.Broker, l.Numbers),
 	}
 }
 
-// What ends a connection beside malformed requests.
+// Errors that close a connection, in addition to errMalformed.
 var (
 	errUnknownAPI = errors.New("kafka: unknown API or version")
-	errNoRoom     = errors.New("kafka: not enough memory for the request")
+	errNoMemory   = errors.New("kafka: not enough memory for the request")
 )
 
-// mostFrameBytes is how long a request may be at most. Clients put the batches of many partitions into one Produce: franz-go and Sarama up to
-// this, which is also what Kafka's brokers take.
-const mostFrameBytes = 100 << 20
+// maxFrameBytes is the maximum size of a request, as in Kafka. franz-go and Sarama fill one Produce
+// up to this size with the batches of many partitions.
+const maxFrameBytes = 100 << 20
 
-// FrameLimit returns how long a request may be: before a login as little as everywhere, then half of what all clients' requests may hold, if that is less than Kafka's own limit.
+// FrameLimit returns the maximum size of the next request. Before a login it is as small as in the
+// native protocol. Afterwards it is half of the shared budget, capped at Kafka's limit, but at
+// least FrameBytes.
 func (s *Session) FrameLimit() int {
 	if !s.Greeted() {
-		return min(protocol.HelloFrameBytes, s.terms.Limits.FrameBytes)
+		return min(protocol.HelloFrameBytes, s.cfg.Limits.FrameBytes)
 	}
-	return max(min(mostFrameBytes, s.terms.Limits.InflightBytesInAll/2), s.terms.Limits.FrameBytes)
+	return max(min(maxFrameBytes, s.cfg.Limits.InflightBytesInAll/2), s.cfg.Limits.FrameBytes)
 }
 
-// Take carries a request out. Its errors are those for which Kafka's brokers close a connection too.
+// Take executes a request. It returns an error where Kafka's brokers would close the connection
+// too.
 func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (reserved int, err error) {
 	if s.login.bare {
 		return s.takeBare(payload, held, arrived)
@@ -104,21 +109,22 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 	c := &call{session: s, hold: held, reserved: len(payload), arrived: arrived}
 	s.order.next(&c.turn)
 	if err := s.serve(c, payload); err != nil {
-		c.silence()
+		c.omitResponse()
 		return c.reserved, err
 	}
-	return c.reserved, c.ends
+	return c.reserved, c.closeErr
 }
 
-// fixedHeader is what a request begins with: its key, version and correlation.
-const fixedHeader = 8
+// fixedHeaderBytes is the size of a request's API key, version and correlation ID.
+const fixedHeaderBytes = 8
 
-// serve finds out what a request is, and carries it out. After an error nothing was done, and nothing answered.
+// serve parses a request and executes it. After an error the request has had no effect and no
+// reply.
 func (s *Session) serve(c *call, payload []byte) error {
 	if ended := s.ended.Load(); ended != nil {
 		return *ended
 	}
-	if len(payload) < fixedHeader {
+	if len(payload) < fixedHeaderBytes {
 		return fmt.Errorf("%w: only %d bytes long", errMalformed, len(payload))
 	}
 	key := int16(binary.BigEndian.Uint16(payload))
@@ -133,28 +139,29 @@ func (s *Session) serve(c *call, payload []byte) error {
 			return fmt.Errorf("%w: %s version %d; supported versions are %d to %d",
 				errUnknownAPI, c.api.name, c.version, c.api.minVersion, c.api.maxVersion)
 		}
-		s.refuseVersion(c)
+		s.rejectVersion(c)
 		return nil
 	}
-	if revoked := s.terms.Identity.Revoked(s.terms.Broker.Catalog().Security); revoked != nil {
-		s.terms.Identity.AuditRevoked(s.terms.Broker.Now().Elapsed, revoked)
+	if revoked := s.cfg.Identity.Revoked(s.cfg.Broker.Catalog().Security); revoked != nil {
+		s.cfg.Identity.AuditRevoked(s.cfg.Broker.Now().Elapsed, revoked)
 		return revoked
 	}
 	if !c.api.beforeLogin && !s.admitted() {
-		s.terms.Identity.TellMissingLogin(s.terms.Broker.Now().Elapsed, c.api.label)
+		s.cfg.Identity.TellMissingLogin(s.cfg.Broker.Now().Elapsed, c.api.label)
 		return errLoginRequired
 	}
-	body, err := c.open(payload)
+	body, err := c.parse(payload)
 	if err != nil {
 		return err
 	}
 	return c.api.serve(s, c, body)
 }
 
-// open returns a request's body, and makes sure that decoding it takes no more memory than there is.
-func (c *call) open(payload []byte) (body []byte, err error) {
-	header := walker{rest: payload[fixedHeader:]}
-	name := header.length(2) // of the client: in the old form in every version
+// parse checks the header and the layout of a request, reserves the memory for decoding it, and
+// returns its body.
+func (c *call) parse(payload []byte) (body []byte, err error) {
+	header := walker{rest: payload[fixedHeaderBytes:]}
+	name := header.length(2) // of the client ID, which is never in compact form
 	if client := header.rest[:name]; string(client) != c.session.client {
 		c.session.client = string(client)
 	}
@@ -170,36 +177,36 @@ func (c *call) open(payload []byte) (body []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s version %d", err, c.api.name, c.version)
 	}
-	// What a request of usual proportions takes is no more than a few times its length: that is not counted.
-	if more := elements*elementBytes - 4*len(payload); more > 0 && !c.expect(more) {
-		return nil, fmt.Errorf("%w: %d elements in %d bytes", errNoRoom, elements, len(payload))
+	// A typical request decodes to a few times its length. Only memory beyond that is charged.
+	if more := elements*elementBytes - 4*len(payload); more > 0 && !c.reserve(more) {
+		return nil, fmt.Errorf("%w: %d elements in %d bytes", errNoMemory, elements, len(payload))
 	}
 	return header.rest, nil
 }
 
-// hush takes the place of a request that was not read, and gets no answer.
-func (s *Session) hush(arrived time.Time) {
+// skipRequest sends an empty reply for a request that was not read.
+func (s *Session) skipRequest(arrived time.Time) {
 	c := &call{session: s, arrived: arrived}
 	s.order.next(&c.turn)
-	c.silence()
+	c.omitResponse()
 }
 
-// TooLarge returns err: Kafka's brokers close the connection without a word.
+// TooLarge returns err. Like Kafka's brokers, it sends no response.
 func (s *Session) TooLarge(err error, arrived time.Time) error {
-	s.hush(arrived)
+	s.skipRequest(arrived)
 	return err
 }
 
-// TimedOut answers nothing: the connection is closed.
+// TimedOut sends no response. The connection is closed next.
 func (s *Session) TimedOut(_ string, _ time.Duration, arrived time.Time) {
-	s.hush(arrived)
+	s.skipRequest(arrived)
 }
 
 // end closes the connection once the requests that were read have their responses. It may be called
 // on any goroutine.
 func (s *Session) end(reason error) {
-	if s.ended.CompareAndSwap(nil, &reason) && s.terms.HangUp != nil {
-		s.terms.HangUp(reason)
+	if s.ended.CompareAndSwap(nil, &reason) && s.cfg.HangUp != nil {
+		s.cfg.HangUp(reason)
 	}
 }
 

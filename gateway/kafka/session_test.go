@@ -139,13 +139,13 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 				if binary.BigEndian.Uint32(whole) != 7 {
 					t.Errorf("%s version %d: another correlation", a.name, version)
 				}
-				answer := kmsg.ResponseForKey(a.key)
-				answer.SetVersion(version)
+				resp := kmsg.ResponseForKey(a.key)
+				resp.SetVersion(version)
 				whole = whole[4:]
 				if version >= a.flexible && a.key != keyApiVersions {
 					whole = whole[1:]
 				}
-				if err := answer.ReadFrom(whole); err != nil {
+				if err := resp.ReadFrom(whole); err != nil {
 					t.Errorf("%s version %d: %v", a.name, version, err)
 				}
 			}

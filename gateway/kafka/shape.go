@@ -6,15 +6,15 @@ import (
 	"math"
 )
 
-// errMalformed ends a connection whose client sent what is no request.
+// errMalformed closes a connection whose request cannot be parsed.
 var errMalformed = errors.New("kafka: malformed request")
 
-// field is one part of a request, as far as its length goes.
+// field describes one field of a request, in just enough detail to find its length.
 type field struct {
 	kind        kind
-	size        int     // of a fixed field, in bytes; the number of a tagged one
-	items       []field // of a list: what each element holds; of a tagged field: what it holds itself
-	bare        bool    // its elements are single values, no structures
+	size        int     // of a fixed field, in bytes; for a tagged field, its tag
+	items       []field // the fields of a list's element, or of a tagged or optional structure
+	bare        bool    // the list's elements are single values, not structures
 	first, last int16   // the versions that have it
 }
 
@@ -22,14 +22,15 @@ type kind uint8
 
 const (
 	fixedField kind = iota
-	textField       // a string, null or not
-	blobField       // bytes, null or not
+	textField       // a string, possibly null
+	blobField       // bytes, possibly null
 	listField
 	taggedField
 	optionalField
 )
 
-// text and blob are fields whose length is in front; fixed has n bytes, and a list structures of the same fields.
+// text and blob are length-prefixed fields. fixed has n bytes, and list has structures with the
+// given fields.
 var (
 	text = field{kind: textField, last: math.MaxInt16}
 	blob = field{kind: blobField, last: math.MaxInt16}
@@ -44,12 +45,13 @@ func values(of field) field {
 	return field{kind: listField, items: []field{of}, bare: true, last: math.MaxInt16}
 }
 
-// optional is a structure that may be null, which a byte in front of it says.
+// optional is a nullable structure, preceded by a byte that says whether it is present.
 func optional(items ...field) field {
 	return field{kind: optionalField, items: items, last: math.MaxInt16}
 }
 
-// tagged is a structure that follows the other fields, if the client sends it. Those that kmsg reads have to be told here: the rest it skips.
+// tagged is a tagged structure, which follows the other fields if the client sends it. Those that
+// kmsg decodes must be declared; it skips the others.
 func tagged(number int, items ...field) field {
 	return field{kind: taggedField, size: number, items: items, last: math.MaxInt16}
 }
@@ -58,7 +60,8 @@ func tagged(number int, items ...field) field {
 func (f field) from(version int16) field  { f.first = version; return f }
 func (f field) until(version int16) field { f.last = version; return f }
 
-// walker goes over a request without taking memory. After the first thing that does not fit it is bad, and stays so.
+// walker scans a request without allocating. It sets bad at the first invalid field, and never
+// clears it.
 type walker struct {
 	rest     []byte
 	version  int16
@@ -67,10 +70,11 @@ type walker struct {
 	bad      bool
 }
 
-// elementBytes bounds what an element of a request takes, decoded and in the answer.
+// elementBytes bounds the memory for one element of a request, decoded and in the response.
 const elementBytes = 256
 
-// walk goes over the body of a request and returns how many elements it has: errMalformed if it ends before they do.
+// walk scans the body of a request and returns its number of elements, or errMalformed if it is
+// truncated or has an invalid length.
 func walk(body []byte, version int16, flexible bool, shape []field) (elements int, err error) {
 	w := walker{rest: body, version: version, flexible: flexible}
 	w.structure(shape)
@@ -80,7 +84,7 @@ func walk(body []byte, version int16, flexible bool, shape []field) (elements in
 	return w.elements, nil
 }
 
-// structure goes over fields that belong together; flexible ones end with tagged fields.
+// structure scans one structure. In flexible versions it ends with tagged fields.
 func (w *walker) structure(shape []field) {
 	w.fields(shape)
 	if w.flexible && !w.bad {
@@ -88,7 +92,7 @@ func (w *walker) structure(shape []field) {
 	}
 }
 
-// fields goes over the fields that the version has.
+// fields scans the fields that the version has.
 func (w *walker) fields(shape []field) {
 	for i := range shape {
 		f := &shape[i]
@@ -117,7 +121,7 @@ func (w *walker) fields(shape []field) {
 	}
 }
 
-// list goes over the elements of a list: structures, or single values, which have no tagged fields of their own.
+// list scans the elements of a list: structures, or single values, which have no tagged fields.
 func (w *walker) list(f *field) {
 	n := w.length(4)
 	w.elements += n
@@ -130,8 +134,8 @@ func (w *walker) list(f *field) {
 	}
 }
 
-// length reads how long a text, bytes or a list are; null is 0. Nothing is longer than the bytes that are left. In versions that are not
-// flexible it takes so many bytes.
+// length reads the length of a string, bytes or a list, and returns 0 for null. No length may
+// exceed the remaining bytes. bytes is the size of the prefix in versions that are not flexible.
 func (w *walker) length(bytes int) int {
 	var n int64
 	switch {
@@ -156,7 +160,7 @@ func (w *walker) length(bytes int) int {
 	return int(max(n, 0))
 }
 
-// tags goes over the tagged fields of a structure.
+// tags scans the tagged fields of a structure.
 func (w *walker) tags(shape []field) {
 	n := w.uvarint()
 	if int64(n) > int64(len(w.rest)) {
@@ -170,9 +174,9 @@ func (w *walker) tags(shape []field) {
 		w.skip(size)
 		for i := range shape {
 			if f := &shape[i]; f.kind == taggedField && f.size == int(number) && !w.bad {
-				held := walker{rest: inside[:size], version: w.version, flexible: true}
-				held.structure(f.items)
-				w.elements, w.bad = w.elements+held.elements, held.bad
+				inner := walker{rest: inside[:size], version: w.version, flexible: true}
+				inner.structure(f.items)
+				w.elements, w.bad = w.elements+inner.elements, inner.bad
 			}
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fill gives every field of a structure something to encode: two elements for each list, a tagged field that nobody knows.
+// fill gives every field of a structure something to encode: two elements for each list, and an
+// unknown tagged field.
 func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:

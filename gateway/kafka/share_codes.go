@@ -29,9 +29,9 @@ func (c *call) shareRefusal(err error) (int16, *string) {
 		c.code(partitions.ErrThrottled)
 		return codeShareSessionLimit, new(err.Error())
 	case errors.Is(err, catalog.ErrLevel):
-		return c.shareGroupRefusal(err)
+		return c.shareGroupError(err)
 	}
-	return c.refusal(err)
+	return c.codeAndMessage(err)
 }
 
 // shareFetchRefusal returns the code and the message for a partition whose records were not fetched.
@@ -58,7 +58,7 @@ func (c *call) shareAckRefusal(err error) (int16, *string) {
 	if err == nil {
 		return codeNone, nil
 	}
-	code, message := c.refusal(err)
+	code, message := c.codeAndMessage(err)
 	switch ours, _ := exchange.CodeOf(err); {
 	case ours == protocol.CodeOutcomeUnknown:
 	case errors.Is(err, queues.ErrLockLost), errors.Is(err, queues.ErrFinished):

@@ -69,7 +69,7 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 		r.err = r.enter(*req.MemberID, change)
 	}
 	if r.err != nil {
-		r.refuse()
+		r.reject()
 		return
 	}
 	a := exchange.AcquireRequest{WholeBatches: req.ShareAcquireMode == batchOptimized}
@@ -77,15 +77,15 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 		r.batchSize = max(int(req.BatchSize), 1)
 	}
 	if r.turn.fetch != 0 {
-		limits := &s.terms.Limits
+		limits := &s.cfg.Limits
 		a.MaxRecords, a.MaxBytes = int(req.MaxRecords), min(int(req.MaxBytes), limits.FetchBytes)
 		if wait := min(int(req.MaxWaitMillis), limits.WaitMillis); wait > 0 && req.MinBytes > 0 {
 			a.MinBytes = int(req.MinBytes)
-			a.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
+			a.Until = s.cfg.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 		}
 		a.Reserved = limits.FetchReserve(a.MaxBytes)
-		if !c.expect(a.Reserved) {
-			a, r.throttleMillis = exchange.AcquireRequest{}, int32(s.terms.Shared.ThrottleMillis())
+		if !c.reserve(a.Reserved) {
+			a, r.throttleMillis = exchange.AcquireRequest{}, int32(s.cfg.Shared.ThrottleMillis())
 		}
 	}
 	r.run(a)
@@ -166,7 +166,7 @@ func (s *Session) shareAcknowledge(c *call, req *kmsg.ShareAcknowledgeRequest) {
 		r.err = r.enter(*req.MemberID, shareChange{})
 	}
 	if r.err != nil {
-		r.refuse()
+		r.reject()
 		return
 	}
 	r.run(exchange.AcquireRequest{})
@@ -182,7 +182,7 @@ func (s *Session) closeShareSessions() {
 // releaseLocks makes the records that a closed session holds available again. If that fails, the locks
 // expire, or the member's next session releases them.
 func (s *Session) releaseLocks(session *shareSession, keys []shareKey) {
-	state := s.terms.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
 	for _, k := range keys {
 		if t := find(state, nil, k.topicID); t != nil {
 			release := queues.Request{Op: queues.OpReleaseAll, Holder: session.holder}

@@ -27,8 +27,8 @@ type queueBroker struct {
 	sessions *ShareSessions
 	batch    []byte
 	requests []queueCall
-	// answer replaces the default. If it returns nil, the request stays unanswered.
-	answer func(queues.Request) *queues.Answer
+	// resp replaces the default. If it returns nil, the request stays unanswered.
+	resp func(queues.Request) *queues.Answer
 }
 
 type queueCall struct {
@@ -68,9 +68,9 @@ func (b *queueBroker) Queue(p id.Partition, r queues.Request, done func(queues.A
 	}
 	gaveUp := new(bool)
 	b.requests = append(b.requests, queueCall{r, p.Number, done, gaveUp})
-	if b.answer == nil {
+	if b.resp == nil {
 		done(b.deliver(r))
-	} else if a := b.answer(r); a != nil {
+	} else if a := b.resp(r); a != nil {
 		done(*a)
 	}
 	return func() { *gaveUp = true }
@@ -125,7 +125,7 @@ func (b *queueBroker) connect(user string) *shareConn {
 	s, shared, frames := converse(b)
 	s.shareSessions = b.sessions
 	if user != "" {
-		s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
+		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
 	}
 	return &shareConn{s, b, shared, frames}
 }
@@ -178,11 +178,11 @@ func (c *shareConn) fetch(r *kmsg.ShareFetchRequest, want int16) *kmsg.ShareFetc
 
 // park sends a fetch that waits for records, and returns its request to the partition.
 func (c *shareConn) park(epoch int32) queueCall {
-	c.broker.answer = func(queues.Request) *queues.Answer { return nil }
+	c.broker.resp = func(queues.Request) *queues.Answer { return nil }
 	r := c.request(epoch, 0)
 	r.MaxWaitMillis = 500
 	c.send(r)
-	c.broker.answer = nil
+	c.broker.resp = nil
 	return c.broker.last()
 }
 
@@ -237,9 +237,9 @@ func TestShareErrors(t *testing.T) {
 	b := newQueueBroker(t)
 	for err, code := range want {
 		c := b.connect("")
-		c.numbers, b.answer = pair{}, nil
+		c.numbers, b.resp = pair{}, nil
 		c.fetch(c.request(0, 0), codeNone)
-		b.answer = func(r queues.Request) *queues.Answer {
+		b.resp = func(r queues.Request) *queues.Answer {
 			if r.Op == queues.OpStart {
 				return &queues.Answer{}
 			}
@@ -378,14 +378,14 @@ func TestShareFetchIsChargedForItsSession(t *testing.T) {
 	c := b.connect("")
 	c.fetch(c.request(0, numbers...), codeShareSessionLimit)
 	c.fetch(c.request(0, numbers[:size]...), codeNone)
-	b.answer = func(queues.Request) *queues.Answer { return nil }
+	b.resp = func(queues.Request) *queues.Answer { return nil }
 	r := c.request(1)
 	r.MaxWaitMillis = 500
 	c.send(r)
 	if used := c.shared.Bytes.Used(); len(*c.frames) > 0 || used < size*sharePartBytes {
 		t.Errorf("a waiting fetch holds %d bytes for %d partitions", used, size)
 	}
-	b.answer = nil
+	b.resp = nil
 	b.last().done(b.deliver(b.last().Request))
 	c.response()
 

@@ -80,7 +80,7 @@ func (r *shareRequest) partition(w *writer, h *hints, p *sharePart) {
 func (w *writer) outcome(code int16, message *string) int16 {
 	w.int16(code)
 	if message == nil {
-		w.noText()
+		w.nullText()
 	} else {
 		w.text(*message)
 	}

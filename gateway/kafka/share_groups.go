@@ -42,18 +42,18 @@ var shareGroupHeartbeatAPI = api{
 // shareGroupHeartbeat lets a member join or leave a share group, and returns its partitions.
 func (s *Session) shareGroupHeartbeat(c *call, r *kmsg.ShareGroupHeartbeatRequest) {
 	resp := r.ResponseKind().(*kmsg.ShareGroupHeartbeatResponse)
-	refuse := func(err error) {
-		resp.ErrorCode, resp.ErrorMessage = c.shareGroupRefusal(err)
+	reject := func(err error) {
+		resp.ErrorCode, resp.ErrorMessage = c.shareGroupError(err)
 		c.reply(resp)
 	}
 	q, err := c.shareBeat(r)
 	if err != nil {
-		refuse(err)
+		reject(err)
 		return
 	}
-	ask(c, q.Group, q, func(a *groups.Beaten) {
+	coordinate(c, q.Group, q, func(a *groups.Beaten) {
 		if a.Err != nil {
-			refuse(a.Err)
+			reject(a.Err)
 			return
 		}
 		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &r.MemberID, a.Epoch, a.Every
@@ -76,7 +76,7 @@ func (s *Session) shareGroupHeartbeat(c *call, r *kmsg.ShareGroupHeartbeatReques
 
 // shareBeat validates a heartbeat, and returns the request for the coordinator.
 func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat, error) {
-	seen := c.view(c.doubt)
+	seen := c.view(c.staleErr)
 	if err := c.checkGroup(r.GroupID); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 		return nil, fmt.Errorf("the rack must not be empty: %w", groups.ErrInvalidRequest)
 	}
 	q := &groups.ShareBeat{
-		Group: r.GroupID, Member: r.MemberID, Client: c.client, Host: c.session.terms.Client, Rack: orEmpty(r.RackID),
+		Group: r.GroupID, Member: r.MemberID, Client: c.client, Host: c.session.cfg.Client, Rack: orEmpty(r.RackID),
 		Epoch: r.MemberEpoch, SameTopics: r.SubscribedTopicNames == nil,
 	}
 	open := catalog.OpenQueue{Name: r.GroupID}
@@ -121,10 +121,10 @@ func requireQueues(seen exchange.CatalogView) error {
 // openAssigned adds a member's topics to its queue, as far as the client may read them. A failure
 // is left to the member's first fetch, which tries again and can report it.
 func (s *Session) openAssigned(group string, topics []id.TopicID, then func()) {
-	state := s.terms.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
 	topics = slices.DeleteFunc(topics, func(topic id.TopicID) bool {
 		t := state.Topics.At(topic)
-		return t == nil || !s.terms.Identity.May(state.Security, catalog.OperationRead, catalog.ResourceTopic, string(t.Name))
+		return t == nil || !s.cfg.Identity.May(state.Security, catalog.OperationRead, catalog.ResourceTopic, string(t.Name))
 	})
 	if len(topics) == 0 {
 		then()
@@ -150,8 +150,8 @@ func (c *call) shareGroupCode(err error) int16 {
 	return c.heartbeatCode(err)
 }
 
-// shareGroupRefusal returns the code and the message of an error, which may be nil.
-func (c *call) shareGroupRefusal(err error) (int16, *string) {
+// shareGroupError returns the code and the message of an error, which may be nil.
+func (c *call) shareGroupError(err error) (int16, *string) {
 	if err == nil {
 		return codeNone, nil
 	}
@@ -162,7 +162,7 @@ func (c *call) shareGroupRefusal(err error) (int16, *string) {
 // is an empty group. The error is groups.ErrUnknownGroup if the name is free, and
 // groups.ErrOtherProtocol if a consumer group has it.
 func (c *call) describeShare(seen exchange.CatalogView, name string, done func(*groups.Described)) {
-	ask(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
+	coordinate(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
 		q := seen.Queue(name)
 		switch unknown := errors.Is(a.Err, groups.ErrUnknownGroup); {
 		case a.Err == nil && a.Group.Kind != groups.Share:
@@ -188,7 +188,7 @@ var shareGroupDescribeAPI = api{
 func (s *Session) shareGroupDescribe(c *call, r *kmsg.ShareGroupDescribeRequest) {
 	resp := r.ResponseKind().(*kmsg.ShareGroupDescribeResponse)
 	resp.Groups = make([]kmsg.ShareGroupDescribeResponseGroup, len(r.GroupIDs))
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		all := exchange.NewGather(len(r.GroupIDs), func() { c.reply(resp) })
 		for i, name := range r.GroupIDs {
 			group := &resp.Groups[i]
@@ -200,7 +200,7 @@ func (s *Session) shareGroupDescribe(c *call, r *kmsg.ShareGroupDescribeRequest)
 				case errors.Is(a.Err, groups.ErrInvalidGroup):
 					group.ErrorCode, group.ErrorMessage = codeInvalidGroup, new(a.Err.Error())
 				case a.Err != nil:
-					group.ErrorCode, group.ErrorMessage = c.shareGroupRefusal(a.Err)
+					group.ErrorCode, group.ErrorMessage = c.shareGroupError(a.Err)
 				case !s.mayDescribeTopics(&a.Group, seen.State):
 					group.ErrorCode = deniedCodes[catalog.ResourceTopic]
 					group.ErrorMessage = new("not authorized to describe all topics that the group consumes")
@@ -269,7 +269,7 @@ func withQueues(listed []groups.Summary, number int32, state *catalog.State) []g
 // deleteGroup deletes a consumer group or a queue that is not in use. As in Kafka, the group's
 // settings stay.
 func (s *Session) deleteGroup(c *call, seen exchange.CatalogView, name string, done func(error)) {
-	deleteMembership := func() { ask(c, name, &groups.Delete{Group: name}, func(a *groups.Done) { done(a.Err) }) }
+	deleteMembership := func() { coordinate(c, name, &groups.Delete{Group: name}, func(a *groups.Done) { done(a.Err) }) }
 	if q := seen.Queue(name); q == nil || q.Internal() {
 		deleteMembership()
 		return
@@ -308,8 +308,8 @@ func checkDeadLetterTopic(seen exchange.CatalogView, command catalog.AlterSettin
 }
 
 // attributeDeadLetterTopic records the client as the user that chose a new dead-letter topic. An
-// unchanged one is removed from the command: AlterConfigs repeats all settings, and an administrator
-// who changes another one has not approved it.
+// unchanged one is removed from the command: AlterConfigs repeats all settings, and changing
+// another one does not approve it.
 func attributeDeadLetterTopic(seen exchange.CatalogView, command *catalog.AlterSettings) {
 	switch topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic]); topic {
 	case "":

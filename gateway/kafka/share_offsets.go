@@ -44,7 +44,7 @@ var describeShareGroupOffsetsAPI = api{
 func (s *Session) describeShareOffsets(c *call, r *kmsg.DescribeShareGroupOffsetsRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
 	resp.Groups = make([]shareOffsetsGroup, len(r.Groups))
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		all := exchange.NewGather(len(r.Groups), func() { c.reply(resp) })
 		for i := range r.Groups {
 			req, group := &r.Groups[i], &resp.Groups[i]
@@ -78,7 +78,7 @@ func (s *Session) describeGroupOffsets(c *call, seen exchange.CatalogView, req *
 		count += len(t.Partitions)
 	}
 	if !c.hold.Try(count * shareOffsetBytes) {
-		done(errNoRoom)
+		done(errNoMemory)
 		return
 	}
 	var read []id.Partition
@@ -92,7 +92,7 @@ func (s *Session) describeGroupOffsets(c *call, seen exchange.CatalogView, req *
 		for i, number := range t.Partitions {
 			p := &out.Partitions[i]
 			*p = shareOffsetsPartition{Partition: number, StartOffset: noStartOffset, Lag: -1}
-			p.ErrorCode, p.ErrorMessage = c.refusal(denied)
+			p.ErrorCode, p.ErrorMessage = c.codeAndMessage(denied)
 			if topic != nil && denied == nil && seen.Knows(t.Topic, 0, number) && seen.QueueID(req.GroupID, topic.ID) != 0 {
 				read, results = append(read, id.Partition{Topic: topic.ID, Number: number}), append(results, p)
 			}
@@ -139,20 +139,20 @@ func checkShareAdmin(c *call, seen exchange.CatalogView, group string) error {
 	return cmp.Or(c.checkGroup(group), requireQueues(seen), exchange.ValidateQueueName(group), seen.Doubt)
 }
 
-// shareAdminRefusal is shareGroupRefusal for requests that report an invalid name as such.
+// shareAdminRefusal is shareGroupError for requests that report an invalid name as such.
 func (c *call) shareAdminRefusal(err error) (int16, *string) {
 	if errors.Is(err, groups.ErrInvalidGroup) {
 		return codeInvalidGroup, new(err.Error())
 	}
-	return c.shareGroupRefusal(err)
+	return c.shareGroupError(err)
 }
 
 // shareTopicRefusal returns the code and the message for one topic or partition of such a request.
 func (c *call) shareTopicRefusal(err error) (int16, *string) {
 	if errors.Is(err, partitions.ErrUnknownTopic) || errors.Is(err, access.ErrNotAuthorized) {
-		return c.refusal(err)
+		return c.codeAndMessage(err)
 	}
-	return c.shareGroupRefusal(err)
+	return c.shareGroupError(err)
 }
 
 var alterShareGroupOffsetsAPI = api{
@@ -165,7 +165,7 @@ var alterShareGroupOffsetsAPI = api{
 
 // alterShareOffsets resets a share group that is not in use. It creates the group if necessary.
 func (s *Session) alterShareOffsets(c *call, r *kmsg.AlterShareGroupOffsetsRequest) {
-	resp, seen := r.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse), c.view(c.doubt)
+	resp, seen := r.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse), c.view(c.staleErr)
 	finish := func(err error) {
 		if err != nil {
 			resp.Topics = nil
@@ -244,7 +244,7 @@ var deleteShareGroupOffsetsAPI = api{
 
 // deleteShareOffsets removes topics from a share group that is not in use.
 func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsRequest) {
-	resp, seen := r.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse), c.view(c.doubt)
+	resp, seen := r.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse), c.view(c.staleErr)
 	finish := func(err error) {
 		if err != nil {
 			resp.Topics = nil

@@ -116,7 +116,7 @@ func (r *shareRequest) enter(member string, change shareChange) (err error) {
 	if err != nil {
 		return err
 	}
-	change.epoch, change.now = r.epoch, s.terms.Broker.Now().Elapsed
+	change.epoch, change.now = r.epoch, s.cfg.Broker.Now().Elapsed
 	var keys []shareKey
 	if r.turn, keys, err = session.advance(change); err != nil {
 		return err
@@ -125,8 +125,8 @@ func (r *shareRequest) enter(member string, change shareChange) (err error) {
 		r.release, keys = keys, nil
 	}
 	// The request's length says nothing about the size of its session. The memory stays held while it waits.
-	if len(keys) > 0 && !r.call.expect(len(keys)*sharePartBytes) {
-		keys, r.turn.fetch, r.throttleMillis = nil, 0, int32(s.terms.Shared.ThrottleMillis())
+	if len(keys) > 0 && !r.call.reserve(len(keys)*sharePartBytes) {
+		keys, r.turn.fetch, r.throttleMillis = nil, 0, int32(s.cfg.Shared.ThrottleMillis())
 	}
 	r.merge(keys)
 	return nil
@@ -230,14 +230,14 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	}
 	if r.epoch == finalEpoch {
 		s.releaseLocks(r.turn.session, r.release)
-	} else if !r.turn.finish(r.parts, s.terms.Broker.Now().Elapsed+r.lockDuration) {
+	} else if !r.turn.finish(r.parts, s.cfg.Broker.Now().Elapsed+r.lockDuration) {
 		a.ReturnAll()
 		for i := range r.parts {
 			r.parts[i].acquired, r.parts[i].batches = nil, nil
 		}
 	}
 	if a.Refusal != nil {
-		r.throttleMillis = int32(s.terms.Shared.ThrottleMillis())
+		r.throttleMillis = int32(s.cfg.Shared.ThrottleMillis())
 	}
 	// Only the first response of a session lists partitions about which there is nothing to say.
 	bytes := 0
@@ -255,7 +255,7 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 // recheck returns the records that the client may no longer read, because its rights may have changed
 // while the request waited.
 func (r *shareRequest) recheck(a *exchange.Acquisition) {
-	if a.Records() == 0 || r.call.session.terms.Broker.Catalog().Security == r.seen.Security {
+	if a.Records() == 0 || r.call.session.cfg.Broker.Catalog().Security == r.seen.Security {
 		return
 	}
 	now, groupErr := r.call.view(nil), r.call.checkGroup(r.group)
@@ -269,8 +269,8 @@ func (r *shareRequest) recheck(a *exchange.Acquisition) {
 	}
 }
 
-// refuse responds with the error of the whole request.
-func (r *shareRequest) refuse() {
+// reject responds with the error of the whole request.
+func (r *shareRequest) reject() {
 	r.parts, r.call.brief = nil, true
 	r.call.send(r.frame)
 }

@@ -82,7 +82,7 @@ func (s *Session) staticConfigs(state *catalog.State) (all []config) {
 		o.from(kmsg.ConfigSourceStaticBrokerConfig, name, fmt.Sprint(value))
 		all = append(all, o)
 	}
-	limits, logDir := s.terms.Limits, s.logDir(s.numbers.Look(s.terms.Broker))
+	limits, logDir := s.cfg.Limits, s.logDir(s.numbers.Look(s.cfg.Broker))
 	add("log.dir", logDir, catalog.TypeList, "same as log.dirs")
 	add("log.dirs", logDir, catalog.TypeList, "the data directory")
 	add("max.connections", limits.Connections, catalog.TypeInt, "max open client connections")
@@ -91,7 +91,7 @@ func (s *Session) staticConfigs(state *catalog.State) (all []config) {
 	add("fetch.max.bytes", limits.FetchBytes, catalog.TypeInt, "max size of the batches in one fetch response")
 	add("delete.topic.enable", true, catalog.TypeBoolean, "topics can always be deleted")
 	add("process.roles", "broker,controller", catalog.TypeList, "any broker can hold the cluster metadata")
-	add("sasl.enabled.mechanisms", strings.Join(s.terms.Identity.Mechanisms(), ","), catalog.TypeList,
+	add("sasl.enabled.mechanisms", strings.Join(s.cfg.Identity.Mechanisms(), ","), catalog.TypeList,
 		"the SASL mechanisms that this connection could use")
 	if s.static() == nil {
 		return all

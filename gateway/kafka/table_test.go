@@ -95,7 +95,7 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		{"old-level", oldLevel},
 	} {
 		s, _, _ := converse(test.broker)
-		s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
+		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 		if s.mustWait(&call{session: s, api: a, version: r.GetVersion()}, r) {
 			names = append(names, test.name)
 		}

@@ -24,29 +24,29 @@ var createTopicsAPI = api{
 	serve: by((*Session).createTopics),
 }
 
-// createTopics creates topics one beside another; each succeeds or fails by itself.
+// createTopics creates topics concurrently. Each succeeds or fails on its own.
 func (s *Session) createTopics(c *call, r *kmsg.CreateTopicsRequest) {
-	topics, repeated := once(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
-	answer := r.ResponseKind().(*kmsg.CreateTopicsResponse)
-	answer.Topics = make([]kmsg.CreateTopicsResponseTopic, len(topics))
-	all := exchange.NewGather(len(topics), func() { c.reply(answer) })
+	topics, repeated := deduplicate(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	resp := r.ResponseKind().(*kmsg.CreateTopicsResponse)
+	resp.Topics = make([]kmsg.CreateTopicsResponseTopic, len(topics))
+	all := exchange.NewGather(len(topics), func() { c.reply(resp) })
 	for i := range topics {
-		told := &answer.Topics[i]
-		told.Default()
-		told.Topic = topics[i].Topic
+		result := &resp.Topics[i]
+		result.Default()
+		result.Topic = topics[i].Topic
 		done := func(t *catalog.Topic, err error) {
 			defer all.Done()
 			if err != nil {
-				told.ErrorCode, told.ErrorMessage = c.refusal(err)
+				result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
 				return
 			}
-			s.created(told, t)
+			s.created(result, t)
 		}
-		if repeated[told.Topic] {
-			done(nil, errTwice(told.Topic))
+		if repeated[result.Topic] {
+			done(nil, errDuplicate(result.Topic))
 			continue
 		}
-		if err := s.mayCreate(told.Topic); err != nil {
+		if err := s.mayCreate(result.Topic); err != nil {
 			done(nil, err)
 			continue
 		}
@@ -54,18 +54,18 @@ func (s *Session) createTopics(c *call, r *kmsg.CreateTopicsRequest) {
 	}
 }
 
-// createTopic proposes a topic, or only tells what it would be.
+// createTopic creates a topic or, with validateOnly, returns the one that would be created.
 func (s *Session) createTopic(r *kmsg.CreateTopicsRequestTopic, validateOnly bool, done func(*catalog.Topic, error)) {
 	command, err := s.command(r)
 	if err == nil {
 		err = command.Validate()
 	}
-	limits, state := s.terms.Limits, s.terms.Broker.Catalog()
+	limits, state := s.cfg.Limits, s.cfg.Broker.Catalog()
 	switch exists := state.Topic(command.Name) != nil; {
 	case err != nil:
 	case exists && validateOnly:
 		err = fmt.Errorf("topic %q already exists: %w", r.Topic, catalog.ErrTopicExists)
-	case exists: // the catalog says so itself, unless it has been deleted meanwhile
+	case exists: // the catalog rejects it, unless the topic has been deleted meanwhile
 	case int(command.Partitions) > limits.TopicPartitions:
 		err = fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w",
 			command.Partitions, limits.TopicPartitions, catalog.ErrInvalidPartitions)
@@ -76,14 +76,14 @@ func (s *Session) createTopic(r *kmsg.CreateTopicsRequestTopic, validateOnly boo
 	case err != nil:
 		done(nil, err)
 	case validateOnly:
-		done(s.imagine(command, state))
+		done(s.previewTopic(command, state))
 	default:
-		s.terms.Broker.CreateTopic(command, done)
+		s.cfg.Broker.CreateTopic(command, done)
 	}
 }
 
-// imagine returns the topic that a valid command would create, or why it would be refused.
-func (s *Session) imagine(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
+// previewTopic returns the topic that a valid command would create, or why it would be rejected.
+func (s *Session) previewTopic(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
 	brokers := s.brokers()
 	if len(command.Placements) > 0 {
 		return command.Preview(state, len(command.Placements[0]))
@@ -96,10 +96,10 @@ func (s *Session) imagine(command catalog.CreateTopic, state *catalog.State) (*c
 	return command.Preview(state, replicas)
 }
 
-// brokers counts those that could take a replica now.
+// brokers counts the brokers that could take a replica now.
 func (s *Session) brokers() (n int) {
-	state := s.terms.Broker.Catalog()
-	for _, seen := range s.terms.Broker.Cluster().Nodes {
+	state := s.cfg.Broker.Catalog()
+	for _, seen := range s.cfg.Broker.Cluster().Nodes {
 		if node := state.Nodes[seen.Node]; seen.Alive && node != nil && node.State == catalog.Active {
 			n++
 		}
@@ -109,9 +109,9 @@ func (s *Session) brokers() (n int) {
 
 // command translates the request for one topic.
 func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic, error) {
-	command := catalog.CreateTopic{Name: id.Topic(r.Topic), Partitions: r.NumPartitions, At: s.terms.Broker.Now().Time, Settings: map[string]string{}}
+	command := catalog.CreateTopic{Name: id.Topic(r.Topic), Partitions: r.NumPartitions, At: s.cfg.Broker.Now().Time, Settings: map[string]string{}}
 	command.InheritsRetention = true
-	state := s.terms.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
 	place := s.placeByFactor
 	if len(r.ReplicaAssignment) > 0 {
 		place = s.placeAsAssigned
@@ -133,7 +133,7 @@ func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic
 
 // placeByFactor sets the number of partitions and the replication factor. See placer for even ones.
 func (s *Session) placeByFactor(command *catalog.CreateTopic, r *kmsg.CreateTopicsRequestTopic) error {
-	state := s.terms.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
 	if r.NumPartitions == -1 {
 		n, _ := state.ClusterNumber(catalog.NumPartitions)
 		command.Partitions = int32(max(n, 1))
@@ -174,19 +174,19 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 }
 
 // created describes a new topic, or one that would be.
-func (s *Session) created(told *kmsg.CreateTopicsResponseTopic, t *catalog.Topic) {
-	told.TopicID, told.NumPartitions = uuidOf(s.terms.Broker.Cluster().Cluster, t.ID), int32(len(t.Partitions))
-	security := s.terms.Broker.Catalog().Security
-	if !s.terms.Identity.May(security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, string(t.Name)) {
+func (s *Session) created(result *kmsg.CreateTopicsResponseTopic, t *catalog.Topic) {
+	result.TopicID, result.NumPartitions = uuidOf(s.cfg.Broker.Cluster().Cluster, t.ID), int32(len(t.Partitions))
+	security := s.cfg.Broker.Catalog().Security
+	if !s.cfg.Identity.May(security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, string(t.Name)) {
 		// As in Kafka, the partition count and the replication factor are hidden with the settings.
-		told.NumPartitions, told.ReplicationFactor, told.ConfigErrorCode = -1, -1, deniedCodes[catalog.ResourceTopic]
+		result.NumPartitions, result.ReplicationFactor, result.ConfigErrorCode = -1, -1, deniedCodes[catalog.ResourceTopic]
 		return
 	}
 	if len(t.Partitions) > 0 {
-		told.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
+		result.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
 	}
 	for _, one := range topicConfigs(t) {
-		told.Configs = append(told.Configs, one.created())
+		result.Configs = append(result.Configs, one.created())
 	}
 }
 
@@ -198,12 +198,12 @@ var deleteTopicsAPI = api{
 	serve: by((*Session).deleteTopics),
 }
 
-// deleteTopics deletes topics by name or by id, one beside another.
+// deleteTopics deletes topics concurrently, by name or by ID.
 func (s *Session) deleteTopics(c *call, r *kmsg.DeleteTopicsRequest) {
 	for i := range r.TopicNames {
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &r.TopicNames[i]})
 	}
-	c.see(func(seen exchange.CatalogView) bool {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
 		return !slices.ContainsFunc(r.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool { return lacks(seen, t.Topic, t.TopicID) })
 	}, func(seen exchange.CatalogView) {
 		name := func(t *kmsg.DeleteTopicsRequestTopic) string {
@@ -212,52 +212,52 @@ func (s *Session) deleteTopics(c *call, r *kmsg.DeleteTopicsRequest) {
 			}
 			return string(t.TopicID[:])
 		}
-		topics, repeated := once(r.Topics, name)
-		answer := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
-		answer.Topics = make([]kmsg.DeleteTopicsResponseTopic, len(topics))
-		all := exchange.NewGather(len(topics), func() { c.reply(answer) })
+		topics, repeated := deduplicate(r.Topics, name)
+		resp := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
+		resp.Topics = make([]kmsg.DeleteTopicsResponseTopic, len(topics))
+		all := exchange.NewGather(len(topics), func() { c.reply(resp) })
 		for i := range topics {
-			told := &answer.Topics[i]
-			told.Default()
-			told.Topic, told.TopicID = topics[i].Topic, topics[i].TopicID
+			result := &resp.Topics[i]
+			result.Default()
+			result.Topic, result.TopicID = topics[i].Topic, topics[i].TopicID
 			done := func(err error) {
-				told.ErrorCode, told.ErrorMessage = c.refusal(err)
+				result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
 				all.Done()
 			}
 			if name := name(&topics[i]); repeated[name] {
-				done(errTwice(name))
+				done(errDuplicate(name))
 				continue
 			}
-			s.deleteTopic(seen, told, done)
+			s.deleteTopic(seen, result, done)
 		}
 	})
 }
 
-// deleteTopic proposes that a topic be no more, and completes what the answer says of it.
-func (s *Session) deleteTopic(seen exchange.CatalogView, told *kmsg.DeleteTopicsResponseTopic, done func(error)) {
-	if (told.Topic == nil) == (told.TopicID == [16]byte{}) {
+// deleteTopic deletes a topic, and fills in the name and ID in its result.
+func (s *Session) deleteTopic(seen exchange.CatalogView, result *kmsg.DeleteTopicsResponseTopic, done func(error)) {
+	if (result.Topic == nil) == (result.TopicID == [16]byte{}) {
 		done(fmt.Errorf("specify either a topic name or a topic id: %w", errInvalidRequest))
 		return
 	}
-	t := find(seen.State, told.Topic, told.TopicID)
-	if t != nil && told.Topic == nil && seen.CheckTopic(string(t.Name)) != nil {
-		t = nil // which id it has is not told either
+	t := find(seen.State, result.Topic, result.TopicID)
+	if t != nil && result.Topic == nil && seen.CheckTopic(string(t.Name)) != nil {
+		t = nil // do not reveal that the ID exists
 	}
-	if t == nil && told.Topic == nil && seen.Doubt == nil {
+	if t == nil && result.Topic == nil && seen.Doubt == nil {
 		done(fmt.Errorf("unknown topic id: %w", partitions.ErrTopicRecreated))
 		return
 	}
 	name := ""
 	if t != nil {
 		name = string(t.Name)
-	} else if told.Topic != nil {
-		name = *told.Topic
+	} else if result.Topic != nil {
+		name = *result.Topic
 	}
 	t, err := seen.ResolveWritable(name, 0)
 	if err != nil {
 		done(err)
 		return
 	}
-	told.Topic, told.TopicID = &name, uuidOf(s.terms.Broker.Cluster().Cluster, t.ID)
-	s.terms.Broker.DeleteTopic(t.ID, done)
+	result.Topic, result.TopicID = &name, uuidOf(s.cfg.Broker.Cluster().Cluster, t.ID)
+	s.cfg.Broker.DeleteTopic(t.ID, done)
 }

@@ -69,7 +69,7 @@ func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {
 		finish(q.Refuse(groups.ErrGroupFull).(*groups.Committed))
 	default:
 		retryLeaderless(s, func(answered func(*groups.Committed)) {
-			s.terms.Broker.Coordinate(q, func(a groups.Answer) { answered(a.(*groups.Committed)) })
+			s.cfg.Broker.Coordinate(q, func(a groups.Answer) { answered(a.(*groups.Committed)) })
 		}, finish)
 	}
 }
@@ -78,7 +78,7 @@ func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {
 // cannot be committed. It returns the other commits, and where their codes are in the response.
 func (c *call) resolveCommits(r *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) (
 	commits []groups.Commit, codes []*int16) {
-	seen := c.view(c.doubt)
+	seen := c.view(c.staleErr)
 	refused := c.checkTransactionAndGroup(r.TransactionalID, r.Group)
 	if refused == nil {
 		refused = requireTransactions(seen)

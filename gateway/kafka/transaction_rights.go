@@ -9,8 +9,8 @@ import (
 
 // checkTransaction returns *access.Denied if the request may not name a transactional id.
 func (c *call) checkTransaction(transactionalID string) error {
-	terms := &c.session.terms
-	return terms.Identity.CheckTransaction(terms.Broker.Catalog().Security, c.api.needs, transactionalID)
+	cfg := &c.session.cfg
+	return cfg.Identity.CheckTransaction(cfg.Broker.Catalog().Security, c.api.needs, transactionalID)
 }
 
 func (c *call) checkTransactionAndGroup(transactionalID, group string) error {

@@ -31,7 +31,7 @@ const coordinatorRetryPause = 20 * time.Millisecond
 // effect because its coordinator has no leader. Leaders move routinely, and kafkajs gives up a
 // transaction at the first such error.
 func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(A)), done func(A)) {
-	broker := s.terms.Broker
+	broker := s.cfg.Broker
 	deadline := broker.Now().Elapsed + leaderWait
 	var answered func(A)
 	answered = func(a A) {
@@ -53,7 +53,7 @@ func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(
 // transact sends a request to its coordinator. A is the type of the request's answer.
 func transact[A transactions.Answer](s *Session, q transactions.Request, done func(A)) {
 	retryLeaderless(s, func(answered func(A)) {
-		s.terms.Broker.Transact(q, func(a transactions.Answer) { answered(a.(A)) })
+		s.cfg.Broker.Transact(q, func(a transactions.Answer) { answered(a.(A)) })
 	}, done)
 }
 
@@ -102,7 +102,7 @@ func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest)
 	resp := r.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	resp.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(r.Topics))
 	q := &transactions.Enlist{ID: r.TransactionalID, Writer: writerOf(r.ProducerID, r.ProducerEpoch), Add: true}
-	seen, denied := c.view(c.doubt), c.transactionCode(c.checkTransaction(q.ID))
+	seen, denied := c.view(c.staleErr), c.transactionCode(c.checkTransaction(q.ID))
 	var codes []*int16 // of q.Partitions
 	refused := denied != codeNone
 	for i, t := range r.Topics {

@@ -13,13 +13,13 @@ import (
 )
 
 var (
-	// errMechanism: users cannot log in by the mechanism that is named.
+	// errMechanism rejects a SCRAM mechanism that is not supported.
 	errMechanism = errors.New("kafka: unknown SCRAM mechanism")
-	// errRepeated: one request wants two things of the same.
+	// errRepeated rejects a request that names a user, or a user's mechanism, twice.
 	errRepeated = errors.New("kafka: duplicate entry in the request")
 )
 
-// userBytes is what a user takes in an answer, at most.
+// userBytes is an upper bound on the size of one user in a response.
 const userBytes = 512
 
 var describeUserScramCredentialsAPI = api{
@@ -30,47 +30,48 @@ var describeUserScramCredentialsAPI = api{
 	serve:    by((*Session).describeUsers),
 }
 
-// describeUsers tells by which mechanisms users can log in: those that are asked for, or all.
+// describeUsers returns the mechanisms of the requested users, or of all.
 func (s *Session) describeUsers(c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest) {
-	answer := r.ResponseKind().(*kmsg.DescribeUserSCRAMCredentialsResponse)
+	resp := r.ResponseKind().(*kmsg.DescribeUserSCRAMCredentialsResponse)
 	if err := c.check(); err != nil {
-		answer.ErrorCode, answer.ErrorMessage = c.refusal(err)
-		c.reply(answer)
+		resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(err)
+		c.reply(resp)
 		return
 	}
-	if bytes := userBytes * (s.terms.Broker.Catalog().Security.Users.Len() + len(r.Users)); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeUserScramCredentials needs %d bytes", errNoRoom, bytes))
+	if bytes := userBytes * (s.cfg.Broker.Catalog().Security.Users.Len() + len(r.Users)); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DescribeUserScramCredentials needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	c.secure(func(now *catalog.Security, err error) {
-		answer.ErrorCode, answer.ErrorMessage = c.securityRefusal(err)
+	c.withSecurity(func(now *catalog.Security, err error) {
+		resp.ErrorCode, resp.ErrorMessage = c.securityError(err)
 		if err != nil {
-			c.reply(answer)
+			c.reply(resp)
 			return
 		}
 		if len(r.Users) == 0 {
 			for u := range now.Users.Values() {
-				answer.Results = append(answer.Results, described(u))
+				resp.Results = append(resp.Results, described(u))
 			}
 		}
-		asked, repeated := once(r.Users, func(u *kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return u.Name })
-		for _, u := range asked {
-			told := described(&catalog.User{Name: u.Name})
+		requested, repeated := deduplicate(r.Users, func(u *kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return u.Name })
+		for _, u := range requested {
+			result := described(&catalog.User{Name: u.Name})
 			switch known := now.Users.At(u.Name); {
 			case repeated[u.Name]:
-				told.ErrorCode, told.ErrorMessage = c.securityRefusal(fmt.Errorf("user %q: %w: %w", u.Name, errRepeated, errInvalidRequest))
+				result.ErrorCode, result.ErrorMessage = c.securityError(fmt.Errorf("user %q: %w: %w", u.Name, errRepeated, errInvalidRequest))
 			case known == nil:
-				told.ErrorCode, told.ErrorMessage = c.refusal(errNoSuchUser(u.Name))
+				result.ErrorCode, result.ErrorMessage = c.codeAndMessage(errNoSuchUser(u.Name))
 			default:
-				told = described(known)
+				result = described(known)
 			}
-			answer.Results = append(answer.Results, told)
+			resp.Results = append(resp.Results, result)
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
-// errNoSuchUser tells whoever has misspelt a user, or takes one with a certificate only for one with a password, where to look.
+// errNoSuchUser returns an error with advice, for a misspelt name or a user that has only a
+// certificate.
 func errNoSuchUser(name string) error {
 	return fmt.Errorf("user %q does not exist or has no password; "+
 		"list users with `troupe user list` or `kafka-configs --describe --entity-type users`: %w",
@@ -78,17 +79,17 @@ func errNoSuchUser(name string) error {
 }
 
 func described(u *catalog.User) kmsg.DescribeUserSCRAMCredentialsResponseResult {
-	told := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
-	told.User = u.Name
+	result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
+	result.User = u.Name
 	for _, one := range u.Credentials {
 		info := kmsg.NewDescribeUserSCRAMCredentialsResponseResultCredentialInfo()
 		info.Mechanism, info.Iterations = int8(one.Mechanism), one.Iterations
-		told.CredentialInfos = append(told.CredentialInfos, info)
+		result.CredentialInfos = append(result.CredentialInfos, info)
 	}
-	return told
+	return result
 }
 
-// userChange is what a request wants of one user.
+// userChange is the change that a request makes to one user.
 type userChange struct {
 	put    catalog.PutCredentials
 	remove catalog.DeleteCredentials
@@ -104,28 +105,28 @@ var alterUserScramCredentialsAPI = api{
 	serve: by((*Session).alterUsers),
 }
 
-// alterUsers changes the credentials of users, one user beside another; each succeeds or fails by itself.
+// alterUsers changes the credentials of users concurrently. Each user succeeds or fails on its own.
 func (s *Session) alterUsers(c *call, r *kmsg.AlterUserSCRAMCredentialsRequest) {
 	names, changes := userChanges(r)
 	denied := c.check()
-	answer := r.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
-	answer.Results = make([]kmsg.AlterUserSCRAMCredentialsResponseResult, len(names))
-	all := exchange.NewGather(len(names), func() { c.reply(answer) })
+	resp := r.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
+	resp.Results = make([]kmsg.AlterUserSCRAMCredentialsResponseResult, len(names))
+	all := exchange.NewGather(len(names), func() { c.reply(resp) })
 	for i, name := range names {
-		told := &answer.Results[i]
-		told.Default()
-		told.User = name
+		result := &resp.Results[i]
+		result.Default()
+		result.User = name
 		if denied != nil {
 			changes[name].err = denied
 		}
 		s.alterUser(changes[name], func(err error) {
-			told.ErrorCode, told.ErrorMessage = c.securityRefusal(err)
+			result.ErrorCode, result.ErrorMessage = c.securityError(err)
 			all.Done()
 		})
 	}
 }
 
-// userChanges sorts what is asked by users, in the order in which they are named.
+// userChanges groups a request's changes by user, in order of first mention.
 func userChanges(r *kmsg.AlterUserSCRAMCredentialsRequest) (names []string, changes map[string]*userChange) {
 	changes = map[string]*userChange{}
 	of := func(name string, m int8) *userChange {
@@ -150,24 +151,25 @@ func userChanges(r *kmsg.AlterUserSCRAMCredentialsRequest) (names []string, chan
 	for i := range r.Upsertions {
 		p := &r.Upsertions[i]
 		u := of(p.Name, p.Mechanism)
-		made, err := access.NewCredential(catalog.Mechanism(p.Mechanism), p.Salt, p.SaltedPassword, p.Iterations)
+		credential, err := access.NewCredential(catalog.Mechanism(p.Mechanism), p.Salt, p.SaltedPassword, p.Iterations)
 		if err != nil && u.err == nil {
 			u.err = fmt.Errorf("user %q: %w", p.Name, err)
 		}
-		u.put.Credentials = append(u.put.Credentials, made)
+		u.put.Credentials = append(u.put.Credentials, credential)
 	}
 	return names, changes
 }
 
-// alterUser adds first and takes away then: the user is there throughout, and connections of his stay.
+// alterUser adds credentials before it removes others, so that the user exists throughout and stays
+// logged in.
 func (s *Session) alterUser(u *userChange, done func(error)) {
 	remove := func(err error) {
 		if err != nil || len(u.remove.Mechanisms) == 0 {
 			done(err)
 			return
 		}
-		s.terms.Broker.ChangeSecurity(u.remove, func(err error) {
-			if errors.Is(err, catalog.ErrUnknownUser) && s.terms.Broker.Catalog().Security.Users.At(u.remove.User) == nil {
+		s.cfg.Broker.ChangeSecurity(u.remove, func(err error) {
+			if errors.Is(err, catalog.ErrUnknownUser) && s.cfg.Broker.Catalog().Security.Users.At(u.remove.User) == nil {
 				err = errNoSuchUser(u.remove.User)
 			}
 			done(err)
@@ -177,7 +179,7 @@ func (s *Session) alterUser(u *userChange, done func(error)) {
 		remove(u.err)
 		return
 	}
-	s.terms.Broker.ChangeSecurity(u.put, remove)
+	s.cfg.Broker.ChangeSecurity(u.put, remove)
 }
 
 var describeClientQuotasAPI = api{
@@ -188,10 +190,11 @@ var describeClientQuotasAPI = api{
 	serve:    by((*Session).describeClientQuotas),
 }
 
-// describeClientQuotas tells that there are no quotas: Kafka's tools ask for them beside users.
+// describeClientQuotas reports that there are no quotas. Kafka's tools request them along with
+// users.
 func (s *Session) describeClientQuotas(c *call, r *kmsg.DescribeClientQuotasRequest) {
-	answer := r.ResponseKind().(*kmsg.DescribeClientQuotasResponse)
-	answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check())
-	answer.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
-	c.reply(answer)
+	resp := r.ResponseKind().(*kmsg.DescribeClientQuotasResponse)
+	resp.ErrorCode, resp.ErrorMessage = c.codeAndMessage(c.check())
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
+	c.reply(resp)
 }

@@ -15,15 +15,15 @@ var apiVersionsAPI = api{
 	serve:    by((*Session).apiVersions),
 }
 
-// apiVersions tells what is carried out here.
+// apiVersions lists the supported APIs and versions.
 func (s *Session) apiVersions(c *call, r *kmsg.ApiVersionsRequest) {
-	answer := r.ResponseKind().(*kmsg.ApiVersionsResponse)
-	answer.ErrorCode = s.checkIdentity(r)
-	if answer.ErrorCode == codeNone {
-		answer.ApiKeys = s.advertised()
-		describeFeatures(answer, s.terms.Broker.Catalog())
+	resp := r.ResponseKind().(*kmsg.ApiVersionsResponse)
+	resp.ErrorCode = s.checkIdentity(r)
+	if resp.ErrorCode == codeNone {
+		resp.ApiKeys = s.advertised()
+		describeFeatures(resp, s.cfg.Broker.Catalog())
 	}
-	c.reply(answer)
+	c.reply(resp)
 }
 
 // codeRebootstrapRequired makes a client drop its metadata and return to its bootstrap addresses.
@@ -38,23 +38,23 @@ func (s *Session) checkIdentity(r *kmsg.ApiVersionsRequest) int16 {
 	case r.ClusterID == nil || r.NodeID == -1:
 		return codeInvalidRequest
 	}
-	view := s.numbers.Look(s.terms.Broker)
+	view := s.numbers.Look(s.cfg.Broker)
 	if *r.ClusterID != view.Cluster.String() || view.numbers != nil && r.NodeID != view.number(view.Self) {
 		return codeRebootstrapRequired
 	}
 	return codeNone
 }
 
-// refuseVersion answers an ApiVersions that is newer than this broker, in the oldest form, which every client reads. It comes again in a
-// version that is on the list.
-func (s *Session) refuseVersion(c *call) {
+// rejectVersion responds to an ApiVersions that is too new. It uses version 0, which every client
+// can read, and the client retries with a listed version.
+func (s *Session) rejectVersion(c *call) {
 	c.version = 0
-	answer := kmsg.NewPtrApiVersionsResponse()
-	answer.ErrorCode, answer.ApiKeys = codeUnsupportedVersion, s.advertised()
-	c.reply(answer)
+	resp := kmsg.NewPtrApiVersionsResponse()
+	resp.ErrorCode, resp.ApiKeys = codeUnsupportedVersion, s.advertised()
+	c.reply(resp)
 }
 
-// advertised lists the table of APIs as clients are told of it.
+// advertised returns the table of APIs in the form of an ApiVersions response.
 func (s *Session) advertised() []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, len(s.apis))
 	for i, a := range s.apis {

@@ -22,7 +22,7 @@ type unheard struct {
 	held      bool // refreshes wait in waiting
 	waiting   []func(error)
 	refreshes int
-	asked     []id.Partition
+	requests  []id.Partition
 }
 
 func (b *unheard) Catalog() *catalog.State { return b.state }
@@ -44,7 +44,7 @@ func (b *unheard) learn() {
 }
 
 func (b *unheard) ListOffsets(p id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
-	b.asked = append(b.asked, p)
+	b.requests = append(b.requests, p)
 	done(partitions.OffsetAnswer{})
 }
 
@@ -65,8 +65,8 @@ func allowing(all ...catalog.ResourceType) (rules []catalog.Rule) {
 func TestRightsUnheardOf(t *testing.T) {
 	for i := range apis {
 		b := &unheard{ruled: ruledBy(t), rules: allowing(catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceCluster)}
-		answer := askAs(t, b, single(&apis[i]))
-		if codes := codesIn(reflect.ValueOf(answer)); answer == nil || slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 }) {
+		resp := askAs(t, b, single(&apis[i]))
+		if codes := codesIn(reflect.ValueOf(resp)); resp == nil || slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 }) {
 			t.Errorf("%s: %v after %d refreshes", apis[i].name, codes, b.refreshes)
 		}
 		if b.refreshes > 2 { // what is told of users and rules is always as new as the cluster's
@@ -85,16 +85,16 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 	}
 	b := &unheard{ruled: ruledBy(t), rules: allowing(catalog.ResourceTopic), held: true}
 	s, shared, frames := converse(b)
-	s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
+	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	give(t, s, shared, list(0))
 	b.learn()
 	give(t, s, shared, list(1))
-	if len(b.asked) != 0 || b.refreshes != 1 {
-		t.Fatalf("%v were asked after %d refreshes", b.asked, b.refreshes)
+	if len(b.requests) != 0 || b.refreshes != 1 {
+		t.Fatalf("%v were asked after %d refreshes", b.requests, b.refreshes)
 	}
 	b.waiting[0](nil)
-	if len(b.asked) != 2 || b.asked[0].Number != 0 || len(*frames) != 2 || b.refreshes != 1 {
-		t.Errorf("%v were asked, %d answers, %d refreshes", b.asked, len(*frames), b.refreshes)
+	if len(b.requests) != 2 || b.requests[0].Number != 0 || len(*frames) != 2 || b.refreshes != 1 {
+		t.Errorf("%v were asked, %d answers, %d refreshes", b.requests, len(*frames), b.refreshes)
 	}
 	b.rules = nil
 	b.learn()
@@ -109,7 +109,7 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 func TestUnansweredWritesThatWaited(t *testing.T) {
 	b := &unheard{ruled: ruledBy(t)}
 	s, shared, _ := converse(b)
-	s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
+	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	r := kmsg.NewPtrProduceRequest()
 	r.Version, r.Topics = 7, []kmsg.ProduceRequestTopic{{Topic: "ab", Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)}}
 	give(t, s, shared, r)
@@ -122,8 +122,8 @@ func TestUnansweredWritesThatWaited(t *testing.T) {
 // TestPatternsAreNarrowedToWhatMayBeRead: a member that subscribes by a pattern gets no partitions that it may not read, and those that it may
 // later without saying its pattern again.
 func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
-	var asked *groups.Beat
-	b := newScripted(t, func(q groups.Request) groups.Answer { asked = q.(*groups.Beat); return q.Refuse(nil) })
+	var received *groups.Beat
+	b := newScripted(t, func(q groups.Request) groups.Answer { received = q.(*groups.Beat); return q.Refuse(nil) })
 	b.change(t, catalog.CreateTopic{Name: "ac", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
 	b.change(t, catalog.Raise{Level: catalog.NewestLevel})
 	allow := func(of catalog.ResourceType, name string) {
@@ -134,14 +134,14 @@ func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
 	allow(catalog.ResourceGroup, "g")
 	allow(catalog.ResourceTopic, "ab")
 	s, shared, _ := converse(b)
-	s.terms.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
+	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	beats := func(epoch int32, pattern *string, wanted string, topics ...id.Topic) {
 		t.Helper()
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		r.Version, r.Group, r.MemberID, r.MemberEpoch, r.SubscribedTopicRegex = 1, "g", "m", epoch, pattern
 		give(t, s, shared, r)
-		if asked.Pattern != wanted || !slices.Equal(asked.Topics, topics) || asked.Same&(groups.SamePattern|groups.SameTopics) != 0 {
-			t.Errorf("%+v, want the pattern %q and the topics %q", asked, wanted, topics)
+		if received.Pattern != wanted || !slices.Equal(received.Topics, topics) || received.Same&(groups.SamePattern|groups.SameTopics) != 0 {
+			t.Errorf("%+v, want the pattern %q and the topics %q", received, wanted, topics)
 		}
 	}
 	pattern := "a.*"

@@ -19,7 +19,7 @@ func (s *Session) fillWatermarks(parts []exchange.FetchPart, done func()) {
 	// The leader answers this from memory, with both bounds and without a quorum.
 	earliest := partitions.ListOffsets{At: partitions.OffsetEarliest}
 	for _, p := range unread {
-		s.terms.Broker.ListOffsets(p.Partition, earliest, func(a partitions.OffsetAnswer) {
+		s.cfg.Broker.ListOffsets(p.Partition, earliest, func(a partitions.OffsetAnswer) {
 			if a.Err == nil || a.Verified {
 				p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
 			} else {

@@ -24,7 +24,7 @@ func TestUnreadPartitionsHaveWatermarks(t *testing.T) {
 	for _, memoryExhausted := range []bool{false, true} {
 		b := &backlogged{deferring{mute: newMute(t, nil)}, produceOne(t, 1, -1).Topics[0].Partitions[0].Records}
 		s, shared, frames := converse(b)
-		if memoryExhausted && !shared.Bytes.Account("other").Hold().Try(s.terms.Limits.InflightBytesInAll) {
+		if memoryExhausted && !shared.Bytes.Account("other").Hold().Try(s.cfg.Limits.InflightBytesInAll) {
 			t.Fatal("no room")
 		}
 		r := &kmsg.FetchRequest{Version: 11, MaxBytes: 1, Topics: []kmsg.FetchRequestTopic{
@@ -32,7 +32,7 @@ func TestUnreadPartitionsHaveWatermarks(t *testing.T) {
 		}}
 		if memoryExhausted {
 			r.MaxBytes = 50 << 20
-			shared.Bytes.Hold().Try(s.terms.Limits.InflightBytesInAll/32 - 64<<10) // what a small client may still take
+			shared.Bytes.Hold().Try(s.cfg.Limits.InflightBytesInAll/32 - 64<<10) // what a small client may still take
 		}
 		give(t, s, shared, r)
 		b.completeAll()

@@ -34,7 +34,7 @@ var writeTxnMarkersAPI = api{
 // writeTxnMarkers aborts transactions for `kafka-transactions abort`. Kafka writes the marker into one
 // partition, which tears a transaction that commits elsewhere. Here the coordinator aborts all of it.
 func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
-	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		denied := c.check()
 		if denied != nil && seen.Identity.MayCluster(seen.Security, catalog.OperationClusterAction) {
 			denied = nil // Kafka accepts either permission
@@ -77,7 +77,7 @@ func (s *Session) abortEach(c *call, queue []abortRequest, done func()) {
 	}
 	s.abort(queue[0], func(err error) {
 		*queue[0].code = c.abortCode(err)
-		s.terms.Run(func() { s.abortEach(c, queue[1:], done) })
+		s.cfg.Run(func() { s.abortEach(c, queue[1:], done) })
 	})
 }
 
@@ -117,14 +117,14 @@ func (s *Session) abortOrphan(q abortRequest, open partitions.OpenTransaction, d
 			// The higher epoch fences the producer, which would otherwise commit without the aborted records.
 			epoch := min(open.Epoch, transactions.MaxEpoch) + 1
 			marker := partitions.Marker{Producer: open.Producer, Epoch: epoch, Number: open.Number}
-			s.terms.Broker.Mark(q.partition, marker, func(a partitions.MarkerAnswer) { done(a.Err) })
+			s.cfg.Broker.Mark(q.partition, marker, func(a partitions.MarkerAnswer) { done(a.Err) })
 		}
 	})
 }
 
 // findProducer returns the state of a producer in a partition, or the zero value if it has none.
 func (s *Session) findProducer(q abortRequest, done func(partitions.ActiveProducer, error)) {
-	s.terms.Broker.Producers(q.partition, func(all []partitions.ActiveProducer, err error) {
+	s.cfg.Broker.Producers(q.partition, func(all []partitions.ActiveProducer, err error) {
 		for _, p := range all {
 			if p.Producer == q.writer.Producer {
 				done(p, err)

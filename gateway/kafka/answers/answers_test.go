@@ -38,14 +38,15 @@ type ask struct {
 }
 
 // span returns all versions from one to another.
-func span(least, most int16) (all []int16) {
-	for v := least; v <= most; v++ {
+func span(first, last int16) (all []int16) {
+	for v := first; v <= last; v++ {
 		all = append(all, v)
 	}
 	return all
 }
 
-// scenes returns all of them, anew each time: requests are fitted to the broker that gets them.
+// scenes builds all scenes. Each call returns fresh requests, because they are adapted to the
+// broker that gets them.
 func scenes() []scene {
 	return []scene{
 		clusterScene(), metadataScene(), topicsScene(), partitionsScene(), reassignmentsScene(), configsScene(),
@@ -58,11 +59,11 @@ func scenes() []scene {
 // answered is a request with the answers to it.
 type answered struct {
 	name  string // of the API, and what the request is about
-	tells []told
+	tells []observation
 }
 
-// told is what a broker says to a request in some versions.
-type told struct {
+// observation is what a broker says to a request in some versions.
+type observation struct {
 	versions []int16
 	facts    []fact
 }
@@ -92,7 +93,7 @@ func (b *broker) play(s scene) (all []answered) {
 			if last := len(one.tells) - 1; last >= 0 && slices.Equal(one.tells[last].facts, facts) {
 				one.tells[last].versions = append(one.tells[last].versions, version)
 			} else {
-				one.tells = append(one.tells, told{[]int16{version}, facts})
+				one.tells = append(one.tells, observation{[]int16{version}, facts})
 			}
 		}
 		all = append(all, one)
@@ -165,10 +166,10 @@ func compareScenes(t *testing.T, page *page) {
 
 // TestEveryAPIIsAsked demands a request in the lowest and in the highest version of each API that the broker advertises.
 func TestEveryAPIIsAsked(t *testing.T) {
-	asked := map[int16][]int16{}
+	sent := map[int16][]int16{}
 	for _, s := range scenes() {
 		for _, a := range s.asks {
-			asked[a.request.Key()] = append(asked[a.request.Key()], a.versions...)
+			sent[a.request.Key()] = append(sent[a.request.Key()], a.versions...)
 		}
 	}
 	b := meet(t, troupetest.Start(t).KafkaAddr(), false)
@@ -177,7 +178,7 @@ func TestEveryAPIIsAsked(t *testing.T) {
 			continue // the Kafka that was recorded has no listener to log in at: real clients judge logins, in gateway/troupetest
 		}
 		for _, version := range []int16{api.MinVersion, api.MaxVersion} {
-			if !slices.Contains(asked[api.ApiKey], version) {
+			if !slices.Contains(sent[api.ApiKey], version) {
 				t.Errorf("no scene asks for %s in version %d: add one, and run make kafka-answers", kmsg.NameForKey(api.ApiKey), version)
 			}
 		}

@@ -41,7 +41,7 @@ func consumersScene() scene {
 	}}
 }
 
-// lives is a heartbeat of a member for whom nothing has changed.
+// lives returns the heartbeat of a member with no changes.
 func lives(group, member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.MemberEpoch, r.RebalanceTimeoutMillis = group, member, epoch, -1

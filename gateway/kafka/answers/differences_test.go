@@ -30,7 +30,7 @@ func (d difference) String() string {
 func differences(kafka, got answered) (all []difference) {
 	for _, one := range got.tells {
 		for _, version := range one.versions {
-			i := slices.IndexFunc(kafka.tells, func(t told) bool { return slices.Contains(t.versions, version) })
+			i := slices.IndexFunc(kafka.tells, func(t observation) bool { return slices.Contains(t.versions, version) })
 			if i < 0 {
 				all = append(all, difference{got.name, []int16{version}, "recording", nothing, there})
 				continue

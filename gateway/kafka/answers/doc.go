@@ -1,11 +1,12 @@
-// Package answers has only tests. They send the same requests, including invalid ones, to Troupe and
-// to a real Kafka, whose responses are recorded in testdata.
+// Package answers compares Troupe's responses with those of a real Kafka broker, which are recorded
+// in testdata. It has only tests. They send the same requests, including invalid ones, to both.
 //
 // There are two kinds of input:
-//   - A scene is a fixed list of requests, each sent in several versions. Its recording has one line
-//     for each structure of a response, without what varies from run to run (see tell_test.go).
-//   - A suite is a set of sequences of config, group or transaction requests, most of them drawn from a
-//     seed. Its recording has one line for each step (see sequences_test.go).
+//   - A scene is a fixed list of requests, each sent in several versions. Its recording has one
+//     line for each structure of a response, without what varies from run to run (see
+//     tell_test.go).
+//   - A suite is a set of sequences of config, group or transaction requests, most of them drawn
+//     from a seed. Its recording has one line for each step (see sequences_test.go).
 //
 // DIFFERENCES.md explains every difference that remains. A difference without a row fails the test,
 // and so does a row without a difference. `go test -v` logs the differences that each row covers.

@@ -43,16 +43,16 @@ func fetchScene() scene {
 }
 
 // fetch reads at once, or waits some milliseconds where there is nothing.
-func fetch(wait, most int32, topic string, partitions ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
+func fetch(wait, maxBytes int32, topic string, partitions ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
-	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = wait, 1, most
+	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = wait, 1, maxBytes
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: partitions}}
 	return r
 }
 
-func from(partition int32, offset int64, most int32) kmsg.FetchRequestTopicPartition {
+func from(partition int32, offset int64, maxBytes int32) kmsg.FetchRequestTopicPartition {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, offset, most
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, offset, maxBytes
 	return p
 }
 

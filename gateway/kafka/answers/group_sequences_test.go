@@ -173,7 +173,7 @@ func (g *group) subscribe(name string, topics []string) step {
 func (g *group) rebalance(b *broker) (o outcome) {
 	var listed kmsg.ListGroupsResponseGroup
 	// A member learns of a change in the round after the one that made it, so two rounds must be idle.
-	for deadline, idleRounds := time.Now().Add(patience), 0; idleRounds < 2; {
+	for deadline, idleRounds := time.Now().Add(timeout), 0; idleRounds < 2; {
 		idleRounds++
 		for _, name := range slices.Sorted(maps.Keys(g.members)) {
 			idle, code := g.members[name].poll(len(g.members) == 1)
@@ -192,7 +192,7 @@ func (g *group) rebalance(b *broker) (o outcome) {
 			}
 		}
 		if time.Now().After(deadline) {
-			b.t.Fatalf("group %s is not stable after %v: %+v", g.name, patience, listed)
+			b.t.Fatalf("group %s is not stable after %v: %+v", g.name, timeout, listed)
 		}
 	}
 	o.add("Group", listed.GroupType+"/"+listed.GroupState)

@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// theMember stands in requests for the id of whoever joined last, which each broker chooses itself.
+// theMember is a placeholder in requests for the ID of the member that joined last, which each
+// broker chooses itself.
 const theMember = "THE MEMBER"
 
 // groupsScene is the life of a group of one member, and what goes wrong on the way.

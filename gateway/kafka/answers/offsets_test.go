@@ -25,7 +25,7 @@ func offsetsScene() scene {
 		{"of a partition that is not there", span(1, 11), listOffsets("orders", at(2, -1))},
 		{"of a topic that is not there", span(1, 11), listOffsets("nowhere", at(0, -1))},
 		{"of nothing", span(1, 11), listOffsets("orders")},
-		{"with a future leader epoch", span(4, 11), listOffsets("orders", askedOf(at(0, -1), 1000))},
+		{"with a future leader epoch", span(4, 11), listOffsets("orders", withLeaderEpoch(at(0, -1), 1000))},
 
 		{"of a partition", span(0, 5), logDirs("orders", 0)},
 		{"of a partition that is not there", span(0, 5), logDirs("orders", 7)},
@@ -68,7 +68,7 @@ func at(partition int32, time int64) kmsg.ListOffsetsRequestTopicPartition {
 	return p
 }
 
-func askedOf(p kmsg.ListOffsetsRequestTopicPartition, epoch int32) kmsg.ListOffsetsRequestTopicPartition {
+func withLeaderEpoch(p kmsg.ListOffsetsRequestTopicPartition, epoch int32) kmsg.ListOffsetsRequestTopicPartition {
 	p.CurrentLeaderEpoch = epoch
 	return p
 }

@@ -51,7 +51,7 @@ func parse(t *testing.T, text string) (all []answered) {
 		case words[0] == "#":
 			all = append(all, answered{name: strings.TrimPrefix(line, "# ")})
 		case words[0] == "versions":
-			one := told{}
+			one := observation{}
 			for _, w := range words[1:] {
 				v, err := strconv.ParseInt(w, 10, 16)
 				if err != nil {

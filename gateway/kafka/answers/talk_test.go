@@ -29,8 +29,8 @@ var (
 
 // patience bounds the wait for an answer. A recorded broker that takes longer than its bound never answers: it has nothing else to do.
 const (
-	patience         = 30 * time.Second
-	recordedPatience = 10 * time.Second
+	timeout         = 30 * time.Second
+	recordedTimeout = 10 * time.Second
 )
 
 // broker is one that is asked, over a connection at a time.
@@ -55,9 +55,9 @@ func meet(t *testing.T, address string, slow bool) *broker {
 	t.Cleanup(b.hangUp)
 	r := kmsg.NewPtrMetadataRequest()
 	r.Version, r.Topics = 12, []kmsg.MetadataRequestTopic{}
-	told := b.must(r).(*kmsg.MetadataResponse)
-	if len(told.Brokers) != 1 || told.Brokers[0].NodeID != 0 {
-		t.Fatalf("the requests are for one broker with the number 0, and no others: %+v", told.Brokers)
+	resp := b.must(r).(*kmsg.MetadataResponse)
+	if len(resp.Brokers) != 1 || resp.Brokers[0].NodeID != 0 {
+		t.Fatalf("the requests are for one broker with the number 0, and no others: %+v", resp.Brokers)
 	}
 	b.apis = b.must(versions("", "")).(*kmsg.ApiVersionsResponse).ApiKeys
 	b.until("producer ids", func() bool { return b.must(initProducer(nil, -1, -1)).(*kmsg.InitProducerIDResponse).ErrorCode == 0 })
@@ -142,9 +142,9 @@ func isReset(err error) bool {
 // send writes a request. A broker that has closed the connection is found out by the read.
 func (b *broker) send(r kmsg.Request) {
 	b.sent++
-	bound := patience
+	bound := timeout
 	if b.slow {
-		bound = recordedPatience
+		bound = recordedTimeout
 	}
 	_ = b.conn.SetDeadline(time.Now().Add(bound))
 	_, _ = b.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("answers")).AppendRequest(nil, r, b.sent))
@@ -164,8 +164,8 @@ func (b *broker) must(r kmsg.Request) kmsg.Response {
 func (b *broker) until(what string, does func() bool) {
 	b.t.Helper()
 	for begun := time.Now(); !does(); {
-		if time.Since(begun) > patience {
-			b.t.Fatalf("%s: not after %v", what, patience)
+		if time.Since(begun) > timeout {
+			b.t.Fatalf("%s: not after %v", what, timeout)
 		}
 	}
 }
@@ -175,8 +175,8 @@ func (b *broker) create(t topic) {
 	b.t.Helper()
 	r := createTopics(false, newTopic(t.name, t.partitions, -1, t.settings...))
 	r.Version = 7
-	if told := b.must(r).(*kmsg.CreateTopicsResponse).Topics[0]; told.ErrorCode != 0 {
-		b.t.Fatalf("topic %s: %s %s", t.name, errorName(told.ErrorCode), *told.ErrorMessage)
+	if result := b.must(r).(*kmsg.CreateTopicsResponse).Topics[0]; result.ErrorCode != 0 {
+		b.t.Fatalf("topic %s: %s %s", t.name, errorName(result.ErrorCode), *result.ErrorMessage)
 	}
 	b.until("topic "+t.name, func() bool {
 		for p := range t.partitions {
@@ -191,8 +191,8 @@ func (b *broker) create(t topic) {
 	for i, records := range t.records {
 		r := produce(-1, t.name, to(0, records))
 		r.Version = 9
-		if told := b.must(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; told.ErrorCode != 0 {
-			b.t.Fatalf("topic %s, batch %d: %s", t.name, i, errorName(told.ErrorCode))
+		if result := b.must(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; result.ErrorCode != 0 {
+			b.t.Fatalf("topic %s, batch %d: %s", t.name, i, errorName(result.ErrorCode))
 		}
 	}
 	b.ids[t.name] = b.look(t.name).TopicID

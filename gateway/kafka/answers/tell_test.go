@@ -185,10 +185,10 @@ func errorName(code int16) string {
 var thisYear = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 
 func (t *teller) number(name string, n int64) string {
-	told := strconv.FormatInt(n, 10)
+	text := strconv.FormatInt(n, 10)
 	switch {
 	case n < 0:
-		return told
+		return text
 	case name == "LeaderEpoch", name == "ProducerID", name == "SessionID", name == "FinalizedFeaturesEpoch", name == "Size", name == "TotalBytes", name == "UsableBytes":
 		return "some"
 	case name == "MemberEpoch", name == "Epoch", name == "GroupEpoch", name == "AssignmentEpoch": // clients only compare them
@@ -199,10 +199,10 @@ func (t *teller) number(name string, n int64) string {
 		if n > thisYear {
 			return "now"
 		}
-	case name == "Port" && strings.HasSuffix(t.broker.address, ":"+told):
+	case name == "Port" && strings.HasSuffix(t.broker.address, ":"+text):
 		return "this"
 	}
-	return told
+	return text
 }
 
 func (t *teller) text(name, text string) string {

@@ -7,12 +7,13 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// order lets replies leave in the order in which their requests came: clients match each with the oldest request that has none.
-type order struct {
+// replyOrder sends replies in the order of their requests, because clients match each response with
+// their oldest outstanding request.
+type replyOrder struct {
 	send func(exchange.Reply)
 
 	mu    sync.Mutex
-	turns []*turn // of requests whose reply has not left, in the order they came
+	turns []*turn // of the requests whose reply has not been sent, in order of arrival
 	muted bool    // a response was omitted, so the client would match later ones with the wrong requests
 }
 
@@ -25,15 +26,16 @@ type turn struct {
 
 func noResponse() (protocol.Frame, []protocol.Code) { return nil, nil }
 
-// next gives the request that comes now its place.
-func (o *order) next(t *turn) {
+// next appends a new request's turn.
+func (o *replyOrder) next(t *turn) {
 	o.mu.Lock()
 	o.turns = append(o.turns, t)
 	o.mu.Unlock()
 }
 
-// ready takes the reply to a request, and sends all whose turn has come. They are sent under the lock, so that no two change places.
-func (o *order) ready(t *turn, r exchange.Reply) {
+// ready records a request's reply, and sends all replies that are next in order. It sends them
+// under the lock, so that they cannot be reordered.
+func (o *replyOrder) ready(t *turn, r exchange.Reply) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	t.reply, t.ready = r, true
@@ -47,6 +49,6 @@ func (o *order) ready(t *turn, r exchange.Reply) {
 		o.send(reply)
 	}
 	rest := copy(o.turns, o.turns[n:])
-	clear(o.turns[rest:]) // what was sent is not to be kept alive
+	clear(o.turns[rest:]) // let sent replies be collected
 	o.turns = o.turns[:rest]
 }

@@ -47,12 +47,12 @@ func TestReadersDoNotBeginAnew(t *testing.T) {
 		if _, err := s.Take(kmsg.NewRequestFormatter().AppendRequest(nil, r, 7)[4:], shared.Bytes.Hold(), time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		answer := kmsg.NewPtrFetchResponse()
-		answer.Version = 11
-		if err := answer.ReadFrom((*frames)[0].Payload()[4:]); err != nil {
+		resp := kmsg.NewPtrFetchResponse()
+		resp.Version = 11
+		if err := resp.ReadFrom((*frames)[0].Payload()[4:]); err != nil {
 			t.Fatal(err)
 		}
-		if code := answer.Topics[0].Partitions[0].ErrorCode; code != test.code {
+		if code := resp.Topics[0].Partitions[0].ErrorCode; code != test.code {
 			t.Errorf("%s: code %d, not %d", test.name, code, test.code)
 		}
 	}
