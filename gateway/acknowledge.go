@@ -49,7 +49,7 @@ func ackCodes(results []protocol.AckResult) (codes []protocol.Code) {
 
 func (s *Session) acknowledge(c call, r *protocol.AcknowledgeRequest, seen exchange.CatalogView) {
 	if err := checkQueue(seen, r.Queue, false); err != nil {
-		c.reject(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueError(r.Queue, err))
 		return
 	}
 	acks, parts := sortAcks(seen, r.Queue, r.Acks, nil, func(id.Partition) int { return -1 })

@@ -53,7 +53,7 @@ var acquireAPI = api{
 func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.CatalogView) {
 	topics, err := acquiredTopics(seen, r)
 	if err != nil {
-		c.reject(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueError(r.Queue, err))
 		return
 	}
 	rotation := s.rotations.of(r.Queue, topics)
@@ -67,7 +67,7 @@ func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.Cata
 	}
 	s.queues.Start(r.Queue, topicIDs(topics), timeout, func(err error) {
 		if err != nil {
-			c.reject(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueError(r.Queue, err))
 			return
 		}
 		seen.State = s.broker.Catalog()

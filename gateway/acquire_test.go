@@ -29,9 +29,9 @@ func TestQueueDoesNotStartAtTheEndWithoutALeader(t *testing.T) {
 	b := leaderless{newFakeBroker(t, topic("orders", 1))}
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	b.apply(catalog.OpenQueue{Name: "team"})
-	c := mute(t, b, Limits{})
-	c.ask(&protocol.HelloRequest{})
-	a := c.ask(&protocol.AlterQueueRequest{
+	c := newClientWithoutHello(t, b, Limits{})
+	c.roundTrip(&protocol.HelloRequest{})
+	a := c.roundTrip(&protocol.AlterQueueRequest{
 		Queue: "team", AddTopics: []string{"orders"}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"},
 	})
 	if codeOf(a.err) != protocol.CodeNotLeader || b.Catalog().GroupSettings.Len() != 0 {
@@ -51,7 +51,7 @@ func TestAcquireChecksPermissionsAgainAfterItsWait(t *testing.T) {
 		b := &queueing{fakeBroker: newFakeBroker(t, topic("orders", 1))}
 		b.apply(catalog.Raise{Level: catalog.NewestLevel})
 		b.apply(catalog.OpenQueue{Name: "team", Topics: []id.TopicID{b.Catalog().Topic("orders").ID}})
-		c := ruled(t, b.fakeBroker, rights...)
+		c := newClientWith(t, b.fakeBroker, rights...)
 		c.session.queues = exchange.NewQueues(b, queues.StartEarliest)
 		n := c.send(&protocol.AcquireRequest{Queue: "team", MaxRecords: 1, WaitMillis: 1000})
 

@@ -13,13 +13,13 @@ import (
 
 func TestAssignReplicas(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for _, n := range []id.Node{0xc3, 0xd4} {
 		b.apply(catalog.Enlist{Node: n, Rack: "north"})
 	}
 	three := &protocol.AssignReplicasRequest{Topic: "orders", Partition: 1, Nodes: []id.Node{0xb2, testNode, 0xc3}, If: 1}
 	want := &protocol.AssignReplicasResponse{TopicID: 16, Assigned: 4, Replicas: []id.Node{0xb2, testNode, 0xc3}}
-	if diff := cmp.Diff(want, as[*protocol.AssignReplicasResponse](t, c.ask(three))); diff != "" {
+	if diff := cmp.Diff(want, as[*protocol.AssignReplicasResponse](t, c.roundTrip(three))); diff != "" {
 		t.Error(diff)
 	}
 	for _, w := range []struct {
@@ -33,11 +33,11 @@ func TestAssignReplicas(t *testing.T) {
 		{&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{0xee}, If: -1}, protocol.CodeUnknownBroker},
 		{&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{testNode, 0xb2}, If: -1}, protocol.CodeInvalidAssignment},
 	} {
-		if got := c.ask(w.m).err; codeOf(got) != w.code {
+		if got := c.roundTrip(w.m).err; codeOf(got) != w.code {
 			t.Errorf("%+v: %v, want %v", w.m, got, w.code)
 		}
 	}
-	nodes := as[*protocol.DescribeClusterResponse](t, c.ask(&protocol.DescribeClusterRequest{})).Nodes
+	nodes := as[*protocol.DescribeClusterResponse](t, c.roundTrip(&protocol.DescribeClusterRequest{})).Nodes
 	wantNodes := []protocol.ClusterNode{
 		{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 3, Leaders: 3, Number: -1, UnderReplicated: -1},
 		{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Replicas: 1, Number: -1, UnderReplicated: -1},
@@ -52,9 +52,9 @@ func TestAssignReplicas(t *testing.T) {
 // Where a broker has heard of a leader, clients are sent there; where it has not, they are sent to a guess that says so.
 func TestMetadataTellsTheLeader(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	route := func() protocol.MetadataPartition {
-		return as[*protocol.MetadataResponse](t, c.ask(&protocol.MetadataRequest{Topics: []string{"orders"}})).Topics[0].Partitions[0]
+		return as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{Topics: []string{"orders"}})).Topics[0].Partitions[0]
 	}
 	b.leads = map[id.Partition]id.Node{{Topic: 16}: 0xb2}
 	if diff := cmp.Diff(protocol.MetadataPartition{Leader: 0xb2, Term: 8, Replicas: []id.Node{testNode}}, route()); diff != "" {

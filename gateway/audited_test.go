@@ -21,10 +21,10 @@ func TestChangesAreTold(t *testing.T) {
 	b.apply(catalog.PutRules{Rules: []catalog.Rule{
 		right{catalog.OperationAll, catalog.ResourceTopic}.rule(), right{catalog.OperationAll, catalog.ResourceCluster}.rule(),
 	}})
-	c := mute(t, b, Limits{})
+	c := newClientWithoutHello(t, b, Limits{})
 	c.session.identity = (&access.Policy{Audit: access.NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))}).Begin(access.Peer{Host: "10.1.2.3", Certificate: "ann"})
 	c.session.broker = exchange.Audited(b, c.session.identity)
-	c.ask(&protocol.HelloRequest{})
+	c.roundTrip(&protocol.HelloRequest{})
 	for _, row := range []struct {
 		request protocol.Message
 		logged  string
@@ -40,7 +40,7 @@ func TestChangesAreTold(t *testing.T) {
 		{&protocol.DeleteTopicRequest{Topic: "orders"}, `"topic":"orders"`},
 	} {
 		log.Reset()
-		a := c.ask(row.request)
+		a := c.roundTrip(row.request)
 		if text := log.String(); row.logged == "" && text != "" ||
 			row.logged != "" && (!strings.Contains(text, `"audit":{"user":"ann","client":"10.1.2.3",`) || !strings.Contains(text, row.logged)) {
 			t.Errorf("%v (%v) is told as %q, want %q", row.request.API(), a.err, text, row.logged)

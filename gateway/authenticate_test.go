@@ -12,7 +12,8 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// addUser makes ann a user whose password is "right", or another one after an earlier was deleted.
+// addUser creates the user ann with the password "right". It may be called again after she was
+// deleted.
 func addUser(t testing.TB, b *fakeBroker) {
 	c := catalog.Credential{Mechanism: catalog.ScramSHA256, Salt: []byte("salt of sixteen."), Iterations: catalog.MinIterations}
 	c.StoredKey, c.ServerKey = access.Keys(c.Mechanism, access.SaltedPassword(c.Mechanism, "right", c.Salt, c.Iterations))
@@ -26,9 +27,9 @@ func plainly(password string) *protocol.AuthenticateRequest {
 	return &protocol.AuthenticateRequest{Mechanism: "PLAIN", Data: []byte("\x00ann\x00" + password)}
 }
 
-// unknown begins a conversation on a listener that asks for a login.
-func unknown(t testing.TB, b Broker) *talk {
-	c := mute(t, b, Limits{})
+// newClientNeedingLogin returns a client of a listener that requires a login.
+func newClientNeedingLogin(t testing.TB, b Broker) *sessionClient {
+	c := newClientWithoutHello(t, b, Limits{})
 	c.session.identity = (&access.Policy{}).Begin(access.Peer{Encrypted: true})
 	return c
 }
@@ -37,34 +38,34 @@ func TestLoginComesFirst(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	addUser(t, b)
 	b.apply(catalog.PutRules{Rules: []catalog.Rule{right{catalog.OperationRead, catalog.ResourceTopic}.rule()}})
-	c := unknown(t, b)
+	c := newClientNeedingLogin(t, b)
 	describe := &protocol.MetadataRequest{Topics: []string{"orders"}}
 	for _, m := range []protocol.Message{&protocol.HelloRequest{}, &protocol.PingRequest{}} {
-		if a := c.ask(m); a.err != nil {
+		if a := c.roundTrip(m); a.err != nil {
 			t.Errorf("%v before the login: %v", m.API(), a.err)
 		}
 	}
-	if a := c.ask(describe); codeOf(a.err) != protocol.CodeLoginRequired || c.session.Greeted() || c.session.FrameLimit() != protocol.HelloFrameBytes {
+	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired || c.session.Greeted() || c.session.FrameLimit() != protocol.HelloFrameBytes {
 		t.Errorf("before the login: %v, greeted %v, frames of %d bytes", a.err, c.session.Greeted(), c.session.FrameLimit())
 	}
-	if a := as[*protocol.AuthenticateResponse](t, c.ask(plainly("right"))); !a.Done || a.LifetimeMillis != 0 {
+	if a := as[*protocol.AuthenticateResponse](t, c.roundTrip(plainly("right"))); !a.Done || a.LifetimeMillis != 0 {
 		t.Errorf("the login is answered with %+v", a)
 	}
-	if e := saysOf(c.ask(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != (Limits{}).WithDefaults().FrameBytes {
+	if e := errorIn(c.roundTrip(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != (Limits{}).WithDefaults().FrameBytes {
 		t.Errorf("after the login: %v, greeted %v, frames of %d bytes", e, c.session.Greeted(), c.session.FrameLimit())
 	}
 	b.apply(catalog.DeleteCredentials{User: "ann"})
-	if a := c.ask(describe); codeOf(a.err) != protocol.CodeLoginRequired || !strings.Contains(a.err.Message, "deleted") {
+	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired || !strings.Contains(a.err.Message, "deleted") {
 		t.Errorf("after the user was deleted: %v", a.err)
 	}
 	addUser(t, b)
-	if a := c.ask(describe); codeOf(a.err) != protocol.CodeLoginRequired {
+	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired {
 		t.Errorf("after the name was given to another user: %v", a.err)
 	}
-	if a := c.ask(plainly("right")); a.err != nil {
+	if a := c.roundTrip(plainly("right")); a.err != nil {
 		t.Errorf("a second login: %v", a.err)
 	}
-	if e := saysOf(c.ask(describe)); e != nil {
+	if e := errorIn(c.roundTrip(describe)); e != nil {
 		t.Errorf("after the second login: %v", e)
 	}
 }
@@ -78,9 +79,9 @@ func TestRulesEndParkedFetches(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 1))
 		addUser(t, b)
 		b.apply(catalog.PutRules{Rules: []catalog.Rule{rule}})
-		c := unknown(t, b)
-		c.ask(&protocol.HelloRequest{})
-		c.ask(plainly("right"))
+		c := newClientNeedingLogin(t, b)
+		c.roundTrip(&protocol.HelloRequest{})
+		c.roundTrip(plainly("right"))
 		r := fetchOf("orders", 0, 0)
 		r.WaitMillis, r.MinBytes = 10_000, 1
 		n := c.send(r)
@@ -90,7 +91,7 @@ func TestRulesEndParkedFetches(t *testing.T) {
 				t.Fatal(r.Err)
 			}
 		}
-		if e := saysOf(newTalk(t, b, Limits{}).ask(produceTo("orders", 0, batchOf(t, "v", 1, testStart)))); e != nil {
+		if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(produceTo("orders", 0, batchOf(t, "v", 1, testStart)))); e != nil {
 			t.Fatal(e)
 		}
 		p := fetched(t, c.must(n))[0]
@@ -105,10 +106,10 @@ func TestFailedLoginsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serve(t, newFakeBroker(t), Limits{})
 		port := s.portOf(Listener{Policy: &access.Policy{}})
-		dial := func() *line {
+		dial := func() *wireClient {
 			client, server := net.Pipe()
 			s.take(server, port)
-			return &line{t: t, conn: client}
+			return &wireClient{t: t, conn: client}
 		}
 		for _, want := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
 			l, begun := dial().hello(), time.Now()

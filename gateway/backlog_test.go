@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// unheardOf is a broker with topic a, whose catalog has topic b, which the broker does not know yet.
-func unheardOf(t testing.TB) *fakeBroker {
+// staleBroker returns a broker with topic a, which learns of topic b only from a refresh.
+func staleBroker(t testing.TB) *fakeBroker {
 	b := newFakeBroker(t, topic("a", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	later := topic("b", 2)
@@ -24,8 +24,8 @@ func unheardOf(t testing.TB) *fakeBroker {
 	return b
 }
 
-// naming is one request of each kind that names a topic.
-func naming(t testing.TB, topic string) []protocol.Message {
+// requestsNaming returns one request of each kind that names a topic.
+func requestsNaming(t testing.TB, topic string) []protocol.Message {
 	return []protocol.Message{
 		produceTo(topic, 0, batchOf(t, "v", 1, testStart)),
 		fetchOf(topic, 0, 0),
@@ -40,8 +40,8 @@ func naming(t testing.TB, topic string) []protocol.Message {
 	}
 }
 
-// saysOf returns the one error of an answer, or nil.
-func saysOf(a answered) *protocol.Error {
+// errorIn returns the only error in a reply, or nil.
+func errorIn(a decodedReply) *protocol.Error {
 	if a.err != nil {
 		return a.err
 	}
@@ -62,24 +62,24 @@ func saysOf(a answered) *protocol.Error {
 
 // A topic that this broker has not heard of yet is looked for once; whether it is there is told when that is known.
 func TestUnheardOf(t *testing.T) {
-	for _, m := range naming(t, "b") {
+	for _, m := range requestsNaming(t, "b") {
 		t.Run(m.API().String(), func(t *testing.T) {
-			b := unheardOf(t)
-			if e := saysOf(newTalk(t, b, Limits{}).ask(m)); e != nil || b.refreshes != 1 {
+			b := staleBroker(t)
+			if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m)); e != nil || b.refreshes != 1 {
 				t.Errorf("%v after %d refreshes", e, b.refreshes)
 			}
 			b = newFakeBroker(t, topic("b", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
-			if e := saysOf(newTalk(t, b, Limits{}).ask(m)); e != nil || b.refreshes != 0 {
+			if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m)); e != nil || b.refreshes != 0 {
 				t.Errorf("what is known: %v after %d refreshes", e, b.refreshes)
 			}
 			b = newFakeBroker(t)
-			if e := saysOf(newTalk(t, b, Limits{}).ask(m)); codeOf(e) != protocol.CodeUnknownTopic || b.refreshes != 1 {
+			if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m)); codeOf(e) != protocol.CodeUnknownTopic || b.refreshes != 1 {
 				t.Errorf("what does not exist: %v after %d refreshes", e, b.refreshes)
 			}
-			b = unheardOf(t)
+			b = staleBroker(t)
 			b.behind = fmt.Errorf("%w: the catalog does not answer", partitions.ErrNotReady)
-			e := saysOf(newTalk(t, b, Limits{}).ask(m))
+			e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m))
 			if codeOf(e) != protocol.CodeNotReady || !strings.HasSuffix(e.Message, "may be stale): the catalog does not answer") {
 				t.Errorf("where it cannot be known: %v", e)
 			}
@@ -115,10 +115,10 @@ func TestUnheardOfPartitionsAndLives(t *testing.T) {
 				if behind {
 					b.behind, want = partitions.ErrNotReady, c.behind
 				}
-				talk := newTalk(t, b, Limits{})
+				talk := newSessionClient(t, b, Limits{})
 				r := produceTo("a", c.partition, batchOf(t, "v", 1, testStart))
 				r.TopicID = c.topic
-				if e := saysOf(talk.ask(r)); codeOf(e) != want || b.refreshes != c.refreshes {
+				if e := errorIn(talk.roundTrip(r)); codeOf(e) != want || b.refreshes != c.refreshes {
 					t.Errorf("behind %v: %v after %d refreshes", behind, e, b.refreshes)
 				}
 			}
@@ -128,16 +128,16 @@ func TestUnheardOfPartitionsAndLives(t *testing.T) {
 
 // While a request waits for the catalog those behind it wait, too, but for greetings; then all go on in their order.
 func TestBacklogKeepsOrder(t *testing.T) {
-	b := unheardOf(t)
-	c := newTalk(t, b, Limits{})
+	b := staleBroker(t)
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	var all []uint64
 	for i, name := range []string{"b", "a", "b", "a"} {
 		all = append(all, c.send(produceTo(name, 0, batchOf(t, fmt.Sprint("v", i), 1, testStart))))
 	}
 	all = append(all, c.send(fetchOf("a", 0, 0)), c.send(&protocol.DescribeClusterRequest{}))
-	c.ask(&protocol.PingRequest{})
-	c.ask(&protocol.HelloRequest{})
+	c.roundTrip(&protocol.PingRequest{})
+	c.roundTrip(&protocol.HelloRequest{})
 	for _, n := range all {
 		c.pending(n)
 	}
@@ -166,7 +166,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 // Requests that arrive during a refresh share the next one, however many they are.
 func TestBacklogSharesRefreshes(t *testing.T) {
 	b := newFakeBroker(t)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	var all []uint64
 	for i := range 20 {
@@ -186,8 +186,8 @@ func TestBacklogSharesRefreshes(t *testing.T) {
 // A closing session waits for nothing. It reports no topic as missing, and responds to every
 // request once.
 func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
-	b := unheardOf(t)
-	c := newTalk(t, b, Limits{})
+	b := staleBroker(t)
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	first, known := c.send(produceTo("b", 0, batchOf(t, "v", 1, testStart))), c.send(fetchOf("a", 60_000, 0))
 	second := c.send(produceTo("b", 0, batchOf(t, "v", 1, testStart)))
@@ -199,7 +199,7 @@ func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
 		}
 	}
 	c.pending(known) // the broker holds its answer
-	if a := c.ask(produceTo("b", 0, batchOf(t, "v", 1, testStart))); codeOf(a.err) != protocol.CodeNotReady {
+	if a := c.roundTrip(produceTo("b", 0, batchOf(t, "v", 1, testStart))); codeOf(a.err) != protocol.CodeNotReady {
 		t.Errorf("later: %v", a.err)
 	}
 	b.release()
@@ -215,8 +215,8 @@ func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
 // What is learnt may make an answer longer than was reserved for it: the budget of all connections holds for that, too.
 func TestBacklogReserves(t *testing.T) {
 	for _, room := range []int{0, 8 << 10} {
-		b := unheardOf(t)
-		c := newTalk(t, b, Limits{InflightBytesInAll: 1 << 20})
+		b := staleBroker(t)
+		c := newSessionClient(t, b, Limits{InflightBytesInAll: 1 << 20})
 		budget := c.session.shared.Bytes
 		b.hold()
 		n := c.send(&protocol.DescribeTopicRequest{Topic: "b"})
@@ -239,15 +239,15 @@ func TestBacklogReserves(t *testing.T) {
 	}
 }
 
-// distantBroker refreshes, and answers, on goroutines of its own.
-type distantBroker struct{ *fakeBroker }
+// asyncBroker completes refreshes and requests on other goroutines.
+type asyncBroker struct{ *fakeBroker }
 
-func (b distantBroker) Refresh(done func(error)) { go b.fakeBroker.Refresh(done) }
+func (b asyncBroker) Refresh(done func(error)) { go b.fakeBroker.Refresh(done) }
 
 // Over a connection what waits goes on beside the reader, and nothing of one partition changes places.
 func TestBacklogOfAConnection(t *testing.T) {
-	b := unheardOf(t)
-	_, dial := serve(t, distantBroker{b}, Limits{})
+	b := staleBroker(t)
+	_, dial := serve(t, asyncBroker{b}, Limits{})
 	l := dial().hello()
 	const rounds = 100
 	kinds := []protocol.Message{
@@ -258,7 +258,7 @@ func TestBacklogOfAConnection(t *testing.T) {
 	for i := range sent {
 		sent[i] = correlation(uint64(i+100), kinds[i%len(kinds)].API())
 	}
-	got := map[uint64]answered{}
+	got := map[uint64]decodedReply{}
 	go func() {
 		for i, n := range sent {
 			if _, err := l.conn.Write(wire(protocol.EncodeRequest(n, kinds[i%len(kinds)]))); err != nil {
@@ -274,7 +274,7 @@ func TestBacklogOfAConnection(t *testing.T) {
 		if p := as[*protocol.ProduceResponse](t, got[sent[4*i]]).Partitions[0]; p.Err != nil || p.BaseOffset != id.Offset(i) {
 			t.Fatalf("produce %d: %+v", i, p)
 		}
-		if e := saysOf(got[sent[4*i+2]]); codeOf(e) != protocol.CodeUnknownTopic {
+		if e := errorIn(got[sent[4*i+2]]); codeOf(e) != protocol.CodeUnknownTopic {
 			t.Fatalf("no topic: %v", e)
 		}
 	}

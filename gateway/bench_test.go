@@ -10,7 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// instantBroker answers everything at once and keeps nothing, so that a benchmark sees the gateway alone.
+// instantBroker completes everything at once and stores nothing, so that a benchmark measures only
+// the gateway.
 type instantBroker struct {
 	*fakeBroker
 	batches [][]byte

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// queued fails the test unless n frames wait for room once nothing goes on any more.
+// queued fails the test unless n frames are waiting once all goroutines are blocked.
 func queued(t *testing.T, b *exchange.Budget, n int) {
 	t.Helper()
 	synctest.Wait()
@@ -54,7 +54,7 @@ func TestFramesWaitForTheBudgetOfAll(t *testing.T) {
 
 // Where there is no room for a response the request is refused, before anything is read for it, and the session goes on.
 func TestResponsesAreThrottled(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	taken := c.session.shared.Bytes.Hold()
 	if !taken.Try(c.session.limits.InflightBytesInAll) {
 		t.Fatal("the budget is not empty")
@@ -64,13 +64,13 @@ func TestResponsesAreThrottled(t *testing.T) {
 		produceTo("a", 0, batchOf(t, "v", 1, testStart)), &protocol.ListOffsetsRequest{Partitions: []protocol.OffsetPartition{{Topic: "a"}}},
 		&protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{{Topic: "a"}}},
 	} {
-		a := c.ask(m)
+		a := c.roundTrip(m)
 		if codeOf(a.err) != protocol.CodeThrottled || a.err.Details.Limit != "inflight_bytes_in_all" || !near(a.err.Details.WaitMillis, 100) {
 			t.Errorf("%v: got %v", m.API(), a.err)
 		}
 	}
 	taken.Release()
-	as[*protocol.FetchResponse](t, c.ask(fetchOf("a", 0, 0)))
+	as[*protocol.FetchResponse](t, c.roundTrip(fetchOf("a", 0, 0)))
 	if n := c.session.shared.Bytes.Used(); n != 0 {
 		t.Errorf("%d bytes are held by nobody", n)
 	}
@@ -79,7 +79,7 @@ func TestResponsesAreThrottled(t *testing.T) {
 // A fetch that waits holds nothing; woken while there is no room, it is throttled and loses nothing.
 func TestParkedFetchesHoldNothing(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
-	c, p := newTalk(t, b, Limits{}), newTalk(t, b, Limits{})
+	c, p := newSessionClient(t, b, Limits{}), newSessionClient(t, b, Limits{})
 	waits := c.send(fetchOf("a", 60_000, 0))
 	c.pending(waits)
 	all := c.session.shared.Bytes
@@ -93,7 +93,7 @@ func TestParkedFetchesHoldNothing(t *testing.T) {
 		t.Errorf("got %v %v", a.err, a.message)
 	}
 	taken.Release()
-	if got := fetched(t, c.ask(fetchOf("a", 0, 0)))[0].Batches; len(got) != 1 {
+	if got := fetched(t, c.roundTrip(fetchOf("a", 0, 0)))[0].Batches; len(got) != 1 {
 		t.Errorf("%d batches", len(got))
 	}
 	if all.Used() != 0 {
@@ -104,17 +104,17 @@ func TestParkedFetchesHoldNothing(t *testing.T) {
 func TestParkedFetchesAreBounded(t *testing.T) {
 	for limit, limits := range map[string]Limits{"parked_fetches": {ParkedFetches: 2}, "parked_fetches_in_all": {ParkedFetchesInAll: 2}} {
 		b := newFakeBroker(t, topic("a", 2))
-		c := newTalk(t, b, limits)
+		c := newSessionClient(t, b, limits)
 		c.pending(c.send(fetchOf("a", 60_000, 0)))
 		second := c.send(fetchOf("a", 60_000, 0, 1))
 		c.pending(second)
-		if a := c.ask(fetchOf("a", 60_000, 0)); codeOf(a.err) != protocol.CodeThrottled || a.err.Details.Limit != limit {
+		if a := c.roundTrip(fetchOf("a", 60_000, 0)); codeOf(a.err) != protocol.CodeThrottled || a.err.Details.Limit != limit {
 			t.Errorf("%s: got %v", limit, a.err)
 		}
-		if a := c.ask(fetchOf("a", 0, 0)); a.err != nil {
+		if a := c.roundTrip(fetchOf("a", 0, 0)); a.err != nil {
 			t.Errorf("%s: one that does not wait got %v", limit, a.err)
 		}
-		newTalk(t, b, Limits{}).produced("a", 1, batchOf(t, "x", 1, testStart))
+		newSessionClient(t, b, Limits{}).produced("a", 1, batchOf(t, "x", 1, testStart))
 		as[*protocol.FetchResponse](t, c.must(second))
 		c.pending(c.send(fetchOf("a", 60_000, 0))) // a place is free again
 		c.session.Close()
@@ -127,26 +127,26 @@ func TestParkedFetchesAreBounded(t *testing.T) {
 // However a request names its topics, the answer is no multiple of it beyond the budgets.
 func TestMetadataIsBounded(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 10_000))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	names := []string{"a", "a", "a", "a", "a", "a"}
-	if a := c.ask(&protocol.MetadataRequest{Topics: names}); codeOf(a.err) != protocol.CodeInvalidRequest {
+	if a := c.roundTrip(&protocol.MetadataRequest{Topics: names}); codeOf(a.err) != protocol.CodeInvalidRequest {
 		t.Errorf("got %v", a.err)
 	}
-	as[*protocol.MetadataResponse](t, c.ask(&protocol.MetadataRequest{Topics: names[:2]}))
+	as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{Topics: names[:2]}))
 }
 
 // A message quotes the beginning of a name that is none.
 func TestLongNamesAreCut(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t), Limits{})
+	c := newSessionClient(t, newFakeBroker(t), Limits{})
 	name := string(make([]byte, 1<<20))
-	a := as[*protocol.FetchResponse](t, c.ask(&protocol.FetchRequest{Partitions: []protocol.FetchPartition{{Topic: name}}}))
+	a := as[*protocol.FetchResponse](t, c.roundTrip(&protocol.FetchRequest{Partitions: []protocol.FetchPartition{{Topic: name}}}))
 	if e := a.Partitions[0].Err; codeOf(e) != protocol.CodeUnknownTopic || len(e.Message) > 500 {
 		t.Errorf("%d bytes of message: %.100v", len(e.Message), e)
 	}
 	for _, m := range []protocol.Message{&protocol.DeleteTopicRequest{Topic: name}, &protocol.CreateTopicRequest{Topic: name, Partitions: 1},
 		&protocol.CreateTopicRequest{Topic: "x", Partitions: 1, Settings: map[string]string{name: name}},
 		&protocol.CreateTopicRequest{Topic: "x", Partitions: 1, Settings: map[string]string{"replicas": name}}} {
-		if a := c.ask(m); a.err == nil || len(a.err.Message) > 1500 {
+		if a := c.roundTrip(m); a.err == nil || len(a.err.Message) > 1500 {
 			t.Errorf("%v: %d bytes of message", m.API(), len(a.err.Message))
 		}
 	}

@@ -26,7 +26,7 @@ func TestCertificatesLogIn(t *testing.T) {
 	}{
 		{access.CommonName, nativeProtocol{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
 		{access.DistinguishedName, nativeProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
-		{access.DistinguishedName, silent{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
+		{access.DistinguishedName, silentProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
 		{access.AlternativeName, nativeProtocol{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestCertificatesLogIn(t *testing.T) {
 				t.Errorf("by %s: told %v", c.by, a.err)
 			}
 			l.conn.Close()
-			forgotten(s.Server)
+			awaitNoConnections(s.Server)
 			if !strings.Contains(s.log.String(), c.logs) {
 				t.Errorf("by %s the log has\n%s", c.by, s.log.String())
 			}

@@ -13,7 +13,7 @@ func TestClusterTellsNumbers(t *testing.T) {
 	b.apply(catalog.Raise{Level: catalog.NodeLevels})
 	b.apply(catalog.Enlist{Node: 0xb2, Level: catalog.NodeLevels})
 	b.apply(catalog.Advertise{Node: 0xb2, Kafka: catalog.Listener{Host: "::1", Port: 9092}})
-	nodes := as[*protocol.DescribeClusterResponse](t, newTalk(t, b, Limits{}).ask(&protocol.DescribeClusterRequest{})).Nodes
+	nodes := as[*protocol.DescribeClusterResponse](t, newSessionClient(t, b, Limits{}).roundTrip(&protocol.DescribeClusterRequest{})).Nodes
 	if len(nodes) != 2 || nodes[0].Number != 0 || nodes[0].Kafka != "" || nodes[1].Number != 1 || nodes[1].Kafka != "[::1]:9092" {
 		t.Errorf("%+v", nodes)
 	}

@@ -27,7 +27,7 @@ func (b *fakeBroker) addCompactedTopic(t *testing.T, name string, partitions int
 func TestCompact(t *testing.T) {
 	var log bytes.Buffer
 	b := newFakeBroker(t, topic("orders", 3))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	c.produced("orders", 1, batchOf(t, "x", 4, testStart))
 	b.fail(id.Partition{Topic: catalog.FirstUserTopic, Number: 2}, partitions.ErrNotReady)
 	b.apply(catalog.Raise{Level: catalog.Compaction})
@@ -37,7 +37,7 @@ func TestCompact(t *testing.T) {
 	b.unheard = []catalog.Command{
 		catalog.AlterTopic{Topic: catalog.FirstUserTopic, Set: map[string]string{catalog.CleanupPolicy: "compact"}},
 	}
-	got := as[*protocol.CompactResponse](t, c.ask(&protocol.CompactRequest{Topic: "orders", Partitions: []int32{2, 1, 1}})).Partitions
+	got := as[*protocol.CompactResponse](t, c.roundTrip(&protocol.CompactRequest{Topic: "orders", Partitions: []int32{2, 1, 1}})).Partitions
 	if len(got) != 2 || got[0] != (protocol.CompactedPartition{Partition: 1, Point: 4}) ||
 		codeOf(got[1].Err) != protocol.CodeNotReady || got[1].Point != protocol.NoOffset {
 		t.Errorf("got %+v", got)
@@ -45,7 +45,7 @@ func TestCompact(t *testing.T) {
 	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, `"topic":"orders","partition":1,"point":4`) {
 		t.Errorf("the audit log has %q", text)
 	}
-	if all := as[*protocol.CompactResponse](t, c.ask(&protocol.CompactRequest{Topic: "orders"})); len(all.Partitions) != 3 {
+	if all := as[*protocol.CompactResponse](t, c.roundTrip(&protocol.CompactRequest{Topic: "orders"})); len(all.Partitions) != 3 {
 		t.Errorf("all partitions: %+v", all)
 	}
 }
@@ -59,10 +59,10 @@ func TestCompactExplainsWhyItCannot(t *testing.T) {
 	b.apply(legacy)
 	b.apply(catalog.Raise{Level: catalog.Operations})
 	b.addCompactedTopic(t, "state", 1)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	expect := func(req protocol.CompactRequest, code protocol.Code, text string) {
 		t.Helper()
-		if err := c.ask(&req).err; codeOf(err) != code || !strings.Contains(err.Message, text) {
+		if err := c.roundTrip(&req).err; codeOf(err) != code || !strings.Contains(err.Message, text) {
 			t.Errorf("%+v: got %v, want %v with %q", req, err, code, text)
 		}
 	}
@@ -78,16 +78,16 @@ func TestDescribeTopicSelectsPartitions(t *testing.T) {
 	b := newFakeBroker(t)
 	b.apply(catalog.Raise{Level: catalog.Compaction})
 	b.addCompactedTopic(t, "state", 4)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for _, replicas := range []bool{false, true} {
 		req := &protocol.DescribeTopicRequest{Topic: "state", First: 1, Limit: 2, Replicas: replicas}
-		got := as[*protocol.DescribeTopicResponse](t, c.ask(req))
+		got := as[*protocol.DescribeTopicResponse](t, c.roundTrip(req))
 		if p := got.Partitions; !got.Compacted || got.PartitionCount != 4 || len(p) != 2 || p[1].Partition != 2 ||
 			p[1].Compaction == nil || (p[1].Members[0].Compaction != nil) != replicas {
 			t.Errorf("%+v: got %+v", req, got)
 		}
 	}
-	beyond := as[*protocol.DescribeTopicResponse](t, c.ask(&protocol.DescribeTopicRequest{Topic: "state", First: 9}))
+	beyond := as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "state", First: 9}))
 	if len(beyond.Partitions) > 0 {
 		t.Errorf("beyond the last partition: %+v", beyond)
 	}

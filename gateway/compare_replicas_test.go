@@ -12,9 +12,9 @@ import (
 // TestCompareReplicas asks for a piece, and of what is not there.
 func TestCompareReplicas(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	a, _ := b.Catalog().Assignment(id.Partition{Topic: b.Catalog().Topic("orders").ID})
-	got := as[*protocol.CompareReplicasResponse](t, c.ask(&protocol.CompareReplicasRequest{Topic: "orders", From: 4}))
+	got := as[*protocol.CompareReplicasResponse](t, c.roundTrip(&protocol.CompareReplicasRequest{Topic: "orders", From: 4}))
 	want := &protocol.CompareReplicasResponse{
 		TopicID: 16, From: 4, Through: 9, End: 9, Offset: -1,
 		Replicas: []protocol.ComparedReplica{{Node: testNode, Replica: a.Replicas[0].Replica, Verdict: "equal", Offset: -1}},
@@ -22,10 +22,10 @@ func TestCompareReplicas(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	if err := c.ask(&protocol.CompareReplicasRequest{Topic: "orders", Scope: "all"}).err; codeOf(err) != protocol.CodeInvalidRequest {
+	if err := c.roundTrip(&protocol.CompareReplicasRequest{Topic: "orders", Scope: "all"}).err; codeOf(err) != protocol.CodeInvalidRequest {
 		t.Errorf("unknown scope: %v", err)
 	}
-	if err := c.ask(&protocol.CompareReplicasRequest{Topic: "orders", Partition: 1}).err; codeOf(err) != protocol.CodeUnknownTopic {
+	if err := c.roundTrip(&protocol.CompareReplicasRequest{Topic: "orders", Partition: 1}).err; codeOf(err) != protocol.CodeUnknownTopic {
 		t.Error(err)
 	}
 }

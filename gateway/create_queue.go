@@ -94,7 +94,7 @@ func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
 	next = func(err error) {
 		switch {
 		case err != nil:
-			c.reject(s.queueRefusal(name, err))
+			c.reject(s.queueError(name, err))
 		case len(steps) == 0:
 			reply(queueInfo(s.view(c, s.broker.Catalog(), nil), name))
 		default:

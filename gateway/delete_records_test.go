@@ -14,7 +14,7 @@ import (
 // Each partition has its own answer: moved, there already, out of range, refused.
 func TestDeleteRecords(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 4))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for p := range int32(4) {
 		c.produced("orders", p, batchOf(t, "x", 4, testStart))
 	}
@@ -22,7 +22,7 @@ func TestDeleteRecords(t *testing.T) {
 	ask := func(topic string, topicID id.TopicID, n int32, before id.Offset) protocol.DeletePartition {
 		return protocol.DeletePartition{Topic: topic, TopicID: topicID, Partition: n, Before: before}
 	}
-	got := as[*protocol.DeleteRecordsResponse](t, c.ask(&protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{
+	got := as[*protocol.DeleteRecordsResponse](t, c.roundTrip(&protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{
 		ask("orders", 0, 0, 3), ask("orders", 0, 1, protocol.EverythingSoFar), ask("orders", 0, 2, 5), ask("orders", 0, 3, 1),
 		ask("orders", 0, 4, 1), ask("nothing", 0, 0, 1), ask("orders", 99, 0, 1), ask("__catalog", 0, 0, 1), ask("orders", 0, 0, 1),
 	}})).Partitions

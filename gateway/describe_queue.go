@@ -71,7 +71,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		topics, err = queueTopics(seen, r.Queue, nil)
 	}
 	if err != nil {
-		c.reject(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueError(r.Queue, err))
 		return
 	}
 	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue)}

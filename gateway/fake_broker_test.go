@@ -23,8 +23,8 @@ const (
 	testStart   = id.Timestamp(1_700_000_000_000)
 )
 
-// fakeBroker is an honest broker in memory: the real fold of the catalog, and logs that append, park and wake as replicas
-// do. Completions come at once, or, while it holds, when they are released.
+// fakeBroker is an in-memory broker: the catalog's real state machine, and logs that append, park
+// and wake as replicas do. Completions run at once, or after hold, at release.
 type fakeBroker struct {
 	mu        sync.Mutex
 	now       partitions.Moment
@@ -122,7 +122,7 @@ func (b *fakeBroker) Refresh(done func(error)) {
 	})
 }
 
-// Down has this broker alone up.
+// Down reports a cluster of one broker, which is up.
 func (b *fakeBroker) Down() (down, of int) {
 	for node, known := range b.Catalog().Nodes {
 		if known.State == catalog.Gone {
@@ -150,7 +150,7 @@ func (b *fakeBroker) Now() partitions.Moment {
 	return b.now
 }
 
-// After lets the time pass at once, or when the broker is released.
+// After calls f at once, or at release.
 func (b *fakeBroker) After(d time.Duration, f func()) {
 	b.complete(func() {
 		b.advance(int(d.Milliseconds()))
@@ -160,7 +160,7 @@ func (b *fakeBroker) After(d time.Duration, f func()) {
 
 func (b *fakeBroker) NewStream() uint64 { return b.streams.Add(1) }
 
-// complete runs completions now, or keeps them while the broker holds. It is called without the lock.
+// complete runs completions now, or defers them after hold. It is called without the lock.
 func (b *fakeBroker) complete(completions ...func()) {
 	b.mu.Lock()
 	if b.holding {
@@ -173,14 +173,14 @@ func (b *fakeBroker) complete(completions ...func()) {
 	}
 }
 
-// hold keeps completions back until release.
+// hold defers completions until release.
 func (b *fakeBroker) hold() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.holding = true
 }
 
-// release runs what was held, the newest first: the gateway must not rely on an order.
+// release runs the deferred completions, newest first: the gateway must not rely on their order.
 func (b *fakeBroker) release() {
 	b.mu.Lock()
 	held := b.held
@@ -234,7 +234,7 @@ func (b *fakeBroker) Assign(c catalog.Assign, done func(*catalog.Topic, error)) 
 	b.complete(func() { done(r.Topic, r.Err) })
 }
 
-// Plan holds back that the first topic's first partition moves.
+// Plan reports a held move of the first topic's first partition.
 func (b *fakeBroker) Plan(done func(partitions.MovePlan, error)) {
 	b.mu.Lock()
 	p := partitions.MovePlan{Away: []id.Node{0xb2}, Held: []partitions.Move{
@@ -246,7 +246,7 @@ func (b *fakeBroker) Plan(done func(partitions.MovePlan, error)) {
 	b.complete(func() { done(p, err) })
 }
 
-// Compare finds all replicas equal.
+// Compare reports that all replicas are equal.
 func (b *fakeBroker) Compare(p id.Partition, q partitions.Compare, done func(partitions.Comparison)) {
 	b.mu.Lock()
 	resp := partitions.Comparison{Err: b.failAll, From: max(q.From, 2), Through: 9, End: 9, Offset: -1}
@@ -258,7 +258,7 @@ func (b *fakeBroker) Compare(p id.Partition, q partitions.Compare, done func(par
 	b.complete(func() { done(resp) })
 }
 
-// Recover goes on with the replica on a node, or the first.
+// Recover recovers from the replica on a node, or from the first.
 func (b *fakeBroker) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
 	b.mu.Lock()
 	r := catalog.Result{Err: b.failAll}
@@ -278,7 +278,7 @@ func (b *fakeBroker) Recover(p id.Partition, from id.Node, done func(*catalog.To
 	b.complete(func() { done(r.Topic, r.Err) })
 }
 
-// Leader tells that this broker leads everything in term 7, but what leads says.
+// Leader reports this broker as the leader in term 7, unless leads says otherwise.
 func (b *fakeBroker) Leader(p id.Partition) (id.Node, id.Term) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -332,7 +332,7 @@ func (b *fakeBroker) log(p id.Partition) *fakeLog {
 	return b.logs[p]
 }
 
-// fail makes every request to a partition answer err.
+// fail makes every request to a partition fail with err.
 func (b *fakeBroker) fail(p id.Partition, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -371,7 +371,7 @@ func (l *fakeLog) append(data []byte) id.Offset {
 	return base
 }
 
-// wake unparks the fetches that f holds for and returns their completions.
+// wake unparks the fetches for which f is true, and returns their completions.
 func (l *fakeLog) wake(f func(*fakeFetch) bool) []func() {
 	var completions []func()
 	kept := l.parked[:0:0]
@@ -447,7 +447,7 @@ func (b *fakeBroker) Fetch(p id.Partition, r partitions.Fetch, done func(partiti
 	}
 }
 
-// advance moves the clock and ends waits whose time is over.
+// advance moves the clock and ends expired waits.
 func (b *fakeBroker) advance(ms int) {
 	b.mu.Lock()
 	b.now.Time += id.Timestamp(ms)
@@ -555,7 +555,7 @@ func (b *fakeBroker) Describe(p id.Partition, done func(partitions.Status)) {
 	b.complete(func() { done(st) })
 }
 
-// Coordinate knows of no groups.
+// Coordinate responds as if there were no groups.
 func (b *fakeBroker) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	b.complete(func() { done(q.Refuse(partitions.ErrNotReady)) })
 	return func() {}

@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func fetched(t testing.TB, a answered) []protocol.FetchedPartition {
+func fetched(t testing.TB, a decodedReply) []protocol.FetchedPartition {
 	t.Helper()
 	return as[*protocol.FetchResponse](t, a).Partitions
 }
 
-// values decodes the values of a fetched partition's batches, from the offset asked for.
+// values decodes the values of a fetched partition's batches, from the given offset on.
 func values(t testing.TB, p protocol.FetchedPartition, from id.Offset) []string {
 	t.Helper()
 	var list []string
@@ -40,14 +40,14 @@ func values(t testing.TB, p protocol.FetchedPartition, from id.Offset) []string 
 }
 
 func TestFetchReturnsWhatIsThere(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 2), topic("b", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 2), topic("b", 1)), Limits{})
 	c.produced("a", 1, batchOf(t, "x", 3, testStart))
 	c.produced("a", 1, batchOf(t, "y", 2, testStart))
 	c.produced("b", 0, batchOf(t, "z", 1, testStart))
 	r := fetchOf("a", 1000, 0, 1)
 	r.Partitions[1].Offset = 1
 	r.Partitions = append(r.Partitions, protocol.FetchPartition{Topic: "b", TopicID: 17})
-	got := fetched(t, c.ask(r))
+	got := fetched(t, c.roundTrip(r))
 	want := []protocol.FetchedPartition{
 		{Topic: "a", TopicID: 16, Partition: 0, Term: 7},
 		{Topic: "a", TopicID: 16, Partition: 1, Term: 7, HighWatermark: 5, StableOffset: 5, LogEnd: 5, NextOffset: 5},
@@ -73,7 +73,7 @@ func valuesOf(t testing.TB, p *protocol.FetchedPartition, from id.Offset) []stri
 // A fetch that finds nothing waits; the first record anywhere answers it and gives up all its other waits.
 func TestLongPollWakesUp(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	n := c.send(fetchOf("a", 1000, 0, 1, 2))
 	c.pending(n)
 	if b.parked() != 3 {
@@ -92,7 +92,7 @@ func TestLongPollWakesUp(t *testing.T) {
 
 func TestLongPollEnds(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{WaitMillis: 5000})
+	c := newSessionClient(t, b, Limits{WaitMillis: 5000})
 	n := c.send(fetchOf("a", 1_000_000, 0, 1))
 	b.advance(4999)
 	c.pending(n)
@@ -110,7 +110,7 @@ func TestLongPollEnds(t *testing.T) {
 // With min_bytes a fetch collects what arrives, partition by partition, and still ends in time.
 func TestLongPollCollectsMinBytes(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	one := batchOf(t, "x", 1, testStart)
 	r := fetchOf("a", 1000, 0, 1)
 	r.MinBytes = int32(3 * len(one))
@@ -143,7 +143,7 @@ func TestLongPollCollectsMinBytes(t *testing.T) {
 // Closing a session completes waiting fetches with what is available. Later fetches do not wait.
 func TestCloseGivesUpWaits(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	n, m := c.send(fetchOf("a", 1000, 0, 1)), c.send(fetchOf("a", 1000, 1))
 	c.pending(n)
 	c.pending(m)
@@ -153,14 +153,14 @@ func TestCloseGivesUpWaits(t *testing.T) {
 	if b.parked() != 0 {
 		t.Errorf("%d fetches still wait", b.parked())
 	}
-	fetched(t, c.ask(fetchOf("a", 1000, 0)))
+	fetched(t, c.roundTrip(fetchOf("a", 1000, 0)))
 	c.session.Close()
 }
 
 // An error answers at once, beside what the others have.
 func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	c.produced("a", 0, batchOf(t, "x", 4, testStart))
 	b.fail(id.Partition{Topic: 16, Number: 2}, partitions.ErrClosed)
 	for _, w := range []struct {
@@ -176,7 +176,7 @@ func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 	} {
 		r := fetchOf("a", 1000, 1)
 		r.Partitions = append(r.Partitions, w.p)
-		got := fetched(t, c.ask(r))
+		got := fetched(t, c.roundTrip(r))
 		if codeOf(got[1].Err) != w.code || got[0].Err != nil {
 			t.Errorf("%s: got %v and %v", w.name, got[1].Err, got[0].Err)
 		}
@@ -192,7 +192,7 @@ func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 	if got := fetched(t, c.must(n)); codeOf(got[0].Err) != protocol.CodeNotLeader {
 		t.Errorf("got %v", got[0].Err)
 	}
-	if got := fetched(t, c.ask(&protocol.FetchRequest{MinBytes: 1, WaitMillis: 1000})); len(got) != 0 {
+	if got := fetched(t, c.roundTrip(&protocol.FetchRequest{MinBytes: 1, WaitMillis: 1000})); len(got) != 0 {
 		t.Errorf("a fetch of nothing: %v", got)
 	}
 }
@@ -202,7 +202,7 @@ func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 func TestFetchSharesMaxBytes(t *testing.T) {
 	const count = 40 // more than a window
 	b := newFakeBroker(t, topic("a", count))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	one := batchOf(t, "value", 50, testStart)
 	var numbers []int32
 	for n := range int32(count) {
@@ -227,13 +227,13 @@ func TestFetchSharesMaxBytes(t *testing.T) {
 		return bytes, served
 	}
 	r.MaxBytes = int32(100 * len(one))
-	if bytes, served := total(fetched(t, c.ask(r))); bytes > int(r.MaxBytes) || bytes < 80*len(one) || served != count {
+	if bytes, served := total(fetched(t, c.roundTrip(r))); bytes > int(r.MaxBytes) || bytes < 80*len(one) || served != count {
 		t.Errorf("%d bytes of %d from %d partitions", bytes, r.MaxBytes, served)
 	}
 	r.MaxBytes = 1
 	seen := map[int]bool{}
 	for range count {
-		got := fetched(t, c.ask(r))
+		got := fetched(t, c.roundTrip(r))
 		if bytes, served := total(got); bytes != len(one) || served != 1 {
 			t.Fatalf("max_bytes 1: %d bytes from %d partitions", bytes, served)
 		}
@@ -253,23 +253,23 @@ func TestFetchSharesMaxBytes(t *testing.T) {
 		}
 	}
 	r.MaxBytes = int32(16 * len(one))
-	if bytes, served := total(fetched(t, c.ask(r))); bytes < 14*len(one) || bytes > int(r.MaxBytes) || served != 1 {
+	if bytes, served := total(fetched(t, c.roundTrip(r))); bytes < 14*len(one) || bytes > int(r.MaxBytes) || served != 1 {
 		t.Errorf("one busy partition: %d bytes of %d from %d partitions", bytes, r.MaxBytes, served)
 	}
 	r.Partitions[7].MaxBytes = int32(2 * len(one))
-	if bytes, _ := total(fetched(t, c.ask(r))); bytes != 2*len(one) {
+	if bytes, _ := total(fetched(t, c.roundTrip(r))); bytes != 2*len(one) {
 		t.Errorf("a partition's own max_bytes of two batches: %d bytes, a batch has %d", bytes, len(one))
 	}
 }
 
 // The form of records begins at the offset asked for, whatever the codec, and ends at max_bytes even within a batch.
 func TestFetchRecords(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	c.produced("a", 0, batchOf(t, "x", 3, testStart))
 	c.produced("a", 0, codedBatch(t, batch.LZ4, "y", 3, testStart+1))
 	r := fetchOf("a", 1000, 0)
 	r.Form, r.Partitions[0].Offset = protocol.FormRecords, 2
-	got := fetched(t, c.ask(r))[0]
+	got := fetched(t, c.roundTrip(r))[0]
 	var list []string
 	for rec := range got.Records.All() {
 		list = append(list, fmt.Sprint(rec.Offset, " ", rec.Timestamp-testStart, " ", string(rec.Value)))
@@ -282,7 +282,7 @@ func TestFetchRecords(t *testing.T) {
 	}
 	r.MaxBytes, r.Partitions[0].Offset = 1, 1
 	for want := id.Offset(2); want <= 6; want++ {
-		got := fetched(t, c.ask(r))[0]
+		got := fetched(t, c.roundTrip(r))[0]
 		if got.Records.Len() != 1 || got.NextOffset != want {
 			t.Fatalf("max_bytes 1 from %d: %d records, next offset %d", want-1, got.Records.Len(), got.NextOffset)
 		}
@@ -295,13 +295,13 @@ func TestFetchRecords(t *testing.T) {
 func TestDecodedRecordsReplaceTheirBatches(t *testing.T) {
 	for form, releases := range map[protocol.Form]int{protocol.FormRecords: 1, protocol.FormBatch: 0} {
 		b := newFakeBroker(t, topic("a", 1))
-		c := newTalk(t, b, Limits{})
+		c := newSessionClient(t, b, Limits{})
 		c.produced("a", 0, batchOf(t, "x", 2, testStart))
 		log := b.logs[id.Partition{Topic: 16}]
 		log.lend = true
 		r := fetchOf("a", 0, 0)
 		r.Form = form
-		got := fetched(t, c.ask(r))[0]
+		got := fetched(t, c.roundTrip(r))[0]
 		if diff := cmp.Diff([]string{"x-0", "x-1"}, valuesOf(t, &got, 0)); diff != "" {
 			t.Errorf("%v: %s", form, diff)
 		}
@@ -315,19 +315,19 @@ func TestDecodedRecordsReplaceTheirBatches(t *testing.T) {
 func TestFetchInAGap(t *testing.T) {
 	for _, form := range []protocol.Form{protocol.FormBatch, protocol.FormRecords} {
 		b := newFakeBroker(t, topic("a", 2))
-		c := newTalk(t, b, Limits{})
+		c := newSessionClient(t, b, Limits{})
 		c.produced("a", 0, batchOf(t, "x", 2, testStart))
 		c.produced("a", 1, batchOf(t, "x", 1, testStart))
 		b.logs[id.Partition{Topic: 16}].end = 1000
 		r := fetchOf("a", 0, 0)
 		r.Form, r.Partitions[0].Offset = form, 2
-		got := fetched(t, c.ask(r))[0]
+		got := fetched(t, c.roundTrip(r))[0]
 		if got.NextOffset != 1000 || got.Err != nil || len(got.Batches)+got.Records.Len() != 0 {
 			t.Fatalf("%v: %+v", form, got)
 		}
 		r = fetchOf("a", 0, 0, 1) // beside one that has records
 		r.Form, r.Partitions[0].Offset = form, 2
-		if got := fetched(t, c.ask(r)); got[0].NextOffset != 1000 || got[1].NextOffset != 1 {
+		if got := fetched(t, c.roundTrip(r)); got[0].NextOffset != 1000 || got[1].NextOffset != 1 {
 			t.Fatalf("%v: %+v", form, got)
 		}
 		r = fetchOf("a", 1000, 0)
@@ -343,7 +343,7 @@ func TestFetchInAGap(t *testing.T) {
 // A record that no frame holds is refused by name, and damage is called damage.
 func TestFetchRecordsThatCannotBeSpeltOut(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{FrameBytes: exchange.Headroom + 1000})
+	c := newSessionClient(t, b, Limits{FrameBytes: exchange.Headroom + 1000})
 	large := batch.NewBuilder(batch.Zstd)
 	large.Append(testStart, nil, make([]byte, 2000), nil)
 	data, err := large.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
@@ -356,7 +356,7 @@ func TestFetchRecordsThatCannotBeSpeltOut(t *testing.T) {
 	flipped[len(flipped)-2] ^= 1
 	r := fetchOf("a", 1000, 0, 1)
 	r.Form = protocol.FormRecords
-	got := fetched(t, c.ask(r))
+	got := fetched(t, c.roundTrip(r))
 	codes := []protocol.Code{codeOf(got[0].Err), codeOf(got[1].Err)}
 	if diff := cmp.Diff([]protocol.Code{protocol.CodeBatchTooLarge, protocol.CodeDamaged}, codes); diff != "" {
 		t.Error(diff)
@@ -369,11 +369,11 @@ func TestFetchRecordsThatCannotBeSpeltOut(t *testing.T) {
 // Whatever the order and goroutine of completions, there is one reply and no read is left waiting.
 func TestFetchUnderConcurrency(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 4))
-	c := newTalk(t, b, Limits{ParkedFetches: 1000})
+	c := newSessionClient(t, b, Limits{ParkedFetches: 1000})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		p := newTalk(t, b, Limits{})
+		p := newSessionClient(t, b, Limits{})
 		for i := range 200 {
 			p.produced("a", int32(i%4), batchOf(t, "x", 1, testStart))
 			if i%5 == 0 {

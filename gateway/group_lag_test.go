@@ -167,18 +167,18 @@ func TestLagSumsMatchPartitions(t *testing.T) {
 func TestGroupLagHidesTopicsAndGroups(t *testing.T) {
 	b := newLagBroker(t)
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	c := ruled(t, b.fakeBroker,
+	c := newClientWith(t, b.fakeBroker,
 		right{catalog.OperationDescribe, catalog.ResourceGroup}, right{catalog.OperationDescribe, catalog.ResourceTopic})
 	c.session.broker = b
 	want := []protocol.GroupLag{{
 		Group: "team", State: "empty", LagSum: teamInOrders.LagSum, HiddenTopics: 1, Topics: []protocol.TopicLag{teamInOrders},
 	}}
 	for _, req := range []*protocol.GroupLagRequest{{}, {Groups: []string{"team", "fresh"}}} {
-		if diff := cmp.Diff(want, as[*protocol.GroupLagResponse](t, c.ask(req)).Groups); diff != "" {
+		if diff := cmp.Diff(want, as[*protocol.GroupLagResponse](t, c.roundTrip(req)).Groups); diff != "" {
 			t.Errorf("%+v (-want +got):\n%s", req, diff)
 		}
 	}
-	if e := c.ask(&protocol.GroupLagRequest{Topic: "secret"}).err; codeOf(e) != protocol.CodeNotAuthorized {
+	if e := c.roundTrip(&protocol.GroupLagRequest{Topic: "secret"}).err; codeOf(e) != protocol.CodeNotAuthorized {
 		t.Errorf("the groups of a forbidden topic: %v", e)
 	}
 }
@@ -189,13 +189,13 @@ func TestGroupLagLimit(t *testing.T) {
 		b.groups = append(b.groups,
 			groups.Group{Name: string(rune('A' + i)), Commits: []groups.Commit{{Partition: b.partition("orders", 0)}}})
 	}
-	c := mute(t, b, Limits{})
-	c.ask(&protocol.HelloRequest{})
-	if e := c.ask(&protocol.GroupLagRequest{Partitions: true}).err; codeOf(e) != protocol.CodeInvalidRequest {
+	c := newClientWithoutHello(t, b, Limits{})
+	c.roundTrip(&protocol.HelloRequest{})
+	if e := c.roundTrip(&protocol.GroupLagRequest{Partitions: true}).err; codeOf(e) != protocol.CodeInvalidRequest {
 		t.Errorf("above the limit: %v", e)
 	}
 	b.groups = b.groups[1:]
-	got := as[*protocol.GroupLagResponse](t, c.ask(&protocol.GroupLagRequest{Partitions: true}))
+	got := as[*protocol.GroupLagResponse](t, c.roundTrip(&protocol.GroupLagRequest{Partitions: true}))
 	if len(got.Groups) != len(b.groups) {
 		t.Errorf("below the limit: %d groups, want %d", len(got.Groups), len(b.groups))
 	}

@@ -11,13 +11,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// beaten keeps the last heartbeat that a coordinator was asked.
-type beaten struct {
+// heartbeatRecorder keeps the last heartbeat that was sent to a coordinator.
+type heartbeatRecorder struct {
 	*fakeBroker
 	last *groups.Beat
 }
 
-func (b *beaten) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+func (b *heartbeatRecorder) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	b.last = q.(*groups.Beat)
 	done(q.Refuse(nil))
 	return func() {}
@@ -25,7 +25,7 @@ func (b *beaten) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 
 // A pattern goes to the group as it is where the member may read all that it describes, and otherwise as the topics that it may read.
 func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
-	b := &beaten{fakeBroker: newFakeBroker(t, topic("orders", 1), topic("offers", 1), topic("logs", 1))}
+	b := &heartbeatRecorder{fakeBroker: newFakeBroker(t, topic("orders", 1), topic("offers", 1), topic("logs", 1))}
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	allow := func(op catalog.Operation, of catalog.ResourceType, name string) {
 		t.Helper()
@@ -37,12 +37,12 @@ func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
 	}
 	allow(catalog.OperationRead, catalog.ResourceGroup, "team")
 	allow(catalog.OperationRead, catalog.ResourceTopic, "orders")
-	c := mute(t, b, Limits{})
+	c := newClientWithoutHello(t, b, Limits{})
 	c.session.identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
-	c.ask(&protocol.HelloRequest{})
+	c.roundTrip(&protocol.HelloRequest{})
 	beats := func(wanted string, topics ...id.Topic) {
 		t.Helper()
-		c.ask(&protocol.GroupHeartbeatRequest{Group: "team", Member: "m", Topics: []string{"orders"}, Pattern: "o.*"})
+		c.roundTrip(&protocol.GroupHeartbeatRequest{Group: "team", Member: "m", Topics: []string{"orders"}, Pattern: "o.*"})
 		if b.last.Pattern != wanted || !slices.Equal(b.last.Topics, topics) {
 			t.Errorf("pattern %q and topics %q, want %q and %q", b.last.Pattern, b.last.Topics, wanted, topics)
 		}

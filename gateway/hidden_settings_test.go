@@ -11,14 +11,14 @@ import (
 func TestSettingsAreHiddenWithoutDescribeConfigs(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	c := ruled(t, b, right{catalog.OperationRead, catalog.ResourceTopic},
+	c := newClientWith(t, b, right{catalog.OperationRead, catalog.ResourceTopic},
 		right{catalog.OperationAlterConfigs, catalog.ResourceTopic})
 	alter := func(name, value string) *protocol.AlterTopicResponse {
 		req := &protocol.AlterTopicRequest{Topic: "orders", Settings: map[string]string{name: value}}
-		return as[*protocol.AlterTopicResponse](t, c.ask(req))
+		return as[*protocol.AlterTopicResponse](t, c.roundTrip(req))
 	}
 	describe := func() *protocol.DescribeTopicResponse {
-		return as[*protocol.DescribeTopicResponse](t, c.ask(&protocol.DescribeTopicRequest{Topic: "orders"}))
+		return as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders"}))
 	}
 	if resp := alter("retention.ms", "86400000"); resp.SettingsHidden {
 		t.Errorf("AlterTopic with describe-configs: %+v", resp)

@@ -66,7 +66,7 @@ func TestDescribeClusterHasNotices(t *testing.T) {
 	for _, n := range []id.Node{testNode, 0xb2} {
 		b.apply(catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: n, Kafka: catalog.Listener{Host: n.String(), Port: 1}}})
 	}
-	resp := as[*protocol.DescribeClusterResponse](t, newTalk(t, b, Limits{}).ask(&protocol.DescribeClusterRequest{}))
+	resp := as[*protocol.DescribeClusterResponse](t, newSessionClient(t, b, Limits{}).roundTrip(&protocol.DescribeClusterRequest{}))
 	if !strings.Contains(strings.Join(resp.Notices, "\n"), "single-address mode") {
 		t.Errorf("notices: %q", resp.Notices)
 	}

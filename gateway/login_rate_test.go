@@ -22,8 +22,8 @@ type at struct {
 
 func (a at) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(a.address), Port: 4711} }
 
-// asking is a server that asks clients for a login. ann's password is "right".
-func asking(t *testing.T) *secured {
+// loginServer starts a server that requires a login. ann's password is "right".
+func loginServer(t *testing.T) *secured {
 	b := newFakeBroker(t)
 	addUser(t, b)
 	s := secure(t, b, Limits{}, true, nil)
@@ -32,15 +32,15 @@ func asking(t *testing.T) *secured {
 }
 
 // at connects from an address, without TLS.
-func (s *secured) at(address string) *line {
+func (s *secured) at(address string) *wireClient {
 	client, server := net.Pipe()
 	s.t.Cleanup(func() { client.Close() })
 	s.take(at{server, address}, s.from)
-	return &line{t: s.t, conn: client}
+	return &wireClient{t: s.t, conn: client}
 }
 
-// fail has a login fail.
-func (l *line) fail() {
+// fail makes a failed login.
+func (l *wireClient) fail() {
 	l.t.Helper()
 	l.hello().send(plainly("right")) // but the connection is not encrypted
 	if _, a := l.receive(); codeOf(a.err) != protocol.CodeLoginFailed {
@@ -51,7 +51,7 @@ func (l *line) fail() {
 // Where a login has failed, few others begin at the same time, and further ones at a rate. All get through, and other addresses notice nothing.
 func TestLoginsBeginAtARateWhereSomeFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		s.at("10.0.0.9").fail()
 		const clients = 500
 		var mu sync.Mutex
@@ -86,7 +86,7 @@ func TestLoginsBeginAtARateWhereSomeFail(t *testing.T) {
 // although one has a wrong password.
 func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		s.plain().fail()
 		began := time.Now()
 		for range 2 * loginBurst {
@@ -102,8 +102,8 @@ func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 	})
 }
 
-// crowd has many clients of an address wait for their login.
-func (s *secured) crowd(address string) (waiting []*line) {
+// crowd makes many clients of one address wait for their login.
+func (s *secured) crowd(address string) (waiting []*wireClient) {
 	for range 20 * loginBurst {
 		l := s.at(address)
 		l.greet()
@@ -117,7 +117,7 @@ func (s *secured) crowd(address string) (waiting []*line) {
 // keep retrying.
 func TestNewcomersGetTheNextLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		s.at("10.0.0.9").fail()
 		s.crowd("10.0.0.9")
 		began := time.Now()
@@ -131,7 +131,7 @@ func TestNewcomersGetTheNextLogin(t *testing.T) {
 // A login that stops waiting uses no token.
 func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		s.at("10.0.0.9").fail()
 		for range loginBurst {
 			s.at("10.0.0.9").hello()
@@ -177,9 +177,9 @@ func TestLoginRatesAreForgotten(t *testing.T) {
 // One connection too many is told so, which takes a handshake: where logins fail, no more often than logins begin.
 func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		s.at("10.0.0.9").fail()
-		forgotten(s.Server)
+		awaitNoConnections(s.Server)
 		s.limits.ConnectionsPerAddress = 1
 		s.at("10.0.0.9").hello()
 		for n := range 2 * loginBurst {
@@ -197,7 +197,7 @@ func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 // Logins that come another way, such as the console's, count with those of connections, and wait with them.
 func TestLoginsThatComeAnotherWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := asking(t)
+		s := loginServer(t)
 		var shared LoginRates
 		s.ShareLogins(&shared)
 		begin := func(failed bool) (took time.Duration) {

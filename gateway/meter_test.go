@@ -12,8 +12,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// book is a meter that writes everything down.
-type book struct {
+// recordingMeter is a Meter that records every call.
+type recordingMeter struct {
 	mu                          sync.Mutex
 	connected, gone, turned     int
 	received, bytesIn, bytesOut int
@@ -23,19 +23,19 @@ type book struct {
 	settled                     chan struct{} // one for each Disconnected
 }
 
-func (b *book) note(f func()) { b.mu.Lock(); defer b.mu.Unlock(); f() }
+func (b *recordingMeter) note(f func()) { b.mu.Lock(); defer b.mu.Unlock(); f() }
 
-func (b *book) Connected()  { b.note(func() { b.connected++ }) }
-func (b *book) TurnedAway() { b.note(func() { b.turned++ }) }
+func (b *recordingMeter) Connected()  { b.note(func() { b.connected++ }) }
+func (b *recordingMeter) TurnedAway() { b.note(func() { b.turned++ }) }
 
-func (b *book) Disconnected() {
+func (b *recordingMeter) Disconnected() {
 	b.note(func() { b.gone++ })
 	b.settled <- struct{}{}
 }
 
-func (b *book) Received(bytes int) { b.note(func() { b.received++; b.bytesIn += bytes }) }
+func (b *recordingMeter) Received(bytes int) { b.note(func() { b.received++; b.bytesIn += bytes }) }
 
-func (b *book) Answered(a Answered) {
+func (b *recordingMeter) Answered(a Answered) {
 	b.note(func() {
 		b.answers[a.API]++
 		b.bytesOut += a.Bytes
@@ -46,7 +46,7 @@ func (b *book) Answered(a Answered) {
 
 // TestMeter follows two connections and one too many, over requests that succeed, fail in part, fail, and cannot be read.
 func TestMeter(t *testing.T) {
-	b := &book{answers: map[string]int{}, settled: make(chan struct{}, 8)}
+	b := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{Connections: 2})
 	server.Tell(b)
 	began := time.Now()
@@ -94,7 +94,7 @@ func TestMeter(t *testing.T) {
 
 // TestMetersOfOneListener tells one meter of all clients, and another of those of one listener.
 func TestMetersOfOneListener(t *testing.T) {
-	all, some := &book{answers: map[string]int{}, settled: make(chan struct{}, 8)}, &book{answers: map[string]int{}, settled: make(chan struct{}, 8)}
+	all, some := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}, &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{})
 	server.Tell(all)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -115,7 +115,7 @@ func TestMetersOfOneListener(t *testing.T) {
 	first := dial().hello()
 	first.conn.Close()
 	<-all.settled
-	for name, b := range map[string]*book{"all": all, "some": some} {
+	for name, b := range map[string]*recordingMeter{"all": all, "some": some} {
 		want := map[string]int{"": 1, "Hello": 1}
 		if b == some {
 			delete(want, "Hello")
@@ -130,7 +130,7 @@ func TestMetersOfOneListener(t *testing.T) {
 
 // TestMeterOfTheCut ends a connection with requests under way: each that was received is answered, as far as anyone can.
 func TestMeterOfTheCut(t *testing.T) {
-	b := &book{answers: map[string]int{}, settled: make(chan struct{}, 8)}
+	b := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{})
 	server.Tell(b)
 	l := dial().hello()

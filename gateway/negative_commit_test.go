@@ -18,10 +18,10 @@ func (b *negativeCommits) Coordinate(_ groups.Request, done func(groups.Answer))
 
 func TestNegativeOffsetIsNoCommit(t *testing.T) {
 	b := &negativeCommits{fakeBroker: newFakeBroker(t, topic("orders", 1))}
-	c := mute(t, b, Limits{})
-	c.ask(&protocol.HelloRequest{})
+	c := newClientWithoutHello(t, b, Limits{})
+	c.roundTrip(&protocol.HelloRequest{})
 	offsets := func(partitions ...protocol.GroupPartitions) []protocol.GroupOffset {
-		return as[*protocol.GroupOffsetsResponse](t, c.ask(&protocol.GroupOffsetsRequest{Group: "g", Partitions: partitions})).Offsets
+		return as[*protocol.GroupOffsetsResponse](t, c.roundTrip(&protocol.GroupOffsetsRequest{Group: "g", Partitions: partitions})).Offsets
 	}
 	if got := offsets(); len(got) > 0 {
 		t.Errorf("all offsets: %+v", got)

@@ -31,7 +31,7 @@ func (b *busyBroker) Coordinate(q groups.Request, done func(groups.Answer)) func
 
 func TestProduceWaitsForBusyPartition(t *testing.T) {
 	b := &busyBroker{fakeBroker: newFakeBroker(t, topic("a", 1)), refusals: 10}
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	var sent []uint64
 	for range 3 {
@@ -48,7 +48,7 @@ func TestProduceWaitsForBusyPartition(t *testing.T) {
 
 func TestGroupOffsetsWaitForEarlierCommits(t *testing.T) {
 	b := &busyBroker{fakeBroker: newFakeBroker(t, topic("a", 1))}
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	commit := &protocol.CommitOffsetsRequest{Group: "g", Offsets: []protocol.OffsetCommit{{Topic: "a"}}}
 	c.send(commit)
@@ -63,7 +63,7 @@ func TestGroupOffsetsWaitForEarlierCommits(t *testing.T) {
 
 func TestProduceWaitsForEarlierTopicChanges(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1), topic("b", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	c.send(&protocol.DeleteTopicRequest{Topic: "b"})
 	produce := c.send(produceTo("a", 0, batchOf(t, "value", 1, testStart)))

@@ -20,7 +20,7 @@ func codedBatchOfZstd(t testing.TB) []byte { return codedBatch(t, batch.Zstd, "z
 // Batches of every codec arrive as they were sent, and each partition answers for itself.
 func TestProduceBatches(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for codec := batch.None; codec.Known(); codec++ {
 		data := codedBatch(t, codec, "v", 10, testStart)
 		if got := c.produced("a", 1, data); got.Err != nil || got.BaseOffset != id.Offset(10*int(codec)) || got.Term != 7 {
@@ -32,7 +32,8 @@ func TestProduceBatches(t *testing.T) {
 	}
 }
 
-// One record, "wide", as an encoder streams it with a window of 32 MiB: more than readers take, and more than it needs.
+// wideWindow is one record, "wide", compressed with a 32 MiB window: more than readers accept, and
+// more than it needs.
 const wideWindow = "00000000000000000000004f0000000002d2d65a9600040000000000000000000000010000000000000001ffff" +
 	"ffffffffffffffffffffffff0000000128b52ffd047808000014500000000000010877696465000100008675d9cd"
 
@@ -42,7 +43,7 @@ func TestProduceWithAWideWindow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := newTalk(t, b, Limits{}).produced("a", 0, data); got.Err != nil {
+	if got := newSessionClient(t, b, Limits{}).produced("a", 0, data); got.Err != nil {
 		t.Fatal(got.Err)
 	}
 	stored := b.logs[id.Partition{Topic: 16}].batches[0]
@@ -92,11 +93,11 @@ func TestProduceIsCheckedAtTheDoor(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newFakeBroker(t, topic("a", 2), small)
-			talk := newTalk(t, b, Limits{DecompressedBytes: 1 << 20})
+			talk := newSessionClient(t, b, Limits{DecompressedBytes: 1 << 20})
 			r := produceTo(c.topic, c.number, c.data)
 			r.Acks = c.acks
 			r.Partitions = append(r.Partitions, protocol.ProducePartition{Partition: 0, Batch: good, ExpectEnd: protocol.NoOffset})
-			got := as[*protocol.ProduceResponse](t, talk.ask(r)).Partitions
+			got := as[*protocol.ProduceResponse](t, talk.roundTrip(r)).Partitions
 			if codeOf(got[0].Err) != c.code {
 				t.Errorf("got %v, want %v", got[0].Err, c.code)
 			}
@@ -120,7 +121,7 @@ func TestProduceIsCheckedAtTheDoor(t *testing.T) {
 // Topics are resolved at the door, and the broker's own are for reading only.
 func TestProduceResolvesTopics(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	data := batchOf(t, "v", 1, testStart)
 	for _, w := range []struct {
 		topic string
@@ -132,7 +133,7 @@ func TestProduceResolvesTopics(t *testing.T) {
 	} {
 		r := produceTo(w.topic, 0, data)
 		r.TopicID = w.id
-		if got := c.ask(r).err; codeOf(got) != w.code {
+		if got := c.roundTrip(r).err; codeOf(got) != w.code {
 			t.Errorf("%s %v: got %v, want %v", w.topic, w.id, got, w.code)
 		}
 	}
@@ -146,13 +147,13 @@ func TestProduceResolvesTopics(t *testing.T) {
 // What a script sends becomes one batch, with the broker's time where none is given.
 func TestProduceRecords(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	w := protocol.NewRecordsWriter()
 	w.Append(protocol.Record{Key: []byte("k"), Value: []byte("v"), Timestamp: 5, Headers: []protocol.Header{{Name: "h", Value: []byte("x")}}})
 	w.Append(protocol.Record{Value: []byte{}, Timestamp: protocol.NoTimestamp})
 	r := produceTo("a", 0, nil)
 	r.Partitions[0].Records = w.Records()
-	got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0]
+	got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0]
 	if got.Err != nil {
 		t.Fatal(got.Err)
 	}
@@ -173,24 +174,24 @@ func TestProduceRecords(t *testing.T) {
 		many.Append(protocol.Record{Value: make([]byte, 1000)})
 	}
 	r.Partitions[0].Records = many.Records()
-	if got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0]; codeOf(got.Err) != protocol.CodeBatchTooLarge {
+	if got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0]; codeOf(got.Err) != protocol.CodeBatchTooLarge {
 		t.Errorf("5 MB of records: got %v", got.Err)
 	}
 	r.Partitions[0].Records = protocol.Records{}
-	if got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0]; codeOf(got.Err) != protocol.CodeInvalidBatch {
+	if got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0]; codeOf(got.Err) != protocol.CodeInvalidBatch {
 		t.Errorf("no records: got %v", got.Err)
 	}
 }
 
 func TestProduceExpectsAnEnd(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	data := batchOf(t, "v", 3, testStart)
 	r := produceTo("a", 0, data)
 	r.Partitions[0].ExpectEnd = 0
-	if got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0]; got.Err != nil || got.BaseOffset != 0 {
+	if got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0]; got.Err != nil || got.BaseOffset != 0 {
 		t.Fatalf("got %+v", got)
 	}
-	got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0].Err
+	got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0].Err
 	if codeOf(got) != protocol.CodeOffsetMismatch || got.Details.LogEnd != 3 || got.Details.Asked != 0 {
 		t.Errorf("got %v with %+v", got, got.Details)
 	}
@@ -198,10 +199,10 @@ func TestProduceExpectsAnEnd(t *testing.T) {
 
 // acks none says that a batch passed the checks, and nothing of where it is.
 func TestProduceWithoutAcksTellsNoOffset(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	r := produceTo("a", 0, batchOf(t, "v", 3, testStart))
 	r.Acks = protocol.AcksNone
-	if got := as[*protocol.ProduceResponse](t, c.ask(r)).Partitions[0]; got.Err != nil || got.BaseOffset != protocol.NoOffset {
+	if got := as[*protocol.ProduceResponse](t, c.roundTrip(r)).Partitions[0]; got.Err != nil || got.BaseOffset != protocol.NoOffset {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -209,7 +210,7 @@ func TestProduceWithoutAcksTellsNoOffset(t *testing.T) {
 // Pipelined requests reach each partition in the order they were sent, whatever the order of the answers.
 func TestPipeliningKeepsTheOrder(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	var sent []uint64
 	var want []string
@@ -238,7 +239,7 @@ func TestPipeliningKeepsTheOrder(t *testing.T) {
 // A request with several partitions is answered once, when the last of them is known.
 func TestProduceToSeveralPartitionsIsAnsweredOnce(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	b.fail(id.Partition{Topic: 16, Number: 1}, fmt.Errorf("a budget: %w", partitions.ErrThrottled))
 	b.hold()
 	r := produceTo("a", 0, batchOf(t, "v", 1, testStart))
@@ -256,7 +257,7 @@ func TestProduceToSeveralPartitionsIsAnsweredOnce(t *testing.T) {
 	if e := got.Partitions[1].Err; !e.Retriable || !near(e.Details.WaitMillis, 100) || e.Outcome() != protocol.NotDone {
 		t.Errorf("got %+v", e)
 	}
-	if c.ask(&protocol.ProduceRequest{Topic: "a"}).err != nil {
+	if c.roundTrip(&protocol.ProduceRequest{Topic: "a"}).err != nil {
 		t.Error("a produce of nothing is not answered with nothing")
 	}
 }
@@ -274,7 +275,7 @@ func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	talk := newTalk(t, b, Limits{})
+	talk := newSessionClient(t, b, Limits{})
 	const hour = 3_600_000
 	times := []id.Timestamp{testStart + hour, testStart - hour, testStart + hour + 1, testStart, testStart + 48*hour}
 	for codec := batch.None; codec.Known(); codec++ {
@@ -299,7 +300,7 @@ func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 			loose := produceTo(name, 0, nil)
 			loose.Partitions[0].Records = records.Records()
 			for form, r := range map[string]*protocol.ProduceRequest{"batch": produceTo(name, 0, data), "records": loose} {
-				got := as[*protocol.ProduceResponse](t, talk.ask(r)).Partitions[0].Err
+				got := as[*protocol.ProduceResponse](t, talk.roundTrip(r)).Partitions[0].Err
 				switch {
 				case latest == 0 && got == nil:
 				case got == nil || got.Code != protocol.CodeInvalidBatch || got.Details != want ||

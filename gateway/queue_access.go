@@ -135,8 +135,8 @@ func queuePartitions(state *catalog.State, name string, more ...string) (n int) 
 	return min(n, catalog.MaxPartitionsInAll)
 }
 
-// queueRefusal is refusal for a request about a queue.
-func (s *Session) queueRefusal(name string, err error) *protocol.Error {
+// queueError is clientError for a request about a queue.
+func (s *Session) queueError(name string, err error) *protocol.Error {
 	if errors.Is(err, catalog.ErrLevel) { // retries would not help
 		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
 	}

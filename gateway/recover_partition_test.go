@@ -13,13 +13,13 @@ import (
 // TestRecoverPartition has a partition go on with what one replica has, and describes it so.
 func TestRecoverPartition(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
-	c := newTalk(t, b, Limits{})
-	ask := func(from id.Node, accept bool, number int32) answered {
-		return c.ask(&protocol.RecoverPartitionRequest{Topic: "orders", Partition: number, From: from, AcceptLoss: accept})
+	c := newSessionClient(t, b, Limits{})
+	ask := func(from id.Node, accept bool, number int32) decodedReply {
+		return c.roundTrip(&protocol.RecoverPartitionRequest{Topic: "orders", Partition: number, From: from, AcceptLoss: accept})
 	}
 	for _, w := range []struct {
 		name string
-		got  answered
+		got  decodedReply
 		code protocol.Code
 	}{
 		{"without a word of loss", ask(0, false, 0), protocol.CodeInvalidRequest},
@@ -42,7 +42,7 @@ func TestRecoverPartition(t *testing.T) {
 	if d := cmp.Diff(want, got.Recovery); d != "" {
 		t.Errorf("recovery (-want +got):\n%s", d)
 	}
-	described := as[*protocol.DescribeTopicResponse](t, c.ask(&protocol.DescribeTopicRequest{Topic: "orders"}))
+	described := as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders"}))
 	if d := cmp.Diff([]protocol.Recovery{want}, described.Partitions[0].Recoveries); d != "" {
 		t.Errorf("described (-want +got):\n%s", d)
 	}

@@ -27,7 +27,7 @@ var resetQueueAPI = api{
 func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchange.CatalogView) {
 	all, err := partitionsToReset(seen, r)
 	if err != nil {
-		c.reject(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueError(r.Queue, err))
 		return
 	}
 	reset := exchange.QueueReset{ByTime: r.To == protocol.ResetTime, Time: r.Time}
@@ -46,7 +46,7 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 	}
 	s.queues.Reset(r.Queue, resets, r.DryRun, func(err error) {
 		if err != nil {
-			c.reject(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueError(r.Queue, err))
 			return
 		}
 		resp := &protocol.ResetQueueResponse{}
@@ -113,7 +113,7 @@ var redriveQueueAPI = api{
 func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exchange.CatalogView) {
 	topic, err := deadLetterTopic(seen, r.Queue)
 	if err != nil {
-		c.reject(s.queueRefusal(r.Queue, err))
+		c.reject(s.queueError(r.Queue, err))
 		return
 	}
 	step := &exchange.Redrive{
@@ -124,7 +124,7 @@ func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exc
 	}
 	s.queues.Redrive(step, func(err error) {
 		c.reply(&protocol.RedriveQueueResponse{
-			DeadLetterTopic: topic, Cursor: step.Cursor, Done: step.Done, Err: s.queueRefusal(r.Queue, err),
+			DeadLetterTopic: topic, Cursor: step.Cursor, Done: step.Done, Err: s.queueError(r.Queue, err),
 			Redriven: step.Redriven, Copied: step.Copied, Missing: step.Gone, Skipped: step.Skipped,
 			Compacted: step.Compacted,
 		})
@@ -159,7 +159,7 @@ var deleteQueueAPI = api{
 func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.reject(s.queueRefusal(r.Queue, err))
+			c.reject(s.queueError(r.Queue, err))
 			return
 		}
 		c.reply(&protocol.DeleteQueueResponse{})

@@ -18,7 +18,7 @@ import (
 
 // Brokers do not issue session tickets, but a program that embeds the gateway may.
 func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
-	for name, language := range map[string]exchange.Protocol{"native": nil, "other protocol": silent{nativeProtocol{Limits{}.WithDefaults()}}} {
+	for name, language := range map[string]exchange.Protocol{"native": nil, "other protocol": silentProtocol{nativeProtocol{Limits{}.WithDefaults()}}} {
 		t.Run(name, func(t *testing.T) {
 			b := newFakeBroker(t)
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
@@ -46,15 +46,15 @@ func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
 			go func() {
 				_ = s.ServeAt(Listener{Listener: socket, Language: language, Encryption: Encryption{TLS: server}})
 			}()
-			dial := func() (*line, bool) {
+			dial := func() (*wireClient, bool) {
 				conn, err := tls.Dial("tcp", socket.Addr().String(), config)
 				if err != nil {
 					t.Fatal(err)
 				}
 				t.Cleanup(func() { conn.Close() })
-				return &line{t: t, conn: conn}, conn.ConnectionState().DidResume
+				return &wireClient{t: t, conn: conn}, conn.ConnectionState().DidResume
 			}
-			wantRejected := func(l *line) {
+			wantRejected := func(l *wireClient) {
 				t.Helper()
 				l.send(&protocol.PingRequest{})
 				if _, a := l.receive(); codeOf(a.err) != protocol.CodeLoginFailed || !strings.Contains(a.err.Message, "serial 0A was revoked") {

@@ -16,7 +16,8 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// right is one that a rule gives: an operation on the topic, the group or the cluster of these tests.
+// right is a permission that an ACL grants: an operation on the topic, the group or the cluster of
+// these tests.
 type right struct {
 	op catalog.Operation
 	of catalog.ResourceType
@@ -41,7 +42,7 @@ func (r right) gives(other right) bool {
 	return r.of == other.of && (r.op == other.op || r.op == catalog.OperationAll || slices.Contains(implies[other.op], r.op))
 }
 
-// everyRight lists all rights that rules can give here.
+// everyRight lists all permissions that ACLs can grant here.
 func everyRight() (all []right) {
 	for op := catalog.OperationAll; op <= catalog.OperationIdempotentWrite; op++ {
 		for of := range rightNames {
@@ -52,7 +53,7 @@ func everyRight() (all []right) {
 	return all
 }
 
-// aclCase is a request of each API, and the rights that it takes: one of the alternatives, whole.
+// aclCase is a request and the alternative sets of permissions that allow it.
 type aclCase struct {
 	request protocol.Message
 	takes   [][]right
@@ -137,10 +138,10 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 	}
 }
 
-// grouping is a broker that knows the group "team".
-type grouping struct{ *fakeBroker }
+// groupBroker is a broker that has the group "team".
+type groupBroker struct{ *fakeBroker }
 
-func (b grouping) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+func (b groupBroker) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	a := q.Refuse(nil)
 	if l, ok := a.(*groups.Listed); ok && q.(*groups.List).Number == 0 {
 		l.Groups = []groups.Summary{{Name: "team"}}
@@ -150,7 +151,7 @@ func (b grouping) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp
 }
 
 // Transact knows the transactional id "copier".
-func (b grouping) Transact(q transactions.Request, done func(transactions.Answer)) {
+func (b groupBroker) Transact(q transactions.Request, done func(transactions.Answer)) {
 	a := q.Refuse(nil)
 	switch a := a.(type) {
 	case *transactions.Initialized:
@@ -165,8 +166,8 @@ func (b grouping) Transact(q transactions.Request, done func(transactions.Answer
 	done(a)
 }
 
-// ruled returns a session of the user ann, with exactly these permissions.
-func ruled(t testing.TB, b *fakeBroker, rights ...right) *talk {
+// newClientWith returns a session of the user ann, with exactly these permissions.
+func newClientWith(t testing.TB, b *fakeBroker, rights ...right) *sessionClient {
 	var rules []catalog.Rule
 	for _, r := range rights {
 		rules = append(rules, r.rule())
@@ -176,9 +177,9 @@ func ruled(t testing.TB, b *fakeBroker, rights ...right) *talk {
 			t.Fatal(r.Err)
 		}
 	}
-	c := mute(t, grouping{b}, Limits{})
+	c := newClientWithoutHello(t, groupBroker{b}, Limits{})
 	c.session.identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
-	c.ask(&protocol.HelloRequest{})
+	c.roundTrip(&protocol.HelloRequest{})
 	return c
 }
 
@@ -208,8 +209,8 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			b := newFakeBroker(t, topic("orders", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
 			b.apply(catalog.OpenQueue{Name: "team"})
-			c := ruled(t, b, has...)
-			a := c.ask(ask.request)
+			c := newClientWith(t, b, has...)
+			a := c.roundTrip(ask.request)
 			codes := []protocol.Code{}
 			if a.err != nil {
 				codes = append(codes, a.err.Code)
@@ -238,22 +239,22 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 
 // TestForbiddenLooksUnknown compares what is told of a topic that is there with what is told of one that is not.
 func TestForbiddenLooksUnknown(t *testing.T) {
-	for _, m := range naming(t, "orders") {
+	for _, m := range requestsNaming(t, "orders") {
 		b, none := newFakeBroker(t, topic("orders", 1)), newFakeBroker(t)
-		there, missing := saysOf(ruled(t, b).ask(m)), saysOf(ruled(t, none).ask(m))
+		there, missing := errorIn(newClientWith(t, b).roundTrip(m)), errorIn(newClientWith(t, none).roundTrip(m))
 		if codeOf(there) != protocol.CodeNotAuthorized || missing == nil || *there != *missing || b.refreshes != none.refreshes {
 			t.Errorf("%v: %v where the topic is, %v where not, after %d and %d refreshes", m.API(), there, missing, b.refreshes, none.refreshes)
 		}
 	}
 	b := newFakeBroker(t, topic("orders", 1), topic("secret", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	all := as[*protocol.MetadataResponse](t, ruled(t, b, right{catalog.OperationRead, catalog.ResourceTopic}).ask(&protocol.MetadataRequest{}))
+	all := as[*protocol.MetadataResponse](t, newClientWith(t, b, right{catalog.OperationRead, catalog.ResourceTopic}).roundTrip(&protocol.MetadataRequest{}))
 	if len(all.Topics) != 1 || all.Topics[0].Topic != "orders" {
 		t.Errorf("all topics are %v", all.Topics)
 	}
 }
 
-// needed tells in words what a request takes.
+// needed describes the permissions that a request requires.
 func needed(n access.Needs) string {
 	var all []string
 	for _, one := range []right{{n.Topic, catalog.ResourceTopic}, {n.Group, catalog.ResourceGroup}, {n.Cluster, catalog.ResourceCluster},
@@ -300,12 +301,12 @@ func TestRightsUnheardOf(t *testing.T) {
 	for _, r := range everyRight() {
 		given.Rules = append(given.Rules, r.rule())
 	}
-	for _, m := range append(naming(t, "orders"), &protocol.DescribeGroupRequest{Group: "team"}) {
+	for _, m := range append(requestsNaming(t, "orders"), &protocol.DescribeGroupRequest{Group: "team"}) {
 		b := newFakeBroker(t, topic("orders", 1))
 		b.apply(catalog.Raise{Level: catalog.NewestLevel})
-		c := ruled(t, b)
+		c := newClientWith(t, b)
 		b.unheard = []catalog.Command{given}
-		if e := saysOf(c.ask(m)); codeOf(e) == protocol.CodeNotAuthorized || b.refreshes != 1 {
+		if e := errorIn(c.roundTrip(m)); codeOf(e) == protocol.CodeNotAuthorized || b.refreshes != 1 {
 			t.Errorf("%v: %v after %d refreshes", m.API(), e, b.refreshes)
 		}
 	}

@@ -15,23 +15,23 @@ import (
 // Of a password nothing is told again but how to log in with it.
 func TestUsersAreMadeAndDeleted(t *testing.T) {
 	b := newFakeBroker(t)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	var made []protocol.Credential
 	for _, m := range []catalog.Mechanism{catalog.ScramSHA256, catalog.ScramSHA512} {
 		salt := []byte("a salt of sixteen")
 		made = append(made, protocol.Credential{Mechanism: m.String(), Iterations: 4096, Salt: salt, SaltedPassword: access.SaltedPassword(m, "pencil", salt, 4096)})
 	}
 	put := &protocol.PutUserRequest{User: "user", Credentials: made}
-	if got := c.ask(put).err; codeOf(got) != protocol.CodeUpgradeNeeded || !strings.Contains(got.Message, "feature level 3") {
+	if got := c.roundTrip(put).err; codeOf(got) != protocol.CodeUpgradeNeeded || !strings.Contains(got.Message, "feature level 3") {
 		t.Errorf("below the level: %v", got)
 	}
 	b.apply(catalog.Raise{Level: catalog.Access})
-	as[*protocol.PutUserResponse](t, c.ask(put))
+	as[*protocol.PutUserResponse](t, c.roundTrip(put))
 	want := []protocol.ListedUser{{User: "user", Credentials: []protocol.ListedCredential{{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, {Mechanism: "SCRAM-SHA-512", Iterations: 4096}}}}
-	if d := cmp.Diff(want, as[*protocol.ListUsersResponse](t, c.ask(&protocol.ListUsersRequest{})).Users); d != "" {
+	if d := cmp.Diff(want, as[*protocol.ListUsersResponse](t, c.roundTrip(&protocol.ListUsersRequest{})).Users); d != "" {
 		t.Errorf("users (-want +got):\n%s", d)
 	}
-	as[*protocol.DeleteUserResponse](t, c.ask(&protocol.DeleteUserRequest{User: "user", Mechanisms: []string{"SCRAM-SHA-512"}}))
+	as[*protocol.DeleteUserResponse](t, c.roundTrip(&protocol.DeleteUserRequest{User: "user", Mechanisms: []string{"SCRAM-SHA-512"}}))
 	for _, w := range []struct {
 		m    protocol.Message
 		code protocol.Code
@@ -43,12 +43,12 @@ func TestUsersAreMadeAndDeleted(t *testing.T) {
 		{&protocol.PutUserRequest{User: "user", Credentials: []protocol.Credential{{Mechanism: "PLAIN", Salt: []byte("saltsalt"), SaltedPassword: []byte("short")}}}, protocol.CodeInvalidCredential},
 		{&protocol.PutUserRequest{User: "user", Credentials: []protocol.Credential{{Mechanism: "SCRAM-SHA-256", Salt: []byte("saltsalt"), SaltedPassword: []byte("short")}}}, protocol.CodeInvalidCredential},
 	} {
-		if got := c.ask(w.m).err; codeOf(got) != w.code {
+		if got := c.roundTrip(w.m).err; codeOf(got) != w.code {
 			t.Errorf("%+v: %v, want %v", w.m, got, w.code)
 		}
 	}
-	as[*protocol.DeleteUserResponse](t, c.ask(&protocol.DeleteUserRequest{User: "user"}))
-	if left := as[*protocol.ListUsersResponse](t, c.ask(&protocol.ListUsersRequest{})).Users; len(left) != 0 {
+	as[*protocol.DeleteUserResponse](t, c.roundTrip(&protocol.DeleteUserRequest{User: "user"}))
+	if left := as[*protocol.ListUsersResponse](t, c.roundTrip(&protocol.ListUsersRequest{})).Users; len(left) != 0 {
 		t.Errorf("left are %v", left)
 	}
 }
@@ -56,23 +56,23 @@ func TestUsersAreMadeAndDeleted(t *testing.T) {
 func TestRulesAreMadeAndDeleted(t *testing.T) {
 	b := newFakeBroker(t)
 	b.apply(catalog.Raise{Level: catalog.Access})
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	rules := []protocol.Rule{
 		{User: "ann", Host: "::ffff:10.0.0.7", Operation: "read", Resource: "topic", Name: "a-", Prefixed: true},
 		{User: "*", Deny: true, Operation: "create", Resource: "cluster"},
 	}
-	as[*protocol.PutRulesResponse](t, c.ask(&protocol.PutRulesRequest{Rules: rules}))
+	as[*protocol.PutRulesResponse](t, c.roundTrip(&protocol.PutRulesRequest{Rules: rules}))
 	want := []protocol.Rule{
 		{User: "ann", Host: "10.0.0.7", Operation: "read", Resource: "topic", Name: "a-", Prefixed: true},
 		{User: "*", Host: "*", Deny: true, Operation: "create", Resource: "cluster", Name: "kafka-cluster"},
 	}
 	list := func() []protocol.Rule {
-		return as[*protocol.ListRulesResponse](t, c.ask(&protocol.ListRulesRequest{})).Rules
+		return as[*protocol.ListRulesResponse](t, c.roundTrip(&protocol.ListRulesRequest{})).Rules
 	}
 	if d := cmp.Diff(want, list()); d != "" {
 		t.Errorf("rules (-want +got):\n%s", d)
 	}
-	as[*protocol.DeleteRulesResponse](t, c.ask(&protocol.DeleteRulesRequest{Rules: rules[:1]}))
+	as[*protocol.DeleteRulesResponse](t, c.roundTrip(&protocol.DeleteRulesRequest{Rules: rules[:1]}))
 	if d := cmp.Diff(want[1:], list()); d != "" {
 		t.Errorf("rules (-want +got):\n%s", d)
 	}
@@ -80,7 +80,7 @@ func TestRulesAreMadeAndDeleted(t *testing.T) {
 		{User: "ann", Operation: "fly", Resource: "topic", Name: "a"}, {User: "ann", Operation: "read", Resource: "moon", Name: "a"},
 		{User: "ann", Operation: "read", Resource: "topic"}, {User: "ann", Operation: "read", Resource: "topic", Name: "a", Host: "example.com"},
 	} {
-		if got := c.ask(&protocol.PutRulesRequest{Rules: []protocol.Rule{wrong}}).err; codeOf(got) != protocol.CodeInvalidRule {
+		if got := c.roundTrip(&protocol.PutRulesRequest{Rules: []protocol.Rule{wrong}}).err; codeOf(got) != protocol.CodeInvalidRule {
 			t.Errorf("%+v: %v", wrong, got)
 		}
 	}

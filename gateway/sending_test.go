@@ -10,7 +10,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// socketPair connects two sockets whose buffers hold little.
+// socketPair connects two sockets with small buffers.
 func socketPair(t *testing.T) (client, server net.Conn) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -35,12 +35,12 @@ func socketPair(t *testing.T) (client, server net.Conn) {
 	return client, server
 }
 
-// dialSocket connects a client to a server over a socket whose buffers hold little.
-func dialSocket(t *testing.T, s *Server) *line {
+// dialSocket connects a client to a server over a socket with small buffers.
+func dialSocket(t *testing.T, s *Server) *wireClient {
 	t.Helper()
 	client, server := socketPair(t)
 	s.Take(server)
-	return &line{t: t, conn: client}
+	return &wireClient{t: t, conn: client}
 }
 
 // A socket that takes a part of the bytes leaves exactly the others.

@@ -15,14 +15,14 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// line is a client on a connection.
-type line struct {
+// wireClient is a client on a connection.
+type wireClient struct {
 	t    testing.TB
 	conn net.Conn
 	next uint64
 }
 
-func (l *line) send(m protocol.Message) uint64 {
+func (l *wireClient) send(m protocol.Message) uint64 {
 	l.next++
 	n := correlation(l.next, m.API())
 	if _, err := l.conn.Write(wire(protocol.EncodeRequest(n, m))); err != nil {
@@ -39,7 +39,7 @@ func wire(f protocol.Frame) []byte {
 	return all
 }
 
-func (l *line) receive() (uint64, answered) {
+func (l *wireClient) receive() (uint64, decodedReply) {
 	l.t.Helper()
 	payload, err := protocol.ReadFrame(l.conn, protocol.DefaultFrameBytes)
 	if err != nil {
@@ -49,7 +49,7 @@ func (l *line) receive() (uint64, answered) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	a := answered{err: header.Err}
+	a := decodedReply{err: header.Err}
 	if a.err == nil {
 		a.message = responseOf(header.Correlation).NewResponse()
 		if err := body.Decode(a.message); err != nil {
@@ -59,7 +59,7 @@ func (l *line) receive() (uint64, answered) {
 	return header.Correlation, a
 }
 
-func (l *line) hello() *line {
+func (l *wireClient) hello() *wireClient {
 	l.t.Helper()
 	l.send(&protocol.HelloRequest{Client: "line"})
 	if _, a := l.receive(); a.err != nil {
@@ -68,27 +68,27 @@ func (l *line) hello() *line {
 	return l
 }
 
-// ends fails the test unless the server closes the connection without another word.
-func (l *line) ends() {
+// ends fails the test unless the server closes the connection without sending more.
+func (l *wireClient) ends() {
 	l.t.Helper()
 	if rest, err := io.ReadAll(l.conn); len(rest) > 0 || (err != nil && !errors.Is(err, io.ErrClosedPipe)) {
 		l.t.Errorf("the connection goes on: %d bytes, %v", len(rest), err)
 	}
 }
 
-// serve starts a server that every line reaches over a pipe.
-func serve(t testing.TB, b Broker, limits Limits) (*Server, func() *line) {
+// serve starts a server, and returns a function that connects a client over a pipe.
+func serve(t testing.TB, b Broker, limits Limits) (*Server, func() *wireClient) {
 	s := NewServer(b, limits, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = s.Close(ctx) // cuts what a test left open
 	})
-	return s, func() *line {
+	return s, func() *wireClient {
 		client, server := net.Pipe()
 		t.Cleanup(func() { client.Close() })
 		s.Take(server)
-		return &line{t: t, conn: client}
+		return &wireClient{t: t, conn: client}
 	}
 }
 
@@ -104,7 +104,7 @@ func TestServerOverTCP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := (&line{t: t, conn: conn}).hello()
+	l := (&wireClient{t: t, conn: conn}).hello()
 	large := batchOf(t, "v", 20_000, testStart)
 	l.send(produceTo("a", 0, large))
 	if _, a := l.receive(); a.err != nil || a.message.(*protocol.ProduceResponse).Partitions[0].Err != nil {
@@ -229,7 +229,7 @@ func TestCloseDrains(t *testing.T) {
 		default:
 		}
 		b.release()
-		got := map[uint64]answered{}
+		got := map[uint64]decodedReply{}
 		for range 2 {
 			n, a := l.receive()
 			got[n] = a
@@ -261,7 +261,7 @@ func TestCloseCutsWhenItsContextEnds(t *testing.T) {
 		}
 		l.ends()
 		b.release() // the late response is harmless
-		forgotten(s)
+		awaitNoConnections(s)
 	})
 }
 
@@ -271,11 +271,11 @@ func TestSilentClientsAreLetGo(t *testing.T) {
 		for _, c := range []struct {
 			limit  string
 			limits Limits
-			begin  func(dial func() *line) *line
+			begin  func(dial func() *wireClient) *wireClient
 		}{
-			{"handshake_ms", Limits{HandshakeTime: time.Millisecond}, func(dial func() *line) *line { return dial() }},
-			{"idle_ms", Limits{IdleTime: time.Millisecond}, func(dial func() *line) *line { return dial().hello() }},
-			{"frame_ms", Limits{FrameTime: time.Millisecond}, func(dial func() *line) *line {
+			{"handshake_ms", Limits{HandshakeTime: time.Millisecond}, func(dial func() *wireClient) *wireClient { return dial() }},
+			{"idle_ms", Limits{IdleTime: time.Millisecond}, func(dial func() *wireClient) *wireClient { return dial().hello() }},
+			{"frame_ms", Limits{FrameTime: time.Millisecond}, func(dial func() *wireClient) *wireClient {
 				l := dial().hello()
 				if _, err := l.conn.Write([]byte{0, 0}); err != nil {
 					t.Fatal(err)
@@ -289,12 +289,12 @@ func TestSilentClientsAreLetGo(t *testing.T) {
 				t.Errorf("%s: got %v", c.limit, a.err)
 			}
 			l.ends()
-			forgotten(s)
+			awaitNoConnections(s)
 		}
 	})
 }
 
-// deadlines is a connection that notes which read deadlines are set.
+// deadlines is a connection that records its read deadlines.
 type deadlines struct {
 	net.Conn
 	set []time.Time
@@ -323,12 +323,12 @@ func TestASlowGreetingIsLetGo(t *testing.T) {
 				}
 			}
 		}()
-		l := &line{t: t, conn: client}
+		l := &wireClient{t: t, conn: client}
 		if n, a := l.receive(); n != 0 || codeOf(a.err) != protocol.CodeTimedOut || a.err.Details.Limit != "handshake_ms" {
 			t.Errorf("got %v", a.err)
 		}
 		l.ends()
-		forgotten(s)
+		awaitNoConnections(s)
 		for _, at := range noted.set {
 			if !at.Equal(noted.set[0]) {
 				t.Errorf("a deadline of %v became %v", noted.set[0], at)
@@ -370,7 +370,7 @@ func TestAClientThatDoesNotRead(t *testing.T) {
 		s, dial := serve(t, b, Limits{WriteTime: time.Millisecond})
 		l := dial()
 		l.send(&protocol.HelloRequest{})
-		forgotten(s)
+		awaitNoConnections(s)
 	})
 }
 
@@ -383,14 +383,14 @@ func TestAClientThatLeaves(t *testing.T) {
 		l.send(fetchOf("a", 60_000, 0))
 		synctest.Wait()
 		l.conn.Close()
-		forgotten(s)
+		awaitNoConnections(s)
 		if b.parked() != 0 {
 			t.Errorf("%d fetches still wait", b.parked())
 		}
 	})
 }
 
-// disconnections tells of each connection that has ended.
+// disconnections signals each closed connection.
 type disconnections chan struct{}
 
 func (disconnections) Connected()        {}
@@ -414,7 +414,7 @@ func TestTheLastReplyIsNotOvertakenByAReset(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := (&line{t: t, conn: conn}).hello()
+		l := (&wireClient{t: t, conn: conn}).hello()
 		if _, err := conn.Write(append([]byte{0, 0, 0, 1, 0xc1}, make([]byte, 100_000)...)); err != nil {
 			t.Fatal(err)
 		}
@@ -437,7 +437,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 			"connections_per_address": {Connections: 9, ConnectionsPerAddress: 3},
 		} {
 			s, dial := serve(t, newFakeBroker(t), limits)
-			served := []*line{dial().hello(), dial().hello(), dial().hello()}
+			served := []*wireClient{dial().hello(), dial().hello(), dial().hello()}
 			for range 2 {
 				over := dial()
 				n, a := over.receive()
@@ -453,7 +453,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 				}
 				l.conn.Close()
 			}
-			forgotten(s)
+			awaitNoConnections(s)
 			dial().hello()
 		}
 	})
@@ -466,5 +466,5 @@ func (b *fakeBroker) seen() []string {
 	return append([]string(nil), b.calls...)
 }
 
-// forgotten waits until the server holds no connection.
-func forgotten(s *Server) { s.ended.Wait() }
+// awaitNoConnections waits until the server holds no connection.
+func awaitNoConnections(s *Server) { s.ended.Wait() }

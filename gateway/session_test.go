@@ -11,8 +11,8 @@ import (
 )
 
 func TestHelloTellsWhereAndWhatIsAllowed(t *testing.T) {
-	c := mute(t, newFakeBroker(t), Limits{InflightRequests: 9})
-	got := as[*protocol.HelloResponse](t, c.ask(&protocol.HelloRequest{Client: "me"}))
+	c := newClientWithoutHello(t, newFakeBroker(t), Limits{InflightRequests: 9})
+	got := as[*protocol.HelloResponse](t, c.roundTrip(&protocol.HelloRequest{Client: "me"}))
 	if got.Cluster != testCluster || got.Node != testNode || got.Version != "1.2.3" || got.Limits.InflightRequests != 9 {
 		t.Errorf("got %+v", got)
 	}
@@ -25,7 +25,7 @@ func TestHelloTellsWhereAndWhatIsAllowed(t *testing.T) {
 }
 
 func TestTheFirstRequestIsHello(t *testing.T) {
-	c := mute(t, newFakeBroker(t), Limits{})
+	c := newClientWithoutHello(t, newFakeBroker(t), Limits{})
 	n := correlation(1, protocol.APIPing)
 	if _, err := c.session.Receive(protocol.EncodeRequest(n, &protocol.PingRequest{}).Payload()); !errors.Is(err, errHelloRequired) {
 		t.Errorf("the session goes on: %v", err)
@@ -37,7 +37,7 @@ func TestTheFirstRequestIsHello(t *testing.T) {
 
 // Before Hello a frame is small, afterwards it may be as long as the limits say.
 func TestFramesBeforeHelloAreSmall(t *testing.T) {
-	c := mute(t, newFakeBroker(t), Limits{FrameBytes: 100_000})
+	c := newClientWithoutHello(t, newFakeBroker(t), Limits{FrameBytes: 100_000})
 	long := &protocol.HelloRequest{Client: strings.Repeat("x", protocol.HelloFrameBytes)}
 	if _, err := c.session.Receive(protocol.EncodeRequest(1, long).Payload()); !errors.Is(err, protocol.ErrFrameTooLarge) {
 		t.Errorf("a long hello: %v", err)
@@ -45,8 +45,8 @@ func TestFramesBeforeHelloAreSmall(t *testing.T) {
 	if a := c.must(0); codeOf(a.err) != protocol.CodeFrameTooLarge {
 		t.Errorf("got %v", a.err)
 	}
-	c = newTalk(t, newFakeBroker(t), Limits{FrameBytes: 100_000})
-	c.ask(long)
+	c = newSessionClient(t, newFakeBroker(t), Limits{FrameBytes: 100_000})
+	c.roundTrip(long)
 	if _, err := c.session.Receive(make([]byte, 100_001)); !errors.Is(err, protocol.ErrFrameTooLarge) {
 		t.Errorf("a frame above the limit: %v", err)
 	}
@@ -77,7 +77,7 @@ func TestRefusals(t *testing.T) {
 		{"too deep", "\x94\x02\x01\x00" + strings.Repeat("\x91", 8) + "\x01", protocol.CodeMalformed, "deeper", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			talk := newTalk(t, newFakeBroker(t, topic("a", 2)), Limits{})
+			talk := newSessionClient(t, newFakeBroker(t, topic("a", 2)), Limits{})
 			before := len(talk.order)
 			var got *protocol.Error
 			talk.session.send = func(r Reply) {

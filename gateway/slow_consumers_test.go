@@ -15,7 +15,7 @@ import (
 // newBacklog returns a broker whose topic "a" has 8 MiB of records in batches of 64 KiB.
 func newBacklog(t *testing.T) *fakeBroker {
 	b := newFakeBroker(t, topic("a", 1), topic("b", 1))
-	producer, value := newTalk(t, b, Limits{}), strings.Repeat("v", 64<<10)
+	producer, value := newSessionClient(t, b, Limits{}), strings.Repeat("v", 64<<10)
 	for range 128 {
 		producer.produced("a", 0, batchOf(t, value, 1, testStart))
 	}
@@ -29,7 +29,7 @@ func largeFetch() *protocol.FetchRequest {
 }
 
 // readSlowly reads one response at 64 KiB a second, and returns its size.
-func (l *line) readSlowly() (int64, error) {
+func (l *wireClient) readSlowly() (int64, error) {
 	var size uint32
 	if err := binary.Read(l.conn, binary.BigEndian, &size); err != nil {
 		return 0, err
@@ -44,12 +44,12 @@ func (l *line) readSlowly() (int64, error) {
 }
 
 // withAndWithoutTLS runs a test on a fake clock, against a server with a backlog and 40 MiB of memory.
-func withAndWithoutTLS(t *testing.T, test func(t *testing.T, s *Server, dial func() *line)) {
+func withAndWithoutTLS(t *testing.T, test func(t *testing.T, s *Server, dial func() *wireClient)) {
 	for _, transport := range []string{"plain", "TLS"} {
 		t.Run(transport, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := secure(t, newBacklog(t), Limits{InflightBytesInAll: 40 << 20}, true, nil)
-				test(t, s.Server, func() *line {
+				test(t, s.Server, func() *wireClient {
 					if transport == "TLS" {
 						return s.dial().hello()
 					}
@@ -63,7 +63,7 @@ func withAndWithoutTLS(t *testing.T, test func(t *testing.T, s *Server, dial fun
 // The consumers ask for more than four times the budget, and a full response takes three times
 // WriteTime. They share their address with a producer.
 func TestSlowConsumersAreSlowedNotDisconnected(t *testing.T) {
-	withAndWithoutTLS(t, func(t *testing.T, s *Server, dial func() *line) {
+	withAndWithoutTLS(t, func(t *testing.T, s *Server, dial func() *wireClient) {
 		var consumers sync.WaitGroup
 		for i := range 28 {
 			l := dial()
@@ -96,7 +96,7 @@ func TestSlowConsumersAreSlowedNotDisconnected(t *testing.T) {
 }
 
 func TestStalledConsumerIsDisconnectedSoonerIfMemoryIsShort(t *testing.T) {
-	withAndWithoutTLS(t, func(t *testing.T, s *Server, dial func() *line) {
+	withAndWithoutTLS(t, func(t *testing.T, s *Server, dial func() *wireClient) {
 		for short, want := range map[bool]time.Duration{false: 30 * time.Second, true: 5 * time.Second} {
 			dial().send(largeFetch())
 			synctest.Wait()
@@ -111,7 +111,7 @@ func TestStalledConsumerIsDisconnectedSoonerIfMemoryIsShort(t *testing.T) {
 			if held := time.Since(start); held < want || held > want+2*time.Second {
 				t.Errorf("shortage %v: the response was held for %v, want %v", short, held, want)
 			}
-			forgotten(s)
+			awaitNoConnections(s)
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// takingBroker tells when its partitions took a batch: so long ago.
+// takingBroker reports that its partitions received each batch a fixed time ago.
 type takingBroker struct {
 	*fakeBroker
 	ago time.Duration

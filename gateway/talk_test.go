@@ -10,40 +10,40 @@ import (
 	"troupe/partitions/id"
 )
 
-// talk is a client on a session, without a socket: frames go in, and replies are decoded as they come.
-type talk struct {
+// sessionClient is a client of a Session, without a socket. It decodes replies as they arrive.
+type sessionClient struct {
 	t       testing.TB
 	session *Session
 
 	mu      sync.Mutex
 	next    uint64
-	answers map[uint64]answered
+	answers map[uint64]decodedReply
 	order   []uint64 // correlations, as they were answered
 }
 
-type answered struct {
+type decodedReply struct {
 	message protocol.Message // nil after a refusal
 	err     *protocol.Error
 	frame   int // its size
 }
 
-// newTalk begins a conversation and says hello.
-func newTalk(t testing.TB, b Broker, limits Limits) *talk {
-	c := mute(t, b, limits)
-	if a := c.ask(&protocol.HelloRequest{Client: "test"}); a.err != nil {
+// newSessionClient starts a session and sends Hello.
+func newSessionClient(t testing.TB, b Broker, limits Limits) *sessionClient {
+	c := newClientWithoutHello(t, b, limits)
+	if a := c.roundTrip(&protocol.HelloRequest{Client: "test"}); a.err != nil {
 		t.Fatal(a.err)
 	}
 	return c
 }
 
-// mute begins a conversation without a hello.
-func mute(t testing.TB, b Broker, limits Limits) *talk {
-	c := &talk{t: t, answers: map[uint64]answered{}}
+// newClientWithoutHello starts a session.
+func newClientWithoutHello(t testing.TB, b Broker, limits Limits) *sessionClient {
+	c := &sessionClient{t: t, answers: map[uint64]decodedReply{}}
 	c.session = NewSession(b, limits, c.take)
 	return c
 }
 
-func (c *talk) take(r Reply) {
+func (c *sessionClient) take(r Reply) {
 	frame := r.Frame()
 	r.Done()
 	header, body, err := protocol.ParseResponse(frame.Payload())
@@ -57,7 +57,7 @@ func (c *talk) take(r Reply) {
 		c.t.Errorf("request %d is answered twice", header.Correlation)
 	}
 	c.order = append(c.order, header.Correlation)
-	a := answered{err: header.Err, frame: frame.Len()}
+	a := decodedReply{err: header.Err, frame: frame.Len()}
 	if a.err == nil {
 		a.message = responseOf(header.Correlation).NewResponse()
 		if err := body.Decode(a.message); err != nil {
@@ -67,12 +67,13 @@ func (c *talk) take(r Reply) {
 	c.answers[header.Correlation] = a
 }
 
-// The correlation of a talk's requests carries their API in its lowest bits, so that replies can be decoded alone.
+// correlation puts the API in the lowest bits of a correlation ID, so that a reply can be decoded
+// by itself.
 func correlation(n uint64, api protocol.API) uint64 { return n<<16 | uint64(api) }
 func responseOf(correlation uint64) protocol.API    { return protocol.API(correlation & 0xffff) }
 
 // send sends a request and returns its correlation.
-func (c *talk) send(m protocol.Message) uint64 {
+func (c *sessionClient) send(m protocol.Message) uint64 {
 	c.mu.Lock()
 	c.next++
 	n := correlation(c.next, m.API())
@@ -83,16 +84,16 @@ func (c *talk) send(m protocol.Message) uint64 {
 	return n
 }
 
-// responseTo returns a request's answer, if it has come.
-func (c *talk) responseTo(n uint64) (answered, bool) {
+// responseTo returns a request's reply, if it has arrived.
+func (c *sessionClient) responseTo(n uint64) (decodedReply, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a, ok := c.answers[n]
 	return a, ok
 }
 
-// must returns a request's answer, which has to have come.
-func (c *talk) must(n uint64) answered {
+// must returns a request's reply, and fails the test if there is none yet.
+func (c *sessionClient) must(n uint64) decodedReply {
 	c.t.Helper()
 	a, ok := c.responseTo(n)
 	if !ok {
@@ -101,22 +102,22 @@ func (c *talk) must(n uint64) answered {
 	return a
 }
 
-// pending fails the test if the request has been answered.
-func (c *talk) pending(n uint64) {
+// pending fails the test if the request has a reply.
+func (c *sessionClient) pending(n uint64) {
 	c.t.Helper()
 	if a, ok := c.responseTo(n); ok {
 		c.t.Fatalf("%v is answered already: %v %v", responseOf(n), a.message, a.err)
 	}
 }
 
-// ask sends a request whose answer comes at once.
-func (c *talk) ask(m protocol.Message) answered {
+// roundTrip sends a request whose reply is immediate, and returns that.
+func (c *sessionClient) roundTrip(m protocol.Message) decodedReply {
 	c.t.Helper()
 	return c.must(c.send(m))
 }
 
-// as returns the answer's message, failing the test if there is none.
-func as[T protocol.Message](t testing.TB, a answered) T {
+// as returns the reply's message, and fails the test if there is none.
+func as[T protocol.Message](t testing.TB, a decodedReply) T {
 	t.Helper()
 	if a.err != nil {
 		t.Fatalf("refused: %v", a.err)
@@ -147,10 +148,10 @@ func produceTo(topic string, number int32, data []byte) *protocol.ProduceRequest
 		{Partition: number, Batch: data, ExpectEnd: protocol.NoOffset}}}
 }
 
-// produced sends a batch and returns where it went.
-func (c *talk) produced(topic string, number int32, data []byte) protocol.ProducedPartition {
+// produced sends a batch and returns its partition's result.
+func (c *sessionClient) produced(topic string, number int32, data []byte) protocol.ProducedPartition {
 	c.t.Helper()
-	return as[*protocol.ProduceResponse](c.t, c.ask(produceTo(topic, number, data))).Partitions[0]
+	return as[*protocol.ProduceResponse](c.t, c.roundTrip(produceTo(topic, number, data))).Partitions[0]
 }
 
 // fetchOf is a fetch of partitions of one topic, all from offset 0.

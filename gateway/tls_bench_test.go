@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/batch"
 )
 
-// benchmarkConnection has a client send requests over a socket, several ahead of their answers.
+// benchmarkConnection sends pipelined requests over a socket.
 func benchmarkConnection(b *testing.B, broker Broker, secured bool, m protocol.Message, bytes int) {
 	s, _ := serve(b, broker, Limits{})
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -33,13 +33,13 @@ func benchmarkConnection(b *testing.B, broker Broker, secured bool, m protocol.M
 	if secured {
 		conn = tls.Client(conn, clientTLS(at.TLS))
 	}
-	l := (&line{t: b, conn: conn}).hello()
+	l := (&wireClient{t: b, conn: conn}).hello()
 	frame := wire(protocol.EncodeRequest(1, m))
 	ahead := make(chan struct{}, 8)
 	b.SetBytes(int64(bytes))
 	b.ReportAllocs()
 	b.ResetTimer()
-	began := processorTime(b)
+	began := cpuTime(b)
 	go func() {
 		for range b.N {
 			ahead <- struct{}{}
@@ -55,11 +55,12 @@ func benchmarkConnection(b *testing.B, broker Broker, secured bool, m protocol.M
 		}
 		<-ahead
 	}
-	b.ReportMetric(float64(processorTime(b)-began)/float64(b.N), "cpu-ns/op")
+	b.ReportMetric(float64(cpuTime(b)-began)/float64(b.N), "cpu-ns/op")
 }
 
-// processorTime is what this process has had: on a busy machine it tells more than the time on the wall.
-func processorTime(b *testing.B) time.Duration {
+// cpuTime returns this process's CPU time, which on a busy machine is more meaningful than wall
+// time.
+func cpuTime(b *testing.B) time.Duration {
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
 		b.Fatal(err)

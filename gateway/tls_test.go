@@ -22,7 +22,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// serverTLS returns how a listener is to answer whose certificate names localhost.
+// serverTLS returns the configuration of a listener with a certificate for localhost.
 func serverTLS(t testing.TB) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -45,20 +45,20 @@ func serverTLS(t testing.TB) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{raw}, PrivateKey: key, Leaf: leaf}}, SessionTicketsDisabled: true}
 }
 
-// clientTLS returns how a client trusts that listener.
+// clientTLS returns a client configuration that trusts that listener.
 func clientTLS(server *tls.Config) *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AddCert(server.Certificates[0].Leaf)
 	return &tls.Config{RootCAs: roots, ServerName: "localhost"}
 }
 
-// silent is a language that has no word for anything, as Kafka's.
-type silent struct{ nativeProtocol }
+// silentProtocol has no frames for rejected connections, like Kafka's protocol.
+type silentProtocol struct{ nativeProtocol }
 
-func (silent) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
-func (silent) NeedsTLS() protocol.Frame                       { return nil }
+func (silentProtocol) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
+func (silentProtocol) NeedsTLS() protocol.Frame                       { return nil }
 
-// secured is a server with a listener that knows TLS.
+// secured is a server with a TLS listener.
 type secured struct {
 	*Server
 	t      testing.TB
@@ -78,22 +78,22 @@ func secure(t testing.TB, b Broker, limits Limits, plain bool, language exchange
 }
 
 // plain connects without TLS.
-func (s *secured) plain() *line {
+func (s *secured) plain() *wireClient {
 	client, server := net.Pipe()
 	s.t.Cleanup(func() { client.Close() })
 	s.take(server, s.from)
-	return &line{t: s.t, conn: client}
+	return &wireClient{t: s.t, conn: client}
 }
 
-// dial connects with TLS. Like a socket, the connection takes what is written before it is read.
-func (s *secured) dial() *line {
+// dial connects with TLS. Like a socket, the connection buffers writes.
+func (s *secured) dial() *wireClient {
 	l := s.plain()
 	l.conn = tls.Client(l.conn, s.trusts)
 	return l
 }
 
-// greet says hello to a server that need not read it.
-func (l *line) greet() {
+// greet sends Hello to a server that may not read it.
+func (l *wireClient) greet() {
 	go func() {
 		_, _ = l.conn.Write(wire(protocol.EncodeRequest(correlation(1, protocol.APIHello), &protocol.HelloRequest{Client: "late"})))
 	}()
@@ -112,7 +112,7 @@ func TestServerOverTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := (&line{t: t, conn: conn}).hello()
+	l := (&wireClient{t: t, conn: conn}).hello()
 	large := batchOf(t, "v", 20_000, testStart)
 	for range 3 {
 		l.send(produceTo("a", 0, large))
@@ -153,7 +153,7 @@ func TestTheFirstByteTells(t *testing.T) {
 	}{
 		{"both are taken", true, nativeProtocol{}, 0, true},
 		{"only TLS", false, nativeProtocol{}, protocol.CodeTLSRequired, true},
-		{"only TLS, to a client that would not understand", false, silent{}, 0, false},
+		{"only TLS, to a client that would not understand", false, silentProtocol{}, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestTheFirstByteTells(t *testing.T) {
 				}
 				l.conn.Close()
 				encrypted.conn.Close()
-				forgotten(s.Server)
+				awaitNoConnections(s.Server)
 				if logged := strings.Contains(s.log.String(), "security.protocol=SASL_SSL"); logged == c.plain {
 					t.Errorf("the log says %q", s.log.String())
 				}
@@ -187,7 +187,7 @@ func TestTheFirstByteTells(t *testing.T) {
 func TestStalledHandshakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := secure(t, newFakeBroker(t), Limits{HandshakeTime: time.Second}, false, nil)
-		var stalled []*line
+		var stalled []*wireClient
 		for range 3 * cap(s.handshakes) {
 			l := s.plain()
 			if _, err := l.conn.Write([]byte{tlsFirstByte, 3, 1, 0, 200}); err != nil {
@@ -207,7 +207,7 @@ func TestStalledHandshakes(t *testing.T) {
 		if took := time.Since(began); took != time.Second {
 			t.Errorf("let go after %v", took)
 		}
-		forgotten(s.Server)
+		awaitNoConnections(s.Server)
 	})
 }
 
@@ -223,7 +223,7 @@ func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 				t.Fatal(err)
 			}
 			l.conn.Close()
-			forgotten(s.Server)
+			awaitNoConnections(s.Server)
 			if s.log.Len() > 0 {
 				t.Errorf("the log says %s", &s.log)
 			}
@@ -262,7 +262,7 @@ func TestTurnedAwayOverTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := secure(t, newFakeBroker(t), Limits{Connections: 1, ConnectionsPerAddress: 1}, true, nil)
 		served := s.dial().hello()
-		for _, dial := range []func() *line{s.dial, s.plain} {
+		for _, dial := range []func() *wireClient{s.dial, s.plain} {
 			l := dial()
 			l.greet()
 			if _, a := l.receive(); codeOf(a.err) != protocol.CodeThrottled {
@@ -272,14 +272,14 @@ func TestTurnedAwayOverTLS(t *testing.T) {
 			synctest.Wait()
 		}
 		served.conn.Close()
-		forgotten(s.Server)
+		awaitNoConnections(s.Server)
 	})
 }
 
-// farAway is a connection from another machine.
-type farAway struct{ net.Conn }
+// remoteConn is a connection from another machine.
+type remoteConn struct{ net.Conn }
 
-func (farAway) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 9), Port: 4711} }
+func (remoteConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 9), Port: 4711} }
 
 // If TLS is optional, a plaintext client is served, and logged if it is on another machine.
 func TestPlainClientsFromElsewhereAreToldOf(t *testing.T) {
@@ -293,8 +293,8 @@ func TestPlainClientsFromElsewhereAreToldOf(t *testing.T) {
 		for range 2 {
 			client, server := net.Pipe()
 			defer client.Close()
-			s.take(farAway{server}, s.from)
-			(&line{t: t, conn: client}).hello()
+			s.take(remoteConn{server}, s.from)
+			(&wireClient{t: t, conn: client}).hello()
 		}
 		synctest.Wait()
 		if got := s.log.String(); strings.Count(got, "remote client connected without TLS") != 1 || !strings.Contains(got, "client=10.0.0.9:4711") {

@@ -15,17 +15,17 @@ import (
 
 func TestATopicsLife(t *testing.T) {
 	b := newFakeBroker(t)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	create := &protocol.CreateTopicRequest{Topic: "orders", Partitions: 3, Settings: map[string]string{"max.message.bytes": "2KiB"}}
-	if diff := cmp.Diff(&protocol.CreateTopicResponse{Topic: "orders", TopicID: 16, Partitions: 3, Catalog: 2}, as[*protocol.CreateTopicResponse](t, c.ask(create))); diff != "" {
+	if diff := cmp.Diff(&protocol.CreateTopicResponse{Topic: "orders", TopicID: 16, Partitions: 3, Catalog: 2}, as[*protocol.CreateTopicResponse](t, c.roundTrip(create))); diff != "" {
 		t.Error(diff)
 	}
-	if got := c.ask(create).err; codeOf(got) != protocol.CodeTopicExists {
+	if got := c.roundTrip(create).err; codeOf(got) != protocol.CodeTopicExists {
 		t.Errorf("created twice: %v", got)
 	}
 	c.produced("orders", 1, batchOf(t, "x", 4, testStart))
 	b.fail(id.Partition{Topic: 16, Number: 2}, fmt.Errorf("its disk is gone: %w", partitions.ErrUnavailable))
-	described := as[*protocol.DescribeTopicResponse](t, c.ask(&protocol.DescribeTopicRequest{Topic: "orders"}))
+	described := as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders"}))
 	leader := protocol.DescribedPartition{Leader: testNode, Role: "leader", Ready: true, Term: 7, Bytes: 100, Segments: 2, Replicas: []id.Node{testNode},
 		Assigned: 1, Settled: true, Members: []protocol.DescribedReplica{{Replica: 2, Node: testNode, Role: "leader", Match: 9}}}
 	second, third := leader, leader
@@ -39,7 +39,7 @@ func TestATopicsLife(t *testing.T) {
 		t.Error(diff)
 	}
 	alter := &protocol.AlterTopicRequest{Topic: "orders", Settings: map[string]string{"message.timestamp.type": "logappendtime"}, Unset: []string{"max.message.bytes"}}
-	altered := as[*protocol.AlterTopicResponse](t, c.ask(alter))
+	altered := as[*protocol.AlterTopicResponse](t, c.roundTrip(alter))
 	if diff := cmp.Diff(&protocol.AlterTopicResponse{TopicID: 16, Settings: map[string]string{"message.timestamp.type": "LogAppendTime"}}, altered); diff != "" {
 		t.Error(diff)
 	}
@@ -47,25 +47,25 @@ func TestATopicsLife(t *testing.T) {
 		protocol.CodeInvalidSetting: {Topic: "orders", Unset: []string{"colour"}}, protocol.CodeUnknownTopic: {Topic: "nothing", Unset: []string{"replicas"}},
 		protocol.CodeTopicRecreated: {Topic: "orders", TopicID: 15, Unset: []string{"replicas"}}, protocol.CodeInvalidTopicName: {Topic: "__catalog", Unset: []string{"replicas"}},
 	} {
-		if got := c.ask(m).err; codeOf(got) != code {
+		if got := c.roundTrip(m).err; codeOf(got) != code {
 			t.Errorf("%+v: %v, want %v", m, got, code)
 		}
 	}
-	if got := c.ask(&protocol.DeleteTopicRequest{Topic: "orders", TopicID: 15}).err; codeOf(got) != protocol.CodeTopicRecreated {
+	if got := c.roundTrip(&protocol.DeleteTopicRequest{Topic: "orders", TopicID: 15}).err; codeOf(got) != protocol.CodeTopicRecreated {
 		t.Errorf("deleted by another id: %v", got)
 	}
-	if got := as[*protocol.DeleteTopicResponse](t, c.ask(&protocol.DeleteTopicRequest{Topic: "orders"})); got.TopicID != 16 {
+	if got := as[*protocol.DeleteTopicResponse](t, c.roundTrip(&protocol.DeleteTopicRequest{Topic: "orders"})); got.TopicID != 16 {
 		t.Errorf("deleted %v", got.TopicID)
 	}
 	for _, m := range []protocol.Message{&protocol.DeleteTopicRequest{Topic: "orders"}, &protocol.DescribeTopicRequest{Topic: "orders"}} {
-		if got := c.ask(m).err; codeOf(got) != protocol.CodeUnknownTopic {
+		if got := c.roundTrip(m).err; codeOf(got) != protocol.CodeUnknownTopic {
 			t.Errorf("%v of a deleted topic: %v", m.API(), got)
 		}
 	}
-	if got := as[*protocol.CreateTopicResponse](t, c.ask(create)); got.TopicID != 17 {
+	if got := as[*protocol.CreateTopicResponse](t, c.roundTrip(create)); got.TopicID != 17 {
 		t.Errorf("created again as %v", got.TopicID)
 	}
-	if got := c.ask(&protocol.DescribeTopicRequest{Topic: "orders", TopicID: 16}).err; codeOf(got) != protocol.CodeTopicRecreated {
+	if got := c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders", TopicID: 16}).err; codeOf(got) != protocol.CodeTopicRecreated {
 		t.Errorf("described by its former id: %v", got)
 	}
 }
@@ -73,9 +73,9 @@ func TestATopicsLife(t *testing.T) {
 // Partitions are added, never taken away, and only where every broker understands that.
 func TestAddPartitions(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
-	c := newTalk(t, b, Limits{TopicPartitions: 8, Partitions: 10})
-	add := func(wanted int32) answered {
-		return c.ask(&protocol.AddPartitionsRequest{Topic: "orders", Partitions: wanted})
+	c := newSessionClient(t, b, Limits{TopicPartitions: 8, Partitions: 10})
+	add := func(wanted int32) decodedReply {
+		return c.roundTrip(&protocol.AddPartitionsRequest{Topic: "orders", Partitions: wanted})
 	}
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	want := &protocol.AddPartitionsResponse{TopicID: 16, Partitions: 5, Catalog: 4}
@@ -86,7 +86,7 @@ func TestAddPartitions(t *testing.T) {
 	if got := as[*protocol.AddPartitionsResponse](t, add(5)); got.Partitions != 5 {
 		t.Errorf("asked again: %+v", got)
 	}
-	as[*protocol.CreateTopicResponse](t, c.ask(&protocol.CreateTopicRequest{Topic: "events", Partitions: 4}))
+	as[*protocol.CreateTopicResponse](t, c.roundTrip(&protocol.CreateTopicRequest{Topic: "events", Partitions: 4}))
 	for wanted, code := range map[int32]protocol.Code{
 		4: protocol.CodeInvalidPartitions, 0: protocol.CodeInvalidPartitions, -1: protocol.CodeInvalidPartitions, 9: protocol.CodeInvalidPartitions,
 		8: protocol.CodeTooManyTopics,
@@ -99,7 +99,7 @@ func TestAddPartitions(t *testing.T) {
 		protocol.CodeUnknownTopic:   {Topic: "nothing", Partitions: 6},
 		protocol.CodeTopicRecreated: {Topic: "orders", TopicID: 15, Partitions: 6}, protocol.CodeInvalidTopicName: {Topic: "__catalog", Partitions: 6},
 	} {
-		if got := c.ask(m).err; codeOf(got) != code {
+		if got := c.roundTrip(m).err; codeOf(got) != code {
 			t.Errorf("%+v: %v, want %v", m, got, code)
 		}
 	}
@@ -108,7 +108,7 @@ func TestAddPartitions(t *testing.T) {
 // What the catalog would refuse is refused before it is proposed, and what it does refuse reaches the client.
 func TestTopicsAreRefused(t *testing.T) {
 	b := newFakeBroker(t)
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	before := b.offset
 	for _, w := range []struct {
 		m    protocol.Message
@@ -123,7 +123,7 @@ func TestTopicsAreRefused(t *testing.T) {
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 1, Settings: map[string]string{"remote.storage.enable": "true"}}, protocol.CodeInvalidSetting},
 		{&protocol.DeleteTopicRequest{Topic: "__catalog"}, protocol.CodeInvalidTopicName},
 	} {
-		if got := c.ask(w.m).err; codeOf(got) != w.code {
+		if got := c.roundTrip(w.m).err; codeOf(got) != w.code {
 			t.Errorf("%+v: got %v, want %v", w.m, got, w.code)
 		}
 	}
@@ -133,27 +133,27 @@ func TestTopicsAreRefused(t *testing.T) {
 	b.apply(topic("a", 1))
 	b.failAll = fmt.Errorf("step-down: %w", partitions.ErrOutcomeUnknown)
 	for _, m := range []protocol.Message{&protocol.CreateTopicRequest{Topic: "b", Partitions: 1}, &protocol.InitProducerRequest{}} {
-		if got := c.ask(m).err; codeOf(got) != protocol.CodeOutcomeUnknown || got.Retriable {
+		if got := c.roundTrip(m).err; codeOf(got) != protocol.CodeOutcomeUnknown || got.Retriable {
 			t.Errorf("%v: got %v", m.API(), got)
 		}
 	}
 }
 
 func TestMetadataAndCluster(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("b", 2), topic("a", 1)), Limits{})
+	c := newSessionClient(t, newFakeBroker(t, topic("b", 2), topic("a", 1)), Limits{})
 	one := []protocol.MetadataPartition{{Partition: 0, Leader: testNode, Term: 7, Replicas: []id.Node{testNode}}}
 	two := append(one[:1:1], protocol.MetadataPartition{Partition: 1, Leader: testNode, Term: 7, Replicas: []id.Node{testNode}})
 	want := &protocol.MetadataResponse{Cluster: testCluster, Catalog: 3,
 		Nodes:  []protocol.MetadataNode{{Node: testNode, Gateway: "127.0.0.1:9642", Alive: true}, {Node: 0xb2, Gateway: "127.0.0.1:9742"}},
 		Topics: []protocol.MetadataTopic{{Topic: "a", TopicID: 17, Partitions: one}, {Topic: "b", TopicID: 16, Partitions: two}}}
-	if diff := cmp.Diff(want, as[*protocol.MetadataResponse](t, c.ask(&protocol.MetadataRequest{}))); diff != "" {
+	if diff := cmp.Diff(want, as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{}))); diff != "" {
 		t.Error(diff)
 	}
-	got := as[*protocol.MetadataResponse](t, c.ask(&protocol.MetadataRequest{Topics: []string{"__catalog", "none"}})).Topics
+	got := as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{Topics: []string{"__catalog", "none"}})).Topics
 	if got[0].TopicID != 1 || len(got[0].Partitions) != 1 || codeOf(got[1].Err) != protocol.CodeUnknownTopic {
 		t.Errorf("got %+v", got)
 	}
-	cluster := as[*protocol.DescribeClusterResponse](t, c.ask(&protocol.DescribeClusterRequest{}))
+	cluster := as[*protocol.DescribeClusterResponse](t, c.roundTrip(&protocol.DescribeClusterRequest{}))
 	if diff := cmp.Diff(&protocol.DescribeClusterResponse{Cluster: testCluster, Self: testNode, Catalog: 3, Topics: 2, Partitions: 3, CatalogLeader: testNode,
 		Level: 1, NextLevel: 2, Behind: []string{"broker 00000000000000b2, which is away"},
 		Nodes: []protocol.ClusterNode{
@@ -161,17 +161,17 @@ func TestMetadataAndCluster(t *testing.T) {
 			{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Number: -1, UnderReplicated: -1}}}, cluster); diff != "" {
 		t.Error(diff)
 	}
-	if now := as[*protocol.PingResponse](t, c.ask(&protocol.PingRequest{})).Now; now != testStart {
+	if now := as[*protocol.PingResponse](t, c.roundTrip(&protocol.PingRequest{})).Now; now != testStart {
 		t.Errorf("ping says it is %d", now)
 	}
-	if p := as[*protocol.InitProducerResponse](t, c.ask(&protocol.InitProducerRequest{})); p.Producer != 4001 {
+	if p := as[*protocol.InitProducerResponse](t, c.roundTrip(&protocol.InitProducerRequest{})); p.Producer != 4001 {
 		t.Errorf("got producer %d", p.Producer)
 	}
 }
 
 func TestListOffsets(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for i := range 3 {
 		c.produced("a", 0, batchOf(t, "x", 2, testStart+id.Timestamp(i*10)))
 	}
@@ -182,7 +182,7 @@ func TestListOffsets(t *testing.T) {
 	r := &protocol.ListOffsetsRequest{Partitions: []protocol.OffsetPartition{
 		ask(protocol.OffsetEarliest, -1), ask(protocol.OffsetLatest, -1), ask(protocol.OffsetAtTime, testStart+5), ask(protocol.OffsetAtTime, testStart+50),
 		{Topic: "a", Partition: 1}, {Topic: "a", Partition: 2}, {Topic: "a", TopicID: 9}}}
-	got := as[*protocol.ListOffsetsResponse](t, c.ask(r)).Partitions
+	got := as[*protocol.ListOffsetsResponse](t, c.roundTrip(r)).Partitions
 	var offsets []id.Offset
 	var codes []protocol.Code
 	for _, p := range got {
@@ -201,8 +201,8 @@ func TestListOffsets(t *testing.T) {
 
 // A response that no frame holds is refused, and the client told what to do.
 func TestResponsesAreBoundedByFrames(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 1000)), Limits{FrameBytes: 20_000})
-	a := c.ask(&protocol.MetadataRequest{})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1000)), Limits{FrameBytes: 20_000})
+	a := c.roundTrip(&protocol.MetadataRequest{})
 	if codeOf(a.err) != protocol.CodeInvalidRequest || a.frame > 20_000 {
 		t.Errorf("got %v in a frame of %d bytes", a.err, a.frame)
 	}
@@ -210,9 +210,9 @@ func TestResponsesAreBoundedByFrames(t *testing.T) {
 
 // The configured limits on topics are met before the catalog's own.
 func TestTopicsAreBounded(t *testing.T) {
-	c := newTalk(t, newFakeBroker(t, topic("a", 2)), Limits{Topics: 3, TopicPartitions: 4, Partitions: 8})
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 2)), Limits{Topics: 3, TopicPartitions: 4, Partitions: 8})
 	create := func(name string, partitions int32) protocol.Code {
-		return codeOf(c.ask(&protocol.CreateTopicRequest{Topic: name, Partitions: partitions}).err)
+		return codeOf(c.roundTrip(&protocol.CreateTopicRequest{Topic: name, Partitions: partitions}).err)
 	}
 	for _, step := range []struct {
 		name       string
@@ -231,7 +231,7 @@ func TestTopicsAreBounded(t *testing.T) {
 			t.Errorf("topic %.20s with %d partitions: %v, want %v", step.name, step.partitions, got, step.want)
 		}
 	}
-	c.ask(&protocol.DeleteTopicRequest{Topic: "c"})
+	c.roundTrip(&protocol.DeleteTopicRequest{Topic: "c"})
 	if got := create("fourth", 1); got != 0 {
 		t.Errorf("after a topic was deleted: %v", got)
 	}

@@ -14,10 +14,10 @@ import (
 
 const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
-// spanned keeps spans.
-type spanned struct{ spans []Span }
+// spanRecorder is a Tracer that keeps spans.
+type spanRecorder struct{ spans []Span }
 
-func (s *spanned) Trace(one Span) { s.spans = append(s.spans, one) }
+func (s *spanRecorder) Trace(one Span) { s.spans = append(s.spans, one) }
 
 // A request that brings a trace context has a span, from its first byte until the client has taken the answer; no other has one.
 func TestTracedRequestsHaveSpans(t *testing.T) {
@@ -27,7 +27,7 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		var log strings.Builder
 		server.log = slog.New(slog.NewTextHandler(&log, nil))
 		server.TellSlow(time.Second)
-		tracer := &spanned{}
+		tracer := &spanRecorder{}
 		server.TellSpans(tracer)
 		client := dial().hello()
 		ask := func(m protocol.Message, traceparent string) {
@@ -82,7 +82,7 @@ func TestRequestsAreTakenWhileTheyAreHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 1))
 		server, dial := serve(t, takingBroker{b, time.Minute}, Limits{})
-		tracer := &spanned{}
+		tracer := &spanRecorder{}
 		server.TellSpans(tracer)
 		client := dial().hello()
 		b.hold()

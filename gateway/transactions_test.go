@@ -60,7 +60,7 @@ func TestHideMarkers(t *testing.T) {
 
 func TestOlderClientsGetFewHoles(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	log := b.log(id.Partition{Topic: b.Catalog().Topic("orders").ID})
 	req := fetchOf("orders", 0, 0)
 	fetch := func() string {
@@ -121,12 +121,12 @@ func TestTransactionsNeedTheirLevel(t *testing.T) {
 	for _, req := range requests {
 		b := newFakeBroker(t, topic("orders", 1))
 		b.apply(catalog.Raise{Level: catalog.Transactions - 1})
-		c := newTalk(t, grouping{b}, Limits{})
-		if e := c.ask(req).err; codeOf(e) != protocol.CodeUpgradeNeeded || len(b.calls) > 0 {
+		c := newSessionClient(t, groupBroker{b}, Limits{})
+		if e := c.roundTrip(req).err; codeOf(e) != protocol.CodeUpgradeNeeded || len(b.calls) > 0 {
 			t.Errorf("%v below the level: %v after %v", req.API(), e, b.calls)
 		}
 		b.unheard = []catalog.Command{catalog.Raise{Level: catalog.Transactions}}
-		if e := c.ask(req).err; codeOf(e) == protocol.CodeUpgradeNeeded {
+		if e := c.roundTrip(req).err; codeOf(e) == protocol.CodeUpgradeNeeded {
 			t.Errorf("%v just after the level has risen: %v", req.API(), e)
 		}
 	}
@@ -140,8 +140,8 @@ func TestTransactionalWritesNeedTheID(t *testing.T) {
 		for _, req := range []protocol.Message{transactionalProduce(t), transactionalCommit()} {
 			b := newFakeBroker(t, topic("orders", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
-			c := ruled(t, b, append(others, right{op, catalog.ResourceTransactionalID})...)
-			if e := c.ask(req).err; codeOf(e) != want {
+			c := newClientWith(t, b, append(others, right{op, catalog.ResourceTransactionalID})...)
+			if e := c.roundTrip(req).err; codeOf(e) != want {
 				t.Errorf("%v with %v: %v, want %v", req.API(), op, e, want)
 			}
 		}
@@ -151,7 +151,7 @@ func TestTransactionalWritesNeedTheID(t *testing.T) {
 func TestBatchMustMatchTheTransactionalID(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	for name, change := range map[string]func(*protocol.ProduceRequest){
 		"no id":       func(r *protocol.ProduceRequest) { r.TransactionalID = "" },
 		"plain batch": func(r *protocol.ProduceRequest) { r.Partitions[0].Batch = batchOf(t, "v", 1, testStart) },
@@ -164,7 +164,7 @@ func TestBatchMustMatchTheTransactionalID(t *testing.T) {
 	} {
 		req := transactionalProduce(t)
 		change(req)
-		e := as[*protocol.ProduceResponse](t, c.ask(req)).Partitions[0].Err
+		e := as[*protocol.ProduceResponse](t, c.roundTrip(req)).Partitions[0].Err
 		if codeOf(e) != protocol.CodeInvalidBatch || len(b.calls) > 0 {
 			t.Errorf("%s: %v after %v", name, e, b.calls)
 		}
@@ -227,11 +227,11 @@ func TestListTransactionsInPages(t *testing.T) {
 	for i := range 2*transactionsPage + 1 {
 		b.ids = append(b.ids, fmt.Sprintf("id-%05d", i))
 	}
-	c := newTalk(t, b, Limits{})
+	c := newSessionClient(t, b, Limits{})
 	var got []string
 	pages := 0
 	for req, more := new(protocol.ListTransactionsRequest), true; more && pages < 10; pages++ {
-		resp := as[*protocol.ListTransactionsResponse](t, c.ask(req))
+		resp := as[*protocol.ListTransactionsResponse](t, c.roundTrip(req))
 		for _, listed := range resp.Transactions {
 			got, req.After = append(got, listed.ID), listed.ID
 		}
@@ -241,7 +241,7 @@ func TestListTransactionsInPages(t *testing.T) {
 	if pages != 3 || !slices.Equal(got, b.ids) {
 		t.Errorf("got %d of %d ids in %d pages", len(got), len(b.ids), pages)
 	}
-	if e := c.ask(&protocol.ListTransactionsRequest{States: []string{"Open"}}).err; codeOf(e) != protocol.CodeInvalidRequest {
+	if e := c.roundTrip(&protocol.ListTransactionsRequest{States: []string{"Open"}}).err; codeOf(e) != protocol.CodeInvalidRequest {
 		t.Errorf("an unknown state: %v", e)
 	}
 }
@@ -268,9 +268,9 @@ func TestAbortPartitionTransaction(t *testing.T) {
 		b.abortErr, b.ends = row.abortErr, row.ends
 		var log bytes.Buffer
 		policy := &access.Policy{Audit: access.NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))}
-		c := newTalk(t, exchange.Audited(b, policy.Begin(access.Peer{Certificate: "ann"})), Limits{})
+		c := newSessionClient(t, exchange.Audited(b, policy.Begin(access.Peer{Certificate: "ann"})), Limits{})
 		log.Reset()
-		a := c.ask(&protocol.AbortPartitionTransactionRequest{Topic: "orders", Number: row.number})
+		a := c.roundTrip(&protocol.AbortPartitionTransactionRequest{Topic: "orders", Number: row.number})
 		if codeOf(a.err) != row.want || !slices.Equal(b.markers, row.markers) {
 			t.Errorf("%s: %v, with the markers %v", name, a.err, b.markers)
 		}
@@ -290,9 +290,9 @@ func TestDescribeTopicHidesTheTransactionalID(t *testing.T) {
 		"": {describeTopic}, "copier": {describeTopic, {catalog.OperationDescribe, catalog.ResourceTransactionalID}},
 	} {
 		b := newCoordinating(t)
-		c := ruled(t, b.fakeBroker, rights...)
+		c := newClientWith(t, b.fakeBroker, rights...)
 		c.session.broker = b
-		p := as[*protocol.DescribeTopicResponse](t, c.ask(&protocol.DescribeTopicRequest{Topic: "orders"})).Partitions[0]
+		p := as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders"})).Partitions[0]
 		if p.HighWatermark != 10 || p.StableOffset() != 7 || p.ReadableEnd() != 6 || p.Transactions.Oldest.ID != want {
 			t.Errorf("with %v: %+v", rights, p.Transactions)
 		}

@@ -20,7 +20,7 @@ func TestForeignProtocolsAreNamed(t *testing.T) {
 			client, server := net.Pipe()
 			s.Take(server)
 			go func() { _, _ = client.Write([]byte(first)) }()
-			(&line{t: t, conn: client}).receive()
+			(&wireClient{t: t, conn: client}).receive()
 			client.Close()
 			synctest.Wait()
 		}

@@ -4,8 +4,8 @@ package simulation
 var plantedInKafka = []bug{
 	{
 		name: "Kafka's clients are told that what nobody knows was not done",
-		changes: []change{{"gateway/kafka/codes.go", "	if told, known := codes[code]; known {",
-			"	if told, known := codes[code]; known && code == protocol.CodeOutcomeUnknown {\n		return codeNotLeader\n	} else if known {"}},
+		changes: []change{{"gateway/kafka/codes.go", "\tif kafkaCode, known := codes[code]; known {",
+			"\tif kafkaCode, known := codes[code]; known && code == protocol.CodeOutcomeUnknown {\n\t\treturn codeNotLeader\n\t} else if known {"}},
 		found: []string{"aborted-read", "duplicate"},
 		nodes: "3",
 	},

@@ -381,17 +381,17 @@ func (a *Acquisition) stopTaking() {
 func (a *Acquisition) launch(c queueCall) {
 	p := c.partition
 	if c.request.Op == queues.OpStart {
-		a.queues.startPartition(a.Queue, p, func(err error) { a.answered(&c, &queues.Answer{Err: err}) })
+		a.queues.startPartition(a.Queue, p, func(err error) { a.onResponse(&c, &queues.Answer{Err: err}) })
 		return
 	}
-	giveUp := a.queues.broker.Queue(p, c.request, func(answer queues.Answer) { a.answered(&c, &answer) })
+	giveUp := a.queues.broker.Queue(p, c.request, func(answer queues.Answer) { a.onResponse(&c, &answer) })
 	if c.request.Until == 0 {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case c.answered:
+	case c.onResponse:
 	case a.stage >= fetchEnding:
 		a.deferred = append(a.deferred, giveUp)
 	default:

@@ -10,17 +10,17 @@ import (
 	"troupe/partitions/queues"
 )
 
-// This file handles the partitions' answers to an Acquisition. Except for answered, the caller holds
+// This file handles the partitions' responses to an Acquisition. Except in onResponse, the caller holds
 // its mu.
 
-// answered handles the answer to a call.
-func (a *Acquisition) answered(c *queueCall, answer *queues.Answer) {
+// onResponse handles the response to a call.
+func (a *Acquisition) onResponse(c *queueCall, answer *queues.Answer) {
 	r, partition := &c.request, c.partition
 	if r.Op == queues.OpAcquire || r.Op == queues.OpAwait && (answer.Ready > 0 || answer.Err != nil) {
 		a.Rotation.note(partition, answer.Ready, a.now())
 	}
 	a.mu.Lock()
-	c.answered = true
+	c.onResponse = true
 	if a.stage == fetchEnded {
 		a.mu.Unlock()
 		a.giveBack(partition, r.Queue, answer.Lock, answer.Acquired)
@@ -109,10 +109,10 @@ func (a *Acquisition) reconsider(part int, later bool) {
 	a.failed = append(a.failed, part)
 }
 
-// take keeps as many of an answer's records as the budgets allow, and returns the rest.
+// take keeps as many of a response's records as the budgets allow, and returns the rest.
 func (a *Acquisition) take(p *QueuePart, answer *queues.Answer) {
 	free, bytes := a.MaxRecords-a.records, bytesOf(answer.Batches)
-	if a.records > 0 && a.bytes+bytes > a.MaxBytes || free > 0 && !a.afford(bytes) {
+	if a.records > 0 && a.bytes+bytes > a.MaxBytes || free > 0 && !a.reserveFor(bytes) {
 		free = 0
 	}
 	if a.WholeBatches && free > 0 {
@@ -148,8 +148,8 @@ func splitAcquired(all []queues.Acquired, n int) (head, tail []queues.Acquired) 
 	return all, nil
 }
 
-// afford reserves the bytes that an answer brings beyond the reservation.
-func (a *Acquisition) afford(bytes int) bool {
+// reserveFor reserves the bytes that a response brings beyond the reservation.
+func (a *Acquisition) reserveFor(bytes int) bool {
 	more := a.bytes + bytes - a.Reserved
 	if a.Hold == nil || more <= 0 || a.Hold.Try(more) {
 		a.Reserved += max(more, 0)

@@ -14,10 +14,10 @@ import (
 
 // queueCall is one call of the broker. It is prepared under the lock and made without it.
 type queueCall struct {
-	part      int
-	partition id.Partition
-	request   queues.Request
-	answered  bool // guarded by Acquisition.mu
+	part       int
+	partition  id.Partition
+	request    queues.Request
+	onResponse bool // guarded by Acquisition.mu
 }
 
 // due returns the next calls.
@@ -246,7 +246,7 @@ func (a *Acquisition) settled(now time.Duration) bool {
 	return false
 }
 
-// deadline returns when the request completes without the answers that are still missing.
+// deadline returns when the request completes without the responses that are still missing.
 func (a *Acquisition) deadline(now time.Duration, writes bool) time.Duration {
 	since := a.endingAt
 	if a.stage != fetchEnding {

@@ -43,7 +43,7 @@ const (
 //
 // If the result has less than MinBytes, and no partition failed or has more, the fetch waits. A
 // resting partition is read when it wakes, and each of the others is asked to wait for records. The
-// wait ends with the first answer that makes it enough, with an error, or when the time is up.
+// wait ends with the first response that makes it enough, with an error, or when the time is up.
 //
 // Broker.Fetch is never called under the set's lock, because it may complete before it returns.
 type Fetch struct {
@@ -381,9 +381,9 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 	p := &f.Parts[part]
 	p.pending, p.giveUp = false, nil
 	if p.Entry != nil {
-		p.Entry.noteAnswer(&a, max(p.Next, a.Skip))
+		p.Entry.noteResponse(&a, max(p.Next, a.Skip))
 		if f.set.fetch != f {
-			p.Entry.wake() // a later fetch may rest on the poll that this answer has stopped
+			p.Entry.wake() // a later fetch may rest on the poll that this response has stopped
 		}
 	}
 	if !f.reserveFor(a) {

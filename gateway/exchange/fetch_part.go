@@ -27,13 +27,13 @@ type FetchPart struct {
 	// broker and was not asked.
 	LogStart, HighWatermark id.Offset
 	Term                    id.Term
-	// Withheld belongs to HighWatermark. It is zero if the leader did not answer.
+	// Withheld belongs to HighWatermark. It is zero if the leader did not respond.
 	Withheld partitions.Withheld
 
 	bytes   int    // of batches so far
-	dry     bool   // the last answer had no batch, so asking again without a wait is useless
-	skipped bool   // an answer has moved Next past a gap
-	pending bool   // it is queued, or was asked and has not answered
+	dry     bool   // the last response had no batch, so asking again without a wait is useless
+	skipped bool   // a response has moved Next past a gap
+	pending bool   // it is queued, or was asked and has not responded
 	resting bool   // its entry is at rest at Next
 	giveUp  func() // ends the wait of the last call of the broker
 	calls   int    // counts these calls, so that an older one's giveUp does not replace a newer one's

@@ -10,7 +10,7 @@ import (
 // Another broker's bounds cannot be read here. An idle partition that it leads rests on a long poll
 // instead: a fetch that stays parked at the leader while the consumer's fetches come and go.
 //
-// The poll's answer only wakes the entry, and the partition is then read again. The answer may be
+// The poll's response only wakes the entry, and the partition is then read again. The response may be
 // older than the fetch that is current when it arrives, so its high watermark could be below an
 // offset that was acknowledged before that fetch began. For the same reason a part that rests on a
 // poll has no bounds, and an empty response waits until every leader has confirmed it.
@@ -21,7 +21,7 @@ const (
 	pollWait = 3 * time.Second
 
 	// A poll costs a round trip and one batch that is sent twice, so a partition must first return
-	// some empty answers: minBusy, and one more per busyBytes of its last records, up to maxBusy.
+	// some empty responses: minBusy, and one more per busyBytes of its last records, up to maxBusy.
 	minBusy   = 2
 	maxBusy   = 16
 	busyBytes = 4 << 10
@@ -29,8 +29,8 @@ const (
 
 // remoteState is what an entry knows about a partition that is not led here.
 type remoteState struct {
-	busy    int       // empty answers still needed before a long poll
-	emptyAt id.Offset // offset of the last empty answer
+	busy    int       // empty responses still needed before a long poll
+	emptyAt id.Offset // offset of the last empty response
 	poll    *longPoll // parked at emptyAt, or nil
 }
 
@@ -39,8 +39,8 @@ type longPoll struct {
 	giveUp func() // nil until the broker's Fetch has returned
 }
 
-// noteAnswer records the answer to a read. next is where the following read begins.
-func (e *FetchEntry) noteAnswer(a *partitions.FetchAnswer, next id.Offset) {
+// noteResponse records the response to a read. next is where the following read begins.
+func (e *FetchEntry) noteResponse(a *partitions.FetchAnswer, next id.Offset) {
 	if a.Err != nil || len(a.Batches) > 0 {
 		e.stopPoll()
 		e.busy = min(minBusy+bytesOf(a.Batches)/busyBytes, maxBusy)

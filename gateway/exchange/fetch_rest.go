@@ -30,7 +30,7 @@ func (f *Fetch) attach() {
 		f.matchEntries()
 		return
 	}
-	if f.Until == 0 && s.polls > 0 { // the answer of a long poll may be on its way
+	if f.Until == 0 && s.polls > 0 { // the response of a long poll may be on its way
 		for _, e := range s.entries {
 			if e.poll != nil {
 				e.markDue()
@@ -139,7 +139,7 @@ func (p *FetchPart) setBounds(b partitions.Bounds) {
 	p.LogStart, p.HighWatermark, p.Withheld, p.Term = b.LogStart, b.HighWatermark, b.Withheld, b.Term
 }
 
-// queueUnconfirmed queues the remote partitions whose leader has not answered during this fetch. It
+// queueUnconfirmed queues the remote partitions whose leader has not responded during this fetch. It
 // is called before an empty response, which claims that no partition has records.
 func (f *Fetch) queueUnconfirmed() {
 	for _, e := range f.set.entries {

@@ -60,7 +60,7 @@ type FetchEntry struct {
 	// current, and so are the bounds of a local partition.
 	unwatch func()
 	local   bool              // this broker leads the partition
-	bounds  partitions.Bounds // if not local, those of the leader's last empty answer
+	bounds  partitions.Bounds // if not local, those of the leader's last empty response
 	remoteState
 }
 

@@ -163,7 +163,7 @@ func (p *Pipeline) advanceAndUnlock(l *lane) {
 
 // send makes one attempt to append a batch. The caller does not hold mu.
 func (p *Pipeline) send(l *lane, b *queuedBatch) {
-	done := func(a partitions.ProduceAnswer) { p.answered(l, b, a) }
+	done := func(a partitions.ProduceAnswer) { p.onResponse(l, b, a) }
 	if b.Guard != nil && p.router != nil {
 		p.router.ProduceGuarded(b.Partition, b.Produce, b.Guard, done)
 		return
@@ -215,8 +215,8 @@ func (p *Pipeline) prepared(l *lane, b *queuedBatch, batch []byte, err error) {
 	p.advanceAndUnlock(l)
 }
 
-// answered records the outcome of an attempt.
-func (p *Pipeline) answered(l *lane, b *queuedBatch, a partitions.ProduceAnswer) {
+// onResponse records the outcome of an attempt.
+func (p *Pipeline) onResponse(l *lane, b *queuedBatch, a partitions.ProduceAnswer) {
 	if a.Err == nil {
 		b.Done(a)
 	}

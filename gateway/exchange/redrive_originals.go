@@ -135,7 +135,7 @@ func (s *redriveStep) findOriginals(src *source, from int, done func()) {
 	})
 }
 
-// originalsIn reports which of the letters' originals an answer has, and below which offset it is complete.
+// originalsIn reports which of the letters' originals a response has, and below which offset it is complete.
 func (s *redriveStep) originalsIn(a *partitions.FetchAnswer, letters []*letter) (
 	present map[*letter]bool, through id.Offset, err error,
 ) {

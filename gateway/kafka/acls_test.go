@@ -12,20 +12,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// administered is a broker of which nothing is asked but users and rules.
-type administered struct{ numbered }
+// securityBroker is a broker that supports only users and ACLs.
+type securityBroker struct{ numbered }
 
-func newAdministered(t *testing.T, level id.Level) *administered {
-	b := &administered{numbered{fold: catalog.NewStateMachine()}}
+func newAdministered(t *testing.T, level id.Level) *securityBroker {
+	b := &securityBroker{numbered{fold: catalog.NewStateMachine()}}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 7})
 	b.apply(t, catalog.Raise{Level: level})
 	return b
 }
 
-func (b *administered) Refresh(done func(error)) { done(nil) }
-func (b *administered) Now() partitions.Moment   { return partitions.Moment{} }
+func (b *securityBroker) Refresh(done func(error)) { done(nil) }
+func (b *securityBroker) Now() partitions.Moment   { return partitions.Moment{} }
 
-func (b *administered) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
+func (b *securityBroker) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	r := b.fold.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result)
 	b.next++
 	done(r.Err)
@@ -52,7 +52,7 @@ func TestACLs(t *testing.T) {
 		aclCreation(func(c *kmsg.CreateACLsRequestCreation) { c.ResourceName = "other" }),
 	}}
 	var codes []int16
-	for _, r := range tell[*kmsg.CreateACLsResponse](t, b, create).Results {
+	for _, r := range sendOnce[*kmsg.CreateACLsResponse](t, b, create).Results {
 		codes = append(codes, r.ErrorCode)
 	}
 	if d := cmp.Diff([]int16{0, codeInvalidRequest, 0, 0, 0}, codes); d != "" {
@@ -80,14 +80,14 @@ func TestACLs(t *testing.T) {
 			Operation: c.filter.Operation, PermissionType: c.filter.PermissionType,
 		}
 		var got []string
-		for _, result := range tell[*kmsg.DescribeACLsResponse](t, b, r).Resources {
+		for _, result := range sendOnce[*kmsg.DescribeACLsResponse](t, b, r).Resources {
 			got = append(got, result.ResourceName)
 		}
 		if d := cmp.Diff(c.want, got); d != "" {
 			t.Errorf("pattern %d (-want +got):\n%s", c.filter.ResourcePatternType, d)
 		}
 	}
-	gone := tell[*kmsg.DeleteACLsResponse](t, b, &kmsg.DeleteACLsRequest{Version: 2, Filters: []kmsg.DeleteACLsRequestFilter{
+	gone := sendOnce[*kmsg.DeleteACLsResponse](t, b, &kmsg.DeleteACLsRequest{Version: 2, Filters: []kmsg.DeleteACLsRequestFilter{
 		of(kmsg.ACLResourcePatternTypeMatch, &name), of(kmsg.ACLResourcePatternTypeUnknown, nil),
 	}}).Results
 	if len(gone) != 2 || len(gone[0].MatchingACLs) != 3 || gone[1].ErrorCode != codeInvalidRequest {
@@ -104,9 +104,9 @@ func TestScramUsers(t *testing.T) {
 			Name: name, Mechanism: m, Iterations: iterations, Salt: make([]byte, 16), SaltedPassword: make([]byte, 32*int(m)),
 		}
 	}
-	alter := func(b *administered, deletions []kmsg.AlterUserSCRAMCredentialsRequestDeletion, puts ...kmsg.AlterUserSCRAMCredentialsRequestUpsertion) map[string]int16 {
+	alter := func(b *securityBroker, deletions []kmsg.AlterUserSCRAMCredentialsRequestDeletion, puts ...kmsg.AlterUserSCRAMCredentialsRequestUpsertion) map[string]int16 {
 		codes := map[string]int16{}
-		for _, r := range tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: deletions, Upsertions: puts}).Results {
+		for _, r := range sendOnce[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: deletions, Upsertions: puts}).Results {
 			codes[r.User] = r.ErrorCode
 		}
 		return codes
@@ -119,7 +119,7 @@ func TestScramUsers(t *testing.T) {
 	if d := cmp.Diff(map[string]int16{"ann": 0, "bob": codeUnacceptableCredential, "eve": codeDuplicateResource}, codes); d != "" {
 		t.Errorf("put (-want +got):\n%s", d)
 	}
-	result := tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, &kmsg.DescribeUserSCRAMCredentialsRequest{})
+	result := sendOnce[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, &kmsg.DescribeUserSCRAMCredentialsRequest{})
 	if len(result.Results) != 1 || len(result.Results[0].CredentialInfos) != 2 || result.Results[0].CredentialInfos[1].Iterations != 8192 {
 		t.Errorf("users %+v", result.Results)
 	}
@@ -129,14 +129,14 @@ func TestScramUsers(t *testing.T) {
 		t.Errorf("deleted (-want +got):\n%s", d)
 	}
 	r := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "bob", Mechanism: 1}}}
-	if challenge := tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; challenge == nil || !strings.Contains(*challenge, "does not exist or has no password") {
+	if challenge := sendOnce[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; challenge == nil || !strings.Contains(*challenge, "does not exist or has no password") {
 		t.Errorf("of an unknown user is said %v", orEmpty(challenge))
 	}
 	if u := b.fold.State().Security.Users.At("ann"); u.Since != since || len(u.Credentials) != 1 || u.Credentials[0].Iterations != 4097 {
 		t.Errorf("left is %+v", u)
 	}
 	req := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "bob"}, {Name: "ann"}}}
-	result = tell[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, req)
+	result = sendOnce[*kmsg.DescribeUserSCRAMCredentialsResponse](t, b, req)
 	if result.Results[0].ErrorCode != codeResourceNotFound || result.Results[1].ErrorCode != 0 {
 		t.Errorf("asked for two: %+v", result.Results)
 	}

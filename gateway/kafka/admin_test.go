@@ -42,9 +42,9 @@ func newTrio(t *testing.T) *scripted {
 // roundTrip sends one request to a new session.
 func roundTrip[A kmsg.Response](t *testing.T, b exchange.Broker, numbers Numbers, r kmsg.Request) A {
 	t.Helper()
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	s.numbers = numbers
-	give(t, s, shared, r)
+	submit(t, s, shared, r)
 	return read[A](t, r, (*frames)[0])
 }
 
@@ -188,7 +188,7 @@ func TestFeaturesFollowTheLevel(t *testing.T) {
 			b.change(t, catalog.Raise{Level: level})
 			want["group.version"], want["share.version"], want["transaction.version"] = 1, 2, 2
 		}
-		resp, got := tell[*kmsg.ApiVersionsResponse](t, b, &kmsg.ApiVersionsRequest{Version: 3}), map[string]int16{}
+		resp, got := sendOnce[*kmsg.ApiVersionsResponse](t, b, &kmsg.ApiVersionsRequest{Version: 3}), map[string]int16{}
 		for _, f := range resp.FinalizedFeatures {
 			got[f.Name] = f.MaxVersionLevel
 		}
@@ -201,7 +201,7 @@ func TestFeaturesFollowTheLevel(t *testing.T) {
 		for _, name := range []string{"metadata.version", "troupe.feature.level", "group.version", "transaction.version"} {
 			for _, to := range []int16{want[name] - 1, want[name], want[name] + 1} {
 				r := &kmsg.UpdateFeaturesRequest{Version: 1, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: name, MaxVersionLevel: to}}}
-				if code := tell[*kmsg.UpdateFeaturesResponse](t, b, r).ErrorCode; (code == codeNone) != (to == want[name]) {
+				if code := sendOnce[*kmsg.UpdateFeaturesResponse](t, b, r).ErrorCode; (code == codeNone) != (to == want[name]) {
 					t.Errorf("level %d: setting %s to %d: code %d", level, name, to, code)
 				}
 			}

@@ -12,17 +12,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// instant answers everything at once and keeps nothing, so that a benchmark sees the session alone.
-type instant struct {
-	mute
+// instantBroker completes everything at once and stores nothing, so that a benchmark measures only
+// the session.
+type instantBroker struct {
+	stubBroker
 	batches [][]byte
 }
 
-func (b instant) Produce(_ id.Partition, _ partitions.Produce, done func(partitions.ProduceAnswer)) {
+func (b instantBroker) Produce(_ id.Partition, _ partitions.Produce, done func(partitions.ProduceAnswer)) {
 	done(partitions.ProduceAnswer{AppendTime: -1})
 }
 
-func (b instant) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+func (b instantBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	done(partitions.FetchAnswer{Batches: b.batches, HighWatermark: 100})
 	return func() {}
 }
@@ -41,8 +42,8 @@ func batchOf(b testing.TB, n int) []byte {
 }
 
 // benchmarkSession drives one request through a session, from the frame's bytes to the reply's.
-func benchmarkSession(b *testing.B, broker instant, r kmsg.Request, bytes int) {
-	s, shared, frames := converse(broker)
+func benchmarkSession(b *testing.B, broker instantBroker, r kmsg.Request, bytes int) {
+	s, shared, frames := newTestSession(broker)
 	payload := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:]
 	b.ReportAllocs()
 	b.SetBytes(int64(bytes))
@@ -61,7 +62,7 @@ func BenchmarkSessionProduce(b *testing.B) {
 			r := kmsg.NewPtrProduceRequest()
 			r.Version, r.Acks = 9, -1
 			r.Topics = []kmsg.ProduceRequestTopic{{Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: data}}}}
-			benchmarkSession(b, instant{mute: newMute(b, nil)}, r, len(data))
+			benchmarkSession(b, instantBroker{stubBroker: newStubBroker(b, nil)}, r, len(data))
 		})
 	}
 }
@@ -71,5 +72,5 @@ func BenchmarkSessionFetch(b *testing.B) {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MaxBytes = 12, 1<<20
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: "ab", Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: anyEpoch}}}}
-	benchmarkSession(b, instant{mute: newMute(b, nil), batches: [][]byte{data, data, data}}, r, 3*len(data))
+	benchmarkSession(b, instantBroker{stubBroker: newStubBroker(b, nil), batches: [][]byte{data, data, data}}, r, 3*len(data))
 }

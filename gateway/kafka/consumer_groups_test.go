@@ -19,11 +19,11 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 	cluster := b.Catalog().Cluster
 	beat := func(change func(r *kmsg.ConsumerGroupHeartbeatRequest)) *kmsg.ConsumerGroupHeartbeatResponse {
 		t.Helper()
-		s, shared, frames := converse(b)
+		s, shared, frames := newTestSession(b)
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		r.Version, r.Group, r.MemberID, r.MemberEpoch, r.RebalanceTimeoutMillis = 1, "g", "m", 3, -1
 		change(r)
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		return read[*kmsg.ConsumerGroupHeartbeatResponse](t, r, (*frames)[0])
 	}
 
@@ -85,10 +85,10 @@ func TestConsumerGroupDescribe(t *testing.T) {
 		}
 		return &groups.Described{Group: g, State: groups.Assigning}
 	})
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	r := kmsg.NewPtrConsumerGroupDescribeRequest()
 	r.Version, r.Groups = 1, []string{"new", "old"}
-	give(t, s, shared, r)
+	submit(t, s, shared, r)
 	a := read[*kmsg.ConsumerGroupDescribeResponse](t, r, (*frames)[0])
 	g := a.Groups[0]
 	if g.ErrorCode != 0 || g.State != "Reconciling" || g.Epoch != 5 || len(g.Members) != 1 || g.Members[0].MemberEpoch != 4 || len(g.Members[0].TargetAssignment.TopicPartitions) != len(g.Members[0].Assignment.TopicPartitions) {

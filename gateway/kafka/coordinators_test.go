@@ -12,31 +12,31 @@ import (
 	"troupe/partitions/id"
 )
 
-// pair is how clients know two brokers: node 1, which answers, as number 0, and node 2 as number 1.
-type pair struct{}
+// twoBrokers lists node 1, which is this broker, as number 0, and node 2 as number 1.
+type twoBrokers struct{}
 
-func (pair) Look(exchange.Broker) View {
+func (twoBrokers) Look(exchange.Broker) View {
 	return View{
 		ClusterView: partitions.ClusterView{Cluster: 1, Self: 1}, numbers: map[id.Node]int32{1: 0, 2: 1, 3: 2},
 		Brokers: []Broker{{Number: 0, Host: "a", Port: 1}, {Number: 1, Host: "b", Port: 1}},
 	}
 }
 
-// divided is a broker whose leader for a group partition depends on its number: node 1, 2 or 3
+// multiLeaderBroker is a broker whose leader for a group partition depends on its number: node 1, 2 or 3
 // (which is down), or none.
-type divided struct{ *scripted }
+type multiLeaderBroker struct{ *scripted }
 
-func (divided) Leader(p id.Partition) (id.Node, id.Term) { return id.Node(p.Number % 4), 1 }
+func (multiLeaderBroker) Leader(p id.Partition) (id.Node, id.Term) { return id.Node(p.Number % 4), 1 }
 
 // TestFindCoordinator looks for many groups: each is sent to the broker that leads its partition, or to this one.
 func TestFindCoordinator(t *testing.T) {
-	b := divided{newScripted(t, nil)}
+	b := multiLeaderBroker{newScripted(t, nil)}
 	find := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
-		s, shared, frames := converse(b)
-		s.numbers = pair{}
+		s, shared, frames := newTestSession(b)
+		s.numbers = twoBrokers{}
 		r := kmsg.NewPtrFindCoordinatorRequest()
 		r.Version, r.CoordinatorKey, r.CoordinatorKeys, r.CoordinatorType = version, keys[0], keys, kind
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		return read[*kmsg.FindCoordinatorResponse](t, r, (*frames)[0])
 	}
 	if a := find(3, groupCoordinator, "a"); a.ErrorCode != codeCoordinatorNotAvailable || a.ErrorMessage == nil {
@@ -74,7 +74,7 @@ func TestFindCoordinator(t *testing.T) {
 // Each broker lists the groups that it coordinates and those without a known leader. A single
 // advertised broker lists all.
 func TestListGroups(t *testing.T) {
-	b := divided{newScripted(t, func(q groups.Request) groups.Answer {
+	b := multiLeaderBroker{newScripted(t, func(q groups.Request) groups.Answer {
 		number := q.(*groups.List).Number
 		if number == 15 {
 			return q.Refuse(partitions.ErrNotReady)
@@ -89,12 +89,12 @@ func TestListGroups(t *testing.T) {
 		numbers Numbers
 		want    string
 		code    int16
-	}{{pair{}, "abefijmn", codeNone}, {OneAddress{}, "abcdefghijklmno", codeCoordinatorNotAvailable}} {
-		s, shared, frames := converse(b)
+	}{{twoBrokers{}, "abefijmn", codeNone}, {OneAddress{}, "abcdefghijklmno", codeCoordinatorNotAvailable}} {
+		s, shared, frames := newTestSession(b)
 		s.numbers = c.numbers
 		r := kmsg.NewPtrListGroupsRequest()
 		r.Version, r.StatesFilter, r.TypesFilter = 5, []string{"stable"}, []string{"Consumer"}
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		a, names := read[*kmsg.ListGroupsResponse](t, r, (*frames)[0]), ""
 		for _, g := range a.Groups {
 			names += g.Group

@@ -26,7 +26,7 @@ func TestTopicsWithoutPartitionsAreAnswered(t *testing.T) {
 			produced.Topics, listed.Topics = append(produced.Topics, produce(name, n)), append(listed.Topics, list(name, n))
 		}
 		for _, r := range []kmsg.Request{produced, listed} {
-			s, shared, frames := converse(newMute(t, partitions.ErrNotLeader))
+			s, shared, frames := newTestSession(newStubBroker(t, partitions.ErrNotLeader))
 			if _, err := s.Take(kmsg.NewRequestFormatter().AppendRequest(nil, r, 7)[4:], shared.Bytes.Hold(), time.Time{}); err != nil {
 				t.Fatal(err)
 			}

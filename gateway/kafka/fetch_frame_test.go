@@ -10,7 +10,7 @@ import (
 // TestFetchedBatchesAreNotCopied looks for the broker's own memory in the frame, which connections hand to writev as it is.
 func TestFetchedBatchesAreNotCopied(t *testing.T) {
 	batches := [][]byte{batchOf(t, 1), batchOf(t, 1000), batchOf(t, 10)}
-	s, shared, frames := converse(instant{mute: newMute(t, nil), batches: batches})
+	s, shared, frames := newTestSession(instantBroker{stubBroker: newStubBroker(t, nil), batches: batches})
 	for version := int16(4); version <= 12; version++ {
 		r := kmsg.NewPtrFetchRequest()
 		r.Version, r.MaxBytes = version, 1<<20

@@ -131,7 +131,7 @@ func (s *fetchSession) advance(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 		return nil, codeSessionTopicIDError
 	}
 	s.epoch = s.epoch%math.MaxInt32 + 1
-	// Another connection may have other rights, and another isolation level other records to read.
+	// Another connection may have other permissions, and another isolation level other records to read.
 	all := s.conn != c.session || s.isolation != r.IsolationLevel
 	if s.conn != c.session {
 		replaced = s.dropSet()
@@ -217,7 +217,7 @@ func (s *fetchSession) markPending(p *sessionPartition) {
 	}
 }
 
-// review makes the partitions pending whose topic or right has changed, or all partitions.
+// review makes the partitions pending whose topic or permission has changed, or all partitions.
 func (s *fetchSession) review(seen exchange.CatalogView, all bool) {
 	changed := map[*sessionTopic]bool{}
 	for _, t := range s.topics {
@@ -267,7 +267,7 @@ func (s *fetchSession) resolvePending(seen exchange.CatalogView) (parts []exchan
 	return parts, failed
 }
 
-// resolve finds a partition in the catalog, and checks the client's right and leader epoch.
+// resolve finds a partition in the catalog, and checks the client's ACLs and leader epoch.
 //
 // A session that names topics follows a name to a re-created topic. One that uses ids remembers the
 // name of each id, as Kafka does, so the errors for a deleted topic are not those of a full request.

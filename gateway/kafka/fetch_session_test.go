@@ -23,7 +23,7 @@ import (
 
 // leader is a broker that leads every partition of topic "ab", and publishes their bounds.
 type leader struct {
-	mute
+	stubBroker
 	ends      map[int32]id.Offset
 	term      id.Term
 	observers map[int32][]*partitions.Observer
@@ -31,7 +31,7 @@ type leader struct {
 }
 
 func newLeader(t testing.TB, count int) *leader {
-	b := &leader{mute: newMute(t, nil), term: 1, ends: map[int32]id.Offset{}, observers: map[int32][]*partitions.Observer{}}
+	b := &leader{stubBroker: newStubBroker(t, nil), term: 1, ends: map[int32]id.Offset{}, observers: map[int32][]*partitions.Observer{}}
 	b.change(func(state *catalog.State) {
 		topic := *state.Topic("ab")
 		topic.Partitions = make([]catalog.Assignment, count)
@@ -121,7 +121,7 @@ func newCache(sessions int) *FetchSessions {
 
 func connect(t testing.TB, b exchange.Broker, cache *FetchSessions, user string) *consumer {
 	c := &consumer{t: t}
-	c.conn, c.shared, c.frames = converse(b)
+	c.conn, c.shared, c.frames = newTestSession(b)
 	c.conn.fetchSessions, c.conn.cfg.Identity = cache, (&access.Policy{}).Begin(access.Peer{Certificate: user})
 	return c
 }
@@ -145,7 +145,7 @@ func (c *consumer) send(wait bool, offset int64, numbers ...int32) {
 			kmsg.FetchRequestTopicPartition{Partition: n, FetchOffset: offset, PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: 1})
 	}
 	c.request, c.epoch = r, c.epoch%math.MaxInt32+1
-	give(c.t, c.conn, c.shared, r)
+	submit(c.t, c.conn, c.shared, r)
 }
 
 // receive summarizes the next response. A partition is number:end, with + if it has records, or number!error.

@@ -27,14 +27,14 @@ func newGroupClient(t *testing.T, user string, says func(groups.Request) groups.
 	c.change(t, catalog.Raise{Level: catalog.NewestLevel})
 	c.change(t, catalog.CreateTopic{Name: "orders", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
 	c.topic = c.Catalog().Topic("orders").ID
-	s, shared, frames := converse(c.scripted)
+	s, shared, frames := newTestSession(c.scripted)
 	if user != "" {
 		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
 		c.allow(catalog.OperationRead, catalog.ResourceGroup, "g")
 	}
 	c.do = func(r kmsg.Request) kmsg.Response {
 		t.Helper()
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		return read[kmsg.Response](t, r, (*frames)[len(*frames)-1])
 	}
 	return c

@@ -16,8 +16,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// coordinated is a broker that coordinates one partition's groups, in a log that takes everything.
-type coordinated struct {
+// coordinatorBroker coordinates one partition's groups, on a log that accepts every proposal.
+type coordinatorBroker struct {
 	scripted
 	fold    *groups.StateMachine
 	c       *groups.Coordinator
@@ -27,8 +27,8 @@ type coordinated struct {
 	done    map[partitions.Request]func(groups.Answer)
 }
 
-func newCoordinated(t testing.TB) *coordinated {
-	b := &coordinated{scripted: scripted{mute: newMute(t, nil)}, fold: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
+func newCoordinated(t testing.TB) *coordinatorBroker {
+	b := &coordinatorBroker{scripted: scripted{stubBroker: newStubBroker(t, nil)}, fold: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
 	b.change(t, catalog.Raise{Level: catalog.Groups})
 	b.change(t, catalog.CreateInternal{Topic: groups.TopicID, Name: groups.TopicName, Partitions: 1, Placements: catalog.PlaceOn(1, 1)})
 	b.c = groups.NewCoordinator(b.fold, groups.Limits{})
@@ -37,7 +37,7 @@ func newCoordinated(t testing.TB) *coordinated {
 	return b
 }
 
-func (b *coordinated) Coordinate(q groups.Request, done func(groups.Answer)) func() {
+func (b *coordinatorBroker) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	b.request++
 	n := b.request
 	b.done[n] = done
@@ -49,8 +49,8 @@ func (b *coordinated) Coordinate(q groups.Request, done func(groups.Answer)) fun
 	}
 }
 
-// run applies what is proposed and hands answers out until nothing comes any more.
-func (b *coordinated) run() {
+// run applies proposals and delivers responses until there are no more.
+func (b *coordinatorBroker) run() {
 	for out := b.c.Outbox(); len(out.Proposals)+len(out.Answers) > 0; out = b.c.Outbox() {
 		for _, p := range out.Proposals {
 			results := b.fold.Apply(b.next, p.Batch)
@@ -65,8 +65,8 @@ func (b *coordinated) run() {
 	}
 }
 
-// pass lets time pass.
-func (b *coordinated) pass(d time.Duration) {
+// pass advances the clock.
+func (b *coordinatorBroker) pass(d time.Duration) {
 	for ; d > 0; d -= partitions.TickMillis * time.Millisecond {
 		b.now.Elapsed += partitions.TickMillis * time.Millisecond
 		b.now.Time += partitions.TickMillis
@@ -75,7 +75,8 @@ func (b *coordinated) pass(d time.Duration) {
 	}
 }
 
-// client is a connection of a member, or of a tool. Requests have the newest versions that the broker has, or the oldest.
+// client is the connection of a member or a tool. Its requests use either the newest or the oldest
+// supported versions.
 type client struct {
 	t      testing.TB
 	s      *Session
@@ -88,9 +89,9 @@ type client struct {
 	sent   []kmsg.Request
 }
 
-func (b *coordinated) connect(t testing.TB, oldest bool) *client {
+func (b *coordinatorBroker) connect(t testing.TB, oldest bool) *client {
 	c := &client{t: t, oldest: oldest}
-	c.s, c.shared, c.frames = converse(b)
+	c.s, c.shared, c.frames = newTestSession(b)
 	return c
 }
 
@@ -105,10 +106,10 @@ func (c *client) send(r kmsg.Request) {
 		}
 	}
 	c.sent = append(c.sent, r)
-	give(c.t, c.s, c.shared, r)
+	submit(c.t, c.s, c.shared, r)
 }
 
-// receive returns the next answer, which must be there.
+// receive returns the next response, which must have arrived.
 func receive[A kmsg.Response](c *client) A {
 	c.t.Helper()
 	if len(*c.frames) == 0 {
@@ -119,7 +120,8 @@ func receive[A kmsg.Response](c *client) A {
 	return a
 }
 
-// join asks to be in group "g", and joined hears that it is: with its new id where it has to come again.
+// join sends JoinGroup for group "g", and again if that requires a member ID. joined reads the
+// response.
 func (c *client) join() {
 	r := joinRequest(0, 0)
 	r.MemberID = c.member
@@ -148,7 +150,7 @@ func (c *client) joined() {
 	}
 }
 
-// sync gives each of members a partition if the client leads.
+// sync sends SyncGroup. If the client is the leader, it assigns one partition to each of members.
 func (c *client) sync(members ...*client) {
 	r := kmsg.NewPtrSyncGroupRequest()
 	r.Group, r.MemberID, r.Generation = "g", c.member, c.epoch

@@ -16,9 +16,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// scripted is a broker whose coordinators say what a test has them say, or nothing until it does.
+// scripted is a broker whose coordinators respond when and how the test decides.
 type scripted struct {
-	mute
+	stubBroker
 	requests []groups.Request
 	waiting  []func(groups.Answer)
 	gaveUp   int
@@ -26,7 +26,7 @@ type scripted struct {
 }
 
 func newScripted(t testing.TB, says func(groups.Request) groups.Answer) *scripted {
-	return &scripted{mute: newMute(t, nil), says: says}
+	return &scripted{stubBroker: newStubBroker(t, nil), says: says}
 }
 
 func (b *scripted) Coordinate(q groups.Request, done func(groups.Answer)) func() {
@@ -52,8 +52,8 @@ func (b *scripted) change(t testing.TB, c catalog.Command) {
 	b.state = fold.State()
 }
 
-// give hands a request to a session.
-func give(t testing.TB, s *Session, shared *exchange.Shared, r kmsg.Request) {
+// submit passes a request to a session.
+func submit(t testing.TB, s *Session, shared *exchange.Shared, r kmsg.Request) {
 	t.Helper()
 	payload := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, r, 7)[4:]
 	hold := shared.Bytes.Hold()
@@ -65,7 +65,7 @@ func give(t testing.TB, s *Session, shared *exchange.Shared, r kmsg.Request) {
 	}
 }
 
-// read decodes the answer to a request.
+// read decodes the response to a request.
 func read[A kmsg.Response](t testing.TB, r kmsg.Request, frame protocol.Frame) A {
 	t.Helper()
 	resp := r.ResponseKind()
@@ -79,11 +79,11 @@ func read[A kmsg.Response](t testing.TB, r kmsg.Request, frame protocol.Frame) A
 	return resp.(A)
 }
 
-// tell gives a request to a new session, whose broker answers at once.
-func tell[A kmsg.Response](t testing.TB, b exchange.Broker, r kmsg.Request) A {
+// sendOnce sends a request on a new session, whose broker must respond at once.
+func sendOnce[A kmsg.Response](t testing.TB, b exchange.Broker, r kmsg.Request) A {
 	t.Helper()
-	s, shared, frames := converse(b)
-	give(t, s, shared, r)
+	s, shared, frames := newTestSession(b)
+	submit(t, s, shared, r)
 	if len(*frames) != 1 || shared.Bytes.Used() != 0 {
 		t.Fatalf("%T: %d answers, %d bytes held", r, len(*frames), shared.Bytes.Used())
 	}
@@ -106,15 +106,15 @@ func TestWaitingMemberHoldsLittle(t *testing.T) {
 		}
 		return q.Refuse(nil)
 	})
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	join := joinRequest(5, 100)
 	join.Protocols = append(join.Protocols, kmsg.JoinGroupRequestProtocol{Name: string(make([]byte, 30_000))})
-	give(t, s, shared, join)
+	submit(t, s, shared, join)
 	if used := shared.Bytes.Used(); used == 0 || used > 2000 {
 		t.Errorf("a waiting member holds %d bytes", used)
 	}
 	beat := kmsg.NewPtrHeartbeatRequest()
-	give(t, s, shared, beat)
+	submit(t, s, shared, beat)
 	if len(*frames) != 0 {
 		t.Error("an answer has overtaken another")
 	}
@@ -122,7 +122,7 @@ func TestWaitingMemberHoldsLittle(t *testing.T) {
 	if b.gaveUp != 1 {
 		t.Errorf("%d waits were given up", b.gaveUp)
 	}
-	give(t, s, shared, join)
+	submit(t, s, shared, join)
 	if b.gaveUp != 2 {
 		t.Error("a wait began after the end")
 	}
@@ -140,7 +140,7 @@ func TestWaitingMemberHoldsLittle(t *testing.T) {
 // TestTooMuchForAGroup brings more than a group may hold: no coordinator is asked, and clients do not try again.
 func TestTooMuchForAGroup(t *testing.T) {
 	b, maxBytes := newScripted(t, nil), groups.DefaultLimits.GroupBytes
-	if code := tell[*kmsg.JoinGroupResponse](t, b, joinRequest(5, maxBytes)).ErrorCode; code != codeGroupFull {
+	if code := sendOnce[*kmsg.JoinGroupResponse](t, b, joinRequest(5, maxBytes)).ErrorCode; code != codeGroupFull {
 		t.Errorf("a join is told %d", code)
 	}
 	r, metadata := kmsg.NewPtrOffsetCommitRequest(), string(make([]byte, 30_000))
@@ -148,7 +148,7 @@ func TestTooMuchForAGroup(t *testing.T) {
 	for i := range r.Topics[0].Partitions {
 		r.Topics[0].Partitions[i].Metadata = &metadata
 	}
-	if code := tell[*kmsg.OffsetCommitResponse](t, b, r).Topics[0].Partitions[0].ErrorCode; code != codeCommitTooLarge {
+	if code := sendOnce[*kmsg.OffsetCommitResponse](t, b, r).Topics[0].Partitions[0].ErrorCode; code != codeCommitTooLarge {
 		t.Errorf("a commit is told %d", code)
 	}
 }
@@ -163,14 +163,14 @@ func TestJoinByVersion(t *testing.T) {
 			return &groups.ClassicJoined{Member: "new", Leader: "new", Epoch: 3, Type: "consumer", Protocol: "range", Members: []groups.Joined{{Member: "new"}}, Keeps: true}
 		})
 		r := joinRequest(version, 1)
-		a := tell[*kmsg.JoinGroupResponse](t, b, r)
+		a := sendOnce[*kmsg.JoinGroupResponse](t, b, r)
 		if a.MemberID != "new" || version >= 4 && a.ErrorCode != codeMemberIDRequired || version < 4 && a.ErrorCode != codeNone {
 			t.Errorf("version %d: member %q, code %d", version, a.MemberID, a.ErrorCode)
 		}
 		b.says = func(groups.Request) groups.Answer {
 			return &groups.ClassicJoined{Member: "new", Leader: "new", Members: []groups.Joined{{Member: "new"}}, Keeps: true}
 		}
-		a = tell[*kmsg.JoinGroupResponse](t, b, r)
+		a = sendOnce[*kmsg.JoinGroupResponse](t, b, r)
 		if (a.LeaderID == a.MemberID) != a.SkipAssignment || a.SkipAssignment != (version >= 9) {
 			t.Errorf("version %d: leader %q is to skip the assignment: %v", version, a.LeaderID, a.SkipAssignment)
 		}
@@ -195,7 +195,7 @@ func TestLeaveByVersion(t *testing.T) {
 			{groups.Left{Outcome: groups.Outcome{Err: groups.ErrUnknownGroup}}, 0, codeUnknownMember},
 			{groups.Left{Outcome: groups.Outcome{Err: partitions.ErrNotLeader}}, codeNotCoordinator, 0},
 		} {
-			a := tell[*kmsg.LeaveGroupResponse](t, newScripted(t, func(groups.Request) groups.Answer { return &c.says }), r)
+			a := sendOnce[*kmsg.LeaveGroupResponse](t, newScripted(t, func(groups.Request) groups.Answer { return &c.says }), r)
 			if version < 3 {
 				if a.ErrorCode != c.top+c.first {
 					t.Errorf("version %d, %+v: told %d", version, c.says, a.ErrorCode)
@@ -239,7 +239,7 @@ func TestCommitsFollowTheTopic(t *testing.T) {
 		{Topic: "nowhere", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
 		{Topic: "ab", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 2}, {Partition: 1, Offset: 5, LeaderEpoch: 3}, {Partition: 0}}},
 	}
-	result := tell[*kmsg.OffsetCommitResponse](t, b, commit)
+	result := sendOnce[*kmsg.OffsetCommitResponse](t, b, commit)
 	codes := []int16{result.Topics[0].Partitions[0].ErrorCode}
 	for _, p := range result.Topics[1].Partitions {
 		codes = append(codes, p.ErrorCode)
@@ -267,7 +267,8 @@ func TestCommitsFollowTheTopic(t *testing.T) {
 	}
 }
 
-// offsetOf asks for partition 1 of topic "ab", or for everything, and returns that partition's offset.
+// offsetOf fetches the offsets of partition 1 of topic "ab", or of all partitions, and returns that
+// partition's.
 func offsetOf(t *testing.T, b *scripted, version int16, all bool) int64 {
 	t.Helper()
 	r := kmsg.NewPtrOffsetFetchRequest()
@@ -276,7 +277,7 @@ func offsetOf(t *testing.T, b *scripted, version int16, all bool) int64 {
 		r.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "ab", Partitions: []int32{1}}}
 		r.Groups[0].Topics = []kmsg.OffsetFetchRequestGroupTopic{{Topic: "ab", Partitions: []int32{1}}}
 	}
-	a := tell[*kmsg.OffsetFetchResponse](t, b, r)
+	a := sendOnce[*kmsg.OffsetFetchResponse](t, b, r)
 	for _, topic := range a.Topics {
 		for _, p := range topic.Partitions {
 			if p.Partition == 1 {
@@ -302,7 +303,7 @@ func TestOffsetFetchSaysWhyNot(t *testing.T) {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Version, r.Topics = version, []kmsg.OffsetFetchRequestTopic{{Topic: "ab", Partitions: []int32{1}}}
 		r.Groups = []kmsg.OffsetFetchRequestGroup{{Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "ab", Partitions: []int32{1}}}}}
-		a := tell[*kmsg.OffsetFetchResponse](t, newMute(t, partitions.ErrNotReady), r)
+		a := sendOnce[*kmsg.OffsetFetchResponse](t, newStubBroker(t, partitions.ErrNotReady), r)
 		code := a.ErrorCode
 		switch {
 		case version >= 8:
@@ -328,7 +329,7 @@ func TestDescribeHeartbeatGroup(t *testing.T) {
 	}
 	r := kmsg.NewPtrDescribeGroupsRequest()
 	r.Version, r.Groups = 5, []string{"g"}
-	g := tell[*kmsg.DescribeGroupsResponse](t, b, r).Groups[0]
+	g := sendOnce[*kmsg.DescribeGroupsResponse](t, b, r).Groups[0]
 	var wants kmsg.ConsumerMemberMetadata
 	var has kmsg.ConsumerMemberAssignment
 	if len(g.Members) != 1 || wants.ReadFrom(g.Members[0].ProtocolMetadata) != nil || has.ReadFrom(g.Members[0].MemberAssignment) != nil {

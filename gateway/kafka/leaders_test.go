@@ -9,27 +9,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// led is a broker that believes that node leads in term. Its requests complete in the term answers,
+// epochBroker is a broker that believes that node leads in term. Its requests complete in the term answers,
 // or fail.
-type led struct {
+type epochBroker struct {
 	*scripted
 	node    id.Node
 	term    id.Term
 	answers id.Term
 }
 
-func (b *led) Leader(id.Partition) (id.Node, id.Term) { return b.node, b.term }
+func (b *epochBroker) Leader(id.Partition) (id.Node, id.Term) { return b.node, b.term }
 
-func (b *led) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+func (b *epochBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	done(partitions.FetchAnswer{Term: b.answers, HighWatermark: 1, Err: b.err})
 	return func() {}
 }
 
-func (b *led) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+func (b *epochBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	done(partitions.OffsetAnswer{Term: b.answers, Offset: 1, HighWatermark: 1, Err: b.err})
 }
 
-// fetchOne asks for partition 1 of the topic, counting on a leader epoch.
+// fetchOne returns a fetch of partition 1 of the topic, with a leader epoch.
 func fetchOne(version int16, epoch int32) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MaxBytes = version, 1<<20
@@ -41,28 +41,28 @@ func fetchOne(version int16, epoch int32) *kmsg.FetchRequest {
 
 // TestLeaderEpochsAreCompared has clients count on the epoch of a leader, on one before, on one after, and on none.
 func TestLeaderEpochsAreCompared(t *testing.T) {
-	for name, b := range map[string]*led{
+	for name, b := range map[string]*epochBroker{
 		"known here": {scripted: newScripted(t, nil), node: 1, term: 7, answers: 7},
 		"not heard":  {scripted: newScripted(t, nil), answers: 7},
 		"behind":     {scripted: newScripted(t, nil), node: 1, term: 5, answers: 7},
 	} {
 		for epoch, want := range map[int32]int16{anyEpoch: 0, 7: 0, 6: codeFencedLeaderEpoch, 0: 0, -2: codeFencedLeaderEpoch, 8: codeUnknownLeaderEpoch} {
 			for version := int16(4); version <= 12; version++ {
-				s, shared, frames := converse(b)
+				s, shared, frames := newTestSession(b)
 				r := fetchOne(version, epoch)
-				give(t, s, shared, r)
+				submit(t, s, shared, r)
 				got := read[*kmsg.FetchResponse](t, r, (*frames)[0]).Topics[0].Partitions[0].ErrorCode
 				if reported := version >= 9; reported && got != want || !reported && got != 0 {
 					t.Errorf("%s: fetch version %d counts on %d: %d, want %d", name, version, epoch, got, want)
 				}
 			}
 			for version := int16(1); version <= 8; version++ {
-				s, shared, frames := converse(b)
+				s, shared, frames := newTestSession(b)
 				r := kmsg.NewPtrListOffsetsRequest()
 				p := kmsg.NewListOffsetsRequestTopicPartition()
 				p.Partition, p.CurrentLeaderEpoch, p.Timestamp = 1, epoch, latestTime
 				r.Version, r.Topics = version, []kmsg.ListOffsetsRequestTopic{{Topic: "ab", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-				give(t, s, shared, r)
+				submit(t, s, shared, r)
 				got := read[*kmsg.ListOffsetsResponse](t, r, (*frames)[0]).Topics[0].Partitions[0].ErrorCode
 				if reported := version >= 4; reported && got != want || !reported && got != 0 {
 					t.Errorf("%s: offsets version %d count on %d: %d, want %d", name, version, epoch, got, want)
@@ -74,23 +74,23 @@ func TestLeaderEpochsAreCompared(t *testing.T) {
 
 // TestClientsAreSentToTheLeader names the leader beside NOT_LEADER where clients know the brokers one by one, and only such as they know.
 func TestClientsAreSentToTheLeader(t *testing.T) {
-	b := &led{scripted: newScripted(t, nil), term: 7}
+	b := &epochBroker{scripted: newScripted(t, nil), term: 7}
 	b.err = partitions.ErrNotLeader
 	for _, c := range []struct {
 		numbers Numbers
 		leader  id.Node
 		want    int32 // its number, or -1 for no hint
-	}{{pair{}, 2, 1}, {pair{}, 0, -1}, {pair{}, 3, -1}, {pair{}, 9, -1}, {OneAddress{Host: "here", Port: 1}, 2, -1}} {
+	}{{twoBrokers{}, 2, 1}, {twoBrokers{}, 0, -1}, {twoBrokers{}, 3, -1}, {twoBrokers{}, 9, -1}, {OneAddress{Host: "here", Port: 1}, 2, -1}} {
 		b.node = c.leader
 		epoch := int32(7)
 		if c.want < 0 {
 			epoch = -1
 		}
 		for version := int16(9); version <= 12; version++ {
-			s, shared, frames := converse(b)
+			s, shared, frames := newTestSession(b)
 			s.numbers = c.numbers
 			fetch, produce := fetchOne(version, anyEpoch), kmsg.NewPtrProduceRequest()
-			give(t, s, shared, fetch)
+			submit(t, s, shared, fetch)
 			got := read[*kmsg.FetchResponse](t, fetch, (*frames)[0]).Topics[0].Partitions[0]
 			want := [2]int32{-1, -1}
 			if version >= 12 {
@@ -104,7 +104,7 @@ func TestClientsAreSentToTheLeader(t *testing.T) {
 			}
 			produce.Version, produce.Acks = version, -1
 			produce.Topics = []kmsg.ProduceRequestTopic{{Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 1, Records: batchOf(t, 1)}}}}
-			give(t, s, shared, produce)
+			submit(t, s, shared, produce)
 			result := read[*kmsg.ProduceResponse](t, produce, (*frames)[1])
 			number := int32(-1)
 			if version >= hintsFrom {

@@ -38,11 +38,11 @@ func TestMetadataNamesOnlyListedLeaders(t *testing.T) {
 		for _, n := range append(c.listed, self) {
 			view.Brokers = append(view.Brokers, Broker{Number: numbers[n], Host: "h", Port: int32(n)})
 		}
-		s, shared, frames := converse(&led{scripted: newScripted(t, nil), node: c.leader, term: 7})
+		s, shared, frames := newTestSession(&epochBroker{scripted: newScripted(t, nil), node: c.leader, term: 7})
 		s.numbers = view
 		req := kmsg.NewPtrMetadataRequest()
 		req.Version = 12
-		give(t, s, shared, req)
+		submit(t, s, shared, req)
 		got := read[*kmsg.MetadataResponse](t, req, (*frames)[0]).Topics[0].Partitions[0]
 		if got.Leader != c.want || got.LeaderEpoch != c.epoch || (got.ErrorCode == codeLeaderNotAvailable) != (c.want < 0) {
 			t.Errorf("%s: leader %d, epoch %d, error %d; want leader %d, epoch %d",

@@ -11,35 +11,36 @@ import (
 	"troupe/partitions/id"
 )
 
-// sized is a broker whose own replicas have 100 bytes and one for each number, and the leaders' 500.
-type sized struct{ *scripted }
+// sizedBroker reports 100 bytes plus the partition number for its own replicas, and 500 for
+// leaders.
+type sizedBroker struct{ *scripted }
 
-func (sized) Describe(p id.Partition, done func(partitions.Status)) {
+func (sizedBroker) Describe(p id.Partition, done func(partitions.Status)) {
 	done(partitions.Status{Log: partitions.LogSize{Bytes: 500 + int64(p.Number)}})
 }
 
-func (sized) DescribeHere(p id.Partition, done func(partitions.Status)) {
+func (sizedBroker) DescribeHere(p id.Partition, done func(partitions.Status)) {
 	done(partitions.Status{Log: partitions.LogSize{Bytes: 100 + int64(p.Number)}})
 }
 
 // TestLogDirsAreTheBrokersOwn has a broker tell of the replicas that it has, in the sizes that they have there. One that stands for all tells
 // of every partition.
 func TestLogDirsAreTheBrokersOwn(t *testing.T) {
-	b := sized{newScripted(t, nil)}
+	b := sizedBroker{newScripted(t, nil)}
 	b.change(t, catalog.Enlist{Node: 2})
 	b.change(t, catalog.CreateTopic{Name: "two", Partitions: 3, Placements: [][]id.Node{{2}, {1}, {2}}, At: 1})
 	for name, c := range map[string]struct {
 		numbers Numbers
 		want    map[int32]int64
 	}{
-		"one by one":  {pair{}, map[int32]int64{1: 101}},
+		"one by one":  {twoBrokers{}, map[int32]int64{1: 101}},
 		"one address": {OneAddress{Host: "here", Port: 1}, map[int32]int64{0: 500, 1: 501, 2: 502}},
 	} {
-		s, shared, frames := converse(b)
+		s, shared, frames := newTestSession(b)
 		s.numbers = c.numbers
 		r := kmsg.NewPtrDescribeLogDirsRequest()
 		r.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "two", Partitions: []int32{0, 1, 2}}}
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		got := map[int32]int64{}
 		for _, p := range read[*kmsg.DescribeLogDirsResponse](t, r, (*frames)[0]).Dirs[0].Topics[0].Partitions {
 			got[p.Partition] = p.Size

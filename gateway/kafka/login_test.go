@@ -13,13 +13,13 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// guarded begins a conversation on an encrypted listener that asks for a login. ann's password is "right".
+// guarded starts a session on a TLS listener that requires a login. ann's password is "right".
 func guarded(t testing.TB) (s *Session, ask func(kmsg.Request) (protocol.Frame, error)) {
-	b := ruledBy(t)
+	b := newACLBroker(t)
 	c := catalog.Credential{Mechanism: catalog.ScramSHA512, Salt: []byte("salt of sixteen."), Iterations: catalog.MinIterations}
 	c.StoredKey, c.ServerKey = access.Keys(c.Mechanism, access.SaltedPassword(c.Mechanism, "right", c.Salt, c.Iterations))
 	b.state.Security.Users = b.state.Security.Users.With("ann", &catalog.User{Name: "ann", Since: 3, Credentials: []catalog.Credential{c}})
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Encrypted: true})
 	take := func(payload []byte) (protocol.Frame, error) {
 		_, err := s.Take(payload, shared.Bytes.Hold(), time.Time{})

@@ -16,7 +16,7 @@ import (
 
 // deferring is a broker that records its calls and completes them only when the test says so.
 type deferring struct {
-	mute
+	stubBroker
 	calls    []string
 	pending  []func()
 	produced []partitions.Produce
@@ -105,11 +105,11 @@ func TestRequestsTakeEffectInOrder(t *testing.T) {
 		{Topic: "ab", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1}}},
 	}}
 	produce, remove := produceOne(t, -1, -1), deleteAB(0)
-	b := &deferring{mute: newMute(t, nil)}
-	s, shared, frames := converse(b)
+	b := &deferring{stubBroker: newStubBroker(t, nil)}
+	s, shared, frames := newTestSession(b)
 	requests := []kmsg.Request{commit, commit, offsets, offsets, commit, produce, produce, list, remove, remove, list}
 	for _, r := range requests {
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 	}
 	for i, want := range [][]string{
 		{"commit", "commit"}, {"offsets", "offsets"}, {"commit"}, {"produce", "produce"}, {"list"},
@@ -136,10 +136,10 @@ func TestAdminRequestWaitsForController(t *testing.T) {
 		{500, codeNotController, 500 * time.Millisecond},
 		{0, codeNotController, 0},
 	} {
-		b := &deferring{mute: newMute(t, nil), catalogErrors: slices.Repeat([]error{partitions.ErrNotReady}, 20)}
-		s, shared, frames := converse(b)
+		b := &deferring{stubBroker: newStubBroker(t, nil), catalogErrors: slices.Repeat([]error{partitions.ErrNotReady}, 20)}
+		s, shared, frames := newTestSession(b)
 		r := deleteAB(c.timeout)
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		b.completeAll()
 		got := read[*kmsg.DeleteTopicsResponse](t, r, (*frames)[0]).Topics[0].ErrorCode
 		if got != c.want || *b.waited != c.wait {
@@ -169,12 +169,12 @@ func TestProduceFailures(t *testing.T) {
 		"acks=0, too large":       {0, -1, []error{partitions.ErrBatchTooLarge}, codeNone, true},
 		"acks=0, leader lost":     {0, -1, []error{partitions.ErrOutcomeUnknown}, codeNone, true},
 	} {
-		b := &deferring{mute: newMute(t, nil), produceErrors: c.errs}
-		s, shared, frames := converse(b)
+		b := &deferring{stubBroker: newStubBroker(t, nil), produceErrors: c.errs}
+		s, shared, frames := newTestSession(b)
 		closed := false
 		s.cfg.HangUp = func(error) { closed = true }
 		r := produceOne(t, c.acks, c.sequence)
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		b.completeAll()
 		code := codeNone
 		if c.acks != 0 {
@@ -190,10 +190,10 @@ func TestProduceFailures(t *testing.T) {
 
 func TestAnySequenceNeedsFeatureLevel(t *testing.T) {
 	for _, level := range []id.Level{catalog.KafkaParity - 1, catalog.KafkaParity} {
-		b := &deferring{mute: newMute(t, nil)}
+		b := &deferring{stubBroker: newStubBroker(t, nil)}
 		b.state.Level = level
-		s, shared, _ := converse(b)
-		give(t, s, shared, produceOne(t, -1, 40))
+		s, shared, _ := newTestSession(b)
+		submit(t, s, shared, produceOne(t, -1, 40))
 		if got := b.produced[0].AnySequence; got != (level == catalog.KafkaParity) {
 			t.Errorf("level %d: AnySequence is %v", level, got)
 		}

@@ -10,19 +10,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// deposed answers fetches as a leader does that has not heard of its successor, while a majority knows where the partition ends.
-type deposed struct {
-	mute
+// deposedBroker serves fetches as a deposed leader would, and ListOffsets with the partition's true
+// end.
+type deposedBroker struct {
+	stubBroker
 	ends id.Offset
 	err  error // of the majority
 }
 
-func (d deposed) Fetch(_ id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+func (d deposedBroker) Fetch(_ id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	done(partitions.FetchAnswer{Err: &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: f.Offset, LogStart: 2, LogEnd: 5}, LogStart: 2, HighWatermark: 5})
 	return func() {}
 }
 
-func (d deposed) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+func (d deposedBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	done(partitions.OffsetAnswer{Offset: d.ends, Time: -1, Err: d.err})
 }
 
@@ -39,7 +40,7 @@ func TestReadersDoNotBeginAnew(t *testing.T) {
 		{"behind everything", 10, nil, codeOffsetOutOfRange},
 		{"while nobody knows", 9, partitions.ErrNotReady, codeOffsetNotAvailable},
 	} {
-		s, shared, frames := converse(deposed{newMute(t, nil), 9, test.err})
+		s, shared, frames := newTestSession(deposedBroker{newStubBroker(t, nil), 9, test.err})
 		r := kmsg.NewPtrFetchRequest()
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.FetchOffset, p.PartitionMaxBytes = test.at, 100

@@ -12,31 +12,32 @@ import (
 	"troupe/partitions/id"
 )
 
-// movable is a broker that takes moves.
-type movable struct {
-	mute
+// movableBroker is a broker that accepts reassignments.
+type movableBroker struct {
+	stubBroker
 	assigned []catalog.Assign
 	altered  []catalog.AlterTopic
 	others   int // brokers beside it
 }
 
-func (b *movable) Cluster() partitions.ClusterView {
+func (b *movableBroker) Cluster() partitions.ClusterView {
 	return partitions.ClusterView{Cluster: 1, Self: 1, Nodes: make([]partitions.NodeView, 1+b.others)}
 }
 
-func (b *movable) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
+func (b *movableBroker) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
 	b.assigned = append(b.assigned, c)
 	done(nil, nil)
 }
 
-func (b *movable) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
+func (b *movableBroker) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
 	b.altered = append(b.altered, c)
 	done(nil, nil)
 }
 
-// newMovable returns a broker of three whose partition 0 of topic "ab" moves from node 1 to node 2, beside which node 3 stays.
-func newMovable(t *testing.T) *movable {
-	b := &movable{mute: newMute(t, nil)}
+// newMovableBroker returns one of three brokers. Partition 0 of topic "ab" is moving from node 1 to
+// node 2, and stays on node 3.
+func newMovableBroker(t *testing.T) *movableBroker {
+	b := &movableBroker{stubBroker: newStubBroker(t, nil)}
 	state, topic := *b.state, *b.state.Topic("ab")
 	topic.Partitions = []catalog.Assignment{{
 		Replicas: []partitions.Placed{{Node: 3, Replica: 2}, {Node: 2, Replica: 5}}, Leaving: []partitions.Placed{{Node: 1, Replica: 1}},
@@ -48,11 +49,11 @@ func newMovable(t *testing.T) *movable {
 }
 
 func TestReassignments(t *testing.T) {
-	b := newMovable(t)
+	b := newMovableBroker(t)
 	ask := func(numbers Numbers, r kmsg.Request) kmsg.Response {
-		s, shared, frames := converse(b)
+		s, shared, frames := newTestSession(b)
 		s.numbers = numbers
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		return read[kmsg.Response](t, r, (*frames)[0])
 	}
 	r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -65,7 +66,7 @@ func TestReassignments(t *testing.T) {
 		}
 		return codes
 	}
-	if d := cmp.Diff([]int16{0, codeNoReassignment, 0, codeInvalidAssignment, codeUnknownTopic}, codes(pair{})); d != "" {
+	if d := cmp.Diff([]int16{0, codeNoReassignment, 0, codeInvalidAssignment, codeUnknownTopic}, codes(twoBrokers{})); d != "" {
 		t.Errorf("moved (-want +got):\n%s", d)
 	}
 	var nodes [][]id.Node
@@ -88,11 +89,11 @@ func TestReassignments(t *testing.T) {
 	want := []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "ab", Partitions: []kmsg.ListPartitionReassignmentsResponseTopicPartition{
 		{Replicas: []int32{2, 1, 0}, AddingReplicas: []int32{1}, RemovingReplicas: []int32{0}},
 	}}}
-	if got := ask(pair{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; !reflect.DeepEqual(want, got) {
+	if got := ask(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; !reflect.DeepEqual(want, got) {
 		t.Errorf("under way are %+v, want %+v", got, want)
 	}
 	list.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "ab", Partitions: []int32{1}}}
-	if got := ask(pair{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; len(got) != 0 {
+	if got := ask(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; len(got) != 0 {
 		t.Errorf("of a partition that stays: %+v", got)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // TestRecordsDatedTooFarAheadAreNamed has a batch refused for two of its records, whatever time its header names.
 func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
-	b := newMute(t, nil)
+	b := newStubBroker(t, nil)
 	fold := catalog.NewStateMachine()
 	if err := fold.Restore(b.state.Snapshot()); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 		r := kmsg.NewPtrProduceRequest()
 		r.Version, r.Acks = version, -1
 		r.Topics = []kmsg.ProduceRequestTopic{{Topic: "new", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: data}}}}
-		s, shared, frames := converse(b)
+		s, shared, frames := newTestSession(b)
 		if _, err := s.Take(kmsg.NewRequestFormatter().AppendRequest(nil, r, 7)[4:], shared.Bytes.Hold(), time.Time{}); err != nil {
 			t.Fatal(err)
 		}

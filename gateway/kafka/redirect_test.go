@@ -17,7 +17,7 @@ import (
 
 // forwarder is broker 1. It sends every request to target, and has heard that leader leads.
 type forwarder struct {
-	mute
+	stubBroker
 	leader, target id.Node
 	sent           int
 }
@@ -54,8 +54,8 @@ func (f *forwarder) TransactGuarded(q transactions.Request, g exchange.Guard, do
 
 // forwarderSession returns a session whose Metadata lists brokers 1 and 2, but not 3.
 func forwarderSession(t *testing.T) (*forwarder, *Session, func(kmsg.Request) kmsg.Response) {
-	f := &forwarder{mute: newMute(t, nil)}
-	s, shared, frames := converse(f)
+	f := &forwarder{stubBroker: newStubBroker(t, nil)}
+	s, shared, frames := newTestSession(f)
 	s.numbers = fixedView{
 		Brokers: []Broker{{Number: 0}, {Number: 1}}, numbers: map[id.Node]int32{1: 0, 2: 1, 3: 2},
 	}

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// rejectBatch refuses a batch that admit has rejected. If its content is at fault, the response has
+// rejectBatch reports a batch that admit has rejected. If its content is at fault, the response has
 // the log start offset, as in Kafka. Only a leader on this broker is asked, so that the error never
 // waits for another broker or an election.
 func (p *produceCall) rejectBatch(topic *catalog.Topic, resp *kmsg.ProduceResponseTopicPartition, code int16, err error) {

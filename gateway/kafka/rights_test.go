@@ -19,8 +19,9 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// takes are the rights that the requests of each API take: one of the alternatives, whole. A right is an operation on a type of resource.
-var takes = map[string][]string{
+// requiredACLs lists, for each API, the alternative sets of permissions that allow it. A permission
+// is an operation on a resource type.
+var requiredACLs = map[string][]string{
 	"Produce": {"write topic"}, "Fetch": {"read topic"}, "ListOffsets": {"describe topic"}, "Metadata": {"describe topic"},
 	"OffsetCommit": {"read group, read topic"}, "OffsetFetch": {"describe group, describe topic"}, "FindCoordinator": {"describe group"},
 	"JoinGroup": {"read group"}, "Heartbeat": {"read group"}, "LeaveGroup": {"read group"}, "SyncGroup": {"read group"},
@@ -47,7 +48,7 @@ var takes = map[string][]string{
 	"DescribeTransactions": {"describe transactional-id"}, "ListTransactions": {"describe transactional-id"},
 }
 
-// implied are the operations that others give.
+// implied maps an operation to the one that it implies.
 var implied = map[string]string{"read": "describe", "write": "describe", "delete": "describe", "alter": "describe", "alter-configs": "describe-configs"}
 
 // suffices reports whether permissions, each an operation and a resource type, satisfy one of the
@@ -104,7 +105,7 @@ func single(a *api) kmsg.Request {
 	return r
 }
 
-// shorten leaves each list one element: to name a topic twice is an error of its own.
+// shorten cuts each list to one element, because naming a topic twice is an error.
 func shorten(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -127,7 +128,7 @@ func shorten(v reflect.Value) {
 	}
 }
 
-// codesIn lists all errors in an answer.
+// codesIn lists all error codes in a response.
 func codesIn(v reflect.Value) (codes []int16) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -150,10 +151,10 @@ func codesIn(v reflect.Value) (codes []int16) {
 	return codes
 }
 
-// ruled is a broker whose catalog has rules, and that knows the group "ab".
-type ruled struct{ mute }
+// aclBroker is a broker with ACLs and the group "ab".
+type aclBroker struct{ stubBroker }
 
-func (b ruled) Coordinate(q groups.Request, done func(groups.Answer)) func() {
+func (b aclBroker) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	a := q.Refuse(nil)
 	if l, ok := a.(*groups.Listed); ok {
 		l.Groups = []groups.Summary{{Name: "ab"}}
@@ -162,7 +163,7 @@ func (b ruled) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	return func() {}
 }
 
-func (b ruled) Transact(q transactions.Request, done func(transactions.Answer)) {
+func (b aclBroker) Transact(q transactions.Request, done func(transactions.Answer)) {
 	a := q.Refuse(nil)
 	if l, ok := a.(*transactions.Listed); ok {
 		l.Transactions = []transactions.Transaction{{ID: "ab"}}
@@ -170,24 +171,25 @@ func (b ruled) Transact(q transactions.Request, done func(transactions.Answer)) 
 	done(a)
 }
 
-func (b ruled) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+func (b aclBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	done(partitions.OffsetAnswer{})
 }
 
-func ruledBy(t testing.TB, rules ...catalog.Rule) ruled {
-	b := newMute(t, partitions.ErrNotReady)
+func newACLBroker(t testing.TB, rules ...catalog.Rule) aclBroker {
+	b := newStubBroker(t, partitions.ErrNotReady)
 	state := *b.state
 	state.Topics = state.Topics.With(groups.TopicID, &catalog.Topic{ID: groups.TopicID, Name: "__groups", Partitions: make([]catalog.Assignment, 1)})
 	state.Topics = state.Topics.With(transactions.TopicID, &catalog.Topic{ID: transactions.TopicID, Name: transactions.TopicName})
 	state.Level = catalog.Transactions
 	state.Security = &catalog.Security{Rules: rules}
 	b.state = &state
-	return ruled{b}
+	return aclBroker{b}
 }
 
-// askAs sends a request of ann's and returns its answer; nil where the connection ended instead.
-func askAs(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
-	s, shared, frames := converse(b)
+// sendAsAnn sends a request as the user ann and returns its response, or nil if the connection was
+// closed instead.
+func sendAsAnn(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
+	s, shared, frames := newTestSession(b)
 	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	payload := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, r, 7)[4:]
 	if _, err := s.Take(payload, shared.Bytes.Hold(), time.Time{}); err != nil && len((*frames)[0]) == 0 {
@@ -232,7 +234,7 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 	}
 	for i := range apis {
 		a := &apis[i]
-		alternatives, known := takes[a.name]
+		alternatives, known := requiredACLs[a.name]
 		if !known {
 			t.Errorf("%s: this test does not know which rights it takes", a.name)
 		}
@@ -242,7 +244,7 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			for _, rule := range rules {
 				has = append(has, fmt.Sprintf("%v %v", rule.Operation, rule.Resource))
 			}
-			resp := askAs(t, ruledBy(t, rules...), r)
+			resp := sendAsAnn(t, newACLBroker(t, rules...), r)
 			codes := codesIn(reflect.ValueOf(resp))
 			got := resp != nil && !slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 || code == 53 })
 			if l, ok := resp.(*kmsg.ListGroupsResponse); ok {
@@ -262,12 +264,12 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 func TestForbiddenLooksUnknown(t *testing.T) {
 	for i := range apis {
 		r := single(&apis[i])
-		there := askAs(t, ruledBy(t), r)
-		gone := ruledBy(t)
+		there := sendAsAnn(t, newACLBroker(t), r)
+		gone := newACLBroker(t)
 		state := *gone.state
 		state.Topics, state.ByName = state.Topics.Without(state.Topic("ab").ID), state.ByName.Without("ab")
 		gone.state = &state
-		if missing := askAs(t, gone, r); !reflect.DeepEqual(there, missing) {
+		if missing := sendAsAnn(t, gone, r); !reflect.DeepEqual(there, missing) {
 			t.Errorf("%s: %+v where the topic is, %+v where not", apis[i].name, there, missing)
 		}
 	}

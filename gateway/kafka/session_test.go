@@ -19,15 +19,15 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// mute is a broker that knows one topic, "ab", and has nothing to say of its partitions but an error.
-type mute struct {
+// stubBroker has one topic, "ab", and completes every request with a fixed error, which may be nil.
+type stubBroker struct {
 	exchange.Broker
 	state  *catalog.State
 	err    error
 	waited *time.Duration // the sum of all calls of After
 }
 
-func newMute(t testing.TB, err error) mute {
+func newStubBroker(t testing.TB, err error) stubBroker {
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
@@ -37,71 +37,83 @@ func newMute(t testing.TB, err error) mute {
 			t.Fatal(r.Err)
 		}
 	}
-	return mute{state: fold.State(), err: err, waited: new(time.Duration)}
+	return stubBroker{state: fold.State(), err: err, waited: new(time.Duration)}
 }
 
-func (m mute) Catalog() *catalog.State                              { return m.state }
-func (m mute) Refresh(done func(error))                             { done(m.err) }
-func (m mute) Cluster() partitions.ClusterView                      { return partitions.ClusterView{Cluster: 1, Self: 1} }
-func (m mute) Now() partitions.Moment                               { return partitions.Moment{Time: 1, Elapsed: 1 + *m.waited} }
-func (m mute) After(d time.Duration, f func())                      { *m.waited += d; f() }
-func (m mute) NewStream() uint64                                    { return 1 }
-func (m mute) Leader(id.Partition) (id.Node, id.Term)               { return 1, 1 }
-func (m mute) DeleteTopic(_ id.TopicID, d func(error))              { d(m.err) }
-func (m mute) AlterSettings(_ catalog.AlterSettings, d func(error)) { d(m.err) }
-func (m mute) InitProducer(d func(id.Producer, int16, error))       { d(0, 0, m.err) }
+func (m stubBroker) Catalog() *catalog.State  { return m.state }
+func (m stubBroker) Refresh(done func(error)) { done(m.err) }
+func (m stubBroker) Cluster() partitions.ClusterView {
+	return partitions.ClusterView{Cluster: 1, Self: 1}
+}
+func (m stubBroker) Now() partitions.Moment {
+	return partitions.Moment{Time: 1, Elapsed: 1 + *m.waited}
+}
+func (m stubBroker) After(d time.Duration, f func())                      { *m.waited += d; f() }
+func (m stubBroker) NewStream() uint64                                    { return 1 }
+func (m stubBroker) Leader(id.Partition) (id.Node, id.Term)               { return 1, 1 }
+func (m stubBroker) DeleteTopic(_ id.TopicID, d func(error))              { d(m.err) }
+func (m stubBroker) AlterSettings(_ catalog.AlterSettings, d func(error)) { d(m.err) }
+func (m stubBroker) InitProducer(d func(id.Producer, int16, error))       { d(0, 0, m.err) }
 
-func (m mute) CreateTopic(_ catalog.CreateTopic, done func(*catalog.Topic, error)) { done(nil, m.err) }
-func (m mute) AddPartitions(_ catalog.AddPartitions, done func(*catalog.Topic, error)) {
+func (m stubBroker) CreateTopic(_ catalog.CreateTopic, done func(*catalog.Topic, error)) {
 	done(nil, m.err)
 }
-func (m mute) ChangeSecurity(_ catalog.SecurityCommand, done func(error))        { done(m.err) }
-func (m mute) AlterTopic(_ catalog.AlterTopic, done func(*catalog.Topic, error)) { done(nil, m.err) }
+func (m stubBroker) AddPartitions(_ catalog.AddPartitions, done func(*catalog.Topic, error)) {
+	done(nil, m.err)
+}
+func (m stubBroker) ChangeSecurity(_ catalog.SecurityCommand, done func(error)) { done(m.err) }
+func (m stubBroker) AlterTopic(_ catalog.AlterTopic, done func(*catalog.Topic, error)) {
+	done(nil, m.err)
+}
 
-func (m mute) Produce(_ id.Partition, _ partitions.Produce, done func(partitions.ProduceAnswer)) {
+func (m stubBroker) Produce(_ id.Partition, _ partitions.Produce, done func(partitions.ProduceAnswer)) {
 	done(partitions.ProduceAnswer{Err: m.err})
 }
 
-func (m mute) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+func (m stubBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	done(partitions.FetchAnswer{Err: m.err})
 	return func() {}
 }
 
-func (m mute) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+func (m stubBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	done(partitions.OffsetAnswer{Err: m.err})
 }
 
-func (m mute) DeleteRecords(_ id.Partition, _ partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
+func (m stubBroker) DeleteRecords(_ id.Partition, _ partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	done(partitions.DeleteAnswer{Err: m.err})
 }
 
-func (m mute) Describe(_ id.Partition, done func(partitions.Status)) {
+func (m stubBroker) Describe(_ id.Partition, done func(partitions.Status)) {
 	done(partitions.Status{})
 }
 
-func (m mute) DescribeHere(_ id.Partition, done func(partitions.Status)) { done(partitions.Status{}) }
+func (m stubBroker) DescribeHere(_ id.Partition, done func(partitions.Status)) {
+	done(partitions.Status{})
+}
 
-func (m mute) AdvanceRestore(_ catalog.AdvanceRestore, done func(error)) { done(m.err) }
+func (m stubBroker) AdvanceRestore(_ catalog.AdvanceRestore, done func(error)) { done(m.err) }
 
-func (m mute) DiskSpace() partitions.Space { return partitions.Space{} }
+func (m stubBroker) DiskSpace() partitions.Space { return partitions.Space{} }
 
-func (m mute) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
+func (m stubBroker) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
 	done(nil, m.err)
 }
 
-func (m mute) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {
+func (m stubBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {
 	done(false, m.err)
 }
 
-func (m mute) Coordinate(q groups.Request, done func(groups.Answer)) func() {
+func (m stubBroker) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	done(q.Refuse(m.err))
 	return func() {}
 }
 
-func (m mute) Transact(q transactions.Request, done func(transactions.Answer)) { done(q.Refuse(m.err)) }
+func (m stubBroker) Transact(q transactions.Request, done func(transactions.Answer)) {
+	done(q.Refuse(m.err))
+}
 
-// converse begins a conversation whose replies are encoded at once, into a list.
-func converse(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame) {
+// newTestSession returns a session that encodes its replies at once, and collects them in a list.
+func newTestSession(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame) {
 	limits, frames := exchange.Limits{}.WithDefaults(), new([]protocol.Frame)
 	shared := exchange.NewShared(limits, 1)
 	return NewSession(exchange.ConnConfig{
@@ -110,8 +122,8 @@ func converse(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame)
 	}, Protocol{Numbers: OneAddress{Host: "here", Port: 1}, CreatesTopics: true}), shared, frames
 }
 
-// ask encodes a request of every field, of names that the broker does not and of such that it does know.
-func askFor(a *api, version int16) []byte {
+// encodeFullRequest encodes a request with every field set, with both known and unknown names.
+func encodeFullRequest(a *api, version int16) []byte {
 	r := kmsg.RequestForKey(a.key)
 	fill(reflect.ValueOf(r).Elem())
 	r.SetVersion(version)
@@ -124,12 +136,12 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 		Sentinel error
 		Code     protocol.Code
 	}{errors.New("surprise"), protocol.CodeInternal}) {
-		b := newMute(t, row.Sentinel)
+		b := newStubBroker(t, row.Sentinel)
 		for i := range apis {
 			a := &apis[i]
 			for version := a.minVersion; version <= a.maxVersion; version++ {
-				s, shared, frames := converse(b)
-				if _, err := s.Take(askFor(a, version), shared.Bytes.Hold(), time.Time{}); err != nil {
+				s, shared, frames := newTestSession(b)
+				if _, err := s.Take(encodeFullRequest(a, version), shared.Bytes.Hold(), time.Time{}); err != nil {
 					t.Fatalf("%s version %d: %v", a.name, version, err)
 				}
 				if len(*frames) != 1 || shared.Bytes.Used() != 0 {
@@ -176,12 +188,12 @@ func TestEveryCodeIsKnown(t *testing.T) {
 
 func FuzzTake(f *testing.F) {
 	for i := range apis {
-		f.Add(askFor(&apis[i], apis[i].minVersion))
-		f.Add(askFor(&apis[i], apis[i].maxVersion))
+		f.Add(encodeFullRequest(&apis[i], apis[i].minVersion))
+		f.Add(encodeFullRequest(&apis[i], apis[i].maxVersion))
 	}
-	b := newMute(f, partitions.ErrNotReady)
+	b := newStubBroker(f, partitions.ErrNotReady)
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		s, shared, frames := converse(b)
+		s, shared, frames := newTestSession(b)
 		_, err := s.Take(payload, shared.Bytes.Hold(), time.Time{})
 		if len(*frames) != 1 || shared.Bytes.Used() != 0 {
 			t.Errorf("%d answers, %d bytes held", len(*frames), shared.Bytes.Used())

@@ -22,7 +22,7 @@ import (
 // queueBroker is a broker with the queue "g" on the topic "ab". By default, its partitions accept
 // every acknowledgement and deliver offsets 0 to 9 to every OpAcquire.
 type queueBroker struct {
-	mute
+	stubBroker
 	t        *testing.T
 	sessions *ShareSessions
 	batch    []byte
@@ -40,7 +40,7 @@ type queueCall struct {
 
 func newQueueBroker(t *testing.T) *queueBroker {
 	var drawn uint64
-	b := &queueBroker{mute: newMute(t, nil), t: t, batch: batchOf(t, 10)}
+	b := &queueBroker{stubBroker: newStubBroker(t, nil), t: t, batch: batchOf(t, 10)}
 	b.sessions = NewShareSessions(exchange.Limits{}, func() uint64 { drawn++; return drawn })
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
@@ -122,7 +122,7 @@ type shareConn struct {
 }
 
 func (b *queueBroker) connect(user string) *shareConn {
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	s.shareSessions = b.sessions
 	if user != "" {
 		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: user})
@@ -151,7 +151,7 @@ func (c *shareConn) accepting(epoch int32, n int) *kmsg.ShareFetchRequest {
 
 func (c *shareConn) send(r kmsg.Request) {
 	*c.frames = nil
-	give(c.broker.t, c.Session, c.shared, r)
+	submit(c.broker.t, c.Session, c.shared, r)
 }
 
 func (c *shareConn) response() *kmsg.ShareFetchResponse {
@@ -237,7 +237,7 @@ func TestShareErrors(t *testing.T) {
 	b := newQueueBroker(t)
 	for err, code := range want {
 		c := b.connect("")
-		c.numbers, b.resp = pair{}, nil
+		c.numbers, b.resp = twoBrokers{}, nil
 		c.fetch(c.request(0, 0), codeNone)
 		b.resp = func(r queues.Request) *queues.Answer {
 			if r.Op == queues.OpStart {
@@ -402,7 +402,7 @@ func TestShareFetchIsChargedForItsSession(t *testing.T) {
 
 func TestShareFetchNeedsTheFeatureLevel(t *testing.T) {
 	b := newQueueBroker(t)
-	b.state = newMute(t, nil).state
+	b.state = newStubBroker(t, nil).state
 	c := b.connect("")
 	c.fetch(c.request(0, 0), codeUnsupportedVersion)
 }

@@ -155,7 +155,7 @@ func (r *shareRequest) merge(keys []shareKey) {
 	}
 }
 
-// resolve finds the parts' topics, and checks the client's rights to them. It returns the group's
+// resolve finds the parts' topics, and checks the client's ACLs for them. It returns the group's
 // settings.
 func (r *shareRequest) resolve() (config *queues.Config) {
 	var topic *catalog.Topic
@@ -252,7 +252,7 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	c.send(r.frame)
 }
 
-// recheck returns the records that the client may no longer read, because its rights may have changed
+// recheck returns the records that the client may no longer read, because its ACLs may have changed
 // while the request waited.
 func (r *shareRequest) recheck(a *exchange.Acquisition) {
 	if a.Records() == 0 || r.call.session.cfg.Broker.Catalog().Security == r.seen.Security {
@@ -261,7 +261,7 @@ func (r *shareRequest) recheck(a *exchange.Acquisition) {
 	now, groupErr := r.call.view(nil), r.call.checkGroup(r.group)
 	for i := range a.Parts {
 		if p := &a.Parts[i]; len(p.Acquired) > 0 {
-			// The client's next request reports a missing right to the group, which has no code here.
+			// The client's next request reports a missing ACL for the group, which has no code here.
 			if p.Err = now.CheckTopic(r.parts[i].topic); p.Err != nil || groupErr != nil {
 				a.Return(p)
 			}

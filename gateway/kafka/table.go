@@ -24,7 +24,7 @@ type api struct {
 	beforeLogin bool
 	// allowed reports whether a catalog has the ACLs and topics that a request needs. If not, the
 	// request waits for a catalog refresh before its handler runs. Nil means meetsNeeds, which is
-	// enough for a handler that refreshes the catalog itself (see call.see) and with needsController.
+	// enough for a handler that refreshes the catalog itself (see withCatalog) and with needsController.
 	allowed func(*call, exchange.CatalogView, kmsg.Request) bool
 
 	// ordering is one of the values in ordering.go. Use exclusive if in doubt.

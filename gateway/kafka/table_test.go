@@ -63,7 +63,7 @@ func TestOrderingAndWaitingArePinned(t *testing.T) {
 func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 	const topic, group = catalog.ResourceTopic, catalog.ResourceGroup
 	const cluster, transaction = catalog.ResourceCluster, catalog.ResourceTransactionalID
-	permitting := func(types ...catalog.ResourceType) ruled {
+	permitting := func(types ...catalog.ResourceType) aclBroker {
 		var rules []catalog.Rule
 		for _, of := range types {
 			rules = append(rules, catalog.Rule{
@@ -71,7 +71,7 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 				Operation: catalog.OperationAll, Permission: catalog.PermissionAllow,
 			})
 		}
-		b := ruledBy(t, rules...)
+		b := newACLBroker(t, rules...)
 		b.state.Level = catalog.NewestLevel
 		return b
 	}
@@ -82,7 +82,7 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 	oldLevel.state.Level = catalog.Transactions - 1
 	for _, test := range []struct {
 		name   string
-		broker ruled
+		broker aclBroker
 	}{
 		{"complete", permitting(topic, group, cluster, transaction)},
 		{"no-acls", permitting()},
@@ -94,7 +94,7 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		{"no-topic", noTopic},
 		{"old-level", oldLevel},
 	} {
-		s, _, _ := converse(test.broker)
+		s, _, _ := newTestSession(test.broker)
 		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 		if s.mustWait(&call{session: s, api: a, version: r.GetVersion()}, r) {
 			names = append(names, test.name)

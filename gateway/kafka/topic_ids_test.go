@@ -20,21 +20,21 @@ func requestsByID(t *testing.T, uuid [16]byte) []kmsg.Request {
 }
 
 func TestTopicIDs(t *testing.T) {
-	allowed := ruledBy(t, allowing(catalog.ResourceTopic)...)
+	allowed := newACLBroker(t, allowing(catalog.ResourceTopic)...)
 	allowed.err = nil
 	topic := allowed.state.Topic("ab").ID
 	for name, c := range map[string]struct {
-		broker ruled
+		broker aclBroker
 		uuid   [16]byte
 		code   int16
 	}{
 		"allowed":         {allowed, uuidOf(1, topic), codeNone},
-		"denied":          {ruledBy(t), uuidOf(1, topic), 29},
+		"denied":          {newACLBroker(t), uuidOf(1, topic), 29},
 		"deleted":         {allowed, uuidOf(1, topic+1), codeUnknownTopicID},
 		"another cluster": {allowed, uuidOf(2, topic), codeUnknownTopicID},
 	} {
 		for _, r := range requestsByID(t, c.uuid) {
-			resp := reflect.ValueOf(askAs(t, c.broker, r))
+			resp := reflect.ValueOf(sendAsAnn(t, c.broker, r))
 			codes, echoed := codesIn(resp), resp.Elem().FieldByName("Topics").Index(0).FieldByName("TopicID").Interface()
 			if slices.Max(codes) != c.code || echoed != c.uuid {
 				t.Errorf("%s, %T: codes %v for topic %x", name, r, codes, echoed)
@@ -44,7 +44,7 @@ func TestTopicIDs(t *testing.T) {
 }
 
 func TestLeaderHintsWithTopicIDs(t *testing.T) {
-	b := &led{scripted: newScripted(t, nil), node: 2, term: 7}
+	b := &epochBroker{scripted: newScripted(t, nil), node: 2, term: 7}
 	b.err = partitions.ErrNotLeader
 	requests := requestsByID(t, uuidOf(1, b.state.Topic("ab").ID))
 	fetch := roundTrip[*kmsg.FetchResponse](t, b, trio{}, requests[0])

@@ -21,18 +21,18 @@ import (
 
 // transacting is a broker at the feature level of transactions whose coordinators a test plays.
 type transacting struct {
-	mute
+	stubBroker
 	coordinate func(transactions.Request, func(transactions.Answer))
 	producers  func() []partitions.ActiveProducer
 	marked     *[]partitions.Marker
 }
 
 func newTransacting(t testing.TB, err error) *transacting {
-	b := &transacting{mute: newMute(t, err), marked: new([]partitions.Marker)}
+	b := &transacting{stubBroker: newStubBroker(t, err), marked: new([]partitions.Marker)}
 	state := *b.state
 	state.Level = catalog.Transactions
 	state.Topics = state.Topics.With(transactions.TopicID, &catalog.Topic{ID: transactions.TopicID, Name: transactions.TopicName})
-	b.state, b.coordinate = &state, b.mute.Transact
+	b.state, b.coordinate = &state, b.stubBroker.Transact
 	return b
 }
 
@@ -61,7 +61,7 @@ type line struct {
 }
 
 func newLine(t *testing.T, b exchange.Broker) *line {
-	s, shared, frames := converse(b)
+	s, shared, frames := newTestSession(b)
 	l := &line{t: t, session: s, shared: shared}
 	l.response = func(i int) kmsg.Response {
 		resp, body := l.requests[i].ResponseKind(), (*frames)[i].Payload()[4:]
@@ -228,7 +228,7 @@ func TestTransactionsWaitForTheirFeatureLevel(t *testing.T) {
 }
 
 func TestOutdatedFeatureLevelIsRetriableForTransactionalBatches(t *testing.T) {
-	b := newMute(t, partitions.ErrNotReady) // its catalog cannot be refreshed
+	b := newStubBroker(t, partitions.ErrNotReady) // its catalog cannot be refreshed
 	b.state.Level = catalog.Compaction
 	resp := newLine(t, b).ask(transactionalProduce(t)).(*kmsg.ProduceResponse)
 	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 5 && code != 6 {
@@ -267,7 +267,7 @@ func TestTransactionalIDNeedsItsACL(t *testing.T) {
 			if op == needed || op == catalog.OperationWrite {
 				want = nil
 			}
-			if got := errorCodes(askAs(t, b, r)); !slices.Equal(got, want) {
+			if got := errorCodes(sendAsAnn(t, b, r)); !slices.Equal(got, want) {
 				t.Errorf("%T with %v permission returned %v, want %v", r, op, got, want)
 			}
 		}

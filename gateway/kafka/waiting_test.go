@@ -15,9 +15,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// unheard is a broker that learns of rules when it refreshes its catalog.
-type unheard struct {
-	ruled
+// staleBroker learns of ACLs only when it refreshes its catalog.
+type staleBroker struct {
+	aclBroker
 	rules     []catalog.Rule
 	held      bool // refreshes wait in waiting
 	waiting   []func(error)
@@ -25,9 +25,9 @@ type unheard struct {
 	requests  []id.Partition
 }
 
-func (b *unheard) Catalog() *catalog.State { return b.state }
+func (b *staleBroker) Catalog() *catalog.State { return b.state }
 
-func (b *unheard) Refresh(done func(error)) {
+func (b *staleBroker) Refresh(done func(error)) {
 	b.refreshes++
 	if b.held {
 		b.waiting = append(b.waiting, done)
@@ -37,18 +37,18 @@ func (b *unheard) Refresh(done func(error)) {
 	done(nil)
 }
 
-func (b *unheard) learn() {
+func (b *staleBroker) learn() {
 	state := *b.state
 	state.Security = &catalog.Security{Rules: b.rules}
 	b.state = &state
 }
 
-func (b *unheard) ListOffsets(p id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+func (b *staleBroker) ListOffsets(p id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	b.requests = append(b.requests, p)
 	done(partitions.OffsetAnswer{})
 }
 
-// allowing lets ann do everything to resources of some types.
+// allowing returns ACLs that allow ann everything on resources of the given types.
 func allowing(all ...catalog.ResourceType) (rules []catalog.Rule) {
 	for _, of := range all {
 		name := "ab"
@@ -64,8 +64,8 @@ func allowing(all ...catalog.ResourceType) (rules []catalog.Rule) {
 // TestRightsUnheardOf: a right that was given through another broker a moment ago counts at every request.
 func TestRightsUnheardOf(t *testing.T) {
 	for i := range apis {
-		b := &unheard{ruled: ruledBy(t), rules: allowing(catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceCluster)}
-		resp := askAs(t, b, single(&apis[i]))
+		b := &staleBroker{aclBroker: newACLBroker(t), rules: allowing(catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceCluster)}
+		resp := sendAsAnn(t, b, single(&apis[i]))
 		if codes := codesIn(reflect.ValueOf(resp)); resp == nil || slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 }) {
 			t.Errorf("%s: %v after %d refreshes", apis[i].name, codes, b.refreshes)
 		}
@@ -83,12 +83,12 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 		r.Version, r.Topics = 5, []kmsg.ListOffsetsRequestTopic{{Topic: "ab", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, Timestamp: latestTime, CurrentLeaderEpoch: -1}}}}
 		return r
 	}
-	b := &unheard{ruled: ruledBy(t), rules: allowing(catalog.ResourceTopic), held: true}
-	s, shared, frames := converse(b)
+	b := &staleBroker{aclBroker: newACLBroker(t), rules: allowing(catalog.ResourceTopic), held: true}
+	s, shared, frames := newTestSession(b)
 	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
-	give(t, s, shared, list(0))
+	submit(t, s, shared, list(0))
 	b.learn()
-	give(t, s, shared, list(1))
+	submit(t, s, shared, list(1))
 	if len(b.requests) != 0 || b.refreshes != 1 {
 		t.Fatalf("%v were asked after %d refreshes", b.requests, b.refreshes)
 	}
@@ -98,7 +98,7 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 	}
 	b.rules = nil
 	b.learn()
-	give(t, s, shared, list(0))
+	submit(t, s, shared, list(0))
 	s.Close()
 	if a := read[*kmsg.ListOffsetsResponse](t, list(0), (*frames)[2]); a.Topics[0].Partitions[0].ErrorCode != deniedCodes[catalog.ResourceTopic] || shared.Bytes.Used() != 0 {
 		t.Errorf("%+v, %d bytes held", a, shared.Bytes.Used())
@@ -107,12 +107,12 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 
 // TestUnansweredWritesThatWaited: a client that wants no answers is told of a missing right by the end of its connection.
 func TestUnansweredWritesThatWaited(t *testing.T) {
-	b := &unheard{ruled: ruledBy(t)}
-	s, shared, _ := converse(b)
+	b := &staleBroker{aclBroker: newACLBroker(t)}
+	s, shared, _ := newTestSession(b)
 	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	r := kmsg.NewPtrProduceRequest()
 	r.Version, r.Topics = 7, []kmsg.ProduceRequestTopic{{Topic: "ab", Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)}}
-	give(t, s, shared, r)
+	submit(t, s, shared, r)
 	next := kmsg.NewRequestFormatter().AppendRequest(nil, r, 8)[4:]
 	if _, err := s.Take(next, shared.Bytes.Hold(), time.Time{}); err == nil {
 		t.Error("the connection goes on")
@@ -133,13 +133,13 @@ func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
 	}
 	allow(catalog.ResourceGroup, "g")
 	allow(catalog.ResourceTopic, "ab")
-	s, shared, _ := converse(b)
+	s, shared, _ := newTestSession(b)
 	s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})
 	beats := func(epoch int32, pattern *string, wanted string, topics ...id.Topic) {
 		t.Helper()
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		r.Version, r.Group, r.MemberID, r.MemberEpoch, r.SubscribedTopicRegex = 1, "g", "m", epoch, pattern
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		if received.Pattern != wanted || !slices.Equal(received.Topics, topics) || received.Same&(groups.SamePattern|groups.SameTopics) != 0 {
 			t.Errorf("%+v, want the pattern %q and the topics %q", received, wanted, topics)
 		}

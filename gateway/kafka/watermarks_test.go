@@ -22,8 +22,8 @@ func (b *backlogged) Fetch(_ id.Partition, _ partitions.Fetch, done func(partiti
 
 func TestUnreadPartitionsHaveWatermarks(t *testing.T) {
 	for _, memoryExhausted := range []bool{false, true} {
-		b := &backlogged{deferring{mute: newMute(t, nil)}, produceOne(t, 1, -1).Topics[0].Partitions[0].Records}
-		s, shared, frames := converse(b)
+		b := &backlogged{deferring{stubBroker: newStubBroker(t, nil)}, produceOne(t, 1, -1).Topics[0].Partitions[0].Records}
+		s, shared, frames := newTestSession(b)
 		if memoryExhausted && !shared.Bytes.Account("other").Hold().Try(s.cfg.Limits.InflightBytesInAll) {
 			t.Fatal("no room")
 		}
@@ -34,7 +34,7 @@ func TestUnreadPartitionsHaveWatermarks(t *testing.T) {
 			r.MaxBytes = 50 << 20
 			shared.Bytes.Hold().Try(s.cfg.Limits.InflightBytesInAll/32 - 64<<10) // what a small client may still take
 		}
-		give(t, s, shared, r)
+		submit(t, s, shared, r)
 		b.completeAll()
 		resp := read[*kmsg.FetchResponse](t, r, (*frames)[0])
 		if len(b.calls) == 0 || memoryExhausted != (resp.ThrottleMillis > 0) {

@@ -14,15 +14,15 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// scene is what is there, and what is asked about it in this order.
+// scene is a set of topics, and the requests to send about them in order.
 type scene struct {
 	name   string        // of its file in testdata
 	begin  func(*broker) // nil: there is nothing else to wait for
 	topics []topic
-	asks   []ask
+	asks   []sceneRequest
 }
 
-// topic is there before a scene begins.
+// topic is a topic that exists before a scene begins.
 type topic struct {
 	name       string
 	partitions int32
@@ -30,8 +30,8 @@ type topic struct {
 	records    [][]byte // batches of partition 0
 }
 
-// ask is a request, and the versions in which it is sent.
-type ask struct {
+// sceneRequest is a request, and the versions in which it is sent.
+type sceneRequest struct {
 	what     string // it is about
 	versions []int16
 	request  kmsg.Request
@@ -56,20 +56,20 @@ func scenes() []scene {
 	}
 }
 
-// answered is a request with the answers to it.
-type answered struct {
+// requestLog is a request with its responses.
+type requestLog struct {
 	name  string // of the API, and what the request is about
 	tells []observation
 }
 
-// observation is what a broker says to a request in some versions.
+// observation is a broker's response to a request in some versions.
 type observation struct {
 	versions []int16
 	facts    []fact
 }
 
-// play has a broker answer a scene.
-func (b *broker) play(s scene) (all []answered) {
+// play sends a scene's requests to a broker and returns the responses.
+func (b *broker) play(s scene) (all []requestLog) {
 	b.t.Helper()
 	if s.begin != nil {
 		s.begin(b)
@@ -79,14 +79,14 @@ func (b *broker) play(s scene) (all []answered) {
 	}
 	for _, a := range s.asks {
 		name := strings.TrimSuffix(reflect.TypeOf(a.request).Elem().Name(), "Request")
-		one := answered{name: name + ": " + a.what}
+		one := requestLog{name: name + ": " + a.what}
 		b.fit(reflect.ValueOf(a.request))
 		for _, version := range a.versions {
 			if !b.slow && version != futureVersion && !b.advertises(a.request.Key(), version) {
 				continue // the comparison of ApiVersions reports it
 			}
 			a.request.SetVersion(version)
-			facts := b.tell(b.ask(a.request))
+			facts := b.flatten(b.roundTrip(a.request))
 			if b.slow {
 				b.settle(a.request)
 			}
@@ -102,7 +102,7 @@ func (b *broker) play(s scene) (all []answered) {
 	return all
 }
 
-// record is the address of a real Kafka whose answers are to be recorded.
+// record is the address of a real Kafka whose responses are to be recorded.
 var record = flag.String("record", "", "record the answers of the Kafka at this `address`")
 
 // TestAnswers sends every scene and every sequence to Troupe and compares the responses with those
@@ -133,7 +133,7 @@ func TestAnswers(t *testing.T) {
 func recording(name string) string { return filepath.Join("testdata", name+".txt") }
 
 func recordScenes(t *testing.T) {
-	kafka := meet(t, *record, true)
+	kafka := connect(t, *record, true)
 	kafka.clear()
 	for _, s := range scenes() {
 		if err := os.WriteFile(recording(s.name), write(kafka.play(s)), 0o644); err != nil {
@@ -143,7 +143,7 @@ func recordScenes(t *testing.T) {
 }
 
 func compareScenes(t *testing.T, page *page) {
-	b := meet(t, troupetest.Start(t).KafkaAddr(), false)
+	b := connect(t, troupetest.Start(t).KafkaAddr(), false)
 	for _, s := range scenes() {
 		text, err := os.ReadFile(recording(s.name))
 		if err != nil {
@@ -172,7 +172,7 @@ func TestEveryAPIIsAsked(t *testing.T) {
 			sent[a.request.Key()] = append(sent[a.request.Key()], a.versions...)
 		}
 	}
-	b := meet(t, troupetest.Start(t).KafkaAddr(), false)
+	b := connect(t, troupetest.Start(t).KafkaAddr(), false)
 	for _, api := range b.must(versions("", "")).(*kmsg.ApiVersionsResponse).ApiKeys {
 		if api.ApiKey == kmsg.SASLHandshake.Int16() || api.ApiKey == kmsg.SASLAuthenticate.Int16() {
 			continue // the Kafka that was recorded has no listener to log in at: real clients judge logins, in gateway/troupetest

@@ -10,8 +10,8 @@ import (
 // compactionScene covers what cleanup.policy changes at once, before any compaction pass.
 func compactionScene() scene {
 	key, future := []byte("k"), id.Timestamp(time.Now().Add(48*time.Hour).UnixMilli())
-	keyed, keyless := batch.Record{Timestamp: begun, Key: key}, batch.Record{Timestamp: begun}
-	emptyKey := batch.Record{Timestamp: begun, Key: []byte{}}
+	keyed, keyless := batch.Record{Timestamp: firstTimestamp, Key: key}, batch.Record{Timestamp: firstTimestamp}
+	emptyKey := batch.Record{Timestamp: firstTimestamp, Key: []byte{}}
 	keyedLate, keylessLate := batch.Record{Timestamp: future, Key: key}, batch.Record{Timestamp: future}
 	of := func(codec batch.Codec, producer id.Producer, all ...batch.Record) []byte {
 		b := batch.NewBuilder(codec)
@@ -38,7 +38,7 @@ func compactionScene() scene {
 	v11 := []int16{11}
 	return scene{name: "compaction", topics: []topic{
 		withPolicy("table", "compact"), withPolicy("both", "compact,delete"), withPolicy("neither", ""),
-	}, asks: []ask{
+	}, asks: []sceneRequest{
 		{"without a key", span(3, 13), produce(-1, "table", to(0, plain(keyless)))},
 		{"with an empty key", v11, produce(-1, "table", to(0, plain(emptyKey)))},
 		{"with some keys", v11, produce(-1, "table", to(0, plain(keyed, keyless, emptyKey, keyless)))},

@@ -16,7 +16,7 @@ func configsScene() scene {
 	changed := func() *kmsg.DescribeConfigsRequest {
 		return describeConfigs(configsOf(ofTopic, "pets", "max.message.bytes", "message.timestamp.type", "retention.ms"))
 	}
-	return scene{name: "configs", topics: []topic{{name: "orders", partitions: 1, settings: []string{"max.message.bytes", "2048"}}, {name: "pets", partitions: 1}}, asks: []ask{
+	return scene{name: "configs", topics: []topic{{name: "orders", partitions: 1, settings: []string{"max.message.bytes", "2048"}}, {name: "pets", partitions: 1}}, asks: []sceneRequest{
 		{"some of a topic", span(0, 4), describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes", "message.timestamp.type", "cleanup.policy", "compression.type", "min.insync.replicas"))},
 		{"all of a topic", []int16{4}, describeConfigs(configsOf(ofTopic, "orders"))},
 		{"with synonyms and documentation", span(1, 4), explained(describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes", "retention.bytes")))},
@@ -101,7 +101,7 @@ func alterConfigs(validate bool, of ...kmsg.AlterConfigsRequestResource) *kmsg.A
 	return r
 }
 
-// newConfigs chooses the settings of a resource; they are names and values in turn.
+// newConfigs returns the new settings of a resource. settings alternates names and values.
 func newConfigs(of kmsg.ConfigResourceType, name string, settings ...string) kmsg.AlterConfigsRequestResource {
 	one := kmsg.AlterConfigsRequestResource{ResourceType: of, ResourceName: name}
 	for i := 0; i < len(settings); i += 2 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// difference is a field that a broker tells otherwise than Kafka.
+// difference is a field in which a broker's response differs from Kafka's.
 type difference struct {
 	request    string
 	versions   []int16
@@ -15,7 +15,7 @@ type difference struct {
 	kafka, got string // or nothing
 }
 
-// nothing stands for a field that is not told.
+// nothing is the value of an absent field.
 const nothing = "nothing"
 
 func (d difference) String() string {
@@ -26,8 +26,8 @@ func (d difference) String() string {
 	return fmt.Sprintf("%s: %s is %s, Kafka returns %s", request, d.field, d.got, d.kafka)
 }
 
-// differences compares the answers to one request, version by version.
-func differences(kafka, got answered) (all []difference) {
+// differences compares the responses to one request, version by version.
+func differences(kafka, got requestLog) (all []difference) {
 	for _, one := range got.tells {
 		for _, version := range one.versions {
 			i := slices.IndexFunc(kafka.tells, func(t observation) bool { return slices.Contains(t.versions, version) })
@@ -35,7 +35,7 @@ func differences(kafka, got answered) (all []difference) {
 				all = append(all, difference{got.name, []int16{version}, "recording", nothing, there})
 				continue
 			}
-			for _, d := range unlike(kafka.tells[i].facts, one.facts) {
+			for _, d := range diffFacts(kafka.tells[i].facts, one.facts) {
 				d.request = got.name
 				if i := slices.IndexFunc(all, func(a difference) bool { return a.field == d.field && a.kafka == d.kafka && a.got == d.got }); i >= 0 {
 					all[i].versions = append(all[i].versions, version)
@@ -49,9 +49,9 @@ func differences(kafka, got answered) (all []difference) {
 	return all
 }
 
-// unlike lists the fields that differ, and the structures that only one of the two tells of. Where one has not answered at all, that is the one
-// difference.
-func unlike(kafka, got []fact) (all []difference) {
+// diffFacts lists the fields that differ, and the structures that only one response has. If one
+// side has not responded, that is the only difference.
+func diffFacts(kafka, got []fact) (all []difference) {
 	if ended(kafka) != ended(got) {
 		return []difference{{field: whole + ".Connection", kafka: cmp.Or(ended(kafka), "answered"), got: cmp.Or(ended(got), "answered")}}
 	}
@@ -73,7 +73,7 @@ func unlike(kafka, got []fact) (all []difference) {
 	return slices.CompactFunc(all, func(a, b difference) bool { return a.field == b.field })
 }
 
-// ended tells what came instead of an answer; "" for an answer.
+// ended returns what happened instead of a response, or "" if there was one.
 func ended(facts []fact) string {
 	if len(facts) == 1 && facts[0].name == connection {
 		return facts[0].value
@@ -81,7 +81,7 @@ func ended(facts []fact) string {
 	return ""
 }
 
-// contents are the fields of an answer by their whole names, and the structures that hold them.
+// contents holds a response's fields by their full names, and the structures that contain them.
 type contents struct {
 	fields     map[string]string
 	structures map[string]bool
@@ -91,16 +91,16 @@ func index(facts []fact) contents {
 	c := contents{map[string]string{}, map[string]bool{whole: true}}
 	for _, f := range facts {
 		c.fields[f.of+"."+f.name] = f.value
-		for _, outer := range around(f.of) {
+		for _, outer := range ancestors(f.of) {
 			c.structures[outer] = true
 		}
 	}
 	return c
 }
 
-// lacks returns the outermost structure around one, itself included, that is not there; "" if it is.
+// lacks returns the outermost missing structure on the path to the given one, or "" if that exists.
 func (c contents) lacks(of string) string {
-	for _, outer := range around(of) {
+	for _, outer := range ancestors(of) {
 		if !c.structures[outer] {
 			return outer
 		}
@@ -108,8 +108,9 @@ func (c contents) lacks(of string) string {
 	return ""
 }
 
-// around lists the structures that hold a structure, and itself, from the outermost on. Keys of elements may have dots in them.
-func around(of string) (all []string) {
+// ancestors lists the structures on the path to a structure, outermost first and including itself.
+// Keys of elements may contain dots.
+func ancestors(of string) (all []string) {
 	for i := range of {
 		if strings.HasPrefix(of[i:], "].") {
 			all = append(all, of[:i+1])

@@ -6,16 +6,17 @@ import (
 	"troupe/partitions/batch"
 )
 
-// written are the records of the topic that is read: five in three batches, whose times do not rise from each to the next.
+// written returns the topic that is read: five records in three batches, with timestamps that are
+// not in order.
 func written() topic {
 	return topic{name: "orders", partitions: 2, settings: kept, records: [][]byte{
-		records("a", "b"), packed(batch.Zstd, "c", "d"), recordsAt(begun+500, "e"),
+		records("a", "b"), packed(batch.Zstd, "c", "d"), recordsAt(firstTimestamp+500, "e"),
 	}}
 }
 
 func fetchScene() scene {
 	const all = 1 << 20
-	return scene{name: "fetch", topics: []topic{written()}, asks: []ask{
+	return scene{name: "fetch", topics: []topic{written()}, asks: []sceneRequest{
 		{"everything", span(4, 18), fetch(0, all, "orders", from(0, 0, all))},
 		{"from the middle of a batch", span(4, 18), fetch(0, all, "orders", from(0, 3, all))},
 		{"at the end", span(4, 18), fetch(0, all, "orders", from(0, 5, all))},
@@ -42,7 +43,7 @@ func fetchScene() scene {
 	}}
 }
 
-// fetch reads at once, or waits some milliseconds where there is nothing.
+// fetch returns a fetch that waits for up to the given milliseconds.
 func fetch(wait, maxBytes int32, topic string, partitions ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = wait, 1, maxBytes

@@ -73,7 +73,7 @@ func (m *member) poll(alone bool) (idle bool, code int16) {
 // heartbeat sends a heartbeat with an epoch and no other news, and ignores any assignment.
 func (m *member) heartbeat(epoch int32) int16 {
 	if m.protocol == consumer {
-		return m.conn.must(versioned(1, lives(m.group, m.id, epoch))).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
+		return m.conn.must(versioned(1, steadyHeartbeat(m.group, m.id, epoch))).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
 	}
 	req := heartbeat(m.group, m.id, epoch)
 	req.InstanceID = m.instance
@@ -81,7 +81,7 @@ func (m *member) heartbeat(epoch int32) int16 {
 }
 
 func (m *member) consumerHeartbeat() int16 {
-	req := versioned(1, lives(m.group, m.id, m.epoch))
+	req := versioned(1, steadyHeartbeat(m.group, m.id, m.epoch))
 	if m.epoch == 0 {
 		req.InstanceID, req.RebalanceTimeoutMillis = m.instance, 60_000
 	}
@@ -181,7 +181,7 @@ func (m *member) assign(members []kmsg.JoinGroupResponseMember) (all []kmsg.Sync
 // leave leaves the group for good.
 func (m *member) leave() int16 {
 	if m.protocol == consumer {
-		req := versioned(1, lives(m.group, m.id, -1))
+		req := versioned(1, steadyHeartbeat(m.group, m.id, -1))
 		req.InstanceID = m.instance
 		return m.conn.must(req).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
 	}
@@ -199,7 +199,7 @@ func (m *member) suspend() int16 {
 	if m.protocol == classic {
 		return 0
 	}
-	req := versioned(1, lives(m.group, m.id, -2))
+	req := versioned(1, steadyHeartbeat(m.group, m.id, -2))
 	req.InstanceID = m.instance
 	return m.conn.must(req).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
 }

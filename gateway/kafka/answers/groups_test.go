@@ -10,9 +10,9 @@ import (
 // broker chooses itself.
 const theMember = "THE MEMBER"
 
-// groupsScene is the life of a group of one member, and what goes wrong on the way.
+// groupsScene covers the lifecycle of a group of one member, including errors.
 func groupsScene() scene {
-	return scene{name: "groups", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, asks: []ask{
+	return scene{name: "groups", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, asks: []sceneRequest{
 		{"without a name", span(0, 9), joinGroup("", "", "consumer", "range")},
 		{"with a session too short", span(0, 9), joinTimes(joinGroup("g", "", "consumer", "range"), 10)},
 		{"with a session too long", span(0, 9), joinTimes(joinGroup("g", "", "consumer", "range"), 1<<30)},
@@ -82,7 +82,7 @@ func groupsScene() scene {
 	}}
 }
 
-// joinGroup asks to enter a group whose members read the topic orders, with any of some protocols.
+// joinGroup returns a JoinGroup that subscribes to the topic orders with the given protocols.
 func joinGroup(group, member, kind string, protocols ...string) *kmsg.JoinGroupRequest {
 	r := kmsg.NewPtrJoinGroupRequest()
 	r.Group, r.MemberID, r.ProtocolType, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = group, member, kind, 60_000, 1000

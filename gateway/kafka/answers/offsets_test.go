@@ -3,7 +3,7 @@ package answers
 import "github.com/twmb/franz-go/pkg/kmsg"
 
 func offsetsScene() scene {
-	return scene{name: "offsets", topics: []topic{written()}, asks: []ask{
+	return scene{name: "offsets", topics: []topic{written()}, asks: []sceneRequest{
 		{"the end", span(1, 11), listOffsets("orders", at(0, -1))},
 		{"the beginning", span(1, 11), listOffsets("orders", at(0, -2))},
 		{"the newest record", span(1, 11), listOffsets("orders", at(0, -3))},
@@ -11,11 +11,11 @@ func offsetsScene() scene {
 		{"the end of what lies elsewhere", span(1, 11), listOffsets("orders", at(0, -5))},
 		{"the first offset not yet uploaded", span(8, 11), listOffsets("orders", at(0, -6))},
 		{"a time that means nothing", span(1, 11), listOffsets("orders", at(0, -99))},
-		{"the time of the first record", span(1, 11), listOffsets("orders", at(0, int64(begun)))},
-		{"a time between records", span(1, 11), listOffsets("orders", at(0, int64(begun)+1))},
-		{"a time within a packed batch", span(1, 11), listOffsets("orders", at(0, int64(begun)+1000))},
+		{"the time of the first record", span(1, 11), listOffsets("orders", at(0, int64(firstTimestamp)))},
+		{"a time between records", span(1, 11), listOffsets("orders", at(0, int64(firstTimestamp)+1))},
+		{"a time within a packed batch", span(1, 11), listOffsets("orders", at(0, int64(firstTimestamp)+1000))},
 		{"before all records", span(1, 11), listOffsets("orders", at(0, 0))},
-		{"behind all records", span(1, 11), listOffsets("orders", at(0, int64(begun)+9000))},
+		{"behind all records", span(1, 11), listOffsets("orders", at(0, int64(firstTimestamp)+9000))},
 		{"the end of an empty partition", span(1, 11), listOffsets("orders", at(1, -1))},
 		{"the newest record of an empty partition", span(7, 11), listOffsets("orders", at(1, -3))},
 		{"a time in an empty partition", span(1, 11), listOffsets("orders", at(1, 0))},
@@ -35,7 +35,7 @@ func offsetsScene() scene {
 }
 
 func deleteRecordsScene() scene {
-	return scene{name: "delete-records", topics: []topic{written()}, asks: []ask{
+	return scene{name: "delete-records", topics: []topic{written()}, asks: []sceneRequest{
 		{"beyond the end", span(0, 2), deleteRecords("orders", before(0, 6))},
 		{"below -1", span(0, 2), deleteRecords("orders", before(0, -2))},
 		{"none", span(0, 2), deleteRecords("orders", before(0, 0))},

@@ -12,7 +12,7 @@ import (
 //	# ListOffsets: the end
 //	versions 1 2 3
 //	Topics[orders].Partitions[0] Timestamp=-1 Offset=5
-func write(all []answered) []byte {
+func write(all []requestLog) []byte {
 	var out strings.Builder
 	for i, a := range all {
 		if i > 0 {
@@ -43,13 +43,13 @@ func write(all []answered) []byte {
 func spaced(versions []int16) string { return strings.Trim(fmt.Sprint(versions), "[]") }
 
 // parse reads what write has written.
-func parse(t *testing.T, text string) (all []answered) {
+func parse(t *testing.T, text string) (all []requestLog) {
 	for _, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
 		switch {
 		case len(words) == 0:
 		case words[0] == "#":
-			all = append(all, answered{name: strings.TrimPrefix(line, "# ")})
+			all = append(all, requestLog{name: strings.TrimPrefix(line, "# ")})
 		case words[0] == "versions":
 			one := observation{}
 			for _, w := range words[1:] {

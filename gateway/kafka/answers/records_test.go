@@ -9,25 +9,25 @@ import (
 	"troupe/partitions/id"
 )
 
-// begun is the time of the first record of each batch; the others follow a second after each other.
-const begun id.Timestamp = 1_700_000_000_000
+// firstTimestamp is the timestamp of each batch's first record. The others follow one second apart.
+const firstTimestamp id.Timestamp = 1_700_000_000_000
 
 // kept are the settings of topics whose records are older than retention permits.
 var kept = []string{"retention.ms", "-1"}
 
-func records(values ...string) []byte { return recordsAt(begun, values...) }
+func records(values ...string) []byte { return recordsAt(firstTimestamp, values...) }
 
 func recordsAt(at id.Timestamp, values ...string) []byte {
 	return build(batch.None, at, batch.NoProducer, batch.NoEpoch, batch.NoSequence, values)
 }
 
 func packed(codec batch.Codec, values ...string) []byte {
-	return build(codec, begun, batch.NoProducer, batch.NoEpoch, batch.NoSequence, values)
+	return build(codec, firstTimestamp, batch.NoProducer, batch.NoEpoch, batch.NoSequence, values)
 }
 
 // numbered returns the batch of an idempotent producer.
 func numbered(producer id.Producer, epoch int16, sequence int32, values ...string) []byte {
-	return build(batch.None, begun, producer, epoch, sequence, values)
+	return build(batch.None, firstTimestamp, producer, epoch, sequence, values)
 }
 
 func build(codec batch.Codec, at id.Timestamp, producer id.Producer, epoch int16, sequence int32, values []string) []byte {
@@ -42,7 +42,7 @@ func build(codec batch.Codec, at id.Timestamp, producer id.Producer, epoch int16
 	return whole
 }
 
-// Where fields stand in a batch; its checksum counts from the attributes on.
+// Offsets of fields in a batch. Its checksum covers everything from the attributes on.
 const (
 	atLength          = 8
 	atMagic           = 16
@@ -54,7 +54,7 @@ const (
 	atCount           = 57
 )
 
-// patched returns a batch with other bytes at a place, and the checksum to them.
+// patched returns a batch with some bytes replaced, and a matching checksum.
 func patched(b []byte, at int, bytes ...byte) []byte {
 	b = slices.Clone(b)
 	copy(b[at:], bytes)

@@ -2,7 +2,7 @@ package answers
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// acl is one that allows ann to read; change makes another of it.
+// acl returns a request that allows ann to read, as modified by change.
 func acl(change func(*kmsg.CreateACLsRequestCreation)) *kmsg.CreateACLsRequest {
 	one := kmsg.CreateACLsRequestCreation{
 		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "orders", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
@@ -12,7 +12,7 @@ func acl(change func(*kmsg.CreateACLsRequestCreation)) *kmsg.CreateACLsRequest {
 	return &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{one}}
 }
 
-// aclFilter lets all through that are about a resource, or all there are.
+// aclFilter matches the ACLs of one resource, or all.
 func aclFilter(pattern kmsg.ACLResourcePatternType, name *string) kmsg.DeleteACLsRequestFilter {
 	return kmsg.DeleteACLsRequestFilter{
 		ResourceType: kmsg.ACLResourceTypeAny, ResourceName: name, ResourcePatternType: pattern, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
@@ -48,11 +48,11 @@ func users(names ...string) *kmsg.DescribeUserSCRAMCredentialsRequest {
 	return r
 }
 
-// securityScene makes and deletes users and rules.
+// securityScene creates and deletes users and ACLs.
 func securityScene() scene {
 	const any, match = kmsg.ACLResourcePatternTypeAny, kmsg.ACLResourcePatternTypeMatch
 	orders := "orders"
-	return scene{name: "security", asks: []ask{
+	return scene{name: "security", asks: []sceneRequest{
 		{"of nobody", span(1, 3), aclsOf(any, nil)},
 		{"one", span(1, 3), acl(func(*kmsg.CreateACLsRequestCreation) {})},
 		{"for a prefix", []int16{3}, acl(func(c *kmsg.CreateACLsRequestCreation) {

@@ -93,7 +93,7 @@ func (s suite) each(b *broker, f func(b *broker, i int)) {
 }
 
 func (s suite) record(t *testing.T) {
-	kafka, texts := meet(t, *record, true), make([]string, len(s.sequences))
+	kafka, texts := connect(t, *record, true), make([]string, len(s.sequences))
 	s.each(kafka, func(b *broker, i int) {
 		texts[i] = "# " + s.sequences[i].name + "\n"
 		for _, step := range s.sequences[i].steps {
@@ -121,7 +121,7 @@ func (s suite) compare(t *testing.T, page *page) {
 	if len(recorded) != len(s.sequences) {
 		t.Fatalf("%d sequences are recorded, there are %d: run make kafka-answers", len(recorded), len(s.sequences))
 	}
-	s.each(meet(t, troupetest.Start(t).KafkaAddr(), false), func(b *broker, i int) {
+	s.each(connect(t, troupetest.Start(t).KafkaAddr(), false), func(b *broker, i int) {
 		lines := strings.Split(recorded[i], "\n")[1:]
 		for n, step := range s.sequences[i].steps {
 			if n >= len(lines) || !strings.HasPrefix(lines[n], step.name+" =>") {
@@ -132,7 +132,7 @@ func (s suite) compare(t *testing.T, page *page) {
 				name, value, _ := strings.Cut(word, "=")
 				want = append(want, fact{whole, name, value})
 			}
-			for _, d := range unlike(want, step.run(b)) {
+			for _, d := range diffFacts(want, step.run(b)) {
 				d.request, d.field = step.name, strings.TrimPrefix(d.field, whole+".")
 				page.check(b.t, d)
 			}

@@ -228,7 +228,7 @@ func (m *shareMember) label(topicID [16]byte, partition int32) string {
 func (m *shareMember) fetch(options ...shareOption) step {
 	return step{m.stepName("ShareFetch", options), func(b *broker) (o outcome) {
 		r := m.request(b, options)
-		answer, err := m.conn.ask(r)
+		answer, err := m.conn.roundTrip(r)
 		if err != nil {
 			o.add("Closed", err)
 			return o
@@ -290,7 +290,7 @@ func summarizeAcquired(p *kmsg.ShareFetchResponseTopicPartition, showsSplits boo
 func (m *shareMember) acknowledge(options ...shareOption) step {
 	return step{m.stepName("ShareAcknowledge", options), func(b *broker) (o outcome) {
 		r := acknowledgementsOf(m.request(b, options))
-		answer, err := m.conn.ask(r)
+		answer, err := m.conn.roundTrip(r)
 		if err != nil {
 			o.add("Closed", err)
 			return o

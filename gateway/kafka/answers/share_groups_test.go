@@ -16,7 +16,7 @@ func shareGroupsScene() scene {
 	describe := func(group string) *kmsg.ShareGroupDescribeRequest {
 		return &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{group}, IncludeAuthorizedOperations: true}
 	}
-	consumer := lives("s", "c", 0)
+	consumer := steadyHeartbeat("s", "c", 0)
 	consumer.RebalanceTimeoutMillis, consumer.SubscribedTopicNames = 1000, []string{"jobs"}
 	consumer.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	listShare := &kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}
@@ -28,7 +28,7 @@ func shareGroupsScene() scene {
 		return changeConfigs(true, kmsg.ConfigResourceTypeGroupConfig, "s", change(kmsg.IncrementalAlterConfigOpSet, name, value))
 	}
 	topics := []topic{{name: "jobs", partitions: 2, records: [][]byte{records("a", "b", "c")}}, {name: "other", partitions: 1}}
-	return scene{name: "share-groups", begin: (*broker).coordinate, topics: topics, asks: []ask{
+	return scene{name: "share-groups", begin: (*broker).coordinate, topics: topics, asks: []sceneRequest{
 		{"without a group", v1, join("", "m")},
 		{"without a member", v1, join("s", "")},
 		{"without topics", v1, shareBeat("s", "m", 0)},

@@ -20,20 +20,21 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// What comes instead of an answer.
+// What can happen instead of a response.
 var (
 	errClosed = errors.New("closed")
 	errSilent = errors.New("silent") // the next request is answered
 	errHangs  = errors.New("hangs")  // nor is the next
 )
 
-// patience bounds the wait for an answer. A recorded broker that takes longer than its bound never answers: it has nothing else to do.
+// These bound the wait for a response. A recorded broker has nothing else to do, so one that
+// exceeds its timeout will never respond.
 const (
 	timeout         = 30 * time.Second
 	recordedTimeout = 10 * time.Second
 )
 
-// broker is one that is asked, over a connection at a time.
+// broker is a broker under test, reached over one connection at a time.
 type broker struct {
 	t       *testing.T
 	address string
@@ -49,8 +50,9 @@ type broker struct {
 	rounds int // counts settle
 }
 
-// meet begins to talk to the broker at an address, once that can hand out producer ids, which is the last that a new one can.
-func meet(t *testing.T, address string, slow bool) *broker {
+// connect connects to a broker, and waits until it allocates producer IDs, which is the last thing
+// that a new broker becomes able to do.
+func connect(t *testing.T, address string, slow bool) *broker {
 	b := &broker{t: t, address: address, slow: slow, ids: map[string][16]byte{}}
 	t.Cleanup(b.hangUp)
 	r := kmsg.NewPtrMetadataRequest()
@@ -85,8 +87,8 @@ func (b *broker) hangUp() {
 	}
 }
 
-// ask sends a request and returns its answer, or what comes instead.
-func (b *broker) ask(r kmsg.Request) (kmsg.Response, error) {
+// roundTrip sends a request and returns its response, or what happened instead.
+func (b *broker) roundTrip(r kmsg.Request) (kmsg.Response, error) {
 	b.t.Helper()
 	if b.conn == nil {
 		conn, err := net.Dial("tcp", b.address)
@@ -131,7 +133,8 @@ func (b *broker) ask(r kmsg.Request) (kmsg.Response, error) {
 	return answer, nil
 }
 
-// ApiVersions is answered in version 0 where its version is not known, and never has a header with tags.
+// An ApiVersions response is in version 0 if the request's version is unknown, and its header never
+// has tags.
 const apiVersions = 18
 
 func isReset(err error) bool {
@@ -139,7 +142,7 @@ func isReset(err error) bool {
 	return errors.As(err, &network)
 }
 
-// send writes a request. A broker that has closed the connection is found out by the read.
+// send writes a request. If the broker has closed the connection, the next read reports it.
 func (b *broker) send(r kmsg.Request) {
 	b.sent++
 	bound := timeout
@@ -150,17 +153,17 @@ func (b *broker) send(r kmsg.Request) {
 	_, _ = b.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("answers")).AppendRequest(nil, r, b.sent))
 }
 
-// must is ask for what cannot fail.
+// must is roundTrip for requests that cannot fail.
 func (b *broker) must(r kmsg.Request) kmsg.Response {
 	b.t.Helper()
-	answer, err := b.ask(r)
+	answer, err := b.roundTrip(r)
 	if err != nil {
 		b.t.Fatalf("%T version %d: %v", r, r.GetVersion(), err)
 	}
 	return answer
 }
 
-// until asks again until an answer will do, which it does soon.
+// until retries until a condition holds, which should be soon.
 func (b *broker) until(what string, does func() bool) {
 	b.t.Helper()
 	for begun := time.Now(); !does(); {
@@ -170,7 +173,7 @@ func (b *broker) until(what string, does func() bool) {
 	}
 }
 
-// create makes a topic and waits until each of its partitions answers.
+// create creates a topic and waits until each of its partitions responds.
 func (b *broker) create(t topic) {
 	b.t.Helper()
 	r := createTopics(false, newTopic(t.name, t.partitions, -1, t.settings...))
@@ -198,14 +201,14 @@ func (b *broker) create(t topic) {
 	b.ids[t.name] = b.look(t.name).TopicID
 }
 
-// look returns what Metadata tells of a topic.
+// look returns a topic's metadata.
 func (b *broker) look(name string) kmsg.MetadataResponseTopic {
 	r := metadata(name)
 	r.Version, r.AllowAutoTopicCreation = 12, false
 	return b.must(r).(*kmsg.MetadataResponse).Topics[0]
 }
 
-// waitFor waits until topics are there that a slow broker makes after it has answered.
+// waitFor waits for topics that a slow broker creates after it has responded.
 func (b *broker) waitFor(topics []kmsg.MetadataRequestTopic) {
 	b.t.Helper()
 	for _, t := range topics {
@@ -234,8 +237,8 @@ func (b *broker) clear() {
 	}
 }
 
-// settle waits until the broker goes by what a request has changed. Kafka's brokers carry changes out in their order: what was before the
-// making of a topic that has gone again is done.
+// settle waits until a request's change has taken effect. Kafka's brokers apply changes in order,
+// so it creates and deletes a topic and waits for that.
 func (b *broker) settle(after kmsg.Request) {
 	b.t.Helper()
 	switch r := after.(type) {
@@ -252,7 +255,7 @@ func (b *broker) settle(after kmsg.Request) {
 	}
 }
 
-// idOf stands in requests for the id of a topic, which each broker chooses itself.
+// idOf returns a placeholder in requests for a topic's ID, which each broker chooses itself.
 func idOf(name string) (id [16]byte) {
 	copy(id[:], name)
 	return id
@@ -268,7 +271,7 @@ func (b *broker) nameOf(id [16]byte) string {
 	return "an-id"
 }
 
-// fit puts the ids that topics and members have here into a request.
+// fit replaces the placeholders in a request with this broker's topic and member IDs.
 func (b *broker) fit(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:

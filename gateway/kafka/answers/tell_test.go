@@ -15,32 +15,33 @@ import (
 	"troupe/partitions/batch"
 )
 
-// fact is one field of an answer.
+// fact is one field of a response.
 type fact struct {
 	of    string // the structure, by the fields and elements that lead to it, or whole
 	name  string
 	value string // without spaces
 }
 
-// there is told of structures all of whose fields have their defaults.
+// there is the value recorded for a structure whose fields all have their defaults.
 const there = "there"
 
-// whole is the answer itself, which no field leads to.
+// whole is the name of the response's top-level structure.
 const whole = "answer"
 
-// teller turns answers into facts. Fields with their default are left out, which is also what fields of other versions have, and elements are
-// called by what they are about, in its order: Kafka's own order is that of its hash tables.
-type teller struct {
+// flattener turns responses into facts. It omits fields with default values, which includes the
+// fields of other versions. Elements are named and sorted by their keys, because Kafka's own order
+// is that of its hash tables.
+type flattener struct {
 	broker *broker
 	facts  []fact
 	quorum bool // the response describes the metadata log, whose length is each broker's own
 }
 
-// connection is told of where there is no answer.
+// connection is the field that is recorded if there is no response.
 const connection = "Connection"
 
-// tell returns what an answer says, or what came instead.
-func (b *broker) tell(answer kmsg.Response, err error) []fact {
+// flatten returns the facts of a response, or of what happened instead.
+func (b *broker) flatten(answer kmsg.Response, err error) []fact {
 	if err != nil {
 		return []fact{{whole, connection, err.Error()}}
 	}
@@ -53,17 +54,18 @@ func (b *broker) tell(answer kmsg.Response, err error) []fact {
 	if resp, is := answer.(*kmsg.ShareGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
 		b.epoch = resp.MemberEpoch
 	}
-	t := teller{broker: b, quorum: answer.Key() == kmsg.DescribeQuorum.Int16()}
+	t := flattener{broker: b, quorum: answer.Key() == kmsg.DescribeQuorum.Int16()}
 	t.structure(whole, "", reflect.ValueOf(answer).Elem())
 	return t.facts
 }
 
-func (t *teller) add(of, name, value string) {
+func (t *flattener) add(of, name, value string) {
 	t.facts = append(t.facts, fact{of, name, cmp.Or(strings.ReplaceAll(value, " ", "_"), `""`)})
 }
 
-// structure tells a structure's own fields first, without the one that it is called by, then those of the structures in it.
-func (t *teller) structure(of, key string, v reflect.Value) {
+// structure records a structure's own fields, except its key, and then those of its nested
+// structures.
+func (t *flattener) structure(of, key string, v reflect.Value) {
 	standard := reflect.New(v.Type())
 	standard.Interface().(interface{ Default() }).Default()
 	var nested []func()
@@ -91,7 +93,7 @@ func (t *teller) structure(of, key string, v reflect.Value) {
 	}
 }
 
-// keys are the fields by which elements of lists are called, the likeliest first.
+// keys are the fields that name list elements, most likely first.
 var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID"}
 
 // hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
@@ -100,7 +102,7 @@ func hasOnlyID(v reflect.Value) bool {
 	return name.Kind() == reflect.String && name.IsZero() && id.IsValid() && !id.IsZero()
 }
 
-func (t *teller) list(of string, v reflect.Value) {
+func (t *flattener) list(of string, v reflect.Value) {
 	type element struct {
 		by, key string
 		value   reflect.Value
@@ -141,8 +143,8 @@ func (t *teller) list(of string, v reflect.Value) {
 	}
 }
 
-// value tells a field that is no structure.
-func (t *teller) value(name string, v reflect.Value) string {
+// value formats a field that is not a structure.
+func (t *flattener) value(name string, v reflect.Value) string {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if v.IsNil() {
@@ -184,7 +186,7 @@ func errorName(code int16) string {
 // thisYear is later than any time in a record here, and earlier than the clock.
 var thisYear = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 
-func (t *teller) number(name string, n int64) string {
+func (t *flattener) number(name string, n int64) string {
 	text := strconv.FormatInt(n, 10)
 	switch {
 	case n < 0:
@@ -205,7 +207,7 @@ func (t *teller) number(name string, n int64) string {
 	return text
 }
 
-func (t *teller) text(name, text string) string {
+func (t *flattener) text(name, text string) string {
 	switch {
 	case text == "":
 		return ""
@@ -223,8 +225,8 @@ func (t *teller) text(name, text string) string {
 	return text
 }
 
-// batches tells the records of a fetch, a line for each batch.
-func (t *teller) batches(of string, all []byte) {
+// batches records the records of a fetch, one line per batch.
+func (t *flattener) batches(of string, all []byte) {
 	for i := 0; len(all) > 0; i++ {
 		of := fmt.Sprintf("%s.Batches[%d]", of, i)
 		h, err := batch.ParseHeader(all)

@@ -7,7 +7,7 @@ import (
 )
 
 func topicsScene() scene {
-	return scene{name: "topics", topics: []topic{{name: "orders", partitions: 1}, {name: "a.b", partitions: 1}, {name: "lost", partitions: 1}, {name: "gone", partitions: 1}}, asks: []ask{
+	return scene{name: "topics", topics: []topic{{name: "orders", partitions: 1}, {name: "a.b", partitions: 1}, {name: "lost", partitions: 1}, {name: "gone", partitions: 1}}, asks: []sceneRequest{
 		{"one", []int16{0}, createTopics(false, newTopic("made-0", 1, 1))},
 		{"another", []int16{2}, createTopics(false, newTopic("made-2", 1, 1))},
 		{"of two partitions", []int16{7}, createTopics(false, newTopic("made-7", 2, 1))},
@@ -56,7 +56,7 @@ func topicsScene() scene {
 }
 
 func partitionsScene() scene {
-	return scene{name: "partitions", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 2}}, asks: []ask{
+	return scene{name: "partitions", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 2}}, asks: []sceneRequest{
 		{"one more", []int16{0}, createPartitions(false, more("orders", 3))},
 		{"two more", []int16{3}, createPartitions(false, more("orders", 5))},
 		{"only validated", span(0, 3), createPartitions(true, more("pets", 3))},
@@ -75,7 +75,7 @@ func partitionsScene() scene {
 }
 
 func reassignmentsScene() scene {
-	return scene{name: "reassignments", topics: []topic{{name: "orders", partitions: 2}}, asks: []ask{
+	return scene{name: "reassignments", topics: []topic{{name: "orders", partitions: 2}}, asks: []sceneRequest{
 		{"to this broker, where it is", span(0, 1), reassign("orders", 0, 0)},
 		{"given up, where none is under way", span(0, 1), reassign("orders", 1)},
 		{"to a broker that is not there", span(0, 1), reassign("orders", 0, 99)},
@@ -90,7 +90,8 @@ func reassignmentsScene() scene {
 	}}
 }
 
-// reassign has a partition move to some brokers; none: it is to stay where it was.
+// reassign returns a request that moves a partition to the given brokers. Without brokers it
+// cancels the move.
 func reassign(topic string, partition int32, brokers ...int32) *kmsg.AlterPartitionAssignmentsRequest {
 	r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: brokers}}}}
@@ -111,7 +112,7 @@ func createTopics(validate bool, topics ...kmsg.CreateTopicsRequestTopic) *kmsg.
 	return r
 }
 
-// newTopic describes a topic; settings are names and values in turn.
+// newTopic describes a topic. settings alternates names and values.
 func newTopic(name string, partitions int32, replicas int16, settings ...string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, partitions, replicas
@@ -123,7 +124,7 @@ func newTopic(name string, partitions int32, replicas int16, settings ...string)
 	return t
 }
 
-// placed has partition 0 go to a broker.
+// placed assigns partition 0 to a broker.
 func placed(t kmsg.CreateTopicsRequestTopic, broker int32) kmsg.CreateTopicsRequestTopic {
 	t.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{broker}}}
 	return t
@@ -150,7 +151,7 @@ func createPartitions(validate bool, topics ...kmsg.CreatePartitionsRequestTopic
 	return r
 }
 
-// more asks for a number of partitions, the new ones on some brokers.
+// more requests a partition count, with the new partitions on the given brokers.
 func more(name string, partitions int32, brokers ...int32) kmsg.CreatePartitionsRequestTopic {
 	t := kmsg.NewCreatePartitionsRequestTopic()
 	t.Topic, t.Count = name, partitions
