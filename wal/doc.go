@@ -90,7 +90,7 @@
 // descriptor that wrote it or one that was opened before the error was first reported. That fsync
 // fails for the affected log and poisons it.
 //
-// The error may instead belong to a log that has written but is not waiting yet. So after a failed
+// The error may also belong to a log that has written but is not waiting yet. So after a failed
 // syncfs, only fsyncs are used until the process restarts.
 //
 // There is one error that syncfs never reports. If delayed allocation fails, Linux drops the pages
