@@ -10,7 +10,7 @@ import (
 // replicas that respond have finished. In a cluster, call it on any running broker. Tombstones stay
 // for the topic's delete.retention.ms.
 func (b *Broker) Compact(ctx context.Context, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
+	ctx, cancel := context.WithTimeout(ctx, startStopTimeout)
 	defer cancel()
 	c, err := client.New(b.clientOptions()...)
 	if err != nil {

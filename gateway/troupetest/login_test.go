@@ -97,7 +97,7 @@ func TestFranzLogsIn(t *testing.T) {
 			plain.Auth{User: "ann", Pass: password}.AsMechanism(),
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), startStopTimeout)
 	defer cancel()
 	var all []*kgo.Client
 	dial := func(m sasl.Mechanism) *kgo.Client {
