@@ -202,7 +202,7 @@ func (w *World) rest(admin *Admin) {
 		w.marks.count(MarkHalfUpgraded)
 		w.scheduler.Run(w.scheduler.Now()+restHalfUpgraded, w.over)
 	}
-	if w.cluster.finishUpgrade(); !w.reach("upgrade", w.cluster.raised) {
+	if w.cluster.finishUpgrade(); !w.reach("upgrade", w.cluster.raised) || !w.unblockCompaction() {
 		return
 	}
 	if w.several() && chance(w.cluster.random, 40) {

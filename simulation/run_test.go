@@ -47,6 +47,17 @@ func everyPromiseIsKept(t *testing.T, seeds uint64, realDisk bool) {
 	}
 }
 
+// TestCompactionAfterABrokerIsLostDuringAnUpgrade replays a seed in which a broker loses its disk
+// before the feature level has risen. Its former node ID holds the level back until it is removed.
+func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
+	if !apart(t) {
+		return
+	}
+	if r := Run(Config{Seed: 37200853, Nodes: 4}); r.Violation != nil {
+		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
+	}
+}
+
 // childSeed makes the test binary run one seed and print its hash, for TestSameSeedSameHash.
 const childSeed = "TROUPE_SIMULATION_SEED"
 

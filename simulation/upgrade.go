@@ -87,10 +87,36 @@ func (c *Cluster) raised() bool {
 	if !c.Up() || c.earlier() || s == nil {
 		return false
 	}
-	for _, n := range s.NodeIDs() {
-		if s.Nodes[n].State != catalog.Gone && !slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.identity == n }) {
-			return true
-		}
+	if len(c.lostNodes(s)) > 0 {
+		return true
 	}
 	return !slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.node.Router().Catalog().Level != catalog.NewestLevel })
+}
+
+// unblockCompaction decommissions the lost brokers that keep the feature level too low for
+// compaction, as an operator would, and waits for the level to rise. The level rightly waits for a
+// broker that is down unless the catalog has recorded that the broker supports it.
+func (w *World) unblockCompaction() bool {
+	s := w.operator.catalog()
+	if !w.options.Compaction || s == nil || s.Level >= catalog.Compaction {
+		return true
+	}
+	blocking := slices.DeleteFunc(w.cluster.lostNodes(s), func(n id.Node) bool { return s.Nodes[n].Level >= catalog.Compaction })
+	if len(blocking) == 0 {
+		return true
+	}
+	for _, n := range blocking {
+		w.operator.start(&drainTask{node: n})
+	}
+	return w.reach("decommission", func() bool { return w.cluster.newestLevel() >= catalog.Compaction && w.cluster.raised() })
+}
+
+// lostNodes returns the node IDs that are still in the cluster although no broker has them any more.
+func (c *Cluster) lostNodes(s *catalog.State) (lost []id.Node) {
+	for _, n := range s.NodeIDs() {
+		if s.Nodes[n].State != catalog.Gone && !slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.identity == n }) {
+			lost = append(lost, n)
+		}
+	}
+	return lost
 }
