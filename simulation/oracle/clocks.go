@@ -7,25 +7,26 @@ import (
 	"troupe/partitions/id"
 )
 
-// WrongClock is a time in which the wall clock of some broker was ahead of the right one, or behind it.
+// WrongClock is an interval in which a broker's wall clock was ahead of the true time, or behind it
+// if Ahead is negative.
 type WrongClock struct {
 	Since, Until time.Duration
 	Ahead        time.Duration
 }
 
-// Clocks is what the wall clocks of the brokers showed during a run.
+// Clocks describes the brokers' wall clocks during a run.
 type Clocks struct {
-	Start id.Timestamp // of a right clock when the run began
+	Start id.Timestamp // the true time at the start of the run
 	Wrong []*WrongClock
 }
 
-// sinceStart is how long after the beginning of the run a right clock shows a time.
+// sinceStart converts a timestamp to the time since the start of the run.
 func (c *Clocks) sinceStart(t id.Timestamp) time.Duration {
 	return time.Duration(t-c.Start) * time.Millisecond
 }
 
-// stamps demands that the time of every record is the one that its client gave it or, where the leader gives the time, one that some clock
-// showed between its sending and its reading.
+// stamps checks that every record has its client's timestamp or, if the leader sets it, a time that
+// some clock showed between the send and the read.
 func (o *Oracle) stamps() *Violation {
 	if o.Clocks == nil {
 		return nil
@@ -43,11 +44,11 @@ func (o *Oracle) stamps() *Violation {
 	return nil
 }
 
-// shown tells whether some clock showed a time between two moments.
+// shown reports whether any clock showed t within an interval.
 func (o *Oracle) shown(t id.Timestamp, from, until time.Duration) bool {
 	between := func(ahead, from, until time.Duration) bool {
 		right := o.Clocks.sinceStart(t) - ahead
-		return from-time.Millisecond <= right && right <= until // a time is cut to milliseconds
+		return from-time.Millisecond <= right && right <= until // timestamps are truncated to milliseconds
 	}
 	return between(0, from, until) || slices.ContainsFunc(o.Clocks.Wrong, func(w *WrongClock) bool {
 		return between(w.Ahead, max(from, w.Since), min(until, w.Until))

@@ -7,13 +7,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// A record's time is one that a clock showed while it was under way: the right one, or that of a broker whose clock was wrong then.
+// A record's timestamp must be one that a clock showed while the record was in flight: the true
+// time, or that of a broker whose clock was wrong then.
 func TestOracleKnowsWhatClocksShowed(t *testing.T) {
 	const start id.Timestamp = 1_767_225_600_000
 	wrong := []*WrongClock{{Since: 10 * time.Second, Until: 20 * time.Second, Ahead: time.Hour}, {Since: 40 * time.Second, Until: Never, Ahead: -time.Hour}}
 	for _, test := range []struct {
 		name         string
-		stamp        time.Duration // after the beginning, as the record says
+		stamp        time.Duration // the record's timestamp, relative to the start of the run
 		sent, polled time.Duration
 		astray       bool
 	}{

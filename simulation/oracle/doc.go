@@ -1,8 +1,9 @@
-// Package oracle judges what clients asked and were told. A History holds the sends, reads and questions of all clients of a run, simulated or
-// against real processes; Oracle.Judge names the first promise that they show broken.
+// Package oracle checks a history of client operations for anomalies. A History holds the sends,
+// reads and offset requests of all clients of a run, whether simulated or against real processes.
+// Oracle.Judge returns the first invariant that they violate.
 //
-// It knows nothing of brokers, faults or schedulers. What a run may forgive is given to it: deleted partitions, damage to the only replica (Harm),
-// and how wrong clocks were (Clocks).
+// The oracle knows nothing of brokers, faults or schedulers. The caller tells it what to excuse:
+// deleted partitions, damage to a partition's only replica (Harm), and clock offsets (Clocks).
 //
 // Start reading at history.go, then oracle.go.
 package oracle

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// What members of consumer groups did and were told is judged here: no two of a group read a partition at the same time, and how far the group has
-// come in it never goes back.
+// This file checks consumer groups: no two members of a group own a partition at the same time, and
+// committed offsets never decrease.
 
 // shared is a partition that a group reads.
 type shared struct {
@@ -22,7 +22,7 @@ func (s shared) compare(other shared) int {
 	return cmp.Or(cmp.Compare(s.group, other.group), s.partition.Compare(other.partition))
 }
 
-// owners demands that nobody is given a partition while it is another's.
+// owners checks that no partition is assigned to a member while another still owns it.
 func (o *Oracle) owners() *Violation {
 	all := map[shared][]*Tenure{}
 	for _, t := range o.history.Tenures {
@@ -32,7 +32,7 @@ func (o *Oracle) owners() *Violation {
 		}
 	}
 	for _, s := range slices.SortedFunc(maps.Keys(all), shared.compare) {
-		tenures := all[s] // in the order in which they began
+		tenures := all[s] // ordered by start time
 		last := tenures[0]
 		for _, t := range tenures[1:] {
 			if t.From < last.Until && t.Member != last.Member {
@@ -49,9 +49,10 @@ func (o *Oracle) owners() *Violation {
 	return nil
 }
 
-// committed demands that what a group is told of its offsets somebody has committed, in that life of the topic, and that they never go back.
+// committed checks that every offset that a group fetched was committed for that topic ID, and that
+// the offsets never decrease.
 func (o *Oracle) committed() *Violation {
-	wanted, answers := map[shared]map[id.Offset]bool{}, map[shared][]told{}
+	wanted, observed := map[shared]map[id.Offset]bool{}, map[shared][]observation{}
 	for _, c := range o.history.Commits {
 		s := shared{c.Group, c.Partition}
 		if wanted[s] == nil {
@@ -59,7 +60,7 @@ func (o *Oracle) committed() *Violation {
 		}
 		wanted[s][c.Offset] = true
 		if c.Completed != Never {
-			answers[s] = append(answers[s], told{invoked: c.Invoked, completed: c.Completed, at: c.Offset})
+			observed[s] = append(observed[s], observation{invoked: c.Invoked, completed: c.Completed, at: c.Offset})
 		}
 	}
 	for _, a := range o.history.Offsets {
@@ -69,10 +70,10 @@ func (o *Oracle) committed() *Violation {
 				"group %s fetched offset %d for %v at %s, but that offset was never committed",
 				s.group, a.Offset, s.partition, Moment(a.Completed))
 		}
-		answers[s] = append(answers[s], told{invoked: a.Invoked, completed: a.Completed, at: max(a.Offset, 0)})
+		observed[s] = append(observed[s], observation{invoked: a.Invoked, completed: a.Completed, at: max(a.Offset, 0)})
 	}
-	for _, s := range slices.SortedFunc(maps.Keys(answers), shared.compare) {
-		if q, floor := lower(answers[s], 0, func(told) bool { return true }); q != nil && !o.Harmed[s.partition].Excuses() {
+	for _, s := range slices.SortedFunc(maps.Keys(observed), shared.compare) {
+		if q, floor := lower(observed[s], 0, func(observation) bool { return true }); q != nil && !o.Harmed[s.partition].Excuses() {
 			return NewViolation("commit-fell",
 				"group %s had committed offset %d for %v, but the lower offset %d was returned for a later request, "+
 					"sent at %s",

@@ -2,19 +2,21 @@ package oracle
 
 import "troupe/partitions/id"
 
-// Harm is what damage to a partition's files excuses. The damage itself excuses nothing: what a client is not told to be damaged must be there,
-// and right.
+// Harm is what damage to a partition's files excuses. Damage alone excuses nothing: unless a client
+// receives an error for it, the data must be present and correct.
 type Harm struct {
-	// Told: a client was answered DAMAGED. From then on nothing of the partition needs to be served; what is, must be right.
+	// Told is set once a client has received DAMAGED. From then on the partition need not serve
+	// anything, but what it serves must be correct.
 	Told bool
-	// Lossy: what was hit was durable without anything else on the disk that tells so: the limit that wal/doc.go states. It reads
-	// as a tear, and everything from an offset on may be gone and its offsets used again.
+	// Lossy is set if nothing else on the disk proved that the damaged data was durable, which is
+	// the limitation described in wal/doc.go. The damage looks like a torn write, so the records at
+	// offset From and later may be lost and their offsets reused.
 	Lossy bool
 	From  id.Offset
 }
 
-// Excuses tells that a partition need not keep what it acknowledged.
+// Excuses reports whether the partition may have lost acknowledged records.
 func (h *Harm) Excuses() bool { return h != nil && (h.Told || h.Lossy) }
 
-// Forgets tells that what an offset held may be something else now.
+// Forgets reports whether an offset may have been reused.
 func (h *Harm) Forgets(at id.Offset) bool { return h != nil && h.Lossy && at >= h.From }

@@ -7,20 +7,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// Value is what a simulated client writes into a record. It is unique in its run, so that every copy can be recognised.
+// Value is what a client writes into a record. It is unique within a run, so that every copy can be
+// identified.
 type Value int64
 
-// History has the questions and answers of all clients, in the order in which the answers came.
+// History holds the operations of all clients. Sends, trims and commits are added when they start,
+// and reads when they complete.
 type History struct {
 	Sends []*Send
 	// Bursts group the Sends that were pipelined without idempotence.
 	Bursts []*Burst
 	Polls  []*Poll
 	Lists  []*List
-	// Searches are the questions for a time.
+	// Searches are the lookups by timestamp.
 	Searches []*Search
 	Trims    []*Trim
-	// For consumer groups: which member had a partition when, the offsets that members committed, and those that they were told.
+	// For consumer groups: when each member owned a partition, the offsets that members committed,
+	// and those that they fetched.
 	Tenures []*Tenure
 	Commits []*GroupCommit
 	Offsets []*GroupOffset
@@ -34,19 +37,21 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	OutcomeUnknown      Outcome = iota // no answer, or one that says so
-	OutcomeAcknowledged                // the broker says that it is durable
-	OutcomeFailed                      // the broker says that it was not appended
+	OutcomeUnknown      Outcome = iota // no response, or one that says that the outcome is unknown
+	OutcomeAcknowledged                // the broker reported it as durable
+	OutcomeFailed                      // the broker reported that it was not appended
 )
 
-// Send is one batch that a client wanted to append, with all its retries.
+// Send is one batch that a client tried to append, with all its retries.
 type Send struct {
 	Client    int
 	Partition id.Partition
 	Values    []Value
-	// Quiet says that an acknowledgement promises nothing: the batch was sent with acks none, or with acks leader to one of several replicas.
+	// Quiet is set if an acknowledgement guarantees nothing: the batch was sent with acks=none, or
+	// with acks=leader to a replicated partition.
 	Quiet bool
-	// Repeats says that the log may have the batch several times, because the client sent it again without idempotence.
+	// Repeats is set if the log may have the batch several times, because the client retries
+	// without idempotence.
 	Repeats bool
 	// Producer and Sequence identify an idempotent send; Producer is 0 otherwise.
 	Producer id.Producer
@@ -68,46 +73,47 @@ type Seen struct {
 	Stamp  id.Timestamp
 }
 
-// Poll is one answered fetch.
+// Poll is one completed fetch.
 type Poll struct {
 	Client    int
 	Partition id.Partition
 	Invoked   time.Duration
 	Completed time.Duration
-	// Offset is what the fetch asked for. Records begin there unless the log starts later.
+	// Offset is the requested offset. Records begin there unless the log starts later.
 	Offset        id.Offset
 	Records       []Seen
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	// Next is the offset after the last batch, if that batch is empty, and otherwise 0.
 	Next id.Offset
-	// Damaged says that the partition is damaged, so that the end in the answer need not be its real one.
+	// Damaged is set if the partition reported damage, so that HighWatermark may not be its real
+	// end.
 	Damaged bool
-	// Weak says that the leader may have been deposed without knowing it.
+	// Weak is set if the leader may have been deposed without knowing it.
 	Weak bool
 	Term id.Term // of that leader; 0: unknown
-	// Anonymous says that the answer has no term, as in Kafka's protocol. The client cannot recognise a deposed leader by it, so the answer may show
-	// less than earlier ones.
+	// Anonymous is set if the response has no term, as in the Kafka protocol. The client then
+	// cannot detect a deposed leader, so the offsets may be lower than in earlier responses.
 	Anonymous bool
 }
 
-// List is one answer that names a partition's beginning and end.
+// List is one response with a partition's start and end offsets.
 type List struct {
-	Client    int // a consumer's number; for a producer -1 less its number, because the two do not share what they know
+	Client    int // a consumer's number, or -1 minus a producer's number, because the two share no state
 	Partition id.Partition
 	Invoked   time.Duration
 	Completed time.Duration
 	Earliest  id.Offset
 	Latest    id.Offset
-	// Proposed says that Latest includes records that are not committed. A crash may take them back.
+	// Proposed is set if Latest includes uncommitted records, which a crash may remove.
 	Proposed bool
 	Weak     bool    // as in Poll
 	Term     id.Term // as in Poll
-	// Exact says that only the end was asked for.
+	// Exact is set for a request for the end offset alone, which must be linearizable.
 	Exact bool
 }
 
-// Search is one answered ListOffsets for a time.
+// Search is one completed ListOffsets request for a timestamp.
 type Search struct {
 	Client        int
 	Partition     id.Partition
@@ -126,11 +132,12 @@ type Trim struct {
 	Partition id.Partition
 	Before    id.Offset
 	Invoked   time.Duration
-	Completed time.Duration // never: refused, or not answered
-	LogStart  id.Offset     // in the answer
+	Completed time.Duration // Never if it failed or got no response
+	LogStart  id.Offset     // from the response
 }
 
-// Tenure is the time in which one member certainly had a partition: from the answer that assigned it to the last heartbeat whose answer still did.
+// Tenure is an interval in which a member certainly owned a partition: from the response that
+// assigned it to the last heartbeat whose response confirmed it.
 type Tenure struct {
 	Group, Member string
 	Partition     id.Partition
@@ -143,10 +150,10 @@ type GroupCommit struct {
 	Partition     id.Partition
 	Offset        id.Offset
 	Invoked       time.Duration
-	Completed     time.Duration // never: refused, or not answered
+	Completed     time.Duration // Never if it failed or got no response
 }
 
-// GroupOffset is one answer with a group's committed offset.
+// GroupOffset is one response with a group's committed offset.
 type GroupOffset struct {
 	Group     string
 	Partition id.Partition
@@ -155,10 +162,11 @@ type GroupOffset struct {
 	Completed time.Duration
 }
 
-// Lag is how much older than its sending a record's time is. Times rise and fall within a batch and between batches.
+// Lag returns how long before its send a record is timestamped. It makes timestamps rise and fall
+// within and between batches.
 func (v Value) Lag() id.Timestamp { return id.Timestamp(v * 37 % 100) }
 
-// Encode makes a record's value: the number, followed by so many bytes of filling.
+// Encode returns a record's value: the number, followed by filling bytes of padding.
 func (v Value) Encode(filling int) []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, 8+filling), uint64(v))
 	for i := range filling {
@@ -167,7 +175,7 @@ func (v Value) Encode(filling int) []byte {
 	return b
 }
 
-// DecodeValue reads what Encode has made. ok is false for other bytes.
+// DecodeValue parses the output of Encode. ok is false for any other bytes.
 func DecodeValue(b []byte) (v Value, ok bool) {
 	if len(b) < 8 {
 		return 0, false

@@ -12,15 +12,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// end is an operation on a partition's end: an append that moves it from base by count, or a question that was told base (count
-// 0).
+// end is an operation on a partition's end offset: an append of count records at base, or a request
+// that returned base (count is 0).
 type end struct {
 	base  id.Offset
 	count id.Offset
 }
 
-// linear demands that the appends and the answers about where a partition ends fit into one order that respects time: each
-// takes effect at one moment between question and answer.
+// linear checks that appends and end offset requests are linearizable: each takes effect at one
+// moment between its request and its response.
 func (o *Oracle) linear() *Violation {
 	history := map[id.Partition][]porcupine.Operation{}
 	covered := map[id.Partition][]end{}
@@ -47,7 +47,8 @@ func (o *Oracle) linear() *Violation {
 	return nil
 }
 
-// effect tells where a send took effect, if that is known and it did so once, and by when.
+// effect returns the offset at which a send took effect and the time by which it did, or -1 unless
+// it is known to have done so exactly once.
 func (o *Oracle) effect(s *Send) (at id.Offset, returned time.Duration) {
 	if s.Outcome == OutcomeAcknowledged && !s.Quiet && s.Base >= 0 {
 		return s.Base, s.Completed
@@ -62,12 +63,12 @@ func operation(client int, e end, invoked, returned time.Duration) porcupine.Ope
 	return porcupine.Operation{ClientId: client, Input: e, Call: int64(invoked), Return: int64(min(returned, math.MaxInt64/2))}
 }
 
-// endModel is a partition's end as the only state. Offsets that no known send covers were taken by others: the end passes them
-// at any time.
+// endModel is a model whose only state is a partition's end offset. Offsets that no known send
+// covers belong to other writes, so the end may pass them at any time.
 func endModel(covered []end) porcupine.Model {
 	covered = slices.Clone(covered)
 	sort.Slice(covered, func(i, j int) bool { return covered[i].base < covered[j].base })
-	// reach is how far the end may have come from a state without any known send.
+	// reach returns how far the end may advance from a state without any known send.
 	reach := func(state id.Offset) id.Offset {
 		i := sort.Search(len(covered), func(i int) bool { return covered[i].base+covered[i].count > state })
 		if i == len(covered) {

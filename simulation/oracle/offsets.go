@@ -9,24 +9,26 @@ import (
 	"troupe/partitions/id"
 )
 
-// told is one answer that names a partition's beginning or end.
-type told struct {
-	// invoked is never for an answer to no question. completed is never for one that later answers need not agree with.
+// observation is an offset from one response, such as a partition's start or end.
+type observation struct {
+	// invoked is Never if the observation need not agree with earlier ones. completed is Never if
+	// later ones need not agree with it.
 	invoked, completed time.Duration
 	at                 id.Offset
-	// weak: the broker may not have known the newest offset. The answer must agree with earlier ones to the same client, and with those of leaders up
-	// to its own term.
+	// weak is set if the broker may have had outdated state. The offset must then agree only with
+	// earlier ones of the same client, and with those from leaders up to its own term.
 	weak   bool
 	client int
-	term   id.Term // of the leader that answered; 0: unknown
+	term   id.Term // of the responding leader; 0 if unknown
 }
 
-// watermarks checks that a partition's end never falls: every answer must be at least as high as all that came before its question.
+// watermarks checks that a partition's end never decreases: every response must be at least as high
+// as all that arrived before its request was sent.
 func (o *Oracle) watermarks() *Violation {
-	answers := map[id.Partition][]told{}
+	observed := map[id.Partition][]observation{}
 	for _, p := range o.history.Polls {
 		if !p.Damaged && !p.Anonymous {
-			answers[p.Partition] = append(answers[p.Partition], told{p.Invoked, p.Completed, p.HighWatermark, p.Weak, p.Client, p.Term})
+			observed[p.Partition] = append(observed[p.Partition], observation{p.Invoked, p.Completed, p.HighWatermark, p.Weak, p.Client, p.Term})
 		}
 	}
 	for _, l := range o.history.Lists {
@@ -34,78 +36,78 @@ func (o *Oracle) watermarks() *Violation {
 		if l.Proposed {
 			completed = Never
 		}
-		answers[l.Partition] = append(answers[l.Partition], told{l.Invoked, completed, l.Latest, l.Weak, l.Client, l.Term})
+		observed[l.Partition] = append(observed[l.Partition], observation{l.Invoked, completed, l.Latest, l.Weak, l.Client, l.Term})
 	}
 	for _, s := range o.history.Searches {
-		answers[s.Partition] = append(answers[s.Partition], told{s.Invoked, s.Completed, s.HighWatermark, s.Weak, s.Client, s.Term})
+		observed[s.Partition] = append(observed[s.Partition], observation{s.Invoked, s.Completed, s.HighWatermark, s.Weak, s.Client, s.Term})
 	}
 	for _, s := range o.history.Sends {
 		if s.Outcome == OutcomeAcknowledged && !s.Quiet && s.Base >= 0 {
 			end := s.Base + id.Offset(len(s.Values))
-			answers[s.Partition] = append(answers[s.Partition], told{invoked: Never, completed: s.Completed, at: end, term: s.Term})
+			observed[s.Partition] = append(observed[s.Partition], observation{invoked: Never, completed: s.Completed, at: end, term: s.Term})
 		}
 	}
-	o.forgive(answers)
-	return fallen("watermark-fell", "high watermark", answers)
+	o.forgive(observed)
+	return findDecrease("watermark-fell", "high watermark", observed)
 }
 
-// starts checks the same for a partition's beginning.
+// starts checks the same for a partition's start.
 func (o *Oracle) starts() *Violation {
-	answers := map[id.Partition][]told{}
+	observed := map[id.Partition][]observation{}
 	for _, p := range o.history.Polls {
 		if !p.Damaged && !p.Anonymous {
-			answers[p.Partition] = append(answers[p.Partition], told{p.Invoked, p.Completed, p.LogStart, p.Weak, p.Client, p.Term})
+			observed[p.Partition] = append(observed[p.Partition], observation{p.Invoked, p.Completed, p.LogStart, p.Weak, p.Client, p.Term})
 		}
 	}
 	for _, l := range o.history.Lists {
-		answers[l.Partition] = append(answers[l.Partition], told{l.Invoked, l.Completed, l.Earliest, l.Weak, l.Client, l.Term})
+		observed[l.Partition] = append(observed[l.Partition], observation{l.Invoked, l.Completed, l.Earliest, l.Weak, l.Client, l.Term})
 	}
 	for _, t := range o.history.Trims {
 		if t.Completed != Never {
-			answers[t.Partition] = append(answers[t.Partition], told{invoked: t.Invoked, completed: t.Completed, at: t.LogStart})
+			observed[t.Partition] = append(observed[t.Partition], observation{invoked: t.Invoked, completed: t.Completed, at: t.LogStart})
 		}
 	}
-	o.forgive(answers)
-	return fallen("log-start-fell", "log start offset", answers)
+	o.forgive(observed)
+	return findDecrease("log-start-fell", "log start offset", observed)
 }
 
-// forgive drops the answers about partitions that may have lost their end.
-func (o *Oracle) forgive(answers map[id.Partition][]told) {
+// forgive drops the observations of partitions that may have lost their tail.
+func (o *Oracle) forgive(observed map[id.Partition][]observation) {
 	for p, h := range o.Harmed {
 		if h.Lossy {
-			delete(answers, p)
+			delete(observed, p)
 		}
 	}
 }
 
-// fallen finds an answer that is lower than one that came before its question.
-func fallen(invariant, how string, answers map[id.Partition][]told) *Violation {
-	for _, p := range slices.SortedFunc(maps.Keys(answers), id.Partition.Compare) {
-		all := answers[p]
-		if q, floor := lower(all, 0, func(q told) bool { return !q.weak }); q != nil {
+// findDecrease finds an observation that is lower than one that completed before it was invoked.
+func findDecrease(invariant, how string, observed map[id.Partition][]observation) *Violation {
+	for _, p := range slices.SortedFunc(maps.Keys(observed), id.Partition.Compare) {
+		all := observed[p]
+		if q, floor := lower(all, 0, func(q observation) bool { return !q.weak }); q != nil {
 			return NewViolation(invariant,
 				"%v had %s %d, but a later request (sent by client %d at %s) returned the lower offset %d in term %d",
 				p, how, floor, q.client, Moment(q.invoked), q.at, q.term)
 		}
-		if v := fallenFor(invariant, how, p, all); v != nil {
+		if v := findDecreaseByClient(invariant, how, p, all); v != nil {
 			return v
 		}
-		if v := fallenIn(invariant, how, p, all); v != nil {
+		if v := findDecreaseByTerm(invariant, how, p, all); v != nil {
 			return v
 		}
 	}
 	return nil
 }
 
-// lower finds an answer that is lower than floor, or than one for which bound is true and that came before its question. It leaves the answers sorted
-// by the time of their questions.
-func lower(answers []told, floor id.Offset, bound func(told) bool) (*told, id.Offset) {
-	done := slices.Clone(answers)
+// lower finds an observation for which bound is true, and that is lower than floor or than one that
+// completed before it was invoked. It sorts the observations by their invocation.
+func lower(observed []observation, floor id.Offset, bound func(observation) bool) (*observation, id.Offset) {
+	done := slices.Clone(observed)
 	sort.SliceStable(done, func(i, j int) bool { return done[i].completed < done[j].completed })
-	sort.SliceStable(answers, func(i, j int) bool { return answers[i].invoked < answers[j].invoked })
+	sort.SliceStable(observed, func(i, j int) bool { return observed[i].invoked < observed[j].invoked })
 	next := 0
-	for i := range answers {
-		q := &answers[i]
+	for i := range observed {
+		q := &observed[i]
 		for ; next < len(done) && done[next].completed < q.invoked; next++ {
 			floor = max(floor, done[next].at)
 		}
@@ -116,18 +118,18 @@ func lower(answers []told, floor id.Offset, bound func(told) bool) (*told, id.Of
 	return nil, 0
 }
 
-// fallenIn is fallen for answers of one term, and of terms that follow each other. A leader begins with everything that earlier leaders have ever
-// told, however late their answers arrive.
-func fallenIn(invariant, how string, p id.Partition, answers []told) *Violation {
-	terms := map[id.Term][]told{}
-	for _, a := range answers {
+// findDecreaseByTerm is like findDecrease, within each term and across terms. A leader starts with
+// everything that earlier leaders ever reported, however late their responses arrive.
+func findDecreaseByTerm(invariant, how string, p id.Partition, observed []observation) *Violation {
+	terms := map[id.Term][]observation{}
+	for _, a := range observed {
 		if a.term != 0 {
 			terms[a.term] = append(terms[a.term], a)
 		}
 	}
 	floor := id.Offset(0)
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
-		if q, known := lower(terms[term], floor, func(told) bool { return true }); q != nil {
+		if q, known := lower(terms[term], floor, func(observation) bool { return true }); q != nil {
 			return NewViolation(invariant,
 				"a leader of %v in term %d or earlier reported %s %d, but a later request (sent at %s, answered "+
 					"in term %d) returned the lower offset %d",
@@ -140,11 +142,12 @@ func fallenIn(invariant, how string, p id.Partition, answers []told) *Violation 
 	return nil
 }
 
-// fallenFor is fallen for the weak answers to one client. A client accepts no answer of an earlier term than it has seen, so its answers must never
-// fall. The end in a refused expectation is left out: it has no term, and includes records that are not committed.
-func fallenFor(invariant, how string, p id.Partition, asked []told) *Violation {
-	floor := map[int]told{}
-	for _, q := range asked {
+// findDecreaseByClient is like findDecrease for each client's weak observations. A client discards
+// responses from an earlier term than it has seen, so its offsets must never decrease. The end
+// offset in an offset mismatch error is ignored: it has no term, and includes uncommitted records.
+func findDecreaseByClient(invariant, how string, p id.Partition, observed []observation) *Violation {
+	floor := map[int]observation{}
+	for _, q := range observed {
 		if !q.weak || q.completed == Never {
 			continue
 		}
@@ -161,8 +164,9 @@ func fallenFor(invariant, how string, p id.Partition, asked []told) *Violation {
 	return nil
 }
 
-// searches checks every answer about a time against the records that were read. All records before the one found must be older, and that one must not
-// be. If none was found, no committed record may be young enough.
+// searches checks every lookup by timestamp against the records that were read. All records before
+// the one found must be older than the timestamp, and that one must not be. If none was found, no
+// committed record may be recent enough.
 func (o *Oracle) searches() *Violation {
 	records := map[id.Partition]map[id.Offset]Seen{}
 	for _, p := range o.history.Polls {

@@ -10,16 +10,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// Violation is a broken promise with its evidence.
+// Violation is a violated invariant with its evidence.
 type Violation struct {
 	Invariant string
 	Evidence  string
 }
 
-// Error names the promise and the evidence.
+// Error returns the invariant's name and the evidence.
 func (v *Violation) Error() string { return v.Invariant + ": " + v.Evidence }
 
-// NewViolation returns a violation. format and arguments make its evidence.
+// NewViolation returns a violation whose evidence is formatted from format and arguments.
 func NewViolation(invariant, format string, arguments ...any) *Violation {
 	return &Violation{Invariant: invariant, Evidence: fmt.Sprintf(format, arguments...)}
 }
@@ -27,12 +27,12 @@ func NewViolation(invariant, format string, arguments ...any) *Violation {
 // Moment formats a time of the run in seconds, as traces do.
 func Moment(d time.Duration) string { return fmt.Sprintf("%12.6f", d.Seconds()) }
 
-// Oracle judges a history. The classes of anomalies are those of Jepsen's Kafka workload, all of which must be empty
-// (https://github.com/jepsen-io/kafka).
+// Oracle checks a history. It looks for the classes of anomalies of Jepsen's Kafka workload
+// (https://github.com/jepsen-io/kafka), and allows none of them.
 type Oracle struct {
-	// Harmed are the partitions that were damaged. Judge forgives what their Harm excuses.
+	// Harmed holds the damaged partitions. Judge allows what their Harm excuses.
 	Harmed map[id.Partition]*Harm
-	// Clocks is what the brokers' clocks showed; nil: unknown, so no time is judged.
+	// Clocks describes the brokers' clocks. If it is nil, timestamps are not checked.
 	Clocks *Clocks
 
 	history *History
@@ -68,8 +68,8 @@ func New(h *History, deleted map[id.Partition]bool) *Oracle {
 	return o
 }
 
-// Judge returns the first anomaly, or nil. complete says that every partition was read to its end after the last fault: then a record that nobody has
-// read is lost.
+// Judge returns the first anomaly, or nil. complete means that every partition was read to its end
+// after the last fault, so that an acknowledged record that was never read is lost.
 func (o *Oracle) Judge(complete bool) *Violation {
 	if v := o.Anomaly(complete); v != nil {
 		return v
@@ -77,7 +77,8 @@ func (o *Oracle) Judge(complete bool) *Violation {
 	return o.linear()
 }
 
-// Anomaly is Judge without the search for one order of all operations, whose memory grows with the square of the history's length.
+// Anomaly is Judge without the linearizability check, whose memory grows quadratically with the
+// history's length.
 func (o *Oracle) Anomaly(complete bool) *Violation {
 	checks := []func() *Violation{
 		o.keyedLogs, o.reads, o.acknowledgements, o.repeats, o.order, o.bursts, o.losses, o.watermarks, o.starts, o.searches,
@@ -152,7 +153,7 @@ func (o *Oracle) hold(at place, v Value, how string) *Violation {
 	return nil
 }
 
-// acknowledgements checks that acknowledged values are at the offsets that the broker named.
+// acknowledgements checks that acknowledged values are at the offsets that the broker returned.
 func (o *Oracle) acknowledgements() *Violation {
 	for _, s := range o.history.Sends {
 		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 {
@@ -167,7 +168,7 @@ func (o *Oracle) acknowledgements() *Violation {
 	return nil
 }
 
-// repeats finds values that stand at two offsets.
+// repeats finds values that appear at two offsets.
 func (o *Oracle) repeats() *Violation {
 	for _, s := range o.history.Sends {
 		for _, v := range s.Values {

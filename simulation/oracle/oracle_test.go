@@ -9,7 +9,7 @@ import (
 
 var somewhere = id.Partition{Topic: 3, Number: 1}
 
-// acked is a send of values that was acknowledged at an offset.
+// acked returns a send of values that was acknowledged at an offset.
 func acked(invoked, completed time.Duration, base id.Offset, values ...Value) *Send {
 	return &Send{Partition: somewhere, Values: values, Invoked: invoked, Completed: completed, Outcome: OutcomeAcknowledged, Base: base, Tries: 1}
 }
@@ -18,7 +18,7 @@ func poll(invoked, completed time.Duration, offset, watermark id.Offset, seen ..
 	return &Poll{Partition: somewhere, Invoked: invoked, Completed: completed, Offset: offset, Records: seen, HighWatermark: watermark}
 }
 
-// timed is a history of two records, of times 10 and 20, and an answer about a time.
+// timed returns a history of two records, with timestamps 10 and 20, and one lookup by timestamp.
 func timed(s Search) History {
 	s.Partition, s.Invoked, s.Completed = somewhere, 3, 4
 	return History{
@@ -27,14 +27,14 @@ func timed(s Search) History {
 	}
 }
 
-// begins is a poll of a log from its beginning.
+// begins returns a poll from the start of a log.
 func begins(invoked, completed time.Duration, start, watermark id.Offset, seen ...Seen) *Poll {
 	p := poll(invoked, completed, start, watermark, seen...)
 	p.LogStart = start
 	return p
 }
 
-// weak is a poll of a leader that may have been deposed.
+// weak returns a poll of a leader that may have been deposed.
 func weak(client int, invoked, completed time.Duration, term id.Term, watermark id.Offset) *Poll {
 	p := poll(invoked, completed, 0, watermark)
 	p.Client, p.Weak, p.Term = client, true, term

@@ -137,22 +137,22 @@ func latest(o Outcome, completed time.Duration) time.Duration {
 	return completed
 }
 
-// leastSettings returns the weakest guarantees among the settings of a period: the minimum of each
+// weakestSettings returns the weakest guarantees among the settings of a period: the minimum of each
 // number, and a flag only if all have it. maxLimit is the highest delivery limit.
-func (h *QueueHistory) leastSettings(from, until time.Duration) (least QueueSettings, maxLimit int) {
+func (h *QueueHistory) weakestSettings(from, until time.Duration) (weakest QueueSettings, maxLimit int) {
 	for _, s := range h.Settings {
 		if s.Until < from || s.Since > until {
 			continue
 		}
 		if maxLimit == 0 {
-			least = *s
+			weakest = *s
 		}
-		least.LockDuration = min(least.LockDuration, s.LockDuration)
-		least.DeliveryLimit, maxLimit = min(least.DeliveryLimit, s.DeliveryLimit), max(maxLimit, s.DeliveryLimit)
-		least.Backoff, least.MaxBackoff = min(least.Backoff, s.Backoff), min(least.MaxBackoff, s.MaxBackoff)
-		least.KeyOrder, least.DeadLetters = least.KeyOrder && s.KeyOrder, least.DeadLetters && s.DeadLetters
+		weakest.LockDuration = min(weakest.LockDuration, s.LockDuration)
+		weakest.DeliveryLimit, maxLimit = min(weakest.DeliveryLimit, s.DeliveryLimit), max(maxLimit, s.DeliveryLimit)
+		weakest.Backoff, weakest.MaxBackoff = min(weakest.Backoff, s.Backoff), min(weakest.MaxBackoff, s.MaxBackoff)
+		weakest.KeyOrder, weakest.DeadLetters = weakest.KeyOrder && s.KeyOrder, weakest.DeadLetters && s.DeadLetters
 	}
-	return least, maxLimit
+	return weakest, maxLimit
 }
 
 // backoff returns the delay after the failure of a record's delivery with the given count.

@@ -80,8 +80,8 @@ func (r *recordHistory) expiry(d *Delivery, except *QueueAck) time.Duration {
 		}
 		renewed := a.LockDuration
 		if renewed == 0 {
-			least, _ := r.queue.leastSettings(a.Invoked, latest(a.Outcome, a.Completed))
-			renewed = least.LockDuration
+			weakest, _ := r.queue.weakestSettings(a.Invoked, latest(a.Outcome, a.Completed))
+			renewed = weakest.LockDuration
 		}
 		duration = min(duration, renewed)
 		// A member's late renewal may have applied to another lock.
@@ -124,8 +124,8 @@ func (r *recordHistory) heldUntil(d *Delivery, except *QueueAck) time.Duration {
 // availableFrom returns the earliest time at which the record may be delivered again after d, if
 // clocks are sound and the queue is not rewound.
 func (r *recordHistory) availableFrom(d *Delivery, until time.Duration) time.Duration {
-	least, _ := r.queue.leastSettings(d.Invoked, until)
-	backoff := least.backoff(d.Count)
+	weakest, _ := r.queue.weakestSettings(d.Invoked, until)
+	backoff := weakest.backoff(d.Count)
 	earliest := min(r.expiry(d, nil)+backoff, r.sessionEnd(d))
 	for _, a := range r.acks {
 		if !a.mayApply(d) || a.Type != queues.AckRelease && a.Type != queues.AckReturn {

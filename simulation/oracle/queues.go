@@ -127,7 +127,7 @@ func (r *recordHistory) checkSuccession(a, b *Delivery) *Violation {
 // checkEach checks each delivery of the record against the limit and the acknowledgements.
 func (r *recordHistory) checkEach() *Violation {
 	for _, d := range r.deliveries {
-		if _, limit := r.queue.leastSettings(0, d.Completed); d.Count < 1 || d.Count > limit {
+		if _, limit := r.queue.weakestSettings(0, d.Completed); d.Count < 1 || d.Count > limit {
 			return r.violation("queue-count", "%v has a delivery count outside the range 1 to %d", d, limit)
 		}
 		for _, a := range r.acks {
@@ -148,14 +148,14 @@ func (r *recordHistory) checkEach() *Violation {
 
 // checkLetters checks that the record has a dead letter only if it may be rejected or exhausted.
 func (r *recordHistory) checkLetters() *Violation {
-	least, _ := r.queue.leastSettings(0, Never)
+	weakest, _ := r.queue.weakestSettings(0, Never)
 	for _, l := range r.letters {
 		if l.Value != 0 && l.Value != r.Value || l.Deleted && !r.Removable {
 			return r.violation("queue-dead-letter", "the dead letter %+v does not contain the record's value %d", l, r.Value)
 		}
-		if l.Count < least.DeliveryLimit && !r.mayHave((*QueueAck).rejects, 0) {
+		if l.Count < weakest.DeliveryLimit && !r.mayHave((*QueueAck).rejects, 0) {
 			return r.violation("queue-dead-letter", "the record has a dead letter after only %d of %d allowed "+
-				"deliveries, but no worker rejected the record", l.Count, least.DeliveryLimit)
+				"deliveries, but no worker rejected the record", l.Count, weakest.DeliveryLimit)
 		}
 		if r.mayBeRewound(0, Never) {
 			continue
@@ -184,7 +184,7 @@ func checkKeyOrder(records []*recordHistory) *Violation {
 		}
 		predecessors := earlier[r.Key]
 		for _, d := range r.deliveries {
-			if least, _ := r.queue.leastSettings(d.Invoked, d.Completed); !least.KeyOrder {
+			if weakest, _ := r.queue.weakestSettings(d.Invoked, d.Completed); !weakest.KeyOrder {
 				continue
 			}
 			for _, p := range predecessors[max(0, len(predecessors)-keyWindow):] {
@@ -246,7 +246,7 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 	if h.End.Lag != 0 {
 		return NewViolation("queue-unfinished", "%s ends with a lag of %d", h.Name, h.End.Lag)
 	}
-	least, _ := h.leastSettings(0, Never)
+	weakest, _ := h.weakestSettings(0, Never)
 	var (
 		exhausted []id.Offset
 		unseen    int64
@@ -262,16 +262,16 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 				seen++
 			}
 		}
-		exhausted, unseen = append(exhausted, r.Offset), unseen+int64(max(0, least.DeliveryLimit-seen))
+		exhausted, unseen = append(exhausted, r.Offset), unseen+int64(max(0, weakest.DeliveryLimit-seen))
 		totals := h.End.Totals
 		if totals != nil && (int64(len(exhausted)) > totals.Exhausted || unseen > totals.Delivered-int64(len(h.Deliveries))) {
 			return NewViolation("queue-unfinished", "%s: no worker accepted or rejected the offsets %v, and they "+
 				"cannot all have reached the delivery limit: workers saw %d deliveries, and the queue's totals are %+v",
 				h.Name, exhausted, len(h.Deliveries), *totals)
 		}
-		if totals == nil && least.DeadLetters && len(r.letters) == 0 && seen < least.DeliveryLimit {
+		if totals == nil && weakest.DeadLetters && len(r.letters) == 0 && seen < weakest.DeliveryLimit {
 			return r.violation("queue-unfinished", "since %v, the record was not accepted or rejected and did not "+
-				"reach the delivery limit: workers saw %d of %d allowed deliveries", since, seen, least.DeliveryLimit)
+				"reach the delivery limit: workers saw %d of %d allowed deliveries", since, seen, weakest.DeliveryLimit)
 		}
 	}
 	return nil
@@ -279,7 +279,7 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 
 // checkMissingLetters checks that every rejected or exhausted record has a dead letter.
 func (h *QueueHistory) checkMissingLetters(records []*recordHistory) *Violation {
-	if least, _ := h.leastSettings(0, Never); !least.DeadLetters {
+	if weakest, _ := h.weakestSettings(0, Never); !weakest.DeadLetters {
 		return nil
 	}
 	for _, r := range records {

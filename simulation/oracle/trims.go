@@ -2,7 +2,7 @@ package oracle
 
 import "troupe/partitions/id"
 
-// bound is how far somebody wanted each partition's records deleted: below it none need be found any more.
+// bound returns each partition's highest requested trim offset. Records below it may be missing.
 func (o *Oracle) bound() map[id.Partition]id.Offset {
 	bound := map[id.Partition]id.Offset{}
 	for _, t := range o.history.Trims {
@@ -11,7 +11,7 @@ func (o *Oracle) bound() map[id.Partition]id.Offset {
 	return bound
 }
 
-// trims demands that what was wanted deleted is, and nothing else.
+// trims checks that exactly the requested records were deleted.
 func (o *Oracle) trims() *Violation {
 	bound := o.bound()
 	for _, t := range o.history.Trims {
