@@ -1,8 +1,9 @@
-// Package leaks finds secrets in what programs print. Tests tell it every password and key that they use, and hold logs, output and metrics
-// against them.
+// Package leaks finds secrets in the output of programs. Tests register every password and key that
+// they use, and search logs, output and metrics for them.
 //
-// It finds a secret by its beginning, as it is and in the spellings in which programs print bytes: quoted, in a URL, in hexadecimal, in base64
-// wherever it stands within, and as a list of numbers. Private keys in PEM are found without being told.
+// It matches the first bytes of a secret, both verbatim and in the encodings in which programs
+// print bytes: quoted, URL-encoded, in hexadecimal, in base64 at any alignment, and as a list of
+// numbers. Private keys in PEM format are found without being registered.
 //
 // Start reading at secrets.go.
 package leaks

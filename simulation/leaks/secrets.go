@@ -10,31 +10,34 @@ import (
 	"strings"
 )
 
-// Shortest is how many bytes a secret has at least that can be told from other text.
+// Shortest is the minimum length of a secret in bytes. A shorter one could not be distinguished
+// from other text.
 const Shortest = 8
 
-// enough is how much of a spelling is looked for: secrets are printed cut off, too.
-const enough = 16
+// matchBytes is how much of a spelling is searched for, because a secret may be printed truncated.
+const matchBytes = 16
 
-// Secrets are what no program may print: private keys in PEM to begin with.
+// Secrets is a set of values that no program may print. It always includes private keys in PEM
+// format.
 type Secrets struct {
-	by map[[Shortest]byte][]spelling // by how they begin
+	by map[[Shortest]byte][]spelling // indexed by their first bytes
 }
 
-// New returns Secrets that know of no others yet.
+// New returns a set that matches only private keys.
 func New() *Secrets {
 	s := &Secrets{by: map[[Shortest]byte][]spelling{}}
 	s.add("a private key", "PRIVATE KEY-----")
 	return s
 }
 
-// spelling is how a secret may be printed.
+// spelling is one encoding of a secret.
 type spelling struct {
 	text []byte
-	what string // of which secret, and how
+	what string // names the secret and the encoding
 }
 
-// Add adds a secret; what names it where it is found. One that is too short is refused: a test that used it would prove nothing.
+// Add adds a secret, which errors refer to as what. It rejects one that is too short, because a
+// test that used it would prove nothing.
 func (s *Secrets) Add(what string, secret []byte) error {
 	if len(secret) < Shortest {
 		return fmt.Errorf("%s is only %d bytes, too short to search for reliably: choose a longer one",
@@ -47,7 +50,7 @@ func (s *Secrets) Add(what string, secret []byte) error {
 	s.add(what+", in hexadecimal", strings.ToUpper(hex.EncodeToString(secret)))
 	s.add(what+", as numbers", strings.Trim(fmt.Sprint(secret), "[]"))
 	s.add(what+", as numbers", strings.ReplaceAll(strings.Trim(fmt.Sprint(secret), "[]"), " ", ","))
-	for before := range 3 { // base64 spells three bytes together: what stands before decides how
+	for before := range 3 { // base64 encodes groups of three bytes, so try every alignment
 		for _, alphabet := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
 			text := alphabet.EncodeToString(append(make([]byte, before), secret...))
 			s.add(what+", in base64", text[(before*8+5)/6:(before+len(secret))*8/6])
@@ -63,10 +66,11 @@ func (s *Secrets) add(what, text string) {
 			return
 		}
 	}
-	s.by[begins] = append(s.by[begins], spelling{[]byte(text[:min(len(text), enough)]), what})
+	s.by[begins] = append(s.by[begins], spelling{[]byte(text[:min(len(text), matchBytes)]), what})
 }
 
-// In returns an error that names the first secret that a text shows, and the line before it; nil if there is none.
+// In returns an error that names the first secret in a text and quotes its line up to there, or
+// nil.
 func (s *Secrets) In(text []byte) error {
 	for at := 0; at+Shortest <= len(text); at++ {
 		for _, known := range s.by[[Shortest]byte(text[at:])] {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Every spelling in which programs print bytes is found, cut off as well, and nothing else.
+// Every encoding of a secret is found, even if it is truncated, and nothing else is.
 func TestSpellings(t *testing.T) {
 	s := New()
 	secret := []byte("corr\"ct \x00 hörse b+ttery")
