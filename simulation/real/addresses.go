@@ -13,16 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// addresses are what brokers have told Kafka's clients of each other. Each broker keeps its number and its address, and a partition has one
-// leader in each epoch.
+// addresses checks the metadata that brokers return to Kafka clients. Each broker must keep its ID
+// and address, and a partition must have one leader in each epoch.
 type addresses struct {
-	run     *run
-	answers int
-	numbers map[int32]string
-	leaders map[[2]int32]int32 // by partition and epoch
+	run       *run
+	responses int
+	numbers   map[int32]string
+	leaders   map[[2]int32]int32 // by partition and epoch
 }
 
-// watch asks all brokers for Metadata, again and again, until the context ends. One that is down does not answer.
+// watch polls all brokers for Metadata until the context ends. It ignores brokers that do not
+// respond.
 func (a *addresses) watch(ctx context.Context) {
 	ticker := time.NewTicker(5 * beat)
 	defer ticker.Stop()
@@ -34,7 +35,7 @@ func (a *addresses) watch(ctx context.Context) {
 		}
 		for _, b := range a.run.brokers {
 			if m, err := metadata(ctx, b.kafka); err == nil {
-				a.answers++
+				a.responses++
 				if wrong := a.judge(b.kafka, m); wrong != "" {
 					a.run.chronicle.violate("wrong-address", b.name+" reported to Kafka clients that "+wrong)
 				}
@@ -43,12 +44,12 @@ func (a *addresses) watch(ctx context.Context) {
 	}
 }
 
-// judge returns what is wrong with an answer of the broker at an address; "" for nothing.
+// judge returns what is wrong with a response from the broker at an address, or "".
 func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
 	for _, b := range m.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 		if len(m.Brokers) == 1 && b.NodeID == 0 && address == at {
-			return "" // it stands for the cluster, or is all that is left of it
+			return "" // it presents itself as the whole cluster, or is the only broker left
 		}
 		if !slices.ContainsFunc(a.run.brokers, func(b *broker) bool { return b.kafka == address }) {
 			return fmt.Sprintf("broker %d is at %s, but no broker has that address", b.NodeID, address)
@@ -74,7 +75,7 @@ func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
 	return ""
 }
 
-// metadata asks one broker about our topic, over a connection of its own.
+// metadata requests the test topic's metadata from one broker, over a new connection.
 func metadata(ctx context.Context, address string) (*kmsg.MetadataResponse, error) {
 	connection, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -89,19 +90,19 @@ func metadata(ctx context.Context, address string) (*kmsg.MetadataResponse, erro
 	if _, err := connection.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); err != nil {
 		return nil, err
 	}
-	var header [8]byte // the length, and the number of the request
+	var header [8]byte // the length and the correlation ID
 	if _, err := io.ReadFull(connection, header[:]); err != nil {
 		return nil, err
 	}
-	const most = 1 << 20
+	const maxBytes = 1 << 20
 	length := binary.BigEndian.Uint32(header[:])
-	if length < 4 || length > most {
+	if length < 4 || length > maxBytes {
 		return nil, fmt.Errorf("invalid response size: %d bytes", length)
 	}
 	body := make([]byte, length-4)
 	if _, err := io.ReadFull(connection, body); err != nil {
 		return nil, err
 	}
-	answer := request.ResponseKind().(*kmsg.MetadataResponse)
-	return answer, answer.ReadFrom(body)
+	resp := request.ResponseKind().(*kmsg.MetadataResponse)
+	return resp, resp.ReadFrom(body)
 }

@@ -17,39 +17,39 @@ import (
 	"troupe/partitions/id"
 )
 
-// broker is one process of the cluster, with addresses and a directory that it keeps when it is started again.
+// broker is one process of the cluster. It keeps its addresses and directory across restarts.
 type broker struct {
 	name                  string
 	site                  site   // where it is in the network
 	directory             string // holds its data, and can be a file system of its own
-	log                   string // what it says, of all its lives
+	log                   string // the log file of all its starts
 	gateway, peer, gossip string
-	kafka                 string    // where it serves Kafka's clients; "" for nowhere
-	http                  string    // where it tells what it counts; "" for nowhere
-	moves                 int       // to other ports
-	programs              []program // taken in turn, one a start
+	kafka                 string    // its Kafka listener, or ""
+	http                  string    // its metrics listener, or ""
+	moves                 int       // how often it has moved to other ports
+	programs              []program // used in rotation, one per start
 	starts                int
 	arguments             []string // of every start
 
 	mu      sync.Mutex
 	process *exec.Cmd
 	exited  chan struct{} // closed when process is gone
-	wanted  bool          // it is meant to run: that it ends is a violation
-	node    id.Node       // since it was ready last
+	wanted  bool          // it should be running, so an exit is a violation
+	node    id.Node       // as of its last successful start
 }
 
-// program is a program that brokers run.
+// program is a broker binary.
 type program struct {
 	path      string
-	arguments []string // that only it is given
+	arguments []string // specific to this binary
 }
 
-// startPatience bounds how long a broker may take from its start, recovery included, until it answers.
-const startPatience = 60 * time.Second
+// startTimeout limits the time from a broker's start, recovery included, until it responds.
+const startTimeout = 60 * time.Second
 
 func (b *broker) data() string { return filepath.Join(b.directory, "data") }
 
-// spawn starts the process, with more on its command line.
+// spawn starts the process with additional arguments.
 func (b *broker) spawn(more ...string) error {
 	p := b.programs[b.starts%len(b.programs)]
 	b.starts++
@@ -60,7 +60,7 @@ func (b *broker) spawn(more ...string) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the process has its own descriptor
 	command := exec.Command(line[0], line[1:]...)
 	command.Stderr = log
 	command.Env = append(os.Environ(), "TROUPE_CONFIG=")
@@ -73,13 +73,13 @@ func (b *broker) spawn(more ...string) error {
 	b.process, b.exited, b.wanted = command, exited, true
 	b.mu.Unlock()
 	go func() {
-		_ = command.Wait() // how it ended, its log tells
+		_ = command.Wait() // its log shows how it ended
 		close(exited)
 	}()
 	return nil
 }
 
-// start spawns the process and returns when it answers.
+// start spawns the process and waits until it responds.
 func (b *broker) start(ctx context.Context, more ...string) error {
 	if err := b.spawn(more...); err != nil {
 		return err
@@ -87,12 +87,12 @@ func (b *broker) start(ctx context.Context, more ...string) error {
 	return b.await(ctx)
 }
 
-// await returns when the broker answers.
+// await waits until the broker responds.
 func (b *broker) await(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		self, err := b.ask(ctx)
+		self, err := b.nodeID(ctx)
 		if err == nil {
 			b.mu.Lock()
 			b.node = self
@@ -101,17 +101,17 @@ func (b *broker) await(ctx context.Context) error {
 		}
 		select {
 		case <-b.gone():
-			return fmt.Errorf("%s exited before it was ready; end of its log: %s", b.name, b.lastWords())
+			return fmt.Errorf("%s exited before it was ready; end of its log: %s", b.name, b.logTail())
 		case <-ctx.Done():
 			return fmt.Errorf("%s was not ready after %v (%w); end of its log: %s",
-				b.name, startPatience, err, b.lastWords())
+				b.name, startTimeout, err, b.logTail())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
 
-// ask asks the broker who it is, over a connection of its own.
-func (b *broker) ask(ctx context.Context) (id.Node, error) {
+// nodeID requests the broker's node ID, over a new connection.
+func (b *broker) nodeID(ctx context.Context) (id.Node, error) {
 	c, err := client.New(client.WithBroker(b.gateway), client.WithDialTimeout(time.Second), client.WithRequestTimeout(2*time.Second))
 	if err != nil {
 		return 0, err
@@ -130,7 +130,7 @@ func (b *broker) gone() <-chan struct{} {
 	return b.exited
 }
 
-// died tells that the process ended, and nobody wanted it to.
+// died reports whether the process has exited unexpectedly.
 func (b *broker) died() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -142,7 +142,7 @@ func (b *broker) died() bool {
 	}
 }
 
-// signal sends a signal; a process that is gone already is no error.
+// signal sends a signal. It is not an error if the process has exited.
 func (b *broker) signal(s syscall.Signal) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -154,7 +154,7 @@ func (b *broker) signal(s syscall.Signal) {
 	}
 }
 
-// kill is kill -9. It returns when the process is gone.
+// kill sends SIGKILL and waits for the process to exit.
 func (b *broker) kill() {
 	b.signal(syscall.SIGKILL)
 	if gone := b.gone(); gone != nil {
@@ -162,27 +162,27 @@ func (b *broker) kill() {
 	}
 }
 
-// stopPatience bounds an orderly stop: serve's own bounds are below.
-const stopPatience = 45 * time.Second
+// stopTimeout limits a graceful stop. It is longer than the broker's own shutdown timeouts.
+const stopTimeout = 45 * time.Second
 
-// errSlowStop: a broker that was asked to stop did not.
+// errSlowStop means that a broker did not stop in time.
 var errSlowStop = errors.New("the process did not stop")
 
-// stop asks the process to end in order, and returns when it has.
+// stop sends SIGTERM and waits for the process to exit.
 func (b *broker) stop() error {
 	b.signal(syscall.SIGTERM)
 	select {
 	case <-b.gone():
 		return nil
-	case <-time.After(stopPatience):
+	case <-time.After(stopTimeout):
 		b.kill()
 		return fmt.Errorf("%s: %w within %v of SIGTERM; end of its log: %s",
-			b.name, errSlowStop, stopPatience, b.lastWords())
+			b.name, errSlowStop, stopTimeout, b.logTail())
 	}
 }
 
-// lastWords are the end of the broker's log.
-func (b *broker) lastWords() string {
+// logTail returns the last lines of the broker's log.
+func (b *broker) logTail() string {
 	text, err := os.ReadFile(b.log)
 	if err != nil {
 		return err.Error()

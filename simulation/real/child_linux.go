@@ -2,12 +2,13 @@ package real
 
 import "syscall"
 
-// childAttributes make a broker die with this program, however that ends, and keep a terminal's interrupt from it.
+// childAttributes makes a child process die with this one, however it exits, and shields it from a
+// terminal's interrupt.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// mountMemory makes a directory a file system of its own, in memory.
+// mountMemory mounts a tmpfs on a directory.
 func mountMemory(path, size string) error {
 	return syscall.Mount("tmpfs", path, "tmpfs", 0, "size="+size)
 }

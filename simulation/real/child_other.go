@@ -7,10 +7,10 @@ import (
 	"syscall"
 )
 
-// childAttributes keep a terminal's interrupt from a broker.
+// childAttributes shields a child process from a terminal's interrupt.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// mountMemory makes a directory a file system of its own, where that is known how.
+// mountMemory is supported only on Linux.
 func mountMemory(string, string) error { return errors.ErrUnsupported }
 
 func unmountMemory(string) error { return errors.ErrUnsupported }

@@ -13,7 +13,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// chronicle writes the history down while it happens, and measures how long partitions are without a leader.
+// chronicle records the history during a run, and measures how long partitions are without a
+// leader.
 type chronicle struct {
 	began time.Time
 	topic id.TopicID
@@ -23,15 +24,15 @@ type chronicle struct {
 	value        oracle.Value
 	acknowledged int
 	records      int // read
-	damaged      int // times that a client was told DAMAGED
-	fall         *fall
-	failovers    map[string][]time.Duration // by what was done to the leader
-	broken       *oracle.Violation          // seen while it happened
-	violated     func()                     // called with the first
+	damaged      int // the number of DAMAGED errors that clients received
+	outage       *outage
+	failovers    map[string][]time.Duration // by the name of the fault
+	broken       *oracle.Violation          // the first violation detected during the run
+	violated     func()                     // called on the first violation
 }
 
-// fall is what was done to a broker that led, until others acknowledge what it led.
-type fall struct {
+// outage tracks a fault of a leader until all its partitions acknowledge writes again.
+type outage struct {
 	how     string
 	at      time.Duration
 	waiting map[int32]bool
@@ -41,10 +42,10 @@ func newChronicle(violated func()) *chronicle {
 	return &chronicle{began: time.Now(), failovers: map[string][]time.Duration{}, violated: violated}
 }
 
-// now is the time of the history: since it began, on a clock that nobody sets.
+// now returns the monotonic time since the history started.
 func (c *chronicle) now() time.Duration { return time.Since(c.began) }
 
-// violate notes a broken promise; the first one counts.
+// violate records a violation. Only the first counts.
 func (c *chronicle) violate(invariant, evidence string) {
 	c.mu.Lock()
 	first := c.broken == nil
@@ -57,7 +58,7 @@ func (c *chronicle) violate(invariant, evidence string) {
 	}
 }
 
-// send begins the account of one record.
+// send records the start of one record's send.
 func (c *chronicle) send(client int, partition, sequence int32) *oracle.Send {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -70,7 +71,7 @@ func (c *chronicle) send(client int, partition, sequence int32) *oracle.Send {
 	return s
 }
 
-// settle notes what the client library says has become of a record.
+// settle records the outcome that the client library reports for a record.
 func (c *chronicle) settle(s *oracle.Send, base id.Offset, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,24 +83,24 @@ func (c *chronicle) settle(s *oracle.Send, base id.Offset, err error) {
 	if err == nil {
 		s.Base = base
 	}
-	if f := c.fall; f != nil && s.Invoked > f.at && f.waiting[s.Partition.Number] {
+	if f := c.outage; f != nil && s.Invoked > f.at && f.waiting[s.Partition.Number] {
 		if delete(f.waiting, s.Partition.Number); len(f.waiting) == 0 {
 			c.failovers[f.how] = append(c.failovers[f.how], s.Completed-f.at)
-			c.fall = nil
+			c.outage = nil
 		}
 	}
 }
 
-// refuse notes that the client library did not take a record.
-func (c *chronicle) refuse(s *oracle.Send) {
+// reject records that the client library did not accept a record.
+func (c *chronicle) reject(s *oracle.Send) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.Completed, s.Outcome = c.now(), oracle.OutcomeFailed
 }
 
-// outcomeOf holds the client library to what its errors promise.
+// outcomeOf returns the outcome that an error of the client library guarantees.
 func outcomeOf(err error) oracle.Outcome {
-	var refused *client.Error
+	var rejection *client.Error
 	switch {
 	case err == nil:
 		return oracle.OutcomeAcknowledged
@@ -107,8 +108,8 @@ func outcomeOf(err error) oracle.Outcome {
 		return oracle.OutcomeUnknown
 	case errors.Is(err, client.ErrDeliveryTimeout), errors.Is(err, client.ErrClosed), errors.Is(err, client.ErrUnreachable):
 		return oracle.OutcomeFailed
-	case errors.As(err, &refused):
-		switch refused.Outcome() {
+	case errors.As(err, &rejection):
+		switch rejection.Outcome() {
 		case protocol.NotDone:
 			return oracle.OutcomeFailed
 		case protocol.Done:
@@ -118,22 +119,23 @@ func outcomeOf(err error) oracle.Outcome {
 	return oracle.OutcomeUnknown
 }
 
-// falls begins to measure how long the partitions that a broker leads acknowledge nothing, from now on.
-func (c *chronicle) falls(how string, led []int32) {
-	f := &fall{how: how, at: c.now(), waiting: map[int32]bool{}}
+// startOutage starts measuring how long a leader's partitions acknowledge nothing.
+func (c *chronicle) startOutage(how string, led []int32) {
+	f := &outage{how: how, at: c.now(), waiting: map[int32]bool{}}
 	for _, number := range led {
 		f.waiting[number] = true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.fall = nil
+	c.outage = nil
 	if len(led) > 0 {
-		c.fall = f
+		c.outage = f
 	}
 }
 
-// poll notes what one partition had for a consumer that expected offset next, and returns what it expects now. The client
-// fetches ahead, so what it says of the end is held only to what it has said before.
+// poll records one partition's fetch result for a consumer that expected offset next, and returns
+// the offset that it expects now. The client prefetches, so its high watermark is compared only
+// with its own earlier ones.
 func (c *chronicle) poll(reader int, invoked time.Duration, next id.Offset, f *client.Fetched) id.Offset {
 	p := &oracle.Poll{
 		Client: reader, Partition: id.Partition{Topic: c.topic, Number: f.Partition}, Invoked: invoked, Completed: c.now(), Offset: next,
@@ -163,12 +165,12 @@ func (c *chronicle) poll(reader int, invoked time.Duration, next id.Offset, f *c
 	return next
 }
 
-// list notes an answer about where a partition ends.
-func (c *chronicle) list(asker int, invoked time.Duration, l *protocol.ListedOffset) {
+// list records a response with a partition's end offset.
+func (c *chronicle) list(lister int, invoked time.Duration, l *protocol.ListedOffset) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.history.Lists = append(c.history.Lists, &oracle.List{
-		Client: asker, Partition: id.Partition{Topic: c.topic, Number: l.Partition}, Invoked: invoked, Completed: c.now(),
+		Client: lister, Partition: id.Partition{Topic: c.topic, Number: l.Partition}, Invoked: invoked, Completed: c.now(),
 		Earliest: l.LogStart, Latest: l.Offset, Exact: true,
 	})
 }

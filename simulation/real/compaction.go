@@ -71,7 +71,7 @@ func (r *run) checkCompacted(ctx context.Context) error {
 	}
 	r.keyed.writing.Wait()
 	for partition := range int32(compactedPartitions) {
-		err := r.until(ctx, settlePatience, errNotCompacted, func(ctx context.Context, c *client.Client) string {
+		err := r.until(ctx, settleTimeout, errNotCompacted, func(ctx context.Context, c *client.Client) string {
 			s, err := r.keyed.scan(ctx, c, partition, 0)
 			if err == nil {
 				err = r.keyed.history.checkEnd(s)
@@ -132,16 +132,16 @@ func (r *run) damageCompacted(ctx context.Context, b *broker) error {
 	}
 	r.report.Compaction.Damaged++
 	if len(damaged) == 0 || r.random.IntN(4) == 0 {
-		r.say(b.name, "deleted %s", path)
+		r.tracef(b.name, "deleted %s", path)
 		return errors.Join(os.Remove(path), b.start(ctx))
 	}
 	at := r.random.IntN(len(damaged))
 	damaged[at] ^= 1 << r.random.IntN(8)
-	r.say(b.name, "flipped byte %d of %s", at, path)
+	r.tracef(b.name, "flipped byte %d of %s", at, path)
 	if err := errors.Join(os.WriteFile(path, damaged, 0o644), b.start(ctx)); err != nil {
 		return err
 	}
-	return r.until(ctx, settlePatience, errNotWhole, func(context.Context, *client.Client) string {
+	return r.until(ctx, settleTimeout, errNotHealthy, func(context.Context, *client.Client) string {
 		switch now, err := os.ReadFile(path); {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err.Error()

@@ -16,18 +16,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// fillDisk takes the room that a broker has left, for a while: to below its reserve, or all of it.
+// fillDisk fills a broker's disk for a while, either into its reserve or completely.
 func (r *run) fillDisk(ctx context.Context, b *broker) error {
 	leave := []int64{0, 4 << 20}[r.random.IntN(2)]
 	path := filepath.Join(b.directory, "ballast")
 	if err := fill(path, leave); err != nil {
 		return err
 	}
-	rest(ctx, r.lasting(8*time.Second))
+	sleep(ctx, r.lasting(8*time.Second))
 	return os.Remove(path)
 }
 
-// fill makes a file as large as the file system permits, less what is to be left.
+// fill creates a file that leaves only the given number of bytes free on its file system.
 func fill(path string, leave int64) error {
 	file, err := os.Create(path)
 	if err != nil {
@@ -49,7 +49,7 @@ func fill(path string, leave int64) error {
 	}
 }
 
-// wipe takes everything from a broker. What comes back is another, to which the replicas are given.
+// wipe deletes a broker's data. It returns as a new broker, to which the replicas are reassigned.
 func (r *run) wipe(ctx context.Context, b *broker) error {
 	was := b.node
 	b.kill()
@@ -62,15 +62,16 @@ func (r *run) wipe(ctx context.Context, b *broker) error {
 	if b.node == was {
 		return fmt.Errorf("%s was wiped, but restarted with its old node ID %v", b.name, was)
 	}
-	r.say(b.name, "restarted as %v", b.node)
+	r.tracef(b.name, "restarted as %v", b.node)
 	if err := r.replace(ctx); err != nil || r.config.Observe == nil {
 		return err
 	}
-	return r.decommission(ctx, &broker{name: was.String(), node: was}) // or it would be missed for ever
+	return r.decommission(ctx, &broker{name: was.String(), node: was}) // otherwise it would be reported as down for ever
 }
 
-// flip changes one bit of what a broker has on disk while it is down. After a kill only what a later commit covers is hit: a
-// damaged last commit reads as a tear, the limit that wal/doc.go states.
+// flip flips one bit of a broker's data while it is down. After a kill it hits only data that a
+// later commit covers, because a damaged last commit looks like a torn write (the limitation
+// described in wal/doc.go).
 func (r *run) flip(ctx context.Context, b *broker) error {
 	end := 1.0
 	if r.random.IntN(2) == 0 {
@@ -93,7 +94,7 @@ func (r *run) flip(ctx context.Context, b *broker) error {
 			continue
 		}
 		at := r.random.Int64N(int64(float64(len(content)) * end))
-		r.say(b.name, "flipped byte %d of %s", at, path)
+		r.tracef(b.name, "flipped byte %d of %s", at, path)
 		if err := flipByte(path, at, 1<<r.random.IntN(8)); err != nil {
 			return err
 		}
@@ -118,18 +119,19 @@ func flipByte(path string, at int64, bits byte) error {
 	return err
 }
 
-// errTwin: a copied directory was let in.
+// errTwin means that the cluster admitted a broker with a copied directory.
 var errTwin = errors.New("a broker with a copied data directory was admitted to the cluster")
 
 // The ways to copy a directory.
 const (
-	copyStopped = iota // it has been the original's last start, too
-	copyOlder          // the original was started again since
-	copyRunning        // of a running broker: the copy counts one start more
+	copyStopped = iota // while the original is stopped
+	copyOlder          // likewise, but the original restarts once more
+	copyRunning        // while it runs, so that the copy counts one more start
 	copies
 )
 
-// twin starts a copy of a broker's directory beside it. It must not be let in, and harm nobody.
+// twin starts a second broker on a copy of a broker's directory. It must not be admitted or cause
+// any harm.
 func (r *run) twin(ctx context.Context, b *broker) error {
 	t, err := r.broker(brokers, "twin")
 	if err != nil {
@@ -138,27 +140,27 @@ func (r *run) twin(ctx context.Context, b *broker) error {
 	defer r.unmount(t)
 	t.arguments = append(slices.Clone(t.arguments), "--join", r.seeds(b))
 	how := r.random.IntN(copies)
-	if err := r.copied(ctx, b, t, how); err != nil {
+	if err := r.copyDirectory(ctx, b, t, how); err != nil {
 		return err
 	}
 	if err := t.spawn(); err != nil {
 		return err
 	}
 	defer t.kill()
-	r.say("twin", "started a copy of %s (%s)", b.name, [copies]string{
+	r.tracef("twin", "started a copy of %s (%s)", b.name, [copies]string{
 		copyStopped: "copied while stopped",
 		copyOlder:   "copied before its last restart",
 		copyRunning: "copied while running",
 	}[how])
-	patience := time.NewTimer(twinPatience)
-	defer patience.Stop()
+	timer := time.NewTimer(twinTimeout)
+	defer timer.Stop()
 	for {
 		select {
 		case <-t.gone():
-			r.say("twin", "exited on its own")
+			r.tracef("twin", "exited on its own")
 			return nil
-		case <-patience.C:
-			r.say("twin", "was not elected within %v", twinPatience)
+		case <-timer.C:
+			r.tracef("twin", "was not elected within %v", twinTimeout)
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -170,8 +172,8 @@ func (r *run) twin(ctx context.Context, b *broker) error {
 	}
 }
 
-// leads lists the partitions that a copy says it leads itself. It may answer, and find nobody who listens: what it leads, a
-// quorum has let it have.
+// leads lists the partitions that a copy claims to lead. A copy may respond to clients without
+// being admitted, but it can lead only if a quorum has elected it.
 func (b *broker) leads(ctx context.Context, as id.Node) (all []int32) {
 	c, err := client.New(client.WithBroker(b.gateway), client.WithDialTimeout(time.Second), client.WithRequestTimeout(time.Second),
 		client.WithDialer(b.dialOnly))
@@ -199,11 +201,11 @@ func (b *broker) dialOnly(ctx context.Context, network, address string) (net.Con
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// twinPatience is how long a copy is watched.
-const twinPatience = 6 * time.Second
+// twinTimeout is how long a copy is watched.
+const twinTimeout = 6 * time.Second
 
-// copied makes the copy, and has the broker run.
-func (r *run) copied(ctx context.Context, b, t *broker, how int) error {
+// copyDirectory copies b's directory to t, and leaves b running.
+func (r *run) copyDirectory(ctx context.Context, b, t *broker, how int) error {
 	take := func() error { return os.CopyFS(t.data(), os.DirFS(b.data())) }
 	if how == copyRunning {
 		b.signal(syscall.SIGSTOP)
@@ -222,9 +224,9 @@ func (r *run) copied(ctx context.Context, b, t *broker, how int) error {
 	return r.restart(ctx, b)
 }
 
-// unmount takes a broker's disk away, with everything on it.
+// unmount removes a broker's disk and its contents.
 func (r *run) unmount(b *broker) {
-	_ = unmountMemory(b.directory) // where it was not mounted, it is an ordinary directory
+	_ = unmountMemory(b.directory) // fails for a directory that was not mounted
 	_ = os.RemoveAll(b.directory)
 	r.mounted = slices.DeleteFunc(r.mounted, func(path string) bool { return path == b.directory })
 }

@@ -16,10 +16,11 @@ import (
 	"troupe/wal"
 )
 
-// end heals, demands that everything answers and that all is there, and judges.
+// end waits for the cluster to heal, checks that it serves and has all data, and checks the
+// history.
 func (r *run) end(ctx context.Context) {
-	r.say("all", "fault injection finished")
-	early := ctx.Err() != nil // by whoever watches, or a broken promise: a fault may be half done, and cannot be healed
+	r.tracef("all", "fault injection finished")
+	early := ctx.Err() != nil // interrupted or failed; a fault may be half done, and cannot be healed
 	if r.keyed != nil {
 		r.keyed.stopWriting() // now, so that the last passes run during the next steps
 	}
@@ -31,7 +32,7 @@ func (r *run) end(ctx context.Context) {
 		name string
 		do   func() error
 	}{
-		{"healing", func() error { return r.awaitWhole(ctx) }},
+		{"healing", func() error { return r.awaitHealthy(ctx) }},
 		{"writing", func() error { return r.writable(ctx) }},
 		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
 		{"checking transactions", func() error { return r.checkTransactions(ctx) }},
@@ -39,30 +40,30 @@ func (r *run) end(ctx context.Context) {
 		{"checking the queues", func() error { return r.checkQueues(ctx) }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
-		{"checking the logs for secrets", r.secretive},
+		{"checking the logs for secrets", r.checkSecrets},
 	} {
 		if ctx.Err() != nil || step.name == "stopping" && len(r.shape.gateways) > 0 {
-			break // what follows is for brokers of our own
+			break // the remaining steps need brokers that this run owns
 		}
 		if err := step.do(); err != nil {
 			r.fail(ctx, step.name, err)
 		}
 	}
-	r.load.hush()
+	r.load.stopProducing()
 	r.load.producing.Wait()
-	r.load.rest()
+	r.load.stop()
 	r.load.reading.Wait()
 	r.judgeCompacted(ctx)
 	r.countTransactions()
 	r.countQueues()
 	if r.verifiable != nil {
-		told := r.verifiable.account(r.chronicle)
-		r.report.Verifiable = &told
+		stats := r.verifiable.account(r.chronicle)
+		r.report.Verifiable = &stats
 	}
 	r.sum(early)
 	if r.report.Violation == nil || r.report.Violation == r.broken() {
 		if v := judged(&r.chronicle.history, ends != nil); v != nil {
-			r.report.Violation = v // what clients saw says more than what we noticed on the way
+			r.report.Violation = v // the oracle's verdict is more precise than a violation seen during the run
 		}
 	}
 }
@@ -73,10 +74,10 @@ func (r *run) broken() *oracle.Violation {
 	return r.chronicle.broken
 }
 
-// writable demands that every partition acknowledges what is sent from now on, and then ends the writing.
+// writable waits until every partition acknowledges a new write, and then stops the producers.
 func (r *run) writable(ctx context.Context) error {
 	since := r.chronicle.now()
-	deadline := time.Now().Add(settlePatience)
+	deadline := time.Now().Add(settleTimeout)
 	for {
 		silent := r.silent(since)
 		if len(silent) == 0 {
@@ -84,16 +85,16 @@ func (r *run) writable(ctx context.Context) error {
 		}
 		if time.Now().After(deadline) {
 			return fmt.Errorf("partitions %v did not acknowledge any write within %v of the last fault",
-				silent, settlePatience)
+				silent, settleTimeout)
 		}
-		rest(ctx, 50*time.Millisecond)
+		sleep(ctx, 50*time.Millisecond)
 	}
-	r.load.hush()
+	r.load.stopProducing()
 	r.load.producing.Wait()
 	return nil
 }
 
-// silent lists the partitions that have acknowledged nothing that was sent since a moment.
+// silent lists the partitions that have acknowledged nothing that was sent since the given time.
 func (r *run) silent(since time.Duration) (all []int32) {
 	r.chronicle.mu.Lock()
 	defer r.chronicle.mu.Unlock()
@@ -113,9 +114,9 @@ func (r *run) silent(since time.Duration) (all []int32) {
 	return all
 }
 
-// readAll reads every partition from its start to the end that it has now, and returns the ends.
+// readAll reads every partition from its start to its current end, and returns the ends.
 func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
-	r.load.rest()
+	r.load.stop()
 	r.load.reading.Wait()
 	c, err := client.New(client.WithBroker(r.brokers[r.random.IntN(len(r.brokers))].gateway))
 	if err != nil {
@@ -130,8 +131,8 @@ func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
 	for _, l := range listed {
 		ends[l.Partition] = l.Offset
 	}
-	last := newReader(r.chronicle, c, producers+consumers+askers+1, r.shape.partitions)
-	for deadline := time.Now().Add(settlePatience); ; {
+	last := newReader(r.chronicle, c, producers+consumers+listers+1, r.shape.partitions)
+	for deadline := time.Now().Add(settleTimeout); ; {
 		left := 0
 		for number, end := range ends {
 			if last.next[number] < end {
@@ -144,13 +145,13 @@ func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
 		case time.Now().After(deadline):
 			return nil, fmt.Errorf("%d of %d partitions were not read to the end (end offsets: %v) within %v; "+
 				"the consumer reached offsets %v",
-				left, len(ends), ends, settlePatience, last.next)
+				left, len(ends), ends, settleTimeout, last.next)
 		}
 		last.poll(ctx)
 	}
 }
 
-// stopAll stops all brokers in order.
+// stopAll stops all brokers gracefully.
 func (r *run) stopAll() error {
 	var errs []error
 	for _, b := range r.brokers {
@@ -159,7 +160,8 @@ func (r *run) stopAll() error {
 	return errors.Join(errs...)
 }
 
-// compare demands that every log at rest verifies, and that all replicas of a partition hold the same, up to its end.
+// compare checks that the logs of the stopped brokers are intact, and that all replicas of a
+// partition are identical up to its end.
 func (r *run) compare(ends map[int32]id.Offset) error {
 	var first *holdings
 	for _, b := range r.brokers {
@@ -186,10 +188,10 @@ type stored struct {
 	next  id.Offset
 }
 
-// holdings are what one broker has on disk of each partition, by offset.
+// holdings holds one broker's batches on disk, by partition and offset.
 type holdings map[int32]map[id.Offset]stored
 
-// holdings verifies a broker's logs, and reads our topic's up to the ends.
+// holdings verifies a broker's logs, and reads those of the test topic up to ends.
 func (r *run) holdings(b *broker, ends map[int32]id.Offset) (*holdings, error) {
 	o, err := wal.OpenOffline(b.data(), fmt.Sprintf("torture, process %d", os.Getpid()))
 	if err != nil {
@@ -241,7 +243,8 @@ func holds(o *wal.Offline, i *wal.Inspection, end id.Offset) (map[id.Offset]stor
 	return held, err
 }
 
-// differ finds an offset at which two brokers hold different entries. One that began with a snapshot holds less in front.
+// differ finds an offset at which two brokers hold different entries. A replica that started from a
+// snapshot may lack the earliest ones.
 func differ(a, b *holdings) error {
 	for number, held := range *a {
 		for at, x := range held {

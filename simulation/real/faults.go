@@ -8,17 +8,18 @@ import (
 	"time"
 )
 
-// fault is something that happens to one broker. Strike does it and undoes it; while it lasts the others are a quorum.
+// fault is a fault of one broker. strike injects it and undoes it. Meanwhile the other brokers are
+// a quorum.
 type fault struct {
 	name string
-	// damaging faults take bytes away: they wait until every replica has everything, before and after.
+	// damaging faults destroy data. They wait, before and after, until every replica has caught up.
 	damaging bool
-	// needs names what else the fault cannot do without, as a key of Report.Skipped; "" for nothing.
+	// needs names the fault's prerequisite as a key of Report.Skipped, or is "".
 	needs  string
 	strike func(*run, context.Context, *broker) error
 }
 
-// faults are all that there are. A run set in which one never fired has tested less than it says.
+// faults lists all faults. A set of runs in which one never happened has not tested everything.
 var faults = []fault{
 	{name: "kill", strike: (*run).kill},
 	{name: "kill twice", strike: (*run).killTwice},
@@ -28,7 +29,7 @@ var faults = []fault{
 	{name: "move", strike: (*run).move},
 	{name: "cut both ways", needs: "cut", strike: (*run).cutBoth},
 	{name: "cut what it sends", needs: "cut", strike: (*run).cutSending},
-	{name: "cut what it hears", needs: "cut", strike: (*run).cutHearing},
+	{name: "cut what it hears", needs: "cut", strike: (*run).cutReceiving},
 	{name: "cut from one", needs: "cut", strike: (*run).cutPair},
 	{name: "full disk", needs: "full disk", strike: (*run).fillDisk},
 	{name: "wiped", damaging: true, strike: (*run).wipe},
@@ -42,7 +43,8 @@ var faults = []fault{
 	{name: "stale copy", damaging: true, needs: currentOnly, strike: (*run).startStaleCopy},
 }
 
-// faultLabels are what the text output calls the faults whose names, which are keys in JSON, do not explain themselves.
+// faultLabels has the text output's labels for the faults whose names, which are keys in JSON, are
+// not self-explanatory.
 var faultLabels = map[string]string{
 	"kill twice":        "double kill",
 	"stop":              "graceful stop",
@@ -57,43 +59,44 @@ var faultLabels = map[string]string{
 	"twin":              "duplicate start",
 }
 
-// label names the fault for people.
+// label returns the fault's name for text output.
 func (f *fault) label() string { return cmp.Or(faultLabels[f.name], f.name) }
 
-// currentOnly is the need of faults that earlier releases do not withstand.
+// currentOnly is the prerequisite of faults that earlier releases do not withstand.
 const currentOnly = "readiness and identity checks"
 
-// The rest between two faults.
-const restLeast, restMost = 500 * time.Millisecond, 2500 * time.Millisecond
+// The range of the pause between two faults.
+const minFaultGap, maxFaultGap = 500 * time.Millisecond, 2500 * time.Millisecond
 
-// harm lets faults happen, one after the other, until the time is up: first each of them in some order, then any.
-func (r *run) harm(ctx context.Context) {
-	able := r.able(faults)
+// injectFaults injects one fault at a time until the time is up: first each kind once in random
+// order, then random ones.
+func (r *run) injectFaults(ctx context.Context) {
+	able := r.available(faults)
 	order := r.random.Perm(len(able))
 	for n := 0; r.chronicle.now() < r.config.Length && ctx.Err() == nil; n++ {
 		f := able[r.random.IntN(len(able))]
 		if n < len(order) {
 			f = able[order[n]]
 		}
-		if !r.harmOne(ctx, f) {
+		if !r.injectFault(ctx, f) {
 			return
 		}
-		rest(ctx, r.between(restLeast, restMost))
+		sleep(ctx, r.between(minFaultGap, maxFaultGap))
 	}
 }
 
-// able lists those of some faults that can be had here.
-func (r *run) able(of []fault) (able []*fault) {
+// available returns the faults whose prerequisites are met.
+func (r *run) available(of []fault) (available []*fault) {
 	for i := range of {
 		if _, skipped := r.report.Skipped[of[i].needs]; !skipped {
-			able = append(able, &of[i])
+			available = append(available, &of[i])
 		}
 	}
-	return able
+	return available
 }
 
-// harmOne lets a fault happen to some broker, and tells whether the run goes on.
-func (r *run) harmOne(ctx context.Context, f *fault) bool {
+// injectFault injects a fault into a random broker, and reports whether the run continues.
+func (r *run) injectFault(ctx context.Context, f *fault) bool {
 	b := r.brokers[r.random.IntN(len(r.brokers))]
 	if err := r.strike(ctx, f, b); err != nil {
 		r.fail(ctx, f.label()+" of "+b.name, err)
@@ -103,37 +106,37 @@ func (r *run) harmOne(ctx context.Context, f *fault) bool {
 	return true
 }
 
-// strike lets one fault happen.
+// strike injects one fault and waits for its end.
 func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 	if f.damaging {
-		if err := r.awaitWhole(ctx); err != nil {
+		if err := r.awaitHealthy(ctx); err != nil {
 			return err
 		}
 	}
 	led := r.led(ctx, b)
-	r.say(b.name, "%s; the broker leads %d partitions", f.label(), len(led))
-	r.chronicle.falls(f.name, led)
-	r.tell(f.name, b.name)
+	r.tracef(b.name, "%s; the broker leads %d partitions", f.label(), len(led))
+	r.chronicle.startOutage(f.name, led)
+	r.notify(f.name, b.name)
 	if err := f.strike(r, ctx, b); err != nil {
 		return err
 	}
 	if f.damaging {
-		if err := r.awaitWhole(ctx); err != nil {
+		if err := r.awaitHealthy(ctx); err != nil {
 			return err
 		}
 	}
-	r.say(b.name, "%s ended", f.label())
+	r.tracef(b.name, "%s ended", f.label())
 	return nil
 }
 
-// fail makes a violation of what a step could not do, unless the run is over anyway.
+// fail records a failed step as a violation, unless the run has already ended.
 func (r *run) fail(ctx context.Context, what string, err error) {
 	if ctx.Err() != nil {
 		return
 	}
 	invariant := "no-recovery"
 	switch {
-	case errors.Is(err, errNotWhole):
+	case errors.Is(err, errNotHealthy):
 		invariant = "not-whole"
 	case errors.Is(err, errUneven):
 		invariant = "uneven"
@@ -155,36 +158,37 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "twin-let-in"
 	}
 	for _, b := range r.brokers {
-		b.signal(syscall.SIGQUIT) // the Go runtime writes what every goroutine waits for into the log, and ends the process
+		b.signal(syscall.SIGQUIT) // makes the Go runtime log all goroutine stacks and exit
 	}
 	r.chronicle.violate(invariant, what+": "+err.Error())
 }
 
-// between draws a time.
-func (r *run) between(least, most time.Duration) time.Duration {
-	return least + time.Duration(r.random.Int64N(int64(most-least)+1))
+// between returns a random duration in a range.
+func (r *run) between(low, high time.Duration) time.Duration {
+	return low + time.Duration(r.random.Int64N(int64(high-low)+1))
 }
 
-// lasting draws how long a fault lasts: up to so long, and less in a short run, or only few would have a turn.
-func (r *run) lasting(most time.Duration) time.Duration {
+// lasting draws a fault's duration of up to limit. It is lower in a short run, so that more faults
+// get their turn.
+func (r *run) lasting(limit time.Duration) time.Duration {
 	if r.config.Observe != nil {
 		return observedTime
 	}
-	return r.between(time.Second/5, min(most, max(time.Second, r.config.Length/20)))
+	return r.between(time.Second/5, min(limit, max(time.Second, r.config.Length/20)))
 }
 
-// rest waits, unless the run ends.
-func rest(ctx context.Context, d time.Duration) {
+// sleep waits for d, or until the run ends.
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }
 
-// kill ends the process without a word, and starts it again after a while.
+// kill kills the process, and restarts it after a while.
 func (r *run) kill(ctx context.Context, b *broker) error {
 	b.kill()
-	rest(ctx, r.lasting(10*time.Second))
+	sleep(ctx, r.lasting(10*time.Second))
 	return b.start(ctx)
 }
 
@@ -194,32 +198,33 @@ func (r *run) killTwice(ctx context.Context, b *broker) error {
 	if err := b.spawn(); err != nil {
 		return err
 	}
-	rest(ctx, r.between(0, 300*time.Millisecond))
+	sleep(ctx, r.between(0, 300*time.Millisecond))
 	b.kill()
 	return b.start(ctx)
 }
 
-// move kills the process, and starts it where other brokers have to find it first.
+// move kills the process and restarts it at new peer and gossip addresses, which the others must
+// discover.
 func (r *run) move(ctx context.Context, b *broker) error {
 	b.kill()
 	killed := r.chronicle.now()
 	var err error
 	b.moves++
-	if _, b.peer, b.gossip, err = b.site.addresses(b.moves); err != nil { // clients know no other gateway
+	if _, b.peer, b.gossip, err = b.site.addresses(b.moves); err != nil { // the gateway stays, because clients know no other
 		return err
 	}
 	if err := b.start(ctx, "--join", r.seeds(b)); err != nil {
 		return err
 	}
-	if err := r.awaitWhole(ctx); err != nil {
+	if err := r.awaitHealthy(ctx); err != nil {
 		return err
 	}
-	r.say(b.name, "caught up at its new address; it was killed %v ago",
+	r.tracef(b.name, "caught up at its new address; it was killed %v ago",
 		(r.chronicle.now() - killed).Round(time.Millisecond))
 	return nil
 }
 
-// pause stops the process where it is, and lets it go on as if nothing had been.
+// pause suspends the process for a while.
 func (r *run) pause(ctx context.Context, b *broker) error {
 	b.signal(syscall.SIGSTOP)
 	defer b.signal(syscall.SIGCONT)
@@ -227,20 +232,20 @@ func (r *run) pause(ctx context.Context, b *broker) error {
 	if r.config.Observe != nil {
 		length = observedTime
 	}
-	rest(ctx, length)
+	sleep(ctx, length)
 	return nil
 }
 
-// stop asks the process to end in order, and starts it again after a while.
+// stop stops the process gracefully, and restarts it after a while.
 func (r *run) stop(ctx context.Context, b *broker) error {
 	if err := b.stop(); err != nil {
 		return err
 	}
-	rest(ctx, r.lasting(10*time.Second))
+	sleep(ctx, r.lasting(10*time.Second))
 	return b.start(ctx)
 }
 
-// restart is what an upgrade does.
+// restart restarts the process gracefully and immediately, as an upgrade does.
 func (r *run) restart(ctx context.Context, b *broker) error {
 	if err := b.stop(); err != nil {
 		return err
@@ -251,25 +256,25 @@ func (r *run) restart(ctx context.Context, b *broker) error {
 // link is a direction between two brokers.
 type link struct{ from, to *broker }
 
-// cut loses everything on some links for a while.
+// cut drops all traffic on some links for a while.
 func (r *run) cut(ctx context.Context, links []link) (err error) {
 	for _, l := range links {
 		if err := r.network.cut(l.from.site, l.to.site); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, r.network.mend(l.from.site, l.to.site)) }()
+		defer func() { err = errors.Join(err, r.network.heal(l.from.site, l.to.site)) }()
 	}
-	rest(ctx, r.lasting(20*time.Second))
+	sleep(ctx, r.lasting(20*time.Second))
 	return nil
 }
 
-// links are those between a broker and the others.
-func (r *run) links(b *broker, sending, hearing bool) (all []link) {
+// links returns a broker's outgoing and incoming links, as selected.
+func (r *run) links(b *broker, sending, receiving bool) (all []link) {
 	for _, other := range r.brokers {
 		if other != b && sending {
 			all = append(all, link{b, other})
 		}
-		if other != b && hearing {
+		if other != b && receiving {
 			all = append(all, link{other, b})
 		}
 	}
@@ -284,11 +289,11 @@ func (r *run) cutSending(ctx context.Context, b *broker) error {
 	return r.cut(ctx, r.links(b, true, false))
 }
 
-func (r *run) cutHearing(ctx context.Context, b *broker) error {
+func (r *run) cutReceiving(ctx context.Context, b *broker) error {
 	return r.cut(ctx, r.links(b, false, true))
 }
 
-// cutPair keeps two brokers from each other, in one direction or both, that both still see the third.
+// cutPair cuts the link between two brokers, in one or both directions. Both still reach the third.
 func (r *run) cutPair(ctx context.Context, b *broker) error {
 	all := r.links(b, true, r.random.IntN(2) == 0)
 	other := all[r.random.IntN(len(all))]

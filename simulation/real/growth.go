@@ -18,29 +18,31 @@ import (
 )
 
 const (
-	// grown is how many brokers there are when the cluster is largest.
+	// grown is the cluster's largest size.
 	grown = 5
-	// mostUneven is how far from the even one a broker's share may be.
-	mostUneven = 0.1
-	// balancePatience bounds the time that replicas and leaders may take until they are where they belong.
-	balancePatience = 3 * time.Minute
+	// maxImbalance is the allowed deviation from an even share, as a fraction.
+	maxImbalance = 0.1
+	// balanceTimeout limits how long replicas and leaders may take to be balanced.
+	balanceTimeout = 3 * time.Minute
 )
 
-// Grow runs three brokers under load, has two more join, and two of the five decommissioned, the catalog's leader among them.
-// Nothing may be lost or doubled by it, and what the brokers hold and lead must be even each time. The changes take the time they
-// take; Config's length is that of the calm before, between and after them, which tells what they cost.
+// Grow runs three brokers under load, adds two, and decommissions two of the five, including the
+// catalog's leader. No record may be lost or duplicated, and replicas and leaders must be balanced
+// after each change. The changes take as long as they need. Config.Length is the duration of the
+// quiet stages before, between and after them, which show by comparison what the changes cost.
 func Grow(ctx context.Context, c Config) (*Report, error) {
-	s := shape{again: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
+	s := shape{replayFlags: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
 	if c.Released != "" {
-		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
+		s.replayFlags, s.programs = s.replayFlags+" --released"+c.fromFlag(), c.both()
 	}
 	return c.run(ctx, s, (*run).grow)
 }
 
-// errUneven: a cluster was given all the time there is, and some broker holds or leads too much or too little.
+// errUneven means that a broker still has too many or too few replicas or leaders after the
+// timeout.
 var errUneven = errors.New("not balanced")
 
-// grow has brokers come and go.
+// grow runs the stages of Grow.
 func (r *run) grow(ctx context.Context) {
 	r.pass(ctx, []part{
 		{"3 brokers", (*run).wait},
@@ -51,13 +53,13 @@ func (r *run) grow(ctx context.Context) {
 	})
 }
 
-// wait is the calm.
+// wait is a quiet stage.
 func (r *run) wait(ctx context.Context) error {
-	rest(ctx, r.config.Length)
+	sleep(ctx, r.config.Length)
 	return nil
 }
 
-// join starts brokers over empty directories that know nothing but where to join.
+// join starts new brokers, with empty directories and only the addresses to join.
 func (r *run) join(ctx context.Context) error {
 	seeds := r.seeds(nil)
 	var come []*broker
@@ -68,14 +70,14 @@ func (r *run) join(ctx context.Context) error {
 		}
 		come = append(come, b)
 	}
-	r.enrol(slices.Concat(r.brokers, come), nil)
+	r.setMembers(slices.Concat(r.brokers, come), nil)
 	if err := atOnce(come, func(b *broker) error { return b.start(ctx, "--join", seeds) }); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
 }
 
-// shrink decommissions brokers, as an operator does, and stops them when they are let go.
+// shrink decommissions brokers as an operator would, and stops them once they are removed.
 func (r *run) shrink(ctx context.Context) error {
 	leaving, err := r.drawn(ctx, grown-brokers)
 	if err != nil {
@@ -84,14 +86,14 @@ func (r *run) shrink(ctx context.Context) error {
 	if err := atOnce(leaving, func(b *broker) error { return r.decommission(ctx, b) }); err != nil {
 		return err
 	}
-	r.enrol(slices.DeleteFunc(slices.Clone(r.brokers), func(b *broker) bool { return slices.Contains(leaving, b) }), leaving)
+	r.setMembers(slices.DeleteFunc(slices.Clone(r.brokers), func(b *broker) bool { return slices.Contains(leaving, b) }), leaving)
 	if err := atOnce(leaving, (*broker).stop); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
 }
 
-// drawn draws n brokers, the one that leads the catalog among them.
+// drawn draws n brokers, including the catalog's leader.
 func (r *run) drawn(ctx context.Context, n int) ([]*broker, error) {
 	c, err := r.client()
 	if err != nil {
@@ -110,35 +112,35 @@ func (r *run) drawn(ctx context.Context, n int) ([]*broker, error) {
 	return all[:n], nil
 }
 
-// decommission gives the command, and returns when it has done all it does.
+// decommission runs the decommission command and waits for it to finish.
 func (r *run) decommission(ctx context.Context, b *broker) error {
-	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
-	r.say(b.name, "decommission started")
+	r.tracef(b.name, "decommission started")
 	command := exec.CommandContext(ctx, r.config.Binary, "cluster", "decommission", b.node.String(), "--broker", strings.Join(r.gateways(), ","))
-	said, err := command.CombinedOutput()
+	output, err := command.CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("decommission %s: %w: %s", b.name, err, strings.TrimSpace(string(said)))
+		return fmt.Errorf("decommission %s: %w: %s", b.name, err, strings.TrimSpace(string(output)))
 	}
-	r.say(b.name, "has no replicas left and is removed")
+	r.tracef(b.name, "has no replicas left and is removed")
 	return nil
 }
 
-// enrol writes down who the members are from now on, and who is none any more.
-func (r *run) enrol(members, retired []*broker) {
+// setMembers sets the current members, and adds to the retired brokers.
+func (r *run) setMembers(members, retired []*broker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.brokers, r.retired = members, append(r.retired, retired...)
 }
 
-// members is for those who look while brokers come and go.
+// members returns the current brokers. It is safe to call while they change.
 func (r *run) members() []*broker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.brokers
 }
 
-// atOnce does something with several brokers at one time.
+// atOnce runs do concurrently for several brokers.
 func atOnce(all []*broker, do func(*broker) error) error {
 	errs := make([]error, len(all))
 	var working sync.WaitGroup
@@ -149,9 +151,9 @@ func atOnce(all []*broker, do func(*broker) error) error {
 	return errors.Join(errs...)
 }
 
-// awaitEven returns when the cluster is whole, and even.
+// awaitEven waits until the cluster is healthy and balanced.
 func (r *run) awaitEven(ctx context.Context) error {
-	return r.until(ctx, balancePatience, errUneven, func(ctx context.Context, c *client.Client) string {
+	return r.until(ctx, balanceTimeout, errUneven, func(ctx context.Context, c *client.Client) string {
 		if lacks := r.missing(ctx, c); lacks != "" {
 			return lacks
 		}
@@ -159,7 +161,8 @@ func (r *run) awaitEven(ctx context.Context) error {
 	})
 }
 
-// uneven tells whose share is not the even one, and notes the shares for the report; "" if all are.
+// uneven describes a broker with an uneven share, or returns "". It records the shares for the
+// report.
 func (r *run) uneven(ctx context.Context, c *client.Client) string {
 	cluster, err := c.DescribeCluster(ctx)
 	if err != nil {
@@ -168,7 +171,7 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 	shares := sharesOf(cluster, r.nodes())
 	r.report.Stages[len(r.report.Stages)-1].Shares = shares
 	for _, s := range shares {
-		if math.Abs(s.OffReplicas) > mostUneven || math.Abs(s.OffLeaders) > mostUneven {
+		if math.Abs(s.OffReplicas) > maxImbalance || math.Abs(s.OffLeaders) > maxImbalance {
 			return fmt.Sprintf(
 				"broker %v has %d replicas (%+.1f %% from an even share) and leads %d partitions (%+.1f %% from an even share)",
 				s.Node, s.Replicas, 100*s.OffReplicas, s.Leaders, 100*s.OffLeaders)
@@ -181,11 +184,11 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 type Share struct {
 	Node              id.Node
 	Replicas, Leaders int64
-	// OffReplicas and OffLeaders are how far that is from an even share, as a part of it.
+	// OffReplicas and OffLeaders are the deviations from an even share, as fractions of it.
 	OffReplicas, OffLeaders float64
 }
 
-// sharesOf compares what each of some nodes has with what it would have if all had alike.
+// sharesOf compares each node's replicas and leaders with an even share.
 func sharesOf(cluster *protocol.DescribeClusterResponse, nodes []id.Node) []Share {
 	var all []Share
 	var replicas, leaders int64

@@ -21,11 +21,11 @@ func (r *run) loseJournal(ctx context.Context, b *broker) error {
 	case err != nil:
 		return err
 	}
-	r.say(b.name, "deleted %s", path)
+	r.tracef(b.name, "deleted %s", path)
 	if err := b.start(ctx); err != nil {
 		return err
 	}
-	return r.until(ctx, settlePatience, errNotWhole, func(context.Context, *client.Client) string {
+	return r.until(ctx, settleTimeout, errNotHealthy, func(context.Context, *client.Client) string {
 		marked, _ := filepath.Glob(filepath.Join(b.data(), "replicas", "*", "journal-lost")) // the pattern is well formed
 		if len(marked) > 0 {
 			return filepath.Dir(marked[0]) + " has not been replaced"

@@ -86,8 +86,8 @@ func (l *keyedLoad) stop() {
 func (l *keyedLoad) write(ctx, writing context.Context, n int, codec client.Codec, rate float64) {
 	c, random := l.base.client(n, client.WithCompression(codec), client.WithDeliveryTimeout(2*time.Minute))
 	defer c.Close()
-	inFlight := make(chan struct{}, flying)
-	for due := 0.0; writing.Err() == nil; rest(writing, beat) {
+	inFlight := make(chan struct{}, maxInFlight)
+	for due := 0.0; writing.Err() == nil; sleep(writing, beat) {
 		for due += rate * beat.Seconds(); due >= 1; due-- {
 			select {
 			case inFlight <- struct{}{}:
@@ -105,7 +105,7 @@ func (l *keyedLoad) write(ctx, writing context.Context, n int, codec client.Code
 			}
 		}
 	}
-	flushing, cancel := context.WithTimeout(ctx, settlePatience)
+	flushing, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	_ = c.Flush(flushing) // Close completes the remaining writes.
 }
@@ -126,7 +126,7 @@ func randomWrite(random *rand.Rand) keyedWrite {
 func (l *keyedLoad) read(ctx context.Context, n int) {
 	c, random := l.base.client(n, client.WithFetchBytes(8<<10))
 	defer c.Close()
-	for ; ctx.Err() == nil; rest(ctx, max(100*time.Millisecond, l.length/maxScans)) {
+	for ; ctx.Err() == nil; sleep(ctx, max(100*time.Millisecond, l.length/maxScans)) {
 		pause := time.Duration(random.Int64N(int64(deleteRetention * 3 / 4)))
 		_, _ = l.scan(ctx, c, random.Int32N(compactedPartitions), pause) // Faults make some scans fail.
 	}
@@ -154,7 +154,7 @@ func (l *keyedLoad) scan(ctx context.Context, c *client.Client, partition int32,
 				l.history.finish(s)
 				return s, nil
 			default:
-				rest(ctx, pause)
+				sleep(ctx, pause)
 				pause = 0
 			}
 		}
@@ -168,7 +168,7 @@ func (l *keyedLoad) countPasses(ctx context.Context, n int) {
 	c, _ := l.base.client(n, client.WithRequestTimeout(2*time.Second))
 	defer c.Close()
 	var ends [compactedPartitions]id.Offset
-	for ; ctx.Err() == nil; rest(ctx, 250*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep(ctx, 250*time.Millisecond) {
 		topic, err := c.DescribeTopic(ctx, compactedTopic)
 		if err != nil {
 			continue

@@ -9,28 +9,29 @@ import (
 	"strings"
 )
 
-// network is where the brokers live. With namespaces each has a network of its own, linked to the others by a bridge on which
-// this program stands too, and any two can be kept from each other. Without, all are on loopback and nothing can be cut.
+// network connects the brokers. With namespaces, each has its own network, bridged to the others
+// and to this process, and any link can be cut. Without them, all use loopback and no link can be
+// cut.
 type network struct {
 	namespaces bool
-	why        string // there are none
+	why        string // why there are no namespaces
 	prefix     string // of namespaces and links
 	subnet     string // the first three numbers of the addresses
 }
 
 // site is a broker's place in the network.
 type site struct {
-	namespace string // "" without
+	namespace string // "" without namespaces
 	address   string
 }
 
-// The first of the ports of a broker that has an address to itself; after each move they are basePorts further up.
+// gatewayPort is the first port of a broker with its own address. Each move adds basePorts.
 const gatewayPort, basePorts = 9642, 10
 
-// nowhere is a link address that nobody has: frames sent there are lost without a word.
+// nowhere is an unused MAC address. Frames sent to it are silently lost.
 const nowhere = "02:00:00:00:00:01"
 
-// openNetwork makes a network for n brokers, with namespaces if wanted and permitted.
+// openNetwork creates a network for n brokers, with namespaces if they are wanted and permitted.
 func openNetwork(n int, wanted bool) *network {
 	pid := os.Getpid()
 	w := &network{prefix: fmt.Sprintf("tr%d", pid), subnet: fmt.Sprintf("10.%d.%d", 64+pid/256%128, pid%256)}
@@ -47,11 +48,11 @@ func openNetwork(n int, wanted bool) *network {
 	return w
 }
 
-// sweepNetworks takes away what runs that were killed have left of their networks.
+// sweepNetworks removes the networks that killed runs have left.
 func sweepNetworks() {
 	listed, err := exec.Command("ip", "netns", "list").Output()
 	if err != nil {
-		return // then there is nothing to sweep, either
+		return // without ip there is nothing to remove
 	}
 	for line := range strings.Lines(string(listed)) {
 		var pid, place int
@@ -59,7 +60,7 @@ func sweepNetworks() {
 			continue
 		}
 		_ = ip(fmt.Sprintf("netns del tr%d-%d", pid, place))
-		_ = ip(fmt.Sprintf("link del tr%db", pid)) // once: the others find it gone
+		_ = ip(fmt.Sprintf("link del tr%db", pid)) // fails for all but the run's first namespace
 	}
 }
 
@@ -83,21 +84,21 @@ func (w *network) build(n int) error {
 	return nil
 }
 
-// close takes the network away.
+// close removes the network.
 func (w *network) close(n int) {
 	if w.why == "disabled" {
 		return
 	}
 	for i := range n {
-		_ = ip("netns del " + w.namespace(i)) // its end of the link goes with it; what was not made is not missed
+		_ = ip("netns del " + w.namespace(i)) // also removes its end of the link; it may not exist
 	}
 	_ = ip("link del " + w.prefix + "b")
 }
 
 func ip(line string) error {
-	said, err := exec.Command("ip", strings.Fields(line)...).CombinedOutput()
+	output, err := exec.Command("ip", strings.Fields(line)...).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("ip %s: %w: %s", line, err, strings.TrimSpace(string(said)))
+		return fmt.Errorf("ip %s: %w: %s", line, err, strings.TrimSpace(string(output)))
 	}
 	return nil
 }
@@ -112,7 +113,7 @@ func (w *network) site(i int) site {
 	return site{namespace: w.namespace(i), address: w.subnet + "." + strconv.Itoa(i+1)}
 }
 
-// within puts a command line into the broker's namespace.
+// within wraps a command line so that it runs in the site's namespace.
 func (s site) within(line []string) []string {
 	if s.namespace == "" {
 		return line
@@ -120,8 +121,8 @@ func (s site) within(line []string) []string {
 	return append([]string{"ip", "netns", "exec", s.namespace}, line...)
 }
 
-// addresses returns where a broker at this place listens for clients, peers and gossip: after so many moves within it other
-// ports than before.
+// addresses returns the client, peer and gossip addresses of a broker at this site. The ports
+// differ after each move.
 func (s site) addresses(moves int) (gateway, peer, gossip string, err error) {
 	if s.namespace != "" {
 		at := func(n int) string { return net.JoinHostPort(s.address, strconv.Itoa(gatewayPort+moves*basePorts+n)) }
@@ -133,18 +134,18 @@ func (s site) addresses(moves int) (gateway, peer, gossip string, err error) {
 		if err != nil {
 			return "", "", "", err
 		}
-		defer l.Close() // together at the end, so that no two are the same
+		defer l.Close() // closed together at the end, so that the ports are distinct
 		free[i] = l.Addr().String()
 	}
 	return free[0], free[1], free[2], nil
 }
 
-// cut loses, from now on, everything that one broker sends to another.
+// cut starts dropping everything that one broker sends to another.
 func (w *network) cut(from, to site) error {
 	return ip(fmt.Sprintf("-n %s neigh replace %s lladdr %s dev eth0 nud permanent", from.namespace, to.address, nowhere))
 }
 
-// mend takes a cut back.
-func (w *network) mend(from, to site) error {
+// heal undoes a cut.
+func (w *network) heal(from, to site) error {
 	return ip(fmt.Sprintf("-n %s neigh del %s dev eth0", from.namespace, to.address))
 }

@@ -6,55 +6,59 @@ import (
 	"time"
 )
 
-// Moment is when a fault begins, or is over.
+// Moment describes the start or end of a fault.
 type Moment struct {
-	Fault, Broker string            // both "": from now on there is none; the last moment is when the brokers are about to stop
-	Metrics       map[string]string // where each broker, by its name, tells what it counts
+	Fault, Broker string            // both "" while there is no fault; the last Moment comes just before the brokers stop
+	Metrics       map[string]string // each broker's metrics address, by name
 }
 
 const (
-	// observedTime is how long faults last that somebody observes, longer than gossip needs to call a broker down; observedCalm comes after each.
+	// observedTime is the duration of an observed fault, which is longer than gossip needs to
+	// declare a broker down. observedCalm follows each.
 	observedTime, observedCalm = 15 * time.Second, 7 * time.Second
-	// observedRate is how many records a second are written then: little, so that only the faults are felt.
+	// observedRate is the records per second in an observed run. It is low, so that only the faults
+	// show.
 	observedRate = 100
-	// farMoves is more often than a broker moves: the ports there are free.
+	// farMoves is more than a broker ever moves, so the ports for that move are free.
 	farMoves = 100
 )
 
 var (
-	// troubles are what only an observer is to notice, beside the faults.
+	// troubles are additional conditions that only an observer should notice.
 	troubles = []fault{
 		{name: "certificate ends", strike: (*run).ageCertificate},
 		{name: "disk fills", needs: "full disk", strike: (*run).nearlyFillDisk},
 	}
-	// worst come last: what brokers count of the first stays until they start again, and without most of them the others do not go on.
+	// worst come last. The first leaves counters that stay until a restart, and the second makes
+	// the cluster unavailable.
 	worst = []fault{
 		{name: "rot", strike: (*run).rot},
-		{name: "quorum lost", strike: (*run).killMost},
+		{name: "quorum lost", strike: (*run).killMajority},
 	}
 )
 
-// show has each fault and trouble happen once, in any order, with calm around it, and at last the worst.
+// show injects each fault and trouble once, in random order and with a quiet time around it, and
+// then those of worst.
 func (r *run) show(ctx context.Context) {
-	all := append(r.able(faults), r.able(troubles)...)
+	all := append(r.available(faults), r.available(troubles)...)
 	// These faults are sequences of restarts and wipes, which are shown on their own. An observed run
 	// has no compacted topic.
 	all = slices.DeleteFunc(all, func(f *fault) bool { return f.needs == currentOnly || f.needs == needsCompaction })
 	r.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	r.tell("", "")
-	rest(ctx, observedCalm)
-	for _, f := range append(all, r.able(worst)...) {
-		if ctx.Err() != nil || !r.harmOne(ctx, f) {
+	r.notify("", "")
+	sleep(ctx, observedCalm)
+	for _, f := range append(all, r.available(worst)...) {
+		if ctx.Err() != nil || !r.injectFault(ctx, f) {
 			return
 		}
-		r.tell("", "")
-		rest(ctx, observedCalm)
+		r.notify("", "")
+		sleep(ctx, observedCalm)
 	}
-	r.tell("", "")
+	r.notify("", "")
 }
 
-// tell tells whoever observes the run of a moment.
-func (r *run) tell(fault, on string) {
+// notify reports a Moment to the run's observer, if it has one.
+func (r *run) notify(fault, on string) {
 	if r.config.Observe == nil {
 		return
 	}
@@ -65,8 +69,9 @@ func (r *run) tell(fault, on string) {
 	r.config.Observe(m)
 }
 
-// killMost kills a broker and another, and starts them again after a while: nothing can be acknowledged meanwhile.
-func (r *run) killMost(ctx context.Context, b *broker) error {
+// killMajority kills two brokers and restarts them after a while. Nothing can be acknowledged
+// meanwhile.
+func (r *run) killMajority(ctx context.Context, b *broker) error {
 	both := []*broker{b}
 	for _, other := range r.brokers {
 		if other != b {
@@ -75,6 +80,6 @@ func (r *run) killMost(ctx context.Context, b *broker) error {
 		}
 	}
 	_ = atOnce(both, func(b *broker) error { b.kill(); return nil })
-	rest(ctx, observedTime)
+	sleep(ctx, observedTime)
 	return atOnce(both, func(b *broker) error { return b.start(ctx) })
 }

@@ -64,7 +64,7 @@ func (w *queueWorker) workKafka(ctx context.Context) error {
 		if leaves {
 			return nil // Close releases the records.
 		}
-		flushing, cancel := context.WithTimeout(ctx, workerPatience)
+		flushing, cancel := context.WithTimeout(ctx, workerTimeout)
 		err := kafka.FlushAcks(flushing)
 		cancel()
 		if err != nil {

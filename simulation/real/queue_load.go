@@ -21,12 +21,12 @@ const (
 	// maxJobs limits the records, and with them memory and disk space.
 	maxJobs = 30_000
 	// jobKeys is small, so that a failing record often delays others.
-	jobKeys                       = 40
-	jobDeliveryLimit              = 4
-	jobBackoff, jobMaxBackoff     = 50 * time.Millisecond, 150 * time.Millisecond
-	nativeWorkers, kafkaWorkers   = 2, 1 // of each queue
-	firstQueueClient              = 300  // numbers these clients apart from the others
-	workerPatience, workerMaxWait = 10 * time.Second, 500 * time.Millisecond
+	jobKeys                      = 40
+	jobDeliveryLimit             = 4
+	jobBackoff, jobMaxBackoff    = 50 * time.Millisecond, 150 * time.Millisecond
+	nativeWorkers, kafkaWorkers  = 2, 1 // of each queue
+	firstQueueClient             = 300  // numbers these clients apart from the others
+	workerTimeout, workerMaxWait = 10 * time.Second, 500 * time.Millisecond
 )
 
 var queueNames = []string{plainQueue, orderedQueue}
@@ -67,7 +67,7 @@ func startQueueLoad(ctx context.Context, base *workload, listeners []string, len
 				for generation := 0; l.working.ctx.Err() == nil; generation++ {
 					w.name = fmt.Sprintf("%s-worker-%d.%d", kind, i, generation)
 					l.history.noteError(w.name, session(l.working.ctx))
-					rest(l.working.ctx, 100*time.Millisecond)
+					sleep(l.working.ctx, 100*time.Millisecond)
 				}
 			})
 		}
@@ -83,7 +83,7 @@ func (l *queueLoad) stop() {
 
 func (l *queueLoad) nativeClient(options ...client.Option) *client.Client {
 	c, err := client.New(append(options, client.WithBroker(l.gateways...), client.WithClientName("torture"),
-		client.WithRequestTimeout(workerPatience/2))...)
+		client.WithRequestTimeout(workerTimeout/2))...)
 	if err != nil {
 		panic(err) // the options are constant
 	}
@@ -93,7 +93,7 @@ func (l *queueLoad) nativeClient(options ...client.Option) *client.Client {
 // write produces bursts of jobs with a mean interval of pace. One job in ten has no key. The results do
 // not matter, because the final check reads which jobs exist.
 func (l *queueLoad) write(ctx context.Context, random *rand.Rand, pace time.Duration) {
-	c := l.nativeClient(client.WithDeliveryTimeout(settlePatience))
+	c := l.nativeClient(client.WithDeliveryTimeout(settleTimeout))
 	defer c.Close()
 	for value := oracle.Value(0); l.writing.ctx.Err() == nil && ctx.Err() == nil && value < maxJobs; {
 		var burst []*client.Record
@@ -106,7 +106,7 @@ func (l *queueLoad) write(ctx context.Context, random *rand.Rand, pace time.Dura
 			burst = append(burst, r.ToPartition(random.Int32N(jobsPartitions)))
 		}
 		l.history.noteError("the producer of jobs", c.ProduceSync(ctx, burst...))
-		rest(l.writing.ctx, time.Duration(len(burst))*pace)
+		sleep(l.writing.ctx, time.Duration(len(burst))*pace)
 	}
 }
 
@@ -174,9 +174,9 @@ func (w *queueWorker) workNative(ctx context.Context) error {
 		}
 		if len(acks) > 0 && w.misbehaves(100) {
 			pause := time.Duration((0.4 + 0.4*w.random.Float64()) * float64(deliveries[0].LockDuration))
-			rest(w.load.writing.ctx, pause)
+			sleep(w.load.writing.ctx, pause)
 			w.acknowledgeNative(ctx, q, renewals)
-			rest(w.load.writing.ctx, pause)
+			sleep(w.load.writing.ctx, pause)
 		} else {
 			w.acknowledgeNative(ctx, q, renewals)
 		}
@@ -191,7 +191,7 @@ var nativeAckTypes = map[queues.AckType]client.AckType{
 }
 
 func (w *queueWorker) acknowledgeNative(ctx context.Context, q *client.Queue, acks []client.Ack) {
-	ctx, cancel := context.WithTimeout(ctx, workerPatience)
+	ctx, cancel := context.WithTimeout(ctx, workerTimeout)
 	defer cancel()
 	h := w.load.history
 	var recorded []*oracle.QueueAck

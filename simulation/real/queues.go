@@ -62,7 +62,7 @@ func (r *run) checkQueues(ctx context.Context) error {
 	}
 	l.writing.stop()
 	ends := map[string][]protocol.QueuePartition{}
-	err := r.until(ctx, txnSettlePatience, errNotDrained, func(ctx context.Context, c *client.Client) string {
+	err := r.until(ctx, txnSettleTimeout, errNotDrained, func(ctx context.Context, c *client.Client) string {
 		for _, queue := range queueNames {
 			described, err := c.DescribeQueue(ctx, queue)
 			if err != nil {
@@ -82,7 +82,7 @@ func (r *run) checkQueues(ctx context.Context) error {
 	}
 	l.working.stop()
 	var jobs, letters []client.Record
-	err = r.until(ctx, settlePatience, errUnreadable, func(ctx context.Context, c *client.Client) string {
+	err = r.until(ctx, settleTimeout, errUnreadable, func(ctx context.Context, c *client.Client) string {
 		var jobsErr, lettersErr error
 		jobs, jobsErr = readWhole(ctx, c, jobsTopic)
 		letters, lettersErr = readWhole(ctx, c, deadTopic)

@@ -22,9 +22,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// TestRun tortures real brokers for some seconds, on loopback, so that it needs no rights. `make torture` is the long form.
+// TestRun injects faults into real brokers for some seconds. It uses loopback, so that it needs no
+// privileges. `make torture` is the long form.
 func TestRun(t *testing.T) {
-	report, printed := tried(t, Run, 5*time.Second)
+	report, printed := runAndCheck(t, Run, 5*time.Second)
 	happened := 0
 	for _, n := range report.Faults {
 		happened += n
@@ -38,16 +39,17 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// tried runs real brokers for some time, and demands that every promise is kept and that nothing is left of it.
-func tried(t *testing.T, run func(context.Context, Config) (*Report, error), length time.Duration) (r *Report, printed string) {
+// runAndCheck runs real brokers for a while, and checks that all invariants hold and that the run
+// leaves nothing behind.
+func runAndCheck(t *testing.T, run func(context.Context, Config) (*Report, error), length time.Duration) (r *Report, printed string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it builds the broker and runs several of it")
 	}
 	binary := filepath.Join(t.TempDir(), "troupe")
 	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, "troupe/cmd/troupe") // links faster without symbols
-	if said, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, said)
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
 	}
 	var out bytes.Buffer
 	r, err := run(t.Context(), Config{Seed: 4, Length: length, Binary: binary, Loopback: true, Trace: &out})
@@ -68,9 +70,9 @@ func tried(t *testing.T, run func(context.Context, Config) (*Report, error), len
 	return r, out.String()
 }
 
-// TestGrow has a cluster grow and shrink, quickly. `make growth` is the long form.
+// TestGrow quickly grows and shrinks a cluster. `make growth` is the long form.
 func TestGrow(t *testing.T) {
-	r, _ := tried(t, Grow, time.Second)
+	r, _ := runAndCheck(t, Grow, time.Second)
 	var names []string
 	for _, s := range r.Stages {
 		names = append(names, s.Name)
@@ -86,7 +88,7 @@ func TestGrow(t *testing.T) {
 	}
 }
 
-// TestShares compares brokers with an even share of all, leaving brokers' included.
+// TestShares compares brokers with an even share of the total, which includes leaving brokers.
 func TestShares(t *testing.T) {
 	cluster := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{
 		{Node: 1, Replicas: 12, Leaders: 3}, {Node: 2, Replicas: 6, Leaders: 5}, {Node: 3, Replicas: 2},
@@ -98,7 +100,7 @@ func TestShares(t *testing.T) {
 	}
 }
 
-// TestStageIsWeighed counts what was sent within a stage, wherever it ended.
+// TestStageIsWeighed counts the records that were sent within a stage, whenever they completed.
 func TestStageIsWeighed(t *testing.T) {
 	h := &oracle.History{Sends: []*oracle.Send{
 		{Invoked: 1, Completed: 9, Outcome: oracle.OutcomeAcknowledged}, // before
@@ -109,14 +111,14 @@ func TestStageIsWeighed(t *testing.T) {
 		{Invoked: 4 * time.Second, Completed: 5 * time.Second, Outcome: oracle.OutcomeAcknowledged}, // after
 	}}
 	s := Stage{from: 2 * time.Second, to: 4 * time.Second}
-	s.weigh(h)
+	s.measure(h)
 	want := Stage{Took: 2 * time.Second, Acknowledged: 2, Failed: 1, Unknown: 1, Rate: 1, Median: time.Second, P99: 6 * time.Second, Worst: 6 * time.Second}
 	if diff := cmp.Diff(want, s, cmpopts.IgnoreUnexported(Stage{})); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// TestOutcomes holds what is believed of an error to what the client library's errors promise.
+// TestOutcomes checks the outcome that is derived from each error of the client library.
 func TestOutcomes(t *testing.T) {
 	refusal := func(c protocol.Code) error {
 		return &client.Error{Action: "produce", Cause: protocol.NewError(c, "because")}
@@ -139,7 +141,7 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestHistoryIsJudged writes down what a lost and a doubled record look like to clients, and has the oracle see it.
+// TestHistoryIsJudged checks that the oracle detects a lost and a duplicated record in a chronicle.
 func TestHistoryIsJudged(t *testing.T) {
 	at := func(number int32, records ...client.Record) *client.Fetched {
 		return &client.Fetched{Topic: topicName, Partition: number, Records: records, HighWatermark: 9}
@@ -174,12 +176,12 @@ func TestHistoryIsJudged(t *testing.T) {
 	}
 }
 
-// holding is a record as it is read, with a send's value.
+// holding returns a fetched record with a send's value.
 func holding(offset id.Offset, s *oracle.Send) client.Record {
 	return client.Record{Offset: offset, Value: s.Values[0].Encode(3)}
 }
 
-// TestWrongBytesAreSeen reads something that nobody wrote.
+// TestWrongBytesAreSeen reads a record that was never produced.
 func TestWrongBytesAreSeen(t *testing.T) {
 	violated := false
 	c := newChronicle(func() { violated = true })
@@ -191,11 +193,12 @@ func TestWrongBytesAreSeen(t *testing.T) {
 	}
 }
 
-// TestFailoverIsMeasured counts only what was sent after the fall, of what the fallen led.
+// TestFailoverIsMeasured counts only records sent after the fault, to partitions that the failed
+// broker led.
 func TestFailoverIsMeasured(t *testing.T) {
 	c := newChronicle(func() {})
 	before := c.send(1, 0, 0)
-	c.falls("kill", []int32{0, 1})
+	c.startOutage("kill", []int32{0, 1})
 	for _, s := range []*oracle.Send{before, c.send(1, 2, 0), c.send(1, 0, 1)} {
 		c.settle(s, 0, nil)
 	}
@@ -203,7 +206,7 @@ func TestFailoverIsMeasured(t *testing.T) {
 		t.Fatal("partition 1 has acknowledged nothing yet")
 	}
 	c.settle(c.send(1, 1, 0), 0, nil)
-	if got := len(c.failovers["kill"]); got != 1 || c.fall != nil {
+	if got := len(c.failovers["kill"]); got != 1 || c.outage != nil {
 		t.Errorf("%d fail-overs measured", got)
 	}
 }
@@ -230,7 +233,7 @@ func TestDifferentReplicas(t *testing.T) {
 		same  bool
 	}{
 		{&holdings{0: {0: {3, 1, 7, 2}, 2: {4, 2, 8, 3}}}, true},
-		{&holdings{0: {2: {4, 2, 8, 3}}}, true}, // it began with a snapshot
+		{&holdings{0: {2: {4, 2, 8, 3}}}, true}, // it started from a snapshot
 		{&holdings{0: {0: {3, 1, 7, 2}, 2: {4, 2, 9, 3}}}, false},
 		{&holdings{0: {0: {3, 2, 7, 2}}}, false},
 	} {

@@ -13,12 +13,12 @@ import (
 // relayLines is how many lines a relay passes on.
 const relayLines = 1500
 
-// relayed lets something happen while a `troupe produce` and a `troupe consume` of a program run, and demands that all lines that went into
-// the one come out of the other, once and in order.
-func relayed(p program, happens func(*run, context.Context) error) func(*run, context.Context) error {
+// relayed runs action while a program's `troupe produce` and `troupe consume` run, and checks that
+// the consumer prints every produced line once and in order.
+func relayed(p program, action func(*run, context.Context) error) func(*run, context.Context) error {
 	return func(r *run, ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
-		defer cancel() // ends the commands, whatever happens
+		defer cancel() // ends the commands on every path
 		topic := fmt.Sprintf("relay-%d", r.chronicle.now().Milliseconds())
 		if _, err := r.command(ctx, p, "", r.gateways(), "topic create "+topic+" --replicas 3"); err != nil {
 			return err
@@ -32,13 +32,13 @@ func relayed(p program, happens func(*run, context.Context) error) func(*run, co
 		}
 		done, fed := make(chan struct{}), make(chan string, 1)
 		go func() { fed <- feedLines(feed, done) }()
-		err := happens(r, ctx)
+		err := action(r, ctx)
 		close(done)
 		if err == nil {
 			err = errors.Join(producing.Wait(), consuming.Wait())
 		} else {
 			cancel()
-			_, _ = producing.Wait(), consuming.Wait() // they were cut off
+			_, _ = producing.Wait(), consuming.Wait() // they were killed
 		}
 		lines.Close()
 		sent := <-fed
@@ -54,14 +54,15 @@ func relayed(p program, happens func(*run, context.Context) error) func(*run, co
 	}
 }
 
-// relay makes a command that ends with its context.
+// relay returns a command that ends with its context.
 func (r *run) relay(ctx context.Context, p program, line ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, p.path, append(line, "--broker", strings.Join(r.gateways(), ","))...)
 	command.SysProcAttr = childAttributes()
 	return command
 }
 
-// feedLines writes numbered lines, slowly until done and then at once, and returns them.
+// feedLines writes numbered lines, slowly until done is closed and then at full speed, and returns
+// them.
 func feedLines(to io.WriteCloser, done <-chan struct{}) string {
 	defer to.Close()
 	var all strings.Builder
@@ -71,7 +72,7 @@ func feedLines(to io.WriteCloser, done <-chan struct{}) string {
 		line := fmt.Sprintf("line %d\n", n)
 		all.WriteString(line)
 		if _, err := io.WriteString(to, line); err != nil {
-			return all.String() // nobody reads any more, and the command tells why
+			return all.String() // the command has stopped reading, and reports why
 		}
 		select {
 		case <-pause.C:

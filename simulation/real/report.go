@@ -16,25 +16,26 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Report is what became of a run.
+// Report is the result of a run.
 type Report struct {
-	Seed   uint64
-	again  string // the choice of troupe-sim that runs it again
-	Length time.Duration
-	Early  bool // it was interrupted
-	// Faults counts what happened, by name; Skipped tells why something could not.
+	Seed        uint64
+	replayFlags string // the troupe-sim flags that repeat it
+	Length      time.Duration
+	Early       bool // it was interrupted
+	// Faults counts the injected faults by name. Skipped has the reason for everything that was not
+	// possible.
 	Faults  map[string]int
 	Skipped map[string]string `json:",omitempty"`
-	Flipped int               // bytes that were flipped: a fault of that name may find nothing large enough
-	// Sent, Acknowledged, Failed and Unknown count records; Read counts all readers'.
+	Flipped int               // the number of bytes flipped; that fault may find no file large enough
+	// Sent, Acknowledged, Failed and Unknown count records. Read is the total of all readers.
 	Sent, Acknowledged, Failed, Unknown, Read int
 	Lists                                     int
-	Damaged                                   int // times that a client was told of damage
-	// Failovers is, by what was done to a leader, how long its partitions acknowledged nothing that was sent since.
+	Damaged                                   int // the number of DAMAGED errors that clients received
+	// Failovers has, for each fault of a leader, how long its partitions acknowledged no new write.
 	Failovers map[string][]time.Duration
-	// Stages are the parts of a cluster's growth or upgrade, which have no faults.
+	// Stages are the steps of a growth or upgrade run, which has no faults.
 	Stages       []*Stage          `json:",omitempty"`
-	Verifiable   *Verifiable       `json:",omitempty"` // where it wrote, too
+	Verifiable   *Verifiable       `json:",omitempty"` // nil without VerifiableProducer
 	Compaction   *Compaction       `json:",omitempty"` // nil without a compacted topic
 	Transactions *Transactions     `json:",omitempty"` // nil without transactional clients
 	Queues       *Queues           `json:",omitempty"` // nil without queues
@@ -42,7 +43,7 @@ type Report struct {
 	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
 }
 
-// sum adds up what the chronicle knows.
+// sum copies the chronicle's totals to the report.
 func (r *run) sum(early bool) {
 	c, s := r.chronicle, r.report
 	c.mu.Lock()
@@ -60,22 +61,22 @@ func (r *run) sum(early bool) {
 		}
 	}
 	for _, stage := range s.Stages {
-		stage.weigh(&c.history)
+		stage.measure(&c.history)
 	}
 }
 
-// Replay is the command that does the same again, as far as that is possible.
+// Replay returns the command that repeats the run, as far as that is possible.
 func (r *Report) Replay() string {
 	if r.Verifiable != nil {
 		return fmt.Sprintf("bin/peers verify --minutes %.3g --seed %d", r.Length.Minutes(), r.Seed)
 	}
-	if r.again == "" {
+	if r.replayFlags == "" {
 		return "rerun the test or command that started this run"
 	}
-	return fmt.Sprintf("bin/troupe-sim %s --seed %d --trace", r.again, r.Seed)
+	return fmt.Sprintf("bin/troupe-sim %s --seed %d --trace", r.replayFlags, r.Seed)
 }
 
-// Print writes the report for people.
+// Print writes the report as text.
 func (r *Report) Print(out io.Writer) {
 	line := func(name, format string, arguments ...any) {
 		fmt.Fprintf(out, "%-10s %s\n", name, fmt.Sprintf(format, arguments...))
@@ -132,10 +133,10 @@ func (r *Report) Print(out io.Writer) {
 	}
 }
 
-// historyName is the file of a run that was kept.
+// historyName is the history file of a run that was kept.
 const historyName = "history.jsonl"
 
-// writeHistory writes a history as JSON, a send, poll or answer a line.
+// writeHistory writes a history as JSON, with one send, poll or list per line.
 func writeHistory(path string, h *oracle.History) (err error) {
 	file, err := os.Create(path)
 	if err != nil {

@@ -46,13 +46,13 @@ func (r *run) rollingRestart(ctx context.Context, first *broker, wipe bool) erro
 				return err
 			}
 		}
-		if err := b.spawn(r.founding()...); err != nil { // a pod's command line never changes
+		if err := b.spawn(r.bootstrapArguments()...); err != nil { // a pod's command line never changes
 			return err
 		}
 		if err := r.awaitReady(ctx, b, predecessor); err != nil {
 			return err
 		}
-		r.say(b.name, "is ready")
+		r.tracef(b.name, "is ready")
 		if err := b.identify(ctx); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (r *run) rollingRestart(ctx context.Context, first *broker, wipe bool) erro
 
 // identify records the ID of a broker that claims to be ready. It does not wait for the broker.
 func (b *broker) identify(ctx context.Context) error {
-	node, err := b.ask(ctx)
+	node, err := b.nodeID(ctx)
 	if err != nil {
 		return fmt.Errorf("%s is ready, but does not serve clients: %w", b.name, err)
 	}
@@ -76,7 +76,7 @@ func (b *broker) identify(ctx context.Context) error {
 // partition has acknowledged a new write.
 func (r *run) awaitQuorums(ctx context.Context, stopped *broker) error {
 	since := r.chronicle.now()
-	return r.until(ctx, settlePatience, errMajorityLost, func(ctx context.Context, c *client.Client) string {
+	return r.until(ctx, settleTimeout, errMajorityLost, func(ctx context.Context, c *client.Client) string {
 		if silent := r.silent(since); len(silent) > 0 {
 			return fmt.Sprintf("partitions %v do not acknowledge any writes", silent)
 		}
@@ -112,7 +112,7 @@ func (r *run) awaitReady(ctx context.Context, b, predecessor *broker) error {
 func (b *broker) pollReadiness(ctx context.Context, want string, done func(status int, body string) (bool, error)) error {
 	probe := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	last := "no response"
-	for deadline := time.Now().Add(settlePatience); time.Now().Before(deadline); rest(ctx, 20*time.Millisecond) {
+	for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline); sleep(ctx, 20*time.Millisecond) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -129,5 +129,5 @@ func (b *broker) pollReadiness(ctx context.Context, want string, done func(statu
 			return err
 		}
 	}
-	return fmt.Errorf("%s is not %s after %v; /readyz: %s", b.name, want, settlePatience, last)
+	return fmt.Errorf("%s is not %s after %v; /readyz: %s", b.name, want, settleTimeout, last)
 }

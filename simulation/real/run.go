@@ -20,53 +20,57 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Config says what to run.
+// Config configures a run.
 type Config struct {
 	Seed   uint64
-	Length time.Duration // under load and faults; of each calm of a growth
-	// Binary is the broker's program.
+	Length time.Duration // of the load and faults, or of each quiet stage
+	// Binary is the path of the broker under test.
 	Binary string
-	// Released is that of the release before. Upgrade needs it; with it, Run and Grow begin with brokers of both, which change from one
-	// to the other at each start. "" for none.
+	// Released is the path of an earlier release's broker, or "". Upgrade requires it. If it is
+	// set, Run and Grow start with brokers of both versions, and each switches version at every
+	// start.
 	Released string
-	// FromLast says that Released is not the oldest release, so it has a Kafka port, groups and retention.
+	// FromLast is set if Released is not the oldest release, so it has a Kafka port, groups and
+	// retention.
 	FromLast bool
 	// ReleasedLevel is the highest feature level that Released knows, if FromLast is set. 0 means 3.
 	ReleasedLevel id.Level
 	// Loopback keeps all brokers on loopback, where links cannot be cut, even if namespaces are permitted.
 	Loopback bool
-	// Trace takes a line for each thing that is done; nil: nobody looks.
+	// Trace, if set, receives a line for each action.
 	Trace io.Writer
-	// Observe is told of each fault of Run that begins, and when it is over. Each happens once then, however long that takes, and lasts, as the
-	// calm after it does, until what brokers count tells of it.
+	// Observe, if set, is called at the start and end of each fault of Run. Each fault then happens
+	// once, however long that takes. It and the quiet time after it last long enough to show in the
+	// brokers' metrics.
 	Observe func(Moment)
 }
 
 const (
-	// brokers is how many there are to begin with, and how many replicas a partition has.
+	// brokers is the initial number of brokers, and the replication factor.
 	brokers = 3
-	// mostRecords bounds what is written, and with it memory and disks.
-	mostRecords = 400_000
-	// diskSize is that of a broker's file system, where one can be made; reserve is what the broker keeps free of it.
+	// maxRecords limits the records written, and with them memory and disk use.
+	maxRecords = 400_000
+	// diskSize is the size of a broker's file system, if one can be mounted. reserve is the space
+	// that the broker keeps free.
 	diskSize = "256m"
 	reserve  = "8MiB"
-	// settlePatience bounds every wait for the cluster to be whole, or to answer everything.
-	settlePatience = time.Minute
+	// settleTimeout limits every wait for the cluster to become healthy or to respond.
+	settleTimeout = time.Minute
 )
 
-// shape is how large a run is.
+// shape describes a run's size and workloads.
 type shape struct {
-	again         string    // the choice of troupe-sim that runs it again
-	places        int       // for brokers in the network
+	replayFlags   string    // the troupe-sim flags that repeat it
+	places        int       // the number of broker sites in the network
 	partitions    int32     // of the topic
-	rate          float64   // records a second
-	filling       int       // at most, of bytes that a value carries beside its number
+	rate          float64   // records per second
+	filling       int       // the maximum padding of a value, in bytes
 	programs      []program // of the brokers; none: Config.Binary
 	compacted     bool      // there is also a compacted topic with its own clients
 	transactional bool      // there are also transactional clients; needs kafka
 	queues        bool      // there are also queues with their workers; needs transactional
 	kafka         bool      // brokers serve Kafka's clients
-	gateways      []string  // of brokers that somebody else runs; none: the run has its own
+	gateways      []string  // of an existing cluster; empty if the run starts its own
 }
 
 // run is one run.
@@ -84,33 +88,34 @@ type run struct {
 	keyed     *keyedLoad // nil without a compacted topic
 	txns      *txnLoad   // nil without transactional clients
 	queues    *queueLoad // nil without queues
-	// verifiable also writes; nil: it does not.
+	// verifiable is nil unless VerifiableProducer also writes.
 	verifiable *verifiable
-	spoken     sync.Mutex // of the trace
+	traceMu    sync.Mutex // guards the trace
 
-	mu      sync.Mutex // held to change what follows, and to read it beside who changes it
-	brokers []*broker  // those that are members
-	retired []*broker  // those that were, and are let go for ever
+	mu      sync.Mutex // guards writes to the fields below, and reads from other goroutines
+	brokers []*broker  // the current members
+	retired []*broker  // the decommissioned brokers
 }
 
-// Run runs brokers under load and faults for a while, heals them, reads everything and judges. An error means that it could not
-// run; what it found is in the report. When the context ends it stops early and judges what there is.
+// Run runs brokers under load and faults, heals them, reads everything back and checks the history.
+// An error means that the run could not take place; violations are in the report. If the context
+// ends, it stops early and checks the history so far.
 func Run(ctx context.Context, c Config) (*Report, error) {
-	const mostRate = 400.0
-	// One place more, for a copy of a broker.
-	s := shape{again: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
-		rate: min(mostRate, mostRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
+	const maxRate = 400.0
+	// One more site is needed for a copy of a broker.
+	s := shape{replayFlags: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
+		rate: min(maxRate, maxRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
 	if s.compacted {
 		s = c.withKafkaClients(s)
 	}
-	happens := (*run).harm
+	action := (*run).injectFaults
 	if c.Observe != nil {
-		happens, s.rate = (*run).show, min(s.rate, observedRate)
+		action, s.rate = (*run).show, min(s.rate, observedRate)
 	}
 	if c.Released != "" {
-		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
+		s.replayFlags, s.programs = s.replayFlags+" --released"+c.fromFlag(), c.both()
 	}
-	return c.run(ctx, s, happens)
+	return c.run(ctx, s, action)
 }
 
 // withKafkaClients adds the workloads of transactions and queues, and the Kafka listeners that they need.
@@ -119,12 +124,13 @@ func (c Config) withKafkaClients(s shape) shape {
 	return s
 }
 
-// today is the program that is tried, with more on its command line. It listens nowhere but where the released one does.
-func (c Config) today(more ...string) program {
+// current returns the program under test, with additional arguments. Like the released one, it has
+// no Kafka listener.
+func (c Config) current(more ...string) program {
 	return program{path: c.Binary, arguments: append([]string{"--kafka", ""}, more...)}
 }
 
-// released is the released program. It has no Kafka port either.
+// released returns the released program, without a Kafka listener.
 func (c Config) released() program {
 	if c.FromLast {
 		return program{path: c.Released, arguments: []string{"--kafka", ""}}
@@ -134,7 +140,7 @@ func (c Config) released() program {
 
 func (c Config) releasedLevel() id.Level { return max(c.ReleasedLevel, catalog.Access) }
 
-// fromFlag is what a command line needs to run the same released program.
+// fromFlag returns the flag that selects the same release.
 func (c Config) fromFlag() string {
 	if c.FromLast {
 		return fmt.Sprintf(" --from-level %d", c.releasedLevel())
@@ -142,13 +148,14 @@ func (c Config) fromFlag() string {
 	return ""
 }
 
-// both are the programs of a cluster that is half upgraded.
+// both returns the programs of a half-upgraded cluster.
 func (c Config) both() []program {
-	return []program{c.today(keepsWayBack...), c.released()}
+	return []program{c.current(holdLevel...), c.released()}
 }
 
-// run runs brokers under load, has happens do something to them, heals, reads and judges.
-func (c Config) run(ctx context.Context, s shape, happens func(*run, context.Context)) (*Report, error) {
+// run starts brokers, runs action under load, and then heals the cluster, reads everything back and
+// checks the history.
+func (c Config) run(ctx context.Context, s shape, action func(*run, context.Context)) (*Report, error) {
 	directory, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", directoryPrefix, os.Getpid()))
 	if err != nil {
 		return nil, err
@@ -157,7 +164,7 @@ func (c Config) run(ctx context.Context, s shape, happens func(*run, context.Con
 	defer cancel()
 	r := &run{
 		config: c, shape: s, directory: directory, random: rand.New(rand.NewPCG(c.Seed, 0)), chronicle: newChronicle(cancel),
-		report: &Report{Seed: c.Seed, Length: c.Length, again: s.again, Faults: map[string]int{}, Skipped: map[string]string{}},
+		report: &Report{Seed: c.Seed, Length: c.Length, replayFlags: s.replayFlags, Faults: map[string]int{}, Skipped: map[string]string{}},
 	}
 	defer r.clean()
 	sweepNetworks()
@@ -165,7 +172,7 @@ func (c Config) run(ctx context.Context, s shape, happens func(*run, context.Con
 	if err := r.begin(ctx); err != nil {
 		return nil, fmt.Errorf("cannot start the cluster: %w", err)
 	}
-	r.live(ctx, happens)
+	r.underLoad(ctx, action)
 	r.end(ctx)
 	if err := r.keep(); err != nil {
 		r.report.Kept = fmt.Sprintf("%s (incomplete: %v)", r.directory, err)
@@ -173,10 +180,10 @@ func (c Config) run(ctx context.Context, s shape, happens func(*run, context.Con
 	return r.report, nil
 }
 
-// directoryPrefix and a process id begin the name of a run's directory.
+// directoryPrefix and a process ID start the name of a run's directory.
 const directoryPrefix = "troupe-torture-"
 
-// sweepDisks takes away what runs that were killed have left of their disks.
+// sweepDisks removes the disks that killed runs have left.
 func sweepDisks() {
 	left, _ := filepath.Glob(filepath.Join(os.TempDir(), directoryPrefix+"*"))
 	for _, directory := range left {
@@ -195,23 +202,23 @@ func sweepDisks() {
 	}
 }
 
-// running tells whether a process is there.
+// running reports whether a process exists.
 func running(pid int) bool { return syscall.Kill(pid, 0) != syscall.ESRCH }
 
-// say traces one thing.
-func (r *run) say(who, format string, arguments ...any) {
+// tracef writes a line to the trace.
+func (r *run) tracef(source, format string, arguments ...any) {
 	if r.config.Trace == nil {
 		return
 	}
-	r.spoken.Lock()
-	defer r.spoken.Unlock()
-	fmt.Fprintf(r.config.Trace, "%7.1f s  %-10s %s\n", r.chronicle.now().Seconds(), who, fmt.Sprintf(format, arguments...))
+	r.traceMu.Lock()
+	defer r.traceMu.Unlock()
+	fmt.Fprintf(r.config.Trace, "%7.1f s  %-10s %s\n", r.chronicle.now().Seconds(), source, fmt.Sprintf(format, arguments...))
 }
 
-// begin builds the network and the disks, and starts the brokers and a topic.
+// begin sets up the network and the disks, starts the brokers and creates the topics.
 func (r *run) begin(ctx context.Context) error {
 	if len(r.shape.gateways) > 0 {
-		return r.meet(ctx)
+		return r.attach(ctx)
 	}
 	r.network = openNetwork(r.shape.places, !r.config.Loopback)
 	if !r.network.namespaces {
@@ -235,26 +242,26 @@ func (r *run) begin(ctx context.Context) error {
 		}
 		r.brokers = append(r.brokers, b)
 	}
-	err := atOnce(r.brokers, func(b *broker) error { return b.start(ctx, r.founding()...) })
+	err := atOnce(r.brokers, func(b *broker) error { return b.start(ctx, r.bootstrapArguments()...) })
 	if err != nil {
 		return err
 	}
 	return r.create(ctx)
 }
 
-// founding is what brokers are told that make a cluster together.
-func (r *run) founding() []string {
+// bootstrapArguments returns the arguments with which the initial brokers form a cluster.
+func (r *run) bootstrapArguments() []string {
 	return []string{"--join", r.seeds(nil), "--bootstrap-expect", fmt.Sprint(brokers)}
 }
 
-// broker plans a broker at a place in the network.
+// broker prepares a broker at a site in the network, without starting it.
 func (r *run) broker(place int, name string) (*broker, error) {
 	b := &broker{
 		name: name, site: r.network.site(place), directory: filepath.Join(r.directory, name), log: filepath.Join(r.directory, name+".log"),
 		programs: r.shape.programs, starts: place, arguments: r.arguments,
 	}
 	if len(b.programs) == 0 {
-		b.programs = []program{r.config.today()}
+		b.programs = []program{r.config.current()}
 	}
 	var err error
 	if b.gateway, b.peer, b.gossip, err = b.site.addresses(0); err != nil {
@@ -282,10 +289,11 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	return b, nil
 }
 
-// secretName is the name of the file that holds a secret, which brokers have in their data if they are given none.
+// secretName is the name of the secret file. Brokers that are given none keep one in their data
+// directory.
 const secretName = "secret"
 
-// secure gives brokers that are not on loopback the secret without which they would refuse to be there.
+// secure creates the secret that brokers require if they listen on addresses other than loopback.
 func (r *run) secure() error {
 	if !r.network.namespaces {
 		return nil
@@ -302,7 +310,7 @@ func (r *run) secure() error {
 	return nil
 }
 
-// seeds lists where brokers gossip, but for one of them.
+// seeds lists the gossip addresses of all brokers except but.
 func (r *run) seeds(but *broker) string {
 	var all []string
 	for _, b := range r.brokers {
@@ -321,14 +329,14 @@ func (r *run) gateways() []string {
 	return all
 }
 
-// create makes the topic, and returns when the cluster is whole.
+// create creates the topics and waits until the cluster is healthy.
 func (r *run) create(ctx context.Context) error {
 	c, err := r.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := r.awaitWhole(ctx); err != nil {
+	if err := r.awaitHealthy(ctx); err != nil {
 		return err
 	}
 	made, err := c.CreateTopic(ctx, topicName, r.shape.partitions, map[string]string{"replicas": fmt.Sprint(brokers)})
@@ -351,16 +359,16 @@ func (r *run) create(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.awaitWhole(ctx)
+	return r.awaitHealthy(ctx)
 }
 
-// client is one that knows all brokers.
+// client returns a client that knows all brokers.
 func (r *run) client() (*client.Client, error) {
 	return client.New(client.WithBroker(r.gateways()...), client.WithClientName("torture"), client.WithRequestTimeout(5*time.Second))
 }
 
-// live is the time under load, and under what happens meanwhile.
-func (r *run) live(ctx context.Context, happens func(*run, context.Context)) {
+// underLoad starts the workloads and runs action.
+func (r *run) underLoad(ctx context.Context, action func(*run, context.Context)) {
 	r.load = &workload{
 		shape: r.shape, chronicle: r.chronicle, gateways: r.gateways(), seed: r.config.Seed,
 	}
@@ -377,12 +385,12 @@ func (r *run) live(ctx context.Context, happens func(*run, context.Context)) {
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { r.watch(watching) })
-	happens(r, ctx)
+	action(r, ctx)
 	stop()
 	watch.Wait()
 }
 
-// watch looks whether every broker that is meant to run does.
+// watch reports a violation if a broker exits unexpectedly.
 func (r *run) watch(ctx context.Context) {
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
@@ -394,17 +402,17 @@ func (r *run) watch(ctx context.Context) {
 		}
 		for _, b := range r.members() {
 			if b.died() {
-				r.chronicle.violate("died", b.name+" exited unexpectedly; end of its log: "+b.lastWords())
+				r.chronicle.violate("died", b.name+" exited unexpectedly; end of its log: "+b.logTail())
 				return
 			}
 		}
 	}
 }
 
-// clean ends all processes, and takes away what was mounted and linked.
+// clean ends all processes, and removes the mounts and the network.
 func (r *run) clean() {
 	if r.load != nil {
-		r.load.rest()
+		r.load.stop()
 		r.load.producing.Wait()
 		r.load.reading.Wait()
 	}
@@ -429,13 +437,13 @@ func (r *run) clean() {
 	}
 }
 
-// keep saves what a run that failed has seen, and says where.
+// keep saves the history and data of a failed run, and records where they are.
 func (r *run) keep() error {
 	if r.report.Violation == nil {
 		return nil
 	}
 	r.report.Kept = r.directory
-	for _, path := range r.mounted { // what is in memory would be gone
+	for _, path := range r.mounted { // the tmpfs will be unmounted
 		if err := os.CopyFS(path+"-data", os.DirFS(path)); err != nil {
 			return err
 		}
@@ -458,7 +466,7 @@ func (r *run) keep() error {
 	return writeHistory(filepath.Join(r.directory, historyName), &r.chronicle.history)
 }
 
-// nodes lists the brokers' ids.
+// nodes returns the brokers' node IDs, sorted.
 func (r *run) nodes() []id.Node {
 	var all []id.Node
 	for _, b := range r.brokers {
@@ -470,7 +478,7 @@ func (r *run) nodes() []id.Node {
 	return all
 }
 
-// judged is what the oracle says of a history.
+// judged returns the oracle's verdict on a history.
 func judged(h *oracle.History, complete bool) *oracle.Violation {
 	return oracle.New(h, nil).Anomaly(complete)
 }

@@ -12,8 +12,9 @@ import (
 	"troupe/simulation/leaks"
 )
 
-// secretive demands that no broker has printed the cluster's secret, or its own, or the password that follows from either.
-func (r *run) secretive() error {
+// checkSecrets checks that no broker has logged the cluster's secret, its own, or a password
+// derived from either.
+func (r *run) checkSecrets() error {
 	secrets, all := leaks.New(), slices.Concat(r.brokers, r.retired)
 	files := []string{filepath.Join(r.directory, secretName)}
 	for _, b := range all {

@@ -9,7 +9,7 @@ import (
 	"troupe/actors/remote"
 )
 
-// A broker that prints its secret, or what follows from it, breaks a promise.
+// A broker that logs its secret, or anything derived from it, violates an invariant.
 func TestSecretsInLogs(t *testing.T) {
 	secret := strings.Repeat("Kd7/", 11)
 	parsed, err := remote.ParseSecrets([]byte(secret))
@@ -30,7 +30,7 @@ func TestSecretsInLogs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := (&run{directory: t.TempDir(), brokers: []*broker{b}}).secretive(); (err == nil) != test.silent {
+		if err := (&run{directory: t.TempDir(), brokers: []*broker{b}}).checkSecrets(); (err == nil) != test.silent {
 			t.Errorf("%q: %v", test.says, err)
 		}
 	}

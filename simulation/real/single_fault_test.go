@@ -24,11 +24,11 @@ func TestChosenFaults(t *testing.T) {
 		}
 		chosen = append(chosen, &faults[i])
 	}
-	tried(t, func(ctx context.Context, c Config) (*Report, error) {
+	runAndCheck(t, func(ctx context.Context, c Config) (*Report, error) {
 		s := shape{places: brokers + 1, partitions: 6, rate: 200, filling: 200, compacted: true}
 		return c.run(ctx, c.withKafkaClients(s), func(r *run, ctx context.Context) {
 			for _, f := range chosen {
-				if !r.harmOne(ctx, f) {
+				if !r.injectFault(ctx, f) {
 					return
 				}
 			}

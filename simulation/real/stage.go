@@ -8,27 +8,28 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Stage is a part of a run, and what those who wrote felt of it.
+// Stage is one step of a run, with its effect on the producers.
 type Stage struct {
 	Name     string
 	Took     time.Duration
-	from, to time.Duration // in the time of the history
-	// Acknowledged, Failed and Unknown count records that were sent meanwhile; Rate is how many of them were acknowledged a second.
+	from, to time.Duration // on the history's clock
+	// Acknowledged, Failed and Unknown count the records sent during the stage. Rate is the
+	// acknowledged records per second.
 	Acknowledged, Failed, Unknown int
 	Rate                          float64
-	// Median, P99 and Worst are of the times that records took to be acknowledged.
+	// Median, P99 and Worst are acknowledgement latencies.
 	Median, P99, Worst time.Duration
-	// Shares are the brokers' at its end, where it changed them.
+	// Shares are the brokers' shares at its end, if it changed them.
 	Shares []Share `json:",omitempty"`
 }
 
-// part is what happens in a stage.
+// part defines a stage.
 type part struct {
 	name string
 	do   func(*run, context.Context) error
 }
 
-// pass has the parts of a run happen one after the other, until one fails.
+// pass runs stages in order until one fails.
 func (r *run) pass(ctx context.Context, parts []part) {
 	for _, p := range parts {
 		if ctx.Err() != nil {
@@ -41,12 +42,12 @@ func (r *run) pass(ctx context.Context, parts []part) {
 			r.fail(ctx, p.name, err)
 			return
 		}
-		r.say("all", "%s: done after %v", p.name, (stage.to - stage.from).Round(time.Millisecond))
+		r.tracef("all", "%s: done after %v", p.name, (stage.to - stage.from).Round(time.Millisecond))
 	}
 }
 
-// weigh works out the figures of a stage.
-func (s *Stage) weigh(h *oracle.History) {
+// measure computes a stage's statistics.
+func (s *Stage) measure(h *oracle.History) {
 	var delays []time.Duration
 	for _, send := range h.Sends {
 		if send.Invoked < s.from || send.Invoked >= s.to {
@@ -70,7 +71,7 @@ func (s *Stage) weigh(h *oracle.History) {
 	s.Median, s.P99, s.Worst = delays[(len(delays)-1)/2], delays[(len(delays)*99-1)/100], delays[len(delays)-1]
 }
 
-// print writes a stage for people.
+// print writes a stage as text.
 func (s *Stage) print(line func(name, format string, arguments ...any)) {
 	short := func(d time.Duration) time.Duration { return d.Round(100 * time.Microsecond) }
 	line(s.Name,

@@ -33,8 +33,8 @@ var (
 	errUnreadable = errors.New("not readable")
 )
 
-// txnSettlePatience bounds each wait at the end. It allows for a client's own timeouts and a rebalance.
-const txnSettlePatience = settlePatience + 2*txnPatience
+// txnSettleTimeout bounds each wait at the end. It allows for a client's own timeouts and a rebalance.
+const txnSettleTimeout = settleTimeout + 2*txnClientTimeout
 
 // txnReplicated are the topics that must have all their replicas before a fault destroys one.
 var txnReplicated = append([]string{string(transactions.TopicName), string(groups.TopicName)}, txnTopics...)
@@ -55,7 +55,7 @@ func (r *run) createTransactional(ctx context.Context, c *client.Client) error {
 	}
 	r.report.Transactions = new(Transactions)
 	// The first use creates the coordinators' topics.
-	return r.until(ctx, settlePatience, errNoCommits, func(ctx context.Context, c *client.Client) string {
+	return r.until(ctx, settleTimeout, errNoCommits, func(ctx context.Context, c *client.Client) string {
 		if err := c.Transact(ctx, func(*client.Tx) error { return nil }); err != nil {
 			return err.Error()
 		}
@@ -90,7 +90,7 @@ func (r *run) checkTransactions(ctx context.Context) error {
 	if err := r.readStable(ctx, otherReader, txnSourceTopic); err != nil {
 		return err
 	}
-	err := r.until(ctx, txnSettlePatience, errBadCopies, func(context.Context, *client.Client) string {
+	err := r.until(ctx, txnSettleTimeout, errBadCopies, func(context.Context, *client.Client) string {
 		if invariant, evidence := l.history.checkCopies(); invariant == "missing-copy" {
 			return evidence
 		}
@@ -100,7 +100,7 @@ func (r *run) checkTransactions(ctx context.Context) error {
 		return err
 	}
 	l.copying.stop()
-	if err := r.until(ctx, txnSettlePatience, errHanging, unfinishedTransaction); err != nil {
+	if err := r.until(ctx, txnSettleTimeout, errHanging, unfinishedTransaction); err != nil {
 		return err
 	}
 	if err := r.readStable(ctx, finalReader, txnTopics...); err != nil {
@@ -117,7 +117,7 @@ func (r *run) awaitCommits(ctx context.Context) error {
 	for _, w := range r.txns.writers {
 		before = append(before, w.commits.Load())
 	}
-	return r.until(ctx, txnSettlePatience, errNoCommits, func(context.Context, *client.Client) string {
+	return r.until(ctx, txnSettleTimeout, errNoCommits, func(context.Context, *client.Client) string {
 		for i, w := range r.txns.writers {
 			if w.commits.Load() > before[i] {
 				continue
@@ -134,7 +134,7 @@ func (r *run) awaitCommits(ctx context.Context) error {
 // readStable waits until the topics have no open transaction, and reads them.
 func (r *run) readStable(ctx context.Context, reader txnReader, topics ...string) error {
 	for _, topic := range topics {
-		err := r.until(ctx, txnSettlePatience, errHanging, func(ctx context.Context, c *client.Client) string {
+		err := r.until(ctx, txnSettleTimeout, errHanging, func(ctx context.Context, c *client.Client) string {
 			listed, err := c.ListOffsets(ctx, topic, client.FromEnd())
 			if err != nil {
 				return err.Error()
@@ -144,7 +144,7 @@ func (r *run) readStable(ctx context.Context, reader txnReader, topics ...string
 		if err != nil {
 			return err
 		}
-		err = r.until(ctx, txnSettlePatience, errUnreadable, func(ctx context.Context, c *client.Client) string {
+		err = r.until(ctx, txnSettleTimeout, errUnreadable, func(ctx context.Context, c *client.Client) string {
 			if err := r.txns.readTopic(ctx, c, reader, topic); err != nil {
 				return err.Error()
 			}

@@ -16,7 +16,8 @@ import (
 	"troupe/gateway/client"
 )
 
-// ageCertificate has a broker show clients a certificate that ends in some days, and then its own again.
+// ageCertificate restarts a broker with a certificate that expires in three days, and later with
+// its own again.
 func (r *run) ageCertificate(ctx context.Context, b *broker) error {
 	certificate, key := filepath.Join(r.directory, "old.crt"), filepath.Join(r.directory, "old.key")
 	if err := writeCertificate(certificate, key, time.Now().Add(3*24*time.Hour)); err != nil {
@@ -28,11 +29,11 @@ func (r *run) ageCertificate(ctx context.Context, b *broker) error {
 	if err := b.start(ctx, "--certificate", certificate, "--key", key); err != nil {
 		return err
 	}
-	rest(ctx, observedTime)
+	sleep(ctx, observedTime)
 	return r.restart(ctx, b)
 }
 
-// writeCertificate writes a certificate that ends at a time, and its key.
+// writeCertificate writes a certificate that expires at end, and its key.
 func writeCertificate(certificate, key string, end time.Time) error {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -53,25 +54,25 @@ func writeCertificate(certificate, key string, end time.Time) error {
 	return os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: bytes}), 0o600)
 }
 
-// nearlyFillDisk takes the room that a broker has left, for a while, but for more than its reserve.
+// nearlyFillDisk fills a broker's disk for a while, but leaves more than its reserve.
 func (r *run) nearlyFillDisk(ctx context.Context, b *broker) error {
 	path := filepath.Join(b.directory, "ballast")
 	if err := fill(path, 20<<20); err != nil {
 		return err
 	}
-	rest(ctx, observedTime)
+	sleep(ctx, observedTime)
 	return os.Remove(path)
 }
 
 const (
 	rottenTopic = "rotten"
-	// A segment of that topic is as short as one can be, and the topic longer.
+	// The topic has the smallest possible segments, and more data than fits in one.
 	rottenSegment, rottenBytes = "4MiB", 9 << 20
-	// scrubTime is longer than a broker rests after its start, before it reads old segments.
+	// scrubTime is longer than a broker waits after its start before it scrubs old segments.
 	scrubTime = 20 * time.Second
 )
 
-// rot flips a byte of an old segment, which nobody reads but the scrubber.
+// rot flips a byte in an old segment that only the scrubber reads.
 func (r *run) rot(ctx context.Context, b *broker) error {
 	c, err := r.client()
 	if err != nil {
@@ -101,7 +102,7 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 		if len(segments) < 2 {
 			continue
 		}
-		r.say(b.name, "flipped a byte of %s", segments[0])
+		r.tracef(b.name, "flipped a byte of %s", segments[0])
 		if err := flipByte(segments[0], 1<<20, 1); err != nil {
 			return err
 		}
@@ -109,6 +110,6 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 	if err := b.start(ctx); err != nil {
 		return err
 	}
-	rest(ctx, scrubTime)
+	sleep(ctx, scrubTime)
 	return c.DeleteTopic(ctx, rottenTopic)
 }

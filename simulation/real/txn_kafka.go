@@ -77,14 +77,14 @@ func (c *txnClient) copyKafka(ctx context.Context) error {
 // over. A commit that franz-go does not confirm has an unknown outcome, whatever the error.
 func (c *txnClient) transactKafka(ctx context.Context, kafka *kgo.Client, t *txn,
 	end func(context.Context, kgo.TransactionEndTry) (committed bool, err error)) (over bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, txnPatience)
+	ctx, cancel := context.WithTimeout(ctx, txnClientTimeout)
 	defer cancel()
 	plan, hold := c.plan()
 	if err := produceKafka(ctx, kafka, t); err != nil || plan == txnAbandoned {
 		c.finish(t, txnAbandoned)
 		return true, err
 	}
-	rest(ctx, hold)
+	sleep(ctx, hold)
 	if plan == txnAborted {
 		c.finish(t, txnAborted)
 		_, err := end(ctx, kgo.TryAbort)
@@ -132,7 +132,7 @@ func (l *txnLoad) tailKafka(ctx context.Context) {
 		panic(err) // the options are constant
 	}
 	defer kafka.Close()
-	for ; ctx.Err() == nil; rest(ctx, 2*beat) {
+	for ; ctx.Err() == nil; sleep(ctx, 2*beat) {
 		for _, r := range kafkaRecords(kafka.PollFetches(ctx)) {
 			l.history.read(kafkaTail, r)
 		}

@@ -20,8 +20,8 @@ const (
 	txnClients = 2
 	// maxWriterTxns limits the transactions of a writer, and with them memory and disk space.
 	maxWriterTxns = 3000
-	// txnPatience is when a client gives up a transaction and is replaced.
-	txnPatience = 20 * time.Second
+	// txnClientTimeout is when a client gives up a transaction and is replaced.
+	txnClientTimeout = 20 * time.Second
 	// copierSession is the session timeout and the rebalance timeout of the groups.
 	copierSession = 6 * time.Second
 	// firstTxnClient numbers these clients apart from the others, for different random choices.
@@ -107,7 +107,7 @@ type txnClient struct {
 // an error or an abandoned transaction. The next one usually has the same transactional id, and so
 // fences it. Otherwise only the timeout ends what was left open.
 func (c *txnClient) run(ctx context.Context, session func(*txnClient, context.Context) error) {
-	for ; ctx.Err() == nil; rest(ctx, c.load.pace) {
+	for ; ctx.Err() == nil; sleep(ctx, c.load.pace) {
 		if err := session(c, ctx); err != nil {
 			c.lastError.Store(&err)
 		} else if c.random.IntN(3) == 0 {
@@ -125,7 +125,7 @@ func (c *txnClient) pause(ctx context.Context) bool {
 	if c.group != "" {
 		mean *= 2
 	}
-	rest(ctx, time.Duration(c.random.Int64N(int64(2*mean))))
+	sleep(ctx, time.Duration(c.random.Int64N(int64(2*mean))))
 	return ctx.Err() == nil
 }
 

@@ -23,7 +23,7 @@ func (l *txnLoad) nativeClient(options ...client.Option) *client.Client {
 
 func (c *txnClient) nativeClient() *client.Client {
 	return c.load.nativeClient(client.WithTransactionalID(c.transactionalID()), client.WithTransactionTimeout(c.load.timeout),
-		client.WithDeliveryTimeout(txnPatience), client.WithRequestTimeout(txnPatience/4))
+		client.WithDeliveryTimeout(txnClientTimeout), client.WithRequestTimeout(txnClientTimeout/4))
 }
 
 // writeNative is a session of a writer. It continues after every error that the client library
@@ -86,7 +86,7 @@ func (c *txnClient) fillNative(ctx context.Context, native *client.Client, tx *c
 			return err
 		}
 	}
-	rest(ctx, hold)
+	sleep(ctx, hold)
 	switch end {
 	case txnAborted:
 		return errPlannedAbort
@@ -130,7 +130,7 @@ func (l *txnLoad) tailNative(ctx context.Context) {
 	c := l.nativeClient()
 	defer c.Close()
 	next, consuming := map[topicPartition]client.Offset{}, map[topicPartition]bool{}
-	for ; ctx.Err() == nil; rest(ctx, 2*beat) {
+	for ; ctx.Err() == nil; sleep(ctx, 2*beat) {
 		for _, topic := range txnTopics {
 			for n := range int32(txnPartitions) {
 				if p := (topicPartition{topic, n}); !consuming[p] {
@@ -138,7 +138,7 @@ func (l *txnLoad) tailNative(ctx context.Context) {
 				}
 			}
 		}
-		polling, cancel := context.WithTimeout(ctx, turn)
+		polling, cancel := context.WithTimeout(ctx, pollTimeout)
 		fetches := c.Poll(polling)
 		cancel()
 		for _, r := range nativeRecords(fetches) {

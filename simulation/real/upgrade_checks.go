@@ -14,14 +14,14 @@ type step struct{ line, in, want string }
 // script runs commands of a program, which ask one broker.
 func (r *run) script(ctx context.Context, path string, b *broker, steps ...step) error {
 	for _, s := range steps {
-		r.say(b.name, "running: %s", s.line)
-		said, err := r.command(ctx, program{path: path}, s.in, []string{b.gateway}, s.line)
+		r.tracef(b.name, "running: %s", s.line)
+		output, err := r.command(ctx, program{path: path}, s.in, []string{b.gateway}, s.line)
 		if err != nil {
 			return err
 		}
-		if !strings.Contains(said, s.want) {
+		if !strings.Contains(output, s.want) {
 			return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q; expected the output to contain %.2000q",
-				s.line, path, b.name, said, s.want)
+				s.line, path, b.name, output, s.want)
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func (r *run) readCompacted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, settlePatience)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	consume := exec.CommandContext(ctx, r.config.Released, "consume", "table", "--until", "end",
 		"--format", `%o:%k=%v\n`, "--broker", r.brokers[1].gateway)

@@ -19,11 +19,12 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Verify runs three brokers under load and kills them one after the other, kill -9, while Apache Kafka's VerifiableProducer writes to the same
-// partitions through their listeners for Kafka's clients. What it says was acknowledged is judged with all the rest. producer is how it is
-// called, up to the first of its arguments.
+// Verify runs three brokers under load and kills them in turn with SIGKILL, while Apache Kafka's
+// VerifiableProducer writes to the same partitions through the Kafka listeners. Its
+// acknowledgements are checked with the rest of the history. producer is the command that starts
+// it, without its arguments.
 func Verify(ctx context.Context, c Config, producer ...string) (*Report, error) {
-	c.Loopback = true // it is there, too
+	c.Loopback = true // the producer runs on loopback too
 	s := shape{places: brokers, partitions: 6, rate: 300, filling: 200, kafka: true, programs: []program{{path: c.Binary}}}
 	return c.run(ctx, s, func(r *run, ctx context.Context) {
 		if err := r.verify(ctx, producer); err != nil {
@@ -32,44 +33,46 @@ func Verify(ctx context.Context, c Config, producer ...string) (*Report, error) 
 	})
 }
 
-// What VerifiableProducer is told to do.
+// The configuration of VerifiableProducer.
 const (
-	// verifiablePrefix is in front of its values, which are numbers: "7.0", "7.1". None of ours begins like that.
+	// verifiablePrefix precedes its values, which are numbers: "7.0", "7.1". No other value starts
+	// like that.
 	verifiablePrefix = "7"
-	// verifiableRate is how many records a second it writes.
+	// verifiableRate is its rate in records per second.
 	verifiableRate = 1000
-	// verifiableSettings have it go on until a record is written once, as producers do that nobody has configured: the tool itself tries once.
+	// verifiableSettings restore a default producer's idempotent retries. The tool itself would try
+	// only once.
 	verifiableSettings = "enable.idempotence=true\nretries=2147483647\ndelivery.timeout.ms=120000\n"
-	// verifiablePatience bounds its start, and its end: longer than it may take to deliver a record.
-	verifiablePatience = 130 * time.Second
+	// verifiableTimeout limits its start and its exit. It is longer than the delivery timeout.
+	verifiableTimeout = 130 * time.Second
 )
 
-// Its records among ours: their values, and whose they are.
+// Its first value and its client number in the history.
 const (
 	firstVerifiable oracle.Value = 1 << 40
 	verifiableID                 = producers + 1
 )
 
-// Verifiable is what VerifiableProducer says of itself.
+// Verifiable holds the statistics that VerifiableProducer reports.
 type Verifiable struct {
 	Sent, Acknowledged, Failed int
-	// Answers tell Kafka's clients where brokers are, and who leads: all of them right, or the run is broken.
+	// Answers is the number of Metadata responses that were checked. A wrong one fails the run.
 	Answers int
 	// Silence is the longest time between two acknowledgements.
 	Silence time.Duration
 }
 
-// verifiable is the process, and what it has said.
+// verifiable is the VerifiableProducer process and its results.
 type verifiable struct {
 	command *exec.Cmd
-	begun   chan struct{} // closed when it writes
-	ended   chan struct{} // closed when it is gone
+	begun   chan struct{} // closed when it starts to write
+	ended   chan struct{} // closed when it has exited
 
-	mu   sync.Mutex
-	told Verifiable
-	// summed: it has told how much it sent, which is the last that it does.
+	mu    sync.Mutex
+	stats Verifiable
+	// summed is set once it has reported its total, which it does last.
 	summed bool
-	last   time.Duration // when it told of an acknowledgement
+	last   time.Duration // the time of its last acknowledgement
 	sends  map[oracle.Value]*oracle.Send
 }
 
@@ -82,7 +85,7 @@ type event struct {
 	Sent      int
 }
 
-// verify has the producer write while brokers are killed, one after the other, and ends it.
+// verify runs the producer while it kills brokers in turn, and then stops it.
 func (r *run) verify(ctx context.Context, line []string) error {
 	settings, log := filepath.Join(r.directory, "producer.properties"), filepath.Join(r.directory, "producer.log")
 	if err := os.WriteFile(settings, []byte(verifiableSettings), 0o644); err != nil {
@@ -110,21 +113,21 @@ func (r *run) verify(ctx context.Context, line []string) error {
 	defer func() {
 		stop()
 		watch.Wait()
-		v.told.Answers = a.answers
+		v.stats.Answers = a.responses
 	}()
 	for n := 0; r.chronicle.now() < r.config.Length && ctx.Err() == nil; n++ {
 		b := r.brokers[n%len(r.brokers)]
-		r.chronicle.falls("kill", r.led(ctx, b))
-		r.say(b.name, "killed")
+		r.chronicle.startOutage("kill", r.led(ctx, b))
+		r.tracef(b.name, "killed")
 		if err := r.kill(ctx, b); err != nil {
 			return err
 		}
 		r.report.Faults["kill"]++
-		if err := r.awaitWhole(ctx); err != nil {
+		if err := r.awaitHealthy(ctx); err != nil {
 			return err
 		}
 	}
-	_ = v.command.Process.Signal(syscall.SIGTERM) // it sends what it has, and says how much that was
+	_ = v.command.Process.Signal(syscall.SIGTERM) // it flushes, and reports its total
 	return v.await(ctx, v.ended, "end", log)
 }
 
@@ -134,7 +137,7 @@ func (r *run) startVerifiable(line []string, log string) (*verifiable, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer problems.Close() // the process has its own
+	defer problems.Close() // the process has its own descriptor
 	v := &verifiable{command: exec.Command(line[0], line[1:]...), begun: make(chan struct{}), ended: make(chan struct{}), sends: map[oracle.Value]*oracle.Send{}}
 	v.command.Stderr, v.command.SysProcAttr = problems, childAttributes()
 	out, err := v.command.StdoutPipe()
@@ -148,17 +151,17 @@ func (r *run) startVerifiable(line []string, log string) (*verifiable, error) {
 		defer close(v.ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			var e event
-			if json.Unmarshal(lines.Bytes(), &e) == nil { // else it is a word of its libraries
-				v.hear(&e, r.chronicle)
+			if json.Unmarshal(lines.Bytes(), &e) == nil { // other lines come from its libraries
+				v.handle(&e, r.chronicle)
 			}
 		}
-		_ = v.command.Wait() // what it has not said, its log tells
+		_ = v.command.Wait() // its log shows any failure
 	}()
 	return v, nil
 }
 
-// hear takes a line of its output.
-func (v *verifiable) hear(e *event, c *chronicle) {
+// handle processes a line of its output.
+func (v *verifiable) handle(e *event, c *chronicle) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	now := c.now()
@@ -171,43 +174,44 @@ func (v *verifiable) hear(e *event, c *chronicle) {
 		v.sends[value] = &oracle.Send{
 			Partition: id.Partition{Topic: c.topic, Number: e.Partition}, Outcome: oracle.OutcomeAcknowledged, Base: id.Offset(e.Offset), Completed: now,
 		}
-		v.told.Acknowledged++
-		v.told.Silence, v.last = max(v.told.Silence, now-v.last), now
+		v.stats.Acknowledged++
+		v.stats.Silence, v.last = max(v.stats.Silence, now-v.last), now
 	case "producer_send_error":
-		v.told.Failed++
+		v.stats.Failed++
 	case "tool_data":
-		v.told.Sent, v.summed = e.Sent, true
+		v.stats.Sent, v.summed = e.Sent, true
 	}
 }
 
-// errVerifiable: the producer did not do what it is there for.
+// errVerifiable means that the producer failed to start or to exit.
 var errVerifiable = errors.New("VerifiableProducer did not")
 
-func (v *verifiable) await(ctx context.Context, happens <-chan struct{}, what, log string) error {
+func (v *verifiable) await(ctx context.Context, awaited <-chan struct{}, what, log string) error {
 	select {
-	case <-happens:
+	case <-awaited:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-v.ended:
-	case <-time.After(verifiablePatience):
+	case <-time.After(verifiableTimeout):
 	}
 	select {
-	case <-happens: // that it ended
+	case <-awaited: // the awaited event may be the exit itself
 		return nil
 	default:
 	}
-	said, _ := os.ReadFile(log)
-	return fmt.Errorf("%w %s; end of its log: %s", errVerifiable, what, said[max(0, len(said)-1000):])
+	output, _ := os.ReadFile(log)
+	return fmt.Errorf("%w %s; end of its log: %s", errVerifiable, what, output[max(0, len(output)-1000):])
 }
 
-// kill ends the process if it is there yet, and returns when it is gone.
+// kill kills the process if it still runs, and waits for it to exit.
 func (v *verifiable) kill() {
 	_ = v.command.Process.Kill()
 	<-v.ended
 }
 
-// account adds what the producer has sent to the history, once everything was read: where a record is that was not acknowledged, only reading tells.
+// account adds the producer's sends to the history. It runs after the final read, because only that
+// reveals the partition of an unacknowledged record.
 func (v *verifiable) account(c *chronicle) Verifiable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,9 +224,9 @@ func (v *verifiable) account(c *chronicle) Verifiable {
 		}
 	}
 	if !v.summed { // it was killed
-		v.told.Sent = int(newest - firstVerifiable + 1)
+		v.stats.Sent = int(newest - firstVerifiable + 1)
 	}
-	for n := range v.told.Sent {
+	for n := range v.stats.Sent {
 		value := firstVerifiable + oracle.Value(n)
 		s := v.sends[value]
 		if s == nil {
@@ -231,10 +235,10 @@ func (v *verifiable) account(c *chronicle) Verifiable {
 		s.Client, s.Values, s.Producer, s.Sequence, s.Expected, s.Tries = verifiableID, []oracle.Value{value}, verifiableID, int32(n), -1, 1
 		c.history.Sends = append(c.history.Sends, s)
 	}
-	return v.told
+	return v.stats
 }
 
-// valueOf reads the value of a record, ours or VerifiableProducer's.
+// valueOf parses a record's value, from either this package's producers or VerifiableProducer.
 func valueOf(b []byte) (oracle.Value, bool) {
 	if number, theirs := strings.CutPrefix(string(b), verifiablePrefix+"."); theirs {
 		n, err := strconv.ParseInt(number, 10, 32)

@@ -13,8 +13,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// What VerifiableProducer printed, of 5 records of which 4 were acknowledged.
-const said = `{"timestamp":1766074000000,"name":"startup_complete"}
+// output is what VerifiableProducer printed for 5 records, of which 4 were acknowledged.
+const output = `{"timestamp":1766074000000,"name":"startup_complete"}
 {"timestamp":1766074000100,"name":"producer_send_success","key":null,"value":"7.0","offset":0,"partition":2,"topic":"torture"}
 {"timestamp":1766074000101,"name":"producer_send_success","key":null,"value":"7.1","offset":1,"partition":2,"topic":"torture"}
 {"timestamp":1766074000102,"name":"producer_send_success","key":null,"value":"7.2","offset":0,"partition":0,"topic":"torture"}
@@ -37,12 +37,12 @@ func TestVerifiableIsJudged(t *testing.T) {
 	} {
 		c := newChronicle(func() {})
 		v := &verifiable{begun: make(chan struct{}), sends: map[oracle.Value]*oracle.Send{}}
-		for line := range bytes.Lines([]byte(said)) {
+		for line := range bytes.Lines([]byte(output)) {
 			var e event
 			if err := json.Unmarshal(line, &e); err != nil {
 				t.Fatal(err)
 			}
-			v.hear(&e, c)
+			v.handle(&e, c)
 		}
 		for number := range int32(3) {
 			f := client.Fetched{Partition: number, HighWatermark: id.Offset(len(test.read[number]))}
@@ -51,8 +51,8 @@ func TestVerifiableIsJudged(t *testing.T) {
 			}
 			c.poll(1, 0, 0, &f)
 		}
-		if told := v.account(c); told.Sent != 5 || told.Acknowledged != 4 || told.Failed != 1 {
-			t.Errorf("%s: %+v", test.name, told)
+		if stats := v.account(c); stats.Sent != 5 || stats.Acknowledged != 4 || stats.Failed != 1 {
+			t.Errorf("%s: %+v", test.name, stats)
 		}
 		verdict := ""
 		if broken := judged(&c.history, true); broken != nil {
@@ -64,7 +64,7 @@ func TestVerifiableIsJudged(t *testing.T) {
 	}
 }
 
-// TestWrongAddressesAreFound has a broker tell Kafka's clients what cannot be.
+// TestWrongAddressesAreFound checks that impossible Metadata responses are detected.
 func TestWrongAddressesAreFound(t *testing.T) {
 	answer := func(leader, epoch int32, ports ...int32) *kmsg.MetadataResponse {
 		m := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader, LeaderEpoch: epoch}}}}}

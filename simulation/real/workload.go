@@ -10,23 +10,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// What clients there are. Each begins with one broker, and learns of the others from it.
+// The number of clients of each kind. Each bootstraps from one broker.
 const (
 	producers = 3
 	consumers = 2
-	askers    = 1
+	listers   = 1
 )
 
 const (
 	topicName = "torture"
-	// flying bounds the records of one producer that are not settled.
-	flying = 400
+	// maxInFlight limits the unacknowledged records of one producer.
+	maxInFlight = 400
 	// beat is the time between two bursts of a producer.
 	beat = 20 * time.Millisecond
 )
 
-// patiences are the delivery timeouts of the producers: one loses its patience while others elect a leader.
-var patiences = [producers]time.Duration{2 * time.Minute, 30 * time.Second, 2 * time.Second}
+// deliveryTimeouts has a timeout for each producer. The shortest expires during a leader election.
+var deliveryTimeouts = [producers]time.Duration{2 * time.Minute, 30 * time.Second, 2 * time.Second}
 
 // workload is all clients of a run.
 type workload struct {
@@ -36,43 +36,44 @@ type workload struct {
 	seed      uint64
 
 	producing, reading sync.WaitGroup
-	hush               context.CancelFunc // ends the producing
-	rest               context.CancelFunc // ends everything
+	stopProducing      context.CancelFunc // stops the producers
+	stop               context.CancelFunc // stops all clients
 }
 
 // start begins the load.
 func (w *workload) start(ctx context.Context) {
-	ctx, w.rest = context.WithCancel(ctx)
-	producing, hush := context.WithCancel(ctx)
-	w.hush = hush
+	ctx, w.stop = context.WithCancel(ctx)
+	producing, stopProducing := context.WithCancel(ctx)
+	w.stopProducing = stopProducing
 	for n := range producers {
 		w.producing.Go(func() { w.produce(ctx, producing, n) })
 	}
 	for n := range consumers {
 		w.reading.Go(func() { w.consume(ctx, producers+n) })
 	}
-	for n := range askers {
-		w.reading.Go(func() { w.ask(ctx, producers+consumers+n) })
+	for n := range listers {
+		w.reading.Go(func() { w.listEnds(ctx, producers+consumers+n) })
 	}
 }
 
-// client connects client n by way of some broker.
+// client connects client n through a random broker.
 func (w *workload) client(n int, options ...client.Option) (*client.Client, *rand.Rand) {
 	random := rand.New(rand.NewPCG(w.seed, uint64(n)))
 	options = append(options, client.WithBroker(w.gateways[random.IntN(len(w.gateways))]), client.WithClientName("torture"),
 		client.WithLinger(time.Duration(random.IntN(6))*time.Millisecond))
 	c, err := client.New(options...)
 	if err != nil {
-		panic(err) // the options are ours
+		panic(err) // the options are known to be valid
 	}
 	return c, random
 }
 
-// produce writes bursts of records to random partitions until it is hushed, and waits for all answers.
+// produce writes bursts of records to random partitions until producing ends, and then waits for
+// all responses.
 func (w *workload) produce(ctx, producing context.Context, n int) {
-	c, random := w.client(n, client.WithDeliveryTimeout(patiences[n]))
+	c, random := w.client(n, client.WithDeliveryTimeout(deliveryTimeouts[n]))
 	defer c.Close()
-	room := make(chan struct{}, flying)
+	slots := make(chan struct{}, maxInFlight)
 	sequences := make([]int32, w.shape.partitions)
 	due := 0.0
 	ticker := time.NewTicker(beat)
@@ -81,14 +82,14 @@ func (w *workload) produce(ctx, producing context.Context, n int) {
 		select {
 		case <-ticker.C:
 		case <-producing.Done():
-			flushing, cancel := context.WithTimeout(ctx, settlePatience)
+			flushing, cancel := context.WithTimeout(ctx, settleTimeout)
 			defer cancel()
-			_ = c.Flush(flushing) // what is not settled then, closing settles
+			_ = c.Flush(flushing) // Close fails whatever is left
 			return
 		}
 		for due += w.shape.rate / producers * beat.Seconds(); due >= 1; due-- {
 			select {
-			case room <- struct{}{}:
+			case slots <- struct{}{}:
 			case <-producing.Done():
 				continue
 			}
@@ -98,42 +99,42 @@ func (w *workload) produce(ctx, producing context.Context, n int) {
 			record := &client.Record{Topic: topicName, Value: send.Values[0].Encode(random.IntN(w.shape.filling))}
 			err := c.Produce(ctx, record.ToPartition(partition), func(r *client.Record, err error) {
 				w.chronicle.settle(send, r.Offset, err)
-				<-room
+				<-slots
 			})
-			if err != nil { // it was not taken
-				w.chronicle.refuse(send)
-				<-room
+			if err != nil { // the client did not accept it
+				w.chronicle.reject(send)
+				<-slots
 			}
 		}
 	}
 }
 
-// backMost bounds how far a consumer goes back: all that was read is kept in memory.
-const backMost = 2000
+// maxSeekBack limits how far a consumer seeks back, because all that it reads is kept in memory.
+const maxSeekBack = 2000
 
-// turn bounds one poll, so that its end is noticed.
-const turn = 300 * time.Millisecond
+// pollTimeout limits one poll, so that the end of the run is noticed.
+const pollTimeout = 300 * time.Millisecond
 
-// consume reads all partitions from their start, and now and then some of one of them again.
+// consume reads all partitions from their start, and occasionally seeks back in one.
 func (w *workload) consume(ctx context.Context, n int) {
 	c, random := w.client(n)
 	defer c.Close()
 	r := newReader(w.chronicle, c, n+1, w.shape.partitions)
 	for ctx.Err() == nil {
 		if number := random.Int32N(w.shape.partitions); random.IntN(100) == 0 && r.next[number] > 0 {
-			r.seek(ctx, number, r.next[number]-id.Offset(random.Int64N(min(int64(r.next[number]), backMost))+1))
+			r.seek(ctx, number, r.next[number]-id.Offset(random.Int64N(min(int64(r.next[number]), maxSeekBack))+1))
 		}
 		r.poll(ctx)
 	}
 }
 
-// reader reads every partition, each from where it is.
+// reader reads every partition from its own position.
 type reader struct {
 	chronicle *chronicle
 	client    *client.Client
 	number    int
 	next      []id.Offset
-	lost      []bool // to be looked for again from next on
+	lost      []bool // the partition must be resumed from next
 }
 
 func newReader(c *chronicle, from *client.Client, number int, partitions int32) *reader {
@@ -144,16 +145,16 @@ func newReader(c *chronicle, from *client.Client, number int, partitions int32) 
 	return r
 }
 
-// seek goes on from an offset; where that fails, from where it was.
+// seek continues from an offset. If that fails, the position is unchanged.
 func (r *reader) seek(ctx context.Context, number int32, to id.Offset) {
 	if r.client.Consume(ctx, topicName, client.FromOffset(to), number) == nil {
 		r.next[number], r.lost[number] = to, false
 	}
 }
 
-// poll notes what there is to read, after it has begun again where it must.
+// poll resumes lost partitions, and records the results of one poll.
 func (r *reader) poll(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, turn)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	for p := range r.lost {
 		if r.lost[p] {
@@ -166,18 +167,18 @@ func (r *reader) poll(ctx context.Context) {
 		f := &fetches.Partitions[i]
 		r.next[f.Partition] = r.chronicle.poll(r.number, invoked, r.next[f.Partition], f)
 		if f.Err != nil && !client.Retriable(f.Err) {
-			r.lost[f.Partition] = true // such as damage that is being mended, or a deposed leader's shorter log
+			r.lost[f.Partition] = true // such as damage that is being repaired, or a deposed leader's shorter log
 		}
 	}
 }
 
-// ask asks for the ends of all partitions, each time by way of another broker.
-func (w *workload) ask(ctx context.Context, n int) {
+// listEnds repeatedly requests the end offsets of all partitions, through each broker in turn.
+func (w *workload) listEnds(ctx context.Context, n int) {
 	var clients []*client.Client
 	for _, gateway := range w.gateways {
 		c, err := client.New(client.WithBroker(gateway), client.WithRequestTimeout(5*time.Second))
 		if err != nil {
-			panic(err) // the options are ours
+			panic(err) // the options are known to be valid
 		}
 		defer c.Close()
 		clients = append(clients, c)

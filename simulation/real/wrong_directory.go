@@ -34,8 +34,8 @@ func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	if err := b.awaitFencedOrGone(ctx); err != nil {
 		return fmt.Errorf("%w: %w", errSecondCluster, err)
 	}
-	r.say(b.name, "started with an empty data directory and accepts no writes")
-	rest(ctx, r.lasting(5*time.Second)) // clients still connect to it
+	r.tracef(b.name, "started with an empty data directory and accepts no writes")
+	sleep(ctx, r.lasting(5*time.Second)) // clients still connect to it
 	b.kill()
 	if err := errors.Join(os.RemoveAll(b.data()), os.Rename(unmounted, b.data())); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (b *broker) awaitFencedOrGone(ctx context.Context) error {
 		cancel()
 		<-fenced
 	}
-	if last := b.lastWords(); !strings.Contains(last, "a separate cluster, which has no topics yet") {
+	if last := b.logTail(); !strings.Contains(last, "a separate cluster, which has no topics yet") {
 		return fmt.Errorf("it exited for another reason; end of its log: %s", last)
 	}
 	return nil
@@ -91,27 +91,27 @@ func (r *run) startStaleCopy(ctx context.Context, b *broker) error {
 		return err
 	}
 	defer r.unmount(stale)
-	if err := r.copied(ctx, b, stale, r.random.IntN(copies)); err != nil {
+	if err := r.copyDirectory(ctx, b, stale, r.random.IntN(copies)); err != nil {
 		return err
 	}
-	if err := r.awaitWhole(ctx); err != nil {
+	if err := r.awaitHealthy(ctx); err != nil {
 		return err
 	}
-	rest(ctx, 2*time.Second) // the original acknowledges writes that the copy lacks
+	sleep(ctx, 2*time.Second) // the original acknowledges writes that the copy lacks
 	if err := stale.spawn(); err != nil {
 		return err
 	}
 	defer stale.kill()
-	rest(ctx, r.between(0, 2*time.Second))
+	sleep(ctx, r.between(0, 2*time.Second))
 	if err := r.restart(ctx, b); err != nil {
 		return fmt.Errorf("the original broker did not restart while its copy was running: %w", err)
 	}
 	select {
 	case <-stale.gone():
-		r.say(stale.name, "exited on its own")
+		r.tracef(stale.name, "exited on its own")
 		return nil
-	case <-time.After(settlePatience):
-		return fmt.Errorf("%w: the copy of %s still runs after %v", errTwin, b.name, settlePatience)
+	case <-time.After(settleTimeout):
+		return fmt.Errorf("%w: the copy of %s still runs after %v", errTwin, b.name, settleTimeout)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -14,7 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// topics are those whose replicas have to be whole: ours, once it is there, and the brokers' own.
+// topics returns the topics whose replicas must be healthy: the catalog, and the test's topics once
+// they exist.
 func (r *run) topics() []string {
 	if r.chronicle.topic == 0 {
 		return []string{string(catalog.Name)}
@@ -32,28 +33,28 @@ func (r *run) topics() []string {
 	return topics
 }
 
-// errNotWhole: the cluster was given all the time there is, and something is still missing.
-var errNotWhole = errors.New("not healthy")
+// errNotHealthy means that the cluster is still not healthy after the timeout.
+var errNotHealthy = errors.New("not healthy")
 
-// awaitWhole returns when every broker is up, belongs to the others, and every replica has everything.
-func (r *run) awaitWhole(ctx context.Context) error {
-	return r.until(ctx, settlePatience, errNotWhole, r.missing)
+// awaitHealthy waits until every broker is up and registered, and every replica has caught up.
+func (r *run) awaitHealthy(ctx context.Context) error {
+	return r.until(ctx, settleTimeout, errNotHealthy, r.missing)
 }
 
-// until returns when the cluster lacks nothing, or the error where that takes longer than patience.
-func (r *run) until(ctx context.Context, patience time.Duration, otherwise error, lacks func(context.Context, *client.Client) string) error {
+// until waits until lacks returns "". After the timeout it returns an error that wraps otherwise.
+func (r *run) until(ctx context.Context, timeout time.Duration, otherwise error, lacks func(context.Context, *client.Client) string) error {
 	c, err := r.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for last := ""; ; {
 		switch missing := lacks(limited, c); {
 		case missing == "":
 			return nil
-		case limited.Err() == nil || last == "": // otherwise it tells of the end of our patience only
+		case limited.Err() == nil || last == "": // a later result would only report the timeout
 			last = missing
 		}
 		select {
@@ -62,16 +63,16 @@ func (r *run) until(ctx context.Context, patience time.Duration, otherwise error
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			return fmt.Errorf("after %v the cluster is %w: %s", patience, otherwise, last)
+			return fmt.Errorf("after %v the cluster is %w: %s", timeout, otherwise, last)
 		}
 	}
 }
 
-// missing tells what the cluster lacks; "" for nothing.
+// missing returns why the cluster is not healthy, or "".
 func (r *run) missing(ctx context.Context, c *client.Client) string {
 	nodes := r.nodes()
 	for _, b := range r.brokers {
-		if _, err := b.ask(ctx); err != nil {
+		if _, err := b.nodeID(ctx); err != nil {
 			return fmt.Sprintf("%s does not respond: %v", b.name, err)
 		}
 	}
@@ -105,7 +106,8 @@ func (r *run) missing(ctx context.Context, c *client.Client) string {
 	return ""
 }
 
-// replicas is how many a partition of a topic has in a cluster of three or five: the catalog is on all of them.
+// replicas returns a topic's replication factor in a cluster of three or five brokers. The catalog
+// is on all of them.
 func replicas(topic string, nodes int) int {
 	if topic == string(catalog.Name) {
 		return nodes
@@ -113,7 +115,7 @@ func replicas(topic string, nodes int) int {
 	return brokers
 }
 
-// lacking tells what a partition lacks to have so many replicas on some nodes.
+// lacking returns why a partition does not have want healthy replicas on the given nodes, or "".
 func lacking(p *protocol.DescribedPartition, nodes []id.Node, want int) string {
 	switch {
 	case p.Problem != "":
@@ -124,20 +126,20 @@ func lacking(p *protocol.DescribedPartition, nodes []id.Node, want int) string {
 		return "reassignment in progress"
 	}
 	var words []string
-	whole := 0
+	healthy := 0
 	for _, m := range p.Members {
 		if slices.Contains(nodes, m.Node) && (m.Role == "leader" || m.Role == "voter" && m.State == "replicate") {
-			whole++
+			healthy++
 		}
 		words = append(words, fmt.Sprintf("replica %d on %v: %s %s", m.Replica, m.Node, m.Role, m.State))
 	}
-	if whole != want || len(p.Members) != want {
+	if healthy != want || len(p.Members) != want {
 		return strings.Join(words, ", ")
 	}
 	return ""
 }
 
-// led lists what a broker leads.
+// led lists the test topic's partitions that a broker leads.
 func (r *run) led(ctx context.Context, b *broker) []int32 {
 	c, err := r.client()
 	if err != nil {
@@ -157,15 +159,16 @@ func (r *run) led(ctx context.Context, b *broker) []int32 {
 	return numbers
 }
 
-// replace gives to our brokers what is assigned to one that is gone for ever, as an operator would, until the cluster is whole. Once
-// is not enough: while a broker's death is no news yet, the catalog's leader may move replicas to it.
+// replace reassigns the replicas of a lost broker to the current ones, as an operator would, until
+// the cluster is healthy. Once is not enough: until the broker is known to be dead, the catalog's
+// leader may still move replicas to it.
 func (r *run) replace(ctx context.Context) error {
 	c, err := r.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, settlePatience)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	for {
 		var errs []error
@@ -180,13 +183,13 @@ func (r *run) replace(ctx context.Context) error {
 		case <-time.After(500 * time.Millisecond):
 		case <-ctx.Done():
 			err := fmt.Errorf("timed out after %v waiting for the new broker; the cluster is still %w: %s",
-				settlePatience, errNotWhole, missing)
+				settleTimeout, errNotHealthy, missing)
 			return errors.Join(err, errors.Join(errs...))
 		}
 	}
 }
 
-// reassign gives those partitions of a topic to our brokers that are assigned to another.
+// reassign moves a topic's replicas from lost brokers to the current ones.
 func (r *run) reassign(ctx context.Context, c *client.Client, name string) error {
 	topic, err := c.DescribeTopic(ctx, name)
 	if err != nil {
