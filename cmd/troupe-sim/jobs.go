@@ -9,7 +9,7 @@ import (
 	"troupe/simulation"
 )
 
-// do does a job in this process.
+// do runs a job in this process.
 func (j job) do(trace io.Writer) (*result, error) {
 	switch {
 	case j.Study != "":
@@ -32,8 +32,8 @@ type outcome struct {
 	err    error
 }
 
-// each does jobs in several processes at a time, and hands on their results in the order of the jobs, until take says that it
-// is enough. Where the determinism is to be checked every job is done twice, in two processes.
+// each runs jobs in several processes, and passes their results to take in job order until it
+// returns false. With --check-determinism, every job runs twice, in two processes.
 func (f *flags) each(jobs []job, take func(*result) (more bool)) error {
 	todo, done, over := make(chan int), make(chan outcome), make(chan struct{})
 	lanes := max(1, min(f.jobs, len(jobs)))
@@ -62,7 +62,7 @@ func (f *flags) each(jobs []job, take func(*result) (more bool)) error {
 	return err
 }
 
-// inOrder hands on results as if they had come one after the other.
+// inOrder passes results to take in job order, whatever their order of arrival.
 func inOrder(count int, done <-chan outcome, take func(*result) bool) error {
 	early := map[int]outcome{}
 	for next := 0; next < count; next++ {
@@ -83,15 +83,15 @@ func inOrder(count int, done <-chan outcome, take func(*result) bool) error {
 	return nil
 }
 
-// lane does one job after the other, in a process of its own, or two.
+// lane runs jobs one at a time in its own worker process, or in two to check determinism.
 func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-chan struct{}) {
-	crew := make([]*worker, 2)
-	defer dismiss(crew)
+	workers := make([]*worker, 2)
+	defer stopWorkers(workers)
 	for n := range todo {
-		r, err := once(&crew[0], jobs[n], over)
+		r, err := once(&workers[0], jobs[n], over)
 		if err == nil && f.checkDeterminism {
 			var again *result
-			if again, err = once(&crew[1], jobs[n], over); err == nil && again.hash() != r.hash() {
+			if again, err = once(&workers[1], jobs[n], over); err == nil && again.hash() != r.hash() {
 				err = fmt.Errorf("seed %d is not deterministic: its hash was %s in one process and %s in another",
 					jobs[n].Seed, r.hash(), again.hash())
 			}
@@ -104,23 +104,23 @@ func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-ch
 	}
 }
 
-// once does a job in a process, which is begun if there is none yet and ended early if it is over.
+// once runs a job in a worker, which it starts if needed. Closing over kills the worker.
 func once(w **worker, j job, over <-chan struct{}) (*result, error) {
 	if *w == nil {
-		begun, err := newWorker()
+		started, err := newWorker()
 		if err != nil {
 			return nil, err
 		}
-		*w = begun
+		*w = started
 	}
-	answered := make(chan struct{})
-	defer close(answered)
+	finished := make(chan struct{})
+	defer close(finished)
 	process := (*w).process.Process
 	go func() {
 		select {
 		case <-over:
-			_ = process.Kill() // nobody waits for it: the run fails, which nobody hears
-		case <-answered:
+			_ = process.Kill() // the result is no longer needed, so the resulting error is ignored
+		case <-finished:
 		}
 	}()
 	r, err := (*w).run(j)
@@ -131,7 +131,7 @@ func once(w **worker, j job, over <-chan struct{}) (*result, error) {
 	return r, err
 }
 
-// many runs seed after seed and prints how it goes.
+// many runs a range of seeds and prints the progress.
 func (f *flags) many(p printer) error {
 	var set simulation.Set
 	begun := time.Now()

@@ -15,7 +15,7 @@ import (
 	"troupe/simulation/real"
 )
 
-// flags are the choices on the command line.
+// flags holds the command-line flags.
 type flags struct {
 	seed             uint64
 	seeds            int
@@ -47,13 +47,14 @@ type flags struct {
 	shrink           int
 	scenario         string
 	text             string            // of the scenario
-	choice           simulation.Choice // what faults, only and operations say
+	choice           simulation.Choice // parsed from faults, only and operations
 	program          string
 	loopback         bool
 }
 
 func main() {
-	// A simulation makes much garbage and holds little: collecting less often makes it faster by a fifth.
+	// A simulation creates much garbage and has a small live heap. Collecting less often makes it a
+	// fifth faster.
 	debug.SetGCPercent(400)
 	if err := command().Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "troupe-sim:", err)
@@ -98,7 +99,7 @@ func command() *cobra.Command {
 			case f.worker:
 				return work(c.InOrStdin(), c.OutOrStdout())
 			case f.study != "":
-				return f.studied(p)
+				return f.runStudy(p)
 			case c.Flags().Changed("real"):
 				return f.torture(p, c.Flags().Changed("seed"))
 			case f.growth:
@@ -116,7 +117,7 @@ func command() *cobra.Command {
 	return c
 }
 
-// declare names the flags.
+// declare defines the flags.
 func (f *flags) declare(c *cobra.Command) {
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "seed of the run, or the first seed with --seeds")
 	c.Flags().IntVar(&f.seeds, "seeds", 1, "number of seeds to run")
@@ -172,7 +173,7 @@ func (f *flags) declare(c *cobra.Command) {
 		"with --real, --growth or --upgrade, use loopback only: no network namespaces or network partitions")
 }
 
-// one runs one seed and prints all there is to know.
+// one runs one seed and prints its full report.
 func (f *flags) one(p printer) error {
 	var trace io.Writer
 	if f.trace {
@@ -209,7 +210,7 @@ func (f *flags) one(p printer) error {
 	return errors.Join(broken, f.shrunk(p, r))
 }
 
-// job is a run of a seed as it was asked for.
+// job returns the job for a seed with the given flags.
 func (f *flags) job(seed uint64) job {
 	return job{
 		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,

@@ -14,7 +14,7 @@ import (
 	"troupe/simulation"
 )
 
-// TestMain lets the test's own program be the worker that the command starts.
+// TestMain lets the test binary act as the worker that the command starts.
 func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, "--"+workerFlag) {
 		main()
@@ -56,7 +56,7 @@ func TestRealDisk(t *testing.T) {
 	}
 }
 
-// hashOf picks the line of the hash out of a report.
+// hashOf returns the line of a report that has the hash.
 func hashOf(report string) string {
 	_, rest, _ := strings.Cut(report, "\nhash ")
 	line, _, _ := strings.Cut(rest, "\n")
@@ -85,7 +85,7 @@ func TestTracePrintsEvents(t *testing.T) {
 	}
 }
 
-// TestJobsChangeNothing: several processes print what one prints, in the same order.
+// TestJobsChangeNothing checks that several processes print the same as one, in the same order.
 func TestJobsChangeNothing(t *testing.T) {
 	arguments := []string{"--seed", "5", "--seeds", "5", "--length", "1s", "--json", "--jobs"}
 	one, three := execute(t, append(arguments, "1")...), execute(t, append(arguments, "3", "--check-determinism")...)
@@ -171,7 +171,7 @@ func TestWrongUses(t *testing.T) {
 	}
 }
 
-// A worker whose parent was killed gets no result taken, and must not go on for ever.
+// A worker whose parent was killed must exit, since its results are no longer read.
 func TestWorkerEndsWithItsParent(t *testing.T) {
 	w, err := newWorker()
 	if err != nil {
@@ -182,7 +182,7 @@ func TestWorkerEndsWithItsParent(t *testing.T) {
 	if err := json.NewEncoder(w.jobs).Encode(endless); err != nil {
 		t.Fatal(err)
 	}
-	// What the kernel does when a process ends.
+	// The kernel does this when the parent exits.
 	if err := w.jobs.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -191,14 +191,14 @@ func TestWorkerEndsWithItsParent(t *testing.T) {
 	}
 }
 
-// A run without an end once took all memory of its machine.
+// A runaway simulation must not use all of the machine's memory.
 func TestMemoryHasABound(t *testing.T) {
 	met := make(chan struct{})
 	defer simulation.WatchMemory(func() { close(met) })()
-	heap := make([]byte, simulation.MaxRunBytes+1) // never touched, so it takes addresses alone
+	heap := make([]byte, simulation.MaxRunBytes+1) // never touched, so it uses only address space
 	<-met
 	runtime.KeepAlive(heap)
-	runtime.GC() // or it would count against whoever simulates next in this process
+	runtime.GC() // otherwise it would count against the next simulation in this process
 }
 
 func TestQueuesCanBeForced(t *testing.T) {

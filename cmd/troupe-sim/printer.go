@@ -9,13 +9,13 @@ import (
 	"troupe/simulation"
 )
 
-// printer writes what was found, for people or as JSON.
+// printer writes results as text or JSON.
 type printer struct {
 	out  io.Writer
 	json bool
 }
 
-// progressEvery is how many seeds lie between two lines of progress.
+// progressEvery is the number of seeds between two progress lines.
 const progressEvery = 50
 
 func (p printer) line(name, format string, arguments ...any) {
@@ -46,7 +46,7 @@ func verdict(r *simulation.Report) string {
 	return "all invariants held"
 }
 
-// progress prints a run that broke a promise, and now and then how far a set has come.
+// progress prints each failed run, and periodically the progress of the set.
 func (p printer) progress(r *simulation.Report, s *simulation.Set, took time.Duration, last bool) {
 	switch {
 	case p.json:
@@ -58,7 +58,7 @@ func (p printer) progress(r *simulation.Report, s *simulation.Set, took time.Dur
 	}
 }
 
-// set prints the sum of many runs.
+// set prints the totals of many runs.
 func (p printer) set(s *simulation.Set, took time.Duration) {
 	if p.json {
 		return
@@ -75,7 +75,7 @@ func (p printer) set(s *simulation.Set, took time.Duration) {
 	p.line("verdict", "%d seeds, %d failed", s.Runs, len(s.Failed))
 }
 
-// shrunk prints the least part of a run that still breaks its promise, and the line that replays it.
+// shrunk prints a shrunk run and the command that replays it.
 func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 	if p.json {
 		p.encode(s)
@@ -95,7 +95,7 @@ func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 	p.line("replay", "%s", s.Least.Replay())
 }
 
-// faults lists what can go wrong.
+// faults lists the fault kinds.
 func (p printer) faults() {
 	for _, kind := range simulation.AllFaults() {
 		several := ""
@@ -106,7 +106,7 @@ func (p printer) faults() {
 	}
 }
 
-// scenario lists the lines that a scenario may have.
+// scenario prints the syntax of a scenario.
 func (p printer) scenario() {
 	for _, line := range simulation.ScenarioUsage() {
 		fmt.Fprintln(p.out, line)
@@ -114,6 +114,6 @@ func (p printer) scenario() {
 }
 
 func (p printer) encode(v any) {
-	// A writer that fails has nobody left to tell.
+	// If the output fails, there is nowhere to report that.
 	_ = json.NewEncoder(p.out).Encode(v)
 }

@@ -10,18 +10,19 @@ import (
 	"troupe/simulation"
 )
 
-// mostScenario bounds the file that a scenario is read from, in bytes.
-const mostScenario = 1 << 20
+// maxScenarioBytes limits the size of a scenario file.
+const maxScenarioBytes = 1 << 20
 
-// besideScenario are the flags that say what the file of a scenario says itself, or leaves to nobody.
-var besideScenario = []string{"nodes", "length", "disk", "compaction", "transactions", "queues", "faults", "only", "operations", "study", "real", "growth", "upgrade"}
+// scenarioConflicts lists the flags that cannot be combined with --scenario.
+var scenarioConflicts = []string{"nodes", "length", "disk", "compaction", "transactions", "queues", "faults", "only", "operations", "study", "real", "growth", "upgrade"}
 
-// readScenario reads the scenario that is to be run, if one is. Its seed is the file's own, unless another is asked for.
+// readScenario reads the scenario file, if there is one. The file's seed applies unless --seed is
+// set.
 func (f *flags) readScenario(c *cobra.Command) error {
 	if f.scenario == "" {
 		return nil
 	}
-	for _, name := range besideScenario {
+	for _, name := range scenarioConflicts {
 		if c.Flags().Changed(name) {
 			return wrong(fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run",
 				name))
@@ -32,12 +33,12 @@ func (f *flags) readScenario(c *cobra.Command) error {
 		return wrong(fmt.Errorf("--scenario: %w", err))
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, mostScenario+1))
+	text, err := io.ReadAll(io.LimitReader(file, maxScenarioBytes+1))
 	if err != nil {
 		return wrong(fmt.Errorf("--scenario: %w", err))
 	}
-	if len(text) > mostScenario {
-		return wrong(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, mostScenario))
+	if len(text) > maxScenarioBytes {
+		return wrong(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, maxScenarioBytes))
 	}
 	s, err := simulation.ParseScenario(f.scenario, string(text))
 	if err != nil {
@@ -47,6 +48,6 @@ func (f *flags) readScenario(c *cobra.Command) error {
 	if !c.Flags().Changed("seed") {
 		f.seed = s.Seed
 	}
-	f.shrink = 0 // it says what it needs
+	f.shrink = 0 // a scenario is already minimal
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"troupe/simulation"
 )
 
-// shrunk looks for the least part of a run that breaks the same promise, and prints it.
+// shrunk shrinks a failed run and prints the result.
 func (f *flags) shrunk(p printer, r *simulation.Report) error {
 	if f.shrink == 0 {
 		return nil
@@ -15,10 +15,10 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 		p.line("shrinking", "seed %d, using at most %d runs (set by --shrink)", r.Seed, f.shrink)
 	}
 	begun := time.Now()
-	crew := make([]*worker, max(1, f.jobs))
-	defer dismiss(crew)
-	s, err := simulation.Shrink(r, f.shrink, len(crew), func(configs []simulation.Config) ([]*simulation.Report, error) {
-		return together(crew, configs)
+	workers := make([]*worker, max(1, f.jobs))
+	defer stopWorkers(workers)
+	s, err := simulation.Shrink(r, f.shrink, len(workers), func(configs []simulation.Config) ([]*simulation.Report, error) {
+		return together(workers, configs)
 	})
 	if err != nil {
 		return err
@@ -27,13 +27,13 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 	return nil
 }
 
-// together runs configurations at once, each in a process of its own.
-func together(crew []*worker, configs []simulation.Config) ([]*simulation.Report, error) {
+// together runs configurations concurrently, each in its own worker.
+func together(workers []*worker, configs []simulation.Config) ([]*simulation.Report, error) {
 	outcomes := make(chan outcome)
 	never := make(chan struct{})
 	for i, c := range configs {
 		go func() {
-			r, err := once(&crew[i], job{
+			r, err := once(&workers[i], job{
 				Seed: c.Seed, Length: int64(c.Length), Nodes: c.Nodes, RealDisk: c.RealDisk, Choice: c.Choice,
 				Compaction: c.Compaction, Transactions: c.Transactions, Queues: c.Queues,
 			}, never)

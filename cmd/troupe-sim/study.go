@@ -8,11 +8,12 @@ import (
 	"troupe/simulation"
 )
 
-// studyFailOver is the name of the one study there is.
+// studyFailOver is the name of the only study.
 const studyFailOver = "failover"
 
-// studied runs a study over many seeds, once for each way in which a leader can end, and holds its figures to their bars.
-func (f *flags) studied(p printer) error {
+// runStudy runs a study over many seeds for each way in which a leader can go down, and checks the
+// results against their limits.
+func (f *flags) runStudy(p printer) error {
 	if f.study != studyFailOver {
 		return fmt.Errorf("invalid value %q for --study: must be %q", f.study, studyFailOver)
 	}
@@ -47,7 +48,8 @@ func (f *flags) studied(p printer) error {
 	return nil
 }
 
-// distribution prints how long writing was impossible, and tells whether that keeps to the bars.
+// distribution prints how long writes were unavailable, and reports whether that is within the
+// limits.
 func (p printer) distribution(ending simulation.Ending, all []*simulation.FailOver) bool {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b *simulation.FailOver) int { return int(a.Delay - b.Delay) })

@@ -22,15 +22,15 @@ const lastReleaseLevel = 9
 // releases has the releases by their feature levels.
 var releases = map[int]released.Release{1: released.Oldest, 3: released.Level3, lastReleaseLevel: released.Last}
 
-// torture runs real brokers under faults, and prints what became of it.
+// torture runs real brokers under faults, and prints the report.
 func (f *flags) torture(p printer, seeded bool) error {
-	if f.real <= 0 || f.real > mostMinutes {
-		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, mostMinutes)
+	if f.real <= 0 || f.real > maxMinutes {
+		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, maxMinutes)
 	}
 	return f.processes(p, seeded, time.Duration(f.real*float64(time.Minute)), real.Run)
 }
 
-// processes has real brokers run in one way or the other.
+// processes runs one of the tests with real broker processes, and prints the report.
 func (f *flags) processes(p printer, seeded bool, length time.Duration, run func(context.Context, real.Config) (*real.Report, error)) error {
 	c := real.Config{Seed: f.seed, Length: length, Binary: f.program, Loopback: f.loopback, Trace: io.Discard}
 	if !seeded {
@@ -50,7 +50,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		c.Trace = p.out
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	context.AfterFunc(ctx, stop) // the second signal ends the process, and its brokers with it
+	context.AfterFunc(ctx, stop) // a second signal kills the process, and its brokers with it
 	if f.upgrade || f.released {
 		level := f.fromLevel
 		if f.fromLast {
@@ -63,7 +63,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		c.FromLast, c.ReleasedLevel = release != released.Oldest, id.Level(level)
 		var err error
 		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
-			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone is no reason to fail
+			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone has no releases, which is not a failure
 			return nil
 		} else if err != nil {
 			return err
@@ -84,8 +84,8 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	return nil
 }
 
-// mostMinutes bounds a run: what clients saw of it is held in memory.
-const mostMinutes = 24 * 60
+// maxMinutes limits a run, because its history is held in memory.
+const maxMinutes = 24 * 60
 
-// calm is how long nothing happens before, between and after the changes of --growth.
+// calm is the time without changes before, between and after the steps of --growth.
 const calm = 10 * time.Second

@@ -8,13 +8,13 @@ import (
 	"troupe/simulation"
 )
 
-// usageError is a command line that was wrong, as against a run that was.
+// usageError is an invalid command line, as opposed to a failed run.
 type usageError struct{ error }
 
-// Unwrap returns what is wrong with it.
+// Unwrap returns the underlying error.
 func (e *usageError) Unwrap() error { return e.error }
 
-// wrong makes a usage error of an error.
+// wrong wraps an error in a usageError. It returns nil for nil.
 func wrong(err error) error {
 	if err == nil {
 		return nil
@@ -22,13 +22,13 @@ func wrong(err error) error {
 	return &usageError{err}
 }
 
-// The words of --faults, --only, --operations and --scenario that name nothing in particular.
+// The keywords of --faults, --only, --operations and --scenario.
 const (
 	everything = "all"
 	list       = "list"
 )
 
-// The disks of --disk.
+// The values of --disk.
 const (
 	diskTwin = "twin"
 	diskReal = "real"
@@ -63,7 +63,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
   troupe-sim --scenario simulation/scenarios/leader_killed.txt --trace
   troupe-sim --scenario FILE --seeds 100              # run a scenario with 100 different schedules`
 
-// choose reads what may come to pass.
+// choose parses and validates the flags that select faults, operations and workloads.
 func (f *flags) choose(c *cobra.Command) error {
 	for _, choice := range []string{"faults", "only", "operations", "compaction", "transactions", "queues"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
@@ -94,11 +94,11 @@ func (f *flags) choose(c *cobra.Command) error {
 	if f.queueMode, err = simulation.ParseQueueMode(f.queues); err != nil {
 		return wrong(fmt.Errorf("--queues: %w", err))
 	}
-	if f.shrink < 0 || f.shrink > mostShrinking {
-		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, mostShrinking))
+	if f.shrink < 0 || f.shrink > maxShrinkRuns {
+		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, maxShrinkRuns))
 	}
 	return nil
 }
 
-// mostShrinking bounds the search for less: by then, a day is over.
-const mostShrinking = 1_000_000
+// maxShrinkRuns limits --shrink. So many runs take more than a day.
+const maxShrinkRuns = 1_000_000

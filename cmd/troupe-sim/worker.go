@@ -12,41 +12,41 @@ import (
 	"troupe/simulation"
 )
 
-// worker is a process of this program that runs one seed at a time: raft's randomness is a global variable, so a process has
-// room for one simulation. It reads a job a line, and answers with a result a line, both as JSON. It ends with its input, in the middle of
-// a job, too: the kernel closes that when the process that asks ends, in whatever way.
+// worker is a child process that runs one seed at a time, because raft's randomness is a global
+// variable. It reads one job per line and writes one result per line, both as JSON. It exits when
+// its input is closed, even during a job. The kernel closes the input however the parent exits.
 type worker struct {
 	process *exec.Cmd
 	jobs    io.WriteCloser
 	results *json.Decoder
 }
 
-// workerFlag makes this program such a process. It is no flag for people.
+// workerFlag is the hidden flag that makes this program a worker.
 const workerFlag = "worker"
 
-// job is one run, and the processes that answer with its result.
+// job describes one run for a worker.
 type job struct {
 	Seed   uint64
 	Length int64 // in ns
 	Nodes  int
 	Choice simulation.Choice
-	// Scenario, if it is set, is the name of what is run instead; Text is what that says.
+	// Scenario, if set, is the name of a scenario to run instead, and Text is its contents.
 	Scenario, Text string `json:",omitempty"`
-	// RealDisk lets the production wal keep the logs.
+	// RealDisk stores the logs with the production wal.
 	RealDisk     bool
 	Compaction   simulation.CompactionMode  `json:",omitempty"`
 	Transactions simulation.TransactionMode `json:",omitempty"`
 	Queues       simulation.QueueMode       `json:",omitempty"`
-	// Study, if it is set, is what is studied instead; Ending belongs to it.
+	// Study, if set, is the study to run instead, with the given Ending.
 	Study  string
 	Ending simulation.Ending
 }
 
-// result is what became of a job: one of them.
+// result is the result of a job: either a Report or a FailOver.
 type result struct {
 	Report   *simulation.Report   `json:",omitempty"`
 	FailOver *simulation.FailOver `json:",omitempty"`
-	// Last: the worker has ended with this job.
+	// Last is set if the worker exits after this job.
 	Last bool `json:",omitempty"`
 }
 
@@ -57,7 +57,7 @@ func (r *result) hash() string {
 	return r.Report.Hash
 }
 
-// config is what a job that is no study and no scenario runs.
+// config returns the configuration of a job that is neither a study nor a scenario.
 func (j job) config(trace io.Writer) simulation.Config {
 	return simulation.Config{
 		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Trace: trace, Choice: j.Choice,
@@ -65,7 +65,7 @@ func (j job) config(trace io.Writer) simulation.Config {
 	}
 }
 
-// outOfMemory is the result of a job whose process has to end for the memory that it takes.
+// outOfMemory returns the result of a job whose process must exit because it uses too much memory.
 func (j job) outOfMemory() *result {
 	v := simulation.OutOfMemory()
 	if j.Study != "" {
@@ -98,7 +98,7 @@ func newWorker() (*worker, error) {
 	return w, nil
 }
 
-// run has the process do a job, and waits for it.
+// run sends the worker a job and waits for its result.
 func (w *worker) run(j job) (*result, error) {
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
 		return nil, fmt.Errorf("seed %d: the worker process died: %w", j.Seed, err)
@@ -110,24 +110,24 @@ func (w *worker) run(j job) (*result, error) {
 	return r, nil
 }
 
-// end ends the process, whatever it does.
+// end kills the worker and waits for it.
 func (w *worker) end() {
 	w.jobs.Close()
-	// One that is not idle works for nobody any more.
+	// If it is still busy, its result is no longer needed.
 	_ = w.process.Process.Kill()
 	_ = w.process.Wait()
 }
 
-// dismiss ends those processes that were begun.
-func dismiss(crew []*worker) {
-	for _, w := range crew {
+// stopWorkers ends the workers that were started.
+func stopWorkers(workers []*worker) {
+	for _, w := range workers {
 		if w != nil {
 			w.end()
 		}
 	}
 }
 
-// work is the other side: it does jobs until there are no more.
+// work is the worker's main loop. It runs jobs until its input ends.
 func work(in io.Reader, out io.Writer) error {
 	jobs, results := make(chan job), json.NewEncoder(out)
 	go func() {
