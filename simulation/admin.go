@@ -12,14 +12,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Admin is the client that makes and removes topics.
+// Admin is the client that creates, expands and deletes topics.
 type Admin struct {
 	world  *World
 	client *Client
 	kafka  *KafkaClient
 	random *rand.Rand
-	brief  int // names of brief topics used so far
-	// checked tells that the catalog was compared with what the clients know.
+	brief  int // the number of short-lived topics created so far
+	// checked is set once the catalog has been compared with the clients' view.
 	checked bool
 }
 
@@ -27,7 +27,8 @@ func newAdmin(w *World) *Admin {
 	return &Admin{world: w, client: w.newClient("admin"), kafka: w.newKafkaClient("kafka admin"), random: w.streams.Named("admin")}
 }
 
-// create makes a topic, asking until it is there; a name that exists already is looked up. Then done is called.
+// create creates a topic, retrying until it exists, and then calls done. If the name is taken, it
+// looks the topic up.
 func (a *Admin) create(name string, partitions int32, done func(*Topic)) {
 	if len(a.world.cluster.brokers) > 1 {
 		a.place(name, partitions, a.replicas(), done)
@@ -51,13 +52,13 @@ func (a *Admin) create(name string, partitions int32, done func(*Topic)) {
 // created records a topic that exists now, and sets its retention if its creation did not.
 func (a *Admin) created(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := a.world.newTopic(name, topic, partitions, replicas)
-	if a.world.askedRetention(name).viaKafka {
+	if a.world.requestedRetention(name).viaKafka {
 		a.setRetentionViaKafka(t)
 	}
 	return t
 }
 
-// replicas draws how many replicas the partitions of a topic get.
+// replicas draws a replication factor.
 func (a *Admin) replicas() int {
 	n := len(a.world.cluster.present())
 	switch {
@@ -69,11 +70,11 @@ func (a *Admin) replicas() int {
 	return 1
 }
 
-// place makes a topic with several replicas on drawn brokers.
+// place creates a topic with its replicas on random brokers.
 func (a *Admin) place(name string, partitions int32, replicas int, done func(*Topic)) {
 	attempts := 0
 	a.placeOn(name, func() [][]id.Node {
-		// Once faults have ended, a broker that is being drained stays so, and takes no new replica.
+		// After the faults end, a draining broker may stay that way, and accepts no new replica.
 		if attempts++; !a.world.load && attempts > 20 {
 			replicas = min(replicas, 3)
 		}
@@ -81,7 +82,7 @@ func (a *Admin) place(name string, partitions int32, replicas int, done func(*To
 	}, done)
 }
 
-// placeOn makes a topic, as whoever decides where its replicas live does: on a broker itself.
+// placeOn creates a topic with explicit placements, by calling a broker's router directly.
 func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*Topic)) {
 	again := func() { a.later(func() { a.placeOn(name, placements, done) }) }
 	b := a.world.cluster.brokers[a.random.IntN(len(a.world.cluster.brokers))]
@@ -96,7 +97,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 			f()
 		}
 	}
-	a.world.scheduler.At(a.client.life, a.world.options.Patience+time.Second, func() { once(again) })
+	a.world.scheduler.At(a.client.instance, a.world.options.Patience+time.Second, func() { once(again) })
 	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(name), Placements: placements()}
 	command.Partitions = int32(len(command.Placements))
 	if len(command.Placements[0]) == 1 {
@@ -108,34 +109,34 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 				again()
 				return
 			}
-			a.world.cluster.lostAtBirth(t)
+			a.world.cluster.markLostAtCreation(t)
 			done(a.created(name, t.ID, int32(len(t.Partitions)), len(t.Partitions[0].Replicas)))
 		})
 	})
 }
 
-// placements draws different brokers for each partition.
+// placements draws distinct brokers for each partition.
 func (a *Admin) placements(partitions int32, replicas int) [][]id.Node {
 	all, present := make([][]id.Node, partitions), a.world.cluster.present()
 	for i := range all {
-		for _, n := range a.random.Perm(len(present))[:min(replicas, mostReplicas(len(present)))] {
+		for _, n := range a.random.Perm(len(present))[:min(replicas, maxReplicas(len(present)))] {
 			all[i] = append(all[i], present[n].identity)
 		}
 	}
 	return all
 }
 
-// mostReplicas is how many replicas a partition can have among so many brokers: their number is odd.
-func mostReplicas(brokers int) int { return brokers - 1 + brokers%2 }
+// maxReplicas returns the highest replication factor for a number of brokers. It must be odd.
+func maxReplicas(brokers int) int { return brokers - 1 + brokers%2 }
 
-// settings draws who stamps the records' times, and what is kept of them.
+// settings draws a topic's timestamp type and adds its retention and compaction settings.
 func (a *Admin) settings(name string) map[string]string {
 	settings := map[string]string{}
 	if chance(a.random, 30) {
 		settings["message.timestamp.type"] = "LogAppendTime"
 	}
-	if !a.world.askedRetention(name).viaKafka {
-		maps.Copy(settings, a.world.askedSettings(name))
+	if !a.world.requestedRetention(name).viaKafka {
+		maps.Copy(settings, a.world.requestedSettings(name))
 	}
 	return settings
 }
@@ -152,14 +153,14 @@ func (a *Admin) lookUp(name string, again func(), done func(*Topic)) {
 }
 
 func (a *Admin) later(f func()) {
-	a.world.scheduler.At(a.client.life, time.Duration(a.random.Int64N(int64(200*time.Millisecond))), f)
+	a.world.scheduler.At(a.client.instance, time.Duration(a.random.Int64N(int64(200*time.Millisecond))), f)
 }
 
-// Start makes a brief topic now and then, and deletes it a while later. Its name is used again. Now and then it gives a topic one more
-// partition instead.
+// Start periodically creates a short-lived topic and deletes it a while later. Names are reused.
+// Sometimes it adds a partition to a topic instead.
 func (a *Admin) Start() {
 	wait := time.Duration(a.random.Int64N(int64(8 * time.Second)))
-	a.world.scheduler.At(a.client.life, wait, func() {
+	a.world.scheduler.At(a.client.instance, wait, func() {
 		if !a.world.load {
 			return
 		}
@@ -167,22 +168,23 @@ func (a *Admin) Start() {
 			a.Start()
 			return
 		}
-		if t := a.world.topics[a.random.IntN(len(a.world.topics))]; chance(a.random, 30) && !t.Deleted && t.Wanted < mostPartitions {
-			a.widen(t, a.Start)
+		if t := a.world.topics[a.random.IntN(len(a.world.topics))]; chance(a.random, 30) && !t.Deleted && t.Wanted < maxPartitions {
+			a.addPartition(t, a.Start)
 			return
 		}
 		a.brief++
 		a.create("brief-"+strconv.Itoa(a.brief%2), 1, func(t *Topic) {
-			a.world.scheduler.At(a.client.life, wait, func() { a.remove(t, a.Start) })
+			a.world.scheduler.At(a.client.instance, wait, func() { a.remove(t, a.Start) })
 		})
 	})
 }
 
-// mostPartitions is how many partitions a topic of a run gets at most: each has records of its own to be judged.
-const mostPartitions = 6
+// maxPartitions limits a topic's partitions, because each adds records for the oracle to check.
+const maxPartitions = 6
 
-// widen gives a topic one more partition, asking until it is there, or the cluster's feature level is found too low for that.
-func (a *Admin) widen(t *Topic, done func()) {
+// addPartition adds one partition to a topic. It retries until that succeeds or is rejected because
+// the feature level is too low.
+func (a *Admin) addPartition(t *Topic, done func()) {
 	t.Wanted = t.Partitions + 1
 	request := &protocol.AddPartitionsRequest{Topic: t.Name, TopicID: t.ID, Partitions: t.Wanted}
 	a.client.Call(request, a.world.options.Patience, func(m protocol.Message, err error) {
@@ -195,7 +197,7 @@ func (a *Admin) widen(t *Topic, done func()) {
 		case errors.Is(err, protocol.CodeInvalidPartitions):
 			done()
 		default:
-			a.later(func() { a.widen(t, done) })
+			a.later(func() { a.addPartition(t, done) })
 		}
 	})
 }
@@ -208,7 +210,7 @@ func (a *Admin) remove(t *Topic, done func()) {
 	request := &protocol.DeleteTopicRequest{Topic: t.Name, TopicID: t.ID}
 	a.client.Call(request, a.world.options.Patience, func(_ protocol.Message, err error) {
 		if err == nil || errors.Is(err, protocol.CodeUnknownTopic) || errors.Is(err, protocol.CodeTopicRecreated) {
-			// A broker that has not heard of the topic yet says so too.
+			// A broker that does not know the topic yet returns the same errors.
 			t.Gone = err == nil || !a.world.several()
 			a.world.marks.count(MarkTopicDeleted)
 			a.world.trace.event("catalog", "deleted", "%s (%v)", t.Name, t.ID)
@@ -219,7 +221,8 @@ func (a *Admin) remove(t *Topic, done func()) {
 	})
 }
 
-// Check compares the catalog, once everything is at rest, with what was created and deleted.
+// Check waits for the cluster to settle, and compares the catalog with the topics that were created
+// and deleted.
 func (a *Admin) Check() {
 	if a.world.unsettled() {
 		a.later(a.Check)

@@ -6,27 +6,27 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// MaxRunBytes is how much memory the heap of a process may take while it simulates, garbage included. The runs of the usual lengths take
-// a tenth of it.
+// MaxRunBytes is the heap limit of a simulating process, garbage included. Runs of the usual
+// lengths use a tenth of it.
 const MaxRunBytes = 1 << 30
 
-// A run may take initialSteps, and stepsPerSecond of them for each second that it simulates. The runs of the usual lengths take a
-// tenth of that.
+// A run may take initialSteps plus stepsPerSecond for each simulated second. Runs of the usual
+// lengths take a tenth of that.
 const (
 	initialSteps   = 2_000_000
 	stepsPerSecond = 50_000
 )
 
-// The names of the bounds in a report, beside those of the promises.
+// The invariant names under which an exceeded limit is reported.
 const (
 	invariantMemory = "bound-memory"
 	invariantSteps  = "bound-steps"
 )
 
-// boundSteps breaks off a run that does not get on: much happens in it, and little time passes.
+// boundSteps fails a run that takes many steps while little simulated time passes.
 func (w *World) boundSteps() {
-	most := initialSteps + stepsPerSecond*uint64(w.scheduler.Now()/time.Second)
-	if w.trace.steps > most {
+	limit := initialSteps + stepsPerSecond*uint64(w.scheduler.Now()/time.Second)
+	if w.trace.steps > limit {
 		w.violate(oracle.NewViolation(invariantSteps,
 			"the run took too many steps (%d in %v of simulated time): the limit is %d steps plus %d per simulated "+
 				"second",
@@ -35,16 +35,16 @@ func (w *World) boundSteps() {
 	}
 }
 
-// OutOfMemory is the verdict on a run that met MaxRunBytes. Such a run cannot be broken off and judged, because a single step of it may be
-// what takes the memory: its process has to end.
+// OutOfMemory returns the violation for a run that exceeded MaxRunBytes. Such a run cannot be
+// stopped and checked, because a single step may be using the memory. Its process must exit.
 func OutOfMemory() *oracle.Violation {
 	return oracle.NewViolation(invariantMemory, "the run uses more than %d MiB of memory", MaxRunBytes>>20)
 }
 
-// WatchMemory calls exceeded once, from a goroutine of its own, when the process's heap takes more than MaxRunBytes. It sees nothing of
-// the run and changes nothing in it. After stop has returned exceeded is not called any more.
+// WatchMemory calls exceeded once, on a separate goroutine, when the heap exceeds MaxRunBytes. It
+// neither reads nor changes the run. After stop returns, exceeded is not called.
 func WatchMemory(exceeded func()) (stop func()) {
-	const interval = 50 * time.Millisecond // some 20 MiB at the rate at which a run without an end was seen to grow
+	const interval = 50 * time.Millisecond // a runaway run grows by about 20 MiB in this time
 	ended, gone := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(gone)

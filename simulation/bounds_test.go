@@ -7,7 +7,7 @@ import (
 
 func TestStepsHaveABound(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Compaction: CompactionNever})
-	defer w.cluster.cease()
+	defer w.cluster.close()
 	if w.trace.steps = initialSteps; w.broken != nil {
 		t.Fatal(w.broken)
 	}

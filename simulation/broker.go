@@ -21,51 +21,53 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Broker is one simulated broker: what it is made of while it lives, and what ends its lives. A life is a whole new tree of
-// actors on what the volume holds; when it ends by a crash, everything of it that had not run yet never does.
+// Broker is one simulated broker. Each start creates a new instance: a fresh actor tree on the
+// volume's current contents. When an instance crashes, its pending steps never run.
 type Broker struct {
 	world    *World
 	cluster  *Cluster
 	number   int
-	name     string // in the trace
+	name     string // as shown in the trace
 	identity id.Node
 	random   *rand.Rand
 	pool     *rand.Rand
 	damage   *rand.Rand
-	// own is the life of what outlives a life: the broker's restarts and the plan of its faults.
-	own    *Life
+	// scope owns the events that outlive an instance: restarts and scheduled faults.
+	scope  *Life
 	logger *slog.Logger
-	// volume is the twin's. Where files are real they are the mirror's, and volume shows what a power loss has left.
+	// volume holds the twin's files. With real files, the mirror holds them, and volume is what the
+	// last power loss left.
 	volume *Volume
 	mirror *Mirror // nil for the twin
-	free   int64   // bytes on the volume
+	free   int64   // free bytes on the volume
 	drift  Drift
-	lives  int
+	starts int
 
-	dark bool // it never comes back
-	// absent: it has not joined yet.
+	dark bool // permanently down or unreachable
+	// absent is set until the broker joins the cluster.
 	absent bool
-	// waits: while it is down, it stays down until a scenario starts it.
-	waits bool
-	// knows is the highest feature level that its program knows; upgrades: its next life has today's program.
-	knows    id.Level
+	// staysDown disables the automatic restart, for example until a scenario starts the broker.
+	staysDown bool
+	// maxLevel is the highest feature level that its version supports. If upgrades is set, its next
+	// instance runs the current version.
+	maxLevel id.Level
 	upgrades bool
 
-	// life is over while the broker is down. The rest belongs to it.
-	life   *Life
-	device *Device
-	disk   brokerDisk
-	logs   *logRecorder
-	node   *actors.Node
-	ready  bool
-	wires  []*Wire
+	// instance is over while the broker is down. The fields below belong to it.
+	instance *Life
+	device   *Device
+	disk     brokerDisk
+	logs     *logRecorder
+	node     *actors.Node
+	ready    bool
+	wires    []*Wire
 
 	fetchSessions *kafka.FetchSessions
 	shareSessions *kafka.ShareSessions
 }
 
-// downAtMost is how long a broker that crashed stays down.
-const downAtMost = 1500 * time.Millisecond
+// maxDowntime is the longest delay before a crashed broker restarts.
+const maxDowntime = 1500 * time.Millisecond
 
 func newBroker(c *Cluster, number int) *Broker {
 	name := "broker-" + string(rune('a'+number))
@@ -73,9 +75,9 @@ func newBroker(c *Cluster, number int) *Broker {
 	b := &Broker{
 		world: c.world, cluster: c, number: number, name: name, identity: firstNode + id.Node(number),
 		random: streams.Named(name), pool: streams.Named(name + "'s pool"), damage: streams.Named(name + "'s damage"),
-		own: &Life{}, life: &Life{over: true}, device: &Device{}, free: simulatedBytes, drift: Drift{pace: 100}, knows: catalog.NewestLevel,
+		scope: &Life{}, instance: &Life{over: true}, device: &Device{}, free: simulatedBytes, drift: Drift{pace: 100}, maxLevel: catalog.NewestLevel,
 	}
-	b.logger = slog.New(logbook{name, c.world.trace, b.enlisted})
+	b.logger = slog.New(logbook{name, c.world.trace, b.registered})
 	b.newDisk()
 	return b
 }
@@ -91,10 +93,10 @@ func (b *Broker) newDisk() {
 	b.disk = &Disk{device: &Device{volume: b.volume}}
 }
 
-// openDisk begins a life of the broker's disk.
+// openDisk opens the disk for a new instance.
 func (b *Broker) openDisk() (err error) {
 	if b.world.realFiles {
-		b.disk, err = openRealDisk(b.world, b.device, b.mirror, fmt.Sprintf("%s-%d", b.name, b.lives))
+		b.disk, err = openRealDisk(b.world, b.device, b.mirror, fmt.Sprintf("%s-%d", b.name, b.starts))
 		return err
 	}
 	disk, err := openDisk(b.world, b.device, b.disk.(*Disk).remembered())
@@ -102,32 +104,32 @@ func (b *Broker) openDisk() (err error) {
 	return err
 }
 
-// Up tells whether the broker runs and has opened everything.
-func (b *Broker) Up() bool { return !b.life.over && b.ready }
+// Up reports whether the broker is running and ready.
+func (b *Broker) Up() bool { return !b.instance.over && b.ready }
 
-// describe says for a report what the broker is doing.
+// describe returns the broker's state for a violation report.
 func (b *Broker) describe() string {
-	if b.life.over {
+	if b.instance.over {
 		return b.name + " is down"
 	}
 	return fmt.Sprintf("%s: started %d times, ready %v, problems %q%s",
-		b.name, b.lives, b.ready, b.node.Problems(), b.logs.leaderless())
+		b.name, b.starts, b.ready, b.node.Problems(), b.logs.leaderless())
 }
 
-// Start begins a life.
+// Start starts a new instance of the broker.
 func (b *Broker) Start() {
 	w := b.world
-	b.lives++
-	b.life, b.ready = &Life{}, false
+	b.starts++
+	b.instance, b.ready = &Life{}, false
 	if b.upgrades {
-		b.knows, b.upgrades = catalog.NewestLevel, false
+		b.maxLevel, b.upgrades = catalog.NewestLevel, false
 		w.trace.event(b.name, "upgrade", "now runs the current version")
 	}
 	b.device = &Device{
-		volume: b.volume, random: w.streams.Named(fmt.Sprintf("%s's device %d", b.name, b.lives)), plan: w.plan, trace: w.trace, broker: b.name,
-		room: func() int64 { return b.free }, crash: func() int { return b.rate(w.options.DiskCrash) }, fail: func() int { return b.rate(w.options.DiskError) },
+		volume: b.volume, random: w.streams.Named(fmt.Sprintf("%s's device %d", b.name, b.starts)), plan: w.plan, trace: w.trace, broker: b.name,
+		freeBytes: func() int64 { return b.free }, crash: func() int { return b.rate(w.options.DiskCrash) }, fail: func() int { return b.rate(w.options.DiskError) },
 	}
-	w.trace.event(b.name, "start", "start number %d", b.lives)
+	w.trace.event(b.name, "start", "start number %d", b.starts)
 	w.kafka.serves(b)
 	err := b.openDisk()
 	if err == nil {
@@ -139,37 +141,37 @@ func (b *Broker) Start() {
 	}
 }
 
-// join begins the first life of a broker that was not in the cluster.
+// join starts a broker that was not in the cluster.
 func (b *Broker) join() {
-	b.absent, b.waits = false, false
+	b.absent, b.staysDown = false, false
 	b.Start()
 }
 
 func (b *Broker) rate(drawn int) int {
-	if b.world.trouble {
+	if b.world.injecting {
 		return drawn
 	}
 	return 0
 }
 
 func (b *Broker) begin() error {
-	w, life := b.world, b.life
+	w, instance := b.world, b.instance
 	node, err := actors.NewNode(actors.Options{
 		Seams: actors.Seams{
-			Clock: Clock{w.scheduler, life, w.scheduler.Now(), &b.drift}, Disk: b.logs,
+			Clock: Clock{w.scheduler, instance, w.scheduler.Now(), &b.drift}, Disk: b.logs,
 			Pool: &Pool{
-				scheduler: w.scheduler, life: life, random: b.pool, queue: actors.NewJobQueue(2), slowest: w.options.SlowDisk, plan: w.plan, broker: b.name,
+				scheduler: w.scheduler, instance: instance, random: b.pool, queue: actors.NewJobQueue(2), slowest: w.options.SlowDisk, plan: w.plan, broker: b.name,
 			},
 			Peers:      b.cluster.network.Port(b.number),
-			Dispatcher: Dispatcher{w.scheduler, life},
+			Dispatcher: Dispatcher{w.scheduler, instance},
 			Mailbox:    func() actor.Mailbox { return &Mailbox{trace: w.trace} },
 		},
 		Members: b.cluster.gossip.feeds[b.number],
-		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.lives), Gateway: b.name + ":1", Version: "simulated",
-		Level: b.cluster.begins(), Knows: b.knows, Kafka: b.listener(),
-		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.lives),
+		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.name + ":1", Version: "simulated",
+		Level: b.cluster.initialLevel(), Knows: b.maxLevel, Kafka: b.listener(),
+		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.starts),
 		Limits: actors.Limits{
-			Groups:   groups.Limits{Session: 8 * time.Second},      // of Kafka's consumers; the default outlasts most runs
+			Groups:   groups.Limits{Session: 8 * time.Second},      // for Kafka consumers; the default is longer than most runs
 			Openings: 2, OpeningsBeside: 1, Births: 2, Removals: 1, // so that partitions wait for each other
 			RestAfter: w.options.RestAfter, CancelAfter: w.options.ReplaceAfter / 2, ReplaceAfter: w.options.ReplaceAfter,
 			RoomAfter: time.Second, RaiseAfter: raiseAfter, CacheBytes: 2 * int64(w.options.Tail),
@@ -187,75 +189,77 @@ func (b *Broker) begin() error {
 		return err
 	}
 	b.node = node
-	sessionIDs := w.streams.Named(fmt.Sprintf("%s's fetch sessions %d", b.name, b.lives))
+	sessionIDs := w.streams.Named(fmt.Sprintf("%s's fetch sessions %d", b.name, b.starts))
 	b.fetchSessions = kafka.NewFetchSessions(exchange.Limits{}, sessionIDs.Uint64)
-	shareIDs := w.streams.Named(fmt.Sprintf("%s's share sessions %d", b.name, b.lives))
+	shareIDs := w.streams.Named(fmt.Sprintf("%s's share sessions %d", b.name, b.starts))
 	b.shareSessions = kafka.NewShareSessions(exchange.Limits{}, shareIDs.Uint64)
-	b.cluster.network.Join(b.number, b.identity, life, node)
+	b.cluster.network.Join(b.number, b.identity, instance, node)
 	b.cluster.gossip.joined(b)
 	return node.Start(func(err error) {
 		if err != nil {
 			b.exit(err)
 			return
 		}
-		w.trace.event(b.name, "ready", "start number %d", b.lives)
+		w.trace.event(b.name, "ready", "start number %d", b.starts)
 		b.cluster.founded, b.ready = true, true
 	})
 }
 
-// exit is a broker that gives up by itself because it cannot serve: a supervisor of processes starts it again.
+// exit handles a broker that exits because it cannot serve. It is restarted, as a process
+// supervisor would do.
 func (b *Broker) exit(err error) {
 	if b.device.dead {
 		return // afterStep ends it
 	}
 	b.world.trace.event(b.name, "exit", "%v", err)
-	startled := b.life.panicked && !b.ready // the faults are over, but one of them met this very start
-	tooOld := errors.Is(err, partitions.ErrNewer) && !b.enlisted()
+	// a panic that was injected during startup may hit after the faults have ended
+	panickedAtStart := b.instance.panicked && !b.ready
+	tooOld := errors.Is(err, partitions.ErrNewer) && !b.registered()
 	if tooOld {
-		b.upgrades = true // as the broker's last words say
+		b.upgrades = true // as the error message advises
 	}
-	if !b.world.trouble && !startled && !tooOld {
+	if !b.world.injecting && !panickedAtStart && !tooOld {
 		b.world.violate(oracle.NewViolation("not-live", "the broker exited although no fault was injected: %v", err))
 	}
 	b.end(false)
 }
 
-// enlisted tells whether the cluster counts the broker among its own, as far as any broker knows that runs. Of those that start, some
-// know nothing yet: their catalog has no cluster.
-func (b *Broker) enlisted() bool {
-	s := b.world.operator.newestCatalog(func(other *Broker) bool { return other.node != nil && !other.life.over })
+// registered reports whether the newest catalog on any running broker lists this one. It also
+// returns true if no catalog has a cluster ID yet, as on brokers that are starting.
+func (b *Broker) registered() bool {
+	s := b.world.operator.newestCatalog(func(other *Broker) bool { return other.node != nil && !other.instance.over })
 	return s == nil || s.Cluster == 0 || s.Nodes[b.identity] != nil
 }
 
-// end ends a life, however it came to that: its steps are dropped, its connections cut, and another is planned. Others notice
-// the end of a whole machine late.
+// end ends the instance, drops its pending steps, cuts its connections and schedules a restart. If
+// the whole machine went down, peers notice that late.
 func (b *Broker) end(machine bool) {
-	b.disk.cease()
-	b.life.over, b.ready = true, false
+	b.disk.close()
+	b.instance.over, b.ready = true, false
 	b.cluster.network.Leave(b.number, machine)
 	b.cluster.gossip.left(b)
 	for _, wire := range slices.Clone(b.wires) {
 		wire.Cut()
 	}
 	b.wires = nil
-	wait := time.Duration(b.random.Int64N(int64(downAtMost)))
-	b.world.scheduler.At(b.own, wait, func() {
-		if !b.dark && !b.absent && !b.waits && b.life.over {
+	wait := time.Duration(b.random.Int64N(int64(maxDowntime)))
+	b.world.scheduler.At(b.scope, wait, func() {
+		if !b.dark && !b.absent && !b.staysDown && b.instance.over {
 			b.Start()
 		}
 	})
 }
 
-// crash is a death by plan, between two steps.
+// crash kills the broker between two steps, if the plan allows it.
 func (b *Broker) crash(why string) {
-	if !b.life.over && b.world.plan.strike(FaultCrash, b.name) {
+	if !b.instance.over && b.world.plan.strike(FaultCrash, b.name) {
 		b.die(why)
 	}
 }
 
-// die is the death of the process or of the whole machine.
+// die kills either the process or the whole machine.
 func (b *Broker) die(why string) {
-	if b.life.over {
+	if b.instance.over {
 		return
 	}
 	if chance(b.random, 30) {
@@ -266,9 +270,9 @@ func (b *Broker) die(why string) {
 	b.losePower(why)
 }
 
-// losePower is the death of the machine: of what was not synced, only some survives.
+// losePower kills the machine. Only some of the unsynced data survives.
 func (b *Broker) losePower(why string) {
-	if b.life.over {
+	if b.instance.over {
 		return
 	}
 	b.world.trace.event(b.name, "power loss", "%s", why)
@@ -276,28 +280,28 @@ func (b *Broker) losePower(why string) {
 	b.end(true)
 }
 
-// cutPower leaves of the disk what a power loss does, and less.
+// cutPower applies a power loss to the disk, and may also corrupt synced data.
 func (b *Broker) cutPower() {
-	b.disk.cease()
+	b.disk.close()
 	if b.world.realFiles {
 		b.volume = b.mirror.powerLoss(b.random, b.world.plan, b.name)
 	} else {
 		b.volume.PowerLoss(b.random, b.world.plan, b.name)
 	}
-	b.injure()
+	b.maybeCorrupt()
 }
 
-// afterStep ends a life that ended inside the step.
+// afterStep ends an instance that crashed during the step.
 func (b *Broker) afterStep() {
-	if b.device.dead && !b.life.over {
+	if b.device.dead && !b.instance.over {
 		b.die("during a storage operation")
 	}
 }
 
-// stop ends a life in order, after handing leadership over as the production program does.
-// Nothing of it may be lost, not even when the power goes right after.
+// stop shuts the broker down gracefully, after handing over leadership as the production program
+// does. No data may be lost, even if the power fails right afterwards.
 func (b *Broker) stop() {
-	b.world.trace.event(b.name, "stop", "start number %d", b.lives)
+	b.world.trace.event(b.name, "stop", "start number %d", b.starts)
 	b.ready = false
 	stopping := false
 	halt := func() {
@@ -306,14 +310,14 @@ func (b *Broker) stop() {
 			b.halt()
 		}
 	}
-	b.world.scheduler.At(b.life, actors.HandOverTime, halt)
+	b.world.scheduler.At(b.instance, actors.HandOverTime, halt)
 	b.node.Yield(halt)
 }
 
 // halt stops the node, and then cuts the power.
 func (b *Broker) halt() {
 	b.node.Stop(func() {
-		b.world.trace.event(b.name, "stopped", "start number %d", b.lives)
+		b.world.trace.event(b.name, "stopped", "start number %d", b.starts)
 		b.world.marks.count(MarkStop)
 		b.cutPower()
 		b.end(true)

@@ -12,28 +12,29 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// errLost is what a client knows of a call whose answer never came: the wire broke, or it waited too long.
+// errLost means that a call got no response, because the connection broke or the call timed out.
 var errLost = errors.New("simulation: no response")
 
-// errRefused is what a client knows of a call that never left: there was no broker to connect to.
+// errRefused means that a call was never sent, because no connection could be established.
 var errRefused = errors.New("simulation: connection refused")
 
-// Client is one simulated client: it connects when it has something to say, and again whenever its wire was cut. Frames are
-// really encoded and decoded.
+// Client is a simulated client. It connects on demand and reconnects after its wire is cut. Frames
+// are really encoded and decoded.
 type Client struct {
-	world  *World
-	name   string
-	life   *Life // the client's own: clients never crash
-	random *rand.Rand
-	// broker is where wire leads, or led last; home is where it always leads, if that is set.
+	world    *World
+	name     string
+	instance *Life // never ends: clients do not crash
+	random   *rand.Rand
+	// broker is the peer of the current or last wire. If home is set, the client always connects to
+	// it.
 	broker *Broker
 	home   *Broker
 	wire   *Wire
-	// open tells that Hello was answered; calls made before then wait in unsent.
+	// open is set once Hello has been answered. Earlier calls wait in unsent.
 	open        bool
 	correlation uint64
 	unsent      []*call
-	kafka       *kafkaTranslator // nil: the client speaks the gateway's own protocol
+	kafka       *kafkaTranslator // nil if the client uses the native protocol
 	maxVersion  uint16           // of its native requests; 0: the newest
 	waiting     []*call          // in the order they were sent
 }
@@ -41,30 +42,30 @@ type Client struct {
 type call struct {
 	correlation uint64
 	request     protocol.Message
-	batches     [][]byte // what a produce is to append, by partition
+	batches     [][]byte // for a produce request, the batch for each partition
 	done        func(protocol.Message, error)
 	over        bool
 	cancel      func()
 }
 
 // Call sends a request. Done is called once: with the response, or with a *protocol.Error, errLost or errRefused.
-func (c *Client) Call(request protocol.Message, patience time.Duration, done func(protocol.Message, error)) {
-	c.call(&call{request: request, done: done}, patience)
+func (c *Client) Call(request protocol.Message, timeout time.Duration, done func(protocol.Message, error)) {
+	c.call(&call{request: request, done: done}, timeout)
 }
 
-// Send is Call for a produce; batches are what it is to append to each partition.
+// Send is like Call for a produce request. batches holds the batch for each partition.
 func (c *Client) Send(
-	request *protocol.ProduceRequest, batches [][]byte, patience time.Duration, done func(protocol.Message, error),
+	request *protocol.ProduceRequest, batches [][]byte, timeout time.Duration, done func(protocol.Message, error),
 ) {
-	c.call(&call{request: request, batches: batches, done: done}, patience)
+	c.call(&call{request: request, batches: batches, done: done}, timeout)
 }
 
-func (c *Client) call(k *call, patience time.Duration) {
+func (c *Client) call(k *call, timeout time.Duration) {
 	if c.kafka != nil {
-		c.kafka.call(k, patience)
+		c.kafka.call(k, timeout)
 		return
 	}
-	k.cancel = c.world.scheduler.At(c.life, patience, func() { c.forget(k) })
+	k.cancel = c.world.scheduler.At(c.instance, timeout, func() { c.abandon(k) })
 	c.unsent = append(c.unsent, k)
 	switch {
 	case c.wire == nil:
@@ -74,15 +75,16 @@ func (c *Client) call(k *call, patience time.Duration) {
 	}
 }
 
-// forget gives up waiting for an answer. A call that is late often means a wire that is bad, so it is cut at times.
-func (c *Client) forget(k *call) {
+// abandon fails a call that timed out. A timeout often means a bad connection, so the wire is
+// sometimes cut.
+func (c *Client) abandon(k *call) {
 	if k.over {
 		return
 	}
 	if i := slices.Index(c.unsent, k); i >= 0 {
 		c.unsent = slices.Delete(c.unsent, i, i+1)
 		k.end(nil, errRefused)
-		c.moveOn() // a broker that stands still does not even say Hello
+		c.moveOn() // a paused broker does not even answer Hello
 		return
 	}
 	c.waiting = slices.DeleteFunc(c.waiting, func(w *call) bool { return w == k })
@@ -90,7 +92,7 @@ func (c *Client) forget(k *call) {
 	c.moveOn()
 }
 
-// moveOn leaves a broker that does not serve for another, at times.
+// moveOn sometimes disconnects, so that the next call may go to another broker.
 func (c *Client) moveOn() {
 	if c.wire != nil && c.world.several() && chance(c.random, 20) {
 		c.wire.Cut()
@@ -116,7 +118,7 @@ func (c *Client) connect() {
 	c.wire.Send(protocol.EncodeRequest(0, hello).Payload())
 }
 
-// flush sends what waited for Hello.
+// flush sends the calls that waited for Hello.
 func (c *Client) flush() {
 	unsent := c.unsent
 	c.unsent = nil
@@ -129,7 +131,7 @@ func (c *Client) flush() {
 	}
 }
 
-// received takes a payload from the broker.
+// received handles a payload from the broker.
 func (c *Client) received(payload []byte) {
 	c.world.trace.mixBytes(payload)
 	header, body, err := protocol.ParseResponse(payload)
@@ -144,7 +146,7 @@ func (c *Client) received(payload []byte) {
 	}
 	i := slices.IndexFunc(c.waiting, func(k *call) bool { return k.correlation == header.Correlation })
 	if i < 0 {
-		return // given up before
+		return // the call has timed out
 	}
 	k := c.waiting[i]
 	c.waiting = slices.Delete(c.waiting, i, i+1)
@@ -162,7 +164,7 @@ func (c *Client) received(payload []byte) {
 	k.end(response, nil)
 }
 
-// emitted looks at an answer at the moment it leaves the broker: what it promises must be so already.
+// emitted checks a response at the moment it leaves the broker. Its guarantees must hold already.
 func (c *Client) emitted(payload []byte) {
 	header, body, err := protocol.ParseResponse(payload)
 	i := slices.IndexFunc(c.waiting, func(k *call) bool { return k.correlation == header.Correlation })
@@ -177,31 +179,31 @@ func (c *Client) emitted(payload []byte) {
 		}
 	case *protocol.FetchRequest:
 		var response protocol.FetchResponse
-		if len(c.world.damageMap.harmed) == 0 || body.Decode(&response) != nil {
+		if len(c.world.damageMap.byReplica) == 0 || body.Decode(&response) != nil {
 			return
 		}
 		for _, p := range response.Partitions {
 			if p.HighWatermark == protocol.NoOffset && len(p.Batches) == 0 {
 				continue // it failed, or was not read because the response was full
 			}
-			c.admitted(id.Partition{Topic: p.TopicID, Number: p.Partition}, p.Err)
+			c.checkDamageReported(id.Partition{Topic: p.TopicID, Number: p.Partition}, p.Err)
 		}
 	}
 }
 
-// produced demands that what is acknowledged is durable.
+// produced checks that every acknowledged batch is durable.
 func (c *Client) produced(acks protocol.Acks, batches [][]byte, response *protocol.ProduceResponse) {
 	for i, p := range response.Partitions {
 		if p.Err != nil {
 			continue
 		}
 		at := id.Partition{Topic: response.TopicID, Number: p.Partition}
-		c.admitted(at, nil)
-		c.world.cluster.promised(c.name, acks, at, p.BaseOffset, batches[i])
+		c.checkDamageReported(at, nil)
+		c.world.cluster.checkDurable(c.name, acks, at, p.BaseOffset, batches[i])
 	}
 }
 
-// hungUp learns that the wire was cut: what was sent is lost, what was not is refused.
+// hungUp handles a cut wire. Sent calls fail with errLost, and unsent ones with errRefused.
 func (c *Client) hungUp() {
 	c.wire, c.open = nil, false
 	unsent, waiting := c.unsent, c.waiting

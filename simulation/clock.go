@@ -9,37 +9,38 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// epoch is what a right clock shows when a simulation begins: 2026-01-01 00:00 UTC.
+// epoch is the true time at which a simulation starts: 2026-01-01 00:00 UTC.
 const epoch id.Timestamp = 1_767_225_600_000
 
-// Clock shows a life the scheduler's time, as wrong as its broker's wall clock is. It is an actors.Clock.
+// Clock implements actors.Clock for one broker instance. It shows the scheduler's time plus the
+// broker's drift.
 type Clock struct {
 	scheduler *Scheduler
-	life      *Life
-	began     time.Duration // where its monotonic clock begins: another place in each life
-	drift     *Drift        // nil: it is right
+	instance  *Life
+	began     time.Duration // the origin of the monotonic clock, which differs for each instance
+	drift     *Drift        // nil for an accurate clock
 }
 
-// Drift is how wrong the clock of a broker is.
+// Drift describes the errors of a broker's clock.
 type Drift struct {
-	ahead time.Duration      // of the wall clock, either way: see setClock
-	wrong *oracle.WrongClock // since when; nil: it is right
-	pace  int                // in percent: how long its timers take
-	burst int                // so many timers of at most a tick fire at once
-	// panics, if set, tells the next look at the clock in a partition's tick whether it panics.
+	ahead time.Duration      // the wall clock's offset, which may be negative; see setClock
+	wrong *oracle.WrongClock // the oracle's record of that offset; nil if there is none
+	pace  int                // scales timer durations, in percent
+	burst int                // the number of upcoming short timers that fire immediately
+	// panics, if set, decides whether the next call of Now in a partition's tick panics.
 	panics func() bool
 }
 
-// errInjected is what an actor panics with because the plan of faults says so.
+// errInjected is the value of an injected panic.
 var errInjected = errors.New("simulation: injected panic")
 
 // burstTimer is the longest timer that a burst shortens.
 const burstTimer = 60 * time.Millisecond
 
-// rightNow is the true virtual moment in milliseconds.
+// rightNow returns the true virtual time in milliseconds.
 func (s *Scheduler) rightNow() id.Timestamp { return epoch + id.Timestamp(s.now/time.Millisecond) }
 
-// Now is the virtual moment, as the broker's clocks show it.
+// Now returns the virtual time as the broker's clocks show it.
 func (c Clock) Now() partitions.Moment {
 	now := partitions.Moment{Time: c.scheduler.rightNow(), Elapsed: c.scheduler.now - c.began}
 	if c.drift == nil {
@@ -48,7 +49,7 @@ func (c Clock) Now() partitions.Moment {
 	if panics := c.drift.panics; panics != nil && c.scheduler.trace.ticks {
 		c.drift.panics = nil
 		if panics() {
-			c.life.panicked = true
+			c.instance.panicked = true
 			panic(errInjected)
 		}
 	}
@@ -56,7 +57,7 @@ func (c Clock) Now() partitions.Moment {
 	return now
 }
 
-// After calls f once, at d from now or a little later, unless the life is over by then.
+// After calls f once, after d or a little later, unless the instance has ended by then.
 func (c Clock) After(d time.Duration, f func()) (cancel func()) {
 	if c.drift != nil {
 		d = d * time.Duration(c.drift.pace) / 100
@@ -65,10 +66,10 @@ func (c Clock) After(d time.Duration, f func()) (cancel func()) {
 			d = 0
 		}
 	}
-	return c.scheduler.At(c.life, d, f)
+	return c.scheduler.At(c.instance, d, f)
 }
 
-// setClock makes the broker's wall clock show so much more than is right, in whole milliseconds.
+// setClock sets the offset of the broker's wall clock, truncated to milliseconds.
 func (b *Broker) setClock(ahead time.Duration) {
 	w := b.world
 	ahead = ahead.Truncate(time.Millisecond)
@@ -82,5 +83,5 @@ func (b *Broker) setClock(ahead time.Duration) {
 	}
 }
 
-// sinceEpoch is how long after the beginning of a run a right clock shows a time.
+// sinceEpoch converts a timestamp to the time since the start of the run.
 func sinceEpoch(t id.Timestamp) time.Duration { return time.Duration(t-epoch) * time.Millisecond }

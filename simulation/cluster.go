@@ -12,64 +12,64 @@ import (
 	"troupe/partitions/id"
 )
 
-// Cluster is all brokers of a run, and the plan of what goes wrong with them.
+// Cluster holds all brokers of a run and schedules their faults.
 type Cluster struct {
 	world  *World
 	random *rand.Rand
-	// own is the life of the plan: as long as the run.
-	own     *Life
+	// scope owns the scheduled faults. It lasts as long as the run.
+	scope   *Life
 	system  *actor.ActorSystem
 	brokers []*Broker // never empty
 	network *Network
 	gossip  *Gossip
-	renewed int  // identities given to machines that came back without their disks
-	founded bool // some broker got ready: the cluster exists
+	renewed int  // the number of node IDs given to machines that came back with an empty disk
+	founded bool // set once any broker has become ready
 }
 
-// The cluster's identity, and that of the first broker; those of the others follow.
+// The cluster ID, and the node ID of the first broker. The other brokers' IDs are consecutive.
 const (
 	simulatedCluster id.Cluster = 0xC0FFEE
 	firstNode        id.Node    = 0xA11CE
 )
 
 func newCluster(w *World) *Cluster {
-	c := &Cluster{world: w, random: w.streams.Named("cluster"), own: &Life{}}
+	c := &Cluster{world: w, random: w.streams.Named("cluster"), scope: &Life{}}
 	c.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	c.network = newNetwork(w.options.Nodes, w.scheduler, w.streams.Named("network"), w.trace, w.plan, w.options.Weather)
-	c.network.trouble = func() bool { return w.trouble }
+	c.network.injecting = func() bool { return w.injecting }
 	c.gossip = newGossip(c)
 	for i := range w.options.Nodes {
 		c.brokers = append(c.brokers, newBroker(c, i))
 		c.brokers[i].absent = i >= w.options.Nodes-w.options.Late
 	}
 	for _, i := range w.options.Earlier {
-		if !c.brokers[i].absent { // who joins later has today's program
-			c.brokers[i].knows = w.options.EarlierLevel
+		if !c.brokers[i].absent { // a broker that joins later runs the current version
+			c.brokers[i].maxLevel = w.options.EarlierLevel
 		}
 	}
 	return c
 }
 
-// Start begins the first life of every broker but those that join later.
+// Start starts all brokers except those that join later.
 func (c *Cluster) Start() {
 	for _, b := range c.present() {
 		b.Start()
 	}
 }
 
-// present lists the brokers that are in the cluster, or were and will be again.
+// present returns the brokers that have joined the cluster, whether up or down.
 func (c *Cluster) present() []*Broker {
 	return slices.DeleteFunc(slices.Clone(c.brokers), func(b *Broker) bool { return b.absent })
 }
 
-// cease lets go of what the brokers' disks hold, when the run is over.
-func (c *Cluster) cease() {
+// close releases the resources of the brokers' disks at the end of the run.
+func (c *Cluster) close() {
 	for _, b := range c.brokers {
-		b.disk.cease()
+		b.disk.close()
 	}
 }
 
-// Up tells whether every broker that is to runs, and has opened everything.
+// Up reports whether every broker that should be running is up.
 func (c *Cluster) Up() bool {
 	for _, b := range c.present() {
 		if !b.dark && !b.Up() {
@@ -79,10 +79,10 @@ func (c *Cluster) Up() bool {
 	return true
 }
 
-// any draws a broker.
+// any returns a random broker.
 func (c *Cluster) any() *Broker { return c.brokers[c.random.IntN(len(c.brokers))] }
 
-// describe says for a report what the brokers are doing.
+// describe returns the brokers' states for a violation report.
 func (c *Cluster) describe() string {
 	all := make([]string, len(c.brokers))
 	for i, b := range c.brokers {
@@ -91,7 +91,7 @@ func (c *Cluster) describe() string {
 	return strings.Join(all, "; ")
 }
 
-// afterStep looks at what a step may have left behind.
+// afterStep checks for violations and crashes after each step.
 func (c *Cluster) afterStep() {
 	c.world.violate(c.world.trace.raised)
 	c.world.boundSteps()
@@ -100,10 +100,10 @@ func (c *Cluster) afterStep() {
 	}
 }
 
-// Trouble plans faults for as long as the world wants them.
+// Trouble schedules recurring faults until the world stops injecting them.
 func (c *Cluster) Trouble() {
 	o := &c.world.options
-	c.again(o.CrashEvery, func() {
+	c.repeat(o.CrashEvery, func() {
 		b := c.any()
 		switch {
 		case b.Up() && chance(c.random, 15):
@@ -114,34 +114,34 @@ func (c *Cluster) Trouble() {
 			b.crash("at a random moment")
 		}
 		if chance(c.random, 25) { // a crash loop
-			b.crashWithin(downAtMost + 200*time.Millisecond)
+			b.crashWithin(maxDowntime + 200*time.Millisecond)
 		}
 	})
-	c.again(o.PauseEvery, func() { c.any().pause() })
-	c.again(o.ClockEvery, func() { c.any().missetClock() })
-	c.again(o.PanicEvery, func() { c.any().panicSoon() })
+	c.repeat(o.PauseEvery, func() { c.any().pause() })
+	c.repeat(o.ClockEvery, func() { c.any().missetClock() })
+	c.repeat(o.PanicEvery, func() { c.any().panicSoon() })
 	if len(o.Earlier) > 0 {
-		c.again(o.UpgradeEvery, func() { c.upgrade(true) })
+		c.repeat(o.UpgradeEvery, func() { c.upgrade(true) })
 	}
 	if len(c.brokers) > 1 {
-		c.again(o.PauseEvery, c.oversleep)
-		c.again(o.RestartEvery, c.blackout)
-		c.again(o.RestartEvery, c.roll)
-		c.again(o.WipeEvery, func() { c.wipe(c.any()) })
-		c.again(o.GossipEvery, c.gossip.err)
-		c.again(o.ChangeEvery, c.world.operator.act)
-		c.network.Trouble(c.again, c)
+		c.repeat(o.PauseEvery, c.oversleep)
+		c.repeat(o.RestartEvery, c.blackout)
+		c.repeat(o.RestartEvery, c.roll)
+		c.repeat(o.WipeEvery, func() { c.wipe(c.any()) })
+		c.repeat(o.GossipEvery, c.gossip.injectFault)
+		c.repeat(o.ChangeEvery, c.world.operator.act)
+		c.network.Trouble(c.repeat, c)
 		if o.Journal.Damage > 0 {
-			c.again(journalLossEvery, c.exposeJournal)
+			c.repeat(journalLossEvery, c.exposeJournal)
 		}
 		if o.Compaction {
-			c.again(absenceEvery, c.keepAway)
+			c.repeat(absenceEvery, c.keepAway)
 		}
 	}
 	if o.FullEvery > 0 {
-		c.again(o.FullEvery, func() { c.any().fill() })
+		c.repeat(o.FullEvery, func() { c.any().fill() })
 	}
-	c.again(o.CutEvery, func() {
+	c.repeat(o.CutEvery, func() {
 		b := c.any()
 		if n := len(b.wires); n > 0 {
 			if wire := b.wires[c.random.IntN(n)]; c.world.plan.strike(FaultCutConnection, b.name) {
@@ -151,7 +151,8 @@ func (c *Cluster) Trouble() {
 	})
 }
 
-// leading draws the number of a broker that leads something, if there is one.
+// leading returns the number of a random broker that leads a partition, or of any broker if there
+// is no leader.
 func (c *Cluster) leading() int {
 	if led := c.world.replicas.led(); len(led) > 0 {
 		node := c.world.replicas.nodeOf(led[c.random.IntN(len(led))])
@@ -164,25 +165,26 @@ func (c *Cluster) leading() int {
 	return c.any().number
 }
 
-// succession does something as soon as another leads something in a broker's place, or when that takes too long.
-func (c *Cluster) succession(number int, then func()) {
+// awaitSuccessor calls then once another broker takes over one of this broker's partitions, or
+// after successorTimeout.
+func (c *Cluster) awaitSuccessor(number int, then func()) {
 	w, node := c.world, c.brokers[number].identity
-	before, until := w.replicas.deposed[node], w.scheduler.Now()+longestReign
+	before, until := w.replicas.deposed[node], w.scheduler.Now()+successorTimeout
 	var watch func()
 	watch = func() {
 		if w.replicas.deposed[node] != before || w.scheduler.Now() > until {
 			then()
 			return
 		}
-		w.scheduler.At(c.own, 20*time.Millisecond, watch)
+		w.scheduler.At(c.scope, 20*time.Millisecond, watch)
 	}
 	watch()
 }
 
-// longestReign is longer than it mostly takes to replace a leader that is not heard.
-const longestReign = 4 * time.Second
+// successorTimeout is longer than it usually takes to replace an unreachable leader.
+const successorTimeout = 4 * time.Second
 
-// Heal ends the time of faults.
+// Heal ends all ongoing faults.
 func (c *Cluster) Heal() {
 	c.network.heal()
 	c.gossip.heal()
@@ -193,12 +195,12 @@ func (c *Cluster) Heal() {
 	}
 }
 
-// again does something again and again, with a mean time between.
-func (c *Cluster) again(mean time.Duration, f func()) {
-	c.world.scheduler.At(c.own, time.Duration(c.random.Int64N(int64(2*mean))), func() {
-		if c.world.trouble {
+// repeat calls f at random intervals with the given mean, while faults are being injected.
+func (c *Cluster) repeat(mean time.Duration, f func()) {
+	c.world.scheduler.At(c.scope, time.Duration(c.random.Int64N(int64(2*mean))), func() {
+		if c.world.injecting {
 			f()
-			c.again(mean, f)
+			c.repeat(mean, f)
 		}
 	})
 }

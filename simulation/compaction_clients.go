@@ -39,7 +39,7 @@ func (w *World) startCompactionClients() {
 // keylessRefused reports whether err is the expected rejection of a batch with a keyless record.
 func (s *stream) keylessRefused(b *sending, err error) bool {
 	w := s.producer.world
-	if !b.keyless || !errors.Is(err, protocol.CodeInvalidBatch) || w.askedCompaction(s.topic.Name).policy == "" {
+	if !b.keyless || !errors.Is(err, protocol.CodeInvalidBatch) || w.requestedCompaction(s.topic.Name).policy == "" {
 		return false
 	}
 	w.marks.count(MarkKeylessRefused)
@@ -56,7 +56,7 @@ type tableReader struct {
 // next pauses, and then starts another read.
 func (r *tableReader) next() {
 	w := r.world
-	w.scheduler.At(r.client.life, time.Duration(between(r.random, 10, 600))*time.Millisecond, func() {
+	w.scheduler.At(r.client.instance, time.Duration(between(r.random, 10, 600))*time.Millisecond, func() {
 		if !w.load {
 			return
 		}
@@ -88,7 +88,7 @@ func (r *tableReader) read(p *position, read *oracle.TableRead) {
 	r.fetch([]*position{p}, 0, func() {
 		read.End, read.Finished = p.next, w.scheduler.Now()
 		switch {
-		case p.damaged || read.Finished-read.Started >= w.askedCompaction(p.topic.Name).deleteRetention:
+		case p.damaged || read.Finished-read.Started >= w.requestedCompaction(p.topic.Name).deleteRetention:
 			r.next()
 		case p.end < 0 || p.next < p.end:
 			r.later(func() { r.read(p, read) })
@@ -127,15 +127,15 @@ func (w *World) compactionAdmin() *compactionAdmin {
 // next pauses, and then does one operation.
 func (a *compactionAdmin) next() {
 	w := a.world
-	w.scheduler.At(a.client.life, time.Duration(between(a.random, 50, 1500))*time.Millisecond, func() {
+	w.scheduler.At(a.client.instance, time.Duration(between(a.random, 50, 1500))*time.Millisecond, func() {
 		if !w.load {
 			return
 		}
 		topics := w.allTopics()
 		t := topics[a.random.IntN(len(topics))]
-		switch asked := w.askedCompaction(t.Name); {
+		switch requested := w.requestedCompaction(t.Name); {
 		case t.Deleted || !w.plan.turn("compaction-admin"):
-		case asked.switched && (!a.enabled[t] || chance(a.random, 30)):
+		case requested.switched && (!a.enabled[t] || chance(a.random, 30)):
 			a.setPolicy(t, !a.enabled[t], func(bool) {})
 		default:
 			a.force(t, a.random.Int32N(t.Partitions))
@@ -153,7 +153,7 @@ func (a *compactionAdmin) setPolicy(t *Topic, on bool, done func(ok bool)) {
 	}
 	settings := map[string]string{"cleanup.policy": policyDelete}
 	if a.enabled[t] = on; on {
-		settings = w.askedCompaction(t.Name).settings()
+		settings = w.requestedCompaction(t.Name).settings()
 	}
 	finish := func(ok bool) {
 		if ok {
@@ -183,7 +183,7 @@ func (a *compactionAdmin) force(t *Topic, number int32) {
 		}
 		w.marks.count(MarkPassForced)
 		w.trace.event("compaction", "forced", "%v through offset %d", p, answer.Through)
-		if w.askedCompaction(t.Name).policy == "" {
+		if w.requestedCompaction(t.Name).policy == "" {
 			w.violate(oracle.NewViolation("compacted-unasked",
 				"%v was never given a compact policy, but a request to compact it succeeded", p))
 		}

@@ -38,7 +38,7 @@ func newCompactionChecker(w *World) *compactionChecker {
 type keyedHistory struct {
 	oracle.KeyedLog
 	partition id.Partition
-	asked     askedCompaction
+	requested requestedCompaction
 	// pending holds the appended entries above index.
 	pending map[entryKey]*proposal
 	index   id.Index
@@ -111,11 +111,11 @@ func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 		return nil
 	}
 	name := string(t.Name)
-	if w.askedCompaction(name).keys == 0 && !isTransactionTopic(name) && !isQueueTopic(name) {
+	if w.requestedCompaction(name).keys == 0 && !isTransactionTopic(name) && !isQueueTopic(name) {
 		return nil
 	}
 	h := &keyedHistory{
-		partition: p, asked: w.askedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
+		partition: p, requested: w.requestedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
 		deadLetters: name == deadLetterTopic,
 	}
@@ -259,13 +259,13 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 		h.start = max(h.start, id.Offset(binary.LittleEndian.Uint64(e.Payload)))
 	case partitions.EntryGap:
 		gap, err := partitions.ParseGap(e.Payload)
-		demand(err)
+		panicOnError(err)
 		h.Gaps, h.next = append(h.Gaps, oracle.OffsetRange{First: gap.First, Next: gap.Next}), gap.Next
 	case partitions.EntryCompaction:
 		c.applyPoint(h, e)
 	case partitions.EntryQueue:
 		update, err := queues.ParseUpdate(e.Payload)
-		demand(err)
+		panicOnError(err)
 		c.world.trace.event("queues", "committed", "entry %d of %v: %v", e.Index, h.partition, &update)
 	}
 	if h.transactions != nil {
@@ -355,7 +355,7 @@ func (e *proposal) youngerThan(age time.Duration, later *proposal) bool {
 func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 	offset, written := h.Records[i].Offset, h.origins[i].entry
 	switch {
-	case h.asked.policy == "":
+	case h.requested.policy == "":
 		return oracle.NewViolation("compacted-unasked",
 			"%v was never given a compact policy, but entry %d compacts offset %d", h.partition, point.Index, offset)
 	case !written.enabled && point.enabledAt < written.version:
@@ -363,10 +363,10 @@ func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 			"entry %d of %v compacts the record at offset %d, but compaction was off when that record was appended (at %s) "+
 				"and has stayed off",
 			point.Index, h.partition, offset, oracle.Moment(written.at))
-	case written.youngerThan(h.asked.minLag, point):
+	case written.youngerThan(h.requested.minLag, point):
 		return oracle.NewViolation("compacted-young",
 			"%v has min.compaction.lag.ms=%d, but entry %d compacts offset %d, which is only %v old",
-			h.partition, h.asked.minLag.Milliseconds(), point.Index, offset, point.at-written.at)
+			h.partition, h.requested.minLag.Milliseconds(), point.Index, offset, point.at-written.at)
 	}
 	return nil
 }
@@ -375,13 +375,13 @@ func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 // no longer served.
 func (c *compactionChecker) checkPurge(h *keyedHistory, purged id.Offset, point *proposal) *oracle.Violation {
 	settled := h.points[slices.IndexFunc(h.points, func(p committedPoint) bool { return p.Settled >= purged })].entry
-	if settled.youngerThan(h.asked.deleteRetention, point) {
+	if settled.youngerThan(h.requested.deleteRetention, point) {
 		return oracle.NewViolation("purged-early",
 			"%v has delete.retention.ms=%d, but entry %d purges tombstones below offset %d only %v after entry %d "+
 				"started their retention period",
-			h.partition, h.asked.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
+			h.partition, h.requested.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
 	}
-	if point.at-settled.at < h.asked.deleteRetention && len(c.world.wrongClocks) > 0 {
+	if point.at-settled.at < h.requested.deleteRetention && len(c.world.wrongClocks) > 0 {
 		h.hastyPurges = append(h.hastyPurges, point.at)
 	}
 	return nil

@@ -124,7 +124,7 @@ func (c *compactionChecker) opened(l *recordedLog) {
 	if h == nil || l.Recovered().Damage != nil {
 		return
 	}
-	if end := h.installed[l.replica]; m.Through < end && c.world.damageMap.harmed[l.replica] == nil {
+	if end := h.installed[l.replica]; m.Through < end && c.world.damageMap.byReplica[l.replica] == nil {
 		c.world.violate(oracle.NewViolation("manifest-forgotten",
 			"replica %d of %v had compacted its log up to offset %d, but after reopening only up to offset %d",
 			l.replica, l.partition, end, m.Through))
@@ -160,7 +160,7 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 			"%v has no records with keys, but a compaction manifest was installed for it", l.partition))
 		return
 	}
-	if m.Through < previous.Through && w.damageMap.harmed[l.replica] == nil {
+	if m.Through < previous.Through && w.damageMap.byReplica[l.replica] == nil {
 		w.violate(oracle.NewViolation("compacted-end-fell",
 			"replica %d of %v moved the end of its compacted range back from offset %d to %d",
 			l.replica, l.partition, previous.Through, m.Through))
@@ -173,7 +173,7 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 				"replica %d of %v has installed a manifest that a power loss would undo", l.replica, l.partition))
 		}
 	}
-	if m.Through > previous.Through && l.shown != nil && m.Through > l.shown.Status().Compaction.Through {
+	if m.Through > previous.Through && l.owner != nil && m.Through > l.owner.Status().Compaction.Through {
 		w.marks.count(MarkPulled) // no pass goes beyond the point that its replica has applied
 	}
 	c.countChanges(previous, m)
@@ -183,7 +183,7 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 // checkManifestRename checks, just before a file is renamed to the manifest, that a power loss
 // after the rename would leave that file and all segments that it lists intact.
 func (d *RealDisk) checkManifestRename(path string) {
-	if filepath.Base(path) != manifestFile+unfinished {
+	if filepath.Base(path) != manifestFile+tempSuffix {
 		return
 	}
 	m, err := compaction.ParseManifest(d.mirror.find(path).file.synced)
@@ -243,7 +243,7 @@ func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *co
 	for _, s := range m.Segments {
 		b, err := l.readSegment(s)
 		if err != nil {
-			if w.damageMap.harmed[l.replica] == nil {
+			if w.damageMap.byReplica[l.replica] == nil {
 				fail("compacted-corrupt", err)
 			}
 			return

@@ -56,9 +56,9 @@ const (
 	policyCompactDelete = "compact,delete"
 )
 
-// askedCompaction is the compaction that clients ask for. Like askedRetention, it is independent of
+// requestedCompaction is the compaction that clients ask for. Like requestedRetention, it is independent of
 // what the brokers store. The zero value is a topic whose records have no keys.
-type askedCompaction struct {
+type requestedCompaction struct {
 	// keys is the number of keys that are in use at one time.
 	keys int
 	// policy is the cleanup policy while compaction is on, or "" if the topic must never be compacted.
@@ -75,19 +75,19 @@ type askedCompaction struct {
 	dirtyRatio                          float64
 }
 
-// askedCompaction returns what clients ask for whenever they create a topic of the given name.
-func (w *World) askedCompaction(topic string) askedCompaction {
-	a, drawn := w.asked[topic]
+// requestedCompaction returns what clients ask for whenever they create a topic of the given name.
+func (w *World) requestedCompaction(topic string) requestedCompaction {
+	a, drawn := w.requested[topic]
 	if !drawn && w.options.Compaction {
 		a = w.drawCompaction(topic, w.streams.Named("compaction of "+topic))
-		w.asked[topic] = a
+		w.requested[topic] = a
 	}
 	return a
 }
 
-func (w *World) drawCompaction(topic string, r *rand.Rand) askedCompaction {
+func (w *World) drawCompaction(topic string, r *rand.Rand) requestedCompaction {
 	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
-	a := askedCompaction{
+	a := requestedCompaction{
 		keys: 1 << between(r, 1, 7), deleteRetention: millis(500, 4000), segmentAge: millis(100, 1500),
 		dirtyRatio: []float64{0.01, 0.2, 0.5}[r.IntN(3)],
 	}
@@ -97,9 +97,9 @@ func (w *World) drawCompaction(topic string, r *rand.Rand) askedCompaction {
 	if chance(r, 50) {
 		a.maxLag = a.minLag + millis(1000, 5000)
 	}
-	steady, upgrades := strings.HasPrefix(topic, "steady-"), w.cluster.begins() < catalog.Compaction
+	steady, upgrades := strings.HasPrefix(topic, "steady-"), w.cluster.initialLevel() < catalog.Compaction
 	switch {
-	case topic == "steady-1" && w.cluster.begins() == catalog.Access:
+	case topic == "steady-1" && w.cluster.initialLevel() == catalog.Access:
 		a.legacy = true
 	case topic != "steady-0" && chance(r, 30), upgrades && !steady:
 	default:
@@ -110,10 +110,10 @@ func (w *World) drawCompaction(topic string, r *rand.Rand) askedCompaction {
 }
 
 // permanent reports whether the topic keeps the policy once it has it.
-func (a askedCompaction) permanent() bool { return a.policy != "" && !a.switched }
+func (a requestedCompaction) permanent() bool { return a.policy != "" && !a.switched }
 
 // settings returns the topic settings that turn compaction on.
-func (a askedCompaction) settings() map[string]string {
+func (a requestedCompaction) settings() map[string]string {
 	millis := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 	settings := map[string]string{
 		"cleanup.policy":            a.policy,
@@ -128,13 +128,13 @@ func (a askedCompaction) settings() map[string]string {
 	return settings
 }
 
-// askedSettings returns the retention and compaction settings that a topic starts with.
-func (w *World) askedSettings(topic string) map[string]string {
-	settings := w.askedRetention(topic).settings()
+// requestedSettings returns the retention and compaction settings that a topic starts with.
+func (w *World) requestedSettings(topic string) map[string]string {
+	settings := w.requestedRetention(topic).settings()
 	if topic == deadLetterTopic {
 		settings[deadLettersEnable] = "true"
 	}
-	switch a := w.askedCompaction(topic); {
+	switch a := w.requestedCompaction(topic); {
 	case a.legacy:
 		settings["retention.ms"], settings["retention.bytes"] = "-1", strconv.FormatInt(math.MaxInt64, 10)
 	case a.permanent():
@@ -183,12 +183,12 @@ func (c *Cluster) keepAway() {
 	if !c.Up() || b.absent || !c.world.plan.strike(FaultCrash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
 		return
 	}
-	b.waits = true
+	b.staysDown = true
 	b.losePower("for a long time")
-	c.world.scheduler.At(b.own, lasts, func() {
-		if b.waits && b.life.over && !b.absent && !b.dark {
+	c.world.scheduler.At(b.scope, lasts, func() {
+		if b.staysDown && b.instance.over && !b.absent && !b.dark {
 			b.Start()
 		}
-		b.waits = false
+		b.staysDown = false
 	})
 }

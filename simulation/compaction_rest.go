@@ -28,7 +28,7 @@ func (w *World) finishCompaction() bool {
 	admin, finished := w.compactionAdmin(), false
 	enabled := map[*Topic]bool{}
 	for _, t := range w.allTopics() {
-		if w.askedCompaction(t.Name).policy == "" {
+		if w.requestedCompaction(t.Name).policy == "" {
 			admin.force(t, 0) // must be refused
 		}
 	}
@@ -36,7 +36,7 @@ func (w *World) finishCompaction() bool {
 	check = func() {
 		finished = true
 		for _, t := range w.allTopics() {
-			if t.Deleted || w.askedCompaction(t.Name).policy == "" {
+			if t.Deleted || w.requestedCompaction(t.Name).policy == "" {
 				continue
 			}
 			// A request from the time of faults may still turn compaction off.
@@ -48,7 +48,7 @@ func (w *World) finishCompaction() bool {
 			}
 		}
 		if !finished {
-			w.scheduler.At(admin.client.life, restCheckEvery, check)
+			w.scheduler.At(admin.client.instance, restCheckEvery, check)
 		}
 	}
 	check()
@@ -59,14 +59,14 @@ func (w *World) finishCompaction() bool {
 func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int32) bool {
 	w, p := c.world, id.Partition{Topic: t.ID, Number: number}
 	h := c.histories[p]
-	if h == nil || h.Unknown || w.damageMap.sick(p) > 0 || w.damageMap.sole(p).Excuses() {
+	if h == nil || h.Unknown || w.damageMap.unhealthy(p) > 0 || w.damageMap.sole(p).Excuses() {
 		return true
 	}
 	aging := c.aging(h)
-	if !aging && h.asked.minLag > 0 {
+	if !aging && h.requested.minLag > 0 {
 		return true
 	}
-	if h.asked.maxLag == 0 || !aging {
+	if h.requested.maxLag == 0 || !aging {
 		if h.point().Through < h.next {
 			admin.force(t, number)
 		}
@@ -112,7 +112,7 @@ func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
 		}
 		if why := c.unfinishedReplica(h, b.logs.logs[voters[i].Replica], purged, live); why != "" {
 			return fmt.Sprintf("replica %d on %s %s (%+v)", voters[i].Replica, b.name, why,
-				b.logs.logs[voters[i].Replica].shown.Status().Compaction)
+				b.logs.logs[voters[i].Replica].owner.Status().Compaction)
 		}
 	}
 	return ""
@@ -136,15 +136,15 @@ func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, p
 		}
 	}
 	entries, err := os.ReadDir(l.directory())
-	demand(err)
+	panicOnError(err)
 	var logBytes, compactedBytes, compactedFiles int64
 	for _, e := range entries {
 		info, err := e.Info()
-		demand(err)
+		panicOnError(err)
 		switch name := e.Name(); {
 		case (victim{name: name}).segment():
 			logBytes += info.Size()
-		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, unfinished):
+		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, tempSuffix):
 			if !slices.ContainsFunc(m.Segments, func(s compaction.Segment) bool { return s.Name() == name }) {
 				return "still has the unused file " + name
 			}

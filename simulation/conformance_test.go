@@ -16,8 +16,8 @@ import (
 	"troupe/wal"
 )
 
-// The twin is worth what it has in common with wal. Both get the same operations here; they must answer the same, and leave
-// the same bytes.
+// The twin is useful only as far as it behaves like wal. Both get the same operations, and must
+// return the same results and write the same bytes.
 func TestTwinConformsToWAL(t *testing.T) {
 	for seed := range seeds() / 3 {
 		random := Streams{seed}.Named("conformance")
@@ -33,7 +33,7 @@ func TestTwinConformsToWAL(t *testing.T) {
 		s := newScribe(random)
 		founder := s.origin
 		if chance(random, 50) {
-			*s = scribe{random: random}
+			*s = logWriter{random: random}
 			founder = nil
 		}
 		must(t, real.Create(twinPartition, twinReplica, founder, s.state))
@@ -48,8 +48,8 @@ func TestTwinConformsToWAL(t *testing.T) {
 	}
 }
 
-// conform opens the replica's log on both, and does the same to them.
-func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
+// conform opens the replica's log on both disks, and applies the same operations to each.
+func conform(t *testing.T, s *logWriter, real, twin actors.Disk) {
 	t.Helper()
 	logs := [2]partitions.Log{}
 	for i, d := range []actors.Disk{real, twin} {
@@ -77,9 +77,9 @@ func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
 	}
 	s.durable, s.durableState = s.last(), s.state
 	for range 40 {
-		from, most := id.Offset(s.random.Int64N(int64(s.end())+1)), s.random.IntN(10_000)
+		from, maxBytes := id.Offset(s.random.Int64N(int64(s.end())+1)), s.random.IntN(10_000)
 		until := from + id.Offset(s.random.IntN(20))
-		same(t, "ReadBatches", logs, func(l partitions.Log) any { return sums(l.ReadBatches(from, until, most)) })
+		same(t, "ReadBatches", logs, func(l partitions.Log) any { return sums(l.ReadBatches(from, until, maxBytes)) })
 		at := 1000 + id.Timestamp(s.random.IntN(len(s.written)+2))
 		same(t, "FindTime", logs, func(l partitions.Log) any {
 			base, stamp, found, err := l.FindTime(at, from, until)
@@ -89,7 +89,7 @@ func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
 			return []any{base, stamp, err == nil}
 		})
 		same(t, "StartKeeping", logs, func(l partitions.Log) any {
-			next, err := l.StartKeeping(int64(most))
+			next, err := l.StartKeeping(int64(maxBytes))
 			return []any{next, err == nil}
 		})
 		same(t, "Scrub", logs, func(l partitions.Log) any {
@@ -100,7 +100,7 @@ func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
 			lo := 2 + id.Index(s.random.Uint64N(uint64(last-2)))
 			hi := lo + 1 + id.Index(s.random.Uint64N(uint64(last-lo)))
 			same(t, "Entries", logs, func(l partitions.Log) any {
-				entries, err := l.Entries(lo, hi, most)
+				entries, err := l.Entries(lo, hi, maxBytes)
 				payloads := make([][]byte, len(entries))
 				for i, e := range entries {
 					payloads[i] = e.Payload
@@ -114,7 +114,7 @@ func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
 	}
 }
 
-// sums stands for byte slices too long to be compared one byte at a time.
+// sums replaces byte slices with checksums, because they are too long to compare byte by byte.
 func sums(all [][]byte, err error) any {
 	trace := NewTrace(nil)
 	for _, b := range all {
@@ -130,7 +130,7 @@ func same(t *testing.T, what string, logs [2]partitions.Log, ask func(partitions
 	}
 }
 
-// sameFiles compares the bytes that both have left.
+// sameFiles compares the files that both have written.
 func sameFiles(t *testing.T, path string, v *Volume, directory string) {
 	t.Helper()
 	entries, err := os.ReadDir(path)

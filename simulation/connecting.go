@@ -11,68 +11,69 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// caller is who holds the client's end of a wire.
+// caller is the client side of a wire.
 type caller interface {
-	// received takes a payload from the broker, and emitted looks at it at the moment it leaves: what it promises must be so already.
+	// received handles a payload from the broker. emitted checks it at the moment it leaves the
+	// broker, when its guarantees must hold already.
 	received(payload []byte)
 	emitted(payload []byte)
-	// hungUp learns that the wire was cut.
+	// hungUp is called when the wire is cut.
 	hungUp()
 }
 
-// session is a broker's side of a conversation, in whatever language.
+// session is the broker side of a connection, in either protocol.
 type session interface {
 	Receive(payload []byte) (reserved int, err error)
 	Close()
 }
 
-// Connect gives a client a wire to the broker's gateway.
+// Connect returns a wire from a client to the broker's gateway.
 func (b *Broker) Connect(client *Client) *Wire {
-	return b.accept(client, client.name, client.life, true, func(send func(gateway.Reply), _ func(error)) session {
+	return b.accept(client, client.name, client.instance, true, func(send func(gateway.Reply), _ func(error)) session {
 		return gateway.NewSession(readRecorder{b.node.Router(), b}, gateway.Limits{}, send)
 	})
 }
 
-// connectKafka gives a client a wire to an address at which a broker serves Kafka's clients, or did in an earlier life.
-func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, life *Life) (*Broker, *Wire) {
+// connectKafka returns a wire to a current or former Kafka listener of a broker.
+func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, instance *Life) (*Broker, *Wire) {
 	i := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.name == at.Host })
 	if i < 0 {
-		i = 0 // there is no such machine, and nobody listens
+		i = 0 // no such host; the connection will be refused
 	}
 	b := c.brokers[i]
-	return b, b.accept(caller, name, life, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
+	return b, b.accept(caller, name, instance, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
 		limits := gateway.Limits{}.WithDefaults()
-		terms := exchange.ConnConfig{
+		config := exchange.ConnConfig{
 			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
 			HangUp: hangUp,
 		}
-		language := kafka.Protocol{
+		proto := kafka.Protocol{
 			Numbers: kafka.Advertised{Here: b.listener()}, FetchSessions: b.fetchSessions, ShareSessions: b.shareSessions,
 		}
-		return kafkaSession{kafka.NewSession(terms, language), terms.Shared}
+		return kafkaSession{kafka.NewSession(config, proto), config.Shared}
 	})
 }
 
-// kafkaSession has the production session account for its requests by itself.
+// kafkaSession adapts the production session, which accounts for its requests' memory itself.
 type kafkaSession struct {
 	*kafka.Session
 	shared *exchange.Shared
 }
 
-// Receive takes a request.
+// Receive handles a request.
 func (s kafkaSession) Receive(payload []byte) (reserved int, err error) {
 	return s.Take(payload, s.shared.Bytes.Hold(), time.Time{})
 }
 
-// accept gives a client a wire to the broker, which is cut soon where nobody listens, or the broker is not ready: like the production
-// program, this one listens only once its node is.
-func (b *Broker) accept(client caller, name string, life *Life, listens bool,
+// accept returns a wire to the broker. The wire is soon cut if nothing listens at the address or
+// the broker is not ready: like the production program, it listens only once its node is ready.
+func (b *Broker) accept(client caller, name string, instance *Life, listens bool,
 	begin func(send func(gateway.Reply), hangUp func(error)) session) *Wire {
-	wire := &Wire{scheduler: b.world.scheduler, random: b.random, life: &Life{}, host: b.life, client: life, hungUp: client.hungUp, torn: func() {}}
+	wire := &Wire{scheduler: b.world.scheduler, random: b.random, instance: &Life{}, host: b.instance, client: instance, hungUp: client.hungUp, torn: func() {}}
 	wire.down.arrives = client.received
 	if !listens || !b.Up() {
 		wire.up.arrives = func([]byte) {}
-		b.world.scheduler.At(life, wire.delay(), wire.Cut)
+		b.world.scheduler.At(instance, wire.delay(), wire.Cut)
 		return wire
 	}
 	end := &brokerEnd{world: b.world, wire: wire, client: client, name: name}

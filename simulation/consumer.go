@@ -12,50 +12,53 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Consumer is a simulated client that reads: from the start, then at the tail, and now and then from somewhere else again.
+// Consumer is a simulated client that reads from the start of the log, follows its tail, and
+// occasionally seeks back.
 type Consumer struct {
 	world        *World
 	client       *Client
 	random       *rand.Rand
 	number       int
 	positions    []*position
-	patience     time.Duration // how long it waits for an answer to a question
+	timeout      time.Duration // for list offsets requests
 	decompressor batch.Decompressor
-	// once makes it read every partition from its start to a given end, and then stop.
+	// once makes it read every partition from its start to a fixed end, and then stop.
 	once bool
-	// early counts answers without anything that came before the wait was over, since a moment at most a second ago.
+	// early counts the empty responses that came before their wait expired, in the one-second
+	// window that starts at since.
 	early int
 	since time.Duration
 	// observe, if set, is called with every poll.
 	observe func(*oracle.Poll)
 }
 
-// position is how far a consumer has come in one partition.
+// position is a consumer's progress in one partition.
 type position struct {
 	topic  *Topic
 	number int32
 	next   id.Offset
-	// term is the highest that an answer was of: those of earlier ones come from leaders that were deposed.
+	// term is the highest term of any response. Responses with a lower one come from deposed
+	// leaders.
 	term id.Term
-	// damaged: a consumer of the last phase was told so, and reads no further.
+	// damaged is set if the partition reported damage. A consumer of the last phase stops there.
 	damaged bool
-	// end is where a consumer of the last phase stops: -1 until it is known.
+	// end is where a consumer of the last phase stops, or -1 until that is known.
 	end id.Offset
 }
 
 func newConsumer(w *World, number int) *Consumer {
 	name := "consumer-" + string(rune('a'+number))
-	return &Consumer{world: w, number: number, client: w.newClient(name), random: w.streams.Named(name), patience: w.options.Patience}
+	return &Consumer{world: w, number: number, client: w.newClient(name), random: w.streams.Named(name), timeout: w.options.Patience}
 }
 
-// Start begins to read, and goes on until the world stops its load.
+// Start reads until the load ends.
 func (c *Consumer) Start() { c.later(c.poll) }
 
 func (c *Consumer) later(f func()) {
-	c.world.scheduler.At(c.client.life, time.Duration(c.random.Int64N(int64(2*c.world.options.Pace))), f)
+	c.world.scheduler.At(c.client.instance, time.Duration(c.random.Int64N(int64(2*c.world.options.Pace))), f)
 }
 
-// poll asks for all partitions of some topic, or for the end of one of them.
+// poll fetches all partitions of a random topic, or lists an offset of one of them.
 func (c *Consumer) poll() {
 	if !c.world.load && !c.once {
 		return
@@ -66,18 +69,18 @@ func (c *Consumer) poll() {
 	case t.Deleted || !c.once && !c.world.plan.turn(c.client.name):
 		c.later(c.poll)
 	case chance(c.random, 15):
-		c.ask(c.position(t, c.random.Int32N(t.Partitions)))
+		c.query(c.position(t, c.random.Int32N(t.Partitions)))
 		c.later(c.poll)
 	default:
-		var asked []*position
+		var positions []*position
 		for n := range t.Partitions {
 			p := c.position(t, n)
 			if chance(c.random, 2) {
 				p.next = id.Offset(c.random.Int64N(int64(p.next) + 1))
 			}
-			asked = append(asked, p)
+			positions = append(positions, p)
 		}
-		c.fetch(asked, int32(c.random.IntN(1000)), func() { c.later(c.poll) })
+		c.fetch(positions, int32(c.random.IntN(1000)), func() { c.later(c.poll) })
 	}
 }
 
@@ -92,56 +95,57 @@ func (c *Consumer) position(t *Topic, number int32) *position {
 	return p
 }
 
-func (c *Consumer) fetch(asked []*position, wait int32, done func()) {
+func (c *Consumer) fetch(positions []*position, wait int32, done func()) {
 	request := &protocol.FetchRequest{MinBytes: 1, MaxBytes: 1 << (8 + c.random.Int32N(12)), WaitMillis: wait}
-	from := make([]id.Offset, len(asked))
-	for i, p := range asked {
+	from := make([]id.Offset, len(positions))
+	for i, p := range positions {
 		from[i] = p.next
 		request.Partitions = append(request.Partitions, protocol.FetchPartition{
 			Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.number, Offset: p.next,
 		})
 	}
 	invoked := c.world.scheduler.Now()
-	patience := c.world.options.Patience + time.Duration(wait)*time.Millisecond
-	c.client.Call(request, patience, func(m protocol.Message, err error) {
+	timeout := c.world.options.Patience + time.Duration(wait)*time.Millisecond
+	c.client.Call(request, timeout, func(m protocol.Message, err error) {
 		if err != nil {
-			c.world.answered(asked[0].topic, err)
+			c.world.checkError(positions[0].topic, err)
 			done()
 			return
 		}
-		answers := m.(*protocol.FetchResponse).Partitions
-		empty := !slices.ContainsFunc(answers, tellsSomething)
-		c.checkWake(asked, from, invoked)
-		for i, answer := range answers {
-			if !empty && !tellsSomething(answer) && answer.HighWatermark == protocol.NoOffset {
+		results := m.(*protocol.FetchResponse).Partitions
+		empty := !slices.ContainsFunc(results, hasContent)
+		c.checkWake(positions, from, invoked)
+		for i, result := range results {
+			if !empty && !hasContent(result) && result.HighWatermark == protocol.NoOffset {
 				continue // it was not read; an empty response must have the bounds of every partition
 			}
-			c.take(asked[i], from[i], invoked, &answer)
+			c.take(positions[i], from[i], invoked, &result)
 		}
 		waited := c.world.scheduler.Now() - invoked
-		if waited < time.Duration(wait)*time.Millisecond && empty && c.hurried() {
-			c.fetch(asked, wait, done)
+		if waited < time.Duration(wait)*time.Millisecond && empty && c.countEarlyResponse() {
+			c.fetch(positions, wait, done)
 			return
 		}
 		done()
 	})
 }
 
-// tellsSomething tells whether a partition's answer is more than that nothing has come.
-func tellsSomething(p protocol.FetchedPartition) bool {
+// hasContent reports whether a partition's result has an error, batches or unread records.
+func hasContent(p protocol.FetchedPartition) bool {
 	return p.Err != nil || len(p.Batches) > 0 || p.NextOffset < p.HighWatermark
 }
 
-// mostEarly is how often in a second a broker may end the wait of one consumer early, with nothing: it stops, say.
-const mostEarly = 20
+// maxEarlyResponses is how often per second a broker may end a consumer's wait early with an empty
+// response, for example because it is stopping.
+const maxEarlyResponses = 20
 
-// hurried takes note of such an answer. Like most clients, a consumer asks again at once then: if brokers do not let it wait, they
-// have to answer it as fast as they can.
-func (c *Consumer) hurried() bool {
+// countEarlyResponse counts such a response and reports whether to fetch again. Like most clients,
+// the consumer does so immediately, so a broker that does not let it wait causes a busy loop.
+func (c *Consumer) countEarlyResponse() bool {
 	if now := c.world.scheduler.Now(); now > c.since+time.Second {
 		c.since, c.early = now, 0
 	}
-	if c.early++; c.early > mostEarly {
+	if c.early++; c.early > maxEarlyResponses {
 		c.world.violate(oracle.NewViolation("consumer-hurried",
 			"%s received %d empty fetch responses within one second, each before its max wait expired",
 			c.client.name, c.early))
@@ -149,36 +153,37 @@ func (c *Consumer) hurried() bool {
 	return c.world.load
 }
 
-// take records what one partition's answer holds, and moves on behind it.
-func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answer *protocol.FetchedPartition) {
+// take records one partition's fetch result and advances the position past it.
+func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, result *protocol.FetchedPartition) {
 	w := c.world
-	damaged := answer.Err != nil && errors.Is(answer.Err, protocol.CodeDamaged)
+	damaged := result.Err != nil && errors.Is(result.Err, protocol.CodeDamaged)
 	p.damaged = damaged && w.damageMap.sole(p.partition()) != nil
-	if answer.Term != 0 && answer.Term < p.term { // errors may be of no term, and answers in Kafka's protocol tell of none
+	if result.Term != 0 && result.Term < p.term { // errors and Kafka responses may have no term
 		w.marks.count(MarkStaleAnswer)
 		return
 	}
-	p.term = max(p.term, answer.Term)
-	if answer.Err != nil {
-		w.refused(p.partition(), p.topic, answer.Err)
+	p.term = max(p.term, result.Term)
+	if result.Err != nil {
+		w.handleError(p.partition(), p.topic, result.Err)
 		c.client.moveOn()
-		switch start := answer.Err.Details.LogStart; {
-		case !errors.Is(answer.Err, protocol.CodeOffsetOutOfRange) || p.topic.Deleted:
+		switch start := result.Err.Details.LogStart; {
+		case !errors.Is(result.Err, protocol.CodeOffsetOutOfRange) || p.topic.Deleted:
 		case from < start:
 			w.marks.count(MarkTrimmedAway)
 			w.polled(&oracle.Poll{
 				Weak: w.several(), Anonymous: c.client.kafka != nil, Client: c.number, Partition: p.partition(), Invoked: invoked, Completed: w.scheduler.Now(),
-				Offset: start, LogStart: start, HighWatermark: answer.Err.Details.LogEnd, Term: answer.Term,
+				Offset: start, LogStart: start, HighWatermark: result.Err.Details.LogEnd, Term: result.Term,
 			})
 			p.next = max(p.next, start)
 		case w.unsettled() && c.client.kafka == nil:
-			// A leader that was deposed and does not know it: its log may be shorter. Kafka's clients go by what they are told, and begin elsewhere.
+			// The broker may be a deposed leader that does not know it yet, with a shorter log. A
+			// Kafka client would believe the error and reset its offset.
 		case w.damageMap.sole(p.partition()).Excuses():
-			p.next = min(p.next, answer.Err.Details.LogEnd)
+			p.next = min(p.next, result.Err.Details.LogEnd)
 		default:
 			w.violate(oracle.NewViolation("watermark-fell",
 				"%s read %s/%d up to offset %d, but its next fetch failed: %v",
-				c.client.name, p.topic.Name, p.number, from, answer.Err))
+				c.client.name, p.topic.Name, p.number, from, result.Err))
 		}
 		if !damaged {
 			return
@@ -186,9 +191,9 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 	}
 	poll := &oracle.Poll{
 		Weak: w.several(), Anonymous: c.client.kafka != nil, Client: c.number, Partition: id.Partition{Topic: p.topic.ID, Number: p.number}, Invoked: invoked, Completed: w.scheduler.Now(),
-		Offset: from, LogStart: answer.LogStart, HighWatermark: answer.HighWatermark, Damaged: damaged, Term: answer.Term,
+		Offset: from, LogStart: result.LogStart, HighWatermark: result.HighWatermark, Damaged: damaged, Term: result.Term,
 	}
-	if !c.decode(p, poll, answer.Batches) {
+	if !c.decode(p, poll, result.Batches) {
 		return
 	}
 	w.polled(poll)
@@ -214,7 +219,7 @@ func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool
 				c.client.name, p.topic.Name, p.number, err))
 			return false
 		}
-		header, _ := batch.ParseHeader(b) // it was decoded
+		header, _ := batch.ParseHeader(b) // Decode has validated it
 		switch {
 		case c.client.kafka != nil: // its responses also jump over empty batches
 			if header.Control() && header.Producer == batch.NoProducer {
@@ -231,7 +236,7 @@ func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool
 		}
 		for _, r := range records {
 			if r.Offset < from {
-				continue // the first batch may begin below the offset asked for
+				continue // the first batch may start below the requested offset
 			}
 			v, ok := w.identify(&r)
 			if !ok {
@@ -245,7 +250,8 @@ func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool
 	return true
 }
 
-// ReadAll reads every partition of every living topic from its start to the end that it has now, asking until it is answered.
+// ReadAll reads every partition of every live topic from its start to its current end, retrying on
+// errors.
 func (c *Consumer) ReadAll() {
 	c.once = true
 	for _, t := range c.client.topics() {
@@ -271,7 +277,7 @@ func (c *Consumer) readOn(p *position) {
 	}
 }
 
-// settled tells that everything was read to its end.
+// settled reports whether every partition was read to its end.
 func (c *Consumer) settled() bool {
 	for _, p := range c.positions {
 		if !p.topic.Deleted && !p.damaged && (p.end < 0 || p.next < p.end) {

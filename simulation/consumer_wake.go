@@ -13,7 +13,7 @@ const maxWakeDelay = 400 * time.Millisecond
 
 // checkWake verifies that a fetch which has just been answered did not sleep through a record. A
 // lost wake-up loses no data, since the wait ends anyway, so no other invariant would notice it.
-func (c *Consumer) checkWake(asked []*position, from []id.Offset, invoked time.Duration) {
+func (c *Consumer) checkWake(positions []*position, from []id.Offset, invoked time.Duration) {
 	w := c.world
 	limit := w.scheduler.Now() - maxWakeDelay
 	faults := w.plan.Faults
@@ -21,14 +21,14 @@ func (c *Consumer) checkWake(asked []*position, from []id.Offset, invoked time.D
 	if invoked >= limit || faults != (Faults{}) {
 		return
 	}
-	if c.client.kafka != nil && len(asked) > 1 && w.several() {
+	if c.client.kafka != nil && len(positions) > 1 && w.several() {
 		return // the client waits for the responses of all leaders
 	}
 	for _, s := range w.history.Sends {
 		if s.Outcome != oracle.OutcomeAcknowledged || s.Quiet || s.Completed >= limit {
 			continue
 		}
-		for i, p := range asked {
+		for i, p := range positions {
 			if s.Partition == p.partition() && s.Base >= from[i] {
 				w.violate(oracle.NewViolation("wake-lost",
 					"%s fetched %v from offset %d at %s and was still waiting %v after offset %d was acknowledged",

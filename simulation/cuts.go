@@ -5,41 +5,42 @@ import (
 	"time"
 )
 
-// leadership is what the plan knows of who leads.
+// leadership gives the network access to the current leaders.
 type leadership interface {
-	leading() int // draws a broker that leads something
-	// succession does something as soon as another leads something in a broker's place, or when that takes too long.
-	succession(number int, then func())
+	leading() int // returns a random broker that leads a partition
+	// awaitSuccessor calls then once another broker takes over one of this broker's partitions, or
+	// after a timeout.
+	awaitSuccessor(number int, then func())
 }
 
-// Trouble plans what goes wrong between the brokers.
-func (n *Network) Trouble(again func(mean time.Duration, f func()), leaders leadership) {
+// Trouble schedules recurring network faults.
+func (n *Network) Trouble(repeat func(mean time.Duration, f func()), leaders leadership) {
 	if len(n.stations) < 2 {
 		return
 	}
-	again(n.weather.CutEvery, func() { n.cut(n.drawShape(leaders)) })
-	again(n.weather.ClogEvery, n.clog)
-	again(2*n.weather.ClogEvery, func() { n.clogLeader(leaders) })
-	again(n.weather.LoseEvery, func() {
+	repeat(n.weather.CutEvery, func() { n.cut(n.drawShape(leaders)) })
+	repeat(n.weather.ClogEvery, n.clog)
+	repeat(2*n.weather.ClogEvery, func() { n.clogLeader(leaders) })
+	repeat(n.weather.LoseEvery, func() {
 		i, j := n.pair()
 		if !n.plan.strike(FaultLostLink, letter(i)+" and "+letter(j)) {
 			return
 		}
 		n.trace.event("network", "link lost", "between %s and %s, %d frames in flight",
-			letter(i), letter(j), n.flying(i, j))
+			letter(i), letter(j), n.inFlight(i, j))
 		n.end(i, j)
 	})
 }
 
 func letter(number int) string { return string(rune('a' + number)) }
 
-// pair draws two different stations.
+// pair draws two distinct stations.
 func (n *Network) pair() (i, j int) {
 	i = n.random.IntN(len(n.stations))
 	return i, (i + 1 + n.random.IntN(len(n.stations)-1)) % len(n.stations)
 }
 
-func (n *Network) flying(i, j int) int {
+func (n *Network) inFlight(i, j int) int {
 	frames := 0
 	for _, l := range []*link{n.links[i][j], n.links[j][i]} {
 		if l.connection != nil {
@@ -49,7 +50,7 @@ func (n *Network) flying(i, j int) int {
 	return frames
 }
 
-// end ends the links between two brokers; each side learns of it by itself, at times late.
+// end closes the links between two brokers. Each side notices that independently, sometimes late.
 func (n *Network) end(i, j int) {
 	for _, l := range []*link{n.links[i][j], n.links[j][i]} {
 		l.lose()
@@ -57,18 +58,18 @@ func (n *Network) end(i, j int) {
 	}
 }
 
-// clog holds back what arrives over some links for a while.
+// clog stalls delivery on some links for a while.
 func (n *Network) clog() {
 	clogged := n.choose(func(*link) bool { return chance(n.random, 30) })
 	lasts := time.Duration(n.random.Int64N(int64(3 * time.Second)))
 	if n.plan.strike(FaultClog, fmt.Sprintf("%d connections, for %v", len(clogged), lasts.Round(time.Millisecond))) {
 		n.trace.event("network", "stall", "%d peer connections", len(clogged))
-		n.scheduler.At(n.own, lasts, hold(clogged))
+		n.scheduler.At(n.scope, lasts, hold(clogged))
 	}
 }
 
-// clogLeader holds back what a broker that leads sends, at times also what it is sent, until somebody is elected in its place and
-// a little longer: then what it said as a leader arrives where its successor is known already.
+// clogLeader stalls a leader's outgoing links, and sometimes its incoming ones, until shortly after
+// a successor is elected. Its old messages then reach brokers that already know the successor.
 func (n *Network) clogLeader(leaders leadership) {
 	slow, both := leaders.leading(), chance(n.random, 40)
 	longer := time.Duration(n.random.Int64N(int64(250 * time.Millisecond)))
@@ -80,14 +81,14 @@ func (n *Network) clogLeader(leaders leadership) {
 	}
 	n.trace.event("network", "stall", "the peer connections of leader %s", letter(slow))
 	release := hold(n.choose(func(l *link) bool { return l.from.number == slow || both && l.to.number == slow }))
-	own := n.own
-	leaders.succession(slow, func() { n.scheduler.At(own, longer, release) })
+	own := n.scope
+	leaders.awaitSuccessor(slow, func() { n.scheduler.At(own, longer, release) })
 }
 
-// resend lets what was sent to a broker arrive a little later.
+// resend briefly delays the frames that were sent to a broker.
 func (n *Network) resend(number int) {
 	release := hold(n.choose(func(l *link) bool { return l.to.number == number }))
-	n.scheduler.At(n.own, time.Duration(n.random.Int64N(int64(300*time.Millisecond))), release)
+	n.scheduler.At(n.scope, time.Duration(n.random.Int64N(int64(300*time.Millisecond))), release)
 }
 
 func (n *Network) choose(which func(*link) bool) []*link {
@@ -102,7 +103,7 @@ func (n *Network) choose(which func(*link) bool) []*link {
 	return chosen
 }
 
-// hold clogs links; release ends that.
+// hold stalls links until release is called.
 func hold(clogged []*link) (release func()) {
 	for _, l := range clogged {
 		l.clogs++
@@ -116,14 +117,14 @@ func hold(clogged []*link) (release func()) {
 	}
 }
 
-// shape is where a cut lies: which senders do not reach which receivers.
+// shape describes a network partition as the pairs of sender and receiver that are blocked.
 type shape struct {
 	kind  Fault
 	what  string
 	pairs [][2]int
 }
 
-// drawShape draws the shape of a cut.
+// drawShape draws a network partition.
 func (n *Network) drawShape(leaders leadership) shape {
 	size := len(n.stations)
 	order := n.random.Perm(size)
@@ -164,7 +165,7 @@ func (n *Network) drawShape(leaders leadership) shape {
 	return s
 }
 
-// cut lays a partition over the network for a while. Links that it lasts longer than the patience of their ends end.
+// cut partitions the network for a while. A link closes if the partition outlasts its timeout.
 func (n *Network) cut(s shape) {
 	lasts := time.Duration(n.random.Int64N(int64(8 * time.Second)))
 	if !n.plan.strike(s.kind, fmt.Sprintf("%s, for %v", s.what, lasts.Round(time.Millisecond))) {
@@ -172,7 +173,7 @@ func (n *Network) cut(s shape) {
 	}
 	n.trace.event("network", "partition", "%s: %s, for %v", s.what, fmt.Sprint(s.pairs), lasts.Round(time.Millisecond))
 	n.block(s.pairs)
-	n.scheduler.At(n.own, lasts, func() {
+	n.scheduler.At(n.scope, lasts, func() {
 		n.trace.event("network", "healed", "%s", s.what)
 		for _, p := range s.pairs {
 			l := n.links[p[0]][p[1]]
@@ -182,12 +183,12 @@ func (n *Network) cut(s shape) {
 	})
 }
 
-// block lets nothing through from senders to receivers, until somebody takes that back.
+// block blocks each pair of sender and receiver until the caller undoes it.
 func (n *Network) block(pairs [][2]int) {
 	for _, p := range pairs {
 		l := n.links[p[0]][p[1]]
 		l.blocked++
-		n.scheduler.At(n.own, n.silence(true), func() {
+		n.scheduler.At(n.scope, n.silence(true), func() {
 			if l.blocked > 0 {
 				n.end(p[0], p[1])
 			}

@@ -14,7 +14,8 @@ import (
 	"troupe/wal"
 )
 
-// drawDamage draws how often a run damages what was durable: most never do.
+// drawDamage draws the probability, in percent, that a power loss corrupts durable data. It is 0 in
+// most runs.
 func drawDamage(r *rand.Rand) int {
 	if chance(r, 40) {
 		return 15
@@ -22,12 +23,12 @@ func drawDamage(r *rand.Rand) int {
 	return 0
 }
 
-// victim is a file of a partition's.
+// victim is a file of a replica that can be corrupted.
 type victim struct {
 	partition id.Partition
 	directory string
 	owner     id.Replica
-	name      string // in its directory
+	name      string // relative to directory
 }
 
 func (v victim) segment() bool { return v.name[0] >= '0' && v.name[0] <= '9' }
@@ -37,19 +38,20 @@ func (v victim) compacted() bool {
 	return v.name == manifestFile || strings.HasPrefix(v.name, compaction.SegmentPrefix)
 }
 
-// injure damages one durable file of some topic's, while the power is off. The catalog and the register are spared: without
-// them nothing of a single broker can be served. So is a replica that is damaged already: a second stroke may take what tells
-// of the first, and with both nobody can tell it from a tear.
-func (b *Broker) injure() {
+// maybeCorrupt may corrupt one durable file of a topic while the power is off. It spares the
+// catalog and the register, because a single broker can serve nothing without them. It also spares
+// a replica that is already damaged: a second corruption may destroy the evidence of the first,
+// which would then look like a torn write.
+func (b *Broker) maybeCorrupt() {
 	w := b.world
-	if !w.trouble || b.injureJournal() || !chance(b.damage, w.options.Damage) {
+	if !w.injecting || b.maybeCorruptJournal() || !chance(b.damage, w.options.Damage) {
 		return
 	}
 	segments, compacted := chance(b.damage, 60), w.options.Compaction && chance(b.damage, 70)
 	var victims []victim
 	for _, v := range b.victims() {
 		wanted := v.compacted() == compacted && (compacted || v.segment() == segments)
-		if h := w.damageMap.harmed[v.owner]; wanted && (h == nil || !h.sick) && w.damageMap.permits(v.partition, v.owner) {
+		if h := w.damageMap.byReplica[v.owner]; wanted && (h == nil || !h.unhealthy) && w.damageMap.permits(v.partition, v.owner) {
 			victims = append(victims, v)
 		}
 	}
@@ -57,12 +59,12 @@ func (b *Broker) injure() {
 		return
 	}
 	v := victims[b.damage.IntN(len(victims))]
-	b.hurt(v, func(path string) (Fault, int, int) { return b.volume.Damage(path, b.damage) }, w.plan.strike)
+	b.corrupt(v, func(path string) (Fault, int, int) { return b.volume.Damage(path, b.damage) }, w.plan.strike)
 }
 
-// hurt damages a file if that may be, and tells whether it was. Where nobody can tell it from a tear, it is beyond what replicas are
-// for, and taken back.
-func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int), strike func(what Fault, where string) bool) bool {
+// corrupt corrupts a file if that is allowed, and reports whether it did. With several brokers, it
+// undoes damage that looks like a torn write, because replication is not meant to survive that.
+func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high int), strike func(what Fault, where string) bool) bool {
 	w := b.world
 	before := b.volume.bytesIn(v.directory)
 	path := v.directory + "/" + v.name
@@ -73,15 +75,15 @@ func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int
 		b.volume.restore(path, before[v.name])
 		return false
 	}
-	h := w.damageMap.harm(v.partition, v.owner)
-	h.beside = h.beside || !v.segment() && !v.compacted()
+	h := w.damageMap.markDamaged(v.partition, v.owner)
+	h.metadataHit = h.metadataHit || !v.segment() && !v.compacted()
 	if v.compacted() {
 		h.compacted = true
 		w.marks.count(MarkCompactedDamaged)
 	}
 	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
 	if forgotten {
-		w.replicas.pardon(v.owner)
+		w.replicas.forgetVote(v.owner)
 	}
 	if lost {
 		w.replicas.forget(v.partition)
@@ -95,26 +97,27 @@ func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int
 	return true
 }
 
-// unprovenVote tells whether a damaged hard state file stands with another vote than before: the newest stood in it once.
+// unprovenVote reports whether a damaged hard state file now parses to another term or vote. That
+// happens if the newest state was stored only once.
 func (b *Broker) unprovenVote(before map[string][]byte, v victim) bool {
 	was, err := wal.ParseSlots(before[v.name])
 	is, damaged := wal.ParseSlots(b.volume.Synced(v.directory + "/" + v.name))
 	return err == nil && damaged == nil && (is.HardState.Term != was.HardState.Term || is.HardState.Vote != was.HardState.Vote)
 }
 
-// restore takes back what was done to a file that nobody has looked at since.
+// restore undoes damage to a file that has not been read since.
 func (v *Volume) restore(name string, b []byte) {
 	f := v.files[name]
 	f.synced, f.data = b, append([]byte(nil), b...)
 }
 
-// victims lists the durable files of all living topics.
+// victims lists the durable files of all live topics.
 func (b *Broker) victims() []victim {
 	var all []victim
 	for _, path := range sortedKeys(b.volume.durable) {
 		directory := directoryOf(path)
 		name := strings.TrimPrefix(path[len(directory):], "/")
-		if strings.HasSuffix(name, unfinished) || len(b.volume.durable[path].synced) == 0 {
+		if strings.HasSuffix(name, tempSuffix) || len(b.volume.durable[path].synced) == 0 {
 			continue
 		}
 		for _, t := range b.world.allTopics() {
@@ -129,8 +132,8 @@ func (b *Broker) victims() []victim {
 	return all
 }
 
-// Damage changes what a file durably holds: a bit of it, a page, or its length. It returns which bytes are not what they
-// were. It may be called only while nothing is dirty.
+// Damage corrupts a file's durable contents by flipping a bit, zeroing a page or truncating it. It
+// returns the affected byte range. No data may be dirty when it is called.
 func (v *Volume) Damage(name string, random *rand.Rand) (what Fault, low, high int) {
 	f := v.files[name]
 	low = random.IntN(len(f.synced))
@@ -145,7 +148,7 @@ func (v *Volume) Damage(name string, random *rand.Rand) (what Fault, low, high i
 	return what, low, high
 }
 
-// damage hits a file at a byte.
+// damage applies a fault at the given byte.
 func (f *file) damage(what Fault, at, bit int) (low, high int) {
 	low, high = at, at+1
 	switch what {
@@ -172,8 +175,10 @@ func (v *Volume) bytesIn(directory string) map[string][]byte {
 	return files
 }
 
-// unproven tells whether what was hit in a segment is durable by its own word alone: no other frame, slot or checkpoint says
-// so. Then nobody can tell it from a tear, and everything from there on may go: from an offset on, or no records at all (-1).
+// unproven reports whether the damaged frames of a segment are the only evidence of their own
+// durability: no other frame, slot or checkpoint proves it. The damage then looks like a torn
+// write, and recovery may drop everything from there on. from is the first offset that may be lost,
+// or -1 if no record is affected.
 func unproven(before map[string][]byte, v victim, low, high int) (lost bool, from id.Offset) {
 	if !v.segment() {
 		return false, -1
@@ -219,7 +224,8 @@ func unproven(before map[string][]byte, v victim, low, high int) (lost bool, fro
 	return true, -1
 }
 
-// eachFrame walks a segment's frames that verify, also behind bytes that do not: what lies there still tells what was durable.
+// eachFrame visits every valid frame of a segment, including those after invalid bytes, because
+// they still prove what was durable.
 func eachFrame(b []byte, owner id.Replica, visit func(at, end int, f wal.Frame)) {
 	for at := 0; at < len(b); {
 		size, n := binary.Uvarint(b[at:])

@@ -8,29 +8,31 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// DamageMap is the map of what is damaged where. It bounds the plan of faults by what the brokers must survive: of a partition's
-// replicas at most a quorum less one are damaged at a time, and none while its voters change or there is one only. Where there
-// is one broker only, damage must be told; where there are several, it must be repaired or refused, and excuses nothing.
+// DamageMap tracks which replicas are damaged, and limits faults to what the brokers must survive.
+// Less than a quorum of a partition's replicas may be damaged at a time, and none while its voters
+// change or if it has only one. A single broker must report damage. With several brokers, damage
+// must be repaired or cause errors, and excuses nothing.
 type DamageMap struct {
-	world  *World
-	harmed map[id.Replica]*damagedReplica
-	// byPartition lists the same, in the order in which they were first harmed.
+	world     *World
+	byReplica map[id.Replica]*damagedReplica
+	// byPartition lists the same replicas, in the order in which they were first damaged.
 	byPartition map[id.Partition][]*damagedReplica
-	// writtenOff are the replicas that the catalog's leader wants replaced: should they come back, they are not wanted.
+	// writtenOff holds the replicas that the catalog's leader wants to replace. They no longer
+	// count, even if they come back.
 	writtenOff map[id.Partition][]id.Replica
 }
 
 func newDamageMap(w *World) *DamageMap {
-	return &DamageMap{world: w, harmed: map[id.Replica]*damagedReplica{}, byPartition: map[id.Partition][]*damagedReplica{}, writtenOff: map[id.Partition][]id.Replica{}}
+	return &DamageMap{world: w, byReplica: map[id.Replica]*damagedReplica{}, byPartition: map[id.Partition][]*damagedReplica{}, writtenOff: map[id.Partition][]id.Replica{}}
 }
 
-// permits tells whether one more replica of a partition may be damaged.
+// permits reports whether replica r of a partition may be damaged.
 func (a *DamageMap) permits(p id.Partition, r id.Replica) bool {
 	if !a.world.several() {
 		return true
 	}
-	// What hides in a replica must not be all that is left when the others leave, as they may be told to at any time.
-	size := a.world.replicas.firm(p)
+	// The replica set may shrink at any time, and must not be left with only undetected damage.
+	size := a.world.replicas.stableVoters(p)
 	if fewest := a.world.replicas.group(p).fewest; fewest > 0 {
 		size = min(size, fewest)
 	}
@@ -40,30 +42,31 @@ func (a *DamageMap) permits(p id.Partition, r id.Replica) bool {
 	return size > 1 && 1+a.without(p, r) < size/2+1
 }
 
-// writeOff notes that a replica is to be replaced, as soon as anybody holds the command: it may yet be decided.
+// writeOff records that a replica is to be replaced. It is called as soon as any replica holds the
+// command, because the command may still commit.
 func (a *DamageMap) writeOff(p id.Partition, r id.Replica) {
 	if !slices.Contains(a.writtenOff[p], r) {
 		a.writtenOff[p] = append(a.writtenOff[p], r)
 	}
 }
 
-// harm notes that a replica is damaged now.
-func (a *DamageMap) harm(p id.Partition, r id.Replica) *damagedReplica {
-	h := a.harmed[r]
+// markDamaged records that a replica is damaged.
+func (a *DamageMap) markDamaged(p id.Partition, r id.Replica) *damagedReplica {
+	h := a.byReplica[r]
 	if h == nil {
 		h = &damagedReplica{partition: p, replica: r}
-		a.harmed[r] = h
+		a.byReplica[r] = h
 		a.byPartition[p] = append(a.byPartition[p], h)
 	}
-	h.sick = true
+	h.unhealthy = true
 	return h
 }
 
-// any tells whether some replica of a partition was ever damaged.
+// any reports whether any replica of a partition was ever damaged.
 func (a *DamageMap) any(p id.Partition) bool { return len(a.byPartition[p]) > 0 }
 
-// sole is what was done to the only replica of a partition of the only broker; nil where it was spared, and where there are
-// several brokers: those excuse nothing.
+// sole returns the damage to a partition in a single-broker run. It returns nil if there is none,
+// or if there are several brokers, where damage excuses nothing.
 func (a *DamageMap) sole(p id.Partition) *oracle.Harm {
 	if a.world.several() || !a.any(p) {
 		return nil
@@ -71,7 +74,7 @@ func (a *DamageMap) sole(p id.Partition) *oracle.Harm {
 	return &a.byPartition[p][0].Harm
 }
 
-// excuses lists the harm to partitions that have one replica.
+// excuses returns the damage to each partition in a single-broker run.
 func (a *DamageMap) excuses() map[id.Partition]*oracle.Harm {
 	all := map[id.Partition]*oracle.Harm{}
 	for p := range a.byPartition {
@@ -82,10 +85,10 @@ func (a *DamageMap) excuses() map[id.Partition]*oracle.Harm {
 	return all
 }
 
-// sick counts the replicas of a partition that are damaged now, or written off.
-func (a *DamageMap) sick(p id.Partition) int { return a.without(p, 0) }
+// unhealthy counts the replicas of a partition that are damaged or written off.
+func (a *DamageMap) unhealthy(p id.Partition) int { return a.without(p, 0) }
 
-// without is sick but for one replica.
+// without is like unhealthy, but does not count replica r.
 func (a *DamageMap) without(p id.Partition, r id.Replica) int {
 	sick := a.damaged(p)
 	for _, r := range a.writtenOff[p] {
@@ -96,35 +99,35 @@ func (a *DamageMap) without(p id.Partition, r id.Replica) int {
 	return len(slices.DeleteFunc(sick, func(s id.Replica) bool { return s == r }))
 }
 
-// damaged lists the replicas of a partition that are damaged now.
+// damaged lists the replicas of a partition that are currently damaged.
 func (a *DamageMap) damaged(p id.Partition) (all []id.Replica) {
 	for _, h := range a.byPartition[p] {
-		if h.sick {
+		if h.unhealthy {
 			all = append(all, h.replica)
 		}
 	}
 	return all
 }
 
-// settled notes that a partition's replicas are these, and all of them have caught up: whatever was damaged and is no longer
-// among them does not matter any more.
+// settled records that all of a partition's current replicas have caught up. Damage to former
+// replicas no longer matters.
 func (a *DamageMap) settled(p id.Partition, among func(id.Replica) bool) {
 	a.writtenOff[p] = slices.DeleteFunc(a.writtenOff[p], func(r id.Replica) bool { return !among(r) })
 	for _, h := range a.byPartition[p] {
-		if h.sick && !among(h.replica) {
-			h.sick, h.needless = false, true
+		if h.unhealthy && !among(h.replica) {
+			h.unhealthy, h.removed = false, true
 			a.world.marks.count(MarkReplaced)
 			a.world.trace.event("damage", "replaced", "replica %d of %v is no longer needed", h.replica, p)
 		}
 	}
 }
 
-// whole notes that a replica's log was found whole.
-func (a *DamageMap) whole(r id.Replica) {
-	if h := a.harmed[r]; h != nil && h.sick {
+// markIntact records that a replica's log was found undamaged.
+func (a *DamageMap) markIntact(r id.Replica) {
+	if h := a.byReplica[r]; h != nil && h.unhealthy {
 		if h.compacted && a.world.several() {
 			a.world.marks.count(MarkCompactedRepaired)
 		}
-		h.sick, h.compacted = false, false
+		h.unhealthy, h.compacted = false, false
 	}
 }

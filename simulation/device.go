@@ -8,29 +8,30 @@ import (
 	"troupe/partitions"
 )
 
-// errPower is what every storage step returns once the broker has died inside one. The step that learns of it is the last of
-// its life, so nobody acts on it.
+// errPower is returned by every storage operation once the broker has crashed in one. The instance
+// ends after the current step, so the error has no effect.
 var errPower = errors.New("simulation: the broker is dead")
 
-// errInputOutput is what a failing disk says.
+// errInputOutput is an injected I/O error.
 var errInputOutput = errors.New("simulation: input/output error")
 
-// Device is one life's way to the volume. Every operation is one storage step: the broker may die inside it, or it may fail.
+// Device gives one broker instance access to the volume. Each operation may fail or crash the
+// broker.
 type Device struct {
-	broker string // whose life it is
+	broker string // the broker's name
 	volume *Volume
 	random *rand.Rand
 	plan   *Plan
 	trace  *Trace
-	// crash and fail are how often, in 10,000 steps, the broker dies in one, or one fails; asked anew at every step.
+	// crash and fail return the current number of crashes and errors per 10,000 operations.
 	crash, fail func() int
-	// room is how much of the disk is free; asked anew at every step.
-	room func() int64
-	// dead is set when the broker has died: the volume stays as it was at that moment.
+	// freeBytes returns the current free space.
+	freeBytes func() int64
+	// dead is set once the broker has crashed. The volume then no longer changes.
 	dead bool
 }
 
-// step tells whether an operation happens (nil), fails, or is where the broker dies.
+// step decides whether an operation succeeds (nil), fails or crashes the broker.
 func (d *Device) step(what, name string, size int) error {
 	d.trace.mixString(what)
 	d.trace.mixString(name)
@@ -51,7 +52,7 @@ func (d *Device) step(what, name string, size int) error {
 
 func (d *Device) where(what, name string) string { return d.broker + ", " + what + " of " + name }
 
-// failing is how a storage step fails.
+// failing returns the kind of fault for a failed operation.
 func failing(what string) Fault {
 	if what == "sync" || what == "sync tail" || what == "sync all" {
 		return FaultSyncError
@@ -59,13 +60,13 @@ func failing(what string) Fault {
 	return FaultWriteError
 }
 
-// write is a pwrite. Where it fails or the broker dies, some of it may be done.
+// write models pwrite. After a failure or crash, part of the data may have been written.
 func (d *Device) write(name string, at int64, b []byte) error {
 	if d.dead {
 		return errPower
 	}
 	err := d.step("write", name, len(b))
-	if err == nil && d.room() == 0 && at+int64(len(b)) > d.volume.Size(name) {
+	if err == nil && d.freeBytes() == 0 && at+int64(len(b)) > d.volume.Size(name) {
 		d.plan.count(FaultNoRoom)
 		d.trace.event("disk", "is full", "during a write to %s", name)
 		err = fmt.Errorf("write %s: %w", name, partitions.ErrDiskFull)
@@ -81,7 +82,8 @@ func (d *Device) write(name string, at int64, b []byte) error {
 	return err
 }
 
-// sync is an fsync. Where it fails, the kernel has dropped the pages and believes them clean.
+// sync models fsync. After a failure, the kernel has dropped the dirty pages and considers them
+// clean.
 func (d *Device) sync(name string) error {
 	err := d.step("sync", name, 0)
 	switch {
@@ -131,26 +133,26 @@ func (d *Device) syncDirectory(directory string) error {
 	return nil
 }
 
-// space tells how much room there is.
+// space returns the free and total space.
 func (d *Device) space() partitions.Space {
-	return partitions.Space{Directory: "simulated", Free: d.room(), Total: simulatedBytes}
+	return partitions.Space{Directory: "simulated", Free: d.freeBytes(), Total: simulatedBytes}
 }
 
-// unfinished marks a file that is being written. Whatever bears it at an opening is removed.
-const unfinished = ".new"
+// tempSuffix marks a file that is being written. Such files are removed when a log is opened.
+const tempSuffix = ".new"
 
-// replace puts bytes in place of a file, so that after a crash there is the old content or the new one, whole.
+// replace replaces a file atomically: after a crash it has either the old or the new contents.
 func (d *Device) replace(name string, b []byte) error {
-	if err := d.create(name + unfinished); err != nil {
+	if err := d.create(name + tempSuffix); err != nil {
 		return err
 	}
-	if err := d.write(name+unfinished, 0, b); err != nil {
+	if err := d.write(name+tempSuffix, 0, b); err != nil {
 		return err
 	}
-	if err := d.sync(name + unfinished); err != nil {
+	if err := d.sync(name + tempSuffix); err != nil {
 		return err
 	}
-	if err := d.rename(name+unfinished, name); err != nil {
+	if err := d.rename(name+tempSuffix, name); err != nil {
 		return err
 	}
 	return d.syncDirectory(directoryOf(name))

@@ -12,49 +12,53 @@ import (
 	"troupe/wal"
 )
 
-// brokerDisk is where one life of a broker keeps its logs: on the twin of wal's directory, or on wal's over real files.
+// brokerDisk stores the logs of one broker instance, either in the twin or in wal over real files.
 type brokerDisk interface {
 	actors.Disk
-	// missing looks for acknowledged records in what a power loss at this very moment would leave of the disk. It returns why
-	// they are not there, or nothing.
+	// missing looks for an acknowledged batch in the data that would survive a power loss now. It
+	// returns why the batch is not there, or "".
 	missing(p id.Partition, base id.Offset, sent []byte) string
-	// quarantined tells whether the partition's log was found damaged when it was opened last.
+	// quarantined reports whether the partition's log was found damaged when it was last opened.
 	quarantined(p id.Partition) bool
-	// refusing tells that the register takes nothing any more: an operator has to restart the broker.
-	refusing() bool
-	// cease ends its part in the broker's life. What it holds at this moment is what the next life finds, unless the power goes.
-	cease()
+	// rejecting reports whether the register rejects all writes, so that the broker must be
+	// restarted.
+	rejecting() bool
+	// close detaches the disk from the instance. The next instance finds its current contents,
+	// unless the power fails.
+	close()
 }
 
-// Disk is the twin of wal's directory. It implements brokerDisk. The volume below it outlives it.
+// Disk is the twin of wal's directory, and implements brokerDisk. Its volume outlives it.
 type Disk struct {
 	world  *World
 	device *Device
-	// register says what became of every replica that was ever created here, as the file of that name does.
-	register map[id.Replica]wal.Registration
-	refused  error // why nothing can be added to it
-	// open are the logs in use; doubts remembers those that saw a write or sync fail.
-	open   map[id.Replica]*Twin
-	doubts map[id.Replica]doubt
-	// newest are the logs opened last for each replica, closed or not.
+	// register has the state of every replica that was ever created here, like the register file.
+	register    map[id.Replica]wal.Registration
+	registerErr error // set once the register rejects writes
+	// open holds the logs in use. failures records those on which a write or sync failed.
+	open     map[id.Replica]*Twin
+	failures map[id.Replica]failure
+	// newest holds the most recently opened log of each replica, even if it is closed.
 	newest map[id.Replica]*Twin
-	// earlier are those of the life before: what is durable of a log that this one has not opened yet.
+	// earlier holds the logs of earlier instances. They show what is durable in a log that this
+	// instance has not opened yet.
 	earlier map[id.Replica]*Twin
 }
 
-// doubt is wal's: a failure in use poisons a log, so that nothing above durable is believed; one while it opened does not.
-type doubt struct {
+// failure records an I/O error as wal does. An error during use poisons a log, so that no entry
+// above durable is trusted. An error while opening it does not.
+type failure struct {
 	poisoned bool
 	durable  id.Index
 }
 
 const registerFile = "register"
 
-// openDisk reads the register and writes it anew, as wal does.
+// openDisk reads the register and rewrites it, as wal does.
 func openDisk(w *World, d *Device, earlier map[id.Replica]*Twin) (*Disk, error) {
 	disk := &Disk{
 		world: w, device: d, register: map[id.Replica]wal.Registration{}, open: map[id.Replica]*Twin{},
-		doubts: map[id.Replica]doubt{}, newest: map[id.Replica]*Twin{}, earlier: earlier,
+		failures: map[id.Replica]failure{}, newest: map[id.Replica]*Twin{}, earlier: earlier,
 	}
 	b, err := d.volume.ReadFile(registerFile)
 	if err != nil {
@@ -72,7 +76,7 @@ func openDisk(w *World, d *Device, earlier map[id.Replica]*Twin) (*Disk, error) 
 	return disk, d.replace(registerFile, whole)
 }
 
-// remembered lists the logs opened last for each replica in all lives so far.
+// remembered returns the most recently opened log of each replica, across all instances.
 func (d *Disk) remembered() map[id.Replica]*Twin {
 	all := map[id.Replica]*Twin{}
 	if d != nil {
@@ -82,10 +86,11 @@ func (d *Disk) remembered() map[id.Replica]*Twin {
 	return all
 }
 
-// note makes the fate of a replica durable in the register. After a failure its end is uncertain: nothing is added any more.
+// note durably records a replica's state in the register. After a failure the end of the file is
+// uncertain, so all further writes are rejected.
 func (d *Disk) note(r wal.Registration) error {
-	if d.refused != nil {
-		return d.refused
+	if d.registerErr != nil {
+		return d.registerErr
 	}
 	b, err := d.device.volume.ReadFile(registerFile)
 	if err == nil {
@@ -95,14 +100,14 @@ func (d *Disk) note(r wal.Registration) error {
 		err = d.device.sync(registerFile)
 	}
 	if err != nil {
-		d.refused = fmt.Errorf("register: %w: %w", partitions.ErrPoisoned, err)
-		return d.refused
+		d.registerErr = fmt.Errorf("register: %w: %w", partitions.ErrPoisoned, err)
+		return d.registerErr
 	}
 	d.register[r.Replica] = r
 	return nil
 }
 
-// Registered tells whether a replica was ever created here.
+// Registered reports whether a replica was ever created here.
 func (d *Disk) Registered(r id.Replica) bool {
 	_, ok := d.register[r]
 	return ok
@@ -131,18 +136,18 @@ func (d *Disk) Held() map[id.Replica]id.Partition {
 	return held
 }
 
-// Create makes the durable beginning of a replica's log, and registers it.
-func (d *Disk) Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error {
+// Create durably creates a replica's log and registers it.
+func (d *Disk) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
 	if found, ok := d.register[r]; ok {
 		if found.Removed {
 			return wal.ErrRemoved
 		}
 		return nil
 	}
-	if d.refused != nil {
-		return d.refused // what was written of an earlier attempt may be durable, and its log must stay
+	if d.registerErr != nil {
+		return d.registerErr // an earlier attempt's registration may be durable, so its log must stay
 	}
-	if err := d.twin(p, r).born(birth, state); err != nil {
+	if err := d.twin(p, r).create(initial, state); err != nil {
 		return err
 	}
 	return d.note(wal.Registration{Replica: r, Partition: p})
@@ -154,7 +159,7 @@ func (d *Disk) twin(p id.Partition, r id.Replica) *Twin {
 	}
 }
 
-// replicaDirectory is where wal keeps a replica's log.
+// replicaDirectory returns the directory in which wal stores a replica's log.
 func replicaDirectory(p id.Partition, r id.Replica) string {
 	return fmt.Sprintf("replicas/%v-p%d-r%d", p.Topic, p.Number, r)
 }
@@ -172,8 +177,8 @@ func (d *Disk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	}
 	t := d.twin(p, r)
 	alive := !d.device.dead
-	old, doubted := d.doubts[r]
-	known := knowledge{doubt: old, doubted: doubted}
+	old, failed := d.failures[r]
+	known := knowledge{failure: old, failed: failed}
 	err := t.open(&known)
 	if alive && d.device.dead {
 		d.world.plan.count(FaultCrashInOpen)
@@ -182,31 +187,31 @@ func (d *Disk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		if errors.Is(err, partitions.ErrDamaged) {
 			d.world.damaged(p, r, err.Error())
 		} else {
-			d.doubts[r] = doubt{poisoned: known.poisoned, durable: max(known.durable, t.recovered.Durable)}
+			d.failures[r] = failure{poisoned: known.poisoned, durable: max(known.durable, t.recovered.Durable)}
 		}
 		return nil, fmt.Errorf("open replica %d of %v: %w", r, p, err)
 	}
-	delete(d.doubts, r)
-	d.world.opened(p, r, t.recovered, doubted)
+	delete(d.failures, r)
+	d.world.opened(p, r, t.recovered, failed)
 	d.open[r], d.newest[r] = t, t
 	return t, nil
 }
 
-// refusing implements brokerDisk.
-func (d *Disk) refusing() bool { return d.refused != nil }
+// rejecting implements brokerDisk.
+func (d *Disk) rejecting() bool { return d.registerErr != nil }
 
-// cease implements brokerDisk. The volume is as it is.
-func (d *Disk) cease() {}
+// close implements brokerDisk. The volume needs no cleanup.
+func (d *Disk) close() {}
 
-// released takes back a log whose owner has closed it.
+// released records that a log was closed.
 func (d *Disk) released(t *Twin) {
 	delete(d.open, t.owner)
 	if t.poison != nil {
-		d.doubts[t.owner] = doubt{poisoned: !errors.Is(t.poison, partitions.ErrDiskFull), durable: t.durable}
+		d.failures[t.owner] = failure{poisoned: !errors.Is(t.poison, partitions.ErrDiskFull), durable: t.durable}
 	}
 }
 
-// Remove deletes a replica's log for good and notes in the register that this was meant.
+// Remove deletes a replica's log permanently, and records in the register that this was intended.
 func (d *Disk) Remove(p id.Partition, r id.Replica) error {
 	found, ok := d.register[r]
 	if !ok {
@@ -226,7 +231,7 @@ func (d *Disk) Remove(p id.Partition, r id.Replica) error {
 	return d.device.syncDirectory(t.directory)
 }
 
-// Space tells how much room there is.
+// Space returns the free and total space.
 func (d *Disk) Space() (partitions.Space, error) {
 	return d.device.space(), nil
 }

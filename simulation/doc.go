@@ -1,73 +1,88 @@
-// Package simulation breaks brokers on purpose, one or several. It runs the production actors, replicas and codecs on one goroutine, under a virtual
-// clock and on a disk that forgets what was not synced. Simulated clients produce and consume through real frames. What they saw is checked at the
-// end of the run, and much of it at every step.
+// Package simulation tests one or several brokers deterministically under injected faults. It runs
+// the production actors, replicas and codecs on one goroutine, with a virtual clock and a disk that
+// can lose unsynced data. Simulated clients produce and consume through real frames. Their history
+// is checked at the end of the run, and many invariants are checked at every step.
 //
-// One seed draws everything, through named streams (streams.go). A running hash covers every event. The same seed gives the same hash in any process
-// and under any GOMAXPROCS. A process runs one simulation at a time, because raft takes its randomness from a global variable that the run replaces.
+// One seed determines everything, through named random streams (streams.go). A running hash covers
+// every event. The same seed gives the same hash in any process and under any GOMAXPROCS. A process
+// runs one simulation at a time, because raft takes its randomness from a global variable that the
+// run replaces.
 //
-// Only the clock, the order of steps, the pool, the sockets and the disk are replaced. The package never reads a real clock, opens a socket or starts
-// a goroutine, and it touches files only with Config.RealDisk or compaction.
+// Only the clock, the order of steps, the worker pool, the sockets and the disk are replaced. A run
+// never reads a real clock, opens a socket or starts a goroutine, and it touches files only with
+// Config.RealDisk or compaction.
 //
 // # Disks
 //
-// The disk is a twin of package wal. It writes the same bytes through wal's codecs and decides by wal.Survey, on a volume that forgets.
-// conformance_test.go compares the two, bytes included.
+// By default, logs are stored by the twin, an in-memory reimplementation of package wal. It writes
+// the same bytes through wal's codecs and recovers with wal.Survey, on a volume that models the
+// page cache. conformance_test.go compares the two, bytes included.
 //
-// With Config.RealDisk it is wal itself, over real files in memory. A mirror knows which bytes were synced. At a power loss it drops the others, and
-// lays the rest out in another directory for the next start. Steps are then those that wal.Steps sees, so errors within tidwall/wal occur in the twin
-// only.
+// With Config.RealDisk, wal itself runs over real files in memory. A mirror tracks which bytes were
+// synced. At a power loss it drops unsynced data and writes the rest to another directory for the
+// next start. Faults are then injected only at the operations that wal.Steps reports, so errors
+// inside tidwall/wal occur only in the twin.
 //
-// Some runs damage synced bytes (damage.go). Clients must be told of the damage, or not be harmed by it. A report of damage in a run without any is a
-// false alarm. A map of the damage (damage_map.go) keeps it to fewer replicas than a quorum, so that it excuses no loss.
+// Some runs corrupt synced data (damage.go). Clients must either receive an error for the damage or
+// be unaffected by it. A report of damage in a run without any is a violation. The damage map
+// (damage_map.go) limits damage to less than a quorum of replicas, so that it excuses no data loss.
 //
 // # Faults, operations and scenarios
 //
-// All that a seed draws goes through a plan (plan.go), which numbers each fault and each operation and can leave any of them out. So a run that broke
-// a promise shrinks by itself to those that it needs (shrink.go). A scenario (scenario.go) is a run whose faults and load are written down:
-// scenarios/*.txt are the regressions that have a name. planted_test.go takes away the fsync, the repair, the sequence check and more, to prove that
-// runs notice.
-//
-//   - Some clients speak Kafka's protocol to the production sessions (connecting.go, kafka_client.go). Their requests are translated
-//     (kafka_translator.go), and what they hear of brokers and leaders is checked against the facts (kafka_metadata.go).
-//   - Members of consumer groups of both kinds share partitions (group_member.go, group_classic.go). Their partitions and commits are judged with the
-//     rest (oracle/groups.go). In the end every group must have settled and read everything.
-//   - Some clusters are half upgraded: brokers that behave as the first release's do are replaced one by one (upgrade.go).
-//   - An operator adds and removes brokers and moves replicas under load (operator.go, drain_task.go).
+// Every fault and operation that a seed draws goes through a plan (plan.go), which numbers it and
+// can disable it. A failing run can therefore be shrunk automatically to the faults and operations
+// that it needs (shrink.go). A scenario (scenario.go) is a run with scripted faults and load;
+// scenarios/*.txt are the named regression tests. planted_test.go removes the fsync, the repair,
+// the sequence check and more, to prove that runs detect such bugs.
+//   - Some clients use the Kafka protocol against the production sessions (connecting.go,
+//     kafka_client.go). Their requests are translated (kafka_translator.go), and the metadata that
+//     they receive is checked against the cluster's history (kafka_metadata.go).
+//   - Members of both kinds of consumer group share partitions (group_member.go, group_classic.go).
+//     The oracle checks their assignments and commits (oracle/groups.go). At the end, every group
+//     must be stable and have read everything.
+//   - Some clusters start half upgraded: brokers that behave like an earlier release are upgraded
+//     one by one (upgrade.go).
+//   - An operator adds and removes brokers and moves replicas under load (operator.go,
+//     drain_task.go).
 //
 // # Compaction
 //
-// Some seeds give records keys and compact their topics (compaction_options.go, compaction_clients.go). They
-// use real files, because the twin has no compacted segments. A checker keeps each partition's committed
-// history (compaction_history.go) and compares every manifest with the definition of compaction applied to
-// it (compaction_manifests.go). A reader may skip only the records that such a manifest has removed
-// (oracle/compaction.go). After the faults, every replica must shrink to its live keys (compaction_rest.go).
+// Some seeds give records keys and compact their topics (compaction_options.go,
+// compaction_clients.go). They use real files, because the twin has no compacted segments. A
+// checker keeps each partition's committed history (compaction_history.go) and compares every
+// manifest with the definition of compaction applied to it (compaction_manifests.go). A reader may
+// skip only the records that such a manifest has removed (oracle/compaction.go). After the faults,
+// every replica must shrink to its live keys (compaction_rest.go).
 //
 // # Transactions
 //
-// Some seeds have transactional clients on topics of their own (transaction_workload.go). Producers use the
-// native protocol and both of Kafka's (transaction_producer.go, kafka_transactions.go), and some of them
-// form a copying group (transaction_copier.go). A reference model follows each partition's committed entries
-// (transaction_history.go). Every marker, response, committed read (transaction_reader.go) and stable offset
-// must agree with it.
+// Some seeds have transactional clients on topics of their own (transaction_workload.go). Producers
+// use the native protocol and both of Kafka's (transaction_producer.go, kafka_transactions.go), and
+// some of them form a copying group (transaction_copier.go). A reference model follows each
+// partition's committed entries (transaction_history.go). Every marker, response, committed read
+// (transaction_reader.go) and stable offset must agree with it.
 //
 // # Queues
 //
-// Some seeds have work queues on a topic of their own (queue_workload.go, queue_admin.go). Native workers
-// (queue_native.go) and Kafka share consumers (queue_member.go) record what they receive and acknowledge.
-// queue_history.go adds the committed records and dead letters, and oracle/queues.go checks the result.
-// queue_replicas.go compares the replicas' states.
+// Some seeds have work queues on a topic of their own (queue_workload.go, queue_admin.go). Native
+// workers (queue_native.go) and Kafka share consumers (queue_member.go) record what they receive
+// and acknowledge. queue_history.go adds the committed records and dead letters, and
+// oracle/queues.go checks the result. queue_replicas.go compares the replicas' states.
 //
 // # Several brokers
 //
-// The network between brokers keeps the promise of actors.Peers and no other (network.go, cuts.go), and gossip errs. A checker (replica_checker.go)
-// remembers which replica led, voted and held what, across restarts and wiped disks, and compares each step with that. Just after a change of leader,
-// a client asks every broker what it knows (leader_probe.go). No broker may show what an earlier leader told once it has heard of a later one
-// (read_recorder.go).
+// The network between brokers gives only the guarantees of actors.Peers (network.go, cuts.go), and
+// gossip is late and sometimes wrong. A checker (replica_checker.go) records every replica's terms,
+// votes and entries, across restarts and wiped disks, and compares each step with that record.
+// Right after a leader change, a client queries every broker (leader_probe.go). A broker that knows
+// of a newer leader must not return results from an older one (read_recorder.go).
 //
-// At the end everything is healed, but some brokers stay away for ever. The others must take writes, hold everything that was acknowledged, and catch
-// up with their leaders.
+// At the end all faults are healed, but some brokers may stay down or unreachable permanently. The
+// others must accept writes, hold everything that was acknowledged, and catch up with their
+// leaders.
 //
-// Start reading at run.go (what a run is), then broker.go and cluster.go (what is replaced), scheduler.go (how the order of steps is drawn), disk.go
-// and volume.go (what a crash loses; real_disk.go and mirror.go do the same for real files), plan.go (what goes wrong), replica_checker.go and the
-// package oracle (what must hold).
+// Start reading at run.go (the phases of a run), then broker.go and cluster.go (what is replaced),
+// scheduler.go (how the order of steps is drawn), disk.go and volume.go (what a crash loses;
+// real_disk.go and mirror.go do the same for real files), plan.go (which faults happen), and
+// replica_checker.go and package oracle (the invariants).
 package simulation

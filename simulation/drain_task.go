@@ -9,23 +9,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// drainTask is a broker that the operator drains for a while, or until it may leave for ever. It is looked at again and again, as
-// people do: what was asked may have been lost, or may be asked of a broker that does not know yet.
+// drainTask drains a broker, either temporarily or to decommission it. The operator polls it,
+// because a command may be lost or reach a broker with an outdated catalog.
 type drainTask struct {
 	node  id.Node
-	until time.Duration // when it is to be filled again; 0: it is to leave
+	until time.Duration // when to undo the drain; 0 to decommission the broker
 	done  bool
-	// refused is why the catalog cannot spare the broker.
-	refused error
-	// asked: the answer to a command is awaited, until patience is over.
-	asked    bool
-	patience time.Duration
+	// rejection is the reason why the catalog cannot spare the broker.
+	rejection error
+	// pending is set while a command awaits its response, which it does until deadline.
+	pending  bool
+	deadline time.Duration
 }
 
-// lookEvery is how often the operator looks at a drainTask; askPatience is how long it waits for an answer.
+// pollInterval is how often the operator polls a drainTask. commandTimeout is how long it waits for
+// a response.
 const (
-	lookEvery   = 200 * time.Millisecond
-	askPatience = 2 * time.Second
+	pollInterval   = 200 * time.Millisecond
+	commandTimeout = 2 * time.Second
 )
 
 func (t *drainTask) purpose() string {
@@ -35,35 +36,35 @@ func (t *drainTask) purpose() string {
 	return "decommission"
 }
 
-// start takes on a drainTask, unless there is one about the same broker.
+// start starts a drainTask, unless the broker already has one.
 func (o *Operator) start(t *drainTask) {
-	if o.about(t.node) != nil {
+	if o.taskFor(t.node) != nil {
 		return
 	}
 	o.world.trace.event("operator", "drain", "broker %v: %s started", t.node, t.purpose())
 	o.drains = append(o.drains, t)
-	o.look(t)
+	o.poll(t)
 }
 
-// about finds the drainTask of a broker; nil: there is none.
-func (o *Operator) about(node id.Node) *drainTask {
+// taskFor returns a broker's unfinished drainTask, or nil.
+func (o *Operator) taskFor(node id.Node) *drainTask {
 	if i := slices.IndexFunc(o.drains, func(t *drainTask) bool { return t.node == node && !t.done }); i >= 0 {
 		return o.drains[i]
 	}
 	return nil
 }
 
-func (o *Operator) look(t *drainTask) {
+func (o *Operator) poll(t *drainTask) {
 	if t.done {
 		o.drains = slices.DeleteFunc(o.drains, func(other *drainTask) bool { return other == t })
 		return
 	}
-	o.world.scheduler.At(o.world.cluster.own, lookEvery, func() { o.look(t) })
+	o.world.scheduler.At(o.world.cluster.scope, pollInterval, func() { o.poll(t) })
 	b, s := o.contact(), o.catalog()
 	if s != nil && s.Nodes[t.node] == nil && !slices.ContainsFunc(o.world.cluster.brokers, func(b *Broker) bool { return b.identity == t.node }) {
 		o.end(t, "never joined the cluster")
 	}
-	if b == nil || s == nil || s.Nodes[t.node] == nil || t.asked && o.world.scheduler.Now() < t.patience {
+	if b == nil || s == nil || s.Nodes[t.node] == nil || t.pending && o.world.scheduler.Now() < t.deadline {
 		return
 	}
 	state, over := s.Nodes[t.node].State, t.until > 0 && o.world.scheduler.Now() >= t.until
@@ -73,32 +74,33 @@ func (o *Operator) look(t *drainTask) {
 	case over && state == catalog.Active:
 		o.end(t, "accepts replicas again")
 	case over:
-		o.ask(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node}, done) })
-	case state == catalog.Active && o.world.damageMap.sick(catalog.Partition()) > 0: // it may shrink to what is damaged
+		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node}, done) })
+	case state == catalog.Active && o.world.damageMap.unhealthy(catalog.Partition()) > 0:
+		// the catalog might shrink to its damaged replicas
 	case state == catalog.Active:
-		o.ask(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node, On: true}, done) })
+		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node, On: true}, done) })
 	case t.until == 0 && len(s.Holding(t.node)) == 0:
-		o.ask(t, func(done func(error)) { b.node.Router().Dismiss(catalog.Dismiss{Node: t.node}, done) })
+		o.send(t, func(done func(error)) { b.node.Router().Dismiss(catalog.Dismiss{Node: t.node}, done) })
 	}
 }
 
-// ask gives a command. One that the catalog refuses because the broker cannot be spared ends the drainTask, if it has not begun to
-// drain.
-func (o *Operator) ask(t *drainTask, command func(done func(error))) {
-	t.asked, t.patience = true, o.world.scheduler.Now()+askPatience
+// send sends a command. If the catalog rejects it because the broker cannot be spared, the task
+// ends, unless draining has begun.
+func (o *Operator) send(t *drainTask, command func(done func(error))) {
+	t.pending, t.deadline = true, o.world.scheduler.Now()+commandTimeout
 	command(func(err error) {
-		t.asked = false
+		t.pending = false
 		s := o.catalog()
 		if errors.Is(err, catalog.ErrNodeInUse) && s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State == catalog.Active {
-			t.refused = err
+			t.rejection = err
 			o.world.marks.count(MarkSpareless)
 			o.end(t, "cannot be removed")
 		}
 	})
 }
 
-// relent ends every drain.
-func (o *Operator) relent() {
+// undoDrains ends every temporary drain.
+func (o *Operator) undoDrains() {
 	for _, t := range o.drains {
 		if t.until > 0 {
 			t.until = min(t.until, o.world.scheduler.Now())
@@ -111,7 +113,8 @@ func (o *Operator) end(t *drainTask, how string) {
 	o.world.trace.event("operator", "drain", "%v %s", t.node, how)
 }
 
-// left has a broker that was dismissed end. Its machine comes back as another, with an empty disk, at once or when one is to join.
+// left shuts down a decommissioned broker. Its machine returns as a new broker with an empty disk,
+// immediately or at a later join.
 func (o *Operator) left(t *drainTask) {
 	o.end(t, "has left the cluster permanently")
 	o.world.marks.count(MarkDismissed)
@@ -119,8 +122,8 @@ func (o *Operator) left(t *drainTask) {
 	if i := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.identity == t.node }); i >= 0 {
 		b := c.brokers[i]
 		c.renew(b, "after leaving the cluster")
-		if !o.world.trouble {
-			o.world.healed = o.world.scheduler.Now() // it may have led something
+		if !o.world.injecting {
+			o.world.healed = o.world.scheduler.Now() // it may have been a leader
 		}
 		b.absent = !chance(o.random, 60) || !o.world.plan.strike(FaultJoin, b.name+" as a new broker")
 	}

@@ -12,17 +12,18 @@ import (
 	"troupe/wal"
 )
 
-// promised demands that what is acknowledged at this very moment is durable: on a quorum of the replicas, or where less was
-// asked for, on one.
-func (c *Cluster) promised(to string, acks protocol.Acks, p id.Partition, base id.Offset, sent []byte) {
+// checkDurable checks that a batch is durable at the moment it is acknowledged: on a quorum of
+// replicas, or on one if the request asked for less.
+func (c *Cluster) checkDurable(to string, acks protocol.Acks, p id.Partition, base id.Offset, sent []byte) {
 	w := c.world
-	// A leader's disk alone may have been overruled by the next one while its answer was on the way.
+	// A write to the leader alone may be overwritten by the next leader while the response is in
+	// flight.
 	if acks == protocol.AcksNone || acks == protocol.AcksLeader && w.several() || w.deleted[id.Partition{Topic: p.Topic}] {
 		return
 	}
 	quorum := 1
 	if acks == protocol.AcksQuorum {
-		// What was damaged may be where it was durable.
+		// The batch may have been durable on the replicas that were damaged since.
 		quorum = w.replicas.quorum(p) - len(w.damageMap.damaged(p))
 	}
 	holders := 0
@@ -58,10 +59,10 @@ func (d *Disk) missing(p id.Partition, base id.Offset, sent []byte) string {
 	return why
 }
 
-// lacks is missing for one replica's log.
+// lacks is like missing for one replica's log.
 func (d *Disk) lacks(t *Twin, base id.Offset, sent []byte) string {
 	if base < t.front {
-		return "" // it was durable, and deleted since
+		return "" // it was durable, and has been deleted since
 	}
 	i := t.holding(base)
 	if i == len(t.entries) || t.entries[i].base != base {

@@ -8,8 +8,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// expected is where a producer that expects wants its next batch: mostly where it believes the partition ends, at times
-// beside it. Others do not care.
+// expected returns the expected offset for the next batch of a conditional producer: usually the
+// known end of the log, sometimes a nearby offset. For other producers it returns NoOffset.
 func (s *stream) expected() id.Offset {
 	if s.producer.kind != producingExpecting {
 		return protocol.NoOffset
@@ -20,8 +20,8 @@ func (s *stream) expected() id.Offset {
 	return s.end
 }
 
-// met holds the broker to an expectation: what was appended is where it was to be, and nowhere else.
-func (s *stream) met(b *sending, base id.Offset) {
+// checkExpectedOffset checks that a batch was appended at its expected offset.
+func (s *stream) checkExpectedOffset(b *sending, base id.Offset) {
 	if b.Expected == protocol.NoOffset {
 		return
 	}
@@ -35,10 +35,11 @@ func (s *stream) met(b *sending, base id.Offset) {
 	s.end = base + id.Offset(len(b.Values))
 }
 
-// mismatch learns where the partition ends from a refusal that says so, unless a leader says it whose successor has been heard.
+// mismatch learns the end of the log from an offset mismatch error, and reports whether it did. It
+// ignores errors from a leader whose successor is already known.
 func (s *stream) mismatch(b *sending, term id.Term, err error) bool {
-	var refused *protocol.Error
-	if !errors.As(err, &refused) || refused.Code != protocol.CodeOffsetMismatch {
+	var rejection *protocol.Error
+	if !errors.As(err, &rejection) || rejection.Code != protocol.CodeOffsetMismatch {
 		return false
 	}
 	if term < s.term {
@@ -46,16 +47,16 @@ func (s *stream) mismatch(b *sending, term id.Term, err error) bool {
 		return false
 	}
 	s.term = term
-	w, end := s.producer.world, refused.Details.LogEnd
-	if b.Expected == protocol.NoOffset || end == b.Expected || refused.Details.Asked != b.Expected {
+	w, end := s.producer.world, rejection.Details.LogEnd
+	if b.Expected == protocol.NoOffset || end == b.Expected || rejection.Details.Asked != b.Expected {
 		w.violate(oracle.NewViolation("expectation-ignored", "%s required %v to end at offset %d; "+
 			"the produce was rejected, but the error does not match that request: %v",
-			s.producer.client.name, b.Partition, b.Expected, refused))
+			s.producer.client.name, b.Partition, b.Expected, rejection))
 	}
 	w.marks.count(MarkExpectationRefused)
 	w.history.Lists = append(w.history.Lists, &oracle.List{
 		Client: -1 - b.Client, Partition: b.Partition, Invoked: b.tried, Completed: w.scheduler.Now(), Latest: end, Proposed: true,
-		Earliest: refused.Details.LogStart, Weak: w.several(),
+		Earliest: rejection.Details.LogStart, Weak: w.several(),
 	})
 	s.end = end
 	return true

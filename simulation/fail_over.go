@@ -10,14 +10,14 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Ending is how the life of a leader ends in a study of fail-over.
+// Ending is the way in which the leader goes down in a failover study.
 type Ending int
 
 // The endings.
 const (
-	EndingKilled  Ending = iota // the process dies: its links break at once
-	EndingPower                 // the machine dies: its links fall silent, and their ends are noticed late
-	EndingStopped               // it is stopped in order, and yields before it goes
+	EndingKilled  Ending = iota // the process dies, and its links break immediately
+	EndingPower                 // the machine dies, and its links go silent until they time out
+	EndingStopped               // it hands over leadership and shuts down gracefully
 	endings
 )
 
@@ -26,33 +26,34 @@ func Endings() []Ending { return []Ending{EndingKilled, EndingPower, EndingStopp
 
 var endingNames = [endings]string{"killed", "power loss", "stopped"}
 
-// String says what became of the leader.
+// String returns the ending's name.
 func (e Ending) String() string { return endingNames[e] }
 
-// FailOver is what became of a run whose only fault is the end of a partition's leader. Three replicas, one idempotent
-// producer that writes all the time, connected to another broker.
+// FailOver is the result of a run whose only fault is the loss of a partition's leader. The
+// partition has three replicas. One idempotent producer writes continuously through another broker.
 type FailOver struct {
 	Seed   uint64
 	Ending Ending
-	// Delay is how long nobody could write: from the leader's death until the first batch made after it is acknowledged. For a
-	// leader that is stopped it is the longest that any batch took around then.
+	// Delay is how long writes were unavailable: from the leader's death until the first batch
+	// created after it is acknowledged. For a graceful stop it is the highest latency of any batch
+	// around that time.
 	Delay     time.Duration
 	Hash      string
 	Violation *oracle.Violation `json:",omitempty"`
 }
 
-// In a study of fail-over:
+// The phases of a failover study.
 const (
-	// studySettles is how long a new cluster rests before it is disturbed.
+	// studySettles is how long the new cluster idles before the load starts.
 	studySettles = 15 * time.Second
-	// studyLoad is how long it is written to by then, and a random part of that longer.
+	// studyLoad is the minimum duration of the load before the fault. A random part of it is added.
 	studyLoad = 2 * time.Second
-	// studyWatches is how long it is watched afterwards.
+	// studyWatches is how long to wait for writes to resume.
 	studyWatches = 30 * time.Second
-	studySlack   = time.Second // before the end of a leader, in which its last batches were made
+	studySlack   = time.Second // batches created this long before a graceful stop also count
 )
 
-// StudyFailOver runs one seed of the study. Like Run, only one may run in a process at a time.
+// StudyFailOver runs one seed of the study. As with Run, a process can run only one at a time.
 func StudyFailOver(seed uint64, nodes int, ending Ending) *FailOver {
 	w := newWorld(Config{Seed: seed, Nodes: max(nodes, 3), calm: true})
 	defer w.takeRandomness()()
@@ -62,7 +63,8 @@ func StudyFailOver(seed uint64, nodes int, ending Ending) *FailOver {
 	return s.result
 }
 
-// calm takes out of the options what would disturb a study, and leaves a network and disks as slow as they are at times.
+// calm disables the options that would disturb a study. The network and disks are still sometimes
+// slow.
 func (o *Options) calm() {
 	o.Topics, o.Partitions, o.Pace, o.Patience = 1, 1, 10*time.Millisecond, time.Second
 	o.SlowDisk, o.ScrubBytes, o.TrimEvery, o.RoughBirth, o.Late, o.Earlier = 20*time.Millisecond, 0, 0, false, 0, nil
@@ -88,7 +90,7 @@ func (s *study) run() {
 	w.load = true
 	s.producer = newProducer(w, 0, producingIdempotent)
 	w.producers = append(w.producers, s.producer)
-	s.producer.client.home = s.beside(s.leader())
+	s.producer.client.home = s.otherBroker(s.leader())
 	s.producer.Start()
 	s.pass(studyLoad + time.Duration(s.random.Int64N(int64(studyLoad))))
 	leader := s.leader()
@@ -97,7 +99,7 @@ func (s *study) run() {
 			w.replicas.group(s.partition()).leader))
 		return
 	}
-	if leader.own.over = true; s.result.Ending == EndingStopped { // it does not come back
+	if leader.scope.over = true; s.result.Ending == EndingStopped { // prevents its restart
 		s.stop(leader)
 		return
 	}
@@ -108,7 +110,7 @@ func (s *study) pass(d time.Duration) { s.world.scheduler.Run(s.world.scheduler.
 
 func (s *study) partition() id.Partition { return id.Partition{Topic: s.topic.ID} }
 
-// leader is the broker that leads the partition; nil: none ever did.
+// leader returns the broker that leads the partition, or nil if none ever did.
 func (s *study) leader() *Broker {
 	node := s.world.replicas.nodeOf(s.world.replicas.group(s.partition()).leader)
 	i := slices.IndexFunc(s.world.cluster.brokers, func(b *Broker) bool { return b.identity == node })
@@ -118,13 +120,13 @@ func (s *study) leader() *Broker {
 	return s.world.cluster.brokers[i]
 }
 
-// beside draws another broker.
-func (s *study) beside(b *Broker) *Broker {
+// otherBroker returns a random broker other than b.
+func (s *study) otherBroker(b *Broker) *Broker {
 	others := slices.DeleteFunc(slices.Clone(s.world.cluster.brokers), func(other *Broker) bool { return other == b })
 	return others[s.random.IntN(len(others))]
 }
 
-// kill ends the leader at once, and waits until somebody can write again.
+// kill kills the leader and waits until writes succeed again.
 func (s *study) kill(leader *Broker) {
 	w := s.world
 	died, made := w.scheduler.Now(), len(w.history.Sends)
@@ -144,7 +146,7 @@ func (s *study) kill(leader *Broker) {
 	}
 }
 
-// stop has the leader stop in order, and looks how long batches take meanwhile.
+// stop shuts the leader down gracefully and measures the latency of batches meanwhile.
 func (s *study) stop(leader *Broker) {
 	w := s.world
 	since := w.scheduler.Now() - studySlack
@@ -164,10 +166,10 @@ func (s *study) stop(leader *Broker) {
 	}
 }
 
-// Bar is how long writing may be impossible.
+// Bar holds the limits on write unavailability. Most is the maximum.
 type Bar struct{ Median, P99, Most time.Duration }
 
-// Bar returns what an ending must keep to.
+// Bar returns the limits for an ending.
 func (e Ending) Bar() Bar {
 	if e == EndingStopped {
 		return Bar{Median: 500 * time.Millisecond, P99: 500 * time.Millisecond, Most: 500 * time.Millisecond}

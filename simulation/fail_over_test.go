@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestWritesResume is the short form of `troupe-sim --study failover`: time is virtual, so its bars can be demanded.
+// TestWritesResume is the short form of `troupe-sim --study failover`. Time is virtual, so the
+// limits can be enforced.
 func TestWritesResume(t *testing.T) {
 	if !apart(t) {
 		return
@@ -26,11 +27,11 @@ func TestWritesResume(t *testing.T) {
 				delays = append(delays, r.Delay)
 			}
 			slices.Sort(delays)
-			median, most := delays[(len(delays)-1)/2], delays[len(delays)-1]
-			t.Logf("median %v, longest %v", median, most)
+			median, longest := delays[(len(delays)-1)/2], delays[len(delays)-1]
+			t.Logf("median %v, longest %v", median, longest)
 			bar := ending.Bar()
-			if median > bar.Median || most > bar.Most {
-				t.Errorf("writes resume after %v at the median, %v at most; the bars are %v and %v", median, most, bar.Median, bar.Most)
+			if median > bar.Median || longest > bar.Most {
+				t.Errorf("writes resume after %v at the median, %v at most; the bars are %v and %v", median, longest, bar.Median, bar.Most)
 			}
 		})
 	}

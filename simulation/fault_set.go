@@ -10,14 +10,14 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// FaultSet is the kinds of fault that may happen. The zero set is all of them.
+// FaultSet is a set of enabled fault kinds. The zero value enables all of them.
 type FaultSet struct{ without [faultKinds]bool }
 
-// ErrUnknownFault is a name that no kind of fault bears.
+// ErrUnknownFault is returned for a name that is not a fault kind.
 var ErrUnknownFault = errors.New("unknown fault")
 
-// follows tells which kinds nobody plans: each comes about by another, and is chosen with it.
-var follows = map[Fault]Fault{
+// causedBy maps each kind that is not injected directly to the kind that causes it.
+var causedBy = map[Fault]Fault{
 	FaultCrashInOpen: FaultCrashInDisk, FaultNoRoom: FaultDiskFull, FaultTickBurst: FaultPause, FaultRetry: FaultCutConnection,
 }
 
@@ -30,7 +30,7 @@ func AllFaults() []Fault {
 	return all
 }
 
-// only is the set of these kinds.
+// only returns the set of the given kinds.
 func only(kinds []Fault) (set FaultSet) {
 	for i := range set.without {
 		set.without[i] = !slices.Contains(kinds, Fault(i))
@@ -38,7 +38,8 @@ func only(kinds []Fault) (set FaultSet) {
 	return set
 }
 
-// ParseFaults reads "all", "none", or names with commas between them. A kind that comes about by another brings that along.
+// ParseFaults parses "all", "none" or a comma-separated list of names. Naming a kind also enables
+// the kind that causes it.
 func ParseFaults(text string) (FaultSet, error) {
 	set := only(nil)
 	switch text {
@@ -53,7 +54,7 @@ func ParseFaults(text string) (FaultSet, error) {
 			return FaultSet{}, err
 		}
 		set.without[kind] = false
-		if cause, ok := follows[kind]; ok {
+		if cause, ok := causedBy[kind]; ok {
 			set.without[cause] = false
 		}
 	}
@@ -72,10 +73,10 @@ func parseFault(name string) (Fault, error) {
 		ErrUnknownFault, name, catalog.Nearest(name, names))
 }
 
-// Has tells whether a kind may happen.
+// Has reports whether a kind is enabled.
 func (s FaultSet) Has(kind Fault) bool { return !s.without[kind] }
 
-// String writes what ParseFaults reads.
+// String formats the set for ParseFaults.
 func (s FaultSet) String() string {
 	var names []string
 	for i, without := range s.without {
@@ -101,7 +102,7 @@ func (s *FaultSet) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// ParseStrikes reads a selection of faults.
+// ParseStrikes parses a selection of faults.
 func ParseStrikes(text string) (Selection, error) {
 	s, err := ParseSelection(text)
 	for _, name := range slices.Sorted(maps.Keys(s)) {

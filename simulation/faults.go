@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Fault is one kind of misfortune. Each is counted, so that a set of runs in which one never happened can be told.
+// Fault is a kind of fault. Runs count each kind, to detect one that never happens in a set of
+// runs.
 type Fault int
 
-// The faults of one broker, and then those that need several. faultTable says what each is.
+// The faults of a single broker, followed by those that need several. faultTable describes them.
 const (
 	FaultCrash Fault = iota
 	FaultStop
@@ -81,7 +82,7 @@ const (
 	firstOfSeveral = FaultSlowFrame
 )
 
-// faultTable says of each kind what it is called and what it is.
+// faultTable has the name and description of each kind.
 var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultCrash:       {"crash", "a broker crashes between two simulation steps"},
 	FaultStop:        {"stop", "a broker shuts down gracefully and restarts"},
@@ -164,16 +165,16 @@ func (f *Fault) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// Meaning says in a line what happens.
+// Meaning returns a one-line description.
 func (f Fault) Meaning() string { return faultTable[f].meaning }
 
-// Several tells that it needs several brokers.
+// Several reports whether the fault needs several brokers.
 func (f Fault) Several() bool { return f >= firstOfSeveral }
 
 // transactional reports whether the fault needs transactional clients.
 func (f Fault) transactional() bool { return f >= FaultLateRequest && f <= FaultResumedCommit }
 
-// Faults counts what happened.
+// Faults counts the faults of each kind that happened.
 type Faults [faultKinds]int
 
 func (f *Faults) count(kind Fault) { f[kind]++ }
@@ -185,7 +186,8 @@ func (f *Faults) Add(other Faults) {
 	}
 }
 
-// Missing lists the kinds that never happened; several tells that some run had several brokers.
+// Missing lists the kinds that never happened. Kinds that need several brokers are included only if
+// several is set.
 func (f Faults) Missing(several bool) []Fault {
 	var missing []Fault
 	for i, n := range f {

@@ -9,19 +9,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// Gossip tells every broker who is there, as serf does: late, and at times wrongly.
+// Gossip simulates serf's membership updates, which are late and sometimes wrong.
 type Gossip struct {
 	cluster *Cluster
 	random  *rand.Rand
-	own     *Life // of the errors that are planned
+	scope   *Life // owns the scheduled gossip faults
 	feeds   []*feed
 }
 
-// feed is what one broker is told. It is a membership.Feed.
+// feed is one broker's view of the membership. It implements membership.Feed.
 type feed struct {
 	view  *membership.View
 	known map[id.Node]membership.Member
-	// frozen: the view stands still.
+	// frozen stops updates to the view.
 	frozen bool
 }
 
@@ -29,7 +29,7 @@ type feed struct {
 func (f *feed) View() *membership.View { return f.view }
 
 func newGossip(c *Cluster) *Gossip {
-	g := &Gossip{cluster: c, random: c.world.streams.Named("gossip"), own: &Life{}}
+	g := &Gossip{cluster: c, random: c.world.streams.Named("gossip"), scope: &Life{}}
 	for range c.world.options.Nodes {
 		f := &feed{known: map[id.Node]membership.Member{}}
 		f.publish()
@@ -38,7 +38,7 @@ func newGossip(c *Cluster) *Gossip {
 	return g
 }
 
-// publish makes what the broker knows its view.
+// publish builds a new view from the known members.
 func (f *feed) publish() {
 	members := make([]membership.Member, 0, len(f.known))
 	for _, m := range f.known { // in any order: a view is sorted
@@ -51,8 +51,8 @@ func (f *feed) publish() {
 	f.view = membership.NewView(version, members)
 }
 
-// hear takes what somebody says of a member. News of an earlier incarnation are none.
-func (f *feed) hear(m membership.Member) {
+// update applies an update about a member. Updates from an earlier incarnation are ignored.
+func (f *feed) update(m membership.Member) {
 	if known, ok := f.known[m.Node]; ok && (known.Incarnation > m.Incarnation || known == m) {
 		return
 	}
@@ -64,59 +64,60 @@ func (f *feed) hear(m membership.Member) {
 
 func (b *Broker) member(alive bool) membership.Member {
 	return membership.Member{
-		Node: b.identity, Incarnation: uint64(b.lives), Gateway: b.name + ":1", Peer: b.name + ":2", Version: "simulated", Alive: alive,
-		Level: b.says(),
+		Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.name + ":1", Peer: b.name + ":2", Version: "simulated", Alive: alive,
+		Level: b.gossipLevel(),
 	}
 }
 
-// joined tells of a broker that has started. It knows only itself, and hears of the others.
+// joined announces a broker that has started. It first knows only itself, and learns of the others
+// later.
 func (g *Gossip) joined(b *Broker) {
 	f := g.feeds[b.number]
 	clear(f.known)
-	f.hear(b.member(true))
+	f.update(b.member(true))
 	for _, other := range g.cluster.brokers {
 		if other != b && !other.absent {
-			g.tell(other, b.member(true))
-			g.later(b, func() { f.hear(other.member(!other.life.over)) })
+			g.notify(other, b.member(true))
+			g.later(b, func() { f.update(other.member(!other.instance.over)) })
 		}
 	}
 }
 
-// left tells of a broker that has died or stopped.
+// left announces a broker that has died or stopped.
 func (g *Gossip) left(b *Broker) {
 	for _, other := range g.cluster.brokers {
 		if other != b {
-			g.tell(other, b.member(false))
+			g.notify(other, b.member(false))
 		}
 	}
 }
 
-// tell lets a broker hear of another, after a while.
-func (g *Gossip) tell(b *Broker, m membership.Member) {
-	g.later(b, func() { g.feeds[b.number].hear(m) })
+// notify delivers an update to b after a delay.
+func (g *Gossip) notify(b *Broker, m membership.Member) {
+	g.later(b, func() { g.feeds[b.number].update(m) })
 }
 
-// later is when gossip arrives: mostly within a second, at times much later.
+// later calls f after a gossip delay, which is usually under a second but sometimes much longer.
 func (g *Gossip) later(b *Broker, f func()) {
 	wait := time.Duration(g.random.Int64N(int64(time.Second)))
-	if g.cluster.world.trouble && chance(g.random, 5) {
+	if g.cluster.world.injecting && chance(g.random, 5) {
 		if late := time.Duration(g.random.Int64N(int64(15 * time.Second))); g.cluster.world.plan.strike(FaultLateView, b.name) {
 			wait = late
 		}
 	}
-	g.cluster.world.scheduler.At(b.life, wait, f)
+	g.cluster.world.scheduler.At(b.instance, wait, f)
 }
 
-// err is one error of one broker's view about another.
-func (g *Gossip) err() {
+// injectFault makes one broker's view of another wrong for a while.
+func (g *Gossip) injectFault() {
 	w := g.cluster.world
 	i, j := g.cluster.network.pair()
 	f, about := g.feeds[i], g.cluster.brokers[j]
-	if g.cluster.brokers[i].life.over || about.life.over {
+	if g.cluster.brokers[i].instance.over || about.instance.over {
 		return
 	}
-	wrong := func() { f.hear(about.member(false)) }
-	right := func() { f.hear(about.member(!about.life.over)) }
+	wrong := func() { f.update(about.member(false)) }
+	right := func() { f.update(about.member(!about.instance.over)) }
 	lasts := time.Duration(g.random.Int64N(int64(4 * time.Second)))
 	switch where := fmt.Sprintf("%s's view of %s, for %v", letter(i), letter(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
 	case 0:
@@ -126,7 +127,7 @@ func (g *Gossip) err() {
 		w.trace.event("gossip", "presumed dead", "%s considers %s dead for %v",
 			letter(i), letter(j), lasts)
 		wrong()
-		w.scheduler.At(g.own, lasts, right)
+		w.scheduler.At(g.scope, lasts, right)
 	case 1:
 		times := between(g.random, 2, 6)
 		if !w.plan.strike(FaultFlap, where) {
@@ -134,8 +135,8 @@ func (g *Gossip) err() {
 		}
 		w.trace.event("gossip", "flap", "%s sees %s repeatedly go down and come back", letter(i), letter(j))
 		for n := range times {
-			w.scheduler.At(g.own, time.Duration(2*n)*lasts/10, wrong)
-			w.scheduler.At(g.own, time.Duration(2*n+1)*lasts/10, right)
+			w.scheduler.At(g.scope, time.Duration(2*n)*lasts/10, wrong)
+			w.scheduler.At(g.scope, time.Duration(2*n+1)*lasts/10, right)
 		}
 	default:
 		if !w.plan.strike(FaultStaleView, where) {
@@ -143,19 +144,19 @@ func (g *Gossip) err() {
 		}
 		w.trace.event("gossip", "stale view", "on %s, for %v", letter(i), lasts)
 		f.frozen = true
-		w.scheduler.At(g.own, lasts, func() { f.frozen = false; f.publish() })
+		w.scheduler.At(g.scope, lasts, func() { f.frozen = false; f.publish() })
 	}
 }
 
-// heal makes every view right and current.
+// heal ends all gossip faults and sends every broker the true membership.
 func (g *Gossip) heal() {
-	g.own.over = true
-	g.own = &Life{}
+	g.scope.over = true
+	g.scope = &Life{}
 	for i, f := range g.feeds {
 		f.frozen = false
 		f.publish()
 		for _, about := range g.cluster.present() {
-			g.tell(g.cluster.brokers[i], about.member(!about.life.over))
+			g.notify(g.cluster.brokers[i], about.member(!about.instance.over))
 		}
 	}
 }

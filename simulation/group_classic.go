@@ -14,24 +14,26 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// classic is what a member of a classic group knows besides: who divides the partitions there is one of the members.
+// classic is the additional state of a member of a classic group, in which one of the members
+// assigns the partitions.
 type classic struct {
-	named    bool           // the coordinator has given the member its id
-	assigned []id.Partition // in the present epoch
-	divided  []id.Partition // by this member, for all; nil: another leads
+	named    bool           // the coordinator has assigned a member ID
+	assigned []id.Partition // in the current epoch
+	divided  []id.Partition // the partitions that this member assigned as the group's leader; nil if it is not the leader
 }
 
 const (
-	// joinPatience is longer than members take to join when one of them is gone.
-	joinPatience = 12 * time.Second
-	// classicRebalance is how long the others wait for a member that is to join anew, in milliseconds.
+	// joinTimeout is longer than a rebalance takes when a member is gone.
+	joinTimeout = 12 * time.Second
+	// classicRebalance is the rebalance timeout in milliseconds.
 	classicRebalance = 5000
 	// classicBeat is the mean time between two heartbeats of a classic group.
 	classicBeat = 500 * time.Millisecond
 )
 
-// coordinate asks the coordinator of the member's group by way of some broker. Done is called once, with a refusal if nobody answers in time.
-func (m *Member) coordinate(q groups.Request, patience time.Duration, done func(groups.Answer)) {
+// coordinate sends a request to the group's coordinator through a random broker. It calls done
+// once, with an error if no response arrives in time.
+func (m *Member) coordinate(q groups.Request, timeout time.Duration, done func(groups.Answer)) {
 	w, member, over := m.world, m.member, false
 	once := func(a groups.Answer) {
 		if !over && m.member == member {
@@ -44,20 +46,20 @@ func (m *Member) coordinate(q groups.Request, patience time.Duration, done func(
 		m.later(w.options.Pace, func() { once(q.Refuse(partitions.ErrNotReady)) })
 		return
 	}
-	life := b.life
+	instance := b.instance
 	giveUp := b.node.Router().Coordinate(q, func(a groups.Answer) {
-		w.scheduler.Ready(m.client.life, func() { once(a) })
+		w.scheduler.Ready(m.client.instance, func() { once(a) })
 	})
-	w.scheduler.At(m.client.life, patience, func() {
-		if !over && !life.over {
+	w.scheduler.At(m.client.instance, timeout, func() {
+		if !over && !instance.over {
 			giveUp()
 		}
 		once(q.Refuse(partitions.ErrOutcomeUnknown))
 	})
 }
 
-// enter joins the next epoch of a classic group.
-func (m *Member) enter() {
+// joinClassic joins the next epoch of a classic group.
+func (m *Member) joinClassic() {
 	q := &groups.ClassicJoin{
 		Group: m.group, Client: m.client.name, Host: "simulated", Session: int32(m.session.Milliseconds()), Rebalance: classicRebalance,
 		Type: "consumer", Protocols: []groups.Protocol{{Name: "one-by-one"}}, Named: true,
@@ -68,20 +70,21 @@ func (m *Member) enter() {
 	if m.classic.named {
 		q.Member = m.member
 	}
-	m.coordinate(q, joinPatience, func(a groups.Answer) {
+	m.coordinate(q, joinTimeout, func(a groups.Answer) {
 		switch j := a.(*groups.ClassicJoined); {
 		case errors.Is(j.Err, groups.ErrMemberNamed):
 			m.member, m.classic.named = j.Member, true
-			m.enter()
+			m.joinClassic()
 		case j.Err != nil:
-			m.refused(j.Err, m.enter)
+			m.handleClassicError(j.Err, m.joinClassic)
 		default:
 			m.sync(j)
 		}
 	})
 }
 
-// sync divides the partitions, if the member leads, and learns which are its own.
+// sync assigns the partitions if the member is the leader, and receives the member's own
+// assignment.
 func (m *Member) sync(j *groups.ClassicJoined) {
 	q := &groups.ClassicSync{Group: m.group, Member: m.member, Epoch: j.Epoch, Type: j.Type, Protocol: j.Protocol}
 	if m.classic.divided = nil; j.Leader == m.member {
@@ -95,24 +98,24 @@ func (m *Member) sync(j *groups.ClassicJoined) {
 		}
 	}
 	invoked := m.world.scheduler.Now()
-	m.coordinate(q, joinPatience, func(a groups.Answer) {
+	m.coordinate(q, joinTimeout, func(a groups.Answer) {
 		s := a.(*groups.ClassicSynced)
 		if s.Err != nil {
-			m.refused(s.Err, m.enter)
+			m.handleClassicError(s.Err, m.joinClassic)
 			return
 		}
 		m.classic.assigned = m.decodeAssignment(s.Assignment)
-		m.world.told(m, m.epoch, j.Epoch, m.classic.assigned)
-		m.epoch, m.heard = j.Epoch, invoked
+		m.world.assigned(m, m.epoch, j.Epoch, m.classic.assigned)
+		m.epoch, m.lastHeartbeat = j.Epoch, invoked
 		m.begin(m.classic.assigned)
 	})
 }
 
-// attend tells a classic group's coordinator that the member lives, and begins what it could not before. Who leads has everybody join anew when
-// there are other partitions.
-func (m *Member) attend() {
+// beatClassic sends a classic heartbeat, and starts reading the assigned partitions that it could
+// not start before. The group's leader triggers a rebalance if the set of partitions has changed.
+func (m *Member) beatClassic() {
 	if m.epoch == 0 {
-		m.enter()
+		m.joinClassic()
 		return
 	}
 	if m.classic.divided != nil && !slices.Equal(m.classic.divided, m.readable()) {
@@ -120,16 +123,16 @@ func (m *Member) attend() {
 		return
 	}
 	held, invoked := slices.Clone(m.shares), m.world.scheduler.Now()
-	m.coordinate(&groups.ClassicBeat{Group: m.group, Member: m.member, Epoch: m.epoch}, memberPatience, func(a groups.Answer) {
+	m.coordinate(&groups.ClassicBeat{Group: m.group, Member: m.member, Epoch: m.epoch}, memberTimeout, func(a groups.Answer) {
 		if err := a.Refused(); err != nil {
-			m.refused(err, m.attend)
+			m.handleClassicError(err, m.beatClassic)
 			return
 		}
-		m.heard = invoked
+		m.lastHeartbeat = invoked
 		for _, s := range held {
 			s.tenure.Until = invoked
 		}
-		m.living(classicBeat, func() {
+		m.laterIfAlive(classicBeat, func() {
 			m.begin(slices.DeleteFunc(slices.Clone(m.classic.assigned), func(p id.Partition) bool {
 				return slices.ContainsFunc(m.shares, func(s *share) bool { return s.partition() == p })
 			}))
@@ -137,22 +140,23 @@ func (m *Member) attend() {
 	})
 }
 
-// rejoin gives up everything, as classic members do, and joins the next epoch.
+// rejoin commits, gives up all partitions as classic members do, and joins the next epoch.
 func (m *Member) rejoin() {
 	member := m.member
 	m.commit(func() {
 		if m.member == member {
 			m.shares = nil
-			m.enter()
+			m.joinClassic()
 		}
 	})
 }
 
-// refused does what an error of a classic group asks for; otherwise the same is tried again.
-func (m *Member) refused(err error, again func()) {
+// handleClassicError handles an error from a classic group's coordinator. By default it retries
+// with again.
+func (m *Member) handleClassicError(err error, again func()) {
 	switch {
 	case errors.Is(err, groups.ErrUnknownMember):
-		m.out(err)
+		m.restart(err)
 	case errors.Is(err, groups.ErrRebalancing), errors.Is(err, groups.ErrStaleEpoch):
 		m.again(m.rejoin)
 	case errors.Is(err, groups.ErrOtherProtocol) && m.mixed: // the coordinator may not know the feature level yet
@@ -169,7 +173,7 @@ func (m *Member) refused(err error, again func()) {
 func (m *Member) encodeAssignment(partitions []id.Partition) []byte {
 	if !m.mixed {
 		b, err := json.Marshal(partitions)
-		demand(err)
+		panicOnError(err)
 		return b
 	}
 	var a kmsg.ConsumerMemberAssignment
@@ -182,11 +186,11 @@ func (m *Member) encodeAssignment(partitions []id.Partition) []byte {
 
 func (m *Member) decodeAssignment(b []byte) (partitions []id.Partition) {
 	if !m.mixed {
-		demand(json.Unmarshal(b, &partitions))
+		panicOnError(json.Unmarshal(b, &partitions))
 		return partitions
 	}
 	var a kmsg.ConsumerMemberAssignment
-	demand(a.ReadFrom(b))
+	panicOnError(a.ReadFrom(b))
 	for _, assigned := range a.Topics {
 		t := m.world.topics[slices.Index(m.topicNames(), assigned.Topic)]
 		for _, n := range assigned.Partitions {
@@ -196,7 +200,7 @@ func (m *Member) decodeAssignment(b []byte) (partitions []id.Partition) {
 	return partitions
 }
 
-// readable lists the partitions that clients know of and nobody has begun to delete.
+// readable lists the subscribed partitions that clients know of and that are not being deleted.
 func (m *Member) readable() []id.Partition {
 	var all []id.Partition
 	for _, t := range m.world.topics {

@@ -49,7 +49,7 @@ func (m *Member) beatIncremental() {
 		return
 	}
 	member := m.member
-	m.world.scheduler.At(m.client.life, m.incremental.interval, func() {
+	m.world.scheduler.At(m.client.instance, m.incremental.interval, func() {
 		if m.member == member {
 			m.sendIncremental()
 		}
@@ -81,7 +81,7 @@ func (m *Member) sendIncremental() {
 	if k.full {
 		m.coordinator = m.kafka.Bootstrap() // any broker forwards
 	}
-	m.kafka.Ask(m.coordinator, req, memberPatience, func(r kmsg.Response, err error) {
+	m.kafka.Ask(m.coordinator, req, memberTimeout, func(r kmsg.Response, err error) {
 		if m.member != member {
 			return
 		}
@@ -104,8 +104,8 @@ func (m *Member) sendIncremental() {
 				}
 			}
 		}
-		m.world.told(m, req.MemberEpoch, resp.MemberEpoch, k.assigned)
-		m.epoch, m.heard = resp.MemberEpoch, invoked
+		m.world.assigned(m, req.MemberEpoch, resp.MemberEpoch, k.assigned)
+		m.epoch, m.lastHeartbeat = resp.MemberEpoch, invoked
 		if !slices.Equal(k.sent, k.assigned) || k.verified == m.epoch {
 			m.follow(held, k.assigned)
 			return
@@ -118,7 +118,7 @@ func (m *Member) refusedIncremental(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	err := fmt.Errorf("error code %d", resp.ErrorCode)
 	switch resp.ErrorCode {
 	case kafkaUnknownMember, kafkaGroupNotFound, kafkaFencedInstance, kafkaFencedEpoch:
-		m.out(err)
+		m.restart(err)
 	case kafkaCoordinatorNotAvailable, kafkaNotCoordinator, kafkaUnreleasedInstance:
 		m.failed(err)
 	default:
@@ -132,7 +132,7 @@ func (m *Member) refusedIncremental(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 func (m *Member) verifyOwned(then func()) {
 	k, member := m.incremental, m.member
 	k.verified = m.epoch
-	m.client.Call(&protocol.DescribeGroupRequest{Group: m.group}, memberPatience, func(a protocol.Message, err error) {
+	m.client.Call(&protocol.DescribeGroupRequest{Group: m.group}, memberTimeout, func(a protocol.Message, err error) {
 		if m.member != member {
 			return
 		}

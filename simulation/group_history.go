@@ -7,31 +7,32 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// given is a partition in one epoch of a group: one member has it at most.
-type given struct {
+// ownerKey identifies a partition in one epoch of a group. It has at most one owner.
+type owners struct {
 	group     string
 	partition id.Partition
 	epoch     int32
 }
 
-// told looks at which partitions a member is told to read that was at an epoch.
-func (w *World) told(m *Member, before, epoch int32, all []id.Partition) {
+// checkAssignment checks the epoch and partitions that a member received while it was at epoch
+// before.
+func (w *World) assigned(m *Member, before, epoch int32, all []id.Partition) {
 	w.trace.mix(uint64(epoch))
 	if epoch < before {
 		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and later the lower epoch %d",
 			m.member, before, m.group, epoch))
 	}
 	for _, p := range all {
-		g := given{m.group, p, epoch}
-		if other := w.given[g]; other != "" && other != m.member {
+		g := owners{m.group, p, epoch}
+		if other := w.owners[g]; other != "" && other != m.member {
 			w.violate(oracle.NewViolation("two-owners", "%s and %s were both assigned %v in group %s, epoch %d",
 				other, m.member, p, m.group, epoch))
 		}
-		w.given[g] = m.member
+		w.owners[g] = m.member
 	}
 }
 
-// tenure begins when a member is given a partition.
+// tenure records that a member has been assigned a partition.
 func (w *World) tenure(m *Member, p id.Partition) *oracle.Tenure {
 	w.trace.event(m.client.name, "assigned", "%v in group %s, epoch %d", p, m.group, m.epoch)
 	t := &oracle.Tenure{Group: m.group, Member: m.member, Partition: p, From: w.scheduler.Now(), Until: w.scheduler.Now()}
@@ -45,8 +46,9 @@ func (w *World) commits(m *Member, p id.Partition, at id.Offset) *oracle.GroupCo
 	return c
 }
 
-// reached notes how far a group has come, as a member is told that begins there.
-func (w *World) reached(m *Member, p id.Partition, invoked time.Duration, at id.Offset) {
+// recordGroupOffset records the committed offset that a member received when it started to read a
+// partition.
+func (w *World) recordGroupOffset(m *Member, p id.Partition, invoked time.Duration, at id.Offset) {
 	if at > 0 {
 		w.marks.count(MarkTakenOver)
 	}

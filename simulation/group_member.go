@@ -14,31 +14,34 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Member is a simulated member of a consumer group of either kind. It reads what its coordinator tells it to and commits how far it has come. Under load it
-// leaves now and then, stands still for longer than its session lasts, or vanishes, and comes back as somebody new.
+// Member is a simulated member of either kind of consumer group. It reads its assigned partitions
+// and commits its offsets. Under load it occasionally leaves, pauses past its session timeout or
+// disappears, and then rejoins as a new member.
 type Member struct {
 	world  *World
 	client *Client // for its heartbeats and commits
 	reader *Consumer
 	random *rand.Rand
 	group  string
-	lives  int
-	// member is its id in the group; "" while it is away. Each life has its own, so an answer that comes later is not taken for the next one's.
-	member  string
-	session time.Duration
-	epoch   int32         // 0: not in the group
-	heard   time.Duration // when it asked what was answered last
-	shares  []*share      // in the order in which they came
-	commits int           // under way: one at a time, so that the last one counts
-	classic *classic      // nil: the member does not use the classic protocol in this life
-	// incremental is nil unless the member uses group.protocol=consumer in this life. It then sends
-	// its heartbeats through kafka to coordinator, with an instance id if static is set.
+	starts int
+	// member is its member ID, or "" while it is away. Each instance has its own ID, so that a late
+	// response is not mistaken for one to the next instance.
+	member        string
+	session       time.Duration
+	epoch         int32         // 0 while not in the group
+	lastHeartbeat time.Duration // when it sent the last heartbeat that was answered
+	shares        []*share      // in the order of assignment
+	commits       int           // commits in flight; at most one, so that the last one wins
+	classic       *classic      // nil unless this instance uses the classic protocol
+	// incremental is nil unless this instance uses group.protocol=consumer. It then sends its
+	// heartbeats through kafka to coordinator, with an instance id if static is set.
 	incremental *incremental
 	kafka       *KafkaClient
 	coordinator catalog.Listener
 	static      bool
-	// mixed is set in a classic group whose members change their protocol between lives. They read
-	// only the topics that are never deleted, because classic assignments identify topics by name.
+	// mixed is set in a classic group whose members may change their protocol when they rejoin.
+	// They read only the topics that are never deleted, because classic assignments identify topics
+	// by name.
 	mixed bool
 }
 
@@ -49,23 +52,26 @@ type share struct {
 	committed id.Offset
 }
 
-// Members are numbered behind the consumers whose histories stand beside theirs.
+// firstMember is the client number of the first member's reader. It follows those of the plain
+// consumers, which share the history.
 const firstMember = 12
 
 const (
-	// memberPatience is how long a member waits for an answer that need not wait for news.
-	memberPatience = 2 * time.Second
-	// heartbeatWait bounds how long an answer may wait for news: news comes at once, but a member that has begun nothing yet asks again soon.
+	// memberTimeout is the timeout of a request that the broker does not hold.
+	memberTimeout = 2 * time.Second
+	// heartbeatWait limits how long the broker holds a heartbeat, in milliseconds. Changes are
+	// returned immediately, but a member that could not start its partitions must ask again soon.
 	heartbeatWait = 1500
 	// commitEvery is the mean time between two commits.
 	commitEvery = 400 * time.Millisecond
-	// disturbEvery is the mean time between two things that a member's group has to get over, and longestAway is longer than any session.
+	// disturbEvery is the mean time between two disturbances by a member. maxAbsence is longer than
+	// any session timeout.
 	disturbEvery = 8 * time.Second
-	longestAway  = 12 * time.Second
+	maxAbsence   = 12 * time.Second
 )
 
-// drawMembers draws how many members of consumer groups there are, and how many groups they are in. Most runs have none: the topic that
-// groups live in has as many partitions as all others together.
+// drawMembers draws the number of group members and of groups. Most runs have none, because the
+// groups topic has as many partitions as all other topics together.
 func drawMembers(r *rand.Rand) (members, groups int) {
 	if !chance(r, 25) {
 		return 0, 0
@@ -81,7 +87,7 @@ func newMember(w *World, number int) *Member {
 	}
 	m.session = time.Duration(between(m.random, 6000, 9000)) * time.Millisecond
 	m.kafka, m.static = w.newKafkaClient(name), chance(m.random, 30)
-	m.kafka.life = m.client.life
+	m.kafka.instance = m.client.instance
 	m.mixed = m.group == classicGroup && chance(w.streams.Named("group migration"), 60)
 	return m
 }
@@ -102,7 +108,7 @@ func (m *Member) topicNames() (names []string) {
 	return names
 }
 
-// classicGroup is the group, if there is one of that name, whose members divide partitions themselves.
+// classicGroup is the name of the group that uses the classic protocol, if the run has it.
 const classicGroup = "group-1"
 
 // Start joins the group, reads and commits, until the run is over.
@@ -114,13 +120,13 @@ func (m *Member) Start() {
 }
 
 func (m *Member) later(mean time.Duration, f func()) {
-	m.world.scheduler.At(m.client.life, time.Duration(m.random.Int64N(int64(2*mean))), f)
+	m.world.scheduler.At(m.client.instance, time.Duration(m.random.Int64N(int64(2*mean))), f)
 }
 
-// join begins a life.
+// join starts a new instance of the member.
 func (m *Member) join() {
-	m.lives++
-	m.member, m.epoch, m.heard, m.shares = fmt.Sprintf("%s-%d", m.client.name, m.lives), 0, m.world.scheduler.Now(), nil
+	m.starts++
+	m.member, m.epoch, m.lastHeartbeat, m.shares = fmt.Sprintf("%s-%d", m.client.name, m.starts), 0, m.world.scheduler.Now(), nil
 	m.classic, m.incremental = nil, nil
 	switch s := m.world.operator.catalog(); {
 	case (m.mixed || m.group != classicGroup) && s != nil && s.Level >= catalog.KafkaParity && chance(m.random, 60):
@@ -131,14 +137,14 @@ func (m *Member) join() {
 	m.beat()
 }
 
-// disturb does something now and then that the group has to get over.
+// disturb periodically makes the member leave, disappear or pause.
 func (m *Member) disturb() {
 	m.later(disturbEvery, func() {
 		if !m.world.load {
 			return
 		}
 		if m.world.plan.turn(m.client.name) && m.member != "" {
-			away := time.Duration(m.random.Int64N(int64(longestAway)))
+			away := time.Duration(m.random.Int64N(int64(maxAbsence)))
 			switch draw := m.random.IntN(100); {
 			case draw < 30: // within one heartbeat of the others
 				m.leave()
@@ -158,32 +164,35 @@ func (m *Member) disturb() {
 	})
 }
 
-func (m *Member) comeBack(after time.Duration) { m.world.scheduler.At(m.client.life, after, m.join) }
+func (m *Member) comeBack(after time.Duration) {
+	m.world.scheduler.At(m.client.instance, after, m.join)
+}
 
-// pause has the member's process stand still: when it goes on, it knows nothing of that.
+// pause suspends the member's process, which is unaware of that when it resumes.
 func (m *Member) pause(lasts time.Duration) {
 	w := m.world
 	w.trace.event(m.client.name, "paused", "for %v", lasts.Round(time.Millisecond))
-	w.scheduler.Pause(m.client.life)
-	w.scheduler.Pause(m.reader.client.life)
-	w.scheduler.At(w.cluster.own, lasts, func() {
-		w.scheduler.Resume(m.client.life)
-		w.scheduler.Resume(m.reader.client.life)
+	w.scheduler.Pause(m.client.instance)
+	w.scheduler.Pause(m.reader.client.instance)
+	w.scheduler.At(w.cluster.scope, lasts, func() {
+		w.scheduler.Resume(m.client.instance)
+		w.scheduler.Resume(m.reader.client.instance)
 	})
 }
 
-// leave takes the member out of the group; whether anybody hears of that does not matter to it.
+// leave leaves the group without waiting for the response.
 func (m *Member) leave() {
 	m.world.trace.event(m.client.name, "leaves", "group %s", m.group)
 	request := &protocol.LeaveGroupRequest{Group: m.group, Members: []protocol.LeavingMember{{Member: m.member}}}
 	m.member = ""
-	m.client.Call(request, memberPatience, func(protocol.Message, error) {})
+	m.client.Call(request, memberTimeout, func(protocol.Message, error) {})
 }
 
-// beat tells the coordinator that the member lives and what it reads, and does what the answer says; then again.
+// beat sends a heartbeat with the partitions that the member holds, applies the response, and
+// repeats.
 func (m *Member) beat() {
 	if m.classic != nil {
-		m.attend()
+		m.beatClassic()
 		return
 	}
 	if m.incremental != nil {
@@ -198,8 +207,8 @@ func (m *Member) beat() {
 	for _, s := range held {
 		request.Reads = append(request.Reads, protocol.GroupPartitions{Topic: s.topic.Name, TopicID: s.topic.ID, Partitions: []int32{s.number}})
 	}
-	patience := memberPatience + time.Duration(request.WaitMillis)*time.Millisecond
-	m.client.Call(request, patience, func(a protocol.Message, err error) {
+	timeout := memberTimeout + time.Duration(request.WaitMillis)*time.Millisecond
+	m.client.Call(request, timeout, func(a protocol.Message, err error) {
 		if m.member != member {
 			return
 		}
@@ -207,26 +216,26 @@ func (m *Member) beat() {
 			m.failed(err)
 			return
 		}
-		answer := a.(*protocol.GroupHeartbeatResponse)
-		var told []id.Partition
-		for _, t := range answer.Partitions {
+		resp := a.(*protocol.GroupHeartbeatResponse)
+		var assigned []id.Partition
+		for _, t := range resp.Partitions {
 			for _, n := range t.Partitions {
-				told = append(told, id.Partition{Topic: t.TopicID, Number: n})
+				assigned = append(assigned, id.Partition{Topic: t.TopicID, Number: n})
 			}
 		}
-		m.world.told(m, request.Epoch, answer.Epoch, told)
-		m.epoch, m.heard = answer.Epoch, invoked
-		m.follow(held, told)
+		m.world.assigned(m, request.Epoch, resp.Epoch, assigned)
+		m.epoch, m.lastHeartbeat = resp.Epoch, invoked
+		m.follow(held, assigned)
 	})
 }
 
-// failed does what an error of a heartbeat asks for, as client.Group does.
+// failed handles a heartbeat error as client.Group does.
 func (m *Member) failed(err error) {
 	w := m.world
-	silent := m.epoch != 0 && w.scheduler.Now()-m.heard > m.session
+	silent := m.epoch != 0 && w.scheduler.Now()-m.lastHeartbeat > m.session
 	switch {
 	case errors.Is(err, protocol.CodeUnknownMember) || silent:
-		m.out(err)
+		m.restart(err)
 		return
 	case errors.Is(err, protocol.CodeStaleMember):
 		m.epoch = 0
@@ -238,19 +247,19 @@ func (m *Member) failed(err error) {
 	m.again(m.beat)
 }
 
-// out has the member join as somebody new.
-func (m *Member) out(err error) {
+// restart rejoins as a new member after the member was removed from the group.
+func (m *Member) restart(err error) {
 	m.world.trace.event(m.client.name, "removed", "from group %s: %v", m.group, err)
 	m.world.marks.count(MarkMemberOut)
 	m.member = ""
 	m.later(m.world.options.Pace, m.join)
 }
 
-// again goes on a little later, unless the member's life is over by then.
-func (m *Member) again(f func()) { m.living(m.world.options.Pace, f) }
+// again calls f a little later, unless the member's instance has ended by then.
+func (m *Member) again(f func()) { m.laterIfAlive(m.world.options.Pace, f) }
 
-// living is later for what only this life of the member is to do.
-func (m *Member) living(mean time.Duration, f func()) {
+// laterIfAlive is like later, but does not call f if the member's instance has ended.
+func (m *Member) laterIfAlive(mean time.Duration, f func()) {
 	member := m.member
 	m.later(mean, func() {
 		if m.member == member {
@@ -259,14 +268,14 @@ func (m *Member) living(mean time.Duration, f func()) {
 	})
 }
 
-// follow gives up what an answer no longer names, and then begins to read what is new in it.
-func (m *Member) follow(held []*share, told []id.Partition) {
+// follow gives up the partitions that are no longer assigned, and then starts reading the new ones.
+func (m *Member) follow(held []*share, assigned []id.Partition) {
 	var fresh []id.Partition
 	named := map[id.Partition]bool{}
-	for _, p := range told {
+	for _, p := range assigned {
 		named[p] = true
 		if i := slices.IndexFunc(held, func(s *share) bool { return s.partition() == p }); i >= 0 {
-			held[i].tenure.Until = m.heard
+			held[i].tenure.Until = m.lastHeartbeat
 			continue
 		}
 		fresh = append(fresh, p)
@@ -285,7 +294,8 @@ func (m *Member) follow(held []*share, told []id.Partition) {
 	})
 }
 
-// begin reads partitions from where the group has come to. Those of topics whose creation nobody was told of yet are named again.
+// begin starts reading partitions at the group's committed offsets. It skips topics whose creation
+// no client has seen yet; a later heartbeat assigns them again.
 func (m *Member) begin(fresh []id.Partition) {
 	request := &protocol.GroupOffsetsRequest{Group: m.group}
 	var begun []*share
@@ -303,7 +313,7 @@ func (m *Member) begin(fresh []id.Partition) {
 		return
 	}
 	member, invoked := m.member, m.world.scheduler.Now()
-	m.client.Call(request, memberPatience, func(a protocol.Message, err error) {
+	m.client.Call(request, memberTimeout, func(a protocol.Message, err error) {
 		if m.member != member {
 			return
 		}
@@ -313,9 +323,9 @@ func (m *Member) begin(fresh []id.Partition) {
 		}
 		for i, o := range a.(*protocol.GroupOffsetsResponse).Offsets {
 			if o.Err != nil {
-				continue // its topic is gone, or not known there yet: the next answer says so
+				continue // the topic is deleted or not yet known there; the next heartbeat resolves that
 			}
-			m.world.reached(m, begun[i].partition(), invoked, o.Offset)
+			m.world.recordGroupOffset(m, begun[i].partition(), invoked, o.Offset)
 			begun[i].next, begun[i].committed = max(o.Offset, 0), max(o.Offset, 0)
 			m.shares = append(m.shares, begun[i])
 		}
@@ -323,7 +333,7 @@ func (m *Member) begin(fresh []id.Partition) {
 	})
 }
 
-// read reads on in one of the member's partitions, again and again.
+// read repeatedly fetches from one of the member's partitions.
 func (m *Member) read() {
 	on := func() { m.later(m.world.options.Pace, m.read) }
 	if m.member == "" || len(m.shares) == 0 {
@@ -338,7 +348,7 @@ func (m *Member) commitOn() {
 	m.later(commitEvery, func() { m.commit(m.commitOn) })
 }
 
-// commit has the group remember how far the member has come, and goes on when that is answered, or not.
+// commit commits the member's offsets, and calls then whether or not that succeeds.
 func (m *Member) commit(then func()) {
 	request := &protocol.CommitOffsetsRequest{Group: m.group, Member: m.member, Epoch: m.epoch}
 	due := slices.DeleteFunc(slices.Clone(m.shares), func(s *share) bool { return s.next <= s.committed })
@@ -352,7 +362,7 @@ func (m *Member) commit(then func()) {
 		request.Offsets = append(request.Offsets, protocol.OffsetCommit{Topic: s.topic.Name, TopicID: s.topic.ID, Partition: s.number, Offset: s.next})
 	}
 	m.commits++
-	m.client.Call(request, memberPatience, func(a protocol.Message, err error) {
+	m.client.Call(request, memberTimeout, func(a protocol.Message, err error) {
 		m.commits--
 		if err == nil {
 			for i, o := range a.(*protocol.CommitOffsetsResponse).Offsets {
@@ -366,8 +376,9 @@ func (m *Member) commit(then func()) {
 	})
 }
 
-// grouped tells whether every group has settled: each partition is read by one member, to its end, and all of that is committed.
-func (w *World) grouped(ends *Consumer) bool {
+// groupsSettled reports whether every partition has exactly one owner in each group, and is read
+// and committed to its end.
+func (w *World) groupsSettled(ends *Consumer) bool {
 	if s := w.operator.catalog(); len(w.members) == 0 || s == nil || s.Level < catalog.Groups {
 		return s != nil
 	}

@@ -11,23 +11,24 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// damagedReplica is a replica whose files were damaged, and what that excuses.
+// damagedReplica is a replica whose files were corrupted, and what that excuses.
 type damagedReplica struct {
 	oracle.Harm
 	partition id.Partition
 	replica   id.Replica
-	sick      bool // damaged now, as far as the plan of faults knows
-	needless  bool // no member any more, and damaged as it is
-	// beside: a file beside the segments was hit, and no opening has looked at it yet.
-	beside bool
+	unhealthy bool // still damaged, as far as the simulator knows
+	removed   bool // removed from the partition without being repaired
+	// metadataHit is set if a file other than a segment was damaged, and the log has not been
+	// opened since.
+	metadataHit bool
 	// compacted is set if a compacted segment or the manifest was damaged and is not repaired yet.
 	compacted bool
 }
 
-// refused looks at what one partition's answer says went wrong.
-func (w *World) refused(p id.Partition, t *Topic, err error) {
+// checkPartitionError checks the error of one partition in a response.
+func (w *World) handleError(p id.Partition, t *Topic, err error) {
 	if !errors.Is(err, protocol.CodeDamaged) {
-		w.answered(t, err)
+		w.checkError(t, err)
 		return
 	}
 	if !w.damageMap.any(p) {
@@ -44,42 +45,44 @@ func (w *World) refused(p id.Partition, t *Topic, err error) {
 	}
 }
 
-// opened notes what an opening has found; doubted: its log had seen an error in this life.
-func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered, doubted bool) {
-	harm := w.damageMap.harmed[r]
+// opened records the result of a recovery. failed is set if the log had an I/O error in this
+// instance.
+func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered, failed bool) {
+	harm := w.damageMap.byReplica[r]
 	if damage := found.Damage; damage != nil {
 		if damage.File == manifestFile && w.replicas.group(p).inheriting {
-			return // an heir is opened before it has a manifest
+			return // a replica that inherits a log is opened before it has a manifest
 		}
 		w.damaged(p, r, fmt.Sprintf("%s, %s at byte %d", damage.Reason, damage.File, damage.At))
-	} else if harm != nil && harm.beside {
-		harm.beside = false
+	} else if harm != nil && harm.metadataHit {
+		harm.metadataHit = false
 		w.marks.count(MarkDamageMended)
 	}
-	if doubted {
+	if failed {
 		w.marks.count(MarkReopenAfterError)
 	}
-	if index, _ := stands(found.Newest); found.Last > index {
+	if index, _ := checkpointPosition(found.Newest); found.Last > index {
 		w.marks.count(MarkReplay)
 	}
 }
 
-// damaged notes that an opening has found damage.
+// damaged records that a recovery found damage.
 func (w *World) damaged(p id.Partition, r id.Replica, why string) {
-	if w.unharmed(p, r, "the recovery", errors.New(why)) {
+	if w.falseDamage(p, r, "the recovery", errors.New(why)) {
 		return
 	}
 	w.marks.count(MarkQuarantined)
 	w.trace.event("damage", "found", "%v: %s", p, why)
 }
 
-// unharmed tells that a replica was never damaged. What says that it is gives a false alarm.
-func (w *World) unharmed(p id.Partition, r id.Replica, who string, err error) bool {
-	if w.damageMap.harmed[r] != nil {
+// falseDamage handles a report of damage. If the replica was never damaged, it records a violation
+// and returns true.
+func (w *World) falseDamage(p id.Partition, r id.Replica, source string, err error) bool {
+	if w.damageMap.byReplica[r] != nil {
 		return false
 	}
 	w.violate(oracle.NewViolation("false-damage", "no damage was injected, but %s of replica %d of %v reported: %v",
-		who, r, p, err))
+		source, r, p, err))
 	return true
 }
 
@@ -93,15 +96,16 @@ func (d *Disk) quarantined(p id.Partition) bool {
 	return false
 }
 
-// quarantined tells whether some broker found its log of the partition damaged when it opened it last.
+// quarantined reports whether any broker found its log of the partition damaged when it last opened
+// it.
 func (c *Cluster) quarantined(p id.Partition) bool {
 	return slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.disk.quarantined(p) })
 }
 
-// admitted demands that an answer out of a quarantined partition says so.
-func (c *Client) admitted(p id.Partition, refused *protocol.Error) {
+// checkDamageReported checks that a response for a quarantined partition reports the damage.
+func (c *Client) checkDamageReported(p id.Partition, respErr *protocol.Error) {
 	w := c.world
-	if w.damageMap.sole(p) != nil && (refused == nil || refused.Outcome() == protocol.Done) && c.broker.disk.quarantined(p) {
+	if w.damageMap.sole(p) != nil && (respErr == nil || respErr.Outcome() == protocol.Done) && c.broker.disk.quarantined(p) {
 		w.violate(oracle.NewViolation("damage-hidden",
 			"the log of %v is damaged, but a response for that partition does not report the damage", p))
 	}

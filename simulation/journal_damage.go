@@ -23,20 +23,20 @@ func (c *Cluster) exposeJournal() {
 	}
 }
 
-// injureJournal may damage or remove a file of the commit journal while the power is off, and
+// maybeCorruptJournal may damage or remove a file of the commit journal while the power is off, and
 // reports whether it did. What the cluster must survive follows from the position of the damage:
 //
 //   - Within one group it may damage the replicas that have records there.
 //   - The last group cannot be told from a torn write, the limit that wal/doc.go states. It is spared.
 //   - Anything else may cost every replica on the broker except the catalog's, like a wiped disk.
-func (b *Broker) injureJournal() bool {
+func (b *Broker) maybeCorruptJournal() bool {
 	w := b.world
 	if !w.realFiles || !chance(b.damage, w.options.Journal.Damage) {
 		return false
 	}
 	state, journal := parseJournal(b.volume.Synced)
 	// A second stroke could take the evidence of the first.
-	if len(journal.Groups) < 2 || journal.Damage != nil || b.mirror.injured == state.ID {
+	if len(journal.Groups) < 2 || journal.Damage != nil || b.mirror.corruptedJournal == state.ID {
 		return false
 	}
 	group := journal.Groups[b.damage.IntN(len(journal.Groups)-1)]
@@ -48,7 +48,7 @@ func (b *Broker) injureJournal() bool {
 		done = b.damageGroup(state, group, at)
 	}
 	if done {
-		b.mirror.injured = state.ID
+		b.mirror.corruptedJournal = state.ID
 	}
 	return done
 }
@@ -63,7 +63,7 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 	var harmed []victim
 	for _, v := range b.victims() {
 		if len(records[v.owner]) > 0 && v.name == hardStateFile {
-			if h := w.damageMap.harmed[v.owner]; h != nil && h.sick || !w.damageMap.permits(v.partition, v.owner) {
+			if h := w.damageMap.byReplica[v.owner]; h != nil && h.unhealthy || !w.damageMap.permits(v.partition, v.owner) {
 				return false
 			}
 			harmed = append(harmed, v)
@@ -75,7 +75,7 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 	}
 	low, high := f.damage(what, at, b.damage.IntN(8))
 	for _, v := range harmed {
-		w.damageMap.harm(v.partition, v.owner)
+		w.damageMap.markDamaged(v.partition, v.owner)
 	}
 	w.marks.count(MarkJournalDamaged)
 	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
@@ -93,7 +93,7 @@ func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted 
 	if replicas == nil {
 		return nil, false
 	}
-	lost, living := map[id.Replica]id.Partition{}, w.livingPartitions()
+	lost, living := map[id.Replica]id.Partition{}, w.livePartitions()
 	for name := range replicas.names { // all or nothing: the order does not matter
 		p, r, ok := parseReplicaDirectory(name)
 		if !ok || p == catalog.Partition() {
@@ -111,7 +111,7 @@ func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted 
 // have never changed. Otherwise nearly every broker would have one replica that must be spared.
 func (w *World) mayLose(p id.Partition, r id.Replica) bool {
 	g := w.replicas.group(p)
-	unchanged := g.voted == 0 && !g.joint && g.fewest == 0 && g.replicas == g.voters
+	unchanged := g.prevVoters == 0 && !g.joint && g.fewest == 0 && g.replicas == g.voters
 	return w.damageMap.permits(p, r) || unchanged && g.voters >= 3 && w.damageMap.without(p, r) == 0
 }
 
@@ -149,7 +149,7 @@ func (b *Broker) removeJournalFile(name string) {
 // lostJournal records the replicas that the loss of a journal has damaged.
 func (w *World) lostJournal(lost map[id.Replica]id.Partition) {
 	for _, r := range slices.Sorted(maps.Keys(lost)) {
-		w.damageMap.harm(lost[r], r)
+		w.damageMap.markDamaged(lost[r], r)
 	}
 	w.marks.count(MarkJournalLost)
 }
@@ -158,7 +158,7 @@ func (w *World) lostJournal(lost map[id.Replica]id.Partition) {
 func (w *words) droppingJournal() (action, error) {
 	w.scenario.journal = true
 	return each(func(p *script, b *Broker) error {
-		if !b.life.over {
+		if !b.instance.over {
 			return fmt.Errorf("%s is running: kill or unplug it first", b.name)
 		}
 		b.cutPower() // real files are accessible only after a power loss

@@ -10,50 +10,52 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// KafkaClient is a simulated client that speaks Kafka's protocol, as those do that know nothing of Troupe. It keeps a connection to every
-// listener that it has something to ask of. What a request asks for and where it goes is for those to say who use it.
+// KafkaClient is a simulated client that uses only the Kafka protocol. It keeps a connection to
+// every listener that it has used. Its callers build the requests and choose their destination.
 type KafkaClient struct {
-	world  *World
-	name   string
-	life   *Life // the client's own: clients never crash
-	random *rand.Rand
-	links  []*kafkaLink
+	world    *World
+	name     string
+	instance *Life // never ends: clients do not crash
+	random   *rand.Rand
+	links    []*kafkaLink
 }
 
 func (w *World) newKafkaClient(name string) *KafkaClient {
-	return &KafkaClient{world: w, name: name, life: &Life{}, random: w.streams.Named(name + "'s listeners")}
+	return &KafkaClient{world: w, name: name, instance: &Life{}, random: w.streams.Named(name + "'s listeners")}
 }
 
-// kafkaCall is one request of a client's.
+// kafkaCall is one request and its callbacks.
 type kafkaCall struct {
-	request kmsg.Request // of the newest version that the client knows
-	// emitted, unless it is nil, looks at the answer at the moment it leaves the broker.
+	request kmsg.Request // in the newest version that the client supports
+	// emitted, if set, checks the response at the moment it leaves the broker.
 	emitted func(kmsg.Response)
 	done    func(kmsg.Response, error)
 	over    bool
 	cancel  func()
 }
 
-// Bootstrap draws a listener for a client that knows none yet: one that some broker has now. None is there while all run the first release.
+// Bootstrap returns the current listener of a random broker. Brokers that run the first release
+// have none.
 func (c *KafkaClient) Bootstrap() catalog.Listener {
 	brokers := c.world.cluster.brokers
 	return brokers[c.random.IntN(len(brokers))].listener()
 }
 
-// Ask sends a request to a listener, in its own version or in the newest that the broker knows. Done is called once: with the response,
-// errLost or errRefused.
-func (c *KafkaClient) Ask(at catalog.Listener, request kmsg.Request, patience time.Duration, done func(kmsg.Response, error)) {
-	c.ask(at, &kafkaCall{request: request, done: done}, patience)
+// Ask sends a request to a listener, in the request's version or the broker's newest, whichever is
+// lower. It calls done once, with the response, errLost or errRefused.
+func (c *KafkaClient) Ask(at catalog.Listener, request kmsg.Request, timeout time.Duration, done func(kmsg.Response, error)) {
+	c.send(at, &kafkaCall{request: request, done: done}, timeout)
 }
 
-func (c *KafkaClient) ask(at catalog.Listener, k *kafkaCall, patience time.Duration) {
+func (c *KafkaClient) send(at catalog.Listener, k *kafkaCall, timeout time.Duration) {
 	link := c.link(at)
 	if link == nil {
 		link = openKafkaLink(c, at)
 		c.links = append(c.links, link)
 	}
-	// Like Kafka's own clients this one leaves a broker that takes too long: what comes late would come before all later answers.
-	k.cancel = c.world.scheduler.At(c.life, patience, link.wire.Cut)
+	// Like real Kafka clients, disconnect on a timeout: the late response would block all later
+	// ones.
+	k.cancel = c.world.scheduler.At(c.instance, timeout, link.wire.Cut)
 	link.send(k)
 }
 

@@ -30,7 +30,7 @@ type kafkaFetchSession struct {
 // fetchInSession sends a fetch for one topic, incrementally if it can. done gets every partition of
 // the request, in order. Those that the broker omits have the bounds that it sent last, so the oracle
 // notices a change that the session has lost.
-func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.FetchRequest, patience time.Duration,
+func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.FetchRequest, timeout time.Duration,
 	done func([]kmsg.FetchResponseTopicPartition, error)) {
 	s, wanted := t.fetchSessions[at.Host], request.Topics[0]
 	if s == nil {
@@ -41,7 +41,7 @@ func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.Fetc
 		s = &kafkaFetchSession{epoch: -1}
 	}
 	s.prepare(request)
-	t.ask(at, &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
+	t.send(at, &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
 		s.busy = false
 		if err != nil {
 			s.epoch = 0
@@ -62,7 +62,7 @@ func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.Fetc
 			return
 		}
 		done(partitions, nil)
-	}}, patience)
+	}}, timeout)
 }
 
 // prepare reduces a full request to its changes.
@@ -108,8 +108,8 @@ func (s *kafkaFetchSession) merge(response *kmsg.FetchResponse,
 			s.received[p.Partition] = p
 		}
 	}
-	for _, asked := range wanted.Partitions {
-		p, known := s.received[asked.Partition]
+	for _, requested := range wanted.Partitions {
+		p, known := s.received[requested.Partition]
 		if !known {
 			return nil, false
 		}

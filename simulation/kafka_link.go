@@ -11,23 +11,23 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// kafkaLink is a connection to one listener. Answers come in the order of the requests, so that they are matched by it; the first request asks
-// which versions the broker knows, and the others wait for that.
+// kafkaLink is a connection to one listener. Responses arrive in request order and are matched by
+// it. The first request is ApiVersions, and the others wait for its response.
 type kafkaLink struct {
 	client  *KafkaClient
 	at      catalog.Listener
 	broker  *Broker
 	wire    *Wire
-	newest  map[int16]int16 // by key; nil until the broker has told
-	number  int32           // of the last request
+	newest  map[int16]int16 // maximum version by API key; nil until ApiVersions is answered
+	number  int32           // the correlation ID of the last request
 	unsent  []*kafkaCall
-	inside  []*kafkaCall // sent, and no answer has left the broker
-	waiting []*kafkaCall // sent, and no answer has come
+	inside  []*kafkaCall // sent, and the response has not left the broker
+	waiting []*kafkaCall // sent, and the response has not arrived
 }
 
 func openKafkaLink(c *KafkaClient, at catalog.Listener) *kafkaLink {
 	l := &kafkaLink{client: c, at: at}
-	l.broker, l.wire = c.world.cluster.connectKafka(at, l, c.name, c.life)
+	l.broker, l.wire = c.world.cluster.connectKafka(at, l, c.name, c.instance)
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "simulated", "1"
 	versions.Version = int16(c.random.IntN(5))
@@ -39,7 +39,7 @@ func openKafkaLink(c *KafkaClient, at catalog.Listener) *kafkaLink {
 	return l
 }
 
-// learn takes what the broker knows, and sends what has waited for it.
+// learn stores the broker's API versions and sends the waiting requests.
 func (l *kafkaLink) learn(r *kmsg.ApiVersionsResponse) {
 	l.newest = map[int16]int16{}
 	for _, k := range r.ApiKeys {
@@ -107,12 +107,12 @@ func (l *kafkaLink) received(payload []byte) {
 	}
 	l.waiting = l.waiting[1:]
 	if m, ok := response.(*kmsg.MetadataResponse); ok {
-		w.routed(l, m)
+		w.checkMetadata(l, m)
 	}
 	k.end(response, nil)
 }
 
-// decode reads the answer to the request, behind its correlation.
+// decode decodes a response, skipping its correlation ID.
 func (k *kafkaCall) decode(payload []byte) (kmsg.Response, error) {
 	response := k.request.ResponseKind()
 	if len(payload) < 4 {
@@ -128,7 +128,7 @@ func (k *kafkaCall) decode(payload []byte) (kmsg.Response, error) {
 	return response, response.ReadFrom(body)
 }
 
-// hungUp implements caller: what was sent is lost, what was not is refused.
+// hungUp implements caller. Sent calls fail with errLost, and unsent ones with errRefused.
 func (l *kafkaLink) hungUp() {
 	c := l.client
 	c.links = slices.DeleteFunc(c.links, func(other *kafkaLink) bool { return other == l })

@@ -1,9 +1,10 @@
 package simulation
 
-// firstKafka numbers the clients that speak Kafka's protocol, behind all others.
+// firstKafka is the client number of the first Kafka client, after those of the native clients.
 const firstKafka = 20
 
-// startKafka begins what speaks Kafka's protocol under load: producers beside those of the gateway's own, on the same partitions, and readers.
+// startKafka starts the Kafka producers and consumers. They use the same partitions as the native
+// clients.
 func (w *World) startKafka() {
 	draw := w.streams.Named("kafka")
 	for i := range w.options.KafkaProducers {
@@ -30,7 +31,7 @@ func (w *World) newKafkaConsumer(number int) *Consumer {
 	return c
 }
 
-// lastKafkaReader is one more, for when all is at rest.
+// lastKafkaReader returns an additional consumer for the final read.
 func (w *World) lastKafkaReader() *Consumer {
 	return w.newKafkaConsumer(firstKafka + w.options.KafkaConsumers)
 }

@@ -11,8 +11,9 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// kafkaAddresses remembers where brokers have ever served Kafka's clients, and which of them clients know by which number. An answer may be
-// late, and tell of an address that a broker had before: that leads nowhere. One that was never a broker's leads to somebody else.
+// kafkaAddresses records every Kafka listener that a broker ever had, and the broker IDs that
+// clients have seen. A late response may name a broker's former address, which is harmless. An
+// address that no broker ever had would lead to an unrelated host.
 type kafkaAddresses struct {
 	served  map[catalog.Listener]id.Node
 	numbers map[int32]id.Node
@@ -22,21 +23,23 @@ func newKafkaAddresses() kafkaAddresses {
 	return kafkaAddresses{served: map[catalog.Listener]id.Node{}, numbers: map[int32]id.Node{}}
 }
 
-// serves notes where a broker serves in the life that begins.
+// serves records the listener of a broker that is starting.
 func (a kafkaAddresses) serves(b *Broker) {
 	if at := b.listener(); at != (catalog.Listener{}) {
 		a.served[at] = b.identity
 	}
 }
 
-// listenerOf is the address that an answer tells of a broker.
+// listenerOf returns a broker's address from a Metadata response.
 func listenerOf(b kmsg.MetadataResponseBroker) catalog.Listener {
 	return catalog.Listener{Host: b.Host, Port: uint16(b.Port), Advertised: true}
 }
 
-// routed holds what a client is told of brokers and leaders to what was ever so.
-func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
-	// Where not all brokers are advertised, the one that is asked stands for the cluster.
+// checkMetadata checks the brokers and leaders in a Metadata response against the cluster's
+// history.
+func (w *World) checkMetadata(l *kafkaLink, m *kmsg.MetadataResponse) {
+	// Unless all brokers are advertised, the responding broker presents itself as the whole
+	// cluster.
 	alone := len(m.Brokers) == 1 && m.Brokers[0].NodeID == 0 && listenerOf(m.Brokers[0]) == l.at
 	for _, b := range m.Brokers {
 		node, ever := w.kafka.served[listenerOf(b)]
@@ -69,18 +72,18 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 				return
 			}
 			if p.Leader >= 0 && p.LeaderEpoch >= 0 && (!alone || p.Leader != 0) {
-				w.led(l, m, id.Partition{Topic: topic, Number: p.Partition}, id.Term(p.LeaderEpoch), p.Leader)
+				w.checkLeader(l, m, id.Partition{Topic: topic, Number: p.Partition}, id.Term(p.LeaderEpoch), p.Leader)
 			}
 		}
 	}
 }
 
-// led demands that a broker that a client is told to lead a partition did so in that term. It may
-// be another broker only if the leader is not listed, because its address is not known.
-func (w *World) led(l *kafkaLink, m *kmsg.MetadataResponse, p id.Partition, term id.Term, number int32) {
+// checkLeader checks that the reported leader of a partition was its leader in that term. Another
+// broker may be reported only if the leader is not listed, because its address is unknown.
+func (w *World) checkLeader(l *kafkaLink, m *kmsg.MetadataResponse, p id.Partition, term id.Term, number int32) {
 	g, node := w.replicas.groups[p], w.kafka.numbers[number]
 	if g == nil || node == 0 || w.damageMap.sole(p) != nil {
-		return // the topic has no id, or no client was told where that broker is
+		return // the topic has no ID, or no client has seen that broker's address
 	}
 	leader, ever := g.leaders[term]
 	listed := slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool {

@@ -50,18 +50,18 @@ func (w *World) startPipeliner() {
 	p.pause()
 }
 
-// patience is long enough for most bursts to be appended.
-func (p *pipeliner) patience() time.Duration { return p.world.options.Patience + 4*time.Second }
+// timeout is long enough for most bursts to be appended.
+func (p *pipeliner) timeout() time.Duration { return p.world.options.Patience + 4*time.Second }
 
 // pause starts the next burst after a while, as long as there is load.
 func (p *pipeliner) pause() {
-	p.world.scheduler.At(p.client.life, time.Duration(between(p.random, 50, 800))*time.Millisecond, func() {
+	p.world.scheduler.At(p.client.instance, time.Duration(between(p.random, 50, 800))*time.Millisecond, func() {
 		switch {
 		case !p.world.load:
 		case !p.world.plan.turn(p.client.name):
 			p.pause()
 		default:
-			p.routes.fresh(p.patience(), p.begin)
+			p.routes.fresh(p.timeout(), p.begin)
 		}
 	})
 }
@@ -75,7 +75,7 @@ func (p *pipeliner) begin() {
 	}}
 	at, known := p.routes.leader(topic.Name, b.Partition.Number)
 	if !known || chance(p.random, 50) {
-		at = p.routes.anyone()
+		at = p.routes.randomBroker()
 	}
 	p.listEnd(at, b, func(from id.Offset, ok bool) {
 		if b.link = p.client.link(at); !ok || b.link == nil {
@@ -99,7 +99,7 @@ func (p *pipeliner) continueBurst(b *burst, from id.Offset) {
 		if chance(p.random, 15) { // so that some batches arrive after an earlier one has failed
 			gap = time.Duration(between(p.random, 1, 200)) * time.Millisecond
 		}
-		p.world.scheduler.At(p.client.life, gap, func() { p.continueBurst(b, from) })
+		p.world.scheduler.At(p.client.instance, gap, func() { p.continueBurst(b, from) })
 	default:
 		p.listEnd(b.link.at, b, func(until id.Offset, ok bool) {
 			if ok && b.acks == 0 {
@@ -119,7 +119,7 @@ func (p *pipeliner) listEnd(at catalog.Listener, b *burst, done func(end id.Offs
 	req.Topics = []kmsg.ListOffsetsRequestTopic{
 		{Topic: b.topic.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}},
 	}
-	p.client.Ask(at, req, p.patience(), func(resp kmsg.Response, err error) {
+	p.client.Ask(at, req, p.timeout(), func(resp kmsg.Response, err error) {
 		if err == nil {
 			if listed := resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]; listed.ErrorCode == 0 {
 				done(id.Offset(listed.Offset), true)
@@ -158,7 +158,7 @@ func (p *pipeliner) produce(b *burst) {
 		b.link.sendWithoutResponse(req)
 		return
 	}
-	p.client.Ask(b.link.at, req, p.patience(), func(resp kmsg.Response, err error) {
+	p.client.Ask(b.link.at, req, p.timeout(), func(resp kmsg.Response, err error) {
 		if err == nil {
 			p.record(b, send, &resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0])
 		}

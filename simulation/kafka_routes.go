@@ -9,14 +9,14 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// kafkaRoutes is what a client has been told by Metadata: where the brokers are, and who leads each partition.
+// kafkaRoutes caches a client's metadata: the brokers' addresses and each partition's leader.
 type kafkaRoutes struct {
-	client  *KafkaClient
-	brokers []kmsg.MetadataResponseBroker
-	topics  []kmsg.MetadataResponseTopic
-	stale   bool // something that was asked on their word went wrong
-	asked   bool // an answer is awaited, and with it all of waiting
-	waiting []func()
+	client     *KafkaClient
+	brokers    []kmsg.MetadataResponseBroker
+	topics     []kmsg.MetadataResponseTopic
+	stale      bool // a request that used these routes has failed
+	refreshing bool // a Metadata request is in flight, and waiting holds its callbacks
+	waiting    []func()
 }
 
 // leader returns where a partition's leader listens.
@@ -35,21 +35,22 @@ func (r *kafkaRoutes) leader(topic string, partition int32) (at catalog.Listener
 	return at, false
 }
 
-// fresh goes on once the routes are believed: at once, or when a broker has told them anew, or has not.
-func (r *kafkaRoutes) fresh(patience time.Duration, then func()) {
+// fresh calls then immediately if the routes are current, and otherwise after a Metadata request
+// has succeeded or failed.
+func (r *kafkaRoutes) fresh(timeout time.Duration, then func()) {
 	if len(r.topics) > 0 && !r.stale {
 		then()
 		return
 	}
 	r.waiting = append(r.waiting, then)
-	if r.asked {
+	if r.refreshing {
 		return
 	}
-	r.asked = true
+	r.refreshing = true
 	request := kmsg.NewPtrMetadataRequest()
 	request.Version = int16(between(r.client.random, 1, 12))
-	r.client.Ask(r.anyone(), request, patience, func(response kmsg.Response, err error) {
-		r.asked = false
+	r.client.Ask(r.randomBroker(), request, timeout, func(response kmsg.Response, err error) {
+		r.refreshing = false
 		if err == nil {
 			m := response.(*kmsg.MetadataResponse)
 			r.brokers, r.topics, r.stale = m.Brokers, m.Topics, false
@@ -62,8 +63,8 @@ func (r *kafkaRoutes) fresh(patience time.Duration, then func()) {
 	})
 }
 
-// anyone draws a broker that is known, or one of those that the client was configured with.
-func (r *kafkaRoutes) anyone() catalog.Listener {
+// randomBroker returns a known broker or a bootstrap address.
+func (r *kafkaRoutes) randomBroker() catalog.Listener {
 	if n := len(r.brokers); n > 0 && chance(r.client.random, 70) {
 		return listenerOf(r.brokers[r.client.random.IntN(n)])
 	}

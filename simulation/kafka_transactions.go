@@ -31,13 +31,13 @@ func (t *kafkaTranslator) versionFor(minV1, maxV1 int) int16 {
 
 // coordinate sends a request to the coordinator of a transactional id, or to another broker, which
 // must forward it. code returns the response's error code.
-func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req kmsg.Request, patience time.Duration,
+func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req kmsg.Request, timeout time.Duration,
 	code func(R) int16, done func(R, error)) {
 	send := func() {
-		t.ask(t.coordinator, &kafkaCall{request: req, done: func(r kmsg.Response, err error) {
+		t.send(t.coordinator, &kafkaCall{request: req, done: func(r kmsg.Response, err error) {
 			resp, _ := r.(R)
 			if err == nil {
-				if refused := t.refusal(id.Partition{}, code(resp)); refused != nil {
+				if refused := t.nativeError(id.Partition{}, code(resp)); refused != nil {
 					err = refused
 				}
 			}
@@ -46,20 +46,20 @@ func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req
 				t.coordinator = catalog.Listener{}
 			}
 			done(resp, err)
-		}}, patience)
+		}}, timeout)
 	}
 	if t.coordinator != (catalog.Listener{}) {
 		send()
 		return
 	}
-	if t.coordinator = t.routes.anyone(); transactionalID == "" || chance(t.client.random, 40) {
+	if t.coordinator = t.routes.randomBroker(); transactionalID == "" || chance(t.client.random, 40) {
 		send()
 		return
 	}
 	find := &kmsg.FindCoordinatorRequest{Version: t.version(1, 3), CoordinatorKey: transactionalID, CoordinatorType: 1}
-	asked := t.coordinator
-	t.client.Ask(asked, find, patience, func(r kmsg.Response, err error) {
-		t.coordinator = asked
+	target := t.coordinator
+	t.client.Ask(target, find, timeout, func(r kmsg.Response, err error) {
+		t.coordinator = target
 		if resp, _ := r.(*kmsg.FindCoordinatorResponse); err == nil && resp.ErrorCode == 0 {
 			t.coordinator = catalog.Listener{Host: resp.Host, Port: uint16(resp.Port), Advertised: true}
 		}
@@ -67,12 +67,12 @@ func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req
 	})
 }
 
-func (t *kafkaTranslator) initTransactions(k *call, r *protocol.InitTransactionsRequest, patience time.Duration) {
+func (t *kafkaTranslator) initTransactions(k *call, r *protocol.InitTransactionsRequest, timeout time.Duration) {
 	req := &kmsg.InitProducerIDRequest{
 		Version: t.versionFor(3, 4), TransactionalID: &r.TransactionalID, TransactionTimeoutMillis: r.TimeoutMillis,
 		ProducerID: int64(r.Producer), ProducerEpoch: r.Epoch,
 	}
-	coordinate(t, r.TransactionalID, req, patience, func(resp *kmsg.InitProducerIDResponse) int16 { return resp.ErrorCode },
+	coordinate(t, r.TransactionalID, req, timeout, func(resp *kmsg.InitProducerIDResponse) int16 { return resp.ErrorCode },
 		func(resp *kmsg.InitProducerIDResponse, err error) {
 			if err != nil {
 				k.end(nil, err)
@@ -83,14 +83,14 @@ func (t *kafkaTranslator) initTransactions(k *call, r *protocol.InitTransactions
 }
 
 // enlist adds the partition of a batch to a transaction, or for nil the copying group's offsets.
-func (t *kafkaTranslator) enlist(transactionalID string, w transactions.Writer, b *sentBatch, patience time.Duration,
+func (t *kafkaTranslator) enlist(transactionalID string, w transactions.Writer, b *sentBatch, timeout time.Duration,
 	done func(error)) {
 	if b == nil {
 		req := &kmsg.AddOffsetsToTxnRequest{
 			Version: t.version(0, 3), TransactionalID: transactionalID, ProducerID: int64(w.Producer), ProducerEpoch: w.Epoch,
 			Group: copyingGroup,
 		}
-		coordinate(t, transactionalID, req, patience, func(resp *kmsg.AddOffsetsToTxnResponse) int16 { return resp.ErrorCode },
+		coordinate(t, transactionalID, req, timeout, func(resp *kmsg.AddOffsetsToTxnResponse) int16 { return resp.ErrorCode },
 			func(_ *kmsg.AddOffsetsToTxnResponse, err error) { done(err) })
 		return
 	}
@@ -98,18 +98,18 @@ func (t *kafkaTranslator) enlist(transactionalID string, w transactions.Writer, 
 		Version: t.version(0, 3), TransactionalID: transactionalID, ProducerID: int64(w.Producer), ProducerEpoch: w.Epoch,
 		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: b.topic.Name, Partitions: []int32{b.partition.Number}}},
 	}
-	coordinate(t, transactionalID, req, patience,
+	coordinate(t, transactionalID, req, timeout,
 		func(resp *kmsg.AddPartitionsToTxnResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode },
 		func(_ *kmsg.AddPartitionsToTxnResponse, err error) { done(err) })
 }
 
 // endTransaction uses at least version 2: older clients get no protection from delayed requests.
-func (t *kafkaTranslator) endTransaction(k *call, r *protocol.EndTransactionRequest, patience time.Duration) {
+func (t *kafkaTranslator) endTransaction(k *call, r *protocol.EndTransactionRequest, timeout time.Duration) {
 	req := &kmsg.EndTxnRequest{
 		Version: t.versionFor(2, 4), TransactionalID: r.TransactionalID, ProducerID: int64(r.Producer), ProducerEpoch: r.Epoch,
 		Commit: r.Commit,
 	}
-	coordinate(t, r.TransactionalID, req, patience, func(resp *kmsg.EndTxnResponse) int16 { return resp.ErrorCode },
+	coordinate(t, r.TransactionalID, req, timeout, func(resp *kmsg.EndTxnResponse) int16 { return resp.ErrorCode },
 		func(resp *kmsg.EndTxnResponse, err error) {
 			if err != nil {
 				k.end(nil, err)
@@ -119,7 +119,7 @@ func (t *kafkaTranslator) endTransaction(k *call, r *protocol.EndTransactionRequ
 		})
 }
 
-func (t *kafkaTranslator) commitInTransaction(k *call, r *protocol.CommitOffsetsRequest, patience time.Duration) {
+func (t *kafkaTranslator) commitInTransaction(k *call, r *protocol.CommitOffsetsRequest, timeout time.Duration) {
 	o := &r.Offsets[0]
 	req := &kmsg.TxnOffsetCommitRequest{
 		Version: t.versionFor(3, 4), TransactionalID: r.TransactionalID, ProducerID: int64(r.Producer),
@@ -128,18 +128,18 @@ func (t *kafkaTranslator) commitInTransaction(k *call, r *protocol.CommitOffsets
 			{Partition: o.Partition, Offset: int64(o.Offset), LeaderEpoch: -1},
 		}}},
 	}
-	coordinate(t, "", req, patience,
+	coordinate(t, "", req, timeout,
 		func(resp *kmsg.TxnOffsetCommitResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode },
 		func(_ *kmsg.TxnOffsetCommitResponse, err error) {
 			k.end(&protocol.CommitOffsetsResponse{Offsets: make([]protocol.GroupOffset, 1)}, err)
 		})
 }
 
-func (t *kafkaTranslator) stableOffset(k *call, r *protocol.GroupOffsetsRequest, patience time.Duration) {
+func (t *kafkaTranslator) stableOffset(k *call, r *protocol.GroupOffsetsRequest, timeout time.Duration) {
 	req := &kmsg.OffsetFetchRequest{Version: 7, Group: r.Group, RequireStable: true, Topics: []kmsg.OffsetFetchRequestTopic{
 		{Topic: r.Partitions[0].Topic, Partitions: r.Partitions[0].Partitions},
 	}}
-	coordinate(t, "", req, patience, func(resp *kmsg.OffsetFetchResponse) int16 {
+	coordinate(t, "", req, timeout, func(resp *kmsg.OffsetFetchResponse) int16 {
 		if resp.ErrorCode != 0 {
 			return resp.ErrorCode
 		}

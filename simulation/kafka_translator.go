@@ -13,8 +13,9 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// kafkaTranslator has a producer or consumer speak Kafka's protocol: it puts their requests into it, sends them to where Metadata says, and
-// puts the answers into theirs. What Kafka's protocol has no word for is refused.
+// kafkaTranslator lets a native producer or consumer use the Kafka protocol. It translates
+// requests, routes them by Metadata, and translates the responses back. Requests without a Kafka
+// equivalent fail.
 type kafkaTranslator struct {
 	client *KafkaClient
 	routes kafkaRoutes
@@ -25,14 +26,15 @@ type kafkaTranslator struct {
 	fetchSessions map[string]*kafkaFetchSession // by host
 }
 
-// speakKafka has a client that has not connected yet speak Kafka's protocol from now on.
+// speakKafka switches a client to the Kafka protocol. It must not have connected yet.
 func (c *Client) speakKafka() {
 	k := c.world.newKafkaClient(c.name)
-	k.life = c.life
+	k.instance = c.instance
 	c.kafka = &kafkaTranslator{client: k, routes: kafkaRoutes{client: k}, fetchSessions: map[string]*kafkaFetchSession{}}
 }
 
-// topics are those that the client works on. Kafka's clients know topics by their names, and those that were made under load share theirs.
+// topics returns the topics that the client uses. Kafka clients identify topics by name, so they
+// skip those created under load, whose names are reused.
 func (c *Client) topics() []*Topic {
 	if c.kafka != nil {
 		return c.world.topics[:c.world.options.Topics]
@@ -40,124 +42,124 @@ func (c *Client) topics() []*Topic {
 	return c.world.topics
 }
 
-// call sends a request of a producer's or consumer's.
-func (t *kafkaTranslator) call(k *call, patience time.Duration) {
+// call translates and sends a native request.
+func (t *kafkaTranslator) call(k *call, timeout time.Duration) {
 	k.cancel = func() {}
 	switch r := k.request.(type) {
 	case *protocol.InitProducerRequest:
-		t.initProducer(k, patience)
+		t.initProducer(k, timeout)
 	case *protocol.MetadataRequest:
-		t.metadata(k, patience)
+		t.metadata(k, timeout)
 	case *protocol.ProduceRequest:
-		t.routes.fresh(patience, func() { t.produce(k, r, patience) })
+		t.routes.fresh(timeout, func() { t.produce(k, r, timeout) })
 	case *protocol.FetchRequest:
-		t.routes.fresh(patience, func() { t.fetch(k, r, patience) })
+		t.routes.fresh(timeout, func() { t.fetch(k, r, timeout) })
 	case *protocol.ListOffsetsRequest:
-		t.routes.fresh(patience, func() { t.listOffsets(k, &r.Partitions[0], patience) })
+		t.routes.fresh(timeout, func() { t.listOffsets(k, &r.Partitions[0], timeout) })
 	case *protocol.InitTransactionsRequest:
-		t.initTransactions(k, r, patience)
+		t.initTransactions(k, r, timeout)
 	case *protocol.EndTransactionRequest:
-		t.endTransaction(k, r, patience)
+		t.endTransaction(k, r, timeout)
 	case *protocol.CommitOffsetsRequest:
-		t.commitInTransaction(k, r, patience)
+		t.commitInTransaction(k, r, timeout)
 	case *protocol.GroupOffsetsRequest:
-		t.stableOffset(k, r, patience)
+		t.stableOffset(k, r, timeout)
 	default:
 		k.end(nil, errRefused)
 	}
 }
 
-// version draws one of those that a client may speak.
-func (t *kafkaTranslator) version(least, most int) int16 {
-	return int16(between(t.client.random, least, most))
+// version draws a request version from a range.
+func (t *kafkaTranslator) version(low, high int) int16 {
+	return int16(between(t.client.random, low, high))
 }
 
-// ask sends a request to a listener. What goes wrong may be the routes' fault.
-func (t *kafkaTranslator) ask(at catalog.Listener, k *kafkaCall, patience time.Duration) {
+// send sends a request to a listener. A failure marks the routes as stale.
+func (t *kafkaTranslator) send(at catalog.Listener, k *kafkaCall, timeout time.Duration) {
 	done := k.done
 	k.done = func(r kmsg.Response, err error) {
 		t.routes.stale = t.routes.stale || err != nil
 		done(r, err)
 	}
-	t.client.ask(at, k, patience)
+	t.client.send(at, k, timeout)
 }
 
-func (t *kafkaTranslator) initProducer(k *call, patience time.Duration) {
+func (t *kafkaTranslator) initProducer(k *call, timeout time.Duration) {
 	request := kmsg.NewPtrInitProducerIDRequest()
 	request.Version = t.version(0, 4)
-	t.ask(t.routes.anyone(), &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
+	t.send(t.routes.randomBroker(), &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
 		if err != nil {
 			k.end(nil, err)
 			return
 		}
-		answer := r.(*kmsg.InitProducerIDResponse)
-		if refused := t.refusal(id.Partition{}, answer.ErrorCode); refused != nil {
-			k.end(nil, refused)
+		resp := r.(*kmsg.InitProducerIDResponse)
+		if rejection := t.nativeError(id.Partition{}, resp.ErrorCode); rejection != nil {
+			k.end(nil, rejection)
 			return
 		}
-		k.end(&protocol.InitProducerResponse{Producer: id.Producer(answer.ProducerID), Epoch: answer.ProducerEpoch}, nil)
-	}}, patience)
+		k.end(&protocol.InitProducerResponse{Producer: id.Producer(resp.ProducerID), Epoch: resp.ProducerEpoch}, nil)
+	}}, timeout)
 }
 
-func (t *kafkaTranslator) metadata(k *call, patience time.Duration) {
+func (t *kafkaTranslator) metadata(k *call, timeout time.Duration) {
 	request := kmsg.NewPtrMetadataRequest()
-	request.Version = t.version(10, 12) // before, topics have no ids
-	t.ask(t.routes.anyone(), &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
+	request.Version = t.version(10, 12) // earlier versions have no topic IDs
+	t.send(t.routes.randomBroker(), &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
 		if err != nil {
 			k.end(nil, err)
 			return
 		}
-		answer := &protocol.MetadataResponse{}
+		resp := &protocol.MetadataResponse{}
 		for _, topic := range r.(*kmsg.MetadataResponse).Topics {
-			answer.Topics = append(answer.Topics, protocol.MetadataTopic{
+			resp.Topics = append(resp.Topics, protocol.MetadataTopic{
 				Topic: *topic.Topic, TopicID: id.TopicID(binary.BigEndian.Uint64(topic.TopicID[8:])), Partitions: make([]protocol.MetadataPartition, len(topic.Partitions)),
 			})
 		}
-		k.end(answer, nil)
-	}}, patience)
+		k.end(resp, nil)
+	}}, timeout)
 }
 
-func (t *kafkaTranslator) produce(k *call, r *protocol.ProduceRequest, patience time.Duration) {
-	asked := &r.Partitions[0]
-	at, known := t.routes.leader(r.Topic, asked.Partition)
+func (t *kafkaTranslator) produce(k *call, r *protocol.ProduceRequest, timeout time.Duration) {
+	part := &r.Partitions[0]
+	at, known := t.routes.leader(r.Topic, part.Partition)
 	if !known {
 		t.routes.stale = true
 		k.end(nil, errRefused)
 		return
 	}
-	p := id.Partition{Topic: r.TopicID, Number: asked.Partition}
+	p := id.Partition{Topic: r.TopicID, Number: part.Partition}
 	request := kmsg.NewPtrProduceRequest()
-	request.Version, request.Acks, request.TimeoutMillis = t.versionFor(3, 11), int16(r.Acks), int32(patience.Milliseconds())
+	request.Version, request.Acks, request.TimeoutMillis = t.versionFor(3, 11), int16(r.Acks), int32(timeout.Milliseconds())
 	if r.TransactionalID != "" {
 		request.TransactionID = &r.TransactionalID
 	}
 	request.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: r.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: asked.Partition, Records: asked.Batch}},
+		Topic: r.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: part.Partition, Records: part.Batch}},
 	}}
 	only := func(r kmsg.Response) *kmsg.ProduceResponseTopicPartition {
 		return &r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	}
-	t.ask(at, &kafkaCall{request: request, emitted: func(response kmsg.Response) {
-		if answer := only(response); answer.ErrorCode == 0 {
-			t.client.world.cluster.promised(t.client.name, r.Acks, p, id.Offset(answer.BaseOffset), k.batches[0])
+	t.send(at, &kafkaCall{request: request, emitted: func(response kmsg.Response) {
+		if result := only(response); result.ErrorCode == 0 {
+			t.client.world.cluster.checkDurable(t.client.name, r.Acks, p, id.Offset(result.BaseOffset), k.batches[0])
 		}
 	}, done: func(response kmsg.Response, err error) {
 		if err != nil {
 			k.end(nil, err)
 			return
 		}
-		answer := only(response)
+		result := only(response)
 		k.end(&protocol.ProduceResponse{TopicID: r.TopicID, Partitions: []protocol.ProducedPartition{{
-			Partition: asked.Partition, Err: t.refusal(p, answer.ErrorCode), BaseOffset: id.Offset(answer.BaseOffset), LogStart: id.Offset(answer.LogStartOffset),
+			Partition: part.Partition, Err: t.nativeError(p, result.ErrorCode), BaseOffset: id.Offset(result.BaseOffset), LogStart: id.Offset(result.LogStartOffset),
 		}}}, nil)
-	}}, patience)
+	}}, timeout)
 }
 
-// fetch asks each leader for its partitions, and answers when the last has.
-func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, patience time.Duration) {
-	answer := &protocol.FetchResponse{Partitions: make([]protocol.FetchedPartition, len(r.Partitions))}
+// fetch sends each leader a request for its partitions, and completes when all have responded.
+func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, timeout time.Duration) {
+	resp := &protocol.FetchResponse{Partitions: make([]protocol.FetchedPartition, len(r.Partitions))}
 	var leaders []catalog.Listener
-	asked := map[catalog.Listener][]int{} // the partitions of each of leaders
+	byLeader := map[catalog.Listener][]int{} // the indexes of each leader's partitions
 	for i := range r.Partitions {
 		at, known := t.routes.leader(r.Partitions[i].Topic, r.Partitions[i].Partition)
 		if !known {
@@ -165,33 +167,33 @@ func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, patience time
 			k.end(nil, errRefused)
 			return
 		}
-		if asked[at] == nil {
+		if byLeader[at] == nil {
 			leaders = append(leaders, at)
 		}
-		asked[at] = append(asked[at], i)
+		byLeader[at] = append(byLeader[at], i)
 	}
 	left := len(leaders)
 	for _, at := range leaders {
-		parts := asked[at]
-		t.fetchInSession(at, t.fetchRequest(r, parts), patience, func(fetched []kmsg.FetchResponseTopicPartition, err error) {
+		parts := byLeader[at]
+		t.fetchInSession(at, t.fetchRequest(r, parts), timeout, func(fetched []kmsg.FetchResponseTopicPartition, err error) {
 			if err != nil {
 				k.end(nil, err)
 				return
 			}
 			for n, p := range fetched {
-				answer.Partitions[parts[n]] = t.fetched(&r.Partitions[parts[n]], &p)
+				resp.Partitions[parts[n]] = t.fetched(&r.Partitions[parts[n]], &p)
 			}
 			if left--; left == 0 {
-				k.end(answer, nil)
+				k.end(resp, nil)
 			}
 		})
 	}
 }
 
-// fetchRequest asks for some of the partitions, which are of one topic.
+// fetchRequest builds a request for some of the partitions, which must belong to one topic.
 func (t *kafkaTranslator) fetchRequest(r *protocol.FetchRequest, parts []int) *kmsg.FetchRequest {
 	request := kmsg.NewPtrFetchRequest()
-	request.Version = t.version(5, 12) // before, answers do not tell where a log begins
+	request.Version = t.version(5, 12) // earlier versions have no log start offset
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = r.WaitMillis, r.MinBytes, r.MaxBytes
 	if t.transactions != nativeTransactions {
 		request.IsolationLevel = 1 // read_committed
@@ -207,30 +209,30 @@ func (t *kafkaTranslator) fetchRequest(r *protocol.FetchRequest, parts []int) *k
 	return request
 }
 
-// fetched is what one partition had.
-func (t *kafkaTranslator) fetched(asked *protocol.FetchPartition, p *kmsg.FetchResponseTopicPartition) protocol.FetchedPartition {
-	told := protocol.FetchedPartition{
-		Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Err: t.refusal(id.Partition{Topic: asked.TopicID, Number: asked.Partition}, p.ErrorCode),
-		LogStart: id.Offset(p.LogStartOffset), HighWatermark: id.Offset(p.HighWatermark), NextOffset: asked.Offset,
+// fetched converts one partition's fetch result.
+func (t *kafkaTranslator) fetched(req *protocol.FetchPartition, p *kmsg.FetchResponseTopicPartition) protocol.FetchedPartition {
+	result := protocol.FetchedPartition{
+		Topic: req.Topic, TopicID: req.TopicID, Partition: req.Partition, Err: t.nativeError(id.Partition{Topic: req.TopicID, Number: req.Partition}, p.ErrorCode),
+		LogStart: id.Offset(p.LogStartOffset), HighWatermark: id.Offset(p.HighWatermark), NextOffset: req.Offset,
 		StableOffset: id.Offset(p.LastStableOffset),
 	}
-	if told.Err != nil {
-		told.Err.Details.Asked, told.Err.Details.LogStart, told.Err.Details.LogEnd = asked.Offset, told.LogStart, told.HighWatermark
+	if result.Err != nil {
+		result.Err.Details.Asked, result.Err.Details.LogStart, result.Err.Details.LogEnd = req.Offset, result.LogStart, result.HighWatermark
 	}
 	for rest := p.RecordBatches; len(rest) > 0; {
 		header, err := batch.ParseHeader(rest)
 		if err != nil || header.Size() > len(rest) {
 			t.client.world.violate(oracle.NewViolation("damage-served", "%s received an invalid batch from %s/%d: %v",
-				t.client.name, asked.Topic, asked.Partition, err))
+				t.client.name, req.Topic, req.Partition, err))
 			break
 		}
 		if header.Records == 0 {
 			t.client.world.violate(oracle.NewViolation("malformed-answer",
 				"%s received a batch without records at offset %d of %s/%d",
-				t.client.name, header.BaseOffset, asked.Topic, asked.Partition))
+				t.client.name, header.BaseOffset, req.Topic, req.Partition))
 		}
-		told.Batches, told.NextOffset = append(told.Batches, rest[:header.Size()]), header.NextOffset()
+		result.Batches, result.NextOffset = append(result.Batches, rest[:header.Size()]), header.NextOffset()
 		rest = rest[header.Size():]
 	}
-	return told
+	return result
 }

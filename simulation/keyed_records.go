@@ -20,7 +20,7 @@ const valuesPerKey = 64
 // newRecord draws the key, value and headers of the record that carries v to a topic.
 func (w *World) newRecord(t *Topic, v oracle.Value, filling int, r *rand.Rand) batch.Record {
 	record := batch.Record{Value: v.Encode(filling)}
-	keys := w.askedCompaction(t.Name).keys
+	keys := w.requestedCompaction(t.Name).keys
 	if keys == 0 {
 		return record
 	}

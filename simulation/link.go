@@ -12,53 +12,53 @@ import (
 type link struct {
 	network    *Network
 	from, to   *station
-	connection *connection // nil: none, and the sender knows
-	blocked    int         // cuts that lie over it: what is sent is lost
-	clogs      int         // reasons to hold back what arrives
+	connection *connection // nil if the sender knows that there is none
+	blocked    int         // the number of network partitions that drop its frames
+	clogs      int         // the number of stalls that delay its frames
 }
 
-// connection is one life of a link.
+// connection is one connection over a link.
 type connection struct {
-	life  *Life    // over when it has ended, whether or not the sender knows
-	ends  *Life    // the receiver's
-	node  id.Node  // the sender
-	to    id.Node  // the receiver: whoever comes after it in its place is another
-	queue [][]byte // sent and not arrived, in order
-	bytes int      // of queue
-	held  int      // arrivals that wait for the end of a clog
+	instance *Life    // over once the connection has ended, whether or not the sender knows
+	receiver *Life    // the receiving broker's instance
+	node     id.Node  // the sender
+	to       id.Node  // the receiver; a later broker on its machine has another ID
+	queue    [][]byte // frames in flight, in order
+	bytes    int      // the size of queue
+	held     int      // the number of deliveries that wait for a stall to end
 }
 
-// mostQueued bounds what a link holds; above it, it refuses.
-const mostQueued = 16 << 20
+// maxQueued limits the bytes in flight on a link. Above it, send fails.
+const maxQueued = 16 << 20
 
 // String names the link by its ends.
 func (l *link) String() string { return letter(l.from.number) + " to " + letter(l.to.number) }
 
-// stands tells whether there is a living connection.
-func (l *link) stands() bool { return l.connection != nil && !l.connection.life.over }
+// connected reports whether the link has a live connection.
+func (l *link) connected() bool { return l.connection != nil && !l.connection.instance.over }
 
-// renew begins a connection.
+// renew starts a new connection.
 func (l *link) renew() {
 	l.lose()
 	if l.connection != nil {
 		l.from.peer.Reachable(l.connection.to, false)
 	}
-	l.connection = &connection{life: &Life{}, ends: l.to.life, node: l.from.node, to: l.to.node}
+	l.connection = &connection{instance: &Life{}, receiver: l.to.instance, node: l.from.node, to: l.to.node}
 	l.network.trace.mix(uint64(l.from.number)<<8 | uint64(l.to.number))
 	l.from.peer.Reachable(l.to.node, true)
 }
 
-// lose ends a connection without telling anybody.
+// lose ends the connection without notifying either side.
 func (l *link) lose() {
 	if c := l.connection; c != nil {
-		c.life.over = true
+		c.instance.over = true
 		c.queue, c.bytes, c.held = nil, 0, 0
 	}
 }
 
-// learn tells the sender after a while that its connection has ended.
+// learn notifies the sender, after a delay, that its connection has ended.
 func (l *link) learn(after time.Duration) {
-	lost, sender := l.connection, l.from.life
+	lost, sender := l.connection, l.from.instance
 	if lost == nil {
 		return
 	}
@@ -72,17 +72,17 @@ func (l *link) learn(after time.Duration) {
 	})
 }
 
-// send puts a frame on its way. What happens to it on the way the sender does not learn.
+// send queues a frame. The sender does not learn whether it arrives.
 func (l *link) send(frame []byte) bool {
 	n, c := l.network, l.connection
-	if c == nil || c.bytes+len(frame) > mostQueued {
+	if c == nil || c.bytes+len(frame) > maxQueued {
 		return false
 	}
 	frame = l.takeOver(frame)
-	if c.life.over || l.blocked > 0 {
+	if c.instance.over || l.blocked > 0 {
 		return true
 	}
-	if !n.trouble() {
+	if !n.injecting() {
 		l.put(c, frame)
 		return true
 	}
@@ -101,7 +101,8 @@ func (l *link) send(frame []byte) bool {
 	return true
 }
 
-// takeOver makes the frame the link's own. At times its bytes are spoilt for a sender that still looks at them.
+// takeOver takes ownership of a frame. It sometimes overwrites the original bytes, to catch a
+// sender that still reads them.
 func (l *link) takeOver(frame []byte) []byte {
 	if l.network.random.IntN(8) > 0 {
 		return frame
@@ -113,18 +114,19 @@ func (l *link) takeOver(frame []byte) []byte {
 	return own
 }
 
-// repeatable tells that a frame may arrive twice, or before one sent earlier: it carries replica messages (actors/frame.go).
+// repeatable reports whether a frame may be duplicated or reordered, which is true of those with
+// replica messages (actors/frame.go).
 func repeatable(frame []byte) bool { return len(frame) > 1 && frame[1] == 1 }
 
 func (l *link) put(c *connection, frame []byte) {
 	c.queue = append(c.queue, frame)
 	c.bytes += len(frame)
-	l.network.scheduler.At(c.life, l.delay(), func() { l.arrive(c) })
+	l.network.scheduler.At(c.instance, l.delay(), func() { l.arrive(c) })
 }
 
 func (l *link) delay() time.Duration {
 	n := l.network
-	if n.trouble() && n.random.IntN(10_000) < n.weather.Slow {
+	if n.injecting() && n.random.IntN(10_000) < n.weather.Slow {
 		if slow := time.Duration(n.random.Int64N(int64(n.weather.Slowest))); n.plan.strike(FaultSlowFrame, l.String()) {
 			return slow
 		}
@@ -132,20 +134,20 @@ func (l *link) delay() time.Duration {
 	return time.Duration(n.random.Int64N(int64(n.weather.Latency)))
 }
 
-// arrive hands the next frame to the receiver, once nothing holds it back.
+// arrive delivers the next frame, once neither a stall nor a pause delays it.
 func (l *link) arrive(c *connection) {
 	switch {
-	case c.ends.over:
+	case c.receiver.over:
 		return
 	case l.clogs > 0:
 		c.held++
 		return
-	case c.ends.paused:
-		c.ends.hold(c.life, func() { l.arrive(c) })
+	case c.receiver.paused:
+		c.receiver.hold(c.instance, func() { l.arrive(c) })
 		return
 	}
 	n, next := l.network, 0
-	if len(c.queue) > 1 && n.trouble() && n.random.IntN(10_000) < n.weather.Overtakes {
+	if len(c.queue) > 1 && n.injecting() && n.random.IntN(10_000) < n.weather.Overtakes {
 		if other := n.random.IntN(len(c.queue)); repeatable(c.queue[other]) && n.plan.strike(FaultOvertakingFrame, l.String()) {
 			next = other
 		}
@@ -157,19 +159,19 @@ func (l *link) arrive(c *connection) {
 	l.to.peer.Receive(c.node, frame)
 }
 
-// release lets arrive what was held back, in whatever order the links' turns come.
+// release schedules the deliveries that a stall has delayed, at random times.
 func (l *link) release() {
 	c := l.connection
 	if c == nil {
 		return
 	}
 	for ; c.held > 0; c.held-- {
-		l.network.scheduler.At(c.life, time.Duration(l.network.random.Int64N(int64(20*time.Millisecond))), func() { l.arrive(c) })
+		l.network.scheduler.At(c.instance, time.Duration(l.network.random.Int64N(int64(20*time.Millisecond))), func() { l.arrive(c) })
 	}
 }
 
-// broken returns what a receiver must refuse in place of a frame: a part of it, another layout, an unknown kind, or more
-// bytes than a frame may have.
+// broken returns a variant of a frame that the receiver must reject: truncated, of an unknown
+// format or type, or too large.
 func (n *Network) broken(frame []byte) (Fault, []byte) {
 	spoilt := bytes.Clone(frame)
 	switch n.random.IntN(4) {

@@ -2,19 +2,19 @@ package simulation
 
 import "troupe/partitions/catalog"
 
-// listener is where a broker says that Kafka's clients reach it: each life at another port, as if it were started anew elsewhere. The first
-// release has none. Neither has the third broker in every third life, as if it were misconfigured:
-// clients must then reach its partitions through the others.
+// listener returns the broker's advertised Kafka listener. Each instance has another port, as if it
+// had moved. The first release has no listener. Neither has every third instance of the third
+// broker, as if it were misconfigured: clients must then reach its partitions through the others.
 func (b *Broker) listener() catalog.Listener {
 	othersListen := len(b.world.options.Earlier) == 0
-	if b.knows == catalog.FirstLevel || othersListen && b.number == 2 && b.lives%3 == 2 {
+	if b.maxLevel == catalog.FirstLevel || othersListen && b.number == 2 && b.starts%3 == 2 {
 		return catalog.Listener{}
 	}
-	return catalog.Listener{Host: b.name, Port: uint16(9000 + b.lives%1000), Advertised: true}
+	return catalog.Listener{Host: b.name, Port: uint16(9000 + b.starts%1000), Advertised: true}
 }
 
-// advertised tells whether every broker that can be reached knows where the others serve Kafka's clients now: else these are sent astray. One
-// without links to others tells nobody.
+// advertised reports whether every reachable broker knows the current Kafka listeners of the
+// others. If not, clients would be misdirected. A broker without peers advertises nothing.
 func (c *Cluster) advertised() bool {
 	if !c.world.several() {
 		return true

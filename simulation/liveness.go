@@ -10,19 +10,19 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// dark chooses brokers that stay away for ever from here on, when everything else is healed: dead, or behind a cut that nobody
-// mends. It chooses none where that could take the quorum of some partition.
+// dark takes some brokers away permanently after all other faults are healed, by killing or
+// isolating them. It does nothing if that could cost a partition its quorum.
 func (c *Cluster) dark() {
 	w := c.world
 	if len(c.brokers) < 3 {
-		return // one is all, and two are a quorum together
+		return // a quorum needs every broker
 	}
 	order := c.random.Perm(len(c.brokers))
 	chosen := order[:between(c.random, 1, (len(c.brokers)-1)/2)]
 	gone := func(n id.Node) bool {
 		return slices.ContainsFunc(chosen, func(i int) bool { return c.brokers[i].identity == n })
 	}
-	for _, p := range w.livingPartitions() {
+	for _, p := range w.livePartitions() {
 		voters := c.voters(p)
 		left := len(voters)
 		for _, v := range voters {
@@ -30,7 +30,7 @@ func (c *Cluster) dark() {
 				left--
 			}
 		}
-		if left < len(voters)/2+1 || w.damageMap.sick(p) > 0 {
+		if left < len(voters)/2+1 || w.damageMap.unhealthy(p) > 0 {
 			return
 		}
 	}
@@ -55,8 +55,9 @@ func (c *Cluster) dark() {
 	}
 }
 
-// livingPartitions lists those of the catalog, of consumer groups, of transactions and of all topics that were not deleted.
-func (w *World) livingPartitions() []id.Partition {
+// livePartitions lists the partitions of the catalog, the groups and transactions topics, and all
+// topics that were not deleted.
+func (w *World) livePartitions() []id.Partition {
 	all := []id.Partition{catalog.Partition()}
 	if s := w.operator.catalog(); s != nil && s.Topics.At(groups.TopicID) != nil {
 		for n := range groups.Partitions {
@@ -78,23 +79,24 @@ func (w *World) livingPartitions() []id.Partition {
 	return all
 }
 
-// voters are a partition's, as its newest leader sees them; none where there is no leader, or where they change.
+// voters returns a partition's voters as its newest leader sees them, or nil if it has no leader or
+// its voters are changing.
 func (c *Cluster) voters(p id.Partition) []partitions.Placed {
 	_, newest := c.leads(p)
-	if newest == nil || newest.stands.Joint || c.world.replicas.firm(p) == 0 {
+	if newest == nil || newest.raft.Joint || c.world.replicas.stableVoters(p) == 0 {
 		return nil
 	}
-	return newest.shown.Status().Voters
+	return newest.owner.Status().Voters
 }
 
-// leads is the newest leader of a partition that is ready, and where it is; nil: there is none.
+// leads returns the newest ready leader of a partition and its broker, or nil.
 func (c *Cluster) leads(p id.Partition) (at *Broker, newest *recordedLog) {
 	for _, b := range c.brokers {
-		if b.logs == nil || b.life.over {
+		if b.logs == nil || b.instance.over {
 			continue
 		}
 		for _, l := range b.logs.logs { // any order: a term has one leader
-			if l.partition == p && l.stands.Ready && (newest == nil || l.stands.Term > newest.stands.Term) {
+			if l.partition == p && l.raft.Ready && (newest == nil || l.raft.Term > newest.raft.Term) {
 				at, newest = b, l
 			}
 		}
@@ -102,7 +104,7 @@ func (c *Cluster) leads(p id.Partition) (at *Broker, newest *recordedLog) {
 	return at, newest
 }
 
-// Probe appends a batch to every partition there is: once everything is at rest, that must succeed.
+// Probe appends a batch to every partition. That must succeed once the cluster has settled.
 func (p *Producer) Probe() {
 	if p.id == 0 {
 		p.init(p.Probe)
@@ -118,12 +120,12 @@ func (p *Producer) Probe() {
 	p.probed = true
 }
 
-// level tells whether every voter that can be reached has applied what its leader has. Where a log is damaged or lost, which of
-// them can is for mending and replacing to say.
-func (w *World) level() bool {
-	for _, p := range w.livingPartitions() {
+// caughtUp reports whether every reachable voter has applied as much as its leader. It skips
+// partitions with a damaged or lost replica, which depend on repair and replacement.
+func (w *World) caughtUp() bool {
+	for _, p := range w.livePartitions() {
 		at, newest := w.cluster.leads(p)
-		if w.damageMap.sick(p) > 0 {
+		if w.damageMap.unhealthy(p) > 0 {
 			continue
 		}
 		if newest == nil {
@@ -134,7 +136,7 @@ func (w *World) level() bool {
 				if b == at || b.identity != v.Node || b.dark {
 					continue
 				}
-				if l := b.logs.logs[v.Replica]; l == nil || l.stands.Applied != newest.stands.Applied {
+				if l := b.logs.logs[v.Replica]; l == nil || l.raft.Applied != newest.raft.Applied {
 					return false
 				}
 			}

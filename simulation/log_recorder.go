@@ -12,24 +12,25 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// logRecorder stands between a broker and its disk: it tells the replica checker of every replica that is made, and of everything that
-// is written to its log. It is an actors.Disk.
+// logRecorder wraps a broker's disk, and reports every new replica and every log write to the
+// replica checker. It implements actors.Disk.
 type logRecorder struct {
 	brokerDisk
 	broker *Broker
-	logs   map[id.Replica]*recordedLog // opened last
+	logs   map[id.Replica]*recordedLog // the most recently opened log of each replica
 }
 
-// watch looks at a replica after each of its turns.
+// watch checks a replica after each of its turns.
 func (d *logRecorder) watch(r *partitions.Replica) {
 	s := r.RaftStatus()
 	l := d.logs[s.Replica]
 	if l == nil {
 		return
 	}
-	l.stands, l.shown = s, r
+	l.raft, l.owner = s, r
 	checker := d.broker.world.replicas
-	// A snapshot is applied before it is on the disk: then the log is behind, or holds what the snapshot replaces.
+	// A snapshot is applied before it is written. Until then the log is behind, or holds entries
+	// that the snapshot replaces.
 	if s.Applied > l.applied && s.First <= l.first && s.Applied < l.first+id.Index(len(l.terms)) {
 		l.applied = s.Applied
 		checker.applied(l, s.Applied)
@@ -38,7 +39,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	d.broker.world.transactions.checkReplica(l, s.Applied)
 	d.broker.world.queues.checkReplica(l, s.Applied)
 	if s.Ready {
-		checker.counts(l.partition, s)
+		checker.recordVoters(l.partition, s)
 		d.settle(l, r)
 	}
 	if s.Role == partitions.RoleLeader && s.Term != l.led {
@@ -51,22 +52,22 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 func (d *logRecorder) leaderless() string {
 	s := ""
 	for _, r := range slices.Sorted(maps.Keys(d.logs)) {
-		if l := d.logs[r]; l.stands.Leader == 0 {
+		if l := d.logs[r]; l.raft.Leader == 0 {
 			s += fmt.Sprintf(", replica %d of %v is %v in term %d with %d voters and has applied entry %d of %d",
-				r, l.partition, l.stands.Role, l.stands.Term, l.stands.Voters, l.stands.Applied, l.first+id.Index(len(l.terms))-1)
+				r, l.partition, l.raft.Role, l.raft.Term, l.raft.Voters, l.raft.Applied, l.first+id.Index(len(l.terms))-1)
 		}
 	}
 	return s
 }
 
-// settle looks whether what was damaged is no longer among a partition's replicas, for good: before the seal of a change those that
-// it removed may be needed yet.
+// settle checks whether damaged replicas have been removed from a partition for good. Until a
+// membership change is sealed, the replicas that it removes may still be needed.
 func (d *logRecorder) settle(l *recordedLog, r *partitions.Replica) {
 	w := d.broker.world
-	if w.damageMap.sick(l.partition) == 0 || w.scheduler.Now() < l.asked+100*time.Millisecond {
+	if w.damageMap.unhealthy(l.partition) == 0 || w.scheduler.Now() < l.membersCheckedAt+100*time.Millisecond {
 		return
 	}
-	l.asked = w.scheduler.Now()
+	l.membersCheckedAt = w.scheduler.Now()
 	if _, reached := r.Reached(); reached {
 		s := r.Status()
 		w.damageMap.settled(l.partition, func(r id.Replica) bool {
@@ -76,9 +77,9 @@ func (d *logRecorder) settle(l *recordedLog, r *partitions.Replica) {
 }
 
 // Create implements actors.Disk.
-func (d *logRecorder) Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error {
-	d.broker.world.replicas.begun(p, r, d.broker.identity)
-	return d.brokerDisk.Create(p, r, birth, state)
+func (d *logRecorder) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
+	d.broker.world.replicas.created(p, r, d.broker.identity)
+	return d.brokerDisk.Create(p, r, initial, state)
 }
 
 // Open implements actors.Disk.
@@ -95,15 +96,15 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	}
 	l.disk, _ = d.brokerDisk.(*RealDisk)
 	d.broker.world.compaction.opened(l)
-	if h := d.broker.world.damageMap.harmed[r]; h != nil && (h.sick || h.needless) {
-		// Without the checkpoint that it continues from a log is whole, and its replica is not.
+	if h := d.broker.world.damageMap.byReplica[r]; h != nil && (h.unhealthy || h.removed) {
+		// An intact log is not enough if the checkpoint that it continues from is missing.
 		based := found.Base != nil || found.Newest == nil
 		if holes, err := log.Holes(); based && found.Damage == nil && err == nil && len(holes) == 0 && l.compactedIntact() {
-			d.broker.world.damageMap.whole(r)
+			d.broker.world.damageMap.markIntact(r)
 		}
 		l.trusted = found.Last + 1
 	}
-	if len(found.Terms) > 0 { // what lies in front of them is damaged, and of no known term
+	if len(found.Terms) > 0 { // the entries before the first known term are damaged
 		l.terms = make([]id.Term, found.Terms[0].Index-found.First)
 	}
 	for i, t := range found.Terms {
@@ -129,7 +130,7 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	return l, nil
 }
 
-// recordedLog is a log whose writes the replica checker learns of.
+// recordedLog is a log that reports its writes to the replica checker.
 type recordedLog struct {
 	partitions.Log
 	checker *ReplicaChecker
@@ -139,27 +140,28 @@ type recordedLog struct {
 	partition id.Partition
 	replica   id.Replica
 	state     partitions.HardState // as of the last Append
-	// terms are those of the entries from first on; before is that of the entry in front of them.
+	// terms holds the term of each entry from first on. before is the term of the preceding entry.
 	terms  []id.Term
-	synced id.Index // those up to it were durable at the last sync
+	synced id.Index // the last entry that was durable at the last sync
 	first  id.Index
 	before id.Term
-	// trusted is where the entries begin whose terms are known for sure: not those found in files that were damaged.
+	// trusted is the first entry whose term is certain. Entries recovered from damaged files are
+	// not.
 	trusted id.Index
-	// applied and led are what the checker was told last.
+	// applied and led are the index and leader term that were last reported to the checker.
 	applied id.Index
 	led     id.Term
 	// checkedStable is the last entry after which its stable offset was checked.
 	checkedStable id.Index
 	// checkedQueues is the last entry after which its queues were checked.
 	checkedQueues id.Index
-	// stands is how its replica stood after its last turn.
-	stands partitions.RaftStatus
-	shown  *partitions.Replica // of this life, or the last one
-	asked  time.Duration       // when its replica was asked last who the others are
+	// raft is its replica's status after its last turn.
+	raft             partitions.RaftStatus
+	owner            *partitions.Replica // its replica in the current or last instance
+	membersCheckedAt time.Duration       // when settle last queried the replica's members
 }
 
-// term is that of an entry; 0 where the log does not hold it.
+// term returns the term of an entry, or 0 if the log does not hold it.
 func (l *recordedLog) term(i id.Index) id.Term {
 	switch {
 	case i+1 == l.first:

@@ -10,17 +10,18 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// logbook takes what a broker logs into the trace. A panic that the broker caught and logged ends the run: nothing that is
-// simulated may cause one.
+// logbook is a slog handler that writes a broker's log to the trace. A logged panic fails the run
+// unless it was injected, because no simulated fault may cause one.
 type logbook struct {
 	broker string
 	trace  *Trace
-	// enlisted tells whether the broker is a part of the cluster, or may be. One that is not, because it went before it was enlisted, holds
-	// nothing back, and may come again to a cluster that it is too old for.
-	enlisted func() bool
+	// registered reports whether the broker is, or may be, a member of the cluster. A broker that
+	// went down before it was registered does not hold back the feature level, and may return to a
+	// cluster for which it is too old.
+	registered func() bool
 }
 
-// Enabled takes everything.
+// Enabled enables all levels.
 func (logbook) Enabled(context.Context, slog.Level) bool { return true }
 
 // Handle adds a record to the trace.
@@ -41,7 +42,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		return nil
 	}
 	if err, ok := reason.(error); ok && errors.Is(err, partitions.ErrNewer) {
-		if !l.enlisted() {
+		if !l.registered() {
 			return nil
 		}
 		l.trace.raised = oracle.NewViolation("newer-met", "%s stopped because it read data that requires a newer version: %v",
@@ -58,8 +59,8 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// WithAttrs changes nothing: what is added for all records is of no interest here.
+// WithAttrs ignores attributes that are common to all records.
 func (l logbook) WithAttrs([]slog.Attr) slog.Handler { return l }
 
-// WithGroup changes nothing.
+// WithGroup ignores the group.
 func (l logbook) WithGroup(string) slog.Handler { return l }

@@ -6,16 +6,17 @@ import (
 	"troupe/actors"
 )
 
-// Dispatcher runs the mailboxes of one life on the scheduler. It is a protoactor Dispatcher.
+// Dispatcher is a protoactor Dispatcher that runs the mailboxes of one broker instance on the
+// scheduler.
 type Dispatcher struct {
 	scheduler *Scheduler
-	life      *Life
+	instance  *Life
 }
 
 // Schedule queues a step.
-func (d Dispatcher) Schedule(run func()) { d.scheduler.Ready(d.life, run) }
+func (d Dispatcher) Schedule(run func()) { d.scheduler.Ready(d.instance, run) }
 
-// Throughput is how many messages a mailbox takes at once: one, so that any other step may come between two.
+// Throughput returns 1, so that any other step may run between two messages of a mailbox.
 func (d Dispatcher) Throughput() int { return 1 }
 
 // Mailbox is a protoactor mailbox that takes one message per step. System messages come first, and a suspended mailbox
@@ -50,7 +51,7 @@ func (m *Mailbox) PostSystemMessage(message any) {
 	m.schedule()
 }
 
-// RegisterHandlers tells the mailbox who takes its messages and who runs it.
+// RegisterHandlers sets the mailbox's message invoker and dispatcher.
 func (m *Mailbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
 	m.invoker, m.dispatcher = invoker, dispatcher
 }
@@ -58,7 +59,7 @@ func (m *Mailbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher acto
 // Start does nothing: a mailbox runs when it has a message.
 func (m *Mailbox) Start() {}
 
-// UserMessageCount is how many messages wait.
+// UserMessageCount returns the number of queued user messages.
 func (m *Mailbox) UserMessageCount() int { return len(m.user) }
 
 func (m *Mailbox) schedule() {
@@ -97,7 +98,7 @@ func (m *Mailbox) run() {
 	}
 }
 
-// note adds a message's kind and how much waits behind it to the hash.
+// note adds a message's type and the queue lengths to the hash.
 func (m *Mailbox) note(message any) {
 	if e, ok := message.(*actor.MessageEnvelope); ok {
 		message = e.Message

@@ -5,45 +5,45 @@ import (
 	"strings"
 )
 
-// Mark is one kind of recovery or answer that only a misfortune brings about: what shows that the faults reached the code
-// that is there for them.
+// Mark is a coverage point: a recovery path or response that only a fault brings about. Marks show
+// that the faults reach the code that handles them.
 type Mark int
 
-// The marks of one broker, and then those that need several.
+// The marks of a single broker, followed by those that need several.
 const (
-	MarkTearCut             Mark = iota // an unsynced end was cut off at opening
+	MarkTearCut             Mark = iota // recovery truncated an unsynced tail
 	MarkReplay                          // a restart applied entries above its newest checkpoint
 	MarkCheckpoint                      // a checkpoint became durable
-	MarkRoll                            // a segment was full and another begun
-	MarkReopenAfterError                // a log was opened again in a broker that lives, after a disk error
-	MarkStop                            // a broker was stopped in order
-	MarkDuplicateAnswered               // a batch sent twice was answered with its first offset
-	MarkDuplicateForgotten              // a batch sent again too late was recognised, its offset no longer known
-	MarkOutcomeUnknown                  // a client was told that nobody knows
-	MarkNotReady                        // a client was told to come back
-	MarkSequenceRefused                 // a batch was refused because the one before it is missing
+	MarkRoll                            // a full segment was closed and a new one started
+	MarkReopenAfterError                // a running broker reopened a log after a disk error
+	MarkStop                            // a broker shut down gracefully
+	MarkDuplicateAnswered               // a duplicate batch was acknowledged with its original offset
+	MarkDuplicateForgotten              // a late duplicate was detected, but its offset was no longer known
+	MarkOutcomeUnknown                  // a client received an outcome-unknown error
+	MarkNotReady                        // a client received a retriable not-ready error
+	MarkSequenceRefused                 // a batch was rejected because its predecessor is missing
 	MarkParked                          // a fetch waited and was woken by data
 	MarkTopicDeleted                    // a topic was deleted
 	MarkWidened                         // a topic got one more partition
-	MarkRetained                        // records were too old, or too many
+	MarkRetained                        // retention deleted records
 	MarkProducersExpired                // a leader removed idle producers
 	MarkExpectationMet                  // a batch was appended where its producer expected the partition to end
-	MarkExpectationRefused              // a batch was refused because the partition ends elsewhere
-	MarkFoundByTime                     // a time was asked for, and a batch found
-	MarkNothingSince                    // a time was asked for, and nothing is that young
-	MarkQuarantined                     // damage was found at opening, and the log is read-only
-	MarkDamageRead                      // damage was found by a read, in the only broker's log that had opened: several mend it
-	MarkDamageMended                    // a log opened whole although a file beside its segments was damaged
+	MarkExpectationRefused              // a batch was rejected because the partition ends at another offset
+	MarkFoundByTime                     // a lookup by timestamp found a batch
+	MarkNothingSince                    // a lookup by timestamp found no batch that recent
+	MarkQuarantined                     // recovery found damage, and the log is read-only
+	MarkDamageRead                      // a read found damage in a single broker's open log; several brokers would repair it
+	MarkDamageMended                    // a log opened intact although a file other than a segment was damaged
 	MarkFrontDropped                    // the front of a log was removed
-	MarkDropFinished                    // what an interrupted removal left was removed at opening
-	MarkRest                            // a log that nobody wrote to let go of its memory
-	MarkScrub                           // a segment that is no longer written to was verified
-	MarkRefusedFull                     // a client was told that the disk is full
-	MarkCheckpointPostponed             // a checkpoint or base found no room, and the log went on
+	MarkDropFinished                    // recovery finished an interrupted removal
+	MarkRest                            // an idle log released its memory
+	MarkScrub                           // a closed segment was verified
+	MarkRefusedFull                     // a client received a disk-full error
+	MarkCheckpointPostponed             // a checkpoint or base did not fit on the disk, and the log continued
 	MarkSlotsInPlace                    // a log was opened without a new hard state file
-	MarkTrimmedAway                     // a consumer asked for what was deleted, and was told where the log begins
-	MarkTakenOver                       // a member of a group went on where another had committed, or itself before
-	MarkMemberOut                       // a member was out of its group, because it was silent for too long
+	MarkTrimmedAway                     // a consumer fetched a deleted offset and received the log start offset
+	MarkTakenOver                       // a group member resumed from a committed offset
+	MarkMemberOut                       // a member was removed from its group after its session timed out
 
 	// The marks of runs with transactions.
 	MarkTransactionCommitted // a commit was acknowledged
@@ -58,7 +58,7 @@ const (
 	MarkQueueRejected         // a reject was confirmed
 	MarkQueueRenewed          // a renewal was confirmed
 	MarkQueueReturned         // a delivery was undone
-	MarkQueueLockLost         // an acknowledgement was refused, because its lock had ended
+	MarkQueueLockLost         // an acknowledgement was rejected, because its lock had ended
 	MarkQueueRedelivered      // records were delivered for at least the second time
 	MarkQueueExpired          // a lock expired
 	MarkQueueExhausted        // a record reached the delivery limit
@@ -84,17 +84,17 @@ const (
 	MarkJournalDamaged  // one group of records in the journal was damaged
 
 	MarkInstalled       // a snapshot replaced a log
-	MarkInstallFinished // the installation of a snapshot was finished at opening
-	MarkStaleAnswer     // an answer came from a leader that was deposed
-	MarkReplaced        // a damaged replica's place was taken by another
-	MarkHoleFilled      // a segment with what a peer gave took a damaged one's place
-	MarkCaughtUp        // entries that were in memory no more were read for a follower
-	MarkWithheld        // a follower had to wait for them
-	MarkMoved           // a partition's replicas are where they were assigned to
-	MarkLedOnMoving     // another came to lead while they moved
-	MarkDismissed       // a broker left for ever
-	MarkSpareless       // a broker could not leave: too few were left
-	MarkHalfUpgraded    // a cluster at rest had brokers of two programs, and upgraded them then
+	MarkInstallFinished // recovery finished the installation of a snapshot
+	MarkStaleAnswer     // a response came from a deposed leader
+	MarkReplaced        // a damaged replica was replaced
+	MarkHoleFilled      // a damaged segment was repaired with entries from a peer
+	MarkCaughtUp        // entries for a follower were read from disk
+	MarkWithheld        // a follower had to wait for those entries
+	MarkMoved           // a reassignment completed
+	MarkLedOnMoving     // the leader changed during a reassignment
+	MarkDismissed       // a broker was decommissioned
+	MarkSpareless       // a broker could not be removed, because too few would remain
+	MarkHalfUpgraded    // a cluster had two versions after the faults ended, and was then upgraded
 
 	// The marks of runs with queues and several brokers.
 	MarkQueueLockInherited // a leader accepted an acknowledgement for a lock of an earlier term
@@ -166,7 +166,7 @@ func (m Mark) journaled() bool {
 	return m >= MarkJournalCommit && m <= MarkJournalDamaged || m == MarkJournalLost || m == MarkJournalUpgraded
 }
 
-// Marks counts what was seen.
+// Marks counts how often each mark was reached.
 type Marks [markKinds]int
 
 func (m *Marks) count(mark Mark) { m[mark]++ }
@@ -178,8 +178,8 @@ func (m *Marks) Add(other Marks) {
 	}
 }
 
-// Missing lists the kinds that were never seen and could have been; several and single tell that some run had several brokers, or one,
-// and compacted that some run had compaction.
+// Missing lists the marks that were possible but never reached. The arguments say whether any run
+// had several brokers, a single broker, and compaction.
 func (m Marks) Missing(several, single, compacted bool) []Mark {
 	var missing []Mark
 	for i, n := range m {

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// meter is an actors.Meter that makes marks of what shows nowhere else.
+// meter is an actors.Meter that counts the marks that are visible only in metrics.
 type meter struct{ marks *Marks }
 
 // CaughtUp implements actors.Meter.
@@ -33,7 +33,7 @@ func (meter) Read(time.Duration) {}
 // Scrubbed implements actors.Meter.
 func (meter) Scrubbed(int64, bool) {}
 
-// Restarted implements actors.Meter.
+// Coordinated implements actors.Meter.
 func (meter) Coordinated(groups.Counts)      {}
 func (meter) Transacted(transactions.Counts) {}
 

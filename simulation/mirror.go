@@ -10,27 +10,29 @@ import (
 	"syscall"
 )
 
-// Mirror stands beside a directory of real files and knows what a power loss would leave of it: the bytes of each file as of
-// its last sync, and the names in each directory as of that one's. It is told of syncs; what happens in between it finds out
-// by looking, at the latest when the broker's life ends. It outlives that, and lays the files out again for the next one.
+// Mirror tracks a directory of real files and knows what would survive a power loss: each file's
+// bytes and each directory's entries as of their last sync. It is notified of syncs, and finds
+// other changes by scanning, at the latest when the broker's instance ends. It outlives the
+// instance, and writes the files out again for the next one.
 //
-// It panics where the machine that runs the simulation fails it.
+// It panics on an I/O error of the host.
 type Mirror struct {
-	path string // where the files are; empty while there are none
+	path string // the directory of the real files; empty while there are none
 	top  *inode
-	// injured is the id of the commit journal that was damaged last.
-	injured uint64
+	// corruptedJournal is the id of the commit journal that was damaged last.
+	corruptedJournal uint64
 }
 
-// inode is a file or a directory, whatever it is called.
+// inode is a file or directory, independent of its name.
 type inode struct {
-	// handle keeps the operating system from giving a new file the identity of this one. Nil while it is not laid out.
+	// handle keeps the operating system from reusing the inode number. It is nil while there is no
+	// real file.
 	handle *handle
 	// changed is set if a file's bytes may differ from the synced ones, so that a syncfs must read it.
 	changed bool
-	file    *file             // nil for a directory; its data and dirty are as of the last look
-	names   map[string]*inode // of a directory, as of the last look
-	// durable are the names as of the directory's last sync.
+	file    *file             // nil for a directory; data and dirty are as of the last scan
+	names   map[string]*inode // a directory's entries as of the last scan
+	// durable holds the entries as of the directory's last sync.
 	durable map[string]*inode
 }
 
@@ -38,14 +40,15 @@ func newMirror() *Mirror { return &Mirror{top: newDirectory()} }
 
 func newDirectory() *inode { return &inode{names: map[string]*inode{}, durable: map[string]*inode{}} }
 
-// demand stops a simulation that its machine has failed.
-func demand(err error) {
+// panicOnError stops the simulation on an error that is not part of the test, such as an I/O error
+// of the host.
+func panicOnError(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// layOut makes real files, in a new directory.
+// layOut writes the mirrored files to a new directory.
 func (m *Mirror) layOut(path string) {
 	m.path = path
 	m.top.layOut(path)
@@ -56,24 +59,24 @@ func (p *inode) layOut(path string) {
 		p.handle, p.changed = createHandle(path, p.file.data), len(p.file.dirty) > 0
 		return
 	}
-	demand(os.Mkdir(path, 0o750))
+	panicOnError(os.Mkdir(path, 0o750))
 	for _, name := range sortedKeys(p.names) {
 		p.names[name].layOut(filepath.Join(path, name))
 	}
 	p.handle = openHandle(path)
 }
 
-// leave removes the files of this life. What they held when they were captured stays known.
+// leave removes the real files. The mirror keeps the contents that it last captured.
 func (m *Mirror) leave() {
 	if m.path == "" {
 		return
 	}
 	m.top.release()
-	demand(os.RemoveAll(m.path))
+	panicOnError(os.RemoveAll(m.path))
 	m.path = ""
 }
 
-// release lets go of a file, or of a directory with all that is in it.
+// release closes the handles of a file, or of a directory and its contents.
 func (p *inode) release() {
 	if p.handle != nil {
 		p.handle.close()
@@ -84,7 +87,7 @@ func (p *inode) release() {
 	}
 }
 
-// capture notes everything as it is at this moment: names, and the bytes of all files.
+// capture records the current directory entries and file contents.
 func (m *Mirror) capture() { m.top.capture(m.path) }
 
 func (p *inode) capture(path string) {
@@ -93,13 +96,13 @@ func (p *inode) capture(path string) {
 		p.file.compare()
 		return
 	}
-	p.look(path)
-	for name, inside := range p.names { // any order: each is noted alone
+	p.scan(path)
+	for name, inside := range p.names { // any order: the entries are independent
 		inside.capture(filepath.Join(path, name))
 	}
 }
 
-// compare notes the pages in which the bytes differ from the synced ones.
+// compare marks the pages that differ from the synced bytes as dirty.
 func (f *file) compare() {
 	clear(f.dirty)
 	page := func(b []byte, n int) []byte {
@@ -112,8 +115,8 @@ func (f *file) compare() {
 	}
 }
 
-// look notes the names in a directory. What has got another name is known again.
-func (p *inode) look(path string) {
+// scan records a directory's entries, and recognizes renamed inodes.
+func (p *inode) scan(path string) {
 	entries := slices.DeleteFunc(p.handle.entries(), func(e directoryEntry) bool { return e.name == spareFile })
 	if len(entries) == len(p.names) && !slices.ContainsFunc(entries, p.differs) {
 		return
@@ -152,21 +155,21 @@ func (p *inode) adopt(path, name string) *inode {
 	return found
 }
 
-// spareFile is not mirrored: it is large, holds nothing, and wal creates it at every start.
+// spareFile is not mirrored: it is large, holds no data, and wal creates it at every start.
 const spareFile = "spare"
 
-// differs reports whether a directory entry is not as it was at the last look.
+// differs reports whether a directory entry has changed since the last scan.
 func (p *inode) differs(e directoryEntry) bool {
 	known := p.names[e.name]
 	return known == nil || known.handle.number != e.number
 }
 
-// recognise finds the inode that a name leads to among those known, whatever their names were.
+// recognise finds a directory entry's inode among the known ones, under any name.
 func (p *inode) recognise(e directoryEntry) *inode {
 	if !p.differs(e) {
 		return p.names[e.name]
 	}
-	for _, other := range p.names { // any order: one can be the same only
+	for _, other := range p.names { // any order: at most one matches
 		if other.handle.number == e.number {
 			return other
 		}
@@ -174,19 +177,20 @@ func (p *inode) recognise(e directoryEntry) *inode {
 	return nil
 }
 
-// forgetUnsynced settles what a file or directory that has lost its name comes back with, if it does.
+// forgetUnsynced resets an unlinked file or directory to its synced contents, which it has if a
+// power loss brings it back.
 func (p *inode) forgetUnsynced() {
 	if p.file != nil {
 		p.file.data = slices.Clone(p.file.synced)
 		clear(p.file.dirty)
 	}
-	for _, inside := range p.durable { // any order: each is settled alone
+	for _, inside := range p.durable { // any order: the entries are independent
 		inside.forgetUnsynced()
 	}
 }
 
-// find returns what a path leads to; nil where that is not within the mirrored directory, or there is nothing. It looks at
-// directories where the names known do not lead there.
+// find returns the inode at a path, or nil if it does not exist or is outside the mirrored
+// directory. It scans directories if the known entries do not lead to it.
 func (m *Mirror) find(path string) *inode {
 	if path == m.path {
 		return m.top
@@ -200,7 +204,7 @@ func (m *Mirror) find(path string) *inode {
 	if err == syscall.ENOENT {
 		return nil
 	}
-	demand(err)
+	panicOnError(err)
 	known := m.top
 	for name := range strings.SplitSeq(rest, "/") {
 		if known = known.names[name]; known == nil {
@@ -212,34 +216,35 @@ func (m *Mirror) find(path string) *inode {
 	}
 	directory := filepath.Dir(path)
 	parent := m.find(directory)
-	parent.look(directory)
+	parent.scan(directory)
 	return parent.names[filepath.Base(path)]
 }
 
-// size tells how long a file is now.
+// size returns a file's current size.
 func (p *inode) size() int64 { return p.handle.size() }
 
-// read returns what a file holds from a position on.
+// read returns a file's contents from an offset on.
 func (p *inode) read(from int64) []byte { return p.handle.appendFrom(nil, from) }
 
-// sync notes that all bytes of a file are durable. Those in front of from are so already.
+// sync records that all bytes of a file are durable. Those before from already were.
 func (p *inode) sync(from int64) {
 	p.file.synced, p.changed = p.handle.appendFrom(p.file.synced[:from], from), false
 }
 
-// syncNames notes that a directory's names are durable.
+// syncNames records that a directory's entries are durable.
 func (p *inode) syncNames(path string) {
-	p.look(path)
+	p.scan(path)
 	if !maps.Equal(p.durable, p.names) {
 		p.durable = maps.Clone(p.names)
 	}
 }
 
-// syncAll notes that everything in a directory is durable, but for the bytes of some files.
+// syncAll records that everything in a directory is durable, except for the contents of the files
+// in but.
 func (p *inode) syncAll(path string, but map[*inode]bool) {
 	if p.file == nil {
 		p.syncNames(path)
-		for name, inside := range p.names { // any order: each is noted alone
+		for name, inside := range p.names { // any order: the entries are independent
 			if inside.file == nil || inside.changed {
 				inside.syncAll(path+"/"+name, but)
 			}
@@ -260,11 +265,12 @@ func (p *inode) eachFile(f func(*inode)) {
 	}
 }
 
-// forget is what a kernel does after a failed sync: the pages are dropped, and reads show what the disk has.
+// forget does what the kernel does after a failed fsync: it drops the dirty pages, so that reads
+// return the synced bytes.
 func (p *inode) forget(path string) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_TRUNC, 0)
-	demand(err)
+	panicOnError(err)
 	_, err = f.Write(p.file.synced)
-	demand(err)
-	demand(f.Close())
+	panicOnError(err)
+	panicOnError(f.Close())
 }

@@ -31,7 +31,7 @@ func createHandle(path string, content []byte) *handle {
 	h := newHandle(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_EXCL)
 	for len(content) > 0 {
 		n, err := syscall.Write(h.descriptor, content)
-		demand(err)
+		panicOnError(err)
 		content = content[n:]
 	}
 	return h
@@ -39,17 +39,17 @@ func createHandle(path string, content []byte) *handle {
 
 func newHandle(path string, flags int) *handle {
 	descriptor, err := syscall.Open(path, flags|syscall.O_CLOEXEC, 0o640)
-	demand(err)
+	panicOnError(err)
 	var info syscall.Stat_t
-	demand(syscall.Fstat(descriptor, &info))
+	panicOnError(syscall.Fstat(descriptor, &info))
 	return &handle{descriptor: descriptor, number: info.Ino, directory: info.Mode&syscall.S_IFMT == syscall.S_IFDIR}
 }
 
-func (h *handle) close() { demand(syscall.Close(h.descriptor)) }
+func (h *handle) close() { panicOnError(syscall.Close(h.descriptor)) }
 
 func (h *handle) size() int64 {
 	var info syscall.Stat_t
-	demand(syscall.Fstat(h.descriptor, &info))
+	panicOnError(syscall.Fstat(h.descriptor, &info))
 	return info.Size
 }
 
@@ -57,7 +57,7 @@ func (h *handle) size() int64 {
 func (h *handle) appendFrom(b []byte, from int64) []byte {
 	for {
 		n, err := syscall.Pread(h.descriptor, scratch[:], from)
-		demand(err)
+		panicOnError(err)
 		b, from = append(b, scratch[:n]...), from+int64(n)
 		if n < len(scratch) {
 			return b
@@ -68,11 +68,11 @@ func (h *handle) appendFrom(b []byte, from int64) []byte {
 // entries lists a directory.
 func (h *handle) entries() (all []directoryEntry) {
 	_, err := syscall.Seek(h.descriptor, 0, 0)
-	demand(err)
+	panicOnError(err)
 	var layout syscall.Dirent
 	for {
 		n, err := syscall.ReadDirent(h.descriptor, scratch[:])
-		demand(err)
+		panicOnError(err)
 		if n == 0 {
 			return all
 		}

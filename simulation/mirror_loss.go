@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 )
 
-// powerLoss leaves of every file and name what the disk happens to have, and returns it as a volume at rest: what is changed
-// there, is changed here. Unlike those of the twin's volume, the changes of a directory's names survive in any order: wal
-// assumes nothing else.
+// powerLoss draws which unsynced data and directory entries survive. It returns the result as a
+// clean volume that shares its files with the mirror. Unlike in the twin's volume, directory
+// changes survive in any order: wal assumes no order.
 func (m *Mirror) powerLoss(random *rand.Rand, plan *Plan, broker string) *Volume {
 	m.top.powerLoss(random, plan, broker+", ", "")
 	v := NewVolume()
@@ -44,7 +44,7 @@ func (p *inode) powerLoss(random *rand.Rand, plan *Plan, broker, path string) {
 	}
 }
 
-// loss is what it is when a change does not survive.
+// loss returns the kind of fault for losing a change.
 func (p *inode) loss(c renamed) Fault {
 	if c.was == "" && c.inode != nil && p.durable[c.name] == nil {
 		return FaultLostCreate
@@ -52,14 +52,16 @@ func (p *inode) loss(c renamed) Fault {
 	return FaultLostRename
 }
 
-// renamed is what happened to a name since its directory was last synced: it leads to another inode, or to none.
+// renamed is an unsynced change to a directory entry: the name now refers to another inode, or to
+// none.
 type renamed struct {
 	name  string
 	inode *inode
-	was   string // the durable name of the inode; empty where it has none
+	was   string // the inode's durable name, if any
 }
 
-// changes lists what happened to a directory's names, in the order of these.
+// changes lists a directory's unsynced changes: first the new names and then the removed ones, each
+// sorted.
 func (p *inode) changes() []renamed {
 	was := map[*inode]string{}
 	for name, inside := range p.durable {
@@ -74,7 +76,7 @@ func (p *inode) changes() []renamed {
 		}
 	}
 	for _, name := range sortedKeys(p.durable) {
-		if p.names[name] == nil && !moved[name] { // a rename takes the old name away in the same moment
+		if p.names[name] == nil && !moved[name] { // a rename removes the old name atomically
 			changes = append(changes, renamed{name: name})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// laidOut returns an empty mirror of a directory of its own.
+// laidOut returns an empty mirror of a temporary directory.
 func laidOut(t *testing.T) *Mirror {
 	t.Helper()
 	m := newMirror()
@@ -17,7 +17,7 @@ func laidOut(t *testing.T) *Mirror {
 	return m
 }
 
-// put writes a file in place of what stands there.
+// put writes a file, replacing any contents.
 func (m *Mirror) put(t *testing.T, name string, b []byte) {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(m.path, name), b, 0o600))
@@ -26,7 +26,8 @@ func (m *Mirror) put(t *testing.T, name string, b []byte) {
 // syncs makes a file's bytes durable.
 func (m *Mirror) syncs(name string) { m.find(filepath.Join(m.path, name)).sync(0) }
 
-// endAndLayOut ends a life, by a power loss or not, and begins the next one.
+// endAndLayOut ends a broker instance, with or without a power loss, and writes out the files for
+// the next one.
 func (m *Mirror) endAndLayOut(t *testing.T, lose func()) {
 	t.Helper()
 	m.capture()
@@ -72,7 +73,7 @@ func TestMirrorKeepsWhatWasSynced(t *testing.T) {
 	}
 }
 
-// What the operating system has in memory survives a killed process, and a power loss behind it takes it nevertheless.
+// Unsynced data survives a killed process, but a later power loss can still lose it.
 func TestMirrorOutlivesAKilledProcess(t *testing.T) {
 	m := laidOut(t)
 	m.put(t, "a", []byte("old"))
@@ -103,7 +104,8 @@ func TestMirrorOutlivesAKilledProcess(t *testing.T) {
 	m.leave()
 }
 
-// Changes of names are lost in any order, but a rename as a whole; a directory that is lost takes along what is in it.
+// Directory changes are lost in any order, but a rename is atomic. A lost directory takes its
+// contents with it.
 func TestMirrorLosesNames(t *testing.T) {
 	outcomes := map[string]int{}
 	for seed := range uint64(300) {

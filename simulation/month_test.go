@@ -40,7 +40,7 @@ func TestStateLevelsOffWithinAMonth(t *testing.T) {
 		return
 	}
 	w := newWorld(Config{Seed: 1, Nodes: 3, Compaction: CompactionNever, calm: true})
-	defer w.cluster.cease()
+	defer w.cluster.close()
 	defer w.takeRandomness()()
 	w.options.SlowDisk = time.Millisecond
 	m := &month{T: t, world: w, client: w.newClient("short-lived"), random: w.streams.Named("names")}
@@ -105,7 +105,7 @@ func (m *month) advance(d time.Duration) {
 		s.now += 700 * time.Millisecond
 	}
 	s.Run(s.Now()+time.Second, m.world.over)
-	m.await("the replicas are in sync", m.world.level)
+	m.await("the replicas are in sync", m.world.caughtUp)
 }
 
 // call sends a request until it succeeds.
@@ -194,15 +194,15 @@ func (m *month) footprint() (largest footprint) {
 	for _, b := range m.world.cluster.brokers {
 		var f footprint
 		for _, l := range b.logs.logs {
-			if l.shown == nil {
+			if l.owner == nil {
 				continue
 			}
-			f.Producers += l.shown.Status().Producers
+			f.Producers += l.owner.Status().Producers
 			switch l.partition.Topic {
 			case groups.TopicID:
-				f.GroupBytes += len(l.shown.StateMachine().Snapshot())
+				f.GroupBytes += len(l.owner.StateMachine().Snapshot())
 			case transactions.TopicID:
-				f.TransactionBytes += len(l.shown.StateMachine().Snapshot())
+				f.TransactionBytes += len(l.owner.StateMachine().Snapshot())
 			}
 		}
 		largest.Producers = max(largest.Producers, f.Producers)

@@ -8,37 +8,38 @@ import (
 	"troupe/partitions/id"
 )
 
-// Network carries frames between the brokers as their seam promises (actors.Peers): at most once, in order while a link
-// lasts, silently lost with it. Only frames of replica messages, which raft takes in any order and number, are at times
-// doubled or overtaken.
+// Network carries frames between brokers with the guarantees of actors.Peers: at most once, in
+// order while a link lasts, and silently lost when it ends. Only frames with replica messages,
+// which raft accepts in any order and number, are sometimes duplicated or reordered.
 //
-// Between two brokers there is a link in each direction; the two begin and end together. A link ends when a broker dies, when
-// a cut lasts, or for no reason; its sender learns of that later, and believes in it until then.
+// Two brokers have a link in each direction, and both start and end together. A link ends when a
+// broker dies, when a network partition lasts long enough, or at random. Its sender keeps using it
+// until it notices.
 type Network struct {
 	scheduler *Scheduler
 	random    *rand.Rand
 	trace     *Trace
 	plan      *Plan
-	own       *Life
+	scope     *Life
 	weather   Weather
-	// trouble tells whether frames may come to harm.
-	trouble  func() bool
-	stations []*station
-	links    [][]*link // by sender and receiver; nil to oneself
+	// injecting reports whether frames are subject to faults.
+	injecting func() bool
+	stations  []*station
+	links     [][]*link // by sender and receiver; nil from a broker to itself
 }
 
-// Weather is how bad a run's network is.
+// Weather holds the network's fault rates for a run.
 type Weather struct {
-	Latency   time.Duration // most frames arrive within
-	Slowest   time.Duration // a slow one
+	Latency   time.Duration // the maximum delay of a normal frame
+	Slowest   time.Duration // the maximum delay of a slow frame
 	Slow      int           // in 10,000 frames
 	Lost      int           // in 10,000 frames
 	Doubled   int           // in 10,000 frames of replica messages
 	Overtakes int           // in 10,000 frames of replica messages
 	Broken    int           // in 100,000 frames
 	CutEvery  time.Duration // mean time between two partitions
-	ClogEvery time.Duration // mean time between two links that hold back
-	LoseEvery time.Duration // mean time between two links that end for no reason
+	ClogEvery time.Duration // mean time between two stalls
+	LoseEvery time.Duration // mean time between two random link losses
 }
 
 func drawWeather(r *rand.Rand) Weather {
@@ -51,27 +52,27 @@ func drawWeather(r *rand.Rand) Weather {
 	}
 }
 
-// station is a broker as the network knows it.
+// station is a broker's endpoint in the network.
 type station struct {
-	number int
-	node   id.Node
-	life   *Life
-	peer   receiver // nil while it is down
+	number   int
+	node     id.Node
+	instance *Life
+	peer     receiver // nil while it is down
 }
 
-// answers tells that the broker is there.
-func (s *station) answers() bool { return s.peer != nil && !s.life.paused }
+// responsive reports whether the broker is running and not paused.
+func (s *station) responsive() bool { return s.peer != nil && !s.instance.paused }
 
-// receiver is a broker's own end: actors.Node.
+// receiver is the part of actors.Node that the network calls.
 type receiver interface {
 	Receive(from id.Node, frame []byte)
 	Reachable(peer id.Node, up bool)
 }
 
 func newNetwork(size int, s *Scheduler, random *rand.Rand, trace *Trace, plan *Plan, weather Weather) *Network {
-	n := &Network{scheduler: s, random: random, trace: trace, plan: plan, own: &Life{}, weather: weather, trouble: func() bool { return true }}
+	n := &Network{scheduler: s, random: random, trace: trace, plan: plan, scope: &Life{}, weather: weather, injecting: func() bool { return true }}
 	for i := range size {
-		n.stations = append(n.stations, &station{number: i, life: &Life{over: true}})
+		n.stations = append(n.stations, &station{number: i, instance: &Life{over: true}})
 	}
 	n.links = make([][]*link, size)
 	for i := range size {
@@ -85,7 +86,7 @@ func newNetwork(size int, s *Scheduler, random *rand.Rand, trace *Trace, plan *P
 	return n
 }
 
-// port is the network as one life of a broker reaches it. It is an actors.Peers.
+// port implements actors.Peers for one broker instance.
 type port struct {
 	network *Network
 	station *station
@@ -101,14 +102,14 @@ func (p *port) Send(to id.Node, frame []byte) bool {
 	return false
 }
 
-// Join begins a broker's life in the network; its links follow.
-func (n *Network) Join(number int, node id.Node, life *Life, peer receiver) {
+// Join adds a broker instance to the network. Its links are established later.
+func (n *Network) Join(number int, node id.Node, instance *Life, peer receiver) {
 	s := n.stations[number]
-	s.node, s.life, s.peer = node, life, peer
+	s.node, s.instance, s.peer = node, instance, peer
 	n.dialAll(number)
 }
 
-// dialAll makes the links of one broker again, as far as they do not stand.
+// dialAll re-establishes the links of one broker that are down.
 func (n *Network) dialAll(number int) {
 	for other := range n.stations {
 		if other != number {
@@ -117,7 +118,7 @@ func (n *Network) dialAll(number int) {
 	}
 }
 
-// Port is what the broker of a number sends through; nil where there is nobody to send to.
+// Port returns the broker's interface for sending frames, or nil in a single-broker run.
 func (n *Network) Port(number int) actors.Peers {
 	if len(n.stations) == 1 {
 		return nil
@@ -125,8 +126,8 @@ func (n *Network) Port(number int) actors.Peers {
 	return &port{n, n.stations[number]}
 }
 
-// Leave ends a broker's life in the network. What is on its way to it is lost; what it has sent may still arrive. Its peers
-// learn of the death of a process at once, and of a machine's when it has been silent for long.
+// Leave removes a broker instance from the network. Frames to it are lost, but frames from it may
+// still arrive. Peers notice a dead process immediately, and a dead machine after a timeout.
 func (n *Network) Leave(number int, machine bool) {
 	s := n.stations[number]
 	s.peer = nil
@@ -144,7 +145,7 @@ func (n *Network) Leave(number int, machine bool) {
 	}
 }
 
-// silence draws how long it takes until the end of a link is known.
+// silence draws how long it takes to notice that a link has ended.
 func (n *Network) silence(long bool) time.Duration {
 	if !long {
 		return time.Duration(n.random.Int64N(int64(10 * time.Millisecond)))
@@ -152,16 +153,16 @@ func (n *Network) silence(long bool) time.Duration {
 	return time.Duration(n.random.Int64N(int64(4 * time.Second)))
 }
 
-// dial makes the links between two brokers, soon, if both are there and nothing lies between them. Whatever changes that
-// calls it again.
+// dial establishes the links between two brokers after a short delay, if both are responsive and
+// not partitioned. It must be called again when either condition changes.
 func (n *Network) dial(i, j int) {
 	there, back := n.links[i][j], n.links[j][i]
 	wait := time.Duration(n.random.Int64N(int64(100 * time.Millisecond)))
-	n.scheduler.At(n.own, wait, func() {
-		if !there.from.answers() || !there.to.answers() || there.blocked > 0 || back.blocked > 0 {
+	n.scheduler.At(n.scope, wait, func() {
+		if !there.from.responsive() || !there.to.responsive() || there.blocked > 0 || back.blocked > 0 {
 			return
 		}
-		if there.stands() && back.stands() {
+		if there.connected() && back.connected() {
 			return
 		}
 		there.renew()
@@ -169,10 +170,10 @@ func (n *Network) dial(i, j int) {
 	})
 }
 
-// heal takes back everything that lies between the brokers.
+// heal ends all network partitions and stalls.
 func (n *Network) heal() {
-	n.own.over = true // with all ends of cuts and clogs that were planned
-	n.own = &Life{}
+	n.scope.over = true // cancels their scheduled ends
+	n.scope = &Life{}
 	for i, links := range n.links {
 		for j, l := range links {
 			if l != nil {

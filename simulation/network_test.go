@@ -12,11 +12,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// listener is a broker that only listens.
+// listener is a broker that only receives.
 type listener struct {
 	got   []string
 	up    map[id.Node]bool
-	links int // that began
+	links int // the number of links established
 	size  int // of the largest frame
 }
 
@@ -34,7 +34,7 @@ func (l *listener) Reachable(peer id.Node, up bool) {
 	}
 }
 
-// numbered is a frame of a kind (1: replica messages) with a number in it.
+// numbered returns a frame of a kind (1 for replica messages) that contains a number.
 func numbered(kind byte, number int) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{1, kind}, uint64(number))
 }
@@ -42,7 +42,7 @@ func numbered(kind byte, number int) []byte {
 type testNetwork struct {
 	*Network
 	listeners []*listener
-	lives     []*Life
+	starts    []*Life
 }
 
 func newTestNetwork(seed uint64, size int, weather Weather) *testNetwork {
@@ -51,8 +51,8 @@ func newTestNetwork(seed uint64, size int, weather Weather) *testNetwork {
 	t := &testNetwork{Network: newNetwork(size, s, Streams{seed}.Named("network"), trace, plan, weather)}
 	for i := range size {
 		t.listeners = append(t.listeners, &listener{up: map[id.Node]bool{}})
-		t.lives = append(t.lives, &Life{})
-		t.Join(i, id.Node(i+1), t.lives[i], t.listeners[i])
+		t.starts = append(t.starts, &Life{})
+		t.Join(i, id.Node(i+1), t.starts[i], t.listeners[i])
 	}
 	t.run(time.Second)
 	return t
@@ -60,8 +60,8 @@ func newTestNetwork(seed uint64, size int, weather Weather) *testNetwork {
 
 func (t *testNetwork) run(d time.Duration) { t.scheduler.Run(t.scheduler.Now()+d, forever) }
 
-// say sends a numbered frame of a request from one to another.
-func (t *testNetwork) say(from, to, number int) bool {
+// send sends a numbered request frame from one broker to another.
+func (t *testNetwork) send(from, to, number int) bool {
 	return t.Port(from).Send(id.Node(to+1), numbered(2, number))
 }
 
@@ -71,7 +71,7 @@ func TestNetworkDeliversOnceAndInOrder(t *testing.T) {
 	n := newTestNetwork(1, 3, calm())
 	var want []string
 	for i := range 100 {
-		if !n.say(0, 1, i) {
+		if !n.send(0, 1, i) {
 			t.Fatal("a link that stands refuses")
 		}
 		want = append(want, fmt.Sprintf("1/2:%d", i))
@@ -90,7 +90,7 @@ func TestOnlyReplicaMessagesAreDoubledOrOvertaken(t *testing.T) {
 	w.Doubled, w.Overtakes = 3000, 3000
 	n := newTestNetwork(2, 2, w)
 	for i := range 200 {
-		n.say(0, 1, i)
+		n.send(0, 1, i)
 		n.Port(0).Send(2, numbered(1, i))
 	}
 	n.run(time.Minute)
@@ -115,18 +115,18 @@ func TestCutNetworkIsSilentUntilItHeals(t *testing.T) {
 	n := newTestNetwork(3, 3, calm())
 	s := shape{kind: FaultCutAlone, pairs: [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}}}
 	n.cut(s)
-	if !n.say(0, 1, 1) {
+	if !n.send(0, 1, 1) {
 		t.Error("the sender knows of the cut at once")
 	}
-	n.say(1, 2, 2)
-	n.run(20 * time.Second) // the cut ends by itself
+	n.send(1, 2, 2)
+	n.run(20 * time.Second) // the network partition ends by itself
 	if diff := cmp.Diff(map[id.Node]bool{2: true, 3: true}, n.listeners[0].up); diff != "" {
 		t.Errorf("the links of the lonely one afterwards (-want +got):\n%s", diff)
 	}
 	if len(n.listeners[1].got) > 0 || len(n.listeners[2].got) != 1 {
 		t.Errorf("arrived %v and %v", n.listeners[1].got, n.listeners[2].got)
 	}
-	n.say(0, 1, 3)
+	n.send(0, 1, 3)
 	n.run(time.Second)
 	if diff := cmp.Diff([]string{"1/2:3"}, n.listeners[1].got); diff != "" {
 		t.Errorf("arrived after the cut (-want +got):\n%s", diff)
@@ -135,17 +135,17 @@ func TestCutNetworkIsSilentUntilItHeals(t *testing.T) {
 
 func TestPausedBrokerGetsItsFramesLater(t *testing.T) {
 	n := newTestNetwork(4, 2, calm())
-	n.scheduler.Pause(n.lives[1])
+	n.scheduler.Pause(n.starts[1])
 	var want []string
 	for i := range 20 {
-		n.say(0, 1, i)
+		n.send(0, 1, i)
 		want = append(want, fmt.Sprintf("1/2:%d", i))
 	}
 	n.run(time.Second)
 	if len(n.listeners[1].got) > 0 {
 		t.Error("a paused broker hears")
 	}
-	n.scheduler.Resume(n.lives[1])
+	n.scheduler.Resume(n.starts[1])
 	n.run(time.Second)
 	if diff := cmp.Diff(want, n.listeners[1].got); diff != "" {
 		t.Errorf("arrived (-want +got):\n%s", diff)
@@ -154,20 +154,20 @@ func TestPausedBrokerGetsItsFramesLater(t *testing.T) {
 
 func TestDeadBrokerIsNoticedAndForgotten(t *testing.T) {
 	n := newTestNetwork(5, 2, calm())
-	n.say(0, 1, 1)
-	n.lives[1].over = true
+	n.send(0, 1, 1)
+	n.starts[1].over = true
 	n.Leave(1, true)
-	if !n.say(0, 1, 2) {
+	if !n.send(0, 1, 2) {
 		t.Error("the sender knows of the death at once")
 	}
 	n.run(10 * time.Second)
-	if n.say(0, 1, 3) || n.listeners[0].up[2] {
+	if n.send(0, 1, 3) || n.listeners[0].up[2] {
 		t.Error("the sender never learns")
 	}
-	n.lives[1] = &Life{}
-	n.Join(1, 2, n.lives[1], n.listeners[1])
+	n.starts[1] = &Life{}
+	n.Join(1, 2, n.starts[1], n.listeners[1])
 	n.run(time.Second)
-	n.say(0, 1, 4)
+	n.send(0, 1, 4)
 	n.run(time.Second)
 	if diff := cmp.Diff([]string{"1/2:4"}, n.listeners[1].got); diff != "" {
 		t.Errorf("arrived in the next life (-want +got):\n%s", diff)
@@ -179,11 +179,11 @@ func TestNetworkFaultsAllHappenAndHeal(t *testing.T) {
 		Latency: 20 * time.Millisecond, Slowest: time.Second, Slow: 100, Lost: 100, Doubled: 100, Overtakes: 300, Broken: 1000,
 		CutEvery: 3 * time.Second, ClogEvery: 2 * time.Second, LoseEvery: time.Second,
 	})
-	trouble, life := true, &Life{}
-	n.trouble = func() bool { return trouble }
+	trouble, instance := true, &Life{}
+	n.injecting = func() bool { return trouble }
 	var again func(time.Duration, func())
 	again = func(mean time.Duration, f func()) {
-		n.scheduler.At(life, time.Duration(n.random.Int64N(int64(2*mean))), func() {
+		n.scheduler.At(instance, time.Duration(n.random.Int64N(int64(2*mean))), func() {
 			if trouble {
 				f()
 				again(mean, f)
@@ -212,7 +212,7 @@ func TestNetworkFaultsAllHappenAndHeal(t *testing.T) {
 		}
 		before := len(l.got)
 		for j := range n.listeners {
-			if i != j && !n.say(j, i, 0) {
+			if i != j && !n.send(j, i, 0) {
 				t.Errorf("no link from %d to %d after all healed", j, i)
 			}
 		}
@@ -223,9 +223,9 @@ func TestNetworkFaultsAllHappenAndHeal(t *testing.T) {
 	}
 }
 
-// alwaysLeads is a broker that nobody follows.
+// alwaysLeads is a leader that never gets a successor.
 type alwaysLeads int
 
 func (a alwaysLeads) leading() int { return int(a) }
 
-func (alwaysLeads) succession(_ int, then func()) { then() }
+func (alwaysLeads) awaitSuccessor(_ int, then func()) { then() }

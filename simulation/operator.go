@@ -11,18 +11,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// Operator changes under load where replicas live and who is in the cluster: it has brokers join that were not there, assigns
-// partitions to others by hand, drains brokers and fills them again, and has them leave for ever. Often whoever leads
-// something dies while things move.
+// Operator changes placements and cluster membership under load. It adds brokers, reassigns
+// partitions, drains brokers temporarily and decommissions them. It often crashes a leader while
+// replicas move.
 type Operator struct {
 	world  *World
 	random *rand.Rand
-	drains []*drainTask // begun and not done
+	drains []*drainTask // in progress
 }
 
 func newOperator(w *World) *Operator { return &Operator{world: w, random: w.streams.Named("operator")} }
 
-// act does one of these things, once the cluster and its topics are there.
+// act performs one random operation while the load is running.
 func (o *Operator) act() {
 	if !o.world.load {
 		return
@@ -33,21 +33,22 @@ func (o *Operator) act() {
 	case draw < 55:
 		o.drain()
 	case draw < 85:
-		o.decommission(o.anyone())
+		o.decommission(o.randomBroker())
 	default:
 		o.join()
 	}
 }
 
-// settled tells that nothing begun is unfinished, but for what waits for replicas to be mended, or for more brokers.
+// settled reports whether all drains are finished, or may be waiting for a repair or for more
+// brokers.
 func (o *Operator) settled() bool {
-	return len(o.drains) == 0 || slices.ContainsFunc(o.world.livingPartitions(), func(p id.Partition) bool {
-		return o.world.damageMap.sick(p) > 0 || len(o.assignment(p).Replicas) > o.takers()
+	return len(o.drains) == 0 || slices.ContainsFunc(o.world.livePartitions(), func(p id.Partition) bool {
+		return o.world.damageMap.unhealthy(p) > 0 || len(o.assignment(p).Replicas) > o.activeBrokers()
 	})
 }
 
-// takers counts the brokers that are there and take replicas.
-func (o *Operator) takers() (n int) {
+// activeBrokers counts the present brokers that accept replicas.
+func (o *Operator) activeBrokers() (n int) {
 	s := o.catalog()
 	for _, b := range o.world.cluster.present() {
 		if s != nil && s.Nodes[b.identity] != nil && s.Nodes[b.identity].State == catalog.Active {
@@ -57,7 +58,7 @@ func (o *Operator) takers() (n int) {
 	return n
 }
 
-// describe says for a report what is not finished.
+// describe returns the unfinished drains for a violation report.
 func (o *Operator) describe() (s string) {
 	for _, t := range o.drains {
 		s += fmt.Sprintf("; broker %v: %s in progress", t.node, t.purpose())
@@ -89,27 +90,27 @@ func (o *Operator) join() {
 
 // move assigns a partition to other brokers.
 func (o *Operator) move() {
-	living, present := o.world.livingPartitions(), o.world.cluster.present()
+	living, present := o.world.livePartitions(), o.world.cluster.present()
 	p := living[o.random.IntN(len(living))]
 	var names []string
 	var nodes []id.Node
 	for _, i := range o.random.Perm(len(present))[:o.replicas(p, len(present))] {
 		names, nodes = append(names, present[i].name), append(nodes, present[i].identity)
 	}
-	restless := chance(o.random, 40)
+	crash := chance(o.random, 40)
 	fewer := len(nodes) < len(o.assignment(p).Replicas)
-	if fewer && o.world.damageMap.sick(p) > 0 {
-		return // what is left might be what is damaged
+	if fewer && o.world.damageMap.unhealthy(p) > 0 {
+		return // the remaining replicas might be the damaged ones
 	}
 	if p == catalog.Partition() || !o.world.plan.strike(FaultMove, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
 		return
 	}
 	o.world.trace.event("operator", "move", "%v to %s", p, strings.Join(names, " "))
 	o.assign(p, nodes, func(error) {})
-	o.disturb(restless)
+	o.disturb(crash)
 }
 
-// assign asks some broker to have a partition live on these nodes. The answer may never come.
+// assign asks a random broker to reassign a partition to nodes. The response may never come.
 func (o *Operator) assign(p id.Partition, nodes []id.Node, done func(error)) {
 	if len(nodes) < len(o.assignment(p).Replicas) {
 		o.world.replicas.narrowed(p, len(nodes))
@@ -124,7 +125,7 @@ func (o *Operator) assign(p id.Partition, nodes []id.Node, done func(error)) {
 	}
 }
 
-// follow looks until a partition is where an assignment wanted it, for as long as there is load.
+// follow polls until a reassignment has completed or the load ends.
 func (o *Operator) follow(p id.Partition, version id.Offset) {
 	if !o.world.load {
 		return
@@ -134,22 +135,22 @@ func (o *Operator) follow(p id.Partition, version id.Offset) {
 		o.world.marks.count(MarkMoved)
 		return
 	}
-	o.world.scheduler.At(o.world.cluster.own, lookEvery, func() { o.follow(p, version) })
+	o.world.scheduler.At(o.world.cluster.scope, pollInterval, func() { o.follow(p, version) })
 }
 
-// moving tells whether a partition is on the move.
+// moving reports whether a partition is being reassigned.
 func (o *Operator) moving(p id.Partition) bool { return o.assignment(p).Moving() }
 
-// replicas draws how many replicas a partition gets: mostly as many as it has.
+// replicas draws a partition's new replication factor, which is usually the current one.
 func (o *Operator) replicas(p id.Partition, brokers int) int {
-	most := mostReplicas(brokers)
+	limit := maxReplicas(brokers)
 	if has := len(o.assignment(p).Replicas); has > 0 && chance(o.random, 85) {
-		return min(has, most)
+		return min(has, limit)
 	}
-	return min(1+2*o.random.IntN(3), most)
+	return min(1+2*o.random.IntN(3), limit)
 }
 
-// assignment is a partition's by the newest catalog; none where that is not known.
+// assignment returns a partition's assignment in the newest catalog, or the zero value.
 func (o *Operator) assignment(p id.Partition) (a catalog.Assignment) {
 	if s := o.catalog(); s != nil {
 		a, _ = s.Assignment(p)
@@ -157,47 +158,48 @@ func (o *Operator) assignment(p id.Partition) (a catalog.Assignment) {
 	return a
 }
 
-// drain empties a broker, and takes that back after a while.
+// drain drains a broker, and undoes that after a while.
 func (o *Operator) drain() {
-	b, lasts, restless := o.anyone(), time.Duration(o.random.Int64N(int64(8*time.Second))), chance(o.random, 40)
+	b, lasts, crash := o.randomBroker(), time.Duration(o.random.Int64N(int64(8*time.Second))), chance(o.random, 40)
 	if b.absent || !o.world.plan.strike(FaultDrain, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
 	o.start(&drainTask{node: b.identity, until: o.world.scheduler.Now() + lasts})
-	o.disturb(restless)
+	o.disturb(crash)
 }
 
-// decommission has a broker leave for ever, as soon as nothing needs it. Its machine comes back as another.
+// decommission removes a broker permanently once it holds no replicas. Its machine returns as a new
+// broker.
 func (o *Operator) decommission(b *Broker) {
-	restless := chance(o.random, 40)
+	crash := chance(o.random, 40)
 	if b.absent || !o.world.plan.strike(FaultDecommission, b.name) {
 		return
 	}
 	o.start(&drainTask{node: b.identity})
-	o.disturb(restless)
+	o.disturb(crash)
 }
 
-// writeOff has a broker leave whose disk and name are lost.
+// writeOff sometimes decommissions the former node ID of a broker that lost its disk.
 func (o *Operator) writeOff(b *Broker, lost id.Node) {
 	if chance(o.random, 50) && o.world.plan.strike(FaultDecommission, b.name+" (its former node ID)") {
 		o.start(&drainTask{node: lost})
 	}
 }
 
-// disturb has a broker that leads something die soon.
-func (o *Operator) disturb(restless bool) {
-	if restless {
+// disturb crashes a leader soon if crash is set.
+func (o *Operator) disturb(crash bool) {
+	if crash {
 		c := o.world.cluster
 		c.brokers[c.leading()].crashWithin(400 * time.Millisecond)
 	}
 }
 
-// anyone draws a broker.
-func (o *Operator) anyone() *Broker {
+// randomBroker returns a random broker.
+func (o *Operator) randomBroker() *Broker {
 	return o.world.cluster.brokers[o.random.IntN(len(o.world.cluster.brokers))]
 }
 
-// contact draws a broker that takes commands; nil: there is none.
+// contact returns a random broker that is up, or nil.
 func (o *Operator) contact() *Broker {
 	up := slices.DeleteFunc(slices.Clone(o.world.cluster.brokers), func(b *Broker) bool { return !b.Up() })
 	if len(up) == 0 {
@@ -206,13 +208,13 @@ func (o *Operator) contact() *Broker {
 	return up[o.random.IntN(len(up))]
 }
 
-// catalog is the newest that some broker shows that is up; nil: there is none.
+// catalog returns the newest catalog of any broker that is up, or nil.
 func (o *Operator) catalog() *catalog.State { return o.newestCatalog((*Broker).Up) }
 
-// newestCatalog is the newest one that some of the given brokers shows; nil: there is none.
-func (o *Operator) newestCatalog(given func(*Broker) bool) (newest *catalog.State) {
+// newestCatalog returns the newest catalog among the brokers that match a filter, or nil.
+func (o *Operator) newestCatalog(include func(*Broker) bool) (newest *catalog.State) {
 	for _, b := range o.world.cluster.brokers {
-		if !given(b) {
+		if !include(b) {
 			continue
 		}
 		if s := b.node.Router().Catalog(); s != nil && (newest == nil || s.Version > newest.Version) {

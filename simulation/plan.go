@@ -6,30 +6,32 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Plan decides which of the faults and operations that a seed draws come to pass. Each is asked for when its draw is made, and numbered
-// among those of its name: so it can be left out, by name or by number, while the draws stay what they were. A run that leaves
-// nothing out is the seed's own; one that leaves something out is another run, as deterministic as that, in which a number may stand
-// for something else from the first omission on.
+// Plan decides which of the faults and operations that a seed draws actually happen. Each is
+// numbered within its kind or client when it is drawn, so it can be disabled by name or number
+// without changing the draws. A run with nothing disabled is the seed's own. Disabling something
+// gives another, equally deterministic run, in which the numbers after the first omission may refer
+// to other events.
 type Plan struct {
 	Faults  // what happened
 	choice  Choice
-	asked   [faultKinds]int
+	drawn   [faultKinds]int
 	turns   map[string]int // by client
 	strikes []Strike
-	now     func() time.Duration // nil: nobody wants to know when
+	now     func() time.Duration // nil if the times are not needed
 }
 
-// Choice says what of a seed may come to pass. The zero Choice is everything.
+// Choice selects which faults and operations of a seed are enabled. The zero value enables all.
 type Choice struct {
 	// Faults are the kinds that may happen.
 	Faults FaultSet
-	// Only are the faults of these kinds that happen, by number.
+	// Only selects faults of those kinds by number.
 	Only Selection
-	// Operations are what clients do under load, by name and number. Those of the phases before and after it always happen.
+	// Operations selects client operations under load, by client and number. Operations of the
+	// other phases always happen.
 	Operations Selection
 }
 
-// flags are the choice as the command line takes it, each behind a space.
+// flags returns the choice as command-line flags, each preceded by a space.
 func (c Choice) flags() string {
 	text := ""
 	for _, f := range []struct{ name, value string }{
@@ -42,7 +44,7 @@ func (c Choice) flags() string {
 	return text
 }
 
-// Strike is one fault that happened by plan.
+// Strike is one injected fault.
 type Strike struct {
 	Fault  Fault
 	Number int // among those of its kind
@@ -50,15 +52,15 @@ type Strike struct {
 	Where  string
 }
 
-// String says when and where it happened.
+// String returns the fault's time, name and location.
 func (s Strike) String() string {
 	return fmt.Sprintf("%s  %-22s %s", oracle.Moment(s.At), fmt.Sprintf("%v:%d", s.Fault, s.Number), s.Where)
 }
 
-// strike tells whether a fault that was drawn happens, and notes it.
+// strike reports whether a drawn fault is enabled, and records it if so.
 func (p *Plan) strike(kind Fault, where string) bool {
-	p.asked[kind]++
-	n := p.asked[kind]
+	p.drawn[kind]++
+	n := p.drawn[kind]
 	if !p.choice.Faults.Has(kind) || !p.choice.Only.has(kind.String(), n) {
 		return false
 	}
@@ -71,7 +73,7 @@ func (p *Plan) strike(kind Fault, where string) bool {
 	return true
 }
 
-// turn tells whether a client does what its turn has come to.
+// turn numbers a client's next operation and reports whether it is enabled.
 func (p *Plan) turn(client string) bool {
 	if p.turns == nil {
 		p.turns = map[string]int{}
@@ -92,7 +94,7 @@ func (p *Plan) struck() Selection {
 // done lists the operations that were done.
 func (p *Plan) done() Selection {
 	all := Selection{}
-	for client, turns := range p.turns { // any order: each is listed by its name
+	for client, turns := range p.turns { // any order: into a map
 		for n := 1; n <= turns; n++ {
 			if p.choice.Operations.has(client, n) {
 				all.add(client, n)

@@ -7,15 +7,15 @@ import (
 	"troupe/actors"
 )
 
-// Pool runs a life's blocking work as later steps. It is an actors.Pool: jobs start as actors.JobQueue says, and end in
-// whatever order.
+// Pool implements actors.Pool by running an instance's blocking jobs as later steps. Jobs start in
+// the order of actors.JobQueue, and finish in any order.
 type Pool struct {
 	scheduler *Scheduler
-	life      *Life
+	instance  *Life
 	random    *rand.Rand
 	slowest   time.Duration
 	plan      *Plan
-	broker    string // whose work it is
+	broker    string // the broker's name
 	queue     actors.JobQueue
 }
 
@@ -27,7 +27,7 @@ func (p *Pool) Run(kind actors.Work, job func()) {
 
 func (p *Pool) start() {
 	for kind, job := p.queue.Next(); job != nil; kind, job = p.queue.Next() {
-		p.scheduler.At(p.life, p.delay(), func() {
+		p.scheduler.At(p.instance, p.delay(), func() {
 			p.queue.Ended(kind)
 			job()
 			p.start()
@@ -35,7 +35,7 @@ func (p *Pool) start() {
 	}
 }
 
-// delay draws how long a job takes: mostly little, at times as long as a disk that struggles.
+// delay draws a job's duration, which is usually short, but sometimes that of a slow disk.
 func (p *Pool) delay() time.Duration {
 	if chance(p.random, 95) {
 		return time.Duration(p.random.Int64N(int64(time.Millisecond)))

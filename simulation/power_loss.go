@@ -6,13 +6,13 @@ import (
 	"sort"
 )
 
-// PowerLoss leaves of every file and name what the disk happens to have. Changes of names survive in the order in which they
-// were made, up to a drawn one (file systems keep a journal of them); pages survive in any order.
+// PowerLoss draws which unsynced data and directory entries survive. A prefix of the directory
+// changes survives, as in a journaling file system. Pages survive in any order.
 func (v *Volume) PowerLoss(random *rand.Rand, plan *Plan, broker string) {
 	keep := random.IntN(len(v.pending) + 1)
 	for i, r := range slices.Backward(v.pending) {
 		if i < keep || !plan.strike(r.loss(), broker+", "+max(r.from, r.to)) {
-			keep = i + 1 // with everything before it
+			keep = i + 1 // the earlier changes survive too
 			break
 		}
 	}
@@ -28,7 +28,7 @@ func (v *Volume) PowerLoss(random *rand.Rand, plan *Plan, broker string) {
 	}
 }
 
-// loss is what it is when the change does not survive.
+// loss returns the kind of fault for losing the change.
 func (r rename) loss() Fault {
 	if r.from == "" {
 		return FaultLostCreate
@@ -45,12 +45,12 @@ func sortedKeys[V any](m map[string]V) []string {
 	return names
 }
 
-// powerLoss draws what became of the pages that were not synced.
+// powerLoss draws which unsynced pages survive.
 func (f *file) powerLoss(random *rand.Rand, plan *Plan, where string) {
 	if len(f.dirty) > 0 {
 		fate, image := f.fate(random)
 		if !plan.strike(fate, where) {
-			image = slices.Clone(f.data) // it was on the disk in time
+			image = slices.Clone(f.data) // the data reached the disk in time
 		}
 		f.synced = image
 	}
@@ -83,7 +83,8 @@ func (f *file) fate(random *rand.Rand) (Fault, []byte) {
 	}
 }
 
-// mix returns the synced bytes with some dirty pages written over them; of page torn only the first bytes.
+// mix returns the synced bytes overwritten with the given dirty pages. Of page torn, only the first
+// bytes are written.
 func (f *file) mix(pages []int, torn, bytes int) []byte {
 	image := slices.Clone(f.synced)
 	if len(f.data) < len(image) && len(pages) > 0 {
@@ -103,7 +104,8 @@ func (f *file) mix(pages []int, torn, bytes int) []byte {
 	return image
 }
 
-// zeroTail is a file that grew on disk while its new bytes did not arrive, from a drawn one on.
+// zeroTail returns the contents of a file whose new size reached the disk, but whose new bytes are
+// zeros from a random position on.
 func (f *file) zeroTail(random *rand.Rand) []byte {
 	image := slices.Clone(f.synced)
 	grown := len(f.data) - len(f.synced)

@@ -7,10 +7,11 @@ import (
 	"troupe/partitions"
 )
 
-// simulatedBytes is the size of a volume. Nothing counts against it: it is full when a fault says so.
+// simulatedBytes is the size of a volume. Usage is not counted: a volume is full only while a fault
+// says so.
 const simulatedBytes = 1 << 30
 
-// fill takes all room but some of the reserve for a while, at times all of it.
+// fill fills the disk for a while, either completely or into its reserve.
 func (b *Broker) fill() {
 	free := int64(0)
 	if chance(b.random, 35) {
@@ -23,34 +24,35 @@ func (b *Broker) fill() {
 	}
 	b.free = free
 	b.world.trace.event(b.name, "disk full", "%d bytes are free", b.free)
-	b.world.scheduler.At(b.own, lasts, func() { b.free = simulatedBytes })
+	b.world.scheduler.At(b.scope, lasts, func() { b.free = simulatedBytes })
 }
 
-// crashWithin plans one more crash, soon: at best while the broker founds its cluster or recovers.
-func (b *Broker) crashWithin(most time.Duration) {
-	b.world.scheduler.At(b.own, time.Duration(b.random.Int64N(int64(most))), func() {
-		if b.world.trouble {
+// crashWithin schedules an additional crash soon, to hit the broker while it bootstraps or
+// recovers.
+func (b *Broker) crashWithin(limit time.Duration) {
+	b.world.scheduler.At(b.scope, time.Duration(b.random.Int64N(int64(limit))), func() {
+		if b.world.injecting {
 			b.crash("soon after it started")
 		}
 	})
 }
 
-// pause lets the broker stand still, from 10 ms to a minute: most pauses are short. When it goes on, often its timers come all at
-// once, or what others sent meanwhile has to be sent again, as to a machine that was away.
+// pause suspends the broker for 10 ms to about 30 s, usually briefly. When it resumes, its timers
+// often fire all at once, or frames that were sent meanwhile arrive late, as if retransmitted.
 func (b *Broker) pause() {
-	if b.life.over || b.life.paused {
+	if b.instance.over || b.instance.paused {
 		return
 	}
-	w, life := b.world, b.life
+	w, instance := b.world, b.instance
 	lasts := 10 * time.Millisecond << b.random.IntN(12)
 	lasts += time.Duration(b.random.Int64N(int64(lasts)/2 + 1))
 	if !w.plan.strike(FaultPause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
 	w.trace.event(b.name, "paused", "for %v", lasts)
-	w.scheduler.Pause(life)
-	w.scheduler.At(b.own, lasts, func() {
-		if life.over || !life.paused {
+	w.scheduler.Pause(instance)
+	w.scheduler.At(b.scope, lasts, func() {
+		if instance.over || !instance.paused {
 			return
 		}
 		switch {
@@ -63,20 +65,20 @@ func (b *Broker) pause() {
 	})
 }
 
-// oversleep lets a broker that leads stand still until another leads in its place, and a little longer: then it goes on as a leader
-// that does not know that it is none any more.
+// oversleep pauses a leader until shortly after a successor is elected. It then resumes without
+// knowing that it is deposed.
 func (c *Cluster) oversleep() {
 	b := c.brokers[c.leading()]
-	if b.life.over || b.life.paused || !c.world.plan.strike(FaultOversleep, b.name) {
+	if b.instance.over || b.instance.paused || !c.world.plan.strike(FaultOversleep, b.name) {
 		return
 	}
-	w, life := c.world, b.life
+	w, instance := c.world, b.instance
 	w.trace.event(b.name, "paused", "while it is a leader")
-	w.scheduler.Pause(life)
-	c.succession(b.number, func() {
+	w.scheduler.Pause(instance)
+	c.awaitSuccessor(b.number, func() {
 		longer := time.Duration(b.random.Int64N(int64(1500 * time.Millisecond)))
-		w.scheduler.At(b.own, longer, func() {
-			if !life.over && life.paused {
+		w.scheduler.At(b.scope, longer, func() {
+			if !instance.over && instance.paused {
 				c.network.resend(b.number)
 				b.resume()
 			}
@@ -84,14 +86,14 @@ func (c *Cluster) oversleep() {
 	})
 }
 
-// resume lets the broker go on where it stood still.
+// resume resumes a paused broker.
 func (b *Broker) resume() {
 	b.world.trace.event(b.name, "resumed", "")
-	b.world.scheduler.Resume(b.life)
+	b.world.scheduler.Resume(b.instance)
 	b.cluster.network.dialAll(b.number)
 }
 
-// missetClock makes the broker's clock wrong, or right again.
+// missetClock skews, shifts or corrects the broker's clock.
 func (b *Broker) missetClock() {
 	w := b.world
 	switch b.random.IntN(4) {
@@ -114,17 +116,17 @@ func (b *Broker) missetClock() {
 	w.trace.event(b.name, "clock", "%v ahead, timer durations scaled to %d %%", b.drift.ahead, b.drift.pace)
 }
 
-// aheadForAMoment sets the broker's clock ahead by up to a month, and soon right again.
+// aheadForAMoment sets the broker's clock ahead by up to a month, and corrects it soon after.
 func (b *Broker) aheadForAMoment() {
 	ahead := time.Duration(b.random.Int64N(int64(30 * 24 * time.Hour)))
 	lasts := time.Duration(b.random.Int64N(int64(2 * time.Second)))
 	if b.world.plan.strike(FaultClockAhead, fmt.Sprintf("%s, by %v, for %v", b.name, ahead.Round(time.Second), lasts.Round(time.Millisecond))) {
 		b.setClock(ahead)
-		b.world.scheduler.At(b.own, lasts, func() { b.setClock(0) })
+		b.world.scheduler.At(b.scope, lasts, func() { b.setClock(0) })
 	}
 }
 
-// panicSoon lets the next partition that ticks panic.
+// panicSoon makes the next partition that handles a tick panic.
 func (b *Broker) panicSoon() {
 	b.drift.panics = func() bool {
 		if !b.world.plan.strike(FaultActorPanic, b.name) {
@@ -135,7 +137,7 @@ func (b *Broker) panicSoon() {
 	}
 }
 
-// blackout takes the power of all brokers at once.
+// blackout cuts the power of all brokers at once.
 func (c *Cluster) blackout() {
 	if !c.world.plan.strike(FaultBlackout, "all brokers") {
 		return
@@ -146,7 +148,7 @@ func (c *Cluster) blackout() {
 	}
 }
 
-// roll restarts one broker after the other, in order, each once the one before is back.
+// roll restarts the brokers gracefully, each once the previous one is back.
 func (c *Cluster) roll() {
 	order := c.random.Perm(len(c.brokers))
 	if !c.world.plan.strike(FaultRolling, "all brokers") {
@@ -155,7 +157,7 @@ func (c *Cluster) roll() {
 	c.world.trace.event("cluster", "rolling restart", "")
 	var next func(i int)
 	next = func(i int) {
-		if i == len(order) || !c.world.trouble {
+		if i == len(order) || !c.world.injecting {
 			return
 		}
 		b := c.brokers[order[i]]
@@ -163,37 +165,37 @@ func (c *Cluster) roll() {
 			next(i + 1)
 			return
 		}
-		life := b.life
-		if b.Up() && !life.paused {
+		instance := b.instance
+		if b.Up() && !instance.paused {
 			b.stop()
 		}
 		var wait func()
 		wait = func() {
-			if b.Up() && b.life != life {
+			if b.Up() && b.instance != instance {
 				next(i + 1)
-			} else if c.world.trouble {
-				c.world.scheduler.At(c.own, 200*time.Millisecond, wait)
+			} else if c.world.injecting {
+				c.world.scheduler.At(c.scope, 200*time.Millisecond, wait)
 			}
 		}
-		c.world.scheduler.At(c.own, 200*time.Millisecond, wait)
+		c.world.scheduler.At(c.scope, 200*time.Millisecond, wait)
 	}
 	next(0)
 }
 
-// Heal ends the time of faults. Half of the brokers are restarted once more; so is one whose register refuses to be written,
-// which asks its operator for that.
+// Heal ends the broker's faults. It crashes the broker once more in half of the runs, and always if
+// its register rejects writes, for which the broker asks its operator for a restart.
 func (b *Broker) Heal() {
 	b.free = simulatedBytes
 	b.setClock(0)
 	b.drift = Drift{pace: 100}
-	if b.life.paused {
-		b.world.scheduler.Resume(b.life)
+	if b.instance.paused {
+		b.world.scheduler.Resume(b.instance)
 	}
-	if b.waits && b.life.over && !b.absent {
+	if b.staysDown && b.instance.over && !b.absent {
 		b.Start()
 	}
-	b.waits = false
-	if again := chance(b.random, 50); b.disk.refusing() || again && !b.life.over && b.world.plan.strike(FaultCrash, b.name) {
+	b.staysDown = false
+	if again := chance(b.random, 50); b.disk.rejecting() || again && !b.instance.over && b.world.plan.strike(FaultCrash, b.name) {
 		b.die("for the last time in this run")
 	}
 }

@@ -9,23 +9,25 @@ import (
 	"troupe/partitions/id"
 )
 
-// producing says how a simulated producer goes about it.
+// producing is the kind of a simulated producer.
 type producing uint8
 
 const (
-	// producingIdempotent sends again whatever was not answered, in order, with the same sequences, and at times even what was.
+	// producingIdempotent retries unacknowledged batches in order with the same sequence numbers,
+	// and sometimes resends acknowledged ones.
 	producingIdempotent producing = iota
-	// producingOnce never sends anything twice: what was not answered stays unknown.
+	// producingOnce never retries, so the outcome of a batch without a response stays unknown.
 	producingOnce
-	// producingRepeats sends again without idempotence.
+	// producingRepeats retries without idempotence.
 	producingRepeats
-	// producingLeader asks for acks leader, once.
+	// producingLeader uses acks=leader and never retries.
 	producingLeader
-	// producingQuiet asks for acks none, once.
+	// producingQuiet uses acks=none and never retries.
 	producingQuiet
-	// producingRecords sends records instead of a batch, once.
+	// producingRecords sends records instead of a batch, and never retries.
 	producingRecords
-	// producingExpecting says where its batch is to go, and sends again until it knows: at most one can have been taken.
+	// producingExpecting sets an expected offset, and retries until it knows the outcome. At most
+	// one attempt can succeed.
 	producingExpecting
 	producingKinds
 )
@@ -38,10 +40,11 @@ var producingNames = [producingKinds]string{
 // String returns the kind's name.
 func (p producing) String() string { return producingNames[p] }
 
-// inFlight is Kafka's bound of batches that an idempotent producer may have unanswered in a partition.
+// inFlight is Kafka's limit on an idempotent producer's unacknowledged batches per partition.
 const inFlight = 5
 
-// inFlight is how many batches it may have unanswered in a partition. Who expects an end must know what became of the last.
+// inFlight returns the producer's limit on unacknowledged batches per partition. With an expected
+// offset, it must know the outcome of the previous batch.
 func (p *Producer) inFlight() int {
 	if p.kind == producingExpecting {
 		return 1
@@ -49,7 +52,8 @@ func (p *Producer) inFlight() int {
 	return inFlight
 }
 
-// remembered is how many acknowledged batches a producer keeps to send again out of malice: more than a broker remembers.
+// remembered is how many acknowledged batches a producer keeps for stale resends. It is more than a
+// broker remembers.
 const remembered = 8
 
 // Producer is a simulated client that writes.
@@ -61,7 +65,7 @@ type Producer struct {
 	codec      batch.Codec
 	compressor batch.Compressor
 	number     int
-	id         id.Producer // 0: none yet, or not idempotent
+	id         id.Producer // 0 until assigned, or if not idempotent
 	epoch      int16
 	streams    []*stream
 	keyless    bool // it sends some records without a key to topics with keys
@@ -77,7 +81,7 @@ func newProducer(w *World, number int, kind producing) *Producer {
 	return p
 }
 
-// stream finds what the producer sends to a partition.
+// stream returns the producer's stream for a partition, creating it if needed.
 func (p *Producer) stream(t *Topic, number int32) *stream {
 	for _, s := range p.streams {
 		if s.topic == t && s.number == number {
@@ -89,7 +93,7 @@ func (p *Producer) stream(t *Topic, number int32) *stream {
 	return s
 }
 
-// settled tells that nothing of the producer's is unanswered.
+// settled reports whether the producer has no batch in flight.
 func (p *Producer) settled() bool {
 	for _, s := range p.streams {
 		if len(s.window) > 0 {
@@ -99,7 +103,7 @@ func (p *Producer) settled() bool {
 	return true
 }
 
-// Start begins to produce, and goes on until the world stops its load.
+// Start produces until the load ends.
 func (p *Producer) Start() {
 	if p.kind == producingIdempotent && p.id == 0 {
 		p.init(p.Start)
@@ -109,10 +113,10 @@ func (p *Producer) Start() {
 }
 
 func (p *Producer) later(f func()) {
-	p.world.scheduler.At(p.client.life, time.Duration(p.random.Int64N(int64(2*p.world.options.Pace))), f)
+	p.world.scheduler.At(p.client.instance, time.Duration(p.random.Int64N(int64(2*p.world.options.Pace))), f)
 }
 
-// ready goes on once the producer has its id.
+// ready calls then once the producer has an ID.
 func (p *Producer) ready(then func()) {
 	if p.id == 0 {
 		p.init(func() { p.ready(then) })
@@ -121,7 +125,8 @@ func (p *Producer) ready(then func()) {
 	then()
 }
 
-// renew begins again under a new id, as a client does that is restarted. What it wrote under the one before must be known yet.
+// renew starts over with a new producer ID, like a restarted client. The outcomes of all earlier
+// batches must be known.
 func (p *Producer) renew() {
 	p.id = 0
 	for _, s := range p.streams {
@@ -130,7 +135,7 @@ func (p *Producer) renew() {
 	p.Start()
 }
 
-// init gets an id, if that is answered, and goes on.
+// init requests a producer ID, and calls then whether or not that succeeds.
 func (p *Producer) init(then func()) {
 	p.client.Call(&protocol.InitProducerRequest{}, p.world.options.Patience, func(m protocol.Message, err error) {
 		if r, ok := m.(*protocol.InitProducerResponse); ok && err == nil {
@@ -154,8 +159,8 @@ func (p *Producer) produce() {
 		p.renew()
 		return
 	case s.excused() && len(s.window) == 0:
-	case p.kind == producingIdempotent && len(s.answered) > 0 && chance(p.random, 5) && p.world.plan.strike(FaultStaleResend, p.client.name):
-		s.resendAnswered(s.answered[p.random.IntN(len(s.answered))])
+	case p.kind == producingIdempotent && len(s.acked) > 0 && chance(p.random, 5) && p.world.plan.strike(FaultStaleResend, p.client.name):
+		s.resendAcked(s.acked[p.random.IntN(len(s.acked))])
 	case len(s.window) < p.inFlight() && !s.holdsBack() && !s.topic.Deleted:
 		s.send()
 	}

@@ -20,7 +20,7 @@ func (w *World) expireProducers(admin *Admin) {
 	req := &protocol.ClusterSettingsRequest{Settings: map[string]string{catalog.ProducerIDExpiration: "1"}}
 	admin.client.Call(req, time.Second, func(protocol.Message, error) {}) // it fails below feature level 10
 	w.scheduler.Run(w.scheduler.Now()+2*time.Second, w.over)
-	for _, p := range w.livingPartitions() {
+	for _, p := range w.livePartitions() {
 		w.compareProducers(p)
 	}
 }
@@ -28,16 +28,16 @@ func (w *World) expireProducers(admin *Admin) {
 // compareProducers checks that replicas that have applied the same entries track equally many producers.
 func (w *World) compareProducers(p id.Partition) {
 	_, leader := w.cluster.leads(p)
-	if leader == nil || w.damageMap.sick(p) > 0 {
+	if leader == nil || w.damageMap.unhealthy(p) > 0 {
 		return
 	}
-	want := leader.shown.Status()
+	want := leader.owner.Status()
 	for _, b := range w.cluster.brokers {
 		for _, voter := range want.Voters {
-			if !b.Up() || b.logs.logs[voter.Replica] == nil || b.logs.logs[voter.Replica].shown == nil {
+			if !b.Up() || b.logs.logs[voter.Replica] == nil || b.logs.logs[voter.Replica].owner == nil {
 				continue
 			}
-			if got := b.logs.logs[voter.Replica].shown.Status(); got.Applied == want.Applied && got.Producers != want.Producers {
+			if got := b.logs.logs[voter.Replica].owner.Status(); got.Applied == want.Applied && got.Producers != want.Producers {
 				w.violate(oracle.NewViolation("producers-differ",
 					"after entry %d of %v, replica %d tracks %d producers, but the leader tracks %d",
 					got.Applied, p, got.Replica, got.Producers, want.Producers))

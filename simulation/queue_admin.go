@@ -48,11 +48,11 @@ func (a *queueAdmin) done() {
 		case q.role == rewoundQueue && draw < 30:
 			q.paused = true
 			a.reset(8)
-		case q.role == rewoundQueue && draw < 85 && q.asked.DeadLetters:
+		case q.role == rewoundQueue && draw < 85 && q.requested.DeadLetters:
 			a.redrive(&protocol.RedriveQueueRequest{Queue: q.name, Missing: protocol.Missing(x.random.IntN(3))})
 		case draw%2 == 0:
 			if chance(x.random, 15) {
-				q.asked.KeyOrder = !q.asked.KeyOrder
+				q.requested.KeyOrder = !q.requested.KeyOrder
 			}
 			x.world.marks.count(MarkQueueAltered)
 			a.configure(a.done)
@@ -65,11 +65,11 @@ func (a *queueAdmin) done() {
 // configure draws new settings, and sets them until that succeeds.
 func (a *queueAdmin) configure(done func()) {
 	x, q := a.workload, a.queue
-	q.asked = q.asked.redraw(x.random)
+	q.requested = q.requested.redraw(x.random)
 	// Earlier settings stay possible: a late request may restore them.
-	q.asked.Since, q.asked.Until = x.world.scheduler.Now(), oracle.Never
-	q.settings = append(q.settings, new(q.asked.QueueSettings))
-	x.world.trace.event(a.client.name, "configures", "%+v", q.asked)
+	q.requested.Since, q.requested.Until = x.world.scheduler.Now(), oracle.Never
+	q.settings = append(q.settings, new(q.requested.QueueSettings))
+	x.world.trace.event(a.client.name, "configures", "%+v", q.requested)
 	if q.role == briefQueue {
 		a.setNatively(done)
 	} else {
@@ -79,7 +79,7 @@ func (a *queueAdmin) configure(done func()) {
 
 // setViaKafka leaves the dead-letter topic alone, unlike the native requests.
 func (a *queueAdmin) setViaKafka(done func()) {
-	x, settings := a.workload, a.queue.asked.named()
+	x, settings := a.workload, a.queue.requested.named()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: a.queue.name,
 	}
@@ -88,7 +88,7 @@ func (a *queueAdmin) setViaKafka(done func()) {
 			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(settings[name])})
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	a.kafka.Ask(a.kafka.Bootstrap(), req, x.patience(), func(resp kmsg.Response, err error) {
+	a.kafka.Ask(a.kafka.Bootstrap(), req, x.timeout(), func(resp kmsg.Response, err error) {
 		if err == nil && resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode == 0 {
 			done()
 			return
@@ -107,10 +107,10 @@ func (a *queueAdmin) setNatively(done func()) {
 		}
 		x.after(retryWithin, func() { a.setNatively(done) })
 	}
-	req := &protocol.CreateQueueRequest{Queue: q.name, Topics: q.topicNames(), Settings: q.asked.named()}
-	a.client.Call(req, x.patience(), func(m protocol.Message, err error) {
+	req := &protocol.CreateQueueRequest{Queue: q.name, Topics: q.topicNames(), Settings: q.requested.named()}
+	a.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
 		if errors.Is(err, protocol.CodeQueueExists) {
-			a.client.Call(&protocol.AlterQueueRequest{Queue: q.name, Settings: req.Settings}, x.patience(), finish)
+			a.client.Call(&protocol.AlterQueueRequest{Queue: q.name, Settings: req.Settings}, x.timeout(), finish)
 			return
 		}
 		finish(m, err)
@@ -123,12 +123,12 @@ func (a *queueAdmin) remove() {
 	x.after(time.Second, func() {
 		req := &protocol.DeleteQueueRequest{Queue: a.queue.name, Force: chance(x.random, 50)}
 		known := x.logs
-		a.client.Call(req, x.patience(), func(_ protocol.Message, err error) {
+		a.client.Call(req, x.timeout(), func(_ protocol.Message, err error) {
 			for _, log := range known {
 				log.deleted = log.deleted || log.queue == a.queue && err == nil
 			}
 			x.world.trace.event(a.client.name, "deletes", "%s: %v", req.Queue, err)
-			x.world.answered(x.jobs, err)
+			x.world.checkError(x.jobs, err)
 			a.configure(a.done)
 		})
 	})
@@ -147,19 +147,19 @@ func (a *queueAdmin) reset(attempts int) {
 	if chance(x.random, 10) {
 		req.To, req.Offset = protocol.ResetLatest, 0
 	}
-	a.client.Call(req, x.patience(), func(m protocol.Message, err error) {
+	a.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
 		if err == nil && m.(*protocol.ResetQueueResponse).Partitions[0].Err == nil || attempts == 1 {
 			a.done()
 			return
 		}
-		x.world.answered(x.jobs, err)
+		x.world.checkError(x.jobs, err)
 		x.after(retryWithin, func() { a.reset(attempts - 1) })
 	})
 }
 
 // redrive sends the steps of a redrive up to the first error.
 func (a *queueAdmin) redrive(req *protocol.RedriveQueueRequest) {
-	a.client.Call(req, a.workload.patience(), func(m protocol.Message, err error) {
+	a.client.Call(req, a.workload.timeout(), func(m protocol.Message, err error) {
 		resp, _ := m.(*protocol.RedriveQueueResponse)
 		a.workload.world.trace.event(a.client.name, "redrives", "%+v: %v", resp, err)
 		if err != nil || resp.Err != nil || resp.Done {
@@ -215,5 +215,5 @@ func (x *queueWorkload) enableDeadLetters(on bool, done func()) {
 	req := &protocol.AlterTopicRequest{
 		Topic: deadLetterTopic, TopicID: x.dead.ID, Settings: map[string]string{deadLettersEnable: strconv.FormatBool(on)},
 	}
-	x.admin.client.Call(req, x.patience(), func(protocol.Message, error) { done() })
+	x.admin.client.Call(req, x.timeout(), func(protocol.Message, error) { done() })
 }

@@ -140,12 +140,12 @@ func (x *queueWorkload) rewound(log *queueLog, op queues.Op, rewinds []*oracle.Q
 func (x *queueWorkload) applyLetters(payload []byte) {
 	w := x.world
 	records, err := w.compaction.decompressor.Decode(nil, payload, 1<<20)
-	demand(err)
+	panicOnError(err)
 	for _, r := range records {
 		letter, own, ok := queues.ParseDeadLetter(r.Headers)
 		p := id.Partition{Topic: letter.TopicID, Number: letter.Partition}
 		i := slices.IndexFunc(x.logs, func(l *queueLog) bool { return l.partition == p && l.queue.name == letter.Queue })
-		if !ok || i < 0 || !x.logs[i].queue.asked.DeadLetters {
+		if !ok || i < 0 || !x.logs[i].queue.requested.DeadLetters {
 			w.violate(oracle.NewViolation("queue-dead-letter",
 				"the dead letter %+v does not belong to any queue that has dead letters enabled", letter))
 			return
@@ -207,7 +207,7 @@ func (x *queueWorkload) records(log *queueLog, h *keyedHistory) (all []oracle.Qu
 	for _, b := range w.transactions.sent {
 		if b.partition == log.partition && b.loggedAt >= 0 && len(h.Range(b.loggedAt, b.loggedAt+1)) == 0 {
 			for i, v := range b.values {
-				add(b.loggedAt+id.Offset(i), v, b.loggedAt < h.point().Through, log.queue.asked.readCommitted)
+				add(b.loggedAt+id.Offset(i), v, b.loggedAt < h.point().Through, log.queue.requested.readCommitted)
 			}
 		}
 	}

@@ -100,7 +100,7 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 	if m.epoch == openingEpoch {
 		req.SubscribedTopicNames = m.queue.topicNames()
 	}
-	m.heartbeats.Ask(at, req, x.patience(), func(r kmsg.Response, err error) {
+	m.heartbeats.Ask(at, req, x.timeout(), func(r kmsg.Response, err error) {
 		if err == nil {
 			err = kafkaErrorOf(r.(*kmsg.ShareGroupHeartbeatResponse).ErrorCode)
 		}
@@ -118,9 +118,9 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 				// A new coordinator restarts the timeout, so most members expire only after the faults.
 				pause += 2 * shareSessionTimeout
 				x.busy++
-				w.scheduler.At(m.heartbeats.life, pause, func() { x.busy-- })
+				w.scheduler.At(m.heartbeats.instance, pause, func() { x.busy-- })
 			}
-			w.scheduler.At(m.heartbeats.life, pause, func() { m.heartbeat(at) })
+			w.scheduler.At(m.heartbeats.instance, pause, func() { m.heartbeat(at) })
 			return
 		case kafkaError(kafkaUnknownMember), kafkaError(kafkaFencedEpoch), kafkaError(kafkaGroupNotFound):
 			w.marks.count(MarkQueueMemberExpired)
@@ -136,7 +136,7 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 func (m *shareMember) work() {
 	x, w := m.workload, m.workload.world
 	duration, renew := m.workTime()
-	w.scheduler.At(m.fetches.life, duration, func() {
+	w.scheduler.At(m.fetches.instance, duration, func() {
 		switch draw := m.random.IntN(100); {
 		case m.over || x.stopped:
 		case len(m.assigned) == 0 || !x.draining && !(w.load && w.plan.turn(fmt.Sprint("share-member-", m.slot))):
@@ -192,7 +192,7 @@ func (m *shareMember) ask(req kmsg.Request, wait time.Duration, code func(kmsg.R
 	if m.sessionLoss == nil {
 		m.at, m.sessionLoss = m.fetches.Bootstrap(), m.mayRelease(invoked)
 	}
-	m.fetches.Ask(m.at, req, m.workload.patience()+wait, func(r kmsg.Response, err error) {
+	m.fetches.Ask(m.at, req, m.workload.timeout()+wait, func(r kmsg.Response, err error) {
 		if err == nil {
 			err = kafkaErrorOf(code(r))
 		}

@@ -32,7 +32,7 @@ func (x *queueWorkload) newNativeWorker(q *simulatedQueue, name string) *nativeW
 func (k *nativeWorker) work() {
 	x, w := k.workload, k.workload.world
 	duration, renew := k.workTime()
-	w.scheduler.At(k.client.life, duration, func() {
+	w.scheduler.At(k.client.instance, duration, func() {
 		switch {
 		case x.stopped:
 		case renew:
@@ -70,7 +70,7 @@ func (k *nativeWorker) acknowledge(acks []pendingAck) {
 	}
 	encoded, groups := encodeAcks(acks)
 	req := &protocol.AcknowledgeRequest{Queue: k.queue.name, Acks: encoded}
-	k.client.Call(req, k.workload.patience(), func(m protocol.Message, err error) {
+	k.client.Call(req, k.workload.timeout(), func(m protocol.Message, err error) {
 		var again []pendingAck
 		if err == nil {
 			k.acknowledged(groups, m.(*protocol.AcknowledgeResponse).Acks)
@@ -88,7 +88,7 @@ func (k *nativeWorker) acknowledge(acks []pendingAck) {
 
 // failed records the error of a whole request.
 func (k *nativeWorker) failed(acks []pendingAck, err error) {
-	k.workload.world.answered(k.workload.jobs, err)
+	k.workload.world.checkError(k.workload.jobs, err)
 	outcome := oracle.OutcomeUnknown
 	if outcomeOf(err) == protocol.NotDone {
 		outcome = oracle.OutcomeFailed
@@ -106,7 +106,7 @@ func (k *nativeWorker) acknowledged(groups [][]pendingAck, results []protocol.Ac
 			if outcome = oracle.OutcomeUnknown; err.Outcome() == protocol.NotDone {
 				outcome = oracle.OutcomeFailed
 			}
-			w.refused(g[0].log.partition, g[0].log.topic, err)
+			w.handleError(g[0].log.partition, g[0].log.topic, err)
 		}
 		lost := err != nil && errors.Is(err, protocol.CodeLockLost)
 		if lost {
@@ -128,7 +128,7 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 		Queue: k.queue.name, Topics: k.queue.topicNames(), Acks: encoded, MaxRecords: int32(between(k.random, 1, 12)),
 		MaxBytes: 1 << between(k.random, 7, 14), WaitMillis: k.random.Int32N(400),
 	}
-	k.client.Call(req, x.patience()+time.Duration(req.WaitMillis)*time.Millisecond, func(m protocol.Message, err error) {
+	k.client.Call(req, x.timeout()+time.Duration(req.WaitMillis)*time.Millisecond, func(m protocol.Message, err error) {
 		if err != nil {
 			k.failed(acks, err)
 			x.after(200*time.Millisecond, k.work)
@@ -153,7 +153,7 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 func (k *nativeWorker) delivered(d *protocol.Delivery, invoked time.Duration) {
 	x, p := k.workload, id.Partition{Topic: d.TopicID, Number: d.Partition}
 	if d.Err != nil {
-		x.world.refused(p, x.jobs, d.Err)
+		x.world.handleError(p, x.jobs, d.Err)
 		k.client.moveOn()
 	}
 	for _, a := range d.Acquired {

@@ -27,14 +27,14 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	}
 	l.checkedQueues = applied
 	// The states are compared in memory, so that the check also covers their encoding in checkpoints.
-	at, table := appliedEntry{l.partition, applied}, l.shown.QueueState()
+	at, table := appliedEntry{l.partition, applied}, l.owner.QueueState()
 	if other, known := x.states[at]; !known {
 		x.states[at] = copyTable(table)
 	} else if !slices.EqualFunc(table.States, other.states, sameState) || !slices.Equal(table.Dropped, other.dropped) {
 		w.violate(oracle.NewViolation("queue-state-differs", "after entry %d of %v, replica %d has the queue state %+v, "+
 			"but another replica had %+v after the same entry", applied, l.partition, l.replica, copyTable(table), other))
 	}
-	for _, status := range l.shown.QueueStatuses() {
+	for _, status := range l.owner.QueueStatuses() {
 		if status.Problem != "" {
 			w.marks.count(MarkQueueDeadLetterWaited)
 		}
@@ -64,7 +64,7 @@ func sameState(a *queues.State, b queues.State) bool {
 // leftover describes the state of a deleted queue that a partition's leader still has, or returns "".
 func (x *queueWorkload) leftover(s *catalog.State, p id.Partition) string {
 	if _, leader := x.world.cluster.leads(p); leader != nil {
-		for _, state := range leader.shown.QueueState().States {
+		for _, state := range leader.owner.QueueState().States {
 			if _, deleted := s.QueueConfig(state.Queue); deleted {
 				return fmt.Sprintf("%v still has the state of the deleted queue %d", p, state.Queue)
 			}

@@ -70,7 +70,7 @@ func (k *queueWorker) receive(log *queueLog, template oracle.Delivery, span queu
 		w.violate(oracle.NewViolation("queue-invented", "%s acquired offsets %d to %d of %s, but received %d records",
 			k.name, span.First, span.Next-1, log.Name, found))
 	}
-	if h := w.transactions.history(log.partition); h != nil && k.queue.asked.readCommitted && span.Next > h.next {
+	if h := w.transactions.history(log.partition); h != nil && k.queue.requested.readCommitted && span.Next > h.next {
 		w.violate(oracle.NewViolation("open-read", "%s acquired offset %d of %s, but a transaction is open at offset %d",
 			k.name, span.Next-1, log.Name, h.next))
 	}
@@ -86,11 +86,11 @@ func (k *queueWorker) workTime() (d time.Duration, renew bool) {
 	switch draw := k.random.IntN(100); {
 	case k.workload.draining || len(k.held) == 0:
 	case k.renewed && draw < 50:
-		limit = k.queue.asked.LockDuration
+		limit = k.queue.requested.LockDuration
 	case draw < 3:
-		limit = 2 * k.queue.asked.LockDuration
+		limit = 2 * k.queue.requested.LockDuration
 	case draw < 10:
-		limit, renew = k.queue.asked.LockDuration, true
+		limit, renew = k.queue.requested.LockDuration, true
 	}
 	return time.Duration(k.random.Int64N(int64(limit))), renew
 }

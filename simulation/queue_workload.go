@@ -51,14 +51,14 @@ const (
 
 // simulatedQueue is a queue's name, with what its clients have asked for.
 type simulatedQueue struct {
-	name     string
-	role     queueRole
-	topics   []*Topic
-	asked    queueSettings
-	settings []*oracle.QueueSettings // all that were asked for
-	releases []*oracle.QueueRelease
-	ids      map[id.TopicID]queues.ID // in the last request of any gateway
-	paused   bool                     // workers take no records
+	name      string
+	role      queueRole
+	topics    []*Topic
+	requested queueSettings
+	settings  []*oracle.QueueSettings // all that were asked for
+	releases  []*oracle.QueueRelease
+	ids       map[id.TopicID]queues.ID // in the last request of any gateway
+	paused    bool                     // workers take no records
 }
 
 func (q *simulatedQueue) topicNames() (names []string) {
@@ -80,7 +80,7 @@ func (x *queueWorkload) setUp() {
 		return
 	}
 	w, name := x.world, "queue-admin"
-	w.asked[deadLetterTopic] = askedCompaction{}
+	w.requested[deadLetterTopic] = requestedCompaction{}
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
 	x.admin.create(jobsTopic, int32(between(x.random, 1, 3)), func(t *Topic) { x.jobs = t })
 }
@@ -89,11 +89,11 @@ func (x *queueWorkload) ready() bool { return !x.enabled() || x.jobs != nil }
 
 // after calls f after a random time of up to limit.
 func (x *queueWorkload) after(limit time.Duration, f func()) {
-	x.world.scheduler.At(x.admin.client.life, time.Duration(x.random.Int64N(int64(limit))), f)
+	x.world.scheduler.At(x.admin.client.instance, time.Duration(x.random.Int64N(int64(limit))), f)
 }
 
-// patience is the clients' request timeout.
-func (x *queueWorkload) patience() time.Duration {
+// timeout is the clients' request timeout.
+func (x *queueWorkload) timeout() time.Duration {
 	return x.world.options.Patience + 500*time.Millisecond
 }
 
@@ -112,7 +112,7 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 	if s == nil || s.Level < catalog.Queues {
 		// No broker of an earlier release may meet anything that this request causes.
 		req := &protocol.AcquireRequest{Queue: "premature", Topics: []string{jobsTopic}, MaxRecords: 1}
-		x.admin.client.Call(req, x.patience(), func(protocol.Message, error) {
+		x.admin.client.Call(req, x.timeout(), func(protocol.Message, error) {
 			x.after(400*time.Millisecond, func() { x.awaitLevel(waited || s != nil) })
 		})
 		return
@@ -133,10 +133,10 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 // startQueue sets a queue's settings, and then starts its workers and its administrator.
 func (x *queueWorkload) startQueue(name string, role queueRole) {
 	w, q := x.world, &simulatedQueue{name: name, role: role, topics: []*Topic{x.jobs}, ids: map[id.TopicID]queues.ID{}}
-	q.asked.KeyOrder = chance(x.random, 50)
-	q.asked.DeadLetters = role != briefQueue && chance(x.random, 80)
+	q.requested.KeyOrder = chance(x.random, 50)
+	q.requested.DeadLetters = role != briefQueue && chance(x.random, 80)
 	if output := w.transactions.output; role == steadyQueue && output != nil {
-		q.topics, q.asked.readCommitted = append(q.topics, output), chance(x.random, 70)
+		q.topics, q.requested.readCommitted = append(q.topics, output), chance(x.random, 70)
 	}
 	if role == briefQueue {
 		q.settings = append(q.settings, defaultQueueSettings()) // a late request creates it again
@@ -172,19 +172,19 @@ func (x *queueWorkload) produce(c *Client) {
 			builder.Append(w.scheduler.rightNow()-v.Lag(), r.Key, r.Value, r.Headers)
 		}
 		built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
-		demand(err)
+		panicOnError(err)
 		p := protocol.ProducePartition{Partition: x.random.Int32N(x.jobs.Partitions), Batch: built, ExpectEnd: protocol.NoOffset}
 		req := &protocol.ProduceRequest{
 			Topic: jobsTopic, TopicID: x.jobs.ID, Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{p},
 		}
-		c.Send(req, [][]byte{built}, x.patience(), func(protocol.Message, error) {})
+		c.Send(req, [][]byte{built}, x.timeout(), func(protocol.Message, error) {})
 	})
 }
 
 // newJob draws the record that carries v.
 func (x *queueWorkload) newJob(v oracle.Value) batch.Record {
 	w, record := x.world, batch.Record{Value: v.Encode(x.random.IntN(64))}
-	if w.askedCompaction(jobsTopic).policy != "" || chance(x.random, 90) {
+	if w.requestedCompaction(jobsTopic).policy != "" || chance(x.random, 90) {
 		record.Key = strconv.AppendInt([]byte("key-"), int64(x.random.IntN(w.options.Queues.Keys)), 10)
 	}
 	if chance(x.random, 3) {
@@ -216,9 +216,9 @@ func (x *queueWorkload) trim(t *Trimmer) {
 	})
 }
 
-// queuePatience is how long the queues may take to finish a record after the faults. It outlasts a
+// queueTimeout is how long the queues may take to finish a record after the faults. It outlasts a
 // lock with the default duration.
-const queuePatience = patienceAtRest
+const queueTimeout = settleTimeout
 
 // finish runs after the faults. The workers must drain every queue, and all histories must be valid.
 func (x *queueWorkload) finish() bool {
@@ -228,19 +228,19 @@ func (x *queueWorkload) finish() bool {
 	}
 	w.trace.event("run", "drain", "all queues")
 	x.draining = true
-	lowest, deadline := int64(1<<62), w.scheduler.Now()+queuePatience
+	lowest, deadline := int64(1<<62), w.scheduler.Now()+queueTimeout
 	for !w.over() {
 		lag, why := x.undrained()
 		if why == "" {
 			break
 		}
 		if lag < lowest {
-			lowest, deadline = lag, w.scheduler.Now()+queuePatience
+			lowest, deadline = lag, w.scheduler.Now()+queueTimeout
 		}
 		if w.scheduler.Now() >= deadline {
 			w.violate(x.check())
 			w.violate(oracle.NewViolation("queue-unfinished", "after %v without faults or progress, %s: %s",
-				queuePatience, why, w.describe()))
+				queueTimeout, why, w.describe()))
 		}
 		w.scheduler.Run(w.scheduler.Now()+250*time.Millisecond, w.over)
 	}

@@ -7,8 +7,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// readRecorder stands between a broker's router and the sessions of its clients: it sees every answer to a read at the moment the
-// router lets it out. It is a gateway.Broker.
+// readRecorder wraps a broker's router, and checks every read result at the moment the router
+// returns it to a session. It implements gateway.Broker.
 type readRecorder struct {
 	*actors.Router
 	broker *Broker
@@ -19,7 +19,7 @@ func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partit
 	check := r.broker.world.compaction.fetching(p, f.Offset)
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
 		check(&a)
-		r.answers(p, a.Term, a.Err)
+		r.checkTerm(p, a.Term, a.Err)
 		done(a)
 	})
 }
@@ -27,16 +27,16 @@ func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partit
 // ListOffsets implements gateway.Broker.
 func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	r.Router.ListOffsets(p, l, func(a partitions.OffsetAnswer) {
-		r.answers(p, a.Term, a.Err)
+		r.checkTerm(p, a.Term, a.Err)
 		done(a)
 	})
 }
 
-// answers demands that a broker shows no answer of a leader whose successor it has heard of.
-func (r readRecorder) answers(p id.Partition, term id.Term, err error) {
-	if _, heard := r.Router.Leader(p); err == nil && term < heard {
+// checkTerm checks that a broker returns no result from a leader whose successor it knows.
+func (r readRecorder) checkTerm(p id.Partition, term id.Term, err error) {
+	if _, known := r.Router.Leader(p); err == nil && term < known {
 		r.broker.world.violate(oracle.NewViolation("stale-leader",
 			"%s served a read of %v from an outdated leader (term %d), although it already knew of term %d",
-			r.broker.name, p, term, heard))
+			r.broker.name, p, term, known))
 	}
 }

@@ -10,34 +10,35 @@ import (
 	"troupe/wal"
 )
 
-// realDevice is a Device below the production wal: its steps are done to real files, and told to the mirror. It implements
-// wal.Steps.
+// realDevice is a Device under the production wal. It performs the operations on real files and
+// reports them to the mirror. It implements wal.Steps.
 type realDevice struct {
 	*Device
 	mirror       *Mirror
 	segmentBytes int64
-	// tails are the last segments of the logs that are open for appending, by directory.
+	// tails holds the last segment of each log that is open for appending, by directory.
 	tails map[string]*tailEnd
-	// lost are files of which a failed syncfs dropped pages. Their next fsync tells.
+	// lost holds the files whose pages a failed syncfs has dropped. Their next fsync reports the
+	// error.
 	lost map[*inode]bool
-	// rolled is told of each segment that was begun.
+	// rolled is called for each new segment.
 	rolled func()
 	// reused is called when space in the commit journal is written again.
 	reused func()
 	// renaming is called before a file is renamed.
 	renaming func(path string)
-	inPlace  bool // a hard state was written where one stood
-	done     int  // steps
+	inPlace  bool // a hard state was overwritten in place
+	done     int  // the number of operations so far
 }
 
-// tailEnd is a last segment. Up to settled its bytes are the synced ones.
+// tailEnd is a log's last segment. Its bytes up to settled are synced.
 type tailEnd struct {
 	path string
 	*inode
 	settled int64
 }
 
-// settle notes that all bytes of the segment are durable, and returns those that were not.
+// settle records that the whole segment is durable, and returns the bytes that were not before.
 func (t *tailEnd) settle() []byte {
 	t.sync(t.settled)
 	from := t.settled
@@ -82,17 +83,17 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 		}
 	}
 	if d.dead {
-		d.mirror.capture() // what wal does from here on never happens
+		d.mirror.capture() // whatever wal does after the crash is discarded
 	}
 	return err
 }
 
-// nameOf is a path within the broker's directory, the same in every life.
+// nameOf returns a path relative to the broker's directory, which is the same for every instance.
 func (d *realDevice) nameOf(path string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(path, d.mirror.path), "/")
 }
 
-// write is a pwrite. Where it fails or the broker dies, some of it may be done.
+// write performs a pwrite. After a failure or crash, part of the data may have been written.
 func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	d.inPlace = d.inPlace || strings.HasSuffix(s.Path, "/"+hardStateFile)
 	p := d.mirror.find(s.Path)
@@ -103,7 +104,7 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	if reusesJournal(d.nameOf(s.Path), p, s.At) {
 		d.reused()
 	}
-	if err == nil && d.room() == 0 && s.At+int64(len(s.Bytes)) > p.size() {
+	if err == nil && d.freeBytes() == 0 && s.At+int64(len(s.Bytes)) > p.size() {
 		err = d.full(s)
 	}
 	if err == nil {
@@ -112,24 +113,25 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	}
 	if part := s.Bytes[:d.random.IntN(len(s.Bytes)+1)]; len(part) > 0 {
 		f, failed := os.OpenFile(s.Path, os.O_WRONLY, 0)
-		demand(failed)
+		panicOnError(failed)
 		_, failed = f.WriteAt(part, s.At)
-		demand(failed)
-		demand(f.Close())
+		panicOnError(failed)
+		panicOnError(f.Close())
 	}
 	return err
 }
 
-// full is a write for which the disk has no room, as the operating system says it.
+// full returns the operating system's error for a write to a full disk.
 func (d *realDevice) full(s wal.Step) error {
 	d.plan.count(FaultNoRoom)
 	d.trace.event("disk", "is full", "during a write to %s", s.Path)
 	return &fs.PathError{Op: "write", Path: s.Path, Err: syscall.ENOSPC}
 }
 
-// append is what the library does with a batch of entries. Where it fails or the broker dies, some of it may be done.
+// append performs tidwall/wal's write of a batch of entries. After a failure or crash, part of the
+// data may have been written.
 func (d *realDevice) append(s wal.Step, do func() error, err error) error {
-	if err == nil && d.room() == 0 {
+	if err == nil && d.freeBytes() == 0 {
 		err = d.full(s)
 	}
 	tail := d.tails[s.Path]
@@ -142,19 +144,20 @@ func (d *realDevice) append(s wal.Step, do func() error, err error) error {
 		return rolled
 	}
 	if now := d.tails[s.Path]; now.inode == tail.inode {
-		demand(os.Truncate(now.path, before+d.random.Int64N(now.size()-before+1)))
+		panicOnError(os.Truncate(now.path, before+d.random.Int64N(now.size()-before+1)))
 	}
 	return err
 }
 
-// roll finds the segments that the library has begun. It has synced those before, or returns why not.
+// roll finds the segments that tidwall/wal has started. The library synced their predecessors; roll
+// returns the error that such a sync would have had.
 func (d *realDevice) roll(directory string) (err error) {
 	tail := d.tails[directory]
 	if tail.size() < d.segmentBytes {
 		return nil
 	}
 	at := d.mirror.find(directory)
-	at.look(directory)
+	at.scan(directory)
 	for _, name := range sortedKeys(at.names) {
 		if !(victim{name: name}).segment() || name <= filepath.Base(tail.path) {
 			continue
@@ -171,7 +174,7 @@ func (d *realDevice) roll(directory string) (err error) {
 	return err
 }
 
-// synced notes what is durable now.
+// synced updates the mirror after a successful operation.
 func (d *realDevice) synced(s wal.Step) {
 	switch s.Kind {
 	case wal.StepSync:
@@ -191,10 +194,10 @@ func (d *realDevice) synced(s wal.Step) {
 	}
 }
 
-// lastSegment finds the segment of a log that is written to.
+// lastSegment finds a log's active segment.
 func (d *realDevice) lastSegment(directory string) *tailEnd {
 	p := d.mirror.find(directory)
-	p.look(directory)
+	p.scan(directory)
 	last := ""
 	for name := range p.names { // any order: the highest counts
 		if (victim{name: name}).segment() {
@@ -213,7 +216,7 @@ func (d *realDevice) lastSegment(directory string) *tailEnd {
 	return tail
 }
 
-// unsynced lets the pages of a file go whose sync failed.
+// unsynced drops the dirty pages of a file whose sync failed.
 func (d *realDevice) unsynced(s wal.Step) {
 	if s.Kind == wal.StepSyncTail {
 		tail := d.tails[s.Path]
@@ -223,7 +226,7 @@ func (d *realDevice) unsynced(s wal.Step) {
 	}
 }
 
-// closeTail lets go of the last segment, alive or dead.
+// closeTail closes the last segment, even after a crash.
 func (d *realDevice) closeTail(s wal.Step, do func() error) error {
 	err := errPower
 	if !d.dead {
@@ -239,11 +242,11 @@ func (d *realDevice) closeTail(s wal.Step, do func() error) error {
 	return err
 }
 
-// syncAllPercent is how often files are made durable all at once: a broker does so while many wait, which they never do in a
-// simulation of one thread.
+// syncAllPercent is how often a syncfs is allowed. A broker uses it when many syncs are waiting,
+// which never happens in a single-threaded simulation.
 const syncAllPercent = 10
 
-// syncAll is a syncfs. Where it fails, pages of any files are dropped, and it does not say of which.
+// syncAll models syncfs. If it fails, it drops the pages of random files without reporting which.
 func (d *realDevice) syncAll(err error) error {
 	switch {
 	case err == nil:
@@ -264,7 +267,7 @@ func (d *realDevice) syncAll(err error) error {
 	return err
 }
 
-// pages tells of pages that a failed syncfs dropped, once, to an fsync of their file.
+// pages returns an error, once, to the fsync of a file whose pages a failed syncfs has dropped.
 func (d *realDevice) pages(s wal.Step) error {
 	var p *inode
 	switch s.Kind {

@@ -14,29 +14,31 @@ import (
 	"troupe/wal"
 )
 
-// RealDisk is where one life of the broker keeps its logs: the production wal over real files. It implements brokerDisk.
+// RealDisk stores the logs of one broker instance in the production wal, over real files. It
+// implements brokerDisk.
 type RealDisk struct {
-	*wal.Directory // nil where it could not be opened
+	*wal.Directory // nil if it could not be opened
 	world          *World
 	device         *realDevice
 	mirror         *Mirror
-	refused        bool     // the register takes nothing any more
+	poisoned       bool     // the register rejects all writes
 	level          id.Level // the highest feature level that the broker has set
-	// logs are those opened last for each replica, closed or not; doubted saw an error in this life.
-	logs    map[id.Replica]*realLog
-	doubted map[id.Replica]bool
+	// logs holds the most recently opened log of each replica, even if it is closed. failed holds
+	// those that had an error in this instance.
+	logs   map[id.Replica]*realLog
+	failed map[id.Replica]bool
 }
 
-// openRealDisk lays out the files that a broker's earlier lives have left, and opens them.
+// openRealDisk writes out the files that the broker's earlier instances left, and opens them.
 func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealDisk, error) {
-	d := &RealDisk{world: w, mirror: mirror, logs: map[id.Replica]*realLog{}, doubted: map[id.Replica]bool{}}
+	d := &RealDisk{world: w, mirror: mirror, logs: map[id.Replica]*realLog{}, failed: map[id.Replica]bool{}}
 	d.device = &realDevice{
 		Device: device, mirror: mirror, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
 		rolled: func() { w.marks.count(MarkRoll) }, renaming: d.checkManifestRename,
 		reused: func() { w.marks.count(MarkJournalReused) },
 	}
 	mirror.layOut(path)
-	var awake func() int // any number
+	var awake func() int // nil means no limit
 	if w.options.AwakeLogs > 0 {
 		awake = func() int { return w.options.AwakeLogs }
 	}
@@ -53,18 +55,18 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealD
 }
 
 // Create implements actors.Disk.
-func (d *RealDisk) Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error {
-	return d.registering(d.Directory.Create(p, r, birth, state))
+func (d *RealDisk) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
+	return d.registering(d.Directory.Create(p, r, initial, state))
 }
 
 // Remove implements actors.Disk.
 func (d *RealDisk) Remove(p id.Partition, r id.Replica) error {
-	delete(d.doubted, r)
+	delete(d.failed, r)
 	return d.registering(d.Directory.Remove(p, r))
 }
 
 func (d *RealDisk) registering(err error) error {
-	d.refused = d.refused || errors.Is(err, partitions.ErrPoisoned)
+	d.poisoned = d.poisoned || errors.Is(err, partitions.ErrPoisoned)
 	return err
 }
 
@@ -80,17 +82,17 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	if alive && d.device.dead {
 		d.world.plan.count(FaultCrashInOpen)
 	}
-	doubted := d.doubted[r]
+	failed := d.failed[r]
 	if err != nil {
 		if errors.Is(err, partitions.ErrDamaged) {
 			d.world.damaged(p, r, err.Error())
 		} else {
-			d.doubted[r] = true
+			d.failed[r] = true
 		}
 		return nil, err
 	}
-	delete(d.doubted, r)
-	d.world.opened(p, r, log.Recovered(), doubted)
+	delete(d.failed, r)
+	d.world.opened(p, r, log.Recovered(), failed)
 	if torn := log.Recovered().Torn; torn > 0 {
 		d.world.marks.count(MarkTearCut)
 		d.world.trace.event("disk", "torn write", "replica %d of %v: truncated %d bytes after entry %d",
@@ -104,10 +106,10 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	return l, nil
 }
 
-// unfinished tells what an opening has to finish.
+// unfinished returns the marks for interrupted work that recovery must finish.
 func (d *RealDisk) unfinished(p id.Partition, r id.Replica) (marks []Mark) {
 	directory := filepath.Join(d.mirror.path, replicaDirectory(p, r))
-	b, _ := os.ReadFile(filepath.Join(directory, hardStateFile)) // a failure is no slot
+	b, _ := os.ReadFile(filepath.Join(directory, hardStateFile)) // on an error, ParseSlots fails
 	if slot, err := wal.ParseSlots(b); err == nil && slot.Phase == wal.PhaseInstalling {
 		return []Mark{MarkInstallFinished}
 	}
@@ -138,11 +140,12 @@ func (d *RealDisk) quarantined(p id.Partition) bool {
 	return false
 }
 
-// refusing implements brokerDisk.
-func (d *RealDisk) refusing() bool { return d.refused }
+// rejecting implements brokerDisk.
+func (d *RealDisk) rejecting() bool { return d.poisoned }
 
-// cease implements brokerDisk. What the broker held open is closed: its device is dead, so that this writes nothing.
-func (d *RealDisk) cease() {
+// close implements brokerDisk. It closes the broker's files. The device is dead by then, so this
+// writes nothing.
+func (d *RealDisk) close() {
 	if d.mirror.path == "" {
 		return
 	}
@@ -151,18 +154,19 @@ func (d *RealDisk) cease() {
 		d.device.dead = true
 	}
 	for _, r := range slices.Sorted(maps.Keys(d.logs)) {
-		_ = d.logs[r].Log.Close() // it says that the broker is dead
+		_ = d.logs[r].Log.Close() // fails, because the device is dead
 	}
 	if d.Directory != nil {
 		stats := d.JournalStats()
 		d.world.marks[MarkJournalCommit] += int(stats.Commits)
 		d.world.marks[MarkJournalFull] += int(stats.Overflows)
-		demand(d.Directory.Close())
+		panicOnError(d.Directory.Close())
 	}
 	d.mirror.leave()
 }
 
-// missing implements brokerDisk. It looks at what is durable without the help of the log, which may be wrong.
+// missing implements brokerDisk. It inspects the durable data without using the log, which may have
+// bugs.
 func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 	why := "the partition has no log"
 	replicas := d.mirror.top.durable["replicas"]
@@ -175,7 +179,7 @@ func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 	for _, name := range sortedKeys(replicas.durable) {
 		var r id.Replica
 		digits, ok := strings.CutPrefix(name, prefix)
-		if n, _ := fmt.Sscanf(digits, "%d", &r); !ok || n != 1 || strings.HasSuffix(name, unfinished) {
+		if n, _ := fmt.Sscanf(digits, "%d", &r); !ok || n != 1 || strings.HasSuffix(name, tempSuffix) {
 			continue
 		}
 		if replicas.durable[name].journaled(journal.Records[r], base, sent) {

@@ -13,7 +13,7 @@ import (
 	"troupe/wal"
 )
 
-// realLog is a log of the production wal, and counts what the run wants to have seen.
+// realLog wraps a log of the production wal and counts marks.
 type realLog struct {
 	partitions.Log
 	disk      *RealDisk
@@ -23,7 +23,7 @@ type realLog struct {
 	closed    bool
 }
 
-// mark counts what has succeeded, and notes what may have poisoned the log.
+// mark counts a mark on success. On failure it records that the log may be poisoned.
 func (l *realLog) mark(mark Mark, err error) error {
 	if err == nil {
 		l.disk.world.marks.count(mark)
@@ -41,7 +41,7 @@ func (l *realLog) Append(writes []partitions.Write) error {
 	return l.appended(writes, l.Log.Append(writes))
 }
 
-// appended notes the result of writes.
+// appended records the result of an append.
 func (l *realLog) appended(writes []partitions.Write, err error) error {
 	if slices.ContainsFunc(writes, func(w partitions.Write) bool { return w.Snapshot != nil }) {
 		return l.mark(MarkInstalled, err)
@@ -75,7 +75,7 @@ func (l *realLog) postponed(err error) {
 // Rest implements partitions.Log.
 func (l *realLog) Rest() error { return l.mark(MarkRest, l.Log.Rest()) }
 
-// Fill implements partitions.Log. What changes files has filled a hole.
+// Fill implements partitions.Log. If it changed any file, it has filled a hole.
 func (l *realLog) Fill(entries []partitions.Entry) error {
 	before := l.disk.device.done
 	err := l.Log.Fill(entries)
@@ -90,7 +90,7 @@ func (l *realLog) Scrub(from id.Index) (next id.Index, read int64, err error) {
 	next, read, err = l.Log.Scrub(from)
 	switch {
 	case errors.Is(err, partitions.ErrDamaged):
-		l.disk.world.unharmed(l.partition, l.replica, "a scrub", err)
+		l.disk.world.falseDamage(l.partition, l.replica, "a scrub", err)
 	case err == nil && next > 0:
 		l.disk.world.marks.count(MarkScrub)
 	}
@@ -106,13 +106,13 @@ func (l *realLog) Discard() error { return l.ended(l.Log.Discard()) }
 func (l *realLog) ended(err error) error {
 	l.closed = true
 	if l.noted(err); l.failed {
-		l.disk.doubted[l.replica] = true
+		l.disk.failed[l.replica] = true
 	}
 	return err
 }
 
-// lacks looks in a replica's directory, as a power loss would leave it, for acknowledged records. It returns why they are not
-// there, or nothing.
+// lacks looks for an acknowledged batch in a replica's durable files. It returns why the batch is
+// not there, or "".
 func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
 	why := fmt.Sprintf("replica %d has no batch that starts at that offset", owner)
 	names := sortedKeys(p.durable)
@@ -121,7 +121,7 @@ func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
 		b := p.durable[name].file.synced
 		if strings.HasPrefix(name, "base-") || strings.HasPrefix(name, snapshotPrefix) {
 			if c, err := wal.ParseCheckpoint(b, owner); err == nil && base < c.NextOffset {
-				return "" // it was durable, and deleted since
+				return "" // it was durable, and has been deleted since
 			}
 		}
 		if !(victim{name: name}).segment() {
@@ -141,7 +141,7 @@ func findBatch(frames []byte, owner id.Replica, base id.Offset, sent []byte) (fo
 	eachFrame(frames, owner, func(_, _ int, f wal.Frame) {
 		h, err := batch.ParseHeader(f.Entry.Payload)
 		if f.Entry.Type == partitions.EntryBatch && err == nil && h.BaseOffset == base {
-			// The newest one counts: an earlier one was cut off, and only its bytes are left.
+			// The last match counts. An earlier one was truncated, and only its bytes remain.
 			found, same = true, bytes.Equal(f.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:])
 		}
 	})

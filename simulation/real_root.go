@@ -6,14 +6,15 @@ import (
 	"syscall"
 )
 
-// memory is where files cost no disk.
+// memory is a directory on a file system in memory.
 const memory = "/dev/shm"
 
-// rootPattern names the directories of runs; what a run that was killed has left is known by it.
+// rootPattern is the prefix of a run's directory. It identifies what killed runs have left.
 const rootPattern = "troupe-sim-"
 
-// enterRoot makes a directory for a run's files and makes it the working directory, so that all paths, and every message that
-// holds one, are the same in each run. leave goes back and removes it.
+// enterRoot creates a directory for a run's files and makes it the working directory, so that all
+// paths, and all messages that contain one, are the same in every run. leave changes back and
+// removes it.
 func enterRoot() (leave func(), err error) {
 	within := memory
 	if info, err := os.Stat(memory); err != nil || !info.IsDir() {
@@ -36,13 +37,13 @@ func enterRoot() (leave func(), err error) {
 		return nil, err
 	}
 	return func() {
-		demand(os.Chdir(back))
-		demand(os.RemoveAll(root))
+		panicOnError(os.Chdir(back))
+		panicOnError(os.RemoveAll(root))
 		lock.Close()
 	}, nil
 }
 
-// takeRoot locks a run's directory for as long as this process lives.
+// takeRoot locks a run's directory until the lock is closed or the process exits.
 func takeRoot(root string, flag int) (lock *os.File, taken bool, err error) {
 	if lock, err = os.OpenFile(filepath.Join(root, "lock"), os.O_RDWR|flag, 0o600); err != nil {
 		return nil, false, err
@@ -59,7 +60,7 @@ func removeAbandoned(within string) {
 	roots, _ := filepath.Glob(filepath.Join(within, rootPattern+"*")) // the pattern is well formed
 	for _, root := range roots {
 		if lock, taken, err := takeRoot(root, 0); err == nil && taken {
-			_ = os.RemoveAll(root) // somebody else's may stay
+			_ = os.RemoveAll(root) // fails for another user's directory
 			lock.Close()
 		}
 	}

@@ -13,56 +13,58 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// ReplicaChecker remembers what every replica of every broker did, across lives and wiped disks, and holds each step to what came
-// before. It looks only at what a step has touched.
+// ReplicaChecker records the history of every replica, across restarts and wiped disks, and checks
+// each step against it. It examines only what the step changed.
 type ReplicaChecker struct {
 	world    *World
 	groups   map[id.Partition]*group
 	replicas map[id.Replica]*replicaPromises
-	// deposed counts how often another came to lead what a replica of a node led last.
+	// deposed counts, for each node, how often one of its leaders was succeeded.
 	deposed map[id.Node]int
 }
 
-// group is what all replicas of a partition have in common.
+// group is the state shared by all replicas of a partition.
 type group struct {
 	partition id.Partition
 	leaders   map[id.Term]id.Replica
 	entries   map[entryKey]entrySum
 	// appending has the start of each append that has not succeeded yet.
 	appending map[attempt]time.Duration
-	// committed is the term of each entry that some replica has applied, from entry 1 on; 0 where it is not known.
+	// committed has the term of each entry that any replica has applied, from entry 1 on, or 0 if
+	// it is unknown.
 	committed []id.Term
-	next      id.Offset    // behind the last batch of committed; -1 while not known
-	time      id.Timestamp // of the newest entry of committed that has one
+	next      id.Offset    // the offset after the last committed batch; -1 if unknown
+	time      id.Timestamp // of the newest committed entry that has a timestamp
 	sequences map[sequence]id.Index
-	written   []written  // the idempotent batches of committed
-	gaps      bool       // not all of committed is known
-	replicas  int        // ever made
-	judged    id.Index   // so many of committed lie below the last log start that was judged, or more
-	leader    id.Replica // that became leader last
-	// voters is how many the newest leader that was ready counted; voted how many before that, up to changed.
-	voters, voted int
-	joint         bool
-	changed       time.Duration
+	written   []written  // the committed idempotent batches and producer expiries
+	gaps      bool       // some committed entries are unknown
+	replicas  int        // the number of replicas ever created
+	judged    id.Index   // at least this many committed entries are below the last log start that was checked
+	leader    id.Replica // the most recently elected replica
+	// voters is the number of voters of the newest ready leader. prevVoters is the number before
+	// the time changed.
+	voters, prevVoters int
+	joint              bool
+	changed            time.Duration
 	// inheriting is set from a recovery until a replica leads again.
 	inheriting bool
-	// sealed: those who voted before the last change are needed no more.
+	// sealed is set once the voters from before the last change are no longer needed.
 	sealed bool
-	// fewest is the smallest number of replicas that anybody wanted of it lately; 0: nobody has said. since tells when.
+	// fewest is the lowest replication factor that was requested recently, at the time since, or 0.
 	fewest int
 	since  time.Duration
 }
 
-// entryKey is what raft names an entry by: two logs that hold the same agree up to there.
+// entryKey identifies a Raft entry. Two logs that hold the same key are identical up to it.
 type entryKey struct {
 	index id.Index
 	term  id.Term
 }
 
-// entrySum stands for the bytes of an entry, and for what comes before it.
+// entrySum summarizes an entry's bytes and its predecessor.
 type entrySum struct {
 	sum      uint32
-	before   id.Term // of the entry in front; 0: not known
+	before   id.Term // of the preceding entry; 0 if unknown
 	time     id.Timestamp
 	kind     partitions.EntryType
 	batch    bool
@@ -74,18 +76,18 @@ type entrySum struct {
 	synced   bool                      // some log has made it durable
 }
 
-// sequence is what must stand in a partition once.
+// sequence identifies an idempotent batch, which must appear in a partition only once.
 type sequence struct {
 	producer id.Producer
 	epoch    int16
 	first    int32
 }
 
-// replicaPromises is what one replica may not forget.
+// replicaPromises is the state that a replica must not lose.
 type replicaPromises struct {
 	partition id.Partition
 	node      id.Node
-	durable   partitions.HardState // what a sync has covered: the least of what it must know after any crash
+	durable   partitions.HardState // as of the last sync; no crash may roll it back
 	// last is the newest entry that was reported durable and not replaced since. Its term is 0 if unknown.
 	last    entryKey
 	applied id.Index
@@ -106,8 +108,8 @@ func (l *ReplicaChecker) group(p id.Partition) *group {
 	return g
 }
 
-// begun notes that a replica is made on a node: the only one that will ever have its id.
-func (l *ReplicaChecker) begun(p id.Partition, r id.Replica, node id.Node) {
+// created records that a replica was created on a node. No other replica may ever have its ID.
+func (l *ReplicaChecker) created(p id.Partition, r id.Replica, node id.Node) {
 	c := l.replicas[r]
 	if c == nil {
 		l.replicas[r] = &replicaPromises{partition: p, node: node}
@@ -121,7 +123,8 @@ func (l *ReplicaChecker) begun(p id.Partition, r id.Replica, node id.Node) {
 	}
 }
 
-// opened holds what a replica finds at opening to what it may not have forgotten. Damage that is told may take anything.
+// opened checks that a recovered replica has kept its durable term and vote. A log that reports
+// damage is exempt.
 func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 	c := l.replicas[r]
 	if c == nil || found.Damage != nil {
@@ -146,7 +149,7 @@ func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 	c.applied = 0
 }
 
-// stored holds a hard state to the one before it in the same life.
+// stored checks a hard state against the previous one of the same instance.
 func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 	switch {
 	case is.Term < was.Term || is.Commit < was.Commit:
@@ -160,7 +163,7 @@ func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 	}
 }
 
-// synced notes a hard state and a last entry that no crash can take any more.
+// synced records a hard state and a last entry that must survive any crash.
 func (l *ReplicaChecker) synced(r id.Replica, s partitions.HardState, last entryKey) {
 	if c := l.replicas[r]; c != nil {
 		c.durable, c.last = s, last
@@ -198,8 +201,8 @@ func (l *ReplicaChecker) reopened(log *recordedLog) {
 	}
 }
 
-// appended holds an entry to all others of its index and term. A sole voter may lose a whole term of which nothing reached a client or
-// another replica, and then begins it again.
+// appended checks an entry against all others with its index and term. A sole voter may lose a
+// whole term of which nothing reached a client or another replica, and then start it again.
 func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.Entry, before id.Term) {
 	g := l.group(p)
 	key := entryKey{e.Index, e.Term}
@@ -243,7 +246,7 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 	}
 }
 
-// durable notes that no crash takes an entry any more.
+// durable records that an entry must survive any crash.
 func (l *ReplicaChecker) durable(p id.Partition, i id.Index, term id.Term) {
 	g, key := l.group(p), entryKey{i, term}
 	if e, known := g.entries[key]; known {
@@ -252,7 +255,7 @@ func (l *ReplicaChecker) durable(p id.Partition, i id.Index, term id.Term) {
 	}
 }
 
-// narrowed notes how many replicas somebody wants of a partition.
+// narrowed records a requested replication factor.
 func (l *ReplicaChecker) narrowed(p id.Partition, replicas int) {
 	g, now := l.group(p), l.world.scheduler.Now()
 	if g.fewest == 0 || replicas <= g.fewest || now > g.since+commandTime {
@@ -260,10 +263,10 @@ func (l *ReplicaChecker) narrowed(p id.Partition, replicas int) {
 	}
 }
 
-// commandTime is longer than a command is on its way that the catalog has not decided.
+// commandTime is longer than a catalog command can stay in flight before it is decided.
 const commandTime = 15 * time.Second
 
-// commanded takes note of replicas that a command of the catalog gives up.
+// commanded records the replicas that the catalog commands in a batch remove.
 func (l *ReplicaChecker) commanded(b []byte) {
 	records, _ := batch.Decode(nil, b, 1<<20)
 	for _, record := range records {
@@ -278,7 +281,7 @@ func (l *ReplicaChecker) commanded(b []byte) {
 	}
 }
 
-// applied holds what a replica applies to what others have applied.
+// applied checks the entries that a replica applies against those that others have applied.
 func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 	p, r := log.partition, log.replica
 	c := l.replicas[r]
@@ -286,13 +289,14 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 		return
 	}
 	g := l.group(p)
-	// What lies before the log is of a birth or a snapshot, whose own entry stands for it.
+	// Earlier entries are covered by the initial checkpoint or a snapshot, whose own entry
+	// represents them.
 	from := max(c.applied+1, log.first-1, 1)
 	c.applied = through
 	for i := from; i <= through && l.world.broken == nil; i++ {
 		term := log.term(i)
 		if term == 0 && i < log.first || i < log.trusted {
-			continue // its checkpoint does not verify, or what it holds there
+			continue // its checkpoint is invalid, or the entry may be damaged
 		}
 		if known := g.term(i); known == 0 {
 			l.commit(g, r, i, term)
@@ -306,7 +310,7 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 	l.world.compaction.committed(g, entryKey{last, g.term(last)})
 }
 
-// term is that of a committed entry; 0 where none is known.
+// term returns the term of a committed entry, or 0 if it is unknown.
 func (g *group) term(i id.Index) id.Term {
 	if i < 1 || i > id.Index(len(g.committed)) {
 		return 0
@@ -314,7 +318,8 @@ func (g *group) term(i id.Index) id.Term {
 	return g.committed[i-1]
 }
 
-// commit takes an entry that is applied for the first time: offsets are dense, and a producer's sequence stands there once.
+// commit records an entry that is applied for the first time. It checks that offsets are dense and
+// that no producer sequence appears twice.
 func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term) {
 	late := i <= id.Index(len(g.committed))
 	for id.Index(len(g.committed)) < i {
@@ -325,14 +330,14 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	}
 	g.committed[i-1] = term
 	if late {
-		return // what follows it was compared already
+		return // its successors have been checked already
 	}
 	e, known := g.entries[entryKey{i, term}]
 	if !known {
-		g.next, g.gaps = -1, g.gaps || i > 1 // the first is no entry: it stands for the birth
+		g.next, g.gaps = -1, g.gaps || i > 1 // index 1 is the initial checkpoint, not an entry
 		return
 	}
-	if e.time != 0 && e.time < g.time { // raft's own have none
+	if e.time != 0 && e.time < g.time { // raft's own entries have no timestamp
 		l.world.violate(oracle.NewViolation("entry-time-fell",
 			"entry %d of %v, applied by replica %d, has timestamp %d, but an earlier entry has the later timestamp %d",
 			i, g.partition, r, e.time, g.time))
@@ -371,7 +376,8 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	g.write(i, e.header)
 }
 
-// leads holds a replica that leads to being the only one in its term, and to holding everything that was committed before.
+// leads checks that a new leader is the only one in its term, and that it holds every entry
+// committed before.
 func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	p, r := log.partition, log.replica
 	g := l.group(p)
@@ -390,9 +396,9 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	}
 	g.leaders[term], g.leader, g.inheriting = r, r, false
 	l.world.trace.event("leader", "elected", "replica %d of %v in term %d, with entries up to %d", r, p, term, log.first+id.Index(len(log.terms))-1)
-	for later := range g.leaders { // any order: whether there is one
+	for later := range g.leaders { // any order: only existence matters
 		if later > term {
-			return // elected by votes that came late: what later terms have committed since need not be in its log
+			return // elected by late votes, so it may lack what later terms have committed
 		}
 	}
 	last := id.Index(len(g.committed))
@@ -400,7 +406,7 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 		last--
 	}
 	if last+1 < log.first || last < log.trusted {
-		return // it has applied more than that, or what it holds there need not verify
+		return // it has applied more than that, or the entry may be damaged
 	}
 	if holds := log.term(last); last > 0 && holds != g.term(last) {
 		l.world.violate(oracle.NewViolation("leader-completeness",
@@ -410,10 +416,11 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	}
 }
 
-// forget drops what is known of a partition whose only replica may have lost its end by the stated limit.
+// forget drops the history of a partition whose only replica may have lost its tail to undetectable
+// damage.
 func (l *ReplicaChecker) forget(p id.Partition) {
 	delete(l.groups, p)
-	for _, c := range l.replicas { // any order: each is reset alone
+	for _, c := range l.replicas { // any order: the replicas are independent
 		if c.partition == p {
 			c.last = entryKey{}
 		}
@@ -421,45 +428,49 @@ func (l *ReplicaChecker) forget(p id.Partition) {
 	l.world.compaction.forget(p)
 }
 
-// pardon drops what a replica voted, where the stated limit lets it forget that.
-func (l *ReplicaChecker) pardon(r id.Replica) {
+// forgetVote drops a replica's durable hard state, after undetectable damage may have rolled it
+// back.
+func (l *ReplicaChecker) forgetVote(r id.Replica) {
 	if c := l.replicas[r]; c != nil {
 		c.durable = partitions.HardState{}
 	}
 }
 
-// counts notes how many voters a leader counts that is ready, and whether others decide with them.
-func (l *ReplicaChecker) counts(p id.Partition, s partitions.RaftStatus) {
+// recordVoters records a ready leader's number of voters, and whether its configuration is joint.
+func (l *ReplicaChecker) recordVoters(p id.Partition, s partitions.RaftStatus) {
 	g := l.group(p)
 	if s.Voters != g.voters || s.Joint != g.joint {
-		g.voted, g.voters, g.joint, g.changed, g.sealed = g.voters, s.Voters, s.Joint, l.world.scheduler.Now(), false
+		g.prevVoters, g.voters, g.joint, g.changed, g.sealed = g.voters, s.Voters, s.Joint, l.world.scheduler.Now(), false
 	}
 	g.sealed = g.sealed || s.Sealed
 }
 
-// firm is how many voters a partition has that has not changed them lately; else 0. A change is over with its seal: a leader that dies
-// before may be the only one to know that the old voters, of whom it may be the last, are not asked any more.
-func (l *ReplicaChecker) firm(p id.Partition) int {
+// stableVoters returns the number of a partition's voters, or 0 if they have changed recently. A
+// change ends when it is sealed. Before that, the leader may be the only replica that knows that
+// the old voters are no longer needed, and it may be the last of them.
+func (l *ReplicaChecker) stableVoters(p id.Partition) int {
 	if g := l.group(p); g.sealed && !g.joint && l.world.scheduler.Now() > g.changed+settleTime/2 {
 		return g.voters
 	}
 	return 0
 }
 
-// quorum is how many replicas must hold what is acknowledged now. An answer may be under way while the voters change; and while a
-// change is under way what was committed before it need be nowhere else yet, and is acknowledged to whoever sends it again.
+// quorum returns how many replicas must hold a batch that is acknowledged now. It allows for the
+// previous voters, because a response may be in flight while they change. During a change, an
+// earlier batch may also be only on the old voters, and still be acknowledged to a producer that
+// retries it.
 func (l *ReplicaChecker) quorum(p id.Partition) int {
 	g := l.group(p)
-	if g.joint || l.world.scheduler.Now() < g.changed+answerTime {
-		return min(g.voters, g.voted)/2 + 1
+	if g.joint || l.world.scheduler.Now() < g.changed+responseTime {
+		return min(g.voters, g.prevVoters)/2 + 1
 	}
 	return g.voters/2 + 1
 }
 
-// answerTime is longer than it takes from the commit of a batch to its answer.
-const answerTime = 2 * time.Second
+// responseTime is longer than the time from a batch's commit to its response.
+const responseTime = 2 * time.Second
 
-// nodeOf tells where a replica lives; 0 when it was never made.
+// nodeOf returns a replica's node, or 0 if it was never created.
 func (l *ReplicaChecker) nodeOf(r id.Replica) id.Node {
 	if c := l.replicas[r]; c != nil {
 		return c.node
@@ -467,7 +478,7 @@ func (l *ReplicaChecker) nodeOf(r id.Replica) id.Node {
 	return 0
 }
 
-// led lists the replicas that became leader last, each of its partition, in the order of partitions.
+// led returns the most recently elected leader of each partition, in partition order.
 func (l *ReplicaChecker) led() []id.Replica {
 	var all []id.Replica
 	for _, p := range slices.SortedFunc(maps.Keys(l.groups), id.Partition.Compare) {

@@ -17,13 +17,14 @@ type written struct {
 	expired id.Index // ProducerExpiry.Through; 0 for a batch
 }
 
-// write notes a committed batch. Entries come here in their order, but for those that nobody saw being applied.
+// write records a committed batch. Entries arrive in order, except for those that were never seen
+// being applied.
 func (g *group) write(i id.Index, h batch.Header) {
 	g.written = append(g.written, written{index: i, header: h})
 }
 
-// saved holds a checkpoint to what was committed up to there: of every producer it knows the newest batches. Whoever begins with
-// less would take as new what was appended before.
+// saved checks that a checkpoint has the newest committed batches of every producer. A replica that
+// started from less would accept duplicates.
 func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 	g := l.group(log.partition)
 	if g.gaps || c.Index > id.Index(len(g.committed)) {
@@ -45,7 +46,8 @@ func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 	}
 }
 
-// windows lists the newest batches of each producer, up to an entry, and the producers.
+// windows returns each producer's newest batches up to an entry, and the producers in order of
+// appearance.
 func (g *group) windows(through id.Index) (map[id.Producer][]partitions.Appended, []id.Producer) {
 	windows, epochs := map[id.Producer][]partitions.Appended{}, map[id.Producer]int16{}
 	var order []id.Producer
@@ -106,7 +108,7 @@ func (l *recordedLog) DropFront(base *partitions.Checkpoint) error {
 	return nil
 }
 
-// Fill implements partitions.Log: what a peer gives back is what was there.
+// Fill implements partitions.Log. It checks that the entries from a peer match the original ones.
 func (l *recordedLog) Fill(entries []partitions.Entry) error {
 	if err := l.Log.Fill(entries); err != nil {
 		return err

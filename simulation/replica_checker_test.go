@@ -10,34 +10,35 @@ import (
 
 var somewhere = id.Partition{Topic: 3, Number: 1}
 
-// story is a checker with logs of three replicas of one partition, each on a node of its own.
-type story struct {
+// checkerFixture is a checker with the logs of three replicas of one partition, each on its own
+// node.
+type checkerFixture struct {
 	*ReplicaChecker
 	logs map[id.Replica]*recordedLog
 }
 
-func newStory() *story {
+func newStory() *checkerFixture {
 	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
 	w.operator, w.compaction = &Operator{world: w}, newCompactionChecker(w)
-	s := &story{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
+	s := &checkerFixture{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
 	for r := id.Replica(1); r <= 3; r++ {
-		s.begun(somewhere, r, id.Node(r))
-		s.logs[r] = &recordedLog{Log: deaf{}, checker: s.ReplicaChecker, partition: somewhere, replica: r, first: 2, before: 1}
+		s.created(somewhere, r, id.Node(r))
+		s.logs[r] = &recordedLog{Log: discardLog{}, checker: s.ReplicaChecker, partition: somewhere, replica: r, first: 2, before: 1}
 	}
 	return s
 }
 
-// deaf is a log that takes everything.
-type deaf struct{ partitions.Log }
+// discardLog is a log that accepts and discards all writes.
+type discardLog struct{ partitions.Log }
 
-func (deaf) Append([]partitions.Write) error { return nil }
-func (deaf) Sync() error                     { return nil }
+func (discardLog) Append([]partitions.Write) error { return nil }
+func (discardLog) Sync() error                     { return nil }
 
-func (s *story) write(r id.Replica, entries ...partitions.Entry) {
+func (s *checkerFixture) write(r id.Replica, entries ...partitions.Entry) {
 	_ = s.logs[r].Append([]partitions.Write{{Entries: entries}})
 }
 
-func (s *story) state(r id.Replica, term id.Term, vote id.Replica) {
+func (s *checkerFixture) state(r id.Replica, term id.Term, vote id.Replica) {
 	_ = s.logs[r].Append([]partitions.Write{{HardState: partitions.HardState{Term: term, Vote: vote}, Changed: true}})
 	_ = s.logs[r].Sync()
 }
@@ -46,7 +47,7 @@ func empty(index id.Index, term id.Term) partitions.Entry {
 	return partitions.Entry{Index: index, Term: term, Type: partitions.EntryEmpty}
 }
 
-// batched is an entry with a batch of one record.
+// batched returns an entry with a batch of one record.
 func batched(index id.Index, term id.Term, base id.Offset, producer id.Producer, sequence int32) partitions.Entry {
 	b := batch.NewBuilder(batch.None)
 	b.Append(1, nil, []byte("v"), nil)
@@ -61,10 +62,10 @@ func batched(index id.Index, term id.Term, base id.Offset, producer id.Producer,
 func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	tests := []struct {
 		name string
-		tell func(s *story)
+		tell func(s *checkerFixture)
 		want string
 	}{
-		{"a whole reign", func(s *story) {
+		{"a whole reign", func(s *checkerFixture) {
 			for r := id.Replica(1); r <= 3; r++ {
 				s.write(r, empty(2, 2), batched(3, 2, 0, 7, 0), batched(4, 2, 1, 7, 1))
 				s.applied(s.logs[r], 4)
@@ -74,66 +75,66 @@ func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 			s.leads(s.logs[2], 3)
 			s.applied(s.logs[2], 5)
 		}, ""},
-		{"two leaders in a term", func(s *story) { s.leads(s.logs[1], 2); s.leads(s.logs[2], 2) }, "two-leaders"},
-		{"another entry at its index and term", func(s *story) { s.write(1, batched(2, 2, 0, 7, 0)); s.write(2, batched(2, 2, 0, 8, 0)) }, "log-matching"},
-		{"the same entry behind another", func(s *story) {
+		{"two leaders in a term", func(s *checkerFixture) { s.leads(s.logs[1], 2); s.leads(s.logs[2], 2) }, "two-leaders"},
+		{"another entry at its index and term", func(s *checkerFixture) { s.write(1, batched(2, 2, 0, 7, 0)); s.write(2, batched(2, 2, 0, 8, 0)) }, "log-matching"},
+		{"the same entry behind another", func(s *checkerFixture) {
 			s.write(1, empty(2, 2), empty(3, 4))
 			s.write(2, empty(2, 3), empty(3, 4))
 		}, "log-matching"},
-		{"another entry applied", func(s *story) {
+		{"another entry applied", func(s *checkerFixture) {
 			s.write(1, empty(2, 2))
 			s.applied(s.logs[1], 2)
 			s.write(2, empty(2, 3))
 			s.applied(s.logs[2], 2)
 		}, "applied-differs"},
-		{"what was cut before it was committed is nobody's", func(s *story) {
+		{"what was cut before it was committed is nobody's", func(s *checkerFixture) {
 			s.write(1, empty(2, 2))
 			s.write(2, empty(2, 3))
 			s.applied(s.logs[2], 2)
 			s.write(1, empty(2, 3))
 			s.applied(s.logs[1], 2)
 		}, ""},
-		{"a leader without what is committed", func(s *story) {
+		{"a leader without what is committed", func(s *checkerFixture) {
 			s.write(1, empty(2, 2))
 			s.applied(s.logs[1], 2)
 			s.leads(s.logs[2], 3)
 		}, "leader-completeness"},
-		{"a leader of an older term need not know it", func(s *story) {
+		{"a leader of an older term need not know it", func(s *checkerFixture) {
 			s.write(1, empty(2, 3))
 			s.applied(s.logs[1], 2)
 			s.leads(s.logs[2], 2)
 		}, ""},
-		{"a snapshot stands for what it holds", func(s *story) {
+		{"a snapshot stands for what it holds", func(s *checkerFixture) {
 			s.write(1, empty(2, 2), empty(3, 2))
 			s.applied(s.logs[1], 3)
 			_ = s.logs[2].Append([]partitions.Write{{Snapshot: &partitions.Checkpoint{Index: 3, Term: 2}}})
 			s.leads(s.logs[2], 3)
 		}, ""},
-		{"a snapshot of something else", func(s *story) {
+		{"a snapshot of something else", func(s *checkerFixture) {
 			s.write(1, empty(2, 2), empty(3, 2))
 			s.applied(s.logs[1], 3)
 			_ = s.logs[2].Append([]partitions.Write{{Snapshot: &partitions.Checkpoint{Index: 3, Term: 1}}})
 		}, "applied-differs"},
-		{"two votes in a term", func(s *story) { s.state(1, 2, 1); s.state(1, 2, 3) }, "voted-twice"},
-		{"a lower term", func(s *story) { s.state(1, 2, 1); s.state(1, 1, 0) }, "hard-state-fell"},
-		{"a vote forgotten", func(s *story) {
+		{"two votes in a term", func(s *checkerFixture) { s.state(1, 2, 1); s.state(1, 2, 3) }, "voted-twice"},
+		{"a lower term", func(s *checkerFixture) { s.state(1, 2, 1); s.state(1, 1, 0) }, "hard-state-fell"},
+		{"a vote forgotten", func(s *checkerFixture) {
 			s.state(1, 2, 3)
 			s.opened(1, partitions.Recovered{HardState: partitions.HardState{Term: 2}})
 		}, "vote-forgotten"},
-		{"a term forgotten", func(s *story) {
+		{"a term forgotten", func(s *checkerFixture) {
 			s.state(1, 2, 3)
 			s.opened(1, partitions.Recovered{HardState: partitions.HardState{Term: 1, Vote: 1}})
 		}, "term-forgotten"},
-		{"forgotten, and said so", func(s *story) {
+		{"forgotten, and said so", func(s *checkerFixture) {
 			s.state(1, 2, 3)
 			s.opened(1, partitions.Recovered{Damage: &partitions.Damage{Kind: partitions.DamageAmnesia}})
 		}, ""},
-		{"an id on another node", func(s *story) { s.begun(somewhere, 1, 2) }, "replica-id-reused"},
-		{"an offset left out", func(s *story) {
+		{"an id on another node", func(s *checkerFixture) { s.created(somewhere, 1, 2) }, "replica-id-reused"},
+		{"an offset left out", func(s *checkerFixture) {
 			s.write(1, batched(2, 2, 0, 7, 0), batched(3, 2, 2, 7, 1))
 			s.applied(s.logs[1], 3)
 		}, "dense-offsets"},
-		{"a sequence twice", func(s *story) {
+		{"a sequence twice", func(s *checkerFixture) {
 			s.write(1, batched(2, 2, 0, 7, 0), batched(3, 2, 1, 7, 0))
 			s.applied(s.logs[1], 3)
 		}, "sequence-twice"},
@@ -154,25 +155,25 @@ func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	}
 }
 
-// A leader may die as the only one that knows that a change of the voters is over. Until the seal, the old ones may be asked for votes,
-// so none of the replicas may be damaged.
+// A leader may die while it alone knows that a change of voters is over. Until the change is
+// sealed, the old voters may be asked for votes, so no replica may be damaged.
 func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 	s := newStory()
 	s.world.scheduler = NewScheduler(Streams{}.Named("scheduler"), s.world.trace)
 	for _, step := range []struct {
-		stands partitions.RaftStatus
-		firm   int
+		stands       partitions.RaftStatus
+		stableVoters int
 	}{
 		{partitions.RaftStatus{Voters: 1, Sealed: true}, 1},
-		{partitions.RaftStatus{Voters: 1}, 1}, // learners come
+		{partitions.RaftStatus{Voters: 1}, 1}, // learners are added
 		{partitions.RaftStatus{Voters: 3, Joint: true}, 0},
 		{partitions.RaftStatus{Voters: 3}, 0},
 		{partitions.RaftStatus{Voters: 3, Sealed: true}, 3},
 	} {
-		s.counts(somewhere, step.stands)
+		s.recordVoters(somewhere, step.stands)
 		s.world.scheduler.Run(s.world.scheduler.Now()+settleTime, func() bool { return false })
-		if firm := s.firm(somewhere); firm != step.firm {
-			t.Errorf("%+v: %d voters are firm, want %d", step.stands, firm, step.firm)
+		if firm := s.stableVoters(somewhere); firm != step.stableVoters {
+			t.Errorf("%+v: %d voters are firm, want %d", step.stands, firm, step.stableVoters)
 		}
 	}
 }

@@ -12,38 +12,39 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// keeps returns the retention that was asked for a partition's topic, and false for a topic of the
-// broker's own or one that no broker knows.
-func (w *World) keeps(p id.Partition) (askedRetention, bool) {
+// keeps returns the requested retention of a partition's topic. It returns false for an internal
+// topic or one that no broker knows.
+func (w *World) keeps(p id.Partition) (requestedRetention, bool) {
 	for _, b := range w.cluster.brokers {
 		if b.node == nil || p.Topic < catalog.FirstUserTopic {
 			continue
 		}
 		if t := b.node.Router().Catalog().Topics.At(p.Topic); t != nil {
-			return w.askedRetention(string(t.Name)), true
+			return w.requestedRetention(string(t.Name)), true
 		}
 	}
-	return askedRetention{}, false
+	return requestedRetention{}, false
 }
 
-// latest is the latest time that a wall clock shows, or has shown lately: who looked at one then may act on it now.
+// latest returns the highest time that any wall clock shows or has shown recently. A broker may
+// still act on an earlier reading.
 func (w *World) latest() id.Timestamp {
 	ahead := time.Duration(0)
 	for _, c := range w.wrongClocks {
-		if c.Until >= w.scheduler.Now()-patienceAtRest {
+		if c.Until >= w.scheduler.Now()-settleTimeout {
 			ahead = max(ahead, c.Ahead)
 		}
 	}
 	return w.scheduler.rightNow() + id.Timestamp(ahead/time.Millisecond)
 }
 
-// startProposed judges a log start that no client has asked for. Retention by size leaves at least
-// retention.bytes. Retention by age takes no batch that is too young by its own time and the latest
-// that a clock has shown, or that was appended too recently. From then on nobody need find what
-// lies below.
+// startProposed checks a new log start offset that no client requested. Retention by size must
+// leave at least retention.bytes. Retention by age must keep batches that were appended too
+// recently, or that have not expired by the most advanced clock. From then on, readers need not
+// find the records below it.
 func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	w, before := c.world, id.Offset(binary.LittleEndian.Uint64(e.Payload))
-	gone := id.Offset(0) // asked for already
+	gone := id.Offset(0) // the highest start offset so far
 	for _, t := range w.history.Trims {
 		if t.Partition == g.partition {
 			gone = max(gone, t.Before)
@@ -73,7 +74,7 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 }
 
 // judgeAges checks that retention by age may delete the batches from gone to before.
-func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before id.Offset) {
+func (c *ReplicaChecker) judgeAges(g *group, kept requestedRetention, gone, before id.Offset) {
 	w, latest := c.world, c.world.latest()
 	grace := min(5*time.Minute, time.Duration(kept.millis)*time.Millisecond)
 	for i := g.judged; i < id.Index(len(g.committed)); i++ {
@@ -119,31 +120,32 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 	}
 }
 
-// bounded tells whether every partition has come down to what its topic keeps: no batch that it begins with is too old, and its leader's files take no
-// more than they may beside the newest one and the checkpoints. A leader whose clock has jumped far, or is right again after that, believes it
-// minutes later: then nothing need have grown too old yet.
+// bounded reports whether every partition is within its retention limits: its first batch has not
+// expired, and its leader's files fit the size limit, allowing for a segment and the checkpoints.
+// The age is not checked after a large clock jump, because a leader trusts such a jump, or its
+// correction, only minutes later.
 func (w *World) bounded() bool {
 	jumped := slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
-	for _, p := range w.livingPartitions() {
+	for _, p := range w.livePartitions() {
 		kept, known := w.keeps(p)
-		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.sick(p) > 0 {
+		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.unhealthy(p) > 0 {
 			continue
 		}
 		_, newest := w.cluster.leads(p)
 		if newest == nil {
 			return false
 		}
-		s := newest.shown.Status()
+		s := newest.owner.Status()
 		segment := int64(w.options.SegmentBytes + w.options.CompactionLimits.SegmentBytes)
 		// Frames can double the size of small batches, and the oldest segment stays whole.
-		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+checkpointsMost+newest.queueBytes() {
+		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+maxCheckpointBytes+newest.queueBytes() {
 			return false
 		}
 		first, found := w.replicas.group(p).first(s.LogStart)
 		if s.LogStart < s.Compaction.End {
 			first, found = newest.firstCompacted(s.LogStart)
 		}
-		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+lookedAtEvery {
+		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+retentionSlackMillis {
 			return false
 		}
 	}
@@ -163,13 +165,13 @@ func (l *recordedLog) queueBytes() (bytes int64) {
 }
 
 const (
-	// checkpointsMost is what the checkpoints of a log take at most in a run, and the batch that a segment ends with.
-	checkpointsMost = 64 << 10
-	// lookedAtEvery is longer than a record stays that is too old, in milliseconds.
-	lookedAtEvery = 3000
+	// maxCheckpointBytes is an upper bound of a log's checkpoints plus the last batch of a segment.
+	maxCheckpointBytes = 64 << 10
+	// retentionSlackMillis is longer than an expired record stays.
+	retentionSlackMillis = 3000
 )
 
-// first returns the newest time in the batch that a log begins with.
+// first returns the highest timestamp in the first batch of a log that begins at start.
 func (g *group) first(start id.Offset) (newest id.Timestamp, found bool) {
 	for i, term := range g.committed {
 		if e := g.entries[entryKey{id.Index(i + 1), term}]; e.batch && e.header.NextOffset() > start {

@@ -13,19 +13,19 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Config says what to run.
+// Config configures a run.
 type Config struct {
 	Seed uint64
-	// Length is the virtual time under load and faults; 0: DefaultLength.
+	// Length is the virtual time under load and faults. 0 means DefaultLength.
 	Length time.Duration
-	// Trace takes a line for each event worth seeing; nil: nobody looks.
+	// Trace, if set, receives a line for each notable event.
 	Trace io.Writer
-	// Nodes is how many brokers there are; 0: the seed draws it.
+	// Nodes is the number of brokers. If it is 0, the seed chooses.
 	Nodes int
-	// Choice is what of the seed may come to pass.
+	// Choice selects the enabled faults and operations.
 	Choice Choice
-	// RealDisk lets the production wal keep the logs, over real files, in place of its twin. The run has the process's working
-	// directory for itself then.
+	// RealDisk stores the logs with the production wal in real files, instead of in the twin. The
+	// run then changes the process's working directory.
 	RealDisk bool
 	// Compaction says whether the run has compacted topics. If it has, RealDisk is implied.
 	Compaction CompactionMode
@@ -33,19 +33,19 @@ type Config struct {
 	Transactions TransactionMode
 	// Queues says whether the run has work queues.
 	Queues QueueMode
-	// calm: the seed draws no fault.
+	// calm is set for runs without random faults.
 	calm bool
 }
 
-// DefaultLength is how long a run is under load, unless told otherwise.
+// DefaultLength is the default duration of the load.
 const DefaultLength = 20 * time.Second
 
-// patienceAtRest is how long everything may take to settle once all faults are over.
-const patienceAtRest = 60 * time.Second
+// settleTimeout is how long each phase may take once the faults have ended.
+const settleTimeout = 60 * time.Second
 
-// Report is what became of a run.
+// Report is the result of a run.
 type Report struct {
-	Scenario     string `json:",omitempty"` // its name, where that is what was run
+	Scenario     string `json:",omitempty"` // the scenario's name, if one was run
 	Seed         uint64
 	RealDisk     bool            `json:",omitempty"`
 	Compaction   CompactionMode  `json:",omitempty"`
@@ -53,7 +53,7 @@ type Report struct {
 	Queues       QueueMode       `json:",omitempty"`
 	Options      Options
 	Length       time.Duration
-	Simulated    time.Duration // virtual time that passed in all
+	Simulated    time.Duration // the total virtual time
 	Steps        uint64
 	Sends        int
 	Acked        int
@@ -64,16 +64,16 @@ type Report struct {
 	Marks        Marks
 	Hash         string
 	Violation    *oracle.Violation `json:",omitempty"`
-	// Choice is what of the seed was to come to pass. Struck and Done are what did, of faults and of operations.
+	// Choice is what was enabled. Struck and Done are the faults and operations that happened.
 	Choice Choice
 	Struck Selection
 	Done   Selection
-	Loaded time.Duration // when the load began; 0: it never did
+	Loaded time.Duration // when the load started; 0 if it never did
 
 	strikes []Strike
 }
 
-// Replay is the command that runs the same again, with every event printed.
+// Replay returns the command that repeats the run with a trace.
 func (r *Report) Replay() string {
 	if r.Scenario != "" {
 		return fmt.Sprintf("go run ./cmd/troupe-sim --scenario %s --seed %d --trace", r.Scenario, r.Seed)
@@ -94,26 +94,28 @@ func (r *Report) Replay() string {
 	return fmt.Sprintf("go run ./cmd/troupe-sim --seed %d --nodes %d --length %v%s%s --trace", r.Seed, r.Options.Nodes, r.Length, disk, r.Choice.flags())
 }
 
-// Run runs one seed: a broker under load and faults, then at rest, then read whole and judged. It replaces
-// crypto/rand.Reader meanwhile, so only one may run in a process at a time.
+// Run runs one seed. It applies load and faults, lets the cluster settle, reads everything back and
+// checks the history. It replaces crypto/rand.Reader meanwhile, so a process can run only one at a
+// time.
 func Run(c Config) *Report {
 	if c.Length == 0 {
 		c.Length = DefaultLength
 	}
 	if c.realFiles() {
 		leave, err := enterRoot()
-		demand(err)
+		panicOnError(err)
 		defer leave()
 	}
 	w := newWorld(c)
-	defer w.cluster.cease()
+	defer w.cluster.close()
 	defer w.takeRandomness()()
-	w.live(c.Length)
+	w.runPhases(c.Length)
 	return w.report(c)
 }
 
-// takeRandomness has raft draw from the run's stream, until the returned function gives the system's back.
-func (w *World) takeRandomness() (giveBack func()) {
+// takeRandomness makes raft draw from the run's stream, until the returned function restores the
+// system's source.
+func (w *World) takeRandomness() (restore func()) {
 	system := rand.Reader
 	rand.Reader = w.streams.Reader("raft")
 	return func() { rand.Reader = system }
@@ -123,8 +125,8 @@ func newWorld(c Config) *World {
 	streams := Streams{c.Seed}
 	w := &World{
 		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
-		deleted: map[id.Partition]bool{}, given: map[given]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
-		asked: map[string]askedCompaction{}, keyed: map[oracle.Value]batch.Record{},
+		deleted: map[id.Partition]bool{}, owners: map[owners]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
+		requested: map[string]requestedCompaction{}, keyed: map[oracle.Value]batch.Record{},
 	}
 	if w.options.Nodes = drawNodes(streams.Named("nodes")); c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
@@ -165,11 +167,11 @@ func newWorld(c Config) *World {
 	return w
 }
 
-// live runs all phases, as far as no promise is broken.
-func (w *World) live(length time.Duration) {
+// runPhases runs all phases, or stops at the first violation.
+func (w *World) runPhases(length time.Duration) {
 	w.trace.event("run", "setup", "%+v", w.options)
 	if w.options.RoughBirth {
-		w.trouble = true
+		w.injecting = true
 		w.cluster.Trouble()
 		w.cluster.any().crashWithin(200 * time.Millisecond)
 	}
@@ -182,17 +184,18 @@ func (w *World) live(length time.Duration) {
 	w.trace.event("run", "load", "for %v", length)
 	w.load, w.loaded = true, w.scheduler.Now()
 	w.startClients(admin)
-	if !w.trouble {
-		w.trouble = true
+	if !w.injecting {
+		w.injecting = true
 		w.cluster.Trouble()
 	}
 	w.scheduler.Run(w.scheduler.Now()+length, w.over)
-	w.rest(admin)
+	w.settle(admin)
 }
 
-// rest ends load and faults, and demands that everything comes to rest and keeps what it promised.
-func (w *World) rest(admin *Admin) {
-	w.load, w.trouble, w.healed = false, false, w.scheduler.Now()
+// settle ends the load and the faults, and checks that the cluster recovers and has kept its
+// guarantees.
+func (w *World) settle(admin *Admin) {
+	w.load, w.injecting, w.healed = false, false, w.scheduler.Now()
 	w.trace.event("run", "settle", "no more faults are injected")
 	w.cluster.Heal()
 	if !w.reach("rest", w.settled) {
@@ -206,7 +209,7 @@ func (w *World) rest(admin *Admin) {
 		return
 	}
 	if w.several() && chance(w.cluster.random, 40) {
-		w.scheduler.Run(w.healed+settleTime, w.over) // until the voters of every partition are known for sure
+		w.scheduler.Run(w.healed+settleTime, w.over) // until every partition's voters are stable
 		w.cluster.dark()
 	}
 	w.trace.event("run", "write", "to every partition")
@@ -225,7 +228,7 @@ func (w *World) rest(admin *Admin) {
 	kafka.ReadAll()
 	admin.Check()
 	if !w.reach("read", func() bool { return admin.checked && reader.settled() && kafka.settled() }) ||
-		!w.reach("groups", func() bool { return w.grouped(reader) }) || !w.reach("level", w.level) ||
+		!w.reach("groups", func() bool { return w.groupsSettled(reader) }) || !w.reach("level", w.caughtUp) ||
 		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.bounded) || !w.reach("users and ACLs",
 		w.security.everywhere) {
 		return
@@ -245,20 +248,21 @@ func (w *World) judge(complete bool) *oracle.Violation {
 
 func (w *World) over() bool { return w.broken != nil }
 
-// reach runs until something is so. It must become so: without faults, and with those of a rough birth, which leave the
-// broker time enough to be founded.
+// reach runs until settled returns true, and reports a violation after settleTimeout. That applies
+// without faults, and also with those of RoughBirth, which leave enough time to bootstrap the
+// cluster.
 func (w *World) reach(phase string, settled func() bool) bool {
-	w.scheduler.Run(w.scheduler.Now()+patienceAtRest, func() bool { return w.over() || settled() })
+	w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || settled() })
 	if !w.over() && !settled() {
-		// What went wrong before may be why.
+		// An earlier violation may be the cause.
 		w.violate(w.judge(false))
 		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v (%s): %s",
-			phase, patienceAtRest, w.recently(), w.describe()))
+			phase, settleTimeout, w.recently(), w.describe()))
 	}
 	return !w.over()
 }
 
-// describe says for a report what the brokers are doing, and what clients wait for.
+// describe returns the state of the brokers and of waiting clients for a violation report.
 func (w *World) describe() string {
 	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe()
 	for _, p := range w.producers {
@@ -272,9 +276,9 @@ func (w *World) describe() string {
 	return s
 }
 
-// recently says what stood in the way of a phase.
+// recently describes whether faults were injected during the phase.
 func (w *World) recently() string {
-	if w.trouble {
+	if w.injecting {
 		return "with faults injected from the start"
 	}
 	return "with no faults injected in that time"
@@ -318,7 +322,7 @@ func (w *World) startClients(admin *Admin) {
 	admin.Start()
 }
 
-// settled tells that the broker is up and nothing of the load is unanswered.
+// settled reports whether all brokers are up, no batch is in flight and the operator is done.
 func (w *World) settled() bool {
 	for _, p := range w.producers {
 		if !p.settled() {

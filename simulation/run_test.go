@@ -61,7 +61,7 @@ func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
 // childSeed makes the test binary run one seed and print its hash, for TestSameSeedSameHash.
 const childSeed = "TROUPE_SIMULATION_SEED"
 
-// childDisk, if it is set besides, makes the run keep its logs in real files.
+// childDisk, if it is also set, makes the run store its logs in real files.
 const childDisk = "TROUPE_SIMULATION_REAL_DISK"
 
 func TestMain(m *testing.M) {
@@ -77,12 +77,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// childTest makes the test binary go on with the one test that it was started for, see apart.
+// childTest marks a test binary that apart has started to run a single test.
 const childTest = "TROUPE_SIMULATION_TEST"
 
-// apart runs a test in a process of its own, at the same time as others: a run uses one processor, and what it replaces for the whole
-// process, such as the source of random bytes. It tells whether this is that process. What the test reads must be read before, too:
-// `go test` knows nothing of the other process, and would not run the test again when a file changes.
+// apart runs a test in its own process, in parallel with others, because a run uses only one
+// processor and replaces process-wide state such as the source of random bytes. It reports whether
+// the caller is that child process. The parent must also read the test's input files: `go test`
+// does not see the child's reads, and would keep a cached result when a file changes.
 func apart(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(childTest) != "" {
@@ -156,7 +157,8 @@ func TestTraceChangesNothing(t *testing.T) {
 	}
 }
 
-// TestSetDemandsWhatCanHappen has damage told to readers demanded only where a partition can have lost all that it had: several brokers mend it.
+// TestSetDemandsWhatCanHappen checks that MarkDamageRead is required only of single-broker runs.
+// Several brokers repair the damage instead.
 func TestSetDemandsWhatCanHappen(t *testing.T) {
 	for nodes, demanded := range map[int]bool{1: true, 5: false} {
 		r := &Report{}

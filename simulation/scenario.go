@@ -12,7 +12,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Scenario is a run whose faults and load are written down instead of drawn: a line for each, in the order of time.
+// Scenario is a run whose faults and load are scripted instead of random, with one line for each,
+// in time order.
 //
 //	# A leader is killed while it is written to.
 //	brokers 3
@@ -23,34 +24,36 @@ import (
 //	2s   expect writes orders within 5s
 //	8s   start old
 //
-// Lines without a time come first: they say what there is (scenario_settings.go). A line's time counts from the moment when all of that
-// is there and at rest; a line that expects something holds up those behind it until it is so. The verbs are in scenario_verbs.go,
-// what can be expected is in scenario_expect.go. After the last line everything heals, and whatever any run must keep must be kept.
+// Lines without a time come first and describe the cluster (scenario_settings.go). Times count from
+// the moment when that cluster is set up and stable. An expect line delays the following lines
+// until it holds. The verbs are in scenario_verbs.go, and the expectations in scenario_expect.go.
+// After the last line, all faults are healed and the usual invariants are checked.
 //
-// What is not written down still comes from a seed: the order of steps, delays, and what a power loss leaves of what was not synced.
+// Everything else still comes from a seed: the order of steps, delays, and which unsynced data
+// survives a power loss.
 type Scenario struct {
-	Name       string // of its file
+	Name       string // the file's name
 	Seed       uint64
-	brokers    int // that are there from the start
-	machines   int // those, and others that join later
+	brokers    int // the number of initial brokers
+	machines   int // the number of brokers, including those that join later
 	topics     []layout
-	segment    int           // bytes of a log's segments
+	segment    int           // the segment size in bytes
 	checkpoint int           // bytes between two checkpoints
 	scrub      int           // bytes of old segments that a broker verifies in a second
-	replace    time.Duration // without a broker, until its replicas are made anew elsewhere
+	replace    time.Duration // how long a broker may be down before its replicas are replaced
 	trimDelay  time.Duration // see Options.TrimDelay
 	lines      []line
 	journal    bool // an action needs the commit journal, and so real files
 }
 
-// layout is a topic and how many replicas its partitions have, on the first brokers.
+// layout describes a topic, whose replicas are placed on the first brokers.
 type layout struct {
 	name                 string
 	partitions, replicas int
 	compacted            bool
 }
 
-// line is one thing that happens at its time.
+// line is one timed event.
 type line struct {
 	number int
 	text   string
@@ -58,29 +61,29 @@ type line struct {
 	act    action
 }
 
-// action is what a line does. Its error is why it could not, or what is not as expected.
+// action executes a line. It returns an error if it cannot, or if an expectation fails.
 type action func(*script) error
 
-// ErrScenario is what a text is that is no scenario. The error that wraps it names the line.
+// ErrScenario is wrapped by the error for an invalid scenario, which names the line.
 var ErrScenario = errors.New("scenario")
 
-// The bounds of a scenario.
+// The limits of a scenario.
 const (
-	mostLines    = 1000
-	mostBrokers  = 7
-	mostTopics   = 8
-	mostOf       = 16 // partitions of a topic
-	mostTime     = 2 * time.Hour
-	longestLine  = 1000
-	scenarioSeed = 1
+	maxLines           = 1000
+	maxBrokers         = 7
+	maxTopics          = 8
+	maxTopicPartitions = 16 // partitions of a topic
+	maxTime            = 2 * time.Hour
+	maxLineBytes       = 1000
+	scenarioSeed       = 1
 )
 
-// ParseScenario reads a scenario. The name is what errors call it.
+// ParseScenario parses a scenario. name appears in errors.
 func ParseScenario(name, text string) (*Scenario, error) {
-	s := &Scenario{Name: name, Seed: scenarioSeed, brokers: 1, machines: 1, segment: 1 << 16, checkpoint: 1 << 14, replace: mostTime, trimDelay: time.Second}
-	known := map[string]bool{} // names that lines have given to brokers so far
+	s := &Scenario{Name: name, Seed: scenarioSeed, brokers: 1, machines: 1, segment: 1 << 16, checkpoint: 1 << 14, replace: maxTime, trimDelay: time.Second}
+	known := map[string]bool{} // the broker aliases defined so far
 	lines := bufio.NewScanner(strings.NewReader(text))
-	lines.Buffer(nil, longestLine)
+	lines.Buffer(nil, maxLineBytes)
 	number := 0
 	for lines.Scan() {
 		number++
@@ -96,7 +99,7 @@ func ParseScenario(name, text string) (*Scenario, error) {
 	switch err := lines.Err(); {
 	case err != nil:
 		return nil, fmt.Errorf("%w %s:%d: a line must be at most %d bytes: %w",
-			ErrScenario, name, number+1, longestLine, err)
+			ErrScenario, name, number+1, maxLineBytes, err)
 	case len(s.lines) == 0:
 		return nil, fmt.Errorf("%w %s:%d: no events: at least one line must start with a time",
 			ErrScenario, name, number)
@@ -104,7 +107,7 @@ func ParseScenario(name, text string) (*Scenario, error) {
 	return s, nil
 }
 
-// read takes one line.
+// read parses one line.
 func (s *Scenario) read(w *words, number int, text string) error {
 	first := w.rest[0]
 	if first[0] < '0' || first[0] > '9' {
@@ -118,8 +121,8 @@ func (s *Scenario) read(w *words, number int, text string) error {
 		return fmt.Errorf("time %v is earlier than %v on line %d: lines must be in time order",
 			at, s.lines[n-1].at, s.lines[n-1].number)
 	}
-	if len(s.lines) == mostLines {
-		return fmt.Errorf("too many events: the limit is %d", mostLines)
+	if len(s.lines) == maxLines {
+		return fmt.Errorf("too many events: the limit is %d", maxLines)
 	}
 	act, err := w.action()
 	if err != nil {
@@ -129,26 +132,26 @@ func (s *Scenario) read(w *words, number int, text string) error {
 	return nil
 }
 
-// fates are what a scenario leaves to its seed: what becomes of what was not synced.
+// fates are the faults that a scenario leaves to its seed: what happens to unsynced data.
 var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages, FaultTornPage, FaultZeroTail, FaultLostCreate, FaultLostRename}
 
-// Run runs the scenario. Like the Run of a seed, only one may run in a process at a time.
+// Run runs the scenario. As with a seed, a process can run only one at a time.
 func (s *Scenario) Run(trace io.Writer) *Report {
 	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.journal, calm: true, Choice: Choice{Faults: only(fates)}}
 	if c.Compaction = s.compaction(); c.realFiles() {
 		leave, err := enterRoot()
-		demand(err)
+		panicOnError(err)
 		defer leave()
 	}
 	w := newWorld(c)
-	defer w.cluster.cease()
+	defer w.cluster.close()
 	for _, t := range s.topics {
-		var asked askedCompaction
+		var settings requestedCompaction
 		if t.compacted {
-			asked = scenarioCompaction
-			asked.replicas = t.replicas
+			settings = scenarioCompaction
+			settings.replicas = t.replicas
 		}
-		w.asked[t.name] = asked
+		w.requested[t.name] = settings
 	}
 	w.options.SegmentBytes, w.options.Checkpoint, w.options.ReplaceAfter = s.segment, s.checkpoint, s.replace
 	w.options.Topics, w.options.ScrubBytes = len(s.topics), int64(s.scrub)
@@ -165,21 +168,21 @@ func (s *Scenario) Run(trace io.Writer) *Report {
 	return r
 }
 
-// script is a scenario that runs.
+// script is a running scenario.
 type script struct {
 	*Scenario
 	world  *World
 	admin  *Admin
 	topics map[string]*Topic
-	names  map[string]*Broker // given by lines
+	names  map[string]*Broker // broker aliases
 	begun  time.Duration
-	marks  Marks // when it began
+	marks  Marks // the counts when the script started
 }
 
 func (p *script) run() {
 	w := p.world
 	w.trace.event("run", "scenario", "%s", p.Name)
-	w.trouble = true // as in any run under faults, only that none of them is drawn
+	w.injecting = true // as in any run with faults, although none is drawn
 	w.cluster.Start()
 	for _, t := range p.Scenario.topics {
 		p.admin.placeOn(t.name, func() [][]id.Node { return p.placements(t) }, func(made *Topic) { p.topics[t.name] = made })
@@ -199,16 +202,16 @@ func (p *script) run() {
 			return
 		}
 	}
-	w.operator.relent()
-	w.rest(p.admin)
+	w.operator.undoDrains()
+	w.settle(p.admin)
 }
 
-// ready tells that what the settings name is there and has all its replicas, for so long that they will stay.
+// ready reports whether all topics exist and every partition has a full and stable set of voters.
 func (p *script) ready() bool {
 	if len(p.topics) < len(p.Scenario.topics) || !p.world.cluster.Up() {
 		return false
 	}
-	for _, at := range p.world.livingPartitions() {
+	for _, at := range p.world.livePartitions() {
 		if voters := p.world.cluster.voters(at); len(voters) < p.replicas(at) {
 			return false
 		}
@@ -216,7 +219,8 @@ func (p *script) ready() bool {
 	return true
 }
 
-// replicas are how many a partition is to have; the catalog, as many as there can be.
+// replicas returns a partition's target replication factor. For the catalog it is the usual one for
+// the cluster's size.
 func (p *script) replicas(at id.Partition) int {
 	for _, t := range p.world.topics {
 		if t.ID == at.Topic {
@@ -226,7 +230,7 @@ func (p *script) replicas(at id.Partition) int {
 	return p.usualReplicas()
 }
 
-// placements puts replicas on the first brokers; the first of each partition's is another, in turn.
+// placements puts replicas on the first brokers, and rotates the first replica among them.
 func (p *script) placements(t layout) [][]id.Node {
 	all := make([][]id.Node, t.partitions)
 	for i := range all {

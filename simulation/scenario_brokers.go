@@ -6,12 +6,13 @@ import (
 	"troupe/partitions"
 )
 
-// fall ends a broker's life because a scenario says so: its process's, or its machine's. It stays down until it is started.
-func (b *Broker) fall(power bool) error {
-	if b.life.over {
+// kill kills a broker's process, or its machine if power is set. It stays down until the scenario
+// starts it.
+func (b *Broker) kill(power bool) error {
+	if b.instance.over {
 		return fmt.Errorf("%s is down", b.name)
 	}
-	b.waits = true
+	b.staysDown = true
 	b.world.plan.count(FaultCrash)
 	if power {
 		b.losePower("by the scenario")
@@ -22,64 +23,65 @@ func (b *Broker) fall(power bool) error {
 	return nil
 }
 
-// stop stops a broker in order, and waits until it has.
+// stop shuts a broker down gracefully, and waits until it has stopped.
 func (p *script) stop(b *Broker) error {
 	if !b.Up() {
 		return fmt.Errorf("%s is not running", b.name)
 	}
-	life := b.life
-	b.waits = true
+	instance := b.instance
+	b.staysDown = true
 	p.world.plan.count(FaultStop)
 	b.stop()
-	if !p.wait(patience, func() bool { return life.over }) {
+	if !p.wait(scenarioTimeout, func() bool { return instance.over }) {
 		return fmt.Errorf("%s did not stop: %s", b.name, b.describe())
 	}
 	return nil
 }
 
 func (p *script) start(b *Broker) error {
-	if !b.life.over {
+	if !b.instance.over {
 		return fmt.Errorf("%s is already running", b.name)
 	}
 	if b.absent {
 		return fmt.Errorf("%s is not in the cluster: use join first", b.name)
 	}
-	b.waits = false
+	b.staysDown = false
 	b.Start()
 	return nil
 }
 
-// wipe takes a broker's disk and its name. It stays down until it is started, as another.
+// wipe destroys a broker's disk and node ID. It stays down until the scenario starts it as a new
+// broker.
 func (p *script) wipe(b *Broker) error {
 	lost, permitted := p.world.cluster.heldBy(b.identity)
 	if !permitted {
 		return fmt.Errorf("cannot wipe %s: a partition would lose its quorum, or its voters are changing", b.name)
 	}
-	b.waits = true
+	b.staysDown = true
 	p.world.plan.count(FaultWipedDisk)
 	p.world.cluster.replace(b, lost)
 	return nil
 }
 
 func (p *script) pause(b *Broker) error {
-	if b.life.over || b.life.paused {
+	if b.instance.over || b.instance.paused {
 		return fmt.Errorf("%s is not running", b.name)
 	}
 	p.world.plan.count(FaultPause)
 	p.world.trace.event(b.name, "paused", "")
-	p.world.scheduler.Pause(b.life)
+	p.world.scheduler.Pause(b.instance)
 	return nil
 }
 
 func (p *script) resume(b *Broker) error {
-	if !b.life.paused {
+	if !b.instance.paused {
 		return fmt.Errorf("%s is not paused", b.name)
 	}
 	b.resume()
 	return nil
 }
 
-// filling reads whose disk is full: to the last byte, or partly, into its reserve.
+// filling parses a line that fills disks completely, or partly, into the reserve.
 func (w *words) filling() (action, error) {
 	free := int64(0)
 	act, err := each(func(p *script, b *Broker) error {

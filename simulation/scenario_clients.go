@@ -19,7 +19,7 @@ func (w *words) producing() (action, error) {
 		return nil, errors.New("missing \"every DURATION\"")
 	}
 	every, err := w.duration("interval", time.Millisecond)
-	lasts, through := mostTime, someone(nil)
+	lasts, through := maxTime, brokerSelector(nil)
 	if err == nil && w.word("for") {
 		lasts, err = w.duration("duration", 0)
 	}
@@ -42,7 +42,7 @@ func (w *words) producing() (action, error) {
 	}, err
 }
 
-// streams are what a producer sends to partitions.
+// streams returns a producer's streams to the given partitions.
 func (p *script) streams(producer *Producer, to partition) []*stream {
 	var all []*stream
 	for _, at := range to.in(p) {
@@ -61,10 +61,10 @@ func (w *words) consuming() (action, error) {
 	}, err
 }
 
-// patience is how long a line waits for what it cannot do without.
-const patience = 30 * time.Second
+// scenarioTimeout is how long a line waits for something that it requires.
+const scenarioTimeout = 30 * time.Second
 
-// trimming deletes everything that is there so far, once a broker says that it did.
+// trimming parses a line that deletes all current records and waits until a broker confirms that.
 func (w *words) trimming() (action, error) {
 	what, err := w.partition()
 	return func(p *script) error {
@@ -74,15 +74,15 @@ func (w *words) trimming() (action, error) {
 			trimmed := func() bool {
 				return slices.ContainsFunc(p.world.history.Trims[known:], func(h *oracle.Trim) bool { return h.Completed != oracle.Never })
 			}
-			var ask func()
-			ask = func() {
+			var send func()
+			send = func() {
 				if !trimmed() {
 					t.reader.list(t.reader.position(topic, at.Number), func(end id.Offset) { t.trim(topic, at.Number, end) })
-					p.world.scheduler.At(t.client.life, p.world.options.Patience, ask)
+					p.world.scheduler.At(t.client.instance, p.world.options.Patience, send)
 				}
 			}
-			ask()
-			if !p.wait(patience, trimmed) {
+			send()
+			if !p.wait(scenarioTimeout, trimmed) {
 				return fmt.Errorf("cannot trim %v: %s", at, p.world.describe())
 			}
 		}
@@ -90,7 +90,7 @@ func (w *words) trimming() (action, error) {
 	}, err
 }
 
-// pour sends a batch to each of several partitions again and again.
+// pour sends a batch to each of the streams periodically.
 func (p *Producer) pour(to []*stream, every, until time.Duration) {
 	if !p.world.load || p.world.scheduler.Now() > until {
 		return
@@ -100,17 +100,17 @@ func (p *Producer) pour(to []*stream, every, until time.Duration) {
 			s.send()
 		}
 	}
-	p.world.scheduler.At(p.client.life, every, func() { p.pour(to, every, until) })
+	p.world.scheduler.At(p.client.instance, every, func() { p.pour(to, every, until) })
 }
 
-// follow reads partitions from their starts, and what comes behind.
+// follow reads partitions from their start, and then follows their tail.
 func (c *Consumer) follow(t *Topic, all []id.Partition) {
 	if !c.world.load {
 		return
 	}
-	var asked []*position
+	var positions []*position
 	for _, at := range all {
-		asked = append(asked, c.position(t, at.Number))
+		positions = append(positions, c.position(t, at.Number))
 	}
-	c.fetch(asked, 200, func() { c.later(func() { c.follow(t, all) }) })
+	c.fetch(positions, 200, func() { c.later(func() { c.follow(t, all) }) })
 }

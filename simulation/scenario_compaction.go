@@ -13,7 +13,7 @@ import (
 )
 
 // scenarioCompaction is the compaction of a scenario's compacted topics.
-var scenarioCompaction = askedCompaction{
+var scenarioCompaction = requestedCompaction{
 	keys: 32, policy: policyCompact, deleteRetention: 3 * time.Second, segmentAge: 500 * time.Millisecond,
 	maxLag: 2 * time.Second, dirtyRatio: 0.2,
 }
@@ -62,7 +62,7 @@ func (w *words) switching() (action, error) {
 // retry repeats an attempt until it succeeds. An attempt need not ever end.
 func (p *script) retry(what string, attempt func(done func(ok bool))) error {
 	succeeded := false
-	for range patience / time.Second {
+	for range scenarioTimeout / time.Second {
 		attempt(func(ok bool) { succeeded = succeeded || ok })
 		if p.wait(time.Second, func() bool { return succeeded }) || p.world.over() {
 			return nil
@@ -81,9 +81,9 @@ func (w *words) recovering() (action, error) {
 	if !w.word("from") {
 		return nil, errors.New(`missing "from BROKER"`)
 	}
-	who, err := w.broker()
+	selector, err := w.broker()
 	return func(p *script) error {
-		found, err := who(p)
+		found, err := selector(p)
 		if err != nil {
 			return err
 		}
@@ -117,13 +117,13 @@ func (l *ReplicaChecker) recovering(survivor *recordedLog) bool {
 
 // compacted expects a broker to have compacted everything that is committed by now.
 func (w *words) compacted() (condition, error) {
-	who, err := w.broker()
+	selector, err := w.broker()
 	if err != nil {
 		return nil, err
 	}
 	where, err := w.one()
 	return func(p *script) (func() string, error) {
-		found, err := who(p)
+		found, err := selector(p)
 		if err != nil {
 			return nil, err
 		}

@@ -14,10 +14,11 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// condition looks at a run when a line's time has come, and returns what tells since then whether it is so: "" or why not.
+// condition is called when a line's time has come. It returns a check, which returns "" while the
+// condition holds and otherwise the reason.
 type condition func(*script) (func() string, error)
 
-// conditions are what can be expected.
+// conditions lists what an expect line can require.
 var conditions = map[string]struct {
 	usage string
 	read  func(*words) (condition, error)
@@ -32,11 +33,11 @@ var conditions = map[string]struct {
 	"balanced":  {"balanced", (*words).balanced},
 	"empty":     {"empty BROKER[,BROKER]", (*words).emptied},
 	"gone":      {"gone BROKER[,BROKER]", (*words).departed},
-	"up":        {"up (BROKER[,BROKER]|all)", (*words).upright},
+	"up":        {"up (BROKER[,BROKER]|all)", (*words).allUp},
 	"mark":      {"mark NAME", (*words).marked},
 }
 
-// expecting reads what must be so: at once, at the latest after a while, or all the while.
+// expecting parses a condition that must hold immediately, within a timeout, or for a duration.
 func (w *words) expecting() (action, error) {
 	name := w.next()
 	c, ok := conditions[name]
@@ -44,7 +45,7 @@ func (w *words) expecting() (action, error) {
 		return nil, fmt.Errorf("unknown condition %q (closest match: %s)",
 			name, catalog.Nearest(name, slices.Sorted(maps.Keys(conditions))))
 	}
-	so, err := c.read(w)
+	cond, err := c.read(w)
 	if err != nil {
 		return nil, fmt.Errorf("%w (usage: expect %s)", err, c.usage)
 	}
@@ -55,7 +56,7 @@ func (w *words) expecting() (action, error) {
 		during, err = w.duration("duration", 0)
 	}
 	return func(p *script) error {
-		missing, err := so(p)
+		missing, err := cond(p)
 		if err != nil {
 			return err
 		}
@@ -76,16 +77,16 @@ func (w *words) leading() (condition, error) {
 	if err != nil {
 		return nil, err
 	}
-	var who someone
+	var selector brokerSelector
 	is := w.word("is")
 	not := is && w.word("not")
 	if is {
-		who, err = w.broker()
+		selector, err = w.broker()
 	}
 	return func(p *script) (func() string, error) {
 		var wanted *Broker
-		if who != nil {
-			found, err := who(p)
+		if selector != nil {
+			found, err := selector(p)
 			if err != nil {
 				return nil, err
 			}
@@ -103,7 +104,8 @@ func (w *words) leading() (condition, error) {
 	}, err
 }
 
-// writing sends a batch to each partition, and expects each or none to be acknowledged.
+// writing sends a batch to each partition, and expects all of them (if wanted) or none to be
+// acknowledged.
 func (w *words) writing(wanted bool) (condition, error) {
 	where, err := w.partition()
 	return func(p *script) (func() string, error) {
@@ -132,7 +134,8 @@ func (w *words) writing(wanted bool) (condition, error) {
 	}, err
 }
 
-// probing is the producer that expectations send with. Each has its own: one that waits does not hold up the next.
+// probing returns a new producer for an expectation. Each has its own, so that a blocked one does
+// not delay the next.
 func (p *script) probing() *Producer {
 	prober := newProducer(p.world, len(p.world.producers), producingIdempotent)
 	p.world.producers = append(p.world.producers, prober)
@@ -160,28 +163,28 @@ func (w *words) consumed() (condition, error) {
 	}, err
 }
 
-// read is how far the consumer of a partition has come that has come farthest.
+// read returns the highest position of any consumer in a partition.
 func (p *script) read(at id.Partition) id.Offset {
-	var most id.Offset
+	var highest id.Offset
 	for _, c := range p.world.consumers {
 		for _, position := range c.positions {
 			if position.partition() == at {
-				most = max(most, position.next)
+				highest = max(highest, position.next)
 			}
 		}
 	}
-	return most
+	return highest
 }
 
 // holding expects a broker to be a voter of partitions, and to have applied everything that is committed by now.
 func (w *words) holding() (condition, error) {
-	who, err := w.broker()
+	selector, err := w.broker()
 	if err != nil {
 		return nil, err
 	}
 	where, err := w.partition()
 	return func(p *script) (func() string, error) {
-		found, err := who(p)
+		found, err := selector(p)
 		if err != nil {
 			return nil, err
 		}
@@ -195,7 +198,7 @@ func (w *words) holding() (condition, error) {
 				if !votes {
 					return fmt.Sprintf("%s is not a voter of %v", b.name, at)
 				}
-				if l := b.logs.of(at); l == nil || l.stands.Applied < committed[at] {
+				if l := b.logs.of(at); l == nil || l.raft.Applied < committed[at] {
 					return fmt.Sprintf("%s has not applied entry %d of %v", b.name, committed[at], at)
 				}
 			}
@@ -204,7 +207,7 @@ func (w *words) holding() (condition, error) {
 	}, err
 }
 
-func (w *words) upright() (condition, error) {
+func (w *words) allUp() (condition, error) {
 	return w.eachIs(func(_ *script, b *Broker) string {
 		if !b.Up() {
 			return b.describe()
@@ -213,11 +216,12 @@ func (w *words) upright() (condition, error) {
 	})
 }
 
-// eachIs reads brokers, and expects the same of each: "" or why it is not so.
+// eachIs parses a list of brokers and applies a check to each. The check returns "" or the reason
+// for its failure.
 func (w *words) eachIs(missing func(*script, *Broker) string) (condition, error) {
-	who, err := w.everyone()
+	selector, err := w.brokerList()
 	return func(p *script) (func() string, error) {
-		all, err := who(p)
+		all, err := selector(p)
 		return func() string {
 			for _, b := range all {
 				if why := missing(p, b); why != "" {
@@ -229,7 +233,7 @@ func (w *words) eachIs(missing func(*script, *Broker) string) (condition, error)
 	}, err
 }
 
-// marked expects that something came about since the scenario began that only a misfortune brings about.
+// marked expects a mark to have been reached since the scenario started.
 func (w *words) marked() (condition, error) {
 	name := w.next()
 	i := slices.Index(markNames[:], name)

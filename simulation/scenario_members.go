@@ -11,7 +11,7 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// joining reads who joins. A letter that is not known yet names a broker that was not there from the start.
+// joining parses a join line. A letter beyond the initial brokers names an additional one.
 func (w *words) joining() (action, error) {
 	if len(w.rest) > 0 {
 		for name := range strings.SplitSeq(w.rest[0], ",") {
@@ -23,7 +23,7 @@ func (w *words) joining() (action, error) {
 	return each((*script).join)(w)
 }
 
-// join lets a broker come over an empty disk: one that was not there yet, or that has left.
+// join starts a broker with an empty disk that has not joined yet, or has left.
 func (p *script) join(b *Broker) error {
 	if !b.absent {
 		return fmt.Errorf("%s is already in the cluster", b.name)
@@ -33,7 +33,7 @@ func (p *script) join(b *Broker) error {
 	return nil
 }
 
-// draining reads who is drained, or takes replicas again.
+// draining parses a line that starts or undoes a drain.
 func (w *words) draining() (action, error) {
 	undo := false
 	act, err := each(func(p *script, b *Broker) error {
@@ -47,20 +47,21 @@ func (w *words) draining() (action, error) {
 	return act, err
 }
 
-// decommission has a broker leave for ever once it is empty. Its machine can join again, as another.
+// decommission removes a broker permanently once it is empty. Its machine can join again as a new
+// broker.
 func (p *script) decommission(b *Broker) error {
 	p.world.plan.count(FaultDecommission)
 	return p.empty(b, 0)
 }
 
-// empty has the operator empty a broker, and waits until the catalog knows or refuses. Of several words about a broker the last
-// one counts.
+// empty makes the operator drain a broker, and waits until the catalog has applied or rejected
+// that. A later line about the same broker overrides an earlier one.
 func (p *script) empty(b *Broker, until time.Duration) error {
 	if b.absent {
 		return fmt.Errorf("%s is not in the cluster", b.name)
 	}
 	o := p.world.operator
-	t := o.about(b.identity)
+	t := o.taskFor(b.identity)
 	if t == nil {
 		t = &drainTask{node: b.identity, until: until}
 		o.start(t)
@@ -70,20 +71,20 @@ func (p *script) empty(b *Broker, until time.Duration) error {
 		s := o.catalog()
 		return t.done || s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State != catalog.Active
 	}
-	if !p.wait(patience, known) {
+	if !p.wait(scenarioTimeout, known) {
 		return fmt.Errorf("cannot drain %s: %s", b.name, p.world.describe())
 	}
-	return t.refused
+	return t.rejection
 }
 
-// refill has a broker take replicas again.
+// refill undoes a broker's drain.
 func (p *script) refill(b *Broker) error {
-	t := p.world.operator.about(b.identity)
+	t := p.world.operator.taskFor(b.identity)
 	if t == nil {
 		return fmt.Errorf("%s is not being drained", b.name)
 	}
 	t.until = p.world.scheduler.Now()
-	if !p.wait(patience, func() bool { return t.done }) {
+	if !p.wait(scenarioTimeout, func() bool { return t.done }) {
 		return fmt.Errorf("cannot undo the drain of %s: %s", b.name, p.world.describe())
 	}
 	return nil
@@ -94,9 +95,9 @@ func (w *words) assigning() (action, error) {
 	if err != nil {
 		return nil, err
 	}
-	who, err := w.everyone()
+	selector, err := w.brokerList()
 	return func(p *script) error {
-		to, err := who(p)
+		to, err := selector(p)
 		if err != nil {
 			return err
 		}
@@ -104,7 +105,8 @@ func (w *words) assigning() (action, error) {
 	}, err
 }
 
-// assign has a partition live on these brokers, the preferred leader first, and waits until the catalog knows or refuses.
+// assign reassigns a partition to the given brokers, with the preferred leader first, and waits
+// until the catalog has applied or rejected that.
 func (p *script) assign(at id.Partition, to []*Broker) error {
 	var nodes []id.Node
 	for _, b := range to {
@@ -114,32 +116,33 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 		nodes = append(nodes, b.identity)
 	}
 	w := p.world
-	if len(nodes) < len(w.operator.assignment(at).Replicas) && w.damageMap.sick(at) > 0 {
+	if len(nodes) < len(w.operator.assignment(at).Replicas) && w.damageMap.unhealthy(at) > 0 {
 		return fmt.Errorf("cannot reduce the replicas of %s while one of them is damaged or lost: the last intact "+
 			"copy could be removed", p.called(at))
 	}
 	w.plan.count(FaultMove)
-	answered, refused := false, error(nil)
-	var ask func()
-	ask = func() {
+	answered, rejection := false, error(nil)
+	var send func()
+	send = func() {
 		if answered {
 			return
 		}
 		w.operator.assign(at, nodes, func(err error) {
-			if err == nil || refuses(err) {
-				refused, answered = err, true
+			if err == nil || isPermanent(err) {
+				rejection, answered = err, true
 			}
 		})
-		w.scheduler.At(w.cluster.own, askPatience, ask)
+		w.scheduler.At(w.cluster.scope, commandTimeout, send)
 	}
-	ask()
-	if !p.wait(patience, func() bool { return answered }) {
+	send()
+	if !p.wait(scenarioTimeout, func() bool { return answered }) {
 		return fmt.Errorf("cannot reassign %s: %s", p.called(at), w.describe())
 	}
-	return refused
+	return rejection
 }
 
-// refuses tells an assignment that cannot be from one that was asked at the wrong moment.
-func refuses(err error) bool {
+// isPermanent reports whether an assignment was rejected for a reason that a retry would not
+// resolve.
+func isPermanent(err error) bool {
 	return errors.Is(err, catalog.ErrInvalidAssignment) || errors.Is(err, catalog.ErrMoveUnderWay) || errors.Is(err, catalog.ErrUnknownNode)
 }

@@ -11,7 +11,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// placed expects partitions to have replicas on these brokers and no others, and not to move any more.
+// placed expects partitions to have replicas on exactly these brokers, with no reassignment in
+// progress.
 func (w *words) placed() (condition, error) {
 	where, err := w.partition()
 	if err != nil {
@@ -20,9 +21,9 @@ func (w *words) placed() (condition, error) {
 	if !w.word("on") {
 		return nil, errors.New("missing \"on BROKER\"")
 	}
-	who, err := w.everyone()
+	selector, err := w.brokerList()
 	return func(p *script) (func() string, error) {
-		all, err := who(p)
+		all, err := selector(p)
 		return func() string {
 			for _, at := range where.in(p) {
 				if why := p.misplaced(at, all); why != "" {
@@ -65,7 +66,7 @@ func (w *words) emptied() (condition, error) {
 	})
 }
 
-// departed expects brokers to have left for ever.
+// departed expects brokers to have been decommissioned.
 func (w *words) departed() (condition, error) {
 	return w.eachIs(func(p *script, b *Broker) string {
 		if !b.absent {
@@ -75,22 +76,22 @@ func (w *words) departed() (condition, error) {
 	})
 }
 
-// balanced expects that the catalog knows every broker that is there, that nothing moves, and that nothing is to. Who leads the catalog
-// is asked again and again, for as long as there is load.
+// balanced expects that the catalog lists every present broker, and that no reassignment is running
+// or planned. It polls the catalog's leader until the load ends.
 func (w *words) balanced() (condition, error) {
 	return func(p *script) (func() string, error) {
 		why := "no broker has returned a rebalance plan"
-		var ask func()
-		ask = func() {
+		var poll func()
+		poll = func() {
 			if !p.world.load {
 				return
 			}
 			if b, _ := p.world.cluster.leads(catalog.Partition()); b != nil {
 				b.node.Router().Plan(func(plan partitions.MovePlan, err error) { why = p.uneven(plan, err) })
 			}
-			p.world.scheduler.At(p.world.cluster.own, lookEvery, ask)
+			p.world.scheduler.At(p.world.cluster.scope, pollInterval, poll)
 		}
-		ask()
+		poll()
 		return func() string { return why }, nil
 	}, nil
 }

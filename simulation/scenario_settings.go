@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// settings are the lines that say what there is.
+// settings lists the lines that describe the cluster.
 var settings = map[string]struct {
 	usage string
 	set   func(*Scenario, *words) error
@@ -20,7 +20,7 @@ var settings = map[string]struct {
 		return err
 	}},
 	"brokers": {"brokers NUMBER", func(s *Scenario, w *words) (err error) {
-		s.brokers, err = w.number("broker count", 1, mostBrokers)
+		s.brokers, err = w.number("broker count", 1, maxBrokers)
 		s.machines = s.brokers
 		return err
 	}},
@@ -41,7 +41,8 @@ var settings = map[string]struct {
 	}},
 }
 
-// ScenarioUsage lists the lines that a scenario may have: first those without a time, then the verbs, then what can be expected.
+// ScenarioUsage lists the syntax of a scenario: first the settings, then the verbs, then the
+// conditions.
 func ScenarioUsage() []string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -56,7 +57,7 @@ func ScenarioUsage() []string {
 	return all
 }
 
-// set takes a line without a time.
+// set parses a line without a time.
 func (s *Scenario) set(w *words) error {
 	name := w.next()
 	setting, ok := settings[name]
@@ -71,14 +72,14 @@ func (s *Scenario) set(w *words) error {
 	if len(s.topics) > 0 && name == "brokers" {
 		return fmt.Errorf("setting %q must come before the first topic", name)
 	}
-	return w.wholly(setting.usage, setting.set(s, w))
+	return w.finish(setting.usage, setting.set(s, w))
 }
 
-// topic takes a topic's line.
+// topic parses a topic line.
 func (s *Scenario) topic(w *words) (err error) {
 	t := layout{name: w.next(), partitions: 1, replicas: s.usualReplicas()}
-	if len(s.topics) == mostTopics {
-		return fmt.Errorf("too many topics: the limit is %d", mostTopics)
+	if len(s.topics) == maxTopics {
+		return fmt.Errorf("too many topics: the limit is %d", maxTopics)
 	}
 	if slices.ContainsFunc(s.topics, func(other layout) bool { return other.name == t.name }) {
 		return fmt.Errorf("topic %q already exists", t.name)
@@ -89,7 +90,7 @@ func (s *Scenario) topic(w *words) (err error) {
 			t.name)
 	}
 	if w.word("partitions") {
-		if t.partitions, err = w.number("partition count", 1, mostOf); err != nil {
+		if t.partitions, err = w.number("partition count", 1, maxTopicPartitions); err != nil {
 			return err
 		}
 	}
@@ -106,5 +107,5 @@ func (s *Scenario) topic(w *words) (err error) {
 	return nil
 }
 
-// usualReplicas is how many replicas a partition has where nobody says; so has the catalog, at least.
-func (s *Scenario) usualReplicas() int { return mostReplicas(min(3, s.brokers)) }
+// usualReplicas returns the default replication factor. The catalog's is at least as high.
+func (s *Scenario) usualReplicas() int { return maxReplicas(min(3, s.brokers)) }

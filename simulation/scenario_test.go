@@ -30,8 +30,8 @@ func readScenario(t testing.TB, file string) *Scenario {
 	return s
 }
 
-// TestScenarios runs the named regressions: each twice with its own seed, to the same hash, and once with another, which may do
-// no harm either.
+// TestScenarios runs each named regression twice with its own seed, which must give the same hash,
+// and once with another seed, which must pass too.
 func TestScenarios(t *testing.T) {
 	files := scenarioFiles(t)
 	for _, file := range files {
@@ -58,7 +58,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// TestScenarioTellsWhatIsNotSo: what is expected in vain ends the run, and the line is named.
+// TestScenarioTellsWhatIsNotSo checks that a failed line ends the run, and that the error names it.
 func TestScenarioTellsWhatIsNotSo(t *testing.T) {
 	for _, c := range []struct{ lines, want string }{
 		{"0s expect leader orders is not leader", "x:3: 0s expect leader orders is not leader: broker-"},
@@ -92,11 +92,11 @@ func TestScenarioTellsWhatIsNotSo(t *testing.T) {
 	}
 }
 
-// TestScenarioOfTwo: two brokers are enough for one replica of everything.
+// TestScenarioOfTwo checks that two brokers work with a replication factor of 1.
 func TestScenarioOfTwo(t *testing.T) {
 	s, err := ParseScenario("x", "brokers 2\ntopic orders\n0s expect writes orders within 5s")
 	must(t, err)
-	for range 5 { // in some of which brokers would stay away for ever
+	for range 5 { // some of these seeds would take a broker away permanently
 		if r := s.Run(nil); r.Violation != nil {
 			t.Error(r.Violation)
 		}
@@ -146,7 +146,7 @@ func TestScenarioIsRefused(t *testing.T) {
 		{"0s expect peace", 1, "unknown condition"},
 		{"0s expect mark hole-filed", 1, "closest match: hole-filled"},
 		{"topic t\n0s expect leader t within", 2, "for timeout"},
-		{strings.Repeat("#", longestLine+1), 1, "at most"},
+		{strings.Repeat("#", maxLineBytes+1), 1, "at most"},
 	} {
 		_, err := ParseScenario("x.txt", c.text)
 		if !errors.Is(err, ErrScenario) || !strings.Contains(err.Error(), fmt.Sprintf("x.txt:%d: ", c.line)) || !strings.Contains(err.Error(), c.want) {
@@ -155,7 +155,7 @@ func TestScenarioIsRefused(t *testing.T) {
 	}
 }
 
-// TestScenariosUseEverything: what no scenario does, nobody has seen work.
+// TestScenariosUseEverything checks that the scenarios use every verb and condition.
 func TestScenariosUseEverything(t *testing.T) {
 	used := map[string]bool{}
 	for _, file := range scenarioFiles(t) {
@@ -177,7 +177,7 @@ func TestScenariosUseEverything(t *testing.T) {
 	}
 }
 
-// FuzzScenario: whatever is no scenario is refused with a line that is there.
+// FuzzScenario checks that an invalid scenario is rejected with an existing line number.
 func FuzzScenario(f *testing.F) {
 	for _, file := range scenarioFiles(f) {
 		text, err := os.ReadFile(file)
@@ -189,7 +189,7 @@ func FuzzScenario(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := ParseScenario("x", text)
 		if err == nil {
-			if len(s.lines) == 0 || len(s.lines) > mostLines || s.brokers < 1 || s.brokers > mostBrokers || len(s.topics) > mostTopics {
+			if len(s.lines) == 0 || len(s.lines) > maxLines || s.brokers < 1 || s.brokers > maxBrokers || len(s.topics) > maxTopics {
 				t.Fatalf("%q is read as %+v", text, s)
 			}
 			return

@@ -13,13 +13,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// verb is how a line with a time goes on.
+// verb defines the syntax of an event line after its time.
 type verb struct {
 	usage string
 	read  func(*words) (action, error)
 }
 
-// verbs are what can happen in a scenario.
+// verbs lists the events of a scenario.
 var verbs = map[string]verb{
 	"name":    {"name ALIAS BROKER", (*words).naming},
 	"produce": {"produce TOPIC[/PARTITION] every DURATION [for DURATION] [through BROKER]", (*words).producing},
@@ -28,8 +28,8 @@ var verbs = map[string]verb{
 	"restore": {"restore TOPIC", (*words).restoring},
 	"policy":  {"policy TOPIC (compact|delete)", (*words).switching},
 
-	"kill":   {"kill (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(false) })},
-	"unplug": {"unplug (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(true) })},
+	"kill":   {"kill (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.kill(false) })},
+	"unplug": {"unplug (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.kill(true) })},
 	"stop":   {"stop (BROKER[,BROKER]|all)", each((*script).stop)},
 	"start":  {"start (BROKER[,BROKER]|all)", each((*script).start)},
 	"wipe":   {"wipe BROKER[,BROKER]", each((*script).wipe)},
@@ -54,7 +54,7 @@ var verbs = map[string]verb{
 	"drop-journal": {"drop-journal BROKER", (*words).droppingJournal},
 }
 
-// action reads a line behind its time.
+// action parses the rest of a line after its time.
 func (w *words) action() (action, error) {
 	name := w.next()
 	v, ok := verbs[name]
@@ -63,15 +63,15 @@ func (w *words) action() (action, error) {
 			name, catalog.Nearest(name, slices.Sorted(maps.Keys(verbs))))
 	}
 	act, err := v.read(w)
-	return act, w.wholly(v.usage, err)
+	return act, w.finish(v.usage, err)
 }
 
-// each reads brokers that something is done to, one after the other.
+// each returns a parser for a list of brokers, whose action applies do to each in turn.
 func each(do func(*script, *Broker) error) func(*words) (action, error) {
 	return func(w *words) (action, error) {
-		who, err := w.everyone()
+		selector, err := w.brokerList()
 		return func(p *script) error {
-			all, err := who(p)
+			all, err := selector(p)
 			for _, b := range all {
 				err = errors.Join(err, do(p, b))
 			}
@@ -88,10 +88,10 @@ func (w *words) naming() (action, error) {
 				"catalog-leader, all or rest",
 			name)
 	}
-	who, err := w.broker()
+	selector, err := w.broker()
 	w.names[name] = true
 	return func(p *script) error {
-		found, err := who(p)
+		found, err := selector(p)
 		if err == nil {
 			p.names[name] = found[0]
 			p.world.trace.event("scenario", "name", "%s is %s", name, found[0].name)
@@ -100,9 +100,9 @@ func (w *words) naming() (action, error) {
 	}, err
 }
 
-// misdating sets the clock of a broker wrong; by 0s, right.
+// misdating parses a line that sets a broker's clock offset. An offset of 0s corrects the clock.
 func (w *words) misdating() (action, error) {
-	who, err := w.broker()
+	selector, err := w.broker()
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (w *words) misdating() (action, error) {
 	}
 	by, err := w.duration("clock offset", 0)
 	return func(p *script) error {
-		found, err := who(p)
+		found, err := selector(p)
 		if err != nil {
 			return err
 		}
@@ -124,7 +124,8 @@ func (w *words) misdating() (action, error) {
 	}, err
 }
 
-// parting cuts brokers off: both ways, or what the first ones say does not reach the others.
+// parting parses a network partition: in both directions, or only from the first side to the
+// second.
 func (w *words) parting() (action, error) {
 	these, err := w.side()
 	if err != nil {
@@ -156,19 +157,20 @@ func (w *words) parting() (action, error) {
 	}, err
 }
 
-// side reads one side of a cut; nil: whoever is not on the other.
-func (w *words) side() (someone, error) {
+// side parses one side of a network partition. It returns nil for "rest", the brokers that are not
+// on the other side.
+func (w *words) side() (brokerSelector, error) {
 	if w.word("rest") {
 		return nil, nil
 	}
-	return w.everyone()
+	return w.brokerList()
 }
 
-func (p *script) side(who someone) ([]*Broker, error) {
-	if who == nil {
+func (p *script) side(selector brokerSelector) ([]*Broker, error) {
+	if selector == nil {
 		return nil, nil
 	}
-	return who(p)
+	return selector(p)
 }
 
 func (p *script) rest(of []*Broker) []*Broker {
@@ -205,7 +207,7 @@ func (p *script) heal() error {
 // corrupting damages the middle of a partition's oldest segment, oldest compacted segment or
 // manifest, on the disk of a broker that is down.
 func (w *words) corrupting() (action, error) {
-	who, err := w.broker()
+	selector, err := w.broker()
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +226,7 @@ func (w *words) corrupting() (action, error) {
 		file = manifestFile
 	}
 	return func(p *script) error {
-		found, err := who(p)
+		found, err := selector(p)
 		if err != nil {
 			return err
 		}
@@ -234,7 +236,7 @@ func (w *words) corrupting() (action, error) {
 
 // corrupt damages the first file whose name has the given prefix.
 func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) error {
-	if !b.life.over {
+	if !b.instance.over {
 		return fmt.Errorf("%s is running: kill, unplug or stop it first", b.name)
 	}
 	if p.world.realFiles {
@@ -256,7 +258,7 @@ func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) e
 			return how, low, high
 		}
 		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
-		if !b.hurt(v, hit, noted) {
+		if !b.corrupt(v, hit, noted) {
 			return fmt.Errorf(
 				"on %s, %s is too short to corrupt, because the damage would look like a torn write: produce more "+
 					"records first",
@@ -267,8 +269,8 @@ func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) e
 	return fmt.Errorf("%s has no file of the requested kind for %v", b.name, at)
 }
 
-func (p *script) wait(most time.Duration, until func() bool) bool {
+func (p *script) wait(timeout time.Duration, until func() bool) bool {
 	w := p.world
-	w.scheduler.Run(w.scheduler.Now()+most, func() bool { return w.over() || until() })
+	w.scheduler.Run(w.scheduler.Now()+timeout, func() bool { return w.over() || until() })
 	return until()
 }

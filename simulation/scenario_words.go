@@ -11,14 +11,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// words are what is left to be read of a scenario's line.
+// words holds the unparsed words of a scenario line.
 type words struct {
 	scenario *Scenario
-	names    map[string]bool // of brokers, given by the lines before
+	names    map[string]bool // the broker aliases defined by earlier lines
 	rest     []string
 }
 
-// next takes a word; "" when there is none.
+// next consumes a word, or returns "" at the end of the line.
 func (w *words) next() string {
 	if len(w.rest) == 0 {
 		return ""
@@ -28,7 +28,7 @@ func (w *words) next() string {
 	return first
 }
 
-// word takes the next word if it is this one.
+// word consumes the next word if it equals wanted, and reports whether it did.
 func (w *words) word(wanted string) bool {
 	found := len(w.rest) > 0 && w.rest[0] == wanted
 	if found {
@@ -37,8 +37,8 @@ func (w *words) word(wanted string) bool {
 	return found
 }
 
-// wholly adds what a line should look like to its error, and makes one of words that are left.
-func (w *words) wholly(usage string, err error) error {
+// finish returns an error if words are left over, and adds the line's usage to any error.
+func (w *words) finish(usage string, err error) error {
 	if err == nil && len(w.rest) > 0 {
 		err = fmt.Errorf("unexpected %q", strings.Join(w.rest, " "))
 	}
@@ -57,23 +57,23 @@ func (w *words) number(what string, low, high int) (int, error) {
 	return n, nil
 }
 
-func (w *words) duration(what string, least time.Duration) (time.Duration, error) {
+func (w *words) duration(what string, low time.Duration) (time.Duration, error) {
 	text := w.next()
 	d, err := time.ParseDuration(text)
-	if err != nil || d < least || d > mostTime {
+	if err != nil || d < low || d > maxTime {
 		return 0, fmt.Errorf("invalid value %q for %s: must be from %v to %v, such as 2s or 500ms",
-			text, what, least, mostTime)
+			text, what, low, maxTime)
 	}
 	return d, nil
 }
 
-// plain tells that a word may name a topic or a broker.
+// plain reports whether a word is a valid topic name or broker alias.
 func plain(name string) bool {
 	return name != "" && len(name) <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
 		!strings.ContainsFunc(name, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' })
 }
 
-// partition is a topic's partition, or all of them, as a line names it: orders/0, or orders.
+// partition selects one or all partitions of a topic, written as orders/0 or orders.
 type partition struct {
 	topic  string
 	number int // -1: all
@@ -95,14 +95,14 @@ func (w *words) partition() (partition, error) {
 	return partition{name, n}, nil
 }
 
-// one is Partition for what concerns one partition; the first, if the line does not say.
+// one parses a single partition. Without a number it is the topic's first.
 func (w *words) one() (partition, error) {
 	p, err := w.partition()
 	p.number = max(p.number, 0)
 	return p, err
 }
 
-// in lists the partitions meant.
+// in lists the selected partitions.
 func (p partition) in(s *script) []id.Partition {
 	t := s.topics[p.topic]
 	if p.number >= 0 {
@@ -115,12 +115,12 @@ func (p partition) in(s *script) []id.Partition {
 	return all
 }
 
-// someone finds brokers when a line's time has come.
-type someone func(*script) ([]*Broker, error)
+// brokerSelector resolves to brokers when a line's time has come.
+type brokerSelector func(*script) ([]*Broker, error)
 
-// broker reads who is meant: a letter, the leader or a follower of the first topic's first partition, who leads the catalog, or a name
-// that a line gave.
-func (w *words) broker() (someone, error) {
+// broker parses a broker: a letter, the leader or a follower of the first topic's first partition,
+// the catalog's leader, or an alias.
+func (w *words) broker() (brokerSelector, error) {
 	name := w.next()
 	switch number := strings.Index(letters[:w.scenario.machines], name); {
 	case len(name) == 1 && number >= 0:
@@ -142,12 +142,12 @@ func (w *words) broker() (someone, error) {
 
 const letters = "abcdefg"
 
-// everyone reads a broker, several with commas between them, or all.
-func (w *words) everyone() (someone, error) {
+// brokerList parses a comma-separated list of brokers, or "all".
+func (w *words) brokerList() (brokerSelector, error) {
 	if w.word("all") {
 		return func(s *script) ([]*Broker, error) { return s.world.cluster.present(), nil }, nil
 	}
-	var each []someone
+	var each []brokerSelector
 	for name := range strings.SplitSeq(w.next(), ",") {
 		one, err := (&words{scenario: w.scenario, names: w.names, rest: []string{name}}).broker()
 		if err != nil {
@@ -168,7 +168,7 @@ func (w *words) everyone() (someone, error) {
 	}, nil
 }
 
-// role finds who leads the first partition, or the first of the living brokers that hold it and do not lead.
+// role returns the leader of the first topic's first partition, or its first running follower.
 func (p *script) role(leads bool) ([]*Broker, error) {
 	at := partition{p.Scenario.topics[0].name, 0}.in(p)[0]
 	leader, err := p.leader(at)
@@ -176,7 +176,7 @@ func (p *script) role(leads bool) ([]*Broker, error) {
 		return leader, err
 	}
 	for _, b := range p.world.cluster.brokers {
-		if b != leader[0] && !b.life.over && b.logs.of(at) != nil {
+		if b != leader[0] && !b.instance.over && b.logs.of(at) != nil {
 			return []*Broker{b}, nil
 		}
 	}
@@ -191,10 +191,10 @@ func (p *script) leader(at id.Partition) ([]*Broker, error) {
 	return []*Broker{leader}, nil
 }
 
-// called is a partition as lines name it.
+// called returns a partition's name as a scenario writes it.
 func (p *script) called(at id.Partition) string { return p.world.operator.catalog().Name(at) }
 
-// of is the newest log of a partition.
+// of returns the newest log of a partition.
 func (d *logRecorder) of(p id.Partition) *recordedLog {
 	var newest *recordedLog
 	for _, l := range d.logs { // any order: the highest id

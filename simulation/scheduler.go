@@ -9,36 +9,36 @@ import (
 // stepCost bounds the virtual time that one step takes.
 const stepCost = 20 * time.Microsecond
 
-// Scheduler runs every step of a simulation, one at a time, in an order that its stream draws among all that could run. Time
-// passes a little with each step, and in leaps when nothing can run.
+// Scheduler runs the steps of a simulation one at a time, choosing at random among those that are
+// ready. Time advances a little with each step, and jumps to the next timer when no step is ready.
 type Scheduler struct {
-	now    time.Duration // since the beginning
+	now    time.Duration // since the start of the run
 	random *rand.Rand
 	ready  []step
 	timers timers
 	made   uint64 // numbers timers, so that equal deadlines have an order
 	trace  *Trace
-	// after runs when a step has ended: the place for invariants that hold at every step.
+	// after runs after every step, to check the invariants that must always hold.
 	after func()
 }
 
-// Life is how long something runs: one start of the broker, one connection. Steps and timers of a life that is over are
-// dropped, as a killed process drops its.
+// Life is the lifetime of something that owns steps and timers, such as a broker instance or a
+// connection. Once it is over, they are dropped, like those of a killed process.
 type Life struct {
 	over bool
-	// panicked: an actor of it panicked by plan.
+	// panicked is set if a panic was injected into one of its actors.
 	panicked bool
-	// paused: its steps are held until it goes on, as those of a stopped process.
+	// paused holds its steps until it resumes, like those of a stopped process.
 	paused bool
 	held   []step
 }
 
-// hold keeps a step until the life goes on.
+// hold keeps a step, which belongs to of, until l resumes.
 func (l *Life) hold(of *Life, run func()) { l.held = append(l.held, step{of, run}) }
 
 type step struct {
-	life *Life
-	run  func()
+	instance *Life
+	run      func()
 }
 
 type timer struct {
@@ -53,17 +53,19 @@ func NewScheduler(random *rand.Rand, trace *Trace) *Scheduler {
 	return &Scheduler{random: random, trace: trace, after: func() {}}
 }
 
-// Now is the virtual time since the beginning.
+// Now returns the virtual time since the start of the run.
 func (s *Scheduler) Now() time.Duration { return s.now }
 
 // Ready queues a step to run at any moment from now on.
-func (s *Scheduler) Ready(l *Life, run func()) { s.ready = append(s.ready, step{life: l, run: run}) }
+func (s *Scheduler) Ready(l *Life, run func()) {
+	s.ready = append(s.ready, step{instance: l, run: run})
+}
 
-// At queues a step to run at any moment from d on. The returned function cancels it.
+// At queues a step that becomes ready after d. The returned function cancels it.
 func (s *Scheduler) At(l *Life, d time.Duration, run func()) (cancel func()) {
 	s.made++
 	t := &timer{at: s.now + max(d, 0), number: s.made}
-	t.step = step{life: l, run: func() {
+	t.step = step{instance: l, run: func() {
 		if !t.canceled {
 			run()
 		}
@@ -72,17 +74,17 @@ func (s *Scheduler) At(l *Life, d time.Duration, run func()) (cancel func()) {
 	return func() { t.canceled = true }
 }
 
-// Pause stops a life where it is: its steps and timers wait.
+// Pause suspends the steps and timers of l.
 func (s *Scheduler) Pause(l *Life) { l.paused = true }
 
-// Resume lets a paused life go on with everything that has come due.
+// Resume resumes l, and makes all its held steps ready.
 func (s *Scheduler) Resume(l *Life) {
 	l.paused = false
 	s.ready = append(s.ready, l.held...)
 	l.held = nil
 }
 
-// Run runs steps until virtual time passes end, until says so after some step, or nothing is left to do.
+// Run runs steps until the virtual time passes end, until returns true, or nothing is left to do.
 func (s *Scheduler) Run(end time.Duration, until func() bool) {
 	for !until() {
 		if len(s.ready) == 0 && !s.leap(end) {
@@ -96,9 +98,9 @@ func (s *Scheduler) Run(end time.Duration, until func() bool) {
 	}
 }
 
-// leap moves the clock to the next timer. It is false when there is none before end.
+// leap advances the clock to the next timer. It returns false if there is none before end.
 func (s *Scheduler) leap(end time.Duration) bool {
-	for len(s.timers) > 0 && (s.timers[0].canceled || s.timers[0].step.life.over) {
+	for len(s.timers) > 0 && (s.timers[0].canceled || s.timers[0].step.instance.over) {
 		heap.Pop(&s.timers)
 	}
 	if len(s.timers) == 0 || s.timers[0].at > end {
@@ -124,11 +126,11 @@ func (s *Scheduler) step() {
 	s.ready[i] = s.ready[last]
 	s.ready[last] = step{}
 	s.ready = s.ready[:last]
-	if next.life.over {
+	if next.instance.over {
 		return
 	}
-	if next.life.paused {
-		next.life.held = append(next.life.held, next)
+	if next.instance.paused {
+		next.instance.held = append(next.instance.held, next)
 		return
 	}
 	s.now += time.Duration(s.random.Int64N(int64(stepCost)))
@@ -138,7 +140,7 @@ func (s *Scheduler) step() {
 	s.after()
 }
 
-// timers is a heap: earliest first, then in the order they were made.
+// timers is a heap, ordered by deadline and then by creation.
 type timers []*timer
 
 func (t timers) Len() int      { return len(t) }
@@ -148,7 +150,7 @@ func (t timers) Less(i, j int) bool {
 	return t[i].at < t[j].at || t[i].at == t[j].at && t[i].number < t[j].number
 }
 
-// Pop removes the last element, as container/heap wants it.
+// Pop implements heap.Interface.
 func (t *timers) Pop() any {
 	last := len(*t) - 1
 	x := (*t)[last]

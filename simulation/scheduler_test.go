@@ -18,12 +18,12 @@ func newTestScheduler(seed uint64) *Scheduler {
 func forever() bool { return false }
 
 func TestTimersWakeInOrderAndLeap(t *testing.T) {
-	s, life := newTestScheduler(1), &Life{}
+	s, instance := newTestScheduler(1), &Life{}
 	var woke []int
 	for _, at := range []int{30, 10, 20} {
-		s.At(life, time.Duration(at)*time.Second, func() { woke = append(woke, at) })
+		s.At(instance, time.Duration(at)*time.Second, func() { woke = append(woke, at) })
 	}
-	s.At(life, 15*time.Second, func() { t.Error("a canceled timer woke") })()
+	s.At(instance, 15*time.Second, func() { t.Error("a canceled timer woke") })()
 	s.Run(time.Minute, forever)
 	if diff := cmp.Diff([]int{10, 20, 30}, woke); diff != "" {
 		t.Errorf("woke (-want +got):\n%s", diff)
@@ -34,18 +34,18 @@ func TestTimersWakeInOrderAndLeap(t *testing.T) {
 }
 
 func TestDeadLivesDoNothing(t *testing.T) {
-	s, life := newTestScheduler(1), &Life{}
-	s.Ready(life, func() { t.Error("a step of a dead life ran") })
-	s.At(life, time.Second, func() { t.Error("a timer of a dead life woke") })
-	life.over = true
+	s, instance := newTestScheduler(1), &Life{}
+	s.Ready(instance, func() { t.Error("a step of a dead life ran") })
+	s.At(instance, time.Second, func() { t.Error("a timer of a dead life woke") })
+	instance.over = true
 	s.Run(time.Minute, forever)
 }
 
 func TestPoolStartsInOrderAndBoundsWidth(t *testing.T) {
 	overtaken := false
 	for seed := range uint64(20) {
-		s, life := newTestScheduler(seed), &Life{}
-		p := &Pool{scheduler: s, life: life, random: Streams{seed}.Named("pool"), queue: actors.NewJobQueue(3), slowest: time.Second, plan: new(Plan)}
+		s, instance := newTestScheduler(seed), &Life{}
+		p := &Pool{scheduler: s, instance: instance, random: Streams{seed}.Named("pool"), queue: actors.NewJobQueue(3), slowest: time.Second, plan: new(Plan)}
 		var ended []int
 		for i := range 20 {
 			p.Run(actors.WorkRead, func() {
@@ -66,13 +66,13 @@ func TestPoolStartsInOrderAndBoundsWidth(t *testing.T) {
 	}
 }
 
-// chatter is an actor that answers each number below 50 with the next to a neighbour.
-type chatter struct {
+// echoActor responds to each number below 50 by sending the next one to a neighbour.
+type echoActor struct {
 	next **actor.PID
 	log  *[]int
 }
 
-func (c chatter) Receive(context actor.Context) {
+func (c echoActor) Receive(context actor.Context) {
 	if n, ok := context.Message().(int); ok {
 		*c.log = append(*c.log, n)
 		if n < 50 {
@@ -84,14 +84,14 @@ func (c chatter) Receive(context actor.Context) {
 
 func chat(seed uint64) (uint64, []int) {
 	trace := NewTrace(nil)
-	s, life := NewScheduler(Streams{seed}.Named("scheduler"), trace), &Life{}
+	s, instance := NewScheduler(Streams{seed}.Named("scheduler"), trace), &Life{}
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	var pids [2]*actor.PID
 	var log []int
 	for i := range pids {
 		pids[i] = system.Root.Spawn(actor.PropsFromProducer(
-			func() actor.Actor { return chatter{next: &pids[1-i], log: &log} },
-			actor.WithDispatcher(Dispatcher{s, life}),
+			func() actor.Actor { return echoActor{next: &pids[1-i], log: &log} },
+			actor.WithDispatcher(Dispatcher{s, instance}),
 			actor.WithMailbox(func() actor.Mailbox { return &Mailbox{trace: trace} })))
 	}
 	system.Root.Send(pids[0], 30)

@@ -13,35 +13,37 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// securityAdmin makes and deletes users and rules under load and faults, through any broker. What was acknowledged must be so on every broker in
-// the end; and without faults, what is deleted then has no effect any more, on any open connection, after effectiveWithin.
+// securityAdmin creates and deletes users and ACLs through random brokers, under load and faults.
+// In the end, every broker must have applied every acknowledged change. Without faults, a deletion
+// must take effect on all open connections within effectiveWithin.
 type securityAdmin struct {
-	world  *World
-	random *rand.Rand
-	life   *Life
-	grants []*grant
-	tested bool // the deletions without faults had their effect
+	world    *World
+	random   *rand.Rand
+	instance *Life
+	grants   []*grant
+	tested   bool // the final test of deletions has finished
 }
 
-// effectiveWithin is how long after its acknowledgement a deletion may still be unknown to a broker.
+// effectiveWithin is how long an acknowledged deletion may take to reach a broker.
 const effectiveWithin = time.Second
 
-// grant is a user or a rule: what makes it, what deletes it, and whether a state has it.
+// grant is a user or an ACL, with the commands that create and delete it and a test for its
+// presence.
 type grant struct {
 	put, remove catalog.SecurityCommand
 	in          func(*catalog.Security) bool
-	there       bool // making it was acknowledged
-	ending      bool // somebody has begun to delete it
-	gone        bool // that was acknowledged
+	there       bool // its creation was acknowledged
+	ending      bool // its deletion was requested
+	gone        bool // its deletion was acknowledged
 }
 
 func newSecurityAdmin(w *World) *securityAdmin {
-	return &securityAdmin{world: w, random: w.streams.Named("users and rules"), life: &Life{}}
+	return &securityAdmin{world: w, random: w.streams.Named("users and rules"), instance: &Life{}}
 }
 
-// Start makes or deletes something now and then, for as long as there is load.
+// Start periodically creates or deletes a grant until the load ends.
 func (a *securityAdmin) Start() {
-	a.world.scheduler.At(a.life, time.Duration(between(a.random, 200, 2500))*time.Millisecond, func() {
+	a.world.scheduler.At(a.instance, time.Duration(between(a.random, 200, 2500))*time.Millisecond, func() {
 		if !a.world.load {
 			return
 		}
@@ -53,9 +55,9 @@ func (a *securityAdmin) Start() {
 }
 
 func (a *securityAdmin) act() {
-	standing := slices.DeleteFunc(slices.Clone(a.grants), func(g *grant) bool { return !g.there || g.ending })
-	if len(standing) > 0 && chance(a.random, 50) {
-		g := standing[a.random.IntN(len(standing))]
+	existing := slices.DeleteFunc(slices.Clone(a.grants), func(g *grant) bool { return !g.there || g.ending })
+	if len(existing) > 0 && chance(a.random, 50) {
+		g := existing[a.random.IntN(len(existing))]
 		g.ending = true
 		a.change(g.remove, func(err error) { g.gone = err == nil })
 		return
@@ -69,17 +71,17 @@ func (a *securityAdmin) act() {
 	a.change(g.put, func(err error) { g.there = err == nil })
 }
 
-// userGrant is a user whose salted password is given.
+// userGrant returns a user with the given salted password.
 func userGrant(name string, salted []byte) *grant {
 	c, err := access.NewCredential(catalog.ScramSHA256, guestSalt, salted, catalog.MinIterations)
-	demand(err)
+	panicOnError(err)
 	return &grant{
 		put: catalog.PutCredentials{User: name, Credentials: []catalog.Credential{c}}, remove: catalog.DeleteCredentials{User: name},
 		in: func(s *catalog.Security) bool { return s.Users.At(name) != nil },
 	}
 }
 
-// ruleGrant is a rule that lets a user read guestTopic.
+// ruleGrant returns an ACL that lets a user read guestTopic.
 func ruleGrant(name string) *grant {
 	rules := []catalog.Rule{{
 		Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: guestTopic, Principal: catalog.UserPrincipal + name, Host: "*",
@@ -91,19 +93,19 @@ func ruleGrant(name string) *grant {
 	}
 }
 
-// change asks some broker. The answer may never come.
+// change sends a command to a random broker. The response may never come.
 func (a *securityAdmin) change(c catalog.SecurityCommand, done func(error)) {
 	if up := a.reachable(); len(up) > 0 {
 		up[a.random.IntN(len(up))].node.Router().ChangeSecurity(c, done)
 	}
 }
 
-// reachable lists the brokers that are up and not cut off for ever.
+// reachable lists the brokers that are up and not permanently isolated.
 func (a *securityAdmin) reachable() []*Broker {
 	return slices.DeleteFunc(slices.Clone(a.world.cluster.brokers), func(b *Broker) bool { return !b.Up() || b.dark })
 }
 
-// everywhere tells whether each broker that can be reached shows what was acknowledged.
+// everywhere reports whether every reachable broker has applied all acknowledged changes.
 func (a *securityAdmin) everywhere() bool {
 	for _, b := range a.reachable() {
 		s := b.node.Router().Catalog().Security
@@ -116,7 +118,7 @@ func (a *securityAdmin) everywhere() bool {
 	return true
 }
 
-// describe says for a report which broker does not show what.
+// describe lists the changes that brokers have not applied, for a violation report.
 func (a *securityAdmin) describe() (s string) {
 	for _, b := range a.reachable() {
 		now := b.node.Router().Catalog()
@@ -130,7 +132,7 @@ func (a *securityAdmin) describe() (s string) {
 	return s
 }
 
-// What the users of the last test have.
+// The topic and password of the users in the final test.
 const (
 	guestTopic    = "guests"
 	guestPassword = "open sesame"
@@ -138,7 +140,7 @@ const (
 
 var guestSalt = []byte("salt of sixteen.")
 
-// guest is a user with a connection to a broker: to the one whose catalog it is shown.
+// guest is a user that is logged in at a broker, and is authorized against that broker's catalog.
 type guest struct {
 	broker   *Broker
 	identity *access.Identity
@@ -149,8 +151,9 @@ func (g guest) may(s *catalog.Security) bool {
 	return g.identity.May(s, catalog.OperationRead, catalog.ResourceTopic, guestTopic)
 }
 
-// Test has two users log in at every broker. Then one is deleted, and the rule about the other: neither may do anything soon after, on the
-// connections that they have. A cluster whose feature level a lost broker holds back has no users.
+// Test logs two users in at every broker, and then deletes one user and the other's ACL. Soon
+// after, neither may have access on its existing connections. The test is skipped if a lost broker
+// keeps the feature level too low for users.
 func (a *securityAdmin) Test() {
 	if a.world.operator.catalog().Level < catalog.Access {
 		a.tested = true
@@ -165,21 +168,21 @@ func (a *securityAdmin) Test() {
 			guests := a.logIn("deleted", "ruled")
 			deleted.ending, ruled.ending = true, true
 			a.each([]*grant{deleted, ruled}, func(g *grant) catalog.SecurityCommand { return g.remove }, func(g *grant) { g.gone = true }, func() {
-				a.world.scheduler.At(a.life, effectiveWithin, func() { a.examine(guests) })
+				a.world.scheduler.At(a.instance, effectiveWithin, func() { a.examine(guests) })
 			})
 		})
 	})
 }
 
-// each has commands carried out one after the other, and asks again where a broker could not.
+// each runs a command for each grant in turn, and retries after errors.
 func (a *securityAdmin) each(grants []*grant, command func(*grant) catalog.SecurityCommand, done func(*grant), then func()) {
 	if len(grants) == 0 {
 		then()
 		return
 	}
 	a.change(command(grants[0]), func(err error) {
-		if err != nil && !errors.Is(err, catalog.ErrUnknownUser) { // an answer was lost before
-			a.world.scheduler.At(a.life, lookEvery, func() { a.each(grants, command, done, then) })
+		if err != nil && !errors.Is(err, catalog.ErrUnknownUser) { // an earlier attempt succeeded, but its response was lost
+			a.world.scheduler.At(a.instance, pollInterval, func() { a.each(grants, command, done, then) })
 			return
 		}
 		done(grants[0])
@@ -187,13 +190,13 @@ func (a *securityAdmin) each(grants []*grant, command func(*grant) catalog.Secur
 	})
 }
 
-// when waits until something is so.
-func (a *securityAdmin) when(so func() bool, then func()) {
-	if so() {
+// when calls then once cond returns true.
+func (a *securityAdmin) when(cond func() bool, then func()) {
+	if cond() {
 		then()
 		return
 	}
-	a.world.scheduler.At(a.life, lookEvery, func() { a.when(so, then) })
+	a.world.scheduler.At(a.instance, pollInterval, func() { a.when(cond, then) })
 }
 
 func (a *securityAdmin) logIn(users ...string) (all []guest) {

@@ -10,29 +10,30 @@ import (
 	"strings"
 )
 
-// Selection names some of the things that are counted by name: "crash:1,lost-frame:3-5" are the first crash and three lost frames.
-// The nil Selection is everything, an empty one nothing.
+// Selection selects numbered events by name: "crash:1,lost-frame:3-5" is the first crash and three
+// lost frames. The nil Selection selects everything, and an empty one nothing.
 //
 //	selection = "all" | "none" | item *("," item)
 //	item      = name ":" first ["-" last]
 type Selection map[string][]Span
 
-// Span is a range of numbers from 1 on, both ends included. Those of a name ascend and leave something out between them.
+// Span is an inclusive range of numbers, counted from 1. The spans of a name are sorted, and
+// neither overlap nor touch.
 type Span struct{ First, Last int }
 
-// ErrSelection is what a text is that names no selection.
+// ErrSelection is wrapped by the error for an invalid selection.
 var ErrSelection = errors.New("not a valid selection")
 
-// The selections that name nothing in particular.
+// The keywords for everything and nothing.
 const (
 	selectAll  = "all"
 	selectNone = "none"
 )
 
-// mostNumber bounds what a selection names, so that numbers can be added.
-const mostNumber = 1 << 30
+// maxNumber limits the numbers in a selection, so that they can be added without overflow.
+const maxNumber = 1 << 30
 
-// ParseSelection reads what String writes, in any order.
+// ParseSelection parses the format of String. The items may be in any order.
 func ParseSelection(text string) (Selection, error) {
 	switch text {
 	case selectAll:
@@ -51,7 +52,7 @@ func ParseSelection(text string) (Selection, error) {
 		}
 		s[name] = append(s[name], span)
 	}
-	for name, spans := range s { // any order: each for itself
+	for name, spans := range s { // any order: the names are independent
 		s[name] = joined(spans)
 	}
 	return s, nil
@@ -64,10 +65,10 @@ func parseSpan(text string) (Span, bool) {
 	if ranged && err == nil {
 		last, err = strconv.Atoi(high)
 	}
-	return Span{first, last}, err == nil && 1 <= first && first <= last && last <= mostNumber
+	return Span{first, last}, err == nil && 1 <= first && first <= last && last <= maxNumber
 }
 
-// joined puts spans in order and those together that touch.
+// joined sorts spans and merges those that overlap or touch.
 func joined(spans []Span) []Span {
 	slices.SortFunc(spans, func(a, b Span) int { return a.First - b.First })
 	all := spans[:1]
@@ -81,7 +82,7 @@ func joined(spans []Span) []Span {
 	return all
 }
 
-// String writes the selection, by name.
+// String formats the selection, sorted by name.
 func (s Selection) String() string {
 	switch {
 	case s == nil:
@@ -102,7 +103,7 @@ func (s Selection) String() string {
 	return strings.Join(items, ",")
 }
 
-// Len is how many things are named; of everything it is not known, and 0.
+// Len returns the number of selected events, or 0 for the nil Selection.
 func (s Selection) Len() int {
 	n := 0
 	for _, spans := range s { // a sum: the order does not matter
@@ -126,7 +127,7 @@ func (s Selection) has(name string, n int) bool {
 	return s == nil || slices.ContainsFunc(s[name], func(span Span) bool { return span.First <= n && n <= span.Last })
 }
 
-// all walks through everything that is named, name by name and then by number.
+// all iterates over the selected events, by name and then by number.
 func (s Selection) all() iter.Seq[part] {
 	return func(yield func(part) bool) {
 		for _, name := range slices.Sorted(maps.Keys(s)) {
@@ -141,7 +142,7 @@ func (s Selection) all() iter.Seq[part] {
 	}
 }
 
-// add names one more thing, whose number is above all others of that name.
+// add selects one more event. Its number must be higher than all others of that name.
 func (s Selection) add(name string, n int) {
 	spans := s[name]
 	if last := len(spans) - 1; last >= 0 && spans[last].Last+1 == n {

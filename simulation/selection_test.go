@@ -58,7 +58,7 @@ func TestSelectionHasWhatWasAdded(t *testing.T) {
 	}
 }
 
-// FuzzSelection: whatever is read is written so that it is read again as the same.
+// FuzzSelection checks that every parsed selection survives a round trip through String.
 func FuzzSelection(f *testing.F) {
 	for _, text := range []string{"all", "none", "crash:1", "a:1-3,b:7,a:4", "a:1,,b:2", "x:0-1"} {
 		f.Add(text)
@@ -92,7 +92,7 @@ func TestFaultSetIsReadAndWritten(t *testing.T) {
 	}
 }
 
-// TestOnlyChosenFaultsHappen holds whole runs to what may happen in them.
+// TestOnlyChosenFaultsHappen checks that whole runs inject only the enabled faults.
 func TestOnlyChosenFaultsHappen(t *testing.T) {
 	if !apart(t) {
 		return
@@ -118,7 +118,8 @@ func TestOnlyChosenFaultsHappen(t *testing.T) {
 	}
 }
 
-// TestChosenByNumber: a run of what happened in another is that other, and less is another still, each time the same.
+// TestChosenByNumber checks that selecting exactly what happened in a run reproduces it, and that
+// selecting less gives a different but deterministic run.
 func TestChosenByNumber(t *testing.T) {
 	run := func(c Choice) *Report { return Run(Config{Seed: 4, Nodes: 3, Length: 3 * time.Second, Choice: c}) }
 	whole := run(Choice{})

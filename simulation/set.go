@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Set adds up many runs.
+// Set aggregates the reports of many runs.
 type Set struct {
 	Runs          int
 	Failed        []*Report
@@ -23,13 +23,14 @@ type Set struct {
 	Transactional int  // runs that had transactions
 	Queued        int  // runs that had queues
 	Journaled     int  // runs that had real files, and so a journal
-	Chosen        bool // some run left out what was not chosen
+	Chosen        bool // some run had faults or operations disabled
 }
 
-// enough is how many runs a set needs before a fault or mark that never happened is a fault of the simulator.
+// enough is the number of runs after which a fault or mark that never happened counts as a defect
+// of the simulator.
 const enough = 500
 
-// Add takes a run into the set.
+// Add adds a run to the set.
 func (s *Set) Add(r *Report) {
 	s.Runs++
 	if r.Violation != nil {
@@ -59,7 +60,8 @@ func (s *Set) Add(r *Report) {
 	s.Marks.Add(r.Marks)
 }
 
-// Err tells what is wrong with the set: a run that broke a promise, or, in a set large enough, something that never happened.
+// Err returns an error if a run violated an invariant or, in a large enough set, if a fault or mark
+// never happened.
 func (s *Set) Err() error {
 	if len(s.Failed) > 0 {
 		first := s.Failed[0]

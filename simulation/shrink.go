@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// Shrunk is what is left of a run that broke a promise when everything was left out that the break did not need, as far as the
-// runs sufficed.
+// Shrunk is the result of shrinking a failed run. Whole is the original run, and Least the smallest
+// one found that violates the same invariant.
 type Shrunk struct {
 	Whole *Report
 	Least *Report
-	Runs  int  // made for it
-	Spent bool // no more were permitted: less might do
-	// Strikes are the faults that are left, in the order in which they happen.
+	Runs  int  // the number of runs that the search made
+	Spent bool // the limit on runs was reached, so a smaller run may exist
+	// Strikes are the remaining faults, in time order.
 	Strikes []Strike
 }
 
-// Shrink looks for the least part of a run that breaks the same promise, by delta debugging: it leaves out faults and operations,
-// many at a time first, runs what is left, and goes on from there if the same invariant is broken. Its first step leaves out the
-// time after the break. It makes at most so many runs, width of them at once by calling run, and the last one here. Whatever
-// width is, the result is the same.
-func Shrink(r *Report, most, width int, run func([]Config) ([]*Report, error)) (*Shrunk, error) {
-	s := &shrinking{least: r, most: most, width: width, run: run}
-	for changed := true; changed && s.runs < s.most; {
+// Shrink searches for a minimal run that violates the same invariant, by delta debugging. It first
+// cuts off the time after the violation. It then disables faults and operations, many at a time at
+// first, and keeps each reduction that still fails. It makes at most maxRuns runs, width at a time
+// by calling run, and repeats the final one in this process. The result does not depend on width.
+func Shrink(r *Report, maxRuns, width int, run func([]Config) ([]*Report, error)) (*Shrunk, error) {
+	s := &shrinking{smallest: r, maxRuns: maxRuns, width: width, run: run}
+	for changed := true; changed && s.runs < s.maxRuns; {
 		before := s.runs
 		changed = false
 		for _, step := range []func() (bool, error){
@@ -41,24 +41,24 @@ func Shrink(r *Report, most, width int, run func([]Config) ([]*Report, error)) (
 		}
 		changed = changed && s.runs > before
 	}
-	least := Run(configOf(s.least))
-	if least.Hash != s.least.Hash {
+	smallest := Run(configOf(s.smallest))
+	if smallest.Hash != s.smallest.Hash {
 		return nil, fmt.Errorf("seed %d is not deterministic: one run had hash %s and the next had %s; replay: %s",
-			r.Seed, s.least.Hash, least.Hash, least.Replay())
+			r.Seed, s.smallest.Hash, smallest.Hash, smallest.Replay())
 	}
-	return &Shrunk{Whole: r, Least: least, Runs: s.runs, Spent: s.runs >= s.most, Strikes: least.strikes}, nil
+	return &Shrunk{Whole: r, Least: smallest, Runs: s.runs, Spent: s.runs >= s.maxRuns, Strikes: smallest.strikes}, nil
 }
 
-// shrinking is a search for less.
+// shrinking is the state of that search.
 type shrinking struct {
-	least *Report // so far
-	runs  int     // never above most
-	most  int
-	width int
-	run   func([]Config) ([]*Report, error)
+	smallest *Report // the smallest failing run so far
+	runs     int     // never above maxRuns
+	maxRuns  int
+	width    int
+	run      func([]Config) ([]*Report, error)
 }
 
-// part is one thing that may be left out: a fault, or an operation of a client's.
+// part is one fault or client operation that can be disabled.
 type part struct {
 	name   string
 	number int
@@ -71,7 +71,7 @@ func configOf(r *Report) Config {
 	}
 }
 
-// aspect is what parts are of, and how a choice names them.
+// aspect gives access to either the faults or the operations of a report and a choice.
 type aspect struct {
 	parts  func(*Report) Selection
 	choose func(*Choice, Selection)
@@ -82,7 +82,7 @@ var (
 	operationsOf = aspect{func(r *Report) Selection { return r.Done }, func(c *Choice, s Selection) { c.Operations = s }}
 )
 
-// division cuts what happened in a run into units, each of which is left out or not.
+// division groups the parts of a run into units that are disabled together.
 type division struct {
 	aspect
 	units func(*Report) [][]part
@@ -114,7 +114,7 @@ func oneByOne(a aspect) division {
 	}}
 }
 
-// without is a run of all units but some.
+// without returns the config of a run without the units in [from, below).
 func (d division) without(r *Report, units [][]part, from, below int) Config {
 	rest := Selection{}
 	for i, unit := range units {
@@ -129,19 +129,20 @@ func (d division) without(r *Report, units [][]part, from, below int) Config {
 	return c
 }
 
-// shorten leaves out the time after the break; if that was after the load, half of the load, again and again.
+// shorten cuts off the time after the violation. If that came after the load, it halves the load
+// repeatedly.
 func (s *shrinking) shorten() (less bool, err error) {
 	for {
-		c := configOf(s.least)
-		switch end := s.least.Simulated - s.least.Loaded; {
-		case s.least.Loaded == 0: // it broke before that
+		c := configOf(s.smallest)
+		switch end := s.smallest.Simulated - s.smallest.Loaded; {
+		case s.smallest.Loaded == 0: // it failed before the load
 			c.Length = time.Millisecond
 		case end < c.Length:
 			c.Length = end.Truncate(time.Millisecond) + time.Millisecond
 		default:
 			c.Length = (c.Length / 2).Truncate(time.Millisecond)
 		}
-		if c.Length <= 0 || c.Length >= s.least.Length {
+		if c.Length <= 0 || c.Length >= s.smallest.Length {
 			return less, nil
 		}
 		taken, err := s.first([]Config{c})
@@ -152,19 +153,19 @@ func (s *shrinking) shorten() (less bool, err error) {
 	}
 }
 
-// reduce leaves out units: half of them at once, then the other half, quarters, and so on down to each alone; all at once before
-// that, if whole.
+// reduce disables units: each half, then each quarter, and so on down to single units. If whole is
+// set, it first tries all at once.
 func (s *shrinking) reduce(d division, whole bool) (less bool, err error) {
-	units := d.units(s.least)
+	units := d.units(s.smallest)
 	size := (len(units) + 1) / 2
 	if whole {
 		size = len(units)
 	}
 	for ; len(units) > 0; size = (size + 1) / 2 {
-		for at := 0; at < len(units) && s.runs < s.most; {
+		for at := 0; at < len(units) && s.runs < s.maxRuns; {
 			var candidates []Config
 			for from := at; from < len(units) && len(candidates) < s.width; from += size {
-				candidates = append(candidates, d.without(s.least, units, from, from+size))
+				candidates = append(candidates, d.without(s.smallest, units, from, from+size))
 			}
 			taken, err := s.first(candidates)
 			if err != nil {
@@ -175,19 +176,20 @@ func (s *shrinking) reduce(d division, whole bool) (less bool, err error) {
 				continue
 			}
 			less = true
-			units = d.units(s.least)
-			at += taken * size // what was behind it has moved here
+			units = d.units(s.smallest)
+			at += taken * size // the following units have moved here
 		}
-		if size <= 1 || s.runs >= s.most {
+		if size <= 1 || s.runs >= s.maxRuns {
 			break
 		}
 	}
 	return less, nil
 }
 
-// first runs candidates and takes the first that breaks the same promise: its number, or -1. Those behind it do not count as run.
+// first runs candidates, adopts the first that violates the same invariant, and returns its index,
+// or -1. Later candidates do not count as runs.
 func (s *shrinking) first(candidates []Config) (int, error) {
-	candidates = candidates[:min(len(candidates), s.most-s.runs)]
+	candidates = candidates[:min(len(candidates), s.maxRuns-s.runs)]
 	if len(candidates) == 0 {
 		return -1, nil
 	}
@@ -196,15 +198,15 @@ func (s *shrinking) first(candidates []Config) (int, error) {
 		return -1, err
 	}
 	taken := slices.IndexFunc(reports, func(r *Report) bool {
-		return r.Violation != nil && r.Violation.Invariant == s.least.Violation.Invariant
+		return r.Violation != nil && r.Violation.Invariant == s.smallest.Violation.Invariant
 	})
 	if taken < 0 {
 		s.runs += len(candidates)
 		return -1, nil
 	}
 	s.runs += taken + 1
-	s.least = reports[taken]
-	// What did not come to pass in it need not be named: the run is the same.
-	s.least.Choice.Only, s.least.Choice.Operations = s.least.Struck, s.least.Done
+	s.smallest = reports[taken]
+	// Selecting only what actually happened gives the same run.
+	s.smallest.Choice.Only, s.smallest.Choice.Operations = s.smallest.Struck, s.smallest.Done
 	return taken, nil
 }

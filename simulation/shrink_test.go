@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestShrinkKeepsWhatIsNeeded runs no simulation but the last: a promise is taken to be broken where the second crash, the fourth
-// lost frame and the seventh operation of a producer all happen.
+// TestShrinkKeepsWhatIsNeeded fakes all runs but the last. A run fails if the second crash, the
+// fourth lost frame and the seventh operation of a producer all happen.
 func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 	if !apart(t) {
 		return
@@ -63,7 +63,7 @@ func TestShrinkKeepsToItsRuns(t *testing.T) {
 	}
 }
 
-// within is what two selections have in common.
+// within returns the intersection of two selections.
 func (s Selection) within(other Selection) Selection {
 	both := Selection{}
 	for p := range s.all() {
@@ -74,7 +74,8 @@ func (s Selection) within(other Selection) Selection {
 	return both
 }
 
-// TestShrinkFindsThePlantedBug: a vote that is not synced is lost by one crash, whatever else a seed throws at three brokers.
+// TestShrinkFindsThePlantedBug checks that shrinking isolates the crash that loses an unsynced vote
+// from a seed's other faults.
 func TestShrinkFindsThePlantedBug(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the simulator with a bug")
@@ -91,8 +92,8 @@ func TestShrinkFindsThePlantedBug(t *testing.T) {
 		t.Log(strike)
 	}
 	// Removing a fault shifts the timing of all later events, so a few unrelated faults may remain.
-	most := max(5, s.Whole.Struck.Len()/10)
-	if s.Whole.Struck.Len() < 10 || s.Least.Struck.Len() > most || len(s.Strikes) != s.Least.Struck.Len() {
+	limit := max(5, s.Whole.Struck.Len()/10)
+	if s.Whole.Struck.Len() < 10 || s.Least.Struck.Len() > limit || len(s.Strikes) != s.Least.Struck.Len() {
 		t.Errorf("%d faults are shrunk to %d, of which %d are told", s.Whole.Struck.Len(), s.Least.Struck.Len(), len(s.Strikes))
 	}
 	arguments := strings.Fields(strings.TrimPrefix(s.Least.Replay(), "go run ./cmd/troupe-sim "))

@@ -11,30 +11,32 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// stream is what a producer sends to one partition.
+// stream is a producer's state for one partition.
 type stream struct {
 	producer *Producer
 	topic    *Topic
 	number   int32
-	batches  int        // how many it has made
+	batches  int        // the number of batches created
 	next     int32      // sequence of the next record
-	window   []*sending // unanswered, in order
-	broken   bool       // something was lost: everything in window is sent again before anything new
-	answered []*sending // the last few acknowledged, oldest first
-	end      id.Offset  // of the partition, as far as a producer that expects knows
-	term     id.Term    // the highest of a leader that answered
-	gap      bool       // a batch was given up, as when the topic is deleted: the partition may lack what a later one follows
+	window   []*sending // unacknowledged batches, in order
+	broken   bool       // a batch failed, so the whole window must be resent before anything new
+	acked    []*sending // the last few acknowledged batches, oldest first
+	end      id.Offset  // the partition's end, as far as a conditional producer knows
+	term     id.Term    // the highest leader term in any response
+	gap      bool       // a batch was abandoned, for example because the topic was deleted, so a later one may lack its predecessor
 }
 
-// sending is one batch on its way.
+// sending is one batch in flight.
 type sending struct {
 	*oracle.Send
 	number int // among the batches of its stream
 	bytes  []byte
-	// records are sent instead of bytes when there are any: what bytes must become of them.
+	// records, if not empty, are sent instead of bytes. The broker must turn them into the same
+	// batch.
 	records protocol.Records
-	tried   time.Duration // when its last try began
-	// flying tells that a try waits for its answer; maybe that an earlier one was lost, and may have been done.
+	tried   time.Duration // when its last attempt started
+	// flying is set while an attempt awaits its response. maybe is set if an earlier attempt had an
+	// unknown outcome.
 	flying bool
 	maybe  bool
 	// keyless is set if a compacted topic must reject the batch.
@@ -51,7 +53,7 @@ func (s *stream) holdsBack() bool {
 	return s.window[0].Sequence == 0 || s.batches-s.window[0].number >= inFlight
 }
 
-// send makes a new batch.
+// send creates a new batch, and sends it unless the window must be resent first.
 func (s *stream) send() {
 	p, w := s.producer, s.producer.world
 	b := &sending{Send: &oracle.Send{
@@ -106,9 +108,9 @@ func (s *stream) transmit(b *sending) {
 	if b.maybe {
 		s.producer.world.plan.count(FaultRetry)
 	}
-	s.call(b, func(answer *protocol.ProducedPartition, err error) {
+	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		b.flying = false
-		s.answer(b, answer, err)
+		s.result(b, result, err)
 	})
 }
 
@@ -125,11 +127,11 @@ func (s *stream) call(b *sending, done func(*protocol.ProducedPartition, error))
 			done(nil, err)
 			return
 		}
-		answer := &m.(*protocol.ProduceResponse).Partitions[0]
-		if answer.Err != nil {
-			err = answer.Err
+		result := &m.(*protocol.ProduceResponse).Partitions[0]
+		if result.Err != nil {
+			err = result.Err
 		}
-		done(answer, err)
+		done(result, err)
 	})
 }
 
@@ -143,42 +145,42 @@ func (p *Producer) acks() protocol.Acks {
 	return protocol.AcksQuorum
 }
 
-// answer takes what became of one try.
-func (s *stream) answer(b *sending, answer *protocol.ProducedPartition, err error) {
+// handleResult handles the result of one attempt.
+func (s *stream) result(b *sending, result *protocol.ProducedPartition, err error) {
 	marks := &s.producer.world.marks
 	switch {
 	case err == nil:
-		if answer.Duplicate {
+		if result.Duplicate {
 			marks.count(MarkDuplicateAnswered)
 		}
-		s.met(b, answer.BaseOffset)
-		b.Term, s.term = answer.Term, max(s.term, answer.Term)
-		s.producer.world.leaderProbe.hear(s.topic, s.number, answer.Term)
-		s.acknowledge(b, answer.BaseOffset)
+		s.checkExpectedOffset(b, result.BaseOffset)
+		b.Term, s.term = result.Term, max(s.term, result.Term)
+		s.producer.world.leaderProbe.acknowledged(s.topic, s.number, result.Term)
+		s.acknowledge(b, result.BaseOffset)
 	case outcomeOf(err) == protocol.Done:
 		marks.count(MarkDuplicateForgotten)
 		s.acknowledge(b, -1)
 	default:
 		term := id.Term(0)
-		if answer != nil {
-			term = answer.Term
+		if result != nil {
+			term = result.Term
 		}
-		s.refused(b, term, err)
+		s.handleError(b, term, err)
 	}
 	if s.broken {
 		s.retry()
 	}
 }
 
-func (s *stream) refused(b *sending, term id.Term, err error) {
+func (s *stream) handleError(b *sending, term id.Term, err error) {
 	b.maybe = b.maybe || outcomeOf(err) == protocol.Unknown
 	if !s.keylessRefused(b, err) {
-		s.producer.world.refused(b.Partition, s.topic, err)
+		s.producer.world.handleError(b.Partition, s.topic, err)
 	}
 	s.producer.client.moveOn()
 	s.checkSequence(b, err)
 	gone := s.topic.Deleted || errors.Is(err, protocol.CodeDamaged) && s.sole() || errors.Is(err, protocol.CodeTopicRecreated) || s.mismatch(b, term, err) ||
-		s.forgotten(b, err) && s.excused() // what it acknowledged before is lost by the stated limit: no retry can fit
+		s.forgotten(b, err) && s.excused() // acknowledged batches were lost to undetectable damage, so no retry can succeed
 	again := s.producer.kind == producingIdempotent || s.producer.kind == producingExpecting ||
 		s.producer.kind == producingRepeats && b.maybe
 	if !again || gone {
@@ -188,8 +190,9 @@ func (s *stream) refused(b *sending, term id.Term, err error) {
 	s.broken = true
 }
 
-// checkSequence knows when a refusal is a lie: everything before the first of the window is acknowledged, so the broker
-// must know this producer and expect this sequence. Behind a batch that was given up nothing is known.
+// checkSequence checks a sequence error. All batches before the first in the window are
+// acknowledged, so the broker must know this producer and expect this sequence. That no longer
+// holds after a batch was abandoned.
 func (s *stream) checkSequence(b *sending, err error) {
 	if s.forgotten(b, err) && !s.gap && !s.excused() && !s.producer.world.unsettled() {
 		s.producer.world.violate(oracle.NewViolation("sequence-forgotten",
@@ -199,17 +202,18 @@ func (s *stream) checkSequence(b *sending, err error) {
 	}
 }
 
-// forgotten tells that the partition does not know what the first of the window follows.
+// forgotten reports whether the partition does not know the predecessor of the first batch in the
+// window.
 func (s *stream) forgotten(b *sending, err error) bool {
 	return b == s.window[0] && (errors.Is(err, protocol.CodeOutOfOrderSequence) || errors.Is(err, protocol.CodeUnknownProducer))
 }
 
-// outcomeOf tells what an error says about the request.
+// outcomeOf returns what an error implies about the request's outcome.
 func outcomeOf(err error) protocol.Outcome {
-	var refused *protocol.Error
+	var rejection *protocol.Error
 	switch {
-	case errors.As(err, &refused):
-		return refused.Outcome()
+	case errors.As(err, &rejection):
+		return rejection.Outcome()
 	case errors.Is(err, errRefused):
 		return protocol.NotDone
 	}
@@ -226,16 +230,17 @@ func (s *stream) acknowledge(b *sending, base id.Offset) {
 	}
 }
 
-// remember keeps a batch to send it again: the newest, and of half of them those that were a producer's first. Those are what a
-// broker takes that has forgotten the producer.
+// remember keeps a batch for stale resends. It keeps the newest batches, but reserves up to half
+// the slots for those that were a producer's first: a broker that has forgotten the producer would
+// accept these again.
 func (s *stream) remember(b *sending) {
-	s.answered = append(s.answered, b)
-	if len(s.answered) > remembered {
-		oldest := max(0, slices.IndexFunc(s.answered, func(b *sending) bool { return b.Sequence != 0 }))
+	s.acked = append(s.acked, b)
+	if len(s.acked) > remembered {
+		oldest := max(0, slices.IndexFunc(s.acked, func(b *sending) bool { return b.Sequence != 0 }))
 		if oldest > remembered/2 {
 			oldest = 0
 		}
-		s.answered = slices.Delete(s.answered, oldest, oldest+1)
+		s.acked = slices.Delete(s.acked, oldest, oldest+1)
 	}
 }
 
@@ -258,13 +263,13 @@ func (s *stream) drop(b *sending) {
 	}
 }
 
-// retry sends the whole window again, in order, once nothing of it waits for an answer any more.
+// retry resends the whole window in order, once no batch in it awaits a response.
 func (s *stream) retry() {
 	p := s.producer
 	if s.flying() {
 		return
 	}
-	p.world.scheduler.At(p.client.life, time.Duration(p.random.Int64N(int64(200*time.Millisecond))), func() {
+	p.world.scheduler.At(p.client.instance, time.Duration(p.random.Int64N(int64(200*time.Millisecond))), func() {
 		if !s.broken || s.flying() {
 			return
 		}
@@ -279,26 +284,27 @@ func (s *stream) flying() bool {
 	return slices.ContainsFunc(s.window, func(b *sending) bool { return b.flying })
 }
 
-// sole tells that nobody else has what the partition held: its only replica was damaged.
+// sole reports whether the partition's only replica was damaged.
 func (s *stream) sole() bool {
 	return s.producer.world.damageMap.sole(id.Partition{Topic: s.topic.ID, Number: s.number}) != nil
 }
 
-// excused tells that the partition was damaged, and need not know what it acknowledged.
+// excused reports whether damage excuses the partition from keeping what it acknowledged.
 func (s *stream) excused() bool {
 	return s.producer.world.damageMap.sole(id.Partition{Topic: s.topic.ID, Number: s.number}).Excuses()
 }
 
-// resendAnswered sends a batch again that was acknowledged: the answer must be the same offset, or that it is forgotten.
-func (s *stream) resendAnswered(b *sending) {
+// resendAcked resends an acknowledged batch. The response must have the same offset, or report a
+// duplicate whose offset is no longer known.
+func (s *stream) resendAcked(b *sending) {
 	w := s.producer.world
-	s.call(b, func(answer *protocol.ProducedPartition, err error) {
+	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		switch {
 		case s.excused():
-		case err == nil && b.Base >= 0 && answer.BaseOffset != b.Base:
+		case err == nil && b.Base >= 0 && result.BaseOffset != b.Base:
 			w.violate(oracle.NewViolation("duplicate",
 				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry was acknowledged at offset %d",
-				b.Producer, b.Partition, b.Sequence, b.Base, answer.BaseOffset))
+				b.Producer, b.Partition, b.Sequence, b.Base, result.BaseOffset))
 		case err == nil:
 			w.marks.count(MarkDuplicateAnswered)
 		case errors.Is(err, protocol.CodeDuplicate):

@@ -6,22 +6,22 @@ import (
 	"math/rand/v2"
 )
 
-// Streams hands out sources of randomness drawn from one seed. Each name has its own, so that a new draw in one does not
-// shift the others.
+// Streams derives named random streams from one seed. The streams are independent, so a new draw in
+// one does not shift the others.
 type Streams struct{ seed uint64 }
 
-// Named returns the stream of a name, from its beginning.
+// Named returns the stream with the given name, from its start.
 func (s Streams) Named(name string) *rand.Rand { return rand.New(s.source(name)) }
 
-// Reader returns the stream of a name as a source of bytes, to stand in for crypto/rand.Reader.
+// Reader returns a named stream as a source of bytes, to replace crypto/rand.Reader.
 func (s Streams) Reader(name string) *rand.ChaCha8 { return s.source(name) }
 
 func (s Streams) source(name string) *rand.ChaCha8 {
 	return rand.NewChaCha8(sha256.Sum256(binary.LittleEndian.AppendUint64([]byte(name+"\x00"), s.seed)))
 }
 
-// chance is true in percent of 100 draws.
+// chance returns true with the given probability in percent.
 func chance(r *rand.Rand, percent int) bool { return r.IntN(100) < percent }
 
-// between draws from low to high, both included.
+// between returns a random number from low to high, inclusive.
 func between(r *rand.Rand, low, high int) int { return low + r.IntN(high-low+1) }

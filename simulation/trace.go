@@ -12,16 +12,16 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Trace is the memory of a run: a running hash over every event, and, when someone listens, a line for each event worth
-// seeing.
+// Trace keeps a running hash over every event of a run, and optionally prints a line for each
+// notable event.
 type Trace struct {
 	hash   uint64
 	steps  uint64
-	out    io.Writer // nil: nobody listens
+	out    io.Writer // nil if nothing is printed
 	now    func() time.Duration
 	kinds  map[reflect.Type]uint64 // of messages, numbered as they first appear
-	ticks  bool                    // the message that an actor handles is a replica's tick
-	raised *oracle.Violation       // what an actor panicked with, or a completion; nil when none did
+	ticks  bool                    // the current message is a replica's tick
+	raised *oracle.Violation       // the violation for a panic or a logged error, if there was one
 }
 
 // The hash is 64-bit FNV-1a: not cryptographic, and cheap enough for every event.
@@ -30,7 +30,7 @@ const (
 	fnvPrime  = 1099511628211
 )
 
-// castagnoli is the table of the checksum that stands for many bytes.
+// castagnoli is the CRC table with which byte strings are hashed.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // NewTrace returns an empty trace that prints to out, if that is not nil.
@@ -55,7 +55,7 @@ func (t *Trace) mixString(s string) {
 	t.mix(uint64(len(s)))
 }
 
-// mixBytes adds a checksum: bytes are many.
+// mixBytes adds the checksum and length of b, which is faster than hashing each byte.
 func (t *Trace) mixBytes(b []byte) {
 	t.mix(uint64(crc32.Checksum(b, castagnoli))<<32 | uint64(len(b)))
 }
@@ -71,22 +71,25 @@ func (t *Trace) mixKind(message any) {
 	t.mix(number)
 }
 
-// event adds one event to the hash and prints it: when, who, what, and the rest.
-func (t *Trace) event(who, what, format string, arguments ...any) {
-	t.mixString(who)
+// event adds an event to the hash and prints it. Only source and what are hashed, not the formatted
+// details.
+func (t *Trace) event(source, what, format string, arguments ...any) {
+	t.mixString(source)
 	t.mixString(what)
 	if t.out != nil {
-		fmt.Fprintf(t.out, "%s  %-12s %-14s %s\n", oracle.Moment(t.now()), who, what, fmt.Sprintf(format, arguments...))
+		fmt.Fprintf(t.out, "%s  %-12s %-14s %s\n", oracle.Moment(t.now()), source, what, fmt.Sprintf(format, arguments...))
 	}
 }
 
-// panicked notes that an actor raised something. Nothing that is simulated makes an actor panic, so this ends the run.
+// panicked records a panic that reached a mailbox. No simulated fault may cause one, so this ends
+// the run.
 func (t *Trace) panicked(reason any) {
 	t.event("actor", "panic", "%v", reason)
 	t.raised = raised(reason)
 }
 
-// raised names a panic: by the invariant that production code found broken, if that is what it was.
+// raised converts a panic to a violation, named after the invariant if production code found one
+// broken.
 func raised(reason any) *oracle.Violation {
 	var broken *partitions.InvariantError
 	if err, ok := reason.(error); ok && errors.As(err, &broken) {

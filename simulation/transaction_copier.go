@@ -53,7 +53,7 @@ func (c *copier) rewind() { c.next = map[int32]id.Offset{} }
 // leave gives up the partitions at once, as the end of a session timeout would.
 func (c *copier) leave() {
 	req := &protocol.LeaveGroupRequest{Group: copyingGroup, Members: []protocol.LeavingMember{{Member: c.member}}}
-	c.heartbeats.Call(req, memberPatience, func(protocol.Message, error) {})
+	c.heartbeats.Call(req, memberTimeout, func(protocol.Message, error) {})
 	c.rejoin()
 }
 
@@ -70,7 +70,7 @@ func (c *copier) poll(s *producerSession) {
 		Group: copyingGroup, Member: c.member, Epoch: c.epoch, SessionMillis: 6000, RebalanceMillis: 10_000,
 		Pattern: inputTopic, Reads: c.inputs(c.assigned),
 	}
-	c.heartbeats.Call(req, memberPatience, func(m protocol.Message, err error) {
+	c.heartbeats.Call(req, memberTimeout, func(m protocol.Message, err error) {
 		if err != nil {
 			if s.lastError = err; isAny(err, protocol.CodeUnknownMember, protocol.CodeStaleMember) {
 				c.leave()
@@ -194,7 +194,7 @@ func (x *transactionWorkload) watchOffsets() func() string {
 		req := &protocol.GroupOffsetsRequest{Group: copyingGroup, Partitions: []protocol.GroupPartitions{
 			{Topic: inputTopic, TopicID: x.input.ID, Partitions: []int32{n}},
 		}}
-		x.admin.client.Call(req, x.patience(), func(m protocol.Message, err error) {
+		x.admin.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
 			if err == nil {
 				if o := m.(*protocol.GroupOffsetsResponse).Offsets[0]; o.Err == nil && max(o.Offset, 0) >= h.readableEnd() {
 					n++

@@ -96,7 +96,7 @@ func (x *transactionWorkload) apply(h *keyedHistory, e *proposal) {
 	switch e.Type {
 	case partitions.EntryBegin:
 		begin, err := partitions.ParseBegin(e.Payload)
-		demand(err)
+		panicOnError(err)
 		if i := l.find(begin.Producer); i >= 0 {
 			x.world.violate(oracle.NewViolation("transaction-hanging", "entry %d of %v begins transaction %+v, "+
 				"but the producer's previous transaction %+v has no marker yet",
@@ -120,7 +120,7 @@ func (x *transactionWorkload) apply(h *keyedHistory, e *proposal) {
 func (x *transactionWorkload) applyBatch(h *keyedHistory, e *proposal) {
 	w, l := x.world, h.transactions
 	header, err := batch.ParseHeader(e.Payload)
-	demand(err)
+	panicOnError(err)
 	b := &loggedBatch{entry: e, payload: e.Payload, next: header.NextOffset()}
 	l.unstable, l.end = append(l.unstable, b), b.next
 	if header.Control() {
@@ -148,7 +148,7 @@ func (x *transactionWorkload) applyBatch(h *keyedHistory, e *proposal) {
 func (x *transactionWorkload) applyMarker(h *keyedHistory, payload []byte, at id.Offset) {
 	w, l := x.world, h.transactions
 	m, err := batch.ParseMarker(payload)
-	demand(err)
+	panicOnError(err)
 	w.trace.event("transactions", "marker", "offset %d of %v: %+v", at, h.partition, m)
 	i := l.find(m.Producer)
 	if i < 0 {
@@ -193,7 +193,7 @@ func (x *transactionWorkload) checkReplica(l *recordedLog, applied id.Index) {
 		return
 	}
 	l.checkedStable = applied
-	if s := l.shown.Status(); s.Withheld.StableOffset(s.HighWatermark) != want {
+	if s := l.owner.Status(); s.Withheld.StableOffset(s.HighWatermark) != want {
 		x.world.violate(oracle.NewViolation("stable-offset",
 			"replica %d of %v has last stable offset %d after applying entry %d, expected %d",
 			l.replica, l.partition, s.Withheld.StableOffset(s.HighWatermark), applied, want))

@@ -93,7 +93,7 @@ func (s *producerSession) backOff(f func()) { s.workload.after(200*time.Millisec
 
 // strikes draws whether a fault happens.
 func (s *producerSession) strikes(f Fault, percent int) bool {
-	if !s.world.trouble || !chance(s.random, percent) || !s.world.plan.strike(f, s.client.name) {
+	if !s.world.injecting || !chance(s.random, percent) || !s.world.plan.strike(f, s.client.name) {
 		return false
 	}
 	s.world.trace.event(s.client.name, f.String(), "%s", f.Meaning())
@@ -102,7 +102,7 @@ func (s *producerSession) strikes(f Fault, percent int) bool {
 
 // call sends a request to a coordinator.
 func (s *producerSession) call(req protocol.Message, done func(protocol.Message, error)) {
-	s.client.Call(req, s.workload.patience(), func(m protocol.Message, err error) {
+	s.client.Call(req, s.workload.timeout(), func(m protocol.Message, err error) {
 		s.check(req.API().String(), err)
 		done(m, err)
 	})
@@ -283,7 +283,7 @@ func (s *producerSession) writeInOrder(t *transaction, left []*sentBatch, done f
 // enlist adds the partition of a batch to the transaction, or for nil that of the copying group.
 func (s *producerSession) enlist(t *transaction, b *sentBatch, done func()) {
 	s.retry(t, func(answered func(error)) {
-		s.client.kafka.enlist(s.id, s.writer, b, s.workload.patience(), func(err error) {
+		s.client.kafka.enlist(s.id, s.writer, b, s.workload.timeout(), func(err error) {
 			s.check("AddPartitionsToTxn", err)
 			answered(err)
 		})

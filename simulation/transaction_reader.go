@@ -116,9 +116,9 @@ func (r *committedReader) fetch(p *position, wait int32, done func(*protocol.Fet
 		MinBytes: 1, MaxBytes: 1 << (8 + r.random.Int32N(8)), WaitMillis: wait,
 		Partitions: []protocol.FetchPartition{{Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.number, Offset: p.next}},
 	}
-	r.client.Call(req, x.patience()+time.Duration(wait)*time.Millisecond, func(m protocol.Message, err error) {
+	r.client.Call(req, x.timeout()+time.Duration(wait)*time.Millisecond, func(m protocol.Message, err error) {
 		if err != nil {
-			w.answered(p.topic, err)
+			w.checkError(p.topic, err)
 			done(nil, nil)
 			return
 		}
@@ -129,7 +129,7 @@ func (r *committedReader) fetch(p *position, wait int32, done func(*protocol.Fet
 			w.violate(h.checkCommittedRead(r.client.name, p.next, next, records))
 		}
 		if resp.Err != nil {
-			w.refused(p.partition(), p.topic, resp.Err)
+			w.handleError(p.partition(), p.topic, resp.Err)
 			if r.client.moveOn(); errors.Is(resp.Err, protocol.CodeOffsetOutOfRange) {
 				p.next = max(p.next, resp.Err.Details.LogStart)
 			}

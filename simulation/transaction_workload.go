@@ -57,7 +57,7 @@ func (x *transactionWorkload) setUp() {
 		return
 	}
 	w, name := x.world, "transaction-admin"
-	w.asked[inputTopic] = askedCompaction{}
+	w.requested[inputTopic] = requestedCompaction{}
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
 	x.admin.create(inputTopic, int32(between(x.random, 1, 2)), func(t *Topic) { x.input = t })
 	x.admin.create(outputTopic, int32(between(x.random, 1, 2)), func(t *Topic) { x.output = t })
@@ -67,7 +67,7 @@ func (x *transactionWorkload) ready() bool { return !x.enabled() || x.input != n
 
 // after calls f after a random time of up to limit.
 func (x *transactionWorkload) after(limit time.Duration, f func()) {
-	x.world.scheduler.At(x.admin.client.life, time.Duration(x.random.Int64N(int64(limit))), f)
+	x.world.scheduler.At(x.admin.client.instance, time.Duration(x.random.Int64N(int64(limit))), f)
 }
 
 // start starts the clients as soon as the feature level allows transactions.
@@ -119,7 +119,7 @@ func (x *transactionWorkload) newBatch(t *Topic, number int32, n int) (*sentBatc
 }
 
 func (x *transactionWorkload) register(b *sentBatch, built []byte, err error) {
-	demand(err)
+	panicOnError(err)
 	b.bytes = slices.Clone(built)
 	x.sent, x.batches[string(built[batch.HeaderSize:])] = append(x.sent, b), b
 }
@@ -130,7 +130,7 @@ func (x *transactionWorkload) produce(c *Client, transactionalID string, b *sent
 		Topic: b.topic.Name, TopicID: b.topic.ID, Acks: protocol.AcksQuorum, TransactionalID: transactionalID,
 		Partitions: []protocol.ProducePartition{{Partition: b.partition.Number, Batch: b.bytes, ExpectEnd: protocol.NoOffset}},
 	}
-	c.Send(req, [][]byte{b.bytes}, x.patience(), func(m protocol.Message, err error) {
+	c.Send(req, [][]byte{b.bytes}, x.timeout(), func(m protocol.Message, err error) {
 		if err == nil {
 			if resp := &m.(*protocol.ProduceResponse).Partitions[0]; resp.Err != nil {
 				err = resp.Err
@@ -141,14 +141,14 @@ func (x *transactionWorkload) produce(c *Client, transactionalID string, b *sent
 		if err == nil || outcomeOf(err) == protocol.Done {
 			b.acked, err = true, nil
 		} else {
-			x.world.refused(b.partition, b.topic, err)
+			x.world.handleError(b.partition, b.topic, err)
 		}
 		done(err)
 	})
 }
 
-// patience is the clients' request timeout. A transaction's requests wait for several partitions.
-func (x *transactionWorkload) patience() time.Duration {
+// timeout is the clients' request timeout. A transaction's requests wait for several partitions.
+func (x *transactionWorkload) timeout() time.Duration {
 	return x.world.options.Patience + 500*time.Millisecond
 }
 
@@ -203,7 +203,7 @@ func (x *transactionWorkload) churn() {
 // repeatMarker sometimes sends an applied marker again, as a deposed coordinator would.
 func (x *transactionWorkload) repeatMarker(p id.Partition, m batch.Marker, hasOffsets bool) {
 	w := x.world
-	if !w.trouble || !chance(x.random, 20) {
+	if !w.injecting || !chance(x.random, 20) {
 		return
 	}
 	if hasOffsets && chance(x.random, 50) {
@@ -211,7 +211,7 @@ func (x *transactionWorkload) repeatMarker(p id.Partition, m batch.Marker, hasOf
 	}
 	x.after(500*time.Millisecond, func() {
 		b := w.cluster.brokers[x.random.IntN(len(w.cluster.brokers))]
-		if !b.Up() || b.life.paused || !w.plan.strike(FaultRepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
+		if !b.Up() || b.instance.paused || !w.plan.strike(FaultRepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
 			return
 		}
 		w.trace.event(b.name, "repeats marker", "%v: %+v", p, m)
@@ -265,7 +265,7 @@ func (x *transactionWorkload) stop() bool {
 // is the likely cause of any obstacle, so it takes precedence.
 func (x *transactionWorkload) await(invariant string, obstacle func() string) bool {
 	w, why := x.world, ""
-	for deadline := w.scheduler.Now() + patienceAtRest; !w.over() && !x.excused(); {
+	for deadline := w.scheduler.Now() + settleTimeout; !w.over() && !x.excused(); {
 		if why = obstacle(); why == "" {
 			break
 		}
@@ -273,7 +273,7 @@ func (x *transactionWorkload) await(invariant string, obstacle func() string) bo
 			if open := x.hanging(); open != "" {
 				invariant, why = "transaction-hanging", open+"; "+why
 			}
-			w.violate(oracle.NewViolation(invariant, "after %v without faults, %s: %s", patienceAtRest, why, w.describe()))
+			w.violate(oracle.NewViolation(invariant, "after %v without faults, %s: %s", settleTimeout, why, w.describe()))
 		}
 		w.scheduler.Run(w.scheduler.Now()+100*time.Millisecond, w.over)
 	}

@@ -10,19 +10,19 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Trimmer is a simulated client that deletes the oldest records of one partition after the other.
+// Trimmer is a simulated client that periodically deletes the oldest records of a random partition.
 type Trimmer struct {
 	world  *World
 	client *Client
 	random *rand.Rand
-	reader *Consumer // asks where partitions end
+	reader *Consumer // looks up end offsets
 }
 
 func newTrimmer(w *World) *Trimmer {
 	return &Trimmer{world: w, client: w.newClient("trimmer"), random: w.streams.Named("trimmer"), reader: newConsumer(w, len(w.consumers))}
 }
 
-// Start begins to delete, and goes on until the world stops its load.
+// Start deletes records until the load ends.
 func (t *Trimmer) Start() {
 	if t.world.options.TrimEvery > 0 {
 		t.later()
@@ -31,10 +31,10 @@ func (t *Trimmer) Start() {
 
 func (t *Trimmer) later() {
 	wait := time.Duration(t.random.Int64N(int64(2 * t.world.options.TrimEvery)))
-	t.world.scheduler.At(t.client.life, wait, t.turn)
+	t.world.scheduler.At(t.client.instance, wait, t.turn)
 }
 
-// turn finds out where a partition ends, and deletes some of it.
+// turn looks up a partition's end, and deletes some of its records.
 func (t *Trimmer) turn() {
 	w := t.world
 	if !w.load {
@@ -48,7 +48,8 @@ func (t *Trimmer) turn() {
 	t.later()
 }
 
-// upTo draws how much is to be deleted: at times everything, so that what producers have written lies in no entry any more.
+// upTo draws the offset before which to delete. Sometimes it deletes everything, so that the
+// producers' state is in no entry any more.
 func (t *Trimmer) upTo(end id.Offset) id.Offset {
 	if chance(t.random, 15) {
 		return end
@@ -65,16 +66,16 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 	}}
 	t.client.Call(request, w.options.Patience, func(m protocol.Message, err error) {
 		if err == nil {
-			if answer := &m.(*protocol.DeleteRecordsResponse).Partitions[0]; answer.Err != nil {
-				err = answer.Err
+			if result := &m.(*protocol.DeleteRecordsResponse).Partitions[0]; result.Err != nil {
+				err = result.Err
 			} else {
-				trim.Completed, trim.LogStart = w.scheduler.Now(), answer.LogStart
+				trim.Completed, trim.LogStart = w.scheduler.Now(), result.LogStart
 				w.trace.event("trimmer", "deleted", "records of %v before offset %d; the log now starts at offset %d",
-					trim.Partition, before, answer.LogStart)
+					trim.Partition, before, result.LogStart)
 				return
 			}
 		}
-		w.refused(trim.Partition, topic, err)
+		w.handleError(trim.Partition, topic, err)
 		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.unsettled() && !w.damageMap.sole(trim.Partition).Excuses() {
 			w.violate(oracle.NewViolation("watermark-fell",
 				"%s/%d had already reached offset %d, but trimming to that offset failed: %v", topic.Name, number,

@@ -13,9 +13,9 @@ import (
 	"troupe/wal"
 )
 
-// Twin is a replica's log on the simulated device: what wal.Log is on files, with the same bytes (wal's codecs), the same
-// order of writes and syncs, and the same decision about what to believe after a crash (wal.Survey). It implements
-// partitions.Log.
+// Twin is an in-memory reimplementation of wal.Log on the simulated device. It writes the same
+// bytes (with wal's codecs), orders writes and syncs in the same way, and makes the same recovery
+// decisions (with wal.Survey). It implements partitions.Log.
 type Twin struct {
 	device       *Device
 	disk         *Disk
@@ -27,21 +27,21 @@ type Twin struct {
 
 	segments    []*twinSegment // never empty, ascending
 	entries     []twinEntry    // consecutive
-	first       id.Index       // of entries, or the next one's where there are none; lost ones in front count
+	first       id.Index       // the index of entries[0], which may be lost, or the next index if there are none
 	checkpoints []id.Index     // of the checkpoint files, ascending
 	bases       []id.Index     // of the base files, ascending
-	snapshots   []id.Index     // of the snapshots that never took effect
-	front       id.Offset      // where the log begins
-	resting     bool           // since the last write of entries
+	snapshots   []id.Index     // of the snapshot files that never took effect
+	front       id.Offset      // the offset at which the log starts
+	resting     bool           // Rest was called since the last write of entries
 	durable     id.Index
 	state       partitions.HardState
 	slots       twinSlots
 	poison      error
 	closed      bool
-	// renamed: a segment was created since the directory was last synced.
+	// renamed is set if a segment was created since the directory was last synced.
 	renamed   bool
 	phase     wal.Phase
-	terms     wal.KnownTerms     // but for Highest
+	terms     wal.KnownTerms     // Highest is not maintained
 	repairing *wal.SegmentRepair // of the segment that is being filled; nil when there is none
 }
 
@@ -52,19 +52,19 @@ type twinSegment struct {
 	size  int64
 }
 
-// twinEntry is where an entry lies, and what offsets it holds.
+// twinEntry holds an entry's position and offsets.
 type twinEntry struct {
 	segment    id.Index
-	at         int64 // of the frame, behind its length
+	at         int64 // of the frame, after its length prefix
 	size       int64 // of the frame
 	base, next id.Offset
 	newest     id.Timestamp
 	batch      bool
 	queue      bool
-	lost       bool // it does not verify: nothing else is known
+	lost       bool // the entry is corrupt or missing, and nothing else is known
 }
 
-// Recovered tells what Open found.
+// Recovered returns what Open found.
 func (t *Twin) Recovered() partitions.Recovered { return t.recovered }
 
 func (t *Twin) last() id.Index { return t.first + id.Index(len(t.entries)) - 1 }
@@ -91,7 +91,7 @@ func (t *Twin) Append(writes []partitions.Write) error {
 	if err := t.writable(); err != nil {
 		return err
 	}
-	// tidwall begins a new segment before it writes to one above the size.
+	// tidwall/wal starts a new segment before it writes to one that exceeds the size.
 	if s := t.segments[len(t.segments)-1]; s.size > int64(t.segmentBytes) && slices.ContainsFunc(writes, hasEntries) {
 		if err := t.roll(); err != nil {
 			return t.poisoned(err)
@@ -145,7 +145,7 @@ func (t *Twin) append(e partitions.Entry) error {
 	return nil
 }
 
-// note remembers where an entry lies, and holds it to the offset that is due.
+// note records an entry's position and checks its offset.
 func (t *Twin) note(s *twinSegment, at, size int64, e *partitions.Entry) {
 	place := placed(s.first, at, size, e)
 	if place.batch {
@@ -154,7 +154,7 @@ func (t *Twin) note(s *twinSegment, at, size int64, e *partitions.Entry) {
 	t.entries = append(t.entries, place)
 }
 
-// placed is the place of an entry.
+// placed returns the twinEntry for an entry.
 func placed(segment id.Index, at, size int64, e *partitions.Entry) twinEntry {
 	place := twinEntry{segment: segment, at: at, size: size, queue: e.Type == partitions.EntryQueue}
 	if e.Type == partitions.EntryBatch {
@@ -165,10 +165,10 @@ func placed(segment id.Index, at, size int64, e *partitions.Entry) twinEntry {
 	return place
 }
 
-// dense demands that a batch begins where the one before it ends.
+// dense checks that a batch starts where the previous one ends.
 func (t *Twin) dense(base id.Offset) {
 	if len(t.bases) > 0 && t.recovered.Base == nil && t.front == 0 {
-		return // its base does not verify: where it begins is not known
+		return // the base checkpoint is invalid, so the start offset is unknown
 	}
 	due := t.front
 	for i := len(t.entries) - 1; i >= 0; i-- {
@@ -186,7 +186,7 @@ func (t *Twin) dense(base id.Offset) {
 	}
 }
 
-// roll begins a new segment when the last is full. Like tidwall, it syncs the full one.
+// roll starts a new segment when the last is full. Like tidwall/wal, it syncs the full one.
 func (t *Twin) roll() error {
 	if err := t.device.sync(t.path(t.segments[len(t.segments)-1].first)); err != nil {
 		return err
@@ -223,7 +223,7 @@ func (t *Twin) Sync() error {
 	return nil
 }
 
-// syncSegments makes the entries durable, and the names of their files.
+// syncSegments makes the entries and their files' directory entries durable.
 func (t *Twin) syncSegments() error {
 	if t.durable == t.last() && !t.renamed {
 		return nil
@@ -245,7 +245,8 @@ func (t *Twin) slot() wal.Slot {
 	return wal.Slot{Replica: t.owner, HardState: t.state, Durable: t.durable, Phase: t.phase}
 }
 
-// cut removes the entries from index on: the durable index is lowered first, then later segments go, newest first.
+// cut removes the entries from index on. It first lowers the durable index, and then removes later
+// segments, newest first.
 func (t *Twin) cut(index id.Index) error {
 	if index < t.first {
 		panic(&partitions.InvariantError{Invariant: "truncation must not go back beyond the log's first entry",
@@ -264,7 +265,7 @@ func (t *Twin) cut(index id.Index) error {
 	return t.cutFiles(index, end.segment, end.at-int64(uvarintBytes(end.size)))
 }
 
-// cutFiles cuts everything behind a position; index is the first entry that goes.
+// cutFiles truncates the log at a position in a segment. index is the first entry to be removed.
 func (t *Twin) cutFiles(index, segment id.Index, at int64) error {
 	for last := t.segments[len(t.segments)-1]; last.first > segment; last = t.segments[len(t.segments)-1] {
 		if err := t.device.unlink(t.path(last.first)); err != nil {
@@ -295,7 +296,7 @@ func (t *Twin) SaveCheckpoint(c *partitions.Checkpoint) error {
 	if c.Index > t.durable {
 		panic(&partitions.InvariantError{Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: t.durable})
 	}
-	if err := t.putBeside(checkpointFile(c.Index), c); err != nil {
+	if err := t.writeCheckpoint(checkpointFile(c.Index), c); err != nil {
 		return err
 	}
 	t.disk.world.marks.count(MarkCheckpoint)
@@ -305,8 +306,8 @@ func (t *Twin) SaveCheckpoint(c *partitions.Checkpoint) error {
 	return t.thin()
 }
 
-// putBeside writes a checkpoint to a file of its own. Where there is no room for it, nothing of the log has changed.
-func (t *Twin) putBeside(name string, c *partitions.Checkpoint) error {
+// writeCheckpoint writes a checkpoint to its own file. If the disk is full, the log is unchanged.
+func (t *Twin) writeCheckpoint(name string, c *partitions.Checkpoint) error {
 	err := t.replace(name, wal.AppendCheckpoint(nil, t.owner, c))
 	if errors.Is(err, partitions.ErrDiskFull) {
 		t.disk.world.marks.count(MarkCheckpointPostponed)
@@ -314,13 +315,13 @@ func (t *Twin) putBeside(name string, c *partitions.Checkpoint) error {
 	return err
 }
 
-// replace puts bytes in place of a file. Where there is no room for them, nothing has changed.
+// replace replaces a file atomically. If the disk is full, nothing changes.
 func (t *Twin) replace(name string, b []byte) error {
 	err := t.device.replace(t.file(name), b)
 	if !errors.Is(err, partitions.ErrDiskFull) {
 		return t.poisonedBy(err)
 	}
-	if unlinked := t.device.unlink(t.file(name + unfinished)); unlinked != nil {
+	if unlinked := t.device.unlink(t.file(name + tempSuffix)); unlinked != nil {
 		return t.poisoned(unlinked)
 	}
 	return err

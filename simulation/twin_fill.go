@@ -8,7 +8,7 @@ import (
 	"troupe/wal"
 )
 
-// Holes implements partitions.Log: wal.Mending decides what is missing.
+// Holes implements partitions.Log. wal.SegmentRepair decides what is missing.
 func (t *Twin) Holes() ([]partitions.Hole, error) {
 	if err := t.healable(); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (t *Twin) healable() error {
 	return nil
 }
 
-// examine looks for what is missing in the segment that an entry belongs to, or in front of the first.
+// examine finds the missing entries in the segment that holds index, or before the first segment.
 func (t *Twin) examine(index id.Index) (*wal.SegmentRepair, error) {
 	i := -1
 	for i+1 < len(t.segments) && t.segments[i+1].first <= index {
@@ -95,7 +95,7 @@ func (t *Twin) Fill(entries []partitions.Entry) error {
 		if files := t.repairing.Due(t.segmentBytes); files != nil {
 			t.repairing = nil
 			for _, f := range files {
-				if err := t.mend(f); err != nil {
+				if err := t.replaceSegment(f); err != nil {
 					return err
 				}
 			}
@@ -104,11 +104,11 @@ func (t *Twin) Fill(entries []partitions.Entry) error {
 	return nil
 }
 
-// mend puts a segment in place of a damaged or missing one, and notes where its entries lie.
-func (t *Twin) mend(s wal.SegmentBytes) error {
+// replaceSegment replaces a damaged or missing segment, and records the positions of its entries.
+func (t *Twin) replaceSegment(s wal.SegmentBytes) error {
 	size := int64(len(s.Bytes))
 	b := s.Bytes
-	if end := t.segments[len(t.segments)-1]; s.First == end.first { // what follows the end that is believed stays
+	if end := t.segments[len(t.segments)-1]; s.First == end.first { // keep the bytes after the recovered end
 		old, _ := t.device.volume.ReadFile(t.path(s.First))
 		b = append(b, old[min(int64(len(old)), end.size):]...)
 	}

@@ -12,9 +12,9 @@ import (
 	"troupe/wal"
 )
 
-// wound spoils one segment of a log at rest: a bit, a range, its end, or all of it. It returns the name, and nil bytes where the
-// file is gone.
-func wound(random *rand.Rand, files map[string][]byte) (name string, b []byte) {
+// corruptSegment damages one segment of a closed log: a bit, a range, its end, or all of it. It
+// returns the file's name and new bytes, which are nil if the file is removed.
+func corruptSegment(random *rand.Rand, files map[string][]byte) (name string, b []byte) {
 	var names []string
 	for _, n := range sortedKeys(files) {
 		if (victim{name: n}).segment() && len(files[n]) > 0 {
@@ -41,7 +41,7 @@ func wound(random *rand.Rand, files map[string][]byte) (name string, b []byte) {
 }
 
 // fill fills all holes, a few entries at a time.
-func (s *scribe) fill(log partitions.Log) error {
+func (s *logWriter) fill(log partitions.Log) error {
 	holes, err := log.Holes()
 	for i := 0; i < len(holes) && err == nil; i++ {
 		for at := holes[i].First; at <= holes[i].Last && err == nil; at += 3 {
@@ -51,7 +51,8 @@ func (s *scribe) fill(log partitions.Log) error {
 	return err
 }
 
-// TestTwinFillsLikeWAL: both are damaged alike, list the same holes, fill them with the same bytes, and open whole.
+// TestTwinFillsLikeWAL damages both logs alike. They must list the same holes, fill them with the
+// same bytes, and then open intact.
 func TestTwinFillsLikeWAL(t *testing.T) {
 	filled, forgotten := 0, 0
 	for seed := range 1 + seeds()/2 {
@@ -78,9 +79,9 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 			must(t, log.Close())
 		}
 		directory := twin.twin(twinPartition, twinReplica).directory
-		w.damageMap.harmed[twinReplica] = &damagedReplica{}
+		w.damageMap.byReplica[twinReplica] = &damagedReplica{}
 		for range 2 {
-			if name, b := wound(random, volume.bytesIn(directory)); name != "" {
+			if name, b := corruptSegment(random, volume.bytesIn(directory)); name != "" {
 				file := filepath.Join(path, "replicas", "t7-p2-r41", name)
 				must(t, os.Remove(file))
 				volume.Unlink(directory + "/" + name)
@@ -106,8 +107,9 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 	}
 }
 
-// fillBoth opens both, fills the holes, and closes them; false where not all can be filled.
-func fillBoth(t *testing.T, s *scribe, disks [2]actors.Disk) bool {
+// fillBoth opens both logs, fills their holes and closes them. It returns false if not all holes
+// can be filled.
+func fillBoth(t *testing.T, s *logWriter, disks [2]actors.Disk) bool {
 	t.Helper()
 	var logs [2]partitions.Log
 	var failed [2]error
@@ -153,7 +155,7 @@ func fillBoth(t *testing.T, s *scribe, disks [2]actors.Disk) bool {
 	}
 	for _, log := range logs {
 		if log.Recovered().First > s.last() {
-			continue // a base in front of nothing
+			continue // a base with no entries after it
 		}
 		got, err := log.Entries(log.Recovered().First, s.last()+1, 1<<30)
 		must(t, err)
@@ -173,12 +175,13 @@ func TestTwinFillStopped(t *testing.T) {
 	}
 }
 
-// fillStopped stops at one step; false when there is no such step. Mode 1: the power fails then; 2: the step fails.
+// fillStopped interrupts the repair at one step, and returns false if there is no such step. In
+// mode 1 the power fails, and in mode 2 the step fails.
 func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	t.Helper()
 	random := Streams{seed}.Named("fill stopped")
 	volume := NewVolume()
-	w.cluster.brokers[0].volume, w.damageMap.harmed[twinReplica] = volume, &damagedReplica{}
+	w.cluster.brokers[0].volume, w.damageMap.byReplica[twinReplica] = volume, &damagedReplica{}
 	s := prepared(t, w, random, "ahead")
 	log, err := w.boot(t, random, 0, 0).Open(twinPartition, twinReplica)
 	must(t, err)
@@ -187,7 +190,7 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	must(t, log.Close())
 	directory := log.(*Twin).directory
 	for range 2 {
-		name, b := wound(random, volume.bytesIn(directory))
+		name, b := corruptSegment(random, volume.bytesIn(directory))
 		volume.Create(directory + "/" + name)
 		must(t, volume.WriteAt(directory+"/"+name, 0, b))
 		must(t, volume.Sync(directory+"/"+name))
@@ -201,7 +204,7 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	}
 	at = stop{left: step, dies: mode != 2}
 	err = s.fill(log)
-	if !at.reached() {
+	if !at.recordGroupOffset() {
 		must(t, err)
 		return false
 	}
@@ -230,7 +233,7 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	return true
 }
 
-// fillable tells whether an opened log can be healed.
+// fillable returns the holes of an opened log, and reports whether it is beyond repair.
 func fillable(log partitions.Log, err error) (holes []partitions.Hole, unhealable bool) {
 	if err == nil {
 		holes, err = log.Holes()

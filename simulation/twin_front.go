@@ -29,7 +29,8 @@ func (t *Twin) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
 	return end, nil
 }
 
-// DropFront implements partitions.Log: the base first, under a name of its own, then the segments behind it.
+// DropFront implements partitions.Log. It first writes the base to its own file, and then removes
+// the segments that it covers.
 func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 	if err := t.writable(); err != nil {
 		return err
@@ -46,11 +47,11 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 		panic(&partitions.InvariantError{Invariant: "a base checkpoint must be taken at a segment boundary",
 			Got: base.Index, Want: firsts[n] - 1})
 	}
-	if err := t.putBeside(baseFile(base.Index), base); err != nil {
+	if err := t.writeCheckpoint(baseFile(base.Index), base); err != nil {
 		return err
 	}
 	t.bases = append(t.bases, base.Index)
-	// Nobody reads there any more, even if an unlink fails.
+	// The dropped entries must be unreadable, even if an unlink fails.
 	t.entries = slices.Clone(t.entries[base.Index+1-t.first:])
 	t.segments, t.first, t.front = slices.Clone(t.segments[n:]), base.Index+1, base.NextOffset
 	t.repairing = nil
@@ -61,7 +62,7 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 	return t.thin()
 }
 
-// Rest implements partitions.Log: a last segment above 64 KiB ends, and an empty one begins.
+// Rest implements partitions.Log. If the last segment exceeds 64 KiB, it starts a new one.
 func (t *Twin) Rest() error {
 	if err := t.writable(); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (t *Twin) Rest() error {
 	return nil
 }
 
-// unlinkFront removes the segments whose place a durable base has taken.
+// unlinkFront removes the segments that a durable base covers.
 func (t *Twin) unlinkFront(firsts []id.Index) error {
 	for _, first := range firsts {
 		if err := t.device.unlink(t.path(first)); err != nil {
@@ -102,7 +103,7 @@ func (t *Twin) unlinkFront(firsts []id.Index) error {
 	return t.device.syncDirectory(t.directory)
 }
 
-// thin removes every checkpoint but base and the newest.
+// thin removes all checkpoints except the base and the newest.
 func (t *Twin) thin() error {
 	for len(t.bases) > 1 {
 		if err := t.device.unlink(t.file(baseFile(t.bases[0]))); err != nil {
@@ -123,7 +124,8 @@ func (t *Twin) thin() error {
 	return nil
 }
 
-// finishDrop removes what an interrupted DropFront left behind the base, of all segments found. The names are durable.
+// finishDrop removes the segments that an interrupted DropFront left below the base. The directory
+// must be synced already.
 func (t *Twin) finishDrop(leftovers []id.Index) error {
 	if len(leftovers) == 0 {
 		return nil
@@ -135,7 +137,7 @@ func (t *Twin) finishDrop(leftovers []id.Index) error {
 	return t.thin()
 }
 
-// trimmed is the error for an offset in front of the log.
-func (t *Twin) trimmed(asked id.Offset) error {
-	return fmt.Errorf("offset %d was deleted, the log starts at %d: %w", asked, t.front, partitions.ErrOffsetOutOfRange)
+// trimmed returns the error for an offset below the start of the log.
+func (t *Twin) trimmed(offset id.Offset) error {
+	return fmt.Errorf("offset %d was deleted, the log starts at %d: %w", offset, t.front, partitions.ErrOffsetOutOfRange)
 }

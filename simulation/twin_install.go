@@ -9,8 +9,9 @@ import (
 	"troupe/wal"
 )
 
-// install replaces the log by a write's snapshot, in wal's order: the snapshot under a name of its own, a slot that says it
-// all, the files, and a hard state file that says that the log has begun.
+// install replaces the log with a write's snapshot, in wal's order. It writes the snapshot to its
+// own file, syncs a slot in PhaseInstalling, replaces the log's files, and writes a new hard state
+// file in PhaseBegun.
 func (t *Twin) install(w *partitions.Write) error {
 	c := w.Snapshot
 	if c.Index <= t.state.Commit {
@@ -42,7 +43,7 @@ func (t *Twin) install(w *partitions.Write) error {
 	return t.renewSlots(s)
 }
 
-// accept takes over the hard state of a write. A snapshot's index is committed.
+// accept adopts the hard state of a write. A snapshot's index is committed.
 func (t *Twin) accept(w *partitions.Write) {
 	if w.Changed {
 		t.state = w.HardState
@@ -52,7 +53,7 @@ func (t *Twin) accept(w *partitions.Write) {
 	}
 }
 
-// replaceLog makes a snapshot that is in place the base of an empty log.
+// replaceLog makes a durable snapshot the base of an empty log.
 func (t *Twin) replaceLog(segments []id.Index, index id.Index) error {
 	for _, first := range slices.Backward(segments) {
 		if err := t.device.unlink(t.path(first)); err != nil {
@@ -66,7 +67,7 @@ func (t *Twin) replaceLog(segments []id.Index, index id.Index) error {
 	}
 	for _, b := range t.bases {
 		if b == index {
-			continue // by an installation that was interrupted behind the renaming
+			continue // from an installation that was interrupted after the rename
 		}
 		if err := t.device.unlink(t.file(baseFile(b))); err != nil {
 			return err
@@ -84,7 +85,7 @@ func (t *Twin) replaceLog(segments []id.Index, index id.Index) error {
 	return t.device.syncDirectory(t.directory)
 }
 
-// finishInstall does what an interrupted installation left to do, and returns the segments there are then.
+// finishInstall completes an interrupted installation, and returns the resulting segments.
 func (t *Twin) finishInstall(found *knowledge, firsts []id.Index) ([]id.Index, error) {
 	index := found.slot.Durable
 	name := snapshotFile(index)
@@ -96,12 +97,12 @@ func (t *Twin) finishInstall(found *knowledge, firsts []id.Index) ([]id.Index, e
 		return nil, fmt.Errorf("cannot finish installing snapshot %s: the snapshot is corrupt: %w",
 			name, partitions.ErrDamaged)
 	}
-	if found.kept < 0 || found.doubted { // the slot was read, which does not make it durable
+	if found.kept < 0 || found.failed { // a slot that was read is not necessarily durable
 		if err := t.restoreSlots(found, found.slot); err != nil {
 			return nil, err
 		}
 	}
-	found.doubt = doubt{} // about the log that goes
+	found.failure = failure{} // it concerned the log that is being replaced
 	t.disk.world.marks.count(MarkInstallFinished)
 	if err := t.replaceLog(firsts, index); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func (t *Twin) finishInstall(found *knowledge, firsts []id.Index) ([]id.Index, e
 	return []id.Index{index + 1}, nil
 }
 
-// dropSnapshots removes what an installation left that never took effect.
+// dropSnapshots removes the files of installations that never took effect.
 func (t *Twin) dropSnapshots() error {
 	for _, index := range t.snapshots {
 		if err := t.device.unlink(t.file(snapshotFile(index))); err != nil {

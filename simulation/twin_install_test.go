@@ -15,9 +15,10 @@ type stop struct {
 	dies bool
 }
 
-func (s *stop) reached() bool { return s.left <= 0 }
+func (s *stop) recordGroupOffset() bool { return s.left <= 0 }
 
-// bootStopping begins a life of the disk that is stopped where at says, which may be changed while it lasts.
+// bootStopping opens a new instance of the disk that is interrupted as at specifies. at may be
+// changed later.
 func (w *World) bootStopping(t *testing.T, random *rand.Rand, at *stop) *Disk {
 	t.Helper()
 	strike := func(dies bool) func() int {
@@ -32,15 +33,16 @@ func (w *World) bootStopping(t *testing.T, random *rand.Rand, at *stop) *Disk {
 		}
 	}
 	d, err := openDisk(w, &Device{
-		volume: w.cluster.brokers[0].volume, random: random, room: func() int64 { return simulatedBytes }, plan: w.plan, trace: w.trace,
+		volume: w.cluster.brokers[0].volume, random: random, freeBytes: func() int64 { return simulatedBytes }, plan: w.plan, trace: w.trace,
 		crash: strike(true), fail: strike(false),
 	}, nil)
 	must(t, err)
 	return d
 }
 
-// TestTwinInstallStopped stops the installation of a snapshot at every storage step, by a kill, a power loss or an error, and
-// then its finishing likewise. The log opens to the old or to the new one, with the term and vote that were promised.
+// TestTwinInstallStopped interrupts the installation of a snapshot at every storage step, by a
+// kill, a power loss or an error, and then interrupts its recovery in the same way. The log must
+// open in the old or the new state, with its durable term and vote.
 func TestTwinInstallStopped(t *testing.T) {
 	if !apart(t) {
 		return
@@ -59,9 +61,11 @@ func TestTwinInstallStopped(t *testing.T) {
 	}
 }
 
-// installStopped stops one installation at a step, and its finishing at each of its steps; false when there is no such step.
-// Mode 1: the first step fails, otherwise the broker dies; 2: the power fails between them; 4: the second one fails. Modes 8
-// and 9 are one life: the first step fails, and in the second the broker dies, or it fails too.
+// installStopped interrupts one installation at a step, and its recovery at each of its steps. It
+// returns false if there is no such step. mode is a set of bits. With 1 the first step fails
+// instead of crashing the broker, with 2 the power fails between the two, and with 4 the second
+// step fails. Modes 8 and 9 use one instance: the first step fails, and the second crashes the
+// broker or fails too.
 func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 	for second := 1; ; second++ {
 		random := Streams{uint64(step*100 + second)}.Named(kind)
@@ -74,7 +78,7 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 		s.resume(t, log)
 		at = stop{left: step, dies: mode < 8 && mode&1 == 0}
 		err = s.installAt(t, log, kind)
-		if !at.reached() {
+		if !at.recordGroupOffset() {
 			must(t, err)
 			return false
 		}
@@ -94,9 +98,9 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 		log, err = d.Open(twinPartition, twinReplica)
 		if err == nil {
 			s.resume(t, log)
-			return true // its opening has fewer steps: all have been tried
+			return true // recovery has fewer steps, so all have been tried
 		}
-		if !at.reached() {
+		if !at.recordGroupOffset() {
 			t.Fatalf("%s, mode %d, step %d, then %d: %v", kind, mode, step, second, w.broken)
 		}
 		w.cluster.brokers[0].volume.PowerLoss(random, w.plan, "broker-a")
@@ -114,13 +118,13 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 	}
 }
 
-// prepared makes the log that a snapshot is to replace.
-func prepared(t *testing.T, w *World, random *rand.Rand, kind string) *scribe {
+// prepared creates the log that a snapshot will replace.
+func prepared(t *testing.T, w *World, random *rand.Rand, kind string) *logWriter {
 	t.Helper()
 	d := w.boot(t, random, 0, 0)
 	s := newScribe(random)
 	if kind == "empty" {
-		s = &scribe{random: random}
+		s = &logWriter{random: random}
 	}
 	must(t, d.Create(twinPartition, twinReplica, s.origin, s.state))
 	log, err := d.Open(twinPartition, twinReplica)
@@ -137,8 +141,8 @@ func prepared(t *testing.T, w *World, random *rand.Rand, kind string) *scribe {
 	return s
 }
 
-// installAt installs a snapshot where the kind of test wants it.
-func (s *scribe) installAt(t *testing.T, log partitions.Log, kind string) error {
+// installAt installs a snapshot at the position that kind names.
+func (s *logWriter) installAt(t *testing.T, log partitions.Log, kind string) error {
 	index := s.last() + 30
 	if kind == "within" {
 		index = 2 + id.Index(s.random.IntN(10))

@@ -13,8 +13,9 @@ import (
 	"troupe/wal"
 )
 
-// born writes the durable beginning of a log: the same files as wal's. Without birth it is empty.
-func (t *Twin) born(birth *partitions.Checkpoint, state partitions.HardState) error {
+// create durably writes the initial files of a log, the same as wal's. Without an initial
+// checkpoint the log is empty.
+func (t *Twin) create(initial *partitions.Checkpoint, state partitions.HardState) error {
 	for _, name := range t.device.volume.List(t.directory) {
 		if err := t.device.unlink(t.file(name)); err != nil {
 			return err
@@ -25,12 +26,12 @@ func (t *Twin) born(birth *partitions.Checkpoint, state partitions.HardState) er
 		bytes []byte
 	}
 	slot := wal.Slot{Sequence: 1, Replica: t.owner, HardState: state, Phase: wal.PhaseEmpty}
-	if birth != nil {
-		slot.Durable, slot.Phase = birth.Index, wal.PhaseBegun
+	if initial != nil {
+		slot.Durable, slot.Phase = initial.Index, wal.PhaseBegun
 	}
 	files := []content{{hardStateFile, wal.NewSlots(slot)}}
-	if birth != nil {
-		files = append(files, content{checkpointFile(birth.Index), wal.AppendCheckpoint(nil, t.owner, birth)})
+	if initial != nil {
+		files = append(files, content{checkpointFile(initial.Index), wal.AppendCheckpoint(nil, t.owner, initial)})
 	}
 	files = append(files, content{segmentFile(slot.Durable + 1), nil})
 	for _, f := range files {
@@ -47,8 +48,9 @@ func (t *Twin) born(birth *partitions.Checkpoint, state partitions.HardState) er
 	return t.device.syncDirectory(t.directory)
 }
 
-// open repairs and reads what is there: unfinished files go, the hard state and the newest checkpoint tell what is known,
-// wal.Survey decides what to believe, the rest is cut, and what is believed is made durable before anybody relies on it.
+// open recovers a log. It removes temporary files, reads the hard state and the newest checkpoint,
+// and lets wal.Survey decide which entries to keep. It truncates the rest, and makes the kept
+// entries durable before they are used.
 func (t *Twin) open(known *knowledge) error {
 	firsts, err := t.list()
 	if err != nil {
@@ -73,12 +75,12 @@ func (t *Twin) open(known *knowledge) error {
 	if !t.readable(firsts, newest) {
 		return fmt.Errorf("replica %d has segments %v and checkpoint %v: %w", t.owner, firsts, newest, partitions.ErrDamaged)
 	}
-	told := known.tell(newest)
-	segments, surveyed, err := t.load(firsts, told.Durable)
+	evidence := known.evidence(newest)
+	segments, surveyed, err := t.load(firsts, evidence.Durable)
 	if err != nil {
 		return err
 	}
-	verdict, err := wal.Survey(t.owner, segments[surveyed:], told)
+	verdict, err := wal.Survey(t.owner, segments[surveyed:], evidence)
 	if err != nil {
 		return err
 	}
@@ -90,13 +92,13 @@ func (t *Twin) open(known *knowledge) error {
 	if err != nil {
 		return err
 	}
-	t.believe(known.slot, newest)
+	t.recoverState(known.slot, newest)
 	t.terms = wal.KnownTerms{Found: t.recovered.Terms, Last: t.recovered.Last}
 	if base != nil {
 		t.terms.Base = base.Term
 	}
 	if t.recovered.Damage = worst(damage, verdict.Damage, t.discontinuity(segments[:surveyed]), unknown); t.recovered.Damage != nil {
-		t.recovered.Torn = 0 // nothing is cut
+		t.recovered.Torn = 0 // nothing is truncated
 		return nil
 	}
 	if err := t.repair(segments[surveyed:], verdict, known.poisoned); err != nil {
@@ -111,7 +113,7 @@ func (t *Twin) open(known *knowledge) error {
 	return t.dropSnapshots()
 }
 
-// readable tells whether there is a log to read from; of an empty one, that nothing else is there.
+// readable reports whether there is a log to read. An empty log must have no other files.
 func (t *Twin) readable(firsts []id.Index, newest *partitions.Checkpoint) bool {
 	if t.phase == wal.PhaseEmpty {
 		return slices.Equal(firsts, []id.Index{1}) && t.device.volume.Size(t.path(1)) == 0 && len(t.checkpoints)+len(t.bases) == 0
@@ -119,30 +121,32 @@ func (t *Twin) readable(firsts []id.Index, newest *partitions.Checkpoint) bool {
 	return newest != nil && len(firsts) > 0
 }
 
-// tell is what the files beside the segments, and this process, know.
-func (k *knowledge) tell(newest *partitions.Checkpoint) wal.Known {
-	index, _ := stands(newest)
-	told := wal.Known{
+// evidence returns what is known from the hard state, the newest checkpoint and this process's
+// earlier failures.
+func (k *knowledge) evidence(newest *partitions.Checkpoint) wal.Known {
+	index, _ := checkpointPosition(newest)
+	known := wal.Known{
 		Durable: max(k.slot.Durable, index), Commit: max(k.slot.HardState.Commit, index), Poisoned: k.poisoned,
 	}
 	if k.poisoned {
-		told.Durable = max(told.Durable, k.durable)
+		known.Durable = max(known.Durable, k.durable)
 	}
-	return told
+	return known
 }
 
-// stands tells where a checkpoint stands; nowhere when there is none.
-func stands(c *partitions.Checkpoint) (id.Index, id.Term) {
+// checkpointPosition returns a checkpoint's index and term, or zeros for nil.
+func checkpointPosition(c *partitions.Checkpoint) (id.Index, id.Term) {
 	if c == nil {
 		return 0, 0
 	}
 	return c.Index, c.Term
 }
 
-// list removes what is unfinished and returns the segments; it notes the checkpoints, bases and snapshots.
+// list removes temporary files, records the checkpoints, bases and snapshots, and returns the
+// segments.
 func (t *Twin) list() (firsts []id.Index, err error) {
 	for _, name := range t.device.volume.List(t.directory) {
-		if strings.HasSuffix(name, unfinished) {
+		if strings.HasSuffix(name, tempSuffix) {
 			if err := t.device.unlink(t.file(name)); err != nil {
 				return nil, err
 			}
@@ -167,7 +171,7 @@ func (t *Twin) list() (firsts []id.Index, err error) {
 	return firsts, nil
 }
 
-// loadCheckpoints returns the newest checkpoint that verifies, and the one just before the first segment.
+// loadCheckpoints returns the newest valid checkpoint, and the one just before the first segment.
 func (t *Twin) loadCheckpoints(firsts []id.Index) (newest, base *partitions.Checkpoint) {
 	take := func(name string) {
 		b, _ := t.device.volume.ReadFile(t.file(name))
@@ -191,8 +195,8 @@ func (t *Twin) loadCheckpoints(firsts []id.Index) (newest, base *partitions.Chec
 	return newest, base
 }
 
-// load reads all segments and tells the first that Survey needs: at least two, and further back while the durable index lies
-// before them.
+// load reads all segments, and returns the index of the first that Survey needs. It needs the last
+// two, and earlier ones back to the durable index.
 func (t *Twin) load(firsts []id.Index, durable id.Index) (segments []wal.SegmentBytes, surveyed int, err error) {
 	for i, first := range firsts {
 		b, err := t.device.volume.ReadFile(t.path(first))
@@ -207,11 +211,11 @@ func (t *Twin) load(firsts []id.Index, durable id.Index) (segments []wal.Segment
 	return segments, min(surveyed, max(len(firsts)-2, 0)), nil
 }
 
-// scan notes every entry up to the end that is believed, and the gaps where bytes do not verify. It returns damage where the
-// beginning of a term may lie in a gap.
+// scan records every entry up to the recovered end, and the gaps with corrupt bytes. It returns
+// damage if a gap may hide the start of a term.
 func (t *Twin) scan(segments []wal.SegmentBytes, last, end int) (unknown *partitions.Damage, err error) {
 	t.first = segments[0].First
-	if begins := t.begins(); begins != 0 {
+	if begins := t.baseIndex(); begins != 0 {
 		t.first = min(t.first, begins+1)
 	}
 	for i, s := range segments[:last+1] {
@@ -249,7 +253,7 @@ func (t *Twin) scan(segments []wal.SegmentBytes, last, end int) (unknown *partit
 	return unknown, nil
 }
 
-// frameAt parses the entry at a position: n bytes of length, then the frame.
+// frameAt parses the entry at a position: an n-byte length prefix, then the frame.
 func (t *Twin) frameAt(b []byte, at int) (frame wal.Frame, n, length int, err error) {
 	size, n := binary.Uvarint(b[at:])
 	if n <= 0 || size > uint64(len(b)-at-n) {
@@ -259,17 +263,18 @@ func (t *Twin) frameAt(b []byte, at int) (frame wal.Frame, n, length int, err er
 	return frame, n, int(size), err
 }
 
-// lose notes gaps for all entries below an index that were not found.
+// lose records all entries below an index that were not found as lost.
 func (t *Twin) lose(below id.Index) {
 	for t.last()+1 < below {
 		t.entries = append(t.entries, twinEntry{segment: t.segments[len(t.segments)-1].first, lost: true})
 	}
 }
 
-// discontinuity looks for what is missing in front of the segments surveyed, as far as names and sizes tell.
+// discontinuity detects missing entries before the surveyed segments, from file names and sizes
+// alone.
 func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 	first := t.recovered.First
-	newest, _ := stands(t.recovered.Newest)
+	newest, _ := checkpointPosition(t.recovered.Newest)
 	if first > newest+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentFile(first), Index: newest + 1,
@@ -278,7 +283,7 @@ func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 				first, newest),
 		}
 	}
-	if begins := t.begins(); begins != 0 && first > begins+1 || len(t.bases) > 0 && first != begins+1 {
+	if begins := t.baseIndex(); begins != 0 && first > begins+1 || len(t.bases) > 0 && first != begins+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentFile(first), Index: begins + 1,
 			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but was only trimmed up to entry %d",
@@ -296,8 +301,9 @@ func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 	return nil
 }
 
-// begins is the index behind which the log begins, by the names of its checkpoints; 0: they do not tell.
-func (t *Twin) begins() id.Index {
+// baseIndex returns the index after which the log starts according to the names of its checkpoints,
+// or 0 if there are none.
+func (t *Twin) baseIndex() id.Index {
 	if n := len(t.bases); n > 0 {
 		return t.bases[n-1]
 	}
@@ -307,7 +313,7 @@ func (t *Twin) begins() id.Index {
 	return 0
 }
 
-// worst picks the first damage that cannot be repaired in place, else the first.
+// worst returns the first damage of the most severe kind.
 func worst(found ...*partitions.Damage) (w *partitions.Damage) {
 	for _, d := range found {
 		if d != nil && (w == nil || d.Kind > w.Kind) {
@@ -317,7 +323,7 @@ func worst(found ...*partitions.Damage) (w *partitions.Damage) {
 	return w
 }
 
-// repair makes the files end where the verdict says, and what is believed durable.
+// repair truncates the files as the verdict says, and makes the kept entries durable.
 func (t *Twin) repair(segments []wal.SegmentBytes, v wal.Verdict, poisoned bool) error {
 	for i := len(segments) - 1; i > v.Segment; i-- {
 		if err := t.device.unlink(t.path(segments[i].First)); err != nil {
@@ -330,7 +336,8 @@ func (t *Twin) repair(segments []wal.SegmentBytes, v wal.Verdict, poisoned bool)
 	tail := segments[v.Segment]
 	switch {
 	case poisoned:
-		// The pages of this file may be marked clean without being on the disk: only a new file can be made durable.
+		// This file's pages may be marked clean without being on the disk. Only a new file can be
+		// made durable.
 		if err := t.device.replace(t.path(tail.First), tail.Bytes[:v.At]); err != nil {
 			return err
 		}
@@ -349,8 +356,8 @@ func (t *Twin) repair(segments []wal.SegmentBytes, v wal.Verdict, poisoned bool)
 	return t.rewrite(v)
 }
 
-// rewrite writes the entries above the durable index again, the same bytes in the same places, and syncs them: after a sync
-// that failed in an earlier life, another one alone would do nothing.
+// rewrite rewrites the entries above the durable index in place, and syncs them. After a failed
+// sync in an earlier instance, another sync alone would do nothing.
 func (t *Twin) rewrite(v wal.Verdict) error {
 	if v.Last == v.Durable {
 		return nil
@@ -378,10 +385,10 @@ func (t *Twin) rewrite(v wal.Verdict) error {
 	return nil
 }
 
-// believe fills in what was recovered.
-func (t *Twin) believe(slot wal.Slot, newest *partitions.Checkpoint) {
+// recoverState derives the recovered hard state.
+func (t *Twin) recoverState(slot wal.Slot, newest *partitions.Checkpoint) {
 	state := slot.HardState
-	index, term := stands(newest)
+	index, term := checkpointPosition(newest)
 	if n := len(t.recovered.Terms); n > 0 {
 		term = max(term, t.recovered.Terms[n-1].Term)
 	}

@@ -45,7 +45,7 @@ func (t *Twin) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error
 	for bytes := 0; lo < hi; lo++ {
 		e, err := t.read(int(lo - t.first))
 		if err != nil && len(entries) > 0 {
-			break // what verifies is returned; the next call meets the error
+			break // return the valid entries; the next call returns the error
 		}
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (t *Twin) Scrub(from id.Index) (next id.Index, bytes int64, err error) {
 	s, next := t.segments[n], t.segments[n+1].first
 	for at := max(s.first, t.first); at < next; at++ {
 		if _, err := t.read(int(at - t.first)); err != nil {
-			t.disk.world.unharmed(t.partition, t.owner, "a scrub", err)
+			t.disk.world.falseDamage(t.partition, t.owner, "a scrub", err)
 			return next, s.size, err
 		}
 	}
@@ -117,7 +117,7 @@ func (t *Twin) Scrub(from id.Index) (next id.Index, bytes int64, err error) {
 	return next, s.size, nil
 }
 
-// holding finds the first batch that ends above an offset.
+// holding returns the position of the first batch that ends above an offset.
 func (t *Twin) holding(from id.Offset) int {
 	return t.batchFrom(sort.Search(len(t.entries), func(i int) bool {
 		i = t.batchFrom(i)
@@ -125,7 +125,7 @@ func (t *Twin) holding(from id.Offset) int {
 	}))
 }
 
-// gapBefore finds an entry that does not verify between one and the batch before it: it may have been a batch.
+// gapBefore finds a lost entry between entry i and the preceding batch. It may have been a batch.
 func (t *Twin) gapBefore(i int) (int, bool) {
 	for i--; i >= 0 && !t.entries[i].batch; i-- {
 		if t.entries[i].lost {
@@ -139,7 +139,8 @@ func (t *Twin) lost(i int) error {
 	return fmt.Errorf("segment %s, entry %d: %w", segmentFile(t.entries[i].segment), t.first+id.Index(i), partitions.ErrDamaged)
 }
 
-// batchFrom finds the first batch at or behind an entry: others hold no offsets.
+// batchFrom returns the position of the first batch at or after entry i. Other entries hold no
+// offsets.
 func (t *Twin) batchFrom(i int) int {
 	for i < len(t.entries) && !t.entries[i].batch {
 		i++

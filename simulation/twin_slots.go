@@ -8,7 +8,7 @@ import (
 	"troupe/wal"
 )
 
-// twinSlots mirrors what wal keeps of a hard state file.
+// twinSlots mirrors wal's in-memory state of a hard state file.
 type twinSlots struct {
 	kept, noted wal.Slot
 	place       int
@@ -19,7 +19,8 @@ const (
 	scratchPlace = 2
 )
 
-// keep makes a slot durable: in the one that is neither the newest durable one nor the scratch slot, and then in the latter.
+// keep makes a slot durable in the place that is neither the newest durable one nor the scratch
+// place. It then also writes the scratch place.
 func (t *Twin) keep(s wal.Slot) error {
 	place := 1 - t.slots.place
 	s.Sequence = t.slots.noted.Sequence + 1
@@ -33,7 +34,7 @@ func (t *Twin) keep(s wal.Slot) error {
 	return t.scratch(s)
 }
 
-// scratch writes the scratch slot, and does not wait for the disk.
+// scratch writes the scratch slot without syncing it.
 func (t *Twin) scratch(s wal.Slot) error {
 	s.Sequence = t.slots.noted.Sequence + 1
 	if err := t.writeSlot(s, scratchPlace); err != nil {
@@ -53,15 +54,15 @@ func (t *Twin) renewSlots(s wal.Slot) error {
 	return t.device.replace(t.file(hardStateFile), wal.NewSlots(s))
 }
 
-// knowledge is what an opening knows beside the segments.
+// knowledge is what recovery knows from sources other than the segments.
 type knowledge struct {
-	doubt
-	doubted bool
-	slot    wal.Slot
-	kept    int // the place where slot is certainly durable; -1: none
+	failure
+	failed bool
+	slot   wal.Slot
+	kept   int // the place in which slot is certainly durable, or -1
 }
 
-// hardState reads the slot that stands. The damage it returns leaves something to read from.
+// hardState reads the current slot. If it returns damage, the log can still be read.
 func (t *Twin) hardState(known *knowledge) (damage *partitions.Damage, err error) {
 	b, _ := t.device.volume.ReadFile(t.file(hardStateFile))
 	known.slot, known.kept, err = wal.ReadSlots(b)
@@ -75,10 +76,10 @@ func (t *Twin) hardState(known *knowledge) (damage *partitions.Damage, err error
 	return nil, err
 }
 
-// ready gets ready to append.
-func (t *Twin) ready(known *knowledge, mend bool) error {
+// ready prepares the log for appending.
+func (t *Twin) ready(known *knowledge, torn bool) error {
 	slot, kept := known.slot, known.kept
-	switch whole := !known.doubted && !mend && slot.HardState == t.state && slot.Durable == t.durable; {
+	switch whole := !known.failed && !torn && slot.HardState == t.state && slot.Durable == t.durable; {
 	case !whole:
 		return t.restoreSlots(known, t.slot())
 	case kept < 0:
@@ -88,8 +89,9 @@ func (t *Twin) ready(known *knowledge, mend bool) error {
 	return t.device.syncDirectory(t.directory)
 }
 
-// restoreSlots writes a hard state to a new file: a failed sync in an earlier life may have left pages of the old one marked
-// clean. Where there is no room for one, and none failed, the old file must do.
+// restoreSlots writes a hard state to a new file, because a failed sync in an earlier instance may
+// have left pages of the old one marked clean. If the disk is full and no sync has failed, it
+// reuses the old file.
 func (t *Twin) restoreSlots(known *knowledge, s wal.Slot) error {
 	s.Sequence = known.slot.Sequence + 1
 	err := t.renewSlots(s)
@@ -97,14 +99,14 @@ func (t *Twin) restoreSlots(known *knowledge, s wal.Slot) error {
 		known.slot, known.kept = s, 0
 		return err
 	}
-	if err := t.device.unlink(t.file(hardStateFile + unfinished)); err != nil {
+	if err := t.device.unlink(t.file(hardStateFile + tempSuffix)); err != nil {
 		return err
 	}
 	return t.rewriteSlots(known, s)
 }
 
-// rewriteSlots writes a hard state into the file that is there. What was read may be in the page cache only: it is made durable in the
-// scratch place before another place is written to.
+// rewriteSlots writes a hard state to the existing file. The slot that was read may be only in the
+// page cache, so it is made durable in the scratch place before another place is overwritten.
 func (t *Twin) rewriteSlots(known *knowledge, s wal.Slot) error {
 	t.disk.world.marks.count(MarkSlotsInPlace)
 	b, _ := t.device.volume.ReadFile(t.file(hardStateFile))

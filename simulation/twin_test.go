@@ -21,19 +21,19 @@ var (
 	twinReplica   = id.Replica(41)
 )
 
-// twinWorld is a world with nothing but a disk in it.
+// twinWorld returns a world that has only a disk.
 func twinWorld(seed uint64, segmentBytes int) *World {
 	w := newWorld(Config{Seed: seed, Compaction: CompactionNever})
 	w.options.SegmentBytes = segmentBytes
 	return w
 }
 
-// boot begins a life of the disk.
+// boot opens a new instance of the disk.
 func (w *World) boot(t *testing.T, random *rand.Rand, crash, fail int) *Disk {
 	t.Helper()
 	var crashNow, failNow int
 	d, err := openDisk(w, &Device{
-		volume: w.cluster.brokers[0].volume, random: random, room: func() int64 { return simulatedBytes }, plan: w.plan, trace: w.trace,
+		volume: w.cluster.brokers[0].volume, random: random, freeBytes: func() int64 { return simulatedBytes }, plan: w.plan, trace: w.trace,
 		crash: func() int { return crashNow }, fail: func() int { return failNow },
 	}, nil)
 	must(t, err)
@@ -41,8 +41,8 @@ func (w *World) boot(t *testing.T, random *rand.Rand, crash, fail int) *Disk {
 	return d
 }
 
-// birth is how the log of one founder begins.
-func birth() (partitions.Checkpoint, partitions.HardState) {
+// initialState returns the initial checkpoint and hard state of a sole voter's log.
+func initialState() (partitions.Checkpoint, partitions.HardState) {
 	return partitions.Birth([]partitions.Placed{{Replica: twinReplica, Node: 5}})
 }
 
@@ -59,8 +59,9 @@ func testBatch(t *testing.T, random *rand.Rand, base id.Offset, at id.Timestamp)
 	return append([]byte(nil), built...), base + id.Offset(b.Count())
 }
 
-// scribe writes to a log as a replica would, and remembers what it wrote and what it was told is durable.
-type scribe struct {
+// logWriter writes to a log as a replica would, and remembers what it wrote and what was reported
+// durable.
+type logWriter struct {
 	random  *rand.Rand
 	written []partitions.Entry // from entry 2 on; those at or below origin are not in the log
 	state   partitions.HardState
@@ -69,32 +70,33 @@ type scribe struct {
 	durable      id.Index
 	durableState partitions.HardState
 	checkpoint   id.Index
-	// base is what the log continues from; dropping is the one it was last told of, which a crash may have lost.
+	// base is the checkpoint that the log continues from. dropping is the one last passed to
+	// DropFront, which a crash may have lost.
 	base, dropping id.Index
 	// origin is the checkpoint that everything written follows; nil while the log waits for its first snapshot.
 	origin *partitions.Checkpoint
-	// before is this scribe without a snapshot that may have taken effect or not.
-	before *scribe
+	// before is this writer's state without a snapshot that may or may not have taken effect.
+	before *logWriter
 }
 
-func newScribe(random *rand.Rand) *scribe {
-	c, state := birth()
-	return &scribe{
+func newScribe(random *rand.Rand) *logWriter {
+	c, state := initialState()
+	return &logWriter{
 		random: random, state: state, durable: c.Index, durableState: state, checkpoint: c.Index, base: c.Index, dropping: c.Index, origin: &c,
 	}
 }
 
-func (s *scribe) last() id.Index {
+func (s *logWriter) last() id.Index {
 	if s.origin == nil {
 		return 0
 	}
 	return 1 + id.Index(len(s.written))
 }
 
-func (s *scribe) end() id.Offset { return s.endAt(s.last()) }
+func (s *logWriter) end() id.Offset { return s.endAt(s.last()) }
 
-// endAt is the offset behind an entry.
-func (s *scribe) endAt(index id.Index) id.Offset {
+// endAt returns the offset after an entry.
+func (s *logWriter) endAt(index id.Index) id.Offset {
 	if s.origin == nil {
 		return 0
 	}
@@ -107,8 +109,8 @@ func (s *scribe) endAt(index id.Index) id.Offset {
 	return s.origin.NextOffset
 }
 
-// next makes a write: a few entries, a new term now and then, a higher commit index.
-func (s *scribe) next(t *testing.T) partitions.Write {
+// next returns a write with a few entries, sometimes a new term, and a higher commit index.
+func (s *logWriter) next(t *testing.T) partitions.Write {
 	s.write++
 	w := partitions.Write{Sequence: s.write}
 	if chance(s.random, 10) {
@@ -135,8 +137,8 @@ func (s *scribe) next(t *testing.T) partitions.Write {
 	return w
 }
 
-// step does one thing to a log.
-func (s *scribe) step(t *testing.T, log partitions.Log) error {
+// step applies one random operation to a log.
+func (s *logWriter) step(t *testing.T, log partitions.Log) error {
 	if s.origin == nil && chance(s.random, 50) {
 		s.state.Term++
 		s.state.Vote = id.Replica(s.random.IntN(3))
@@ -150,7 +152,7 @@ func (s *scribe) step(t *testing.T, log partitions.Log) error {
 		return log.Append([]partitions.Write{s.next(t), s.next(t)})
 	case 4:
 		if s.durable > s.checkpoint {
-			c, _ := birth()
+			c, _ := initialState()
 			c.Index, c.Term, c.NextOffset = s.durable, s.durableState.Term, s.end()
 			if err := log.SaveCheckpoint(&c); err != nil {
 				return err
@@ -171,7 +173,7 @@ func (s *scribe) step(t *testing.T, log partitions.Log) error {
 	return s.sync(log)
 }
 
-func (s *scribe) sync(log partitions.Log) error {
+func (s *logWriter) sync(log partitions.Log) error {
 	if err := log.Sync(); err != nil {
 		return err
 	}
@@ -179,15 +181,16 @@ func (s *scribe) sync(log partitions.Log) error {
 	return nil
 }
 
-func (s *scribe) append(log partitions.Log, writes ...partitions.Write) error {
+func (s *logWriter) append(log partitions.Log, writes ...partitions.Write) error {
 	if err := log.Append(writes); err != nil {
 		return err
 	}
 	return s.sync(log)
 }
 
-// install has a snapshot replace the log: one ahead of it, or within what is not committed. Sometimes entries follow at once.
-func (s *scribe) install(t *testing.T, log partitions.Log) error {
+// install replaces the log with a snapshot that is either ahead of it or within its uncommitted
+// entries. Sometimes entries follow in the same write.
+func (s *logWriter) install(t *testing.T, log partitions.Log) error {
 	index := s.state.Commit
 	if chance(s.random, 50) {
 		index = s.last()
@@ -195,9 +198,9 @@ func (s *scribe) install(t *testing.T, log partitions.Log) error {
 	return s.installBehind(t, log, index+1+id.Index(s.random.IntN(20)))
 }
 
-func (s *scribe) installBehind(t *testing.T, log partitions.Log, index id.Index) error {
+func (s *logWriter) installBehind(t *testing.T, log partitions.Log, index id.Index) error {
 	before := *s
-	c, _ := birth()
+	c, _ := initialState()
 	c.Index, c.NextOffset = index, s.end()+id.Offset(s.random.IntN(30))
 	s.state.Term++
 	s.state.Vote, s.state.Commit = id.Replica(s.random.IntN(3)), index
@@ -219,13 +222,13 @@ func (s *scribe) installBehind(t *testing.T, log partitions.Log, index id.Index)
 }
 
 // drop removes some of the front.
-func (s *scribe) drop(log partitions.Log) error {
+func (s *logWriter) drop(log partitions.Log) error {
 	below := s.base + id.Index(s.random.IntN(int(s.checkpoint-s.base)+1))
 	end, err := log.FrontEnd(s.end(), below)
 	if err != nil || end <= s.base {
 		return err
 	}
-	c, _ := birth()
+	c, _ := initialState()
 	c.Index, c.Term = end, s.written[end-2].Term
 	c.NextOffset = s.endAt(end)
 	s.dropping = end
@@ -236,8 +239,8 @@ func (s *scribe) drop(log partitions.Log) error {
 	return nil
 }
 
-// resume holds what was recovered to what was promised, and goes on from there.
-func (s *scribe) resume(t *testing.T, log partitions.Log) {
+// resume checks the recovered log against what was durable, and continues from there.
+func (s *logWriter) resume(t *testing.T, log partitions.Log) {
 	t.Helper()
 	r := log.Recovered()
 	if r.Damage != nil {
@@ -281,7 +284,7 @@ func (s *scribe) resume(t *testing.T, log partitions.Log) {
 	s.state, s.durable, s.durableState, s.checkpoint = r.HardState, r.Last, r.HardState, r.Newest.Index
 }
 
-// sameEntries compares whole payloads first: go-cmp takes them byte by byte.
+// sameEntries compares whole payloads first, because go-cmp compares them byte by byte.
 func sameEntries(t *testing.T, want, got []partitions.Entry) {
 	t.Helper()
 	same := func(a, b partitions.Entry) bool {
@@ -298,11 +301,11 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 	for seed := range 5 * seeds() { // each is short, and a drop is rarely interrupted
 		random := Streams{seed}.Named("test")
 		w := twinWorld(seed, 1<<between(random, 11, 15))
-		c, state := birth()
+		c, state := initialState()
 		d := w.boot(t, random, 0, 0)
 		s := newScribe(random)
 		if chance(random, 50) {
-			s = &scribe{random: random}
+			s = &logWriter{random: random}
 			must(t, d.Create(twinPartition, twinReplica, nil, s.state))
 		} else {
 			must(t, d.Create(twinPartition, twinReplica, &c, state))
@@ -315,7 +318,7 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 			for range 3 {
 				log, err := d.Open(twinPartition, twinReplica)
 				if err != nil {
-					continue // it dies, or fails: opened again
+					continue // it crashed or failed, so open it again
 				}
 				s.resume(t, log)
 				for range random.IntN(40) {
@@ -341,7 +344,7 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 	t.Logf("faults: %v", faults)
 	t.Logf("marks: %v", marks)
 	if testing.Short() {
-		return // too few seeds to demand the rare ones
+		return // too few seeds to require the rare cases
 	}
 	for _, m := range []Mark{MarkTearCut, MarkReplay, MarkCheckpoint, MarkRoll, MarkReopenAfterError, MarkFrontDropped, MarkDropFinished, MarkInstalled, MarkInstallFinished} {
 		if marks[m] == 0 {
@@ -355,12 +358,13 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 	}
 }
 
-// A segment that began in the same group of writes in which its first entries are replaced keeps its name.
+// A segment keeps its name if its first entries are replaced in the same group of writes that
+// started it.
 func TestTwinCutBehindAFreshSegment(t *testing.T) {
 	for seed := range uint64(20) {
 		random := Streams{seed}.Named("test")
 		w := twinWorld(seed, 2048)
-		c, state := birth()
+		c, state := initialState()
 		d := w.boot(t, random, 0, 0)
 		must(t, d.Create(twinPartition, twinReplica, &c, state))
 		log, err := d.Open(twinPartition, twinReplica)

@@ -9,13 +9,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// In some runs a part of the brokers has the first release's program when the cluster is founded: they refuse what that refuses, and are
-// replaced by today's one by one, under load and in the end. No broker may meet what only a newer program knows (logbook), and once none
-// of the first release is left the cluster's feature level rises.
+// In some runs, some brokers run an earlier release when the cluster is created, and reject what
+// that release rejects. They are upgraded one by one, under load and at the end. No broker may
+// encounter data that requires a newer version (see logbook). Once all are upgraded, the cluster's
+// feature level rises.
 
-// drawEarlier draws which of so many brokers run the first release's program at first.
+// drawEarlier draws the brokers that start with an earlier release.
 func drawEarlier(r *rand.Rand, nodes int) []int {
-	if nodes == 1 || !chance(r, 40) { // one without links to others never looks whether they know more
+	if nodes == 1 || !chance(r, 40) { // a broker without peers never checks their versions
 		return nil
 	}
 	earlier := r.Perm(nodes)[:between(r, 1, nodes)]
@@ -23,65 +24,67 @@ func drawEarlier(r *rand.Rand, nodes int) []int {
 	return earlier
 }
 
-// raiseAfter is how long all brokers must have known a feature level in a run. It is as long as gossip takes when nothing holds it up.
+// raiseAfter is how long all brokers must support a feature level before it is raised. It equals
+// the maximum gossip delay without faults.
 const raiseAfter = time.Second
 
-// begins is the feature level that the cluster is founded at.
-func (c *Cluster) begins() id.Level {
+// initialLevel returns the feature level at which the cluster is created.
+func (c *Cluster) initialLevel() id.Level {
 	if len(c.world.options.Earlier) > 0 {
 		return c.world.options.EarlierLevel
 	}
 	return catalog.NewestLevel
 }
 
-// says is the feature level that a broker's gossip tells of: the first release tells none.
-func (b *Broker) says() id.Level {
-	if b.knows == catalog.FirstLevel {
+// gossipLevel returns the feature level that a broker announces. The first release announces none.
+func (b *Broker) gossipLevel() id.Level {
+	if b.maxLevel == catalog.FirstLevel {
 		return 0
 	}
-	return b.knows
+	return b.maxLevel
 }
 
-// upgrade replaces the program of a broker that has the first release's, if one is left: while it is down, or after it has stopped in
-// order.
+// upgrade upgrades one broker that runs an earlier release, if any is left. A running broker is
+// first stopped gracefully.
 func (c *Cluster) upgrade(planned bool) {
 	for _, b := range c.present() {
-		able := b.life.over || b.Up() && !b.life.paused
-		if b.knows == catalog.NewestLevel || b.upgrades || !able {
+		able := b.instance.over || b.Up() && !b.instance.paused
+		if b.maxLevel == catalog.NewestLevel || b.upgrades || !able {
 			continue
 		}
 		if planned && !c.world.plan.strike(FaultUpgrade, b.name) {
 			return
 		}
-		if b.upgrades = true; !b.life.over {
+		if b.upgrades = true; !b.instance.over {
 			b.stop()
 		}
 		return
 	}
 }
 
-// restHalfUpgraded is how long a cluster with both programs is left alone, without any fault: its feature level must not rise.
+// restHalfUpgraded is how long a cluster with both versions runs without faults. Its feature level
+// must not rise meanwhile.
 const restHalfUpgraded = 4 * raiseAfter
 
-// finishUpgrade replaces the programs that are left, each once the broker before is back.
+// finishUpgrade upgrades the remaining brokers, each once the previous one is back.
 func (c *Cluster) finishUpgrade() {
 	if !c.earlier() {
 		return
 	}
 	if c.Up() {
 		c.upgrade(false)
-		c.world.healed = c.world.scheduler.Now() // it may have led something
+		c.world.healed = c.world.scheduler.Now() // it may have been a leader
 	}
-	c.world.scheduler.At(c.own, lookEvery, c.finishUpgrade)
+	c.world.scheduler.At(c.scope, pollInterval, c.finishUpgrade)
 }
 
-// earlier tells whether some broker still has the first release's program.
+// earlier reports whether any broker still runs an earlier release.
 func (c *Cluster) earlier() bool {
-	return slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.knows != catalog.NewestLevel })
+	return slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.maxLevel != catalog.NewestLevel })
 }
 
-// raised tells that every broker knows that the feature level has risen, or that one is away for ever of which nobody can know what it
-// runs.
+// raised reports whether the upgrade is over: every broker sees the newest feature level, or a lost
+// broker, whose version may be unknown, can hold the level back.
 func (c *Cluster) raised() bool {
 	s := c.world.operator.catalog()
 	if !c.Up() || c.earlier() || s == nil {

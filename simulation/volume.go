@@ -11,23 +11,25 @@ import (
 // pageSize is the unit in which an operating system writes a file back to its disk.
 const pageSize = 4096
 
-// Volume is a file system in memory, made of real bytes, that keeps apart what a program sees and what a power loss would
-// leave. Names are full paths; a directory is whatever stands before the last slash of a name.
+// Volume is an in-memory file system that distinguishes what a program sees from what is durable.
+// Names are full paths, and a directory is the part of a name before its last slash.
 type Volume struct {
 	files map[string]*file // as a program sees them
-	// durable is what the directories on disk say; pending is what happened to them since they were last synced, in order.
+	// durable holds the directory entries on disk. pending holds the unsynced changes to them, in
+	// order.
 	durable map[string]*file
 	pending []rename
 }
 
-// file is one file's bytes. Where dirty has no page, data and synced are the same.
+// file holds a file's contents. data and synced differ only in dirty pages.
 type file struct {
 	data   []byte // as a program reads them
 	synced []byte // as of the last sync
 	dirty  map[int]bool
 }
 
-// rename is one change of a directory: a file got a name (from empty), lost it (to empty), or changed it.
+// rename is one change to a directory: a creation (from is empty), a removal (to is empty) or a
+// rename.
 type rename struct {
 	from, to string
 	file     *file
@@ -38,17 +40,17 @@ func NewVolume() *Volume {
 	return &Volume{files: map[string]*file{}, durable: map[string]*file{}}
 }
 
-// Create makes an empty file, replacing one of that name.
+// Create creates an empty file, replacing any of that name.
 func (v *Volume) Create(name string) {
 	f := &file{dirty: map[int]bool{}}
 	v.files[name] = f
 	v.pending = append(v.pending, rename{to: name, file: f})
 }
 
-// Exists tells whether a program finds a file.
+// Exists reports whether a file is visible to a program.
 func (v *Volume) Exists(name string) bool { return v.files[name] != nil }
 
-// ReadFile returns a file's bytes, which the caller must not change. It returns fs.ErrNotExist where there is none.
+// ReadFile returns a file's bytes, which the caller must not change, or fs.ErrNotExist.
 func (v *Volume) ReadFile(name string) ([]byte, error) {
 	if f := v.files[name]; f != nil {
 		return f.data, nil
@@ -56,7 +58,7 @@ func (v *Volume) ReadFile(name string) ([]byte, error) {
 	return nil, fmt.Errorf("read %s: %w", name, fs.ErrNotExist)
 }
 
-// Size tells how long a file is; 0 where there is none.
+// Size returns a file's size, or 0 if it does not exist.
 func (v *Volume) Size(name string) int64 {
 	if f := v.files[name]; f != nil {
 		return int64(len(f.data))
@@ -64,7 +66,8 @@ func (v *Volume) Size(name string) int64 {
 	return 0
 }
 
-// Synced returns the bytes of a file that a power loss cannot take any more: none if its name could be lost.
+// Synced returns the bytes of a file that would survive a power loss, or nil if its name is not
+// durable.
 func (v *Volume) Synced(name string) []byte {
 	if f := v.durable[name]; f != nil {
 		return f.synced
@@ -91,7 +94,7 @@ func (v *Volume) WriteAt(name string, at int64, b []byte) error {
 	return nil
 }
 
-// Append writes bytes behind the last.
+// Append writes bytes at the end of a file.
 func (v *Volume) Append(name string, b []byte) error {
 	f := v.files[name]
 	if f == nil {
@@ -100,8 +103,8 @@ func (v *Volume) Append(name string, b []byte) error {
 	return v.WriteAt(name, int64(len(f.data)), b)
 }
 
-// Truncate cuts a file. Like a name, a file's length survives a power loss only once it is synced; the simulation lets a cut
-// survive at once or not at all.
+// Truncate shortens a file. The new length is durable only after a sync. In a power loss, a
+// truncation survives entirely or not at all.
 func (v *Volume) Truncate(name string, size int64) error {
 	f := v.files[name]
 	if f == nil {
@@ -114,7 +117,7 @@ func (v *Volume) Truncate(name string, size int64) error {
 	return nil
 }
 
-// Sync makes a file's bytes durable; not its name.
+// Sync makes a file's contents durable, but not its name.
 func (v *Volume) Sync(name string) error {
 	f := v.files[name]
 	if f == nil {
@@ -137,7 +140,8 @@ func (f *file) sync() {
 	clear(f.dirty)
 }
 
-// Forget is what a kernel does after a failed sync: the pages are dropped, and reads show what the disk has.
+// Forget does what the kernel does after a failed fsync: it drops the dirty pages, so that reads
+// return the synced bytes.
 func (v *Volume) Forget(name string) {
 	if f := v.files[name]; f != nil {
 		f.data = slices.Clone(f.synced)
@@ -145,7 +149,7 @@ func (v *Volume) Forget(name string) {
 	}
 }
 
-// Rename gives a file another name, replacing what had it.
+// Rename renames a file, replacing any file of the new name.
 func (v *Volume) Rename(from, to string) error {
 	f := v.files[from]
 	if f == nil {
@@ -157,13 +161,13 @@ func (v *Volume) Rename(from, to string) error {
 	return nil
 }
 
-// Unlink takes a file's name away.
+// Unlink removes a file's name.
 func (v *Volume) Unlink(name string) {
 	delete(v.files, name)
 	v.pending = append(v.pending, rename{from: name})
 }
 
-// SyncDirectory makes every change of the names directly in a directory durable.
+// SyncDirectory makes all changes to a directory's entries durable.
 func (v *Volume) SyncDirectory(directory string) {
 	v.pending = slices.DeleteFunc(v.pending, func(r rename) bool {
 		if r.directory() != directory {
@@ -174,7 +178,7 @@ func (v *Volume) SyncDirectory(directory string) {
 	})
 }
 
-// List returns the names directly in a directory, without it, sorted.
+// List returns the sorted base names of a directory's files.
 func (v *Volume) List(directory string) []string {
 	var names []string
 	for name := range v.files {
@@ -195,7 +199,7 @@ func (r rename) apply(names map[string]*file) {
 	}
 }
 
-// directory is where the change happens; nothing is ever moved from one to another.
+// directory returns the directory of the change. Files never move between directories.
 func (r rename) directory() string { return directoryOf(max(r.from, r.to)) }
 
 func directoryOf(name string) string {

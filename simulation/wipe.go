@@ -8,8 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// wipe takes a broker's disk, with its name and everything that was promised on it. What comes back is another broker, with an
-// empty disk: it refills under new ids.
+// wipe destroys a broker's disk, with its node ID and all its data. The machine returns as a new
+// broker with an empty disk, and gets replicas with new IDs.
 func (c *Cluster) wipe(b *Broker) {
 	w := c.world
 	lost, permitted := c.heldBy(b.identity)
@@ -24,43 +24,45 @@ func (c *Cluster) wipe(b *Broker) {
 	w.operator.writeOff(b, was)
 }
 
-// replace puts another broker in a broker's place, which was lost with these replicas.
+// replace replaces a broker with a new one, and records its replicas as lost.
 func (c *Cluster) replace(b *Broker, lost map[id.Partition]id.Replica) {
 	w := c.world
-	for p, r := range lost { // any order: each is noted alone
-		w.damageMap.harm(p, r)
+	for p, r := range lost { // any order: the replicas are independent
+		w.damageMap.markDamaged(p, r)
 	}
 	w.trace.event(b.name, "wiped", "%d replicas lost", len(lost))
 	c.renew(b, "after losing its disk")
 }
 
-// renew ends a broker, and has its machine come back as another, with an empty disk.
+// renew powers a broker off, and gives its machine a new node ID and an empty disk.
 func (c *Cluster) renew(b *Broker, why string) {
 	b.losePower(why)
 	c.renewed++
 	b.identity = firstNode + id.Node(100*c.renewed+b.number)
 	b.newDisk()
-	b.logs, b.knows = nil, catalog.NewestLevel // whoever sets up a machine takes today's program
+	b.logs, b.maxLevel = nil, catalog.NewestLevel // a new machine gets the current version
 }
 
-// lostAtBirth notes which replicas of a topic are to live on brokers that lost their disks, and their names, while it was made.
-func (c *Cluster) lostAtBirth(t *catalog.Topic) {
+// markLostAtCreation records the replicas of a new topic whose brokers were wiped while it was
+// being created.
+func (c *Cluster) markLostAtCreation(t *catalog.Topic) {
 	for n, p := range t.Partitions {
 		for _, placed := range p.Replicas {
 			if !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.identity == placed.Node }) {
-				c.world.damageMap.harm(id.Partition{Topic: t.ID, Number: int32(n)}, placed.Replica)
+				c.world.damageMap.markDamaged(id.Partition{Topic: t.ID, Number: int32(n)}, placed.Replica)
 			}
 		}
 	}
 }
 
-// heldBy lists the replicas that a node holds of living partitions, if all of them may be lost at once.
+// heldBy lists a node's replicas of live partitions, and reports whether all of them may be lost at
+// once.
 func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permitted bool) {
 	lost = map[id.Partition]id.Replica{}
-	living := c.world.livingPartitions()
+	living := c.world.livePartitions()
 	for _, r := range c.world.replicas.replicas { // all or nothing: the order does not matter
 		if r.node == node && !slices.Contains(living, r.partition) && !c.world.deleted[id.Partition{Topic: r.partition.Topic}] {
-			return nil, false // of a topic whose creation no client knows of yet
+			return nil, false // no client has seen this topic's creation yet
 		}
 	}
 	for _, p := range living {
@@ -69,8 +71,8 @@ func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permit
 			return nil, false
 		}
 		on := func(m partitions.Placed) bool { return m.Node == node }
-		if _, newest := c.leads(p); slices.ContainsFunc(newest.shown.Status().Learners, on) {
-			return nil, false // it may vote in a moment
+		if _, newest := c.leads(p); slices.ContainsFunc(newest.owner.Status().Learners, on) {
+			return nil, false // it may become a voter at any moment
 		}
 		i := slices.IndexFunc(members, on)
 		if i < 0 {

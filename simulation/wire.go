@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Wire is one connection between a client and the broker. Payloads arrive in the order in which they were sent, each late by
-// a drawn delay, until the wire is cut: then what was on its way is gone, and both ends learn of it.
+// Wire is a connection between a client and a broker. Payloads arrive in order, each after a random
+// delay. When the wire is cut, payloads in flight are lost and both ends are notified.
 type Wire struct {
 	scheduler *Scheduler
 	random    *rand.Rand
-	life      *Life
+	instance  *Life
 	client    *Life
-	host      *Life // the broker's: what arrives while it is paused waits
+	host      *Life // the broker's instance; payloads wait while it is paused
 	up, down  lane
-	// hungUp tells the client that the wire was cut, torn the broker.
+	// hungUp notifies the client that the wire was cut, and torn notifies the broker.
 	hungUp, torn func()
 	abandoned    bool
 }
@@ -28,23 +28,23 @@ type lane struct {
 // slowestWire bounds the delay of one payload.
 const slowestWire = 5 * time.Millisecond
 
-// Send puts a payload of the client's on its way to the broker.
+// Send sends a payload from the client to the broker.
 func (w *Wire) Send(payload []byte) { w.put(&w.up, payload) }
 
-// Answer puts a payload of the broker's on its way to the client.
+// Answer sends a payload from the broker to the client.
 func (w *Wire) Answer(payload []byte) { w.put(&w.down, payload) }
 
 func (w *Wire) put(l *lane, payload []byte) {
-	if w.life.over {
+	if w.instance.over {
 		return
 	}
 	l.queue = append(l.queue, payload)
-	w.scheduler.At(w.life, w.delay(), func() { w.arrive(l) })
+	w.scheduler.At(w.instance, w.delay(), func() { w.arrive(l) })
 }
 
 func (w *Wire) arrive(l *lane) {
 	if l == &w.up && w.host.paused {
-		w.host.hold(w.life, func() { w.arrive(l) })
+		w.host.hold(w.instance, func() { w.arrive(l) })
 		return
 	}
 	head := l.queue[0]
@@ -54,12 +54,12 @@ func (w *Wire) arrive(l *lane) {
 
 func (w *Wire) delay() time.Duration { return time.Duration(w.random.Int64N(int64(slowestWire))) }
 
-// Cut ends the wire. The broker learns of it at once, the client a little later; each once.
+// Cut closes the wire. The broker is notified immediately and the client a little later, each once.
 func (w *Wire) Cut() {
-	if w.life.over {
+	if w.instance.over {
 		return
 	}
-	w.life.over = true
+	w.instance.over = true
 	w.up.queue, w.down.queue = nil, nil
 	if w.host.paused {
 		w.host.hold(w.host, w.torn)
@@ -80,11 +80,11 @@ func (w *Wire) abandon(delay time.Duration) {
 	w.scheduler.At(w.client, w.delay(), w.hungUp)
 	w.abandoned, w.hungUp, w.down.arrives = true, func() {}, func([]byte) {}
 	w.up.arrives = func(payload []byte) { late = append(late, payload) }
-	w.scheduler.At(w.life, delay, func() {
+	w.scheduler.At(w.instance, delay, func() {
 		w.up.arrives = arrives
 		for _, payload := range late {
 			w.Send(payload)
 		}
-		w.scheduler.At(w.life, time.Second, w.Cut)
+		w.scheduler.At(w.instance, time.Second, w.Cut)
 	})
 }

@@ -13,10 +13,10 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// World is everything of one run.
+// World holds the complete state of one run.
 type World struct {
 	streams      Streams
-	realFiles    bool // or else the twin keeps the logs
+	realFiles    bool // otherwise the twin stores the logs
 	options      Options
 	trace        *Trace
 	scheduler    *Scheduler
@@ -34,7 +34,7 @@ type World struct {
 	producers    []*Producer
 	consumers    []*Consumer
 	members      []*Member
-	given        map[given]string // the member that was told so
+	owners       map[owners]string // the member to which each was assigned
 	leaderProbe  *leaderProbe
 	operator     *Operator
 	security     *securityAdmin
@@ -42,78 +42,80 @@ type World struct {
 	kafka        kafkaAddresses
 	values       oracle.Value
 	ids          map[id.Producer]bool
-	asked        map[string]askedCompaction    // by topic name
-	keyed        map[oracle.Value]batch.Record // the records that were sent to topics with keys
-	loaded       time.Duration                 // when load began
-	lonely       time.Duration                 // until when a topic of one replica may be made of which nobody knows
-	healed       time.Duration                 // when trouble ended, or the last broker left after that
-	// wrongClocks are those that brokers have had, in the order in which they went wrong.
+	requested    map[string]requestedCompaction // by topic name
+	keyed        map[oracle.Value]batch.Record  // the records that were sent to topics with keys
+	loaded       time.Duration                  // when the load started
+	lonely       time.Duration                  // until then, a topic with one replica may be created without any client knowing
+	healed       time.Duration                  // when the faults ended, or a broker last went down after that
+	// wrongClocks lists all clock offsets that brokers have had, in the order in which they
+	// started.
 	wrongClocks []*oracle.WrongClock
-	// load tells clients to go on; trouble lets faults happen.
-	load, trouble bool
-	// broken is the first promise found broken; it ends the run.
+	// load keeps the clients running. injecting enables faults.
+	load, injecting bool
+	// broken is the first violation. It ends the run.
 	broken *oracle.Violation
 }
 
-// Topic is one life of a topic's name, as the clients know it.
+// Topic is the clients' view of one topic. A topic that is recreated under the same name is another
+// Topic.
 type Topic struct {
 	Name       string
 	ID         id.TopicID
-	Born       int32 // partitions that it was created with
-	Partitions int32 // that were acknowledged: at least Born
-	Wanted     int32 // partitions that were asked for: at least Partitions
-	Replicas   int   // of each partition
-	// Deleted is set when somebody begins to delete it: from then on, nothing of it need be there.
+	Born       int32 // the initial number of partitions
+	Partitions int32 // the acknowledged number, at least Born
+	Wanted     int32 // the requested number, at least Partitions
+	Replicas   int   // the replication factor
+	// Deleted is set when its deletion is first requested. From then on, it may be missing.
 	Deleted bool
-	// Gone is set when that was acknowledged: from then on, it must not be there.
+	// Gone is set when its deletion is acknowledged. From then on, it must be missing.
 	Gone bool
 }
 
-// Options are what a seed draws for its run.
+// Options are the parameters that a seed draws for its run.
 type Options struct {
 	Nodes          int // brokers
-	Topics         int // that live as long as the run
-	Partitions     int // at most, of each
+	Topics         int // that exist for the whole run
+	Partitions     int // the maximum initial number per topic
 	Producers      int // at least one idempotent
 	Consumers      int //
-	KafkaProducers int // that speak Kafka's protocol
+	KafkaProducers int // that use the Kafka protocol
 	KafkaConsumers int // likewise
 	// UncommittedBytes limits what a leader has proposed and not applied. If it is not 0, a pipeliner exceeds it.
 	UncommittedBytes int
 	Members          int           // of consumer groups
-	Groups           int           // that they are in
-	Pace             time.Duration // mean time between two things a client does
-	Patience         time.Duration // how long a client waits for an answer
+	Groups           int           // consumer groups
+	Pace             time.Duration // mean time between two operations of a client
+	Patience         time.Duration // the clients' request timeout
 	ValueBits        int           // a record's value has at most 2 to the power of this many bytes
 	SegmentBytes     int           // of a log
 	Checkpoint       int           // bytes applied between two checkpoints
 	Tail             int           // bytes of applied entries kept in memory
-	SlowDisk         time.Duration // the longest storage job
-	CrashEvery       time.Duration // mean
+	SlowDisk         time.Duration // the maximum duration of a storage job
+	CrashEvery       time.Duration // mean time between two crashes
 	CutEvery         time.Duration // mean time between two cut connections
-	DiskCrash        int           // in 10,000 storage steps: the broker dies inside
-	DiskError        int           // in 10,000 storage steps: a write or sync fails
+	DiskCrash        int           // crashes per 10,000 storage operations
+	DiskError        int           // I/O errors per 10,000 storage operations
 	TrimEvery        time.Duration // mean time between two deletions of old records; 0: none
-	Damage           int           // in 100 power losses: something durable is damaged
-	FullEvery        time.Duration // mean time between two times in which the disk is full; 0: none
-	RestAfter        time.Duration // without writes, until a log rests
-	AwakeLogs        int           // that hold files open at one time, with real files; 0: any number
-	PauseEvery       time.Duration // mean time between two brokers that stand still
-	ClockEvery       time.Duration // mean time between two clocks that go wrong
+	Damage           int           // percentage of power losses that corrupt durable data
+	FullEvery        time.Duration // mean time between two full disks; 0: never
+	RestAfter        time.Duration // idle time after which a log releases its memory
+	AwakeLogs        int           // the maximum number of logs with open files, with real files; 0: no limit
+	PauseEvery       time.Duration // mean time between two pauses
+	ClockEvery       time.Duration // mean time between two clock faults
 	PanicEvery       time.Duration // mean time between two panics of an actor
-	RestartEvery     time.Duration // mean time between two rolling restarts, and between two power losses of all
-	WipeEvery        time.Duration // mean time between two brokers that lose their disks
-	ReplaceAfter     time.Duration // without a broker, until its replicas are made anew elsewhere
-	GossipEvery      time.Duration // mean time between two errors of somebody's view
-	ChangeEvery      time.Duration // mean time between two changes of who holds what, or of who is in the cluster
+	RestartEvery     time.Duration // mean time between two rolling restarts, and between two blackouts
+	WipeEvery        time.Duration // mean time between two wiped disks
+	ReplaceAfter     time.Duration // how long a broker may be down before its replicas are replaced
+	GossipEvery      time.Duration // mean time between two gossip faults
+	ChangeEvery      time.Duration // mean time between two operations of the operator
 	Late             int           // brokers that join later
-	Earlier          []int         // brokers that run an earlier release's program at first
+	Earlier          []int         // brokers that start with an earlier release
 	EarlierLevel     id.Level      // the feature level of that release
-	UpgradeEvery     time.Duration // mean time between two of them that get today's
+	UpgradeEvery     time.Duration // mean time between two broker upgrades
 	Weather          Weather       // of the network between brokers
 	ScrubBytes       int64         // of old segments verified in a second; 0: none
 	CatchUpBytes     int64         // read in a second for followers that have fallen behind
-	RoughBirth       bool          // faults happen from the first moment, while the cluster is founded
+	RoughBirth       bool          // faults start immediately, while the cluster is bootstrapped
 	// Compaction is set if records have keys and some topics are compacted, with these limits.
 	Compaction       bool
 	CompactionLimits compaction.Limits
@@ -122,10 +124,10 @@ type Options struct {
 	Transactions     TransactionOptions
 	Queues           QueueOptions
 	Journal          JournalOptions
-	Faults           FaultSet // that may happen
+	Faults           FaultSet // the enabled kinds
 }
 
-// drawNodes draws how many brokers there are.
+// drawNodes draws the number of brokers.
 func drawNodes(r *rand.Rand) int {
 	switch {
 	case chance(r, 35):
@@ -136,7 +138,7 @@ func drawNodes(r *rand.Rand) int {
 	return between(r, 4, 5)
 }
 
-// drawLate draws how many of so many brokers join later: three found the cluster at least.
+// drawLate draws the number of brokers that join later. At least three are there from the start.
 func drawLate(r *rand.Rand, nodes int) int {
 	if nodes <= 3 {
 		return 0
@@ -176,7 +178,8 @@ func drawOptions(r *rand.Rand) Options {
 	return o
 }
 
-// drawAwake draws how many of a broker's logs may hold files open: in half of the runs fewer than it has.
+// drawAwake draws the limit on a broker's logs with open files. In half of the runs it is low, and
+// otherwise there is none.
 func drawAwake(r *rand.Rand) int {
 	if chance(r, 50) {
 		return 0
@@ -186,7 +189,7 @@ func drawAwake(r *rand.Rand) int {
 
 func (w *World) newClient(name string) *Client {
 	w.clients++
-	return &Client{world: w, name: name, life: &Life{}, random: w.streams.Named(name + "'s brokers")}
+	return &Client{world: w, name: name, instance: &Life{}, random: w.streams.Named(name + "'s brokers")}
 }
 
 func (w *World) newValue() oracle.Value {
@@ -209,18 +212,20 @@ func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replic
 	return t
 }
 
-// several tells that there are other brokers: then one may answer that does not know the newest.
+// several reports whether the run has several brokers, so that a response may come from one with
+// outdated state.
 func (w *World) several() bool { return len(w.cluster.brokers) > 1 }
 
-// unsettled tells that a broker may not know yet what others do: there are several, and there is or was trouble just now.
+// unsettled reports whether brokers may disagree: there are several, and the load or the faults
+// have not ended, or only recently.
 func (w *World) unsettled() bool {
-	return w.several() && (w.trouble || w.load || w.scheduler.Now() < w.healed+settleTime)
+	return w.several() && (w.injecting || w.load || w.scheduler.Now() < w.healed+settleTime)
 }
 
-// settleTime is how long after the last fault everybody knows everything.
+// settleTime is how long after the last fault all brokers are up to date.
 const settleTime = 10 * time.Second
 
-// newProducerID holds the broker to giving each producer id once.
+// newProducerID checks that no producer ID is assigned twice.
 func (w *World) newProducerID(p id.Producer) {
 	if w.ids[p] {
 		w.violate(oracle.NewViolation("producer-id-reused", "producer ID %d was assigned twice", p))
@@ -228,7 +233,8 @@ func (w *World) newProducerID(p id.Producer) {
 	w.ids[p] = true
 }
 
-// violate notes a broken promise. The first one counts, and ends the run after this step.
+// violate records a violation, unless v is nil. Only the first counts. It ends the run after this
+// step.
 func (w *World) violate(v *oracle.Violation) {
 	if v != nil && w.broken == nil {
 		w.broken = v
@@ -236,7 +242,7 @@ func (w *World) violate(v *oracle.Violation) {
 	}
 }
 
-// acknowledged notes that a client was told that its batch is durable.
+// acknowledged records that a batch was acknowledged to its client.
 func (w *World) acknowledged(s *oracle.Send) {
 	w.trace.mix(uint64(s.Values[0]))
 	w.trace.event("producer-"+string(rune('a'+s.Client)), "acknowledged",
@@ -256,8 +262,8 @@ func (w *World) polled(p *oracle.Poll) {
 		p.Partition, p.Offset, len(p.Records), p.HighWatermark)
 }
 
-// answered looks at a refusal.
-func (w *World) answered(t *Topic, err error) {
+// checkError counts marks for a request's error, and checks that the error is justified.
+func (w *World) checkError(t *Topic, err error) {
 	switch {
 	case errors.Is(err, protocol.CodeOutcomeUnknown):
 		w.marks.count(MarkOutcomeUnknown)
@@ -272,19 +278,20 @@ func (w *World) answered(t *Topic, err error) {
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and never deleted, but a client received: %v", t.Name, t.ID, err))
 		}
-	case datedAhead(err) && slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < -mostAhead }):
-		// Right by a clock that is that far behind.
+	case datedAhead(err) && slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < -maxTimestampAhead }):
+		// Justified by a broker clock that is that far behind.
 	case errors.Is(err, protocol.CodeInternal), errors.Is(err, protocol.CodeMalformed), errors.Is(err, protocol.CodeInvalidRequest),
 		errors.Is(err, protocol.CodeInvalidBatch):
 		w.violate(oracle.NewViolation("refused", "a valid request to %s failed: %v", t.Name, err))
 	}
 }
 
-// mostAhead is how far ahead of a broker's clock topics take records: what message.timestamp.after.max.ms is unless chosen.
-const mostAhead = time.Hour
+// maxTimestampAhead is the default of message.timestamp.after.max.ms: how far a record may be ahead
+// of the broker's clock.
+const maxTimestampAhead = time.Hour
 
-// datedAhead tells that a batch was refused for the time of a record.
+// datedAhead reports whether a batch was rejected for a timestamp in the future.
 func datedAhead(err error) bool {
-	var refusal *protocol.Error
-	return errors.As(err, &refusal) && refusal.Details.LatestTime != 0
+	var rejection *protocol.Error
+	return errors.As(err, &rejection) && rejection.Details.LatestTime != 0
 }

@@ -9,8 +9,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// ask puts one of the questions that a consumer may have besides its records, and forgets about it.
-func (c *Consumer) ask(p *position) {
+// query sends a random request other than a fetch, without waiting for the response.
+func (c *Consumer) query(p *position) {
 	switch c.random.IntN(5) {
 	case 0:
 		c.list(p, func(id.Offset) {})
@@ -25,24 +25,25 @@ func (c *Consumer) ask(p *position) {
 	}
 }
 
-// list asks where a partition ends; found is called only with an answer.
+// list requests a partition's end offset. It calls found only on success.
 func (c *Consumer) list(p *position, found func(id.Offset)) {
 	c.offsets(p, protocol.OffsetLatest, protocol.NoTimestamp, func(invoked time.Duration, l *protocol.ListedOffset) {
-		c.told(p, invoked, l.Term, l.LogStart, l.Offset, false)
+		c.recordOffsets(p, invoked, l.Term, l.LogStart, l.Offset, false)
 		lists := c.world.history.Lists
 		lists[len(lists)-1].Exact = true
 		found(l.Offset)
 	})
 }
 
-func (c *Consumer) told(p *position, invoked time.Duration, term id.Term, earliest, latest id.Offset, weak bool) {
+func (c *Consumer) recordOffsets(p *position, invoked time.Duration, term id.Term, earliest, latest id.Offset, weak bool) {
 	c.world.history.Lists = append(c.world.history.Lists, &oracle.List{
 		Weak: weak, Term: term, Client: c.number, Partition: p.partition(), Invoked: invoked, Completed: c.world.scheduler.Now(),
 		Earliest: earliest, Latest: latest,
 	})
 }
 
-// earliest asks where a partition begins. Nobody confirms leadership for that, so among several brokers the answer is weak.
+// earliest requests a partition's start offset. Leadership is not confirmed for that, so with
+// several brokers the result may be stale.
 func (c *Consumer) earliest(p *position) {
 	c.offsets(p, protocol.OffsetEarliest, protocol.NoTimestamp, func(invoked time.Duration, l *protocol.ListedOffset) {
 		if l.Offset != l.LogStart || l.Offset > l.HighWatermark {
@@ -51,11 +52,12 @@ func (c *Consumer) earliest(p *position) {
 					"or high watermark %d",
 				c.client.name, p.partition(), l.Offset, l.LogStart, l.HighWatermark))
 		}
-		c.told(p, invoked, l.Term, l.Offset, l.HighWatermark, c.world.several())
+		c.recordOffsets(p, invoked, l.Term, l.Offset, l.HighWatermark, c.world.several())
 	})
 }
 
-// search asks for the first record since some time of the run, or a little after now.
+// search looks up the first record at or after a random time of the run, which may be slightly in
+// the future.
 func (c *Consumer) search(p *position) {
 	w := c.world
 	now := w.scheduler.rightNow()
@@ -79,55 +81,55 @@ func (c *Consumer) offsets(p *position, at protocol.OffsetAt, since id.Timestamp
 		Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.number, At: at, Time: since,
 	}}}
 	invoked := w.scheduler.Now()
-	c.client.Call(request, c.patience, func(m protocol.Message, err error) {
+	c.client.Call(request, c.timeout, func(m protocol.Message, err error) {
 		if err != nil {
-			w.answered(p.topic, err)
+			w.checkError(p.topic, err)
 			return
 		}
-		answer := &m.(*protocol.ListOffsetsResponse).Partitions[0]
-		if answer.Err != nil {
-			p.damaged = errors.Is(answer.Err, protocol.CodeDamaged) && w.damageMap.sole(p.partition()) != nil
-			w.refused(p.partition(), p.topic, answer.Err)
+		result := &m.(*protocol.ListOffsetsResponse).Partitions[0]
+		if result.Err != nil {
+			p.damaged = errors.Is(result.Err, protocol.CodeDamaged) && w.damageMap.sole(p.partition()) != nil
+			w.handleError(p.partition(), p.topic, result.Err)
 			c.client.moveOn()
 			return
 		}
-		if at != protocol.OffsetLatest && answer.Term < p.term {
-			return // it was deposed: clients discard that, unless a majority has confirmed it
+		if at != protocol.OffsetLatest && result.Term < p.term {
+			return // from a deposed leader; clients discard that unless a quorum has confirmed it
 		}
-		p.term = max(p.term, answer.Term)
-		found(invoked, answer)
+		p.term = max(p.term, result.Term)
+		found(invoked, result)
 	})
 }
 
-// describe asks for everything about a topic. What a partition that is ready shows as its end is a promise.
+// describe describes a topic. The offsets of a ready partition go into the history.
 func (c *Consumer) describe(t *Topic) {
 	w := c.world
-	invoked, least := w.scheduler.Now(), t.Partitions
-	if w.several() { // one that is behind may answer
-		least = t.Born
+	invoked, minPartitions := w.scheduler.Now(), t.Partitions
+	if w.several() { // a broker with an outdated catalog may respond
+		minPartitions = t.Born
 	}
 	c.client.Call(&protocol.DescribeTopicRequest{Topic: t.Name, TopicID: t.ID}, w.options.Patience, func(m protocol.Message, err error) {
 		if err != nil {
-			w.answered(t, err)
+			w.checkError(t, err)
 			return
 		}
 		r := m.(*protocol.DescribeTopicResponse)
-		if r.TopicID != t.ID || r.Topic != t.Name || !t.fits(len(r.Partitions), least) {
+		if r.TopicID != t.ID || r.Topic != t.Name || !t.fits(len(r.Partitions), minPartitions) {
 			w.violate(oracle.NewViolation("topic-lost", "%s (%v) should have %d to %d partitions, but is described "+
 				"as %+v",
-				t.Name, t.ID, least, t.Wanted, r))
+				t.Name, t.ID, minPartitions, t.Wanted, r))
 			return
 		}
 		for _, d := range r.Partitions {
 			if p := c.position(t, d.Partition); d.Ready && d.Term >= p.term {
 				p.term = d.Term
-				c.told(p, invoked, d.Term, d.LogStart, d.HighWatermark, w.several())
+				c.recordOffsets(p, invoked, d.Term, d.LogStart, d.HighWatermark, w.several())
 			}
 		}
 	})
 }
 
-// metadata asks for all topics and compares them with what the clients know.
+// metadata requests all topics and compares them with the clients' view.
 func (c *Consumer) metadata() {
 	known := make([]knownTopic, len(c.world.topics))
 	for i, t := range c.world.topics {
@@ -140,17 +142,20 @@ func (c *Consumer) metadata() {
 	})
 }
 
-// knownTopic is what clients knew of a topic when they asked about it.
+// knownTopic is the clients' view of a topic when a request was sent.
 type knownTopic struct {
 	*Topic
-	gone  bool  // it was certainly deleted
-	least int32 // partitions that it certainly had
+	gone          bool  // it was certainly deleted
+	minPartitions int32 // the number of partitions that it certainly had
 }
 
-// fits tells whether a topic can have so many partitions: those that it certainly has, and some of those that were asked for.
-func (t *Topic) fits(n int, least int32) bool { return n >= int(least) && n <= int(t.Wanted) }
+// fits reports whether a topic can have n partitions: at least the confirmed number, and at most
+// the requested one.
+func (t *Topic) fits(n int, minPartitions int32) bool {
+	return n >= int(minPartitions) && n <= int(t.Wanted)
+}
 
-// compareTopics holds a list of all topics to those that the clients knew when they asked for it.
+// compareTopics checks a list of all topics against the clients' view when the list was requested.
 func (w *World) compareTopics(r *protocol.MetadataResponse, known []knownTopic) {
 	listed := map[id.TopicID]protocol.MetadataTopic{}
 	for _, t := range r.Topics {
@@ -161,10 +166,10 @@ func (w *World) compareTopics(r *protocol.MetadataResponse, known []knownTopic) 
 		switch {
 		case t.gone && there:
 			w.violate(oracle.NewViolation("topic-undead", "%s (%v) was deleted, but is still listed", t.Name, t.ID))
-		case !t.Deleted && (!there || l.Topic != t.Name || !t.fits(len(l.Partitions), t.least)):
+		case !t.Deleted && (!there || l.Topic != t.Name || !t.fits(len(l.Partitions), t.minPartitions)):
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and should have %d to %d partitions, but is listed as %+v",
-				t.Name, t.ID, t.least, t.Wanted, l))
+				t.Name, t.ID, t.minPartitions, t.Wanted, l))
 		}
 	}
 }

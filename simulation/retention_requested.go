@@ -11,27 +11,27 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// askedRetention is the retention that a client asks for. The checks use it, not what brokers made
+// requestedRetention is the retention that a client asks for. The checks use it, not what brokers made
 // of it, so they also find settings that are lost or rewritten on their way.
-type askedRetention struct {
+type requestedRetention struct {
 	policy        string // "": not named
 	millis, bytes int64  // -1: no limit
 	// viaKafka: the topic is created without retention, which is then set through the Kafka port.
 	viaKafka bool
 }
 
-// askedRetention returns what clients ask for whenever they create a topic of the given name.
-func (w *World) askedRetention(topic string) askedRetention {
-	a := askedRetention{millis: -1, bytes: -1}
-	compaction := w.askedCompaction(topic)
+// requestedRetention returns what clients ask for whenever they create a topic of the given name.
+func (w *World) requestedRetention(topic string) requestedRetention {
+	a := requestedRetention{millis: -1, bytes: -1}
+	compaction := w.requestedCompaction(topic)
 	// The first release has no retention, and scenarios need their records to stay. A topic that
 	// switches between compact and delete has no limits, which would apply only part of the time.
-	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
+	if w.cluster.initialLevel() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
 		topic == deadLetterTopic || compaction.switched && compaction.policy == policyCompact {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)
-	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50) && w.cluster.begins() >= catalog.KafkaParity
+	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50) && w.cluster.initialLevel() >= catalog.KafkaParity
 	kind := r.IntN(100)
 	if kind < 30 {
 		a.millis = int64(between(r, 1000, 8000))
@@ -39,7 +39,7 @@ func (w *World) askedRetention(topic string) askedRetention {
 	if kind >= 25 && kind < 45 {
 		a.bytes = int64(between(r, 1<<12, 1<<17))
 	}
-	if w.cluster.begins() >= catalog.KafkaParity && chance(r, 5) {
+	if w.cluster.initialLevel() >= catalog.KafkaParity && chance(r, 5) {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
 	if compaction.permanent() {
@@ -50,11 +50,11 @@ func (w *World) askedRetention(topic string) askedRetention {
 	return a
 }
 
-func (a askedRetention) byAge() bool  { return a.policy != "compact" && a.millis >= 0 }
-func (a askedRetention) bySize() bool { return a.policy != "compact" && a.bytes >= 0 }
+func (a requestedRetention) byAge() bool  { return a.policy != "compact" && a.millis >= 0 }
+func (a requestedRetention) bySize() bool { return a.policy != "compact" && a.bytes >= 0 }
 
 // settings returns the topic settings that express the retention.
-func (a askedRetention) settings() map[string]string {
+func (a requestedRetention) settings() map[string]string {
 	settings := map[string]string{}
 	if a.policy != "" {
 		settings["cleanup.policy"] = a.policy
@@ -71,12 +71,12 @@ func (a askedRetention) settings() map[string]string {
 // setRetentionViaKafka sets a topic's retention with IncrementalAlterConfigs, and retries until
 // that succeeds.
 func (a *Admin) setRetentionViaKafka(t *Topic) {
-	a.alterViaKafka(t, a.world.askedSettings(t.Name), func(ok bool) {
+	a.alterViaKafka(t, a.world.requestedSettings(t.Name), func(ok bool) {
 		if !ok {
 			a.later(func() { a.setRetentionViaKafka(t) })
 			return
 		}
-		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.askedRetention(t.Name))
+		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.requestedRetention(t.Name))
 	})
 }
 
