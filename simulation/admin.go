@@ -75,7 +75,8 @@ func (a *Admin) place(name string, partitions int32, replicas int, done func(*To
 	attempts := 0
 	a.placeOn(name, func() [][]id.Node {
 		// After the faults end, a draining broker may stay that way, and accepts no new replica.
-		if attempts++; !a.world.load && attempts > 20 {
+		attempts++
+		if !a.world.load && attempts > 20 {
 			replicas = min(replicas, 3)
 		}
 		return a.placements(partitions, replicas)

@@ -57,7 +57,8 @@ func WatchMemory(exceeded func()) (stop func()) {
 				return
 			case <-ticks.C:
 			}
-			if metrics.Read(heap); heap[0].Value.Uint64() > MaxRunBytes {
+			metrics.Read(heap)
+			if heap[0].Value.Uint64() > MaxRunBytes {
 				exceeded()
 				return
 			}

@@ -8,7 +8,8 @@ import (
 func TestStepsHaveABound(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Compaction: CompactionNever})
 	defer w.cluster.close()
-	if w.trace.steps = initialSteps; w.broken != nil {
+	w.trace.steps = initialSteps
+	if w.broken != nil {
 		t.Fatal(w.broken)
 	}
 	w.boundSteps()

@@ -110,7 +110,8 @@ func (k *call) end(response protocol.Message, err error) {
 func (c *Client) connect() {
 	c.open = false
 	brokers := c.world.cluster.brokers
-	if c.broker = c.home; c.broker == nil {
+	c.broker = c.home
+	if c.broker == nil {
 		c.broker = brokers[c.random.IntN(len(brokers))]
 	}
 	c.wire = c.broker.Connect(c)

@@ -26,7 +26,8 @@ func (w *World) startCompactionClients() {
 		return
 	}
 	p := newProducer(w, keylessProducer, producingOnce)
-	if p.keyless = true; chance(p.random, 50) {
+	p.keyless = true
+	if chance(p.random, 50) {
 		p.client.speakKafka()
 	}
 	w.producers = append(w.producers, p)
@@ -152,7 +153,8 @@ func (a *compactionAdmin) setPolicy(t *Topic, on bool, done func(ok bool)) {
 		return
 	}
 	settings := map[string]string{"cleanup.policy": policyDelete}
-	if a.enabled[t] = on; on {
+	a.enabled[t] = on
+	if on {
 		settings = w.requestedCompaction(t.Name).settings()
 	}
 	finish := func(ok bool) {

@@ -119,7 +119,8 @@ func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
 		deadLetters: name == deadLetterTopic,
 	}
-	if c.histories[p] = h; isTransactionTopic(name) {
+	c.histories[p] = h
+	if isTransactionTopic(name) {
 		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
 	} else if !isQueueTopic(name) {
 		w.history.Logs[p] = &h.KeyedLog
@@ -158,7 +159,8 @@ func (c *compactionChecker) appending(l *recordedLog, writes []partitions.Write)
 			} else if j > 0 || i > 0 || writes[i].Snapshot != nil {
 				before = 0 // the log does not reflect the earlier writes yet
 			}
-			if previous = e; l.partition == catalog.Partition() {
+			previous = e
+			if l.partition == catalog.Partition() {
 				c.commanded(e)
 			} else {
 				c.proposed(l.partition, e, before)

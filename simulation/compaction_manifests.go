@@ -220,7 +220,8 @@ func (c *compactionChecker) countChanges(previous, m *compaction.Manifest) {
 // the committed history, and then notes which records clients may no longer find.
 func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *compaction.Manifest) {
 	w := c.world
-	if l.compacted = nil; h.Unknown || m.Through == 0 {
+	l.compacted = nil
+	if h.Unknown || m.Through == 0 {
 		return
 	}
 	fail := func(invariant string, err error) {
@@ -236,7 +237,8 @@ func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *co
 	}
 	c.markRemoved(h, m)
 	key := string(m.AppendTo(nil))
-	if l.compacted = h.verified[key]; l.compacted != nil {
+	l.compacted = h.verified[key]
+	if l.compacted != nil {
 		return
 	}
 	var batches []byte
@@ -266,7 +268,8 @@ func (c *compactionChecker) markRemoved(h *keyedHistory, m *compaction.Manifest)
 		if r.Removed != oracle.Never || h.survives(i, m.Through, m.Purged) {
 			continue
 		}
-		if r.Removed = c.world.scheduler.Now(); h.origins[i].successor >= m.Through && r.Offset >= m.Start {
+		r.Removed = c.world.scheduler.Now()
+		if h.origins[i].successor >= m.Through && r.Offset >= m.Start {
 			c.world.marks.count(MarkPurged)
 		}
 	}

@@ -159,7 +159,8 @@ func (o *Options) enableCompaction(r *rand.Rand) {
 	o.TrimEvery *= 8                  // frequent trims would leave little to compact
 	// A pass takes many storage steps, and its replica must stay up for long enough to start it.
 	o.DiskCrash, o.DiskError, o.CrashEvery = o.DiskCrash/3, o.DiskError/3, 2*o.CrashEvery
-	if o.Damage = 0; chance(r, 60) {
+	o.Damage = 0
+	if chance(r, 60) {
 		o.Damage = 50
 	}
 	if chance(r, 70) {

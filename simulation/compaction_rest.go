@@ -29,7 +29,7 @@ func (w *World) finishCompaction() bool {
 	enabled := map[*Topic]bool{}
 	for _, t := range w.allTopics() {
 		if w.requestedCompaction(t.Name).policy == "" {
-			admin.force(t, 0) // must be refused
+			admin.force(t, 0) // must be rejected
 		}
 	}
 	var check func()
@@ -72,7 +72,8 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 		}
 	}
 	was := h.unfinished
-	if h.unfinished = c.unfinished(h, aging); h.unfinished == "" && was != "" && aging {
+	h.unfinished = c.unfinished(h, aging)
+	if h.unfinished == "" && was != "" && aging {
 		w.marks.count(MarkCompactedAtRest)
 	}
 	return h.unfinished == ""

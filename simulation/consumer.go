@@ -145,7 +145,8 @@ func (c *Consumer) countEarlyResponse() bool {
 	if now := c.world.scheduler.Now(); now > c.since+time.Second {
 		c.since, c.early = now, 0
 	}
-	if c.early++; c.early > maxEarlyResponses {
+	c.early++
+	if c.early > maxEarlyResponses {
 		c.world.violate(oracle.NewViolation("consumer-hurried",
 			"%s received %d empty fetch responses within one second, each before its max wait expired",
 			c.client.name, c.early))
@@ -231,7 +232,8 @@ func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool
 		case header.BaseOffset > from:
 			w.violate(w.compaction.checkJump(poll.Partition, from, header.BaseOffset))
 		}
-		if poll.Next = 0; len(records) == 0 {
+		poll.Next = 0
+		if len(records) == 0 {
 			poll.Next = header.NextOffset()
 		}
 		for _, r := range records {

@@ -110,7 +110,8 @@ func hold(clogged []*link) (release func()) {
 	}
 	return func() {
 		for _, l := range clogged {
-			if l.clogs = max(0, l.clogs-1); l.clogs == 0 {
+			l.clogs = max(0, l.clogs-1)
+			if l.clogs == 0 {
 				l.release()
 			}
 		}

@@ -141,7 +141,8 @@ func (v *Volume) Damage(name string, random *rand.Rand) (what Fault, low, high i
 		low = len(f.synced) - 1 - random.IntN(min(len(f.synced), pageSize))
 	}
 	bit := 0
-	if what = FaultBitFlip + Fault(random.IntN(3)); what == FaultBitFlip {
+	what = FaultBitFlip + Fault(random.IntN(3))
+	if what == FaultBitFlip {
 		bit = random.IntN(8)
 	}
 	low, high = f.damage(what, low, bit)

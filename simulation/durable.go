@@ -51,7 +51,8 @@ func (d *Disk) missing(p id.Partition, base id.Offset, sent []byte) string {
 			if t.partition != p {
 				continue
 			}
-			if why = d.lacks(t, base, sent); why == "" {
+			why = d.lacks(t, base, sent)
+			if why == "" {
 				return ""
 			}
 		}

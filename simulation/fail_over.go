@@ -99,7 +99,8 @@ func (s *study) run() {
 			w.replicas.group(s.partition()).leader))
 		return
 	}
-	if leader.scope.over = true; s.result.Ending == EndingStopped { // prevents its restart
+	leader.scope.over = true
+	if s.result.Ending == EndingStopped { // prevents its restart
 		s.stop(leader)
 		return
 	}
@@ -140,7 +141,8 @@ func (s *study) kill(leader *Broker) {
 		return slices.ContainsFunc(w.history.Sends[made:], func(b *oracle.Send) bool { return b.Outcome == oracle.OutcomeAcknowledged })
 	}
 	w.scheduler.Run(died+studyWatches, func() bool { return w.over() || resumed() })
-	if s.result.Delay = w.scheduler.Now() - died; !resumed() {
+	s.result.Delay = w.scheduler.Now() - died
+	if !resumed() {
 		w.violate(oracle.NewViolation("not-live", "writes are still failing %v after the leader went down: %s",
 			studyWatches, w.describe()))
 	}

@@ -87,7 +87,8 @@ func (m *Member) joinClassic() {
 // assignment.
 func (m *Member) sync(j *groups.ClassicJoined) {
 	q := &groups.ClassicSync{Group: m.group, Member: m.member, Epoch: j.Epoch, Type: j.Type, Protocol: j.Protocol}
-	if m.classic.divided = nil; j.Leader == m.member {
+	m.classic.divided = nil
+	if j.Leader == m.member {
 		m.classic.divided = m.readable()
 		shares := make([][]id.Partition, len(j.Members))
 		for i, p := range m.classic.divided {

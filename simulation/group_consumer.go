@@ -85,7 +85,8 @@ func (m *Member) sendIncremental() {
 		if m.member != member {
 			return
 		}
-		if k.full = true; err != nil {
+		k.full = true
+		if err != nil {
 			m.failed(err)
 			return
 		}

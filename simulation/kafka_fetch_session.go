@@ -115,11 +115,13 @@ func (s *kafkaFetchSession) merge(response *kmsg.FetchResponse,
 		}
 		all = append(all, p)
 		p.RecordBatches = nil
-		if s.received[p.Partition] = p; p.ErrorCode != 0 {
+		s.received[p.Partition] = p
+		if p.ErrorCode != 0 {
 			delete(s.received, p.Partition)
 		}
 	}
-	if s.id, s.epoch = response.SessionID, s.epoch+1; s.id == 0 {
+	s.id, s.epoch = response.SessionID, s.epoch+1
+	if s.id == 0 {
 		s.epoch = 0
 	}
 	return all, response.ErrorCode == 0

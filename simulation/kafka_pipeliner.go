@@ -78,7 +78,8 @@ func (p *pipeliner) begin() {
 		at = p.routes.randomBroker()
 	}
 	p.listEnd(at, b, func(from id.Offset, ok bool) {
-		if b.link = p.client.link(at); !ok || b.link == nil {
+		b.link = p.client.link(at)
+		if !ok || b.link == nil {
 			p.pause()
 			return
 		}

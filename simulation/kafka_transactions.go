@@ -52,7 +52,8 @@ func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req
 		send()
 		return
 	}
-	if t.coordinator = t.routes.randomBroker(); transactionalID == "" || chance(t.client.random, 40) {
+	t.coordinator = t.routes.randomBroker()
+	if transactionalID == "" || chance(t.client.random, 40) {
 		send()
 		return
 	}

@@ -183,7 +183,8 @@ func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, timeout time.
 			for n, p := range fetched {
 				resp.Partitions[parts[n]] = t.fetched(&r.Partitions[parts[n]], &p)
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				k.end(resp, nil)
 			}
 		})

@@ -39,7 +39,8 @@ func (c *Cluster) dark() {
 		if b.absent || !w.plan.strike(FaultDark, b.name) {
 			continue
 		}
-		if b.dark = true; dead {
+		b.dark = true
+		if dead {
 			w.trace.event(b.name, "dead", "permanently")
 			b.losePower("permanently")
 			continue

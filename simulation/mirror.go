@@ -207,7 +207,8 @@ func (m *Mirror) find(path string) *inode {
 	panicOnError(err)
 	known := m.top
 	for name := range strings.SplitSeq(rest, "/") {
-		if known = known.names[name]; known == nil {
+		known = known.names[name]
+		if known == nil {
 			break
 		}
 	}

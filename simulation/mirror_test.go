@@ -152,7 +152,8 @@ func TestMirrorBringsBackWhatWasSynced(t *testing.T) {
 		must(t, os.RemoveAll(filepath.Join(m.path, "d")))
 		m.endAndLayOut(t, func() { m.powerLoss(Streams{seed}.Named("mirror"), new(Plan), "broker-a") })
 		if got, here := m.content(t)["d/a"]; here {
-			if back++; got != "youngest" {
+			back++
+			if got != "youngest" {
 				t.Fatalf("seed %d: what was removed comes back as %q", seed, got)
 			}
 		}

@@ -97,7 +97,8 @@ func TestOnlyReplicaMessagesAreDoubledOrOvertaken(t *testing.T) {
 	var requests []string
 	seen := map[string]int{}
 	for _, got := range n.listeners[1].got {
-		if seen[got]++; got[2] == '2' {
+		seen[got]++
+		if got[2] == '2' {
 			requests = append(requests, got)
 		}
 	}

@@ -189,7 +189,8 @@ func (x *queueWorkload) disturbDeadLetters() {
 		if !x.world.load || !x.world.plan.turn(x.admin.client.name) {
 			return
 		}
-		if x.busy++; chance(x.random, 40) {
+		x.busy++
+		if chance(x.random, 40) {
 			x.removeDeadLetterTopic()
 			return
 		}

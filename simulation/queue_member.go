@@ -107,7 +107,8 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 		switch err {
 		case nil:
 			resp := r.(*kmsg.ShareGroupHeartbeatResponse)
-			if m.epoch = resp.MemberEpoch; resp.Assignment != nil {
+			m.epoch = resp.MemberEpoch
+			if resp.Assignment != nil {
 				m.assigned = resp.Assignment.TopicPartitions
 			}
 			if w.scheduler.Now() < m.expiry.Since {

@@ -103,7 +103,8 @@ func (k *nativeWorker) acknowledged(groups [][]pendingAck, results []protocol.Ac
 	for i, g := range groups {
 		outcome, err := oracle.OutcomeAcknowledged, results[i].Err
 		if err != nil {
-			if outcome = oracle.OutcomeUnknown; err.Outcome() == protocol.NotDone {
+			outcome = oracle.OutcomeUnknown
+			if err.Outcome() == protocol.NotDone {
 				outcome = oracle.OutcomeFailed
 			}
 			w.handleError(g[0].log.partition, g[0].log.topic, err)

@@ -91,7 +91,8 @@ func defaultQueueSettings() *oracle.QueueSettings {
 func (s queueSettings) redraw(r *rand.Rand) queueSettings {
 	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
 	s.LockDuration, s.DeliveryLimit, s.maxLocks = millis(1000, 2000), between(r, 1, 5), 1<<between(r, 2, 9)
-	if s.Backoff, s.MaxBackoff = 0, millis(200, 800); chance(r, 60) {
+	s.Backoff, s.MaxBackoff = 0, millis(200, 800)
+	if chance(r, 60) {
 		s.Backoff = millis(20, 200)
 	}
 	return s

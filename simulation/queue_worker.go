@@ -132,7 +132,8 @@ func (k *queueWorker) acknowledgements(renew bool) (acks []pendingAck) {
 			acks = append(acks, k.sending(h.log, a))
 		}
 	}
-	if k.renewed = renew; !renew {
+	k.renewed = renew
+	if !renew {
 		k.held = nil
 	}
 	return acks
@@ -153,7 +154,8 @@ var ackMarks = map[queues.AckType]Mark{
 // complete records the outcome of an acknowledgement. result describes it for the trace.
 func (k *queueWorker) complete(a pendingAck, outcome oracle.Outcome, result any) {
 	w := k.workload.world
-	if a.Outcome, a.Completed = outcome, w.scheduler.Now(); outcome == oracle.OutcomeAcknowledged {
+	a.Outcome, a.Completed = outcome, w.scheduler.Now()
+	if outcome == oracle.OutcomeAcknowledged {
 		w.marks.count(ackMarks[a.Type])
 	}
 	w.trace.event(k.name, "acknowledges", "%s, offset %d: %v: %v", a.log.Name, a.Offset, a.QueueAck, result)

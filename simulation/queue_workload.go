@@ -117,7 +117,8 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 		})
 		return
 	}
-	if x.started = true; waited && w.load && w.several() {
+	x.started = true
+	if waited && w.load && w.several() {
 		w.marks.count(MarkQueueUpgraded)
 	}
 	x.startQueue("steady", steadyQueue)
@@ -162,7 +163,8 @@ func (x *queueWorkload) produce(c *Client) {
 		if !w.load {
 			return
 		}
-		if x.produce(c); !w.plan.turn(c.name) {
+		x.produce(c)
+		if !w.plan.turn(c.name) {
 			return
 		}
 		builder := batch.NewBuilder(batch.Codec(0))
@@ -274,7 +276,8 @@ func (x *queueWorkload) undrained() (lag int64, why string) {
 				if x.excused(p) {
 					continue
 				}
-				if why = cmp.Or(x.leftover(s, p), why); queue == 0 {
+				why = cmp.Or(x.leftover(s, p), why)
+				if queue == 0 {
 					lag, why = lag+1<<30, fmt.Sprintf("queue %s is not subscribed to topic %s", q.name, t.Name)
 				} else if log := x.log(q, queue, p); log.deleted {
 					x.world.violate(oracle.NewViolation("queue-inherited",
@@ -306,10 +309,12 @@ func (x *queueWorkload) describe(log *queueLog) {
 		return
 	}
 	b.node.Router().Queue(log.partition, queues.Request{Op: queues.OpDescribe, Queue: log.id}, func(a queues.Answer) {
-		if log.err = a.Err; a.Err != nil || log.End != nil {
+		log.err = a.Err
+		if a.Err != nil || log.End != nil {
 			return
 		}
-		if log.status = *a.Status; a.Status.Started && a.Status.Lag() == 0 {
+		log.status = *a.Status
+		if a.Status.Started && a.Status.Lag() == 0 {
 			log.End = &oracle.QueueEnd{Totals: &log.status.Totals}
 			x.world.violate(x.checkLog(log))
 			x.countTotals(log)

@@ -185,7 +185,8 @@ func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 		if replicas.durable[name].journaled(journal.Records[r], base, sent) {
 			return ""
 		}
-		if why = replicas.durable[name].lacks(r, base, sent); why == "" {
+		why = replicas.durable[name].lacks(r, base, sent)
+		if why == "" {
 			return ""
 		}
 	}

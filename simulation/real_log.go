@@ -105,7 +105,8 @@ func (l *realLog) Discard() error { return l.ended(l.Log.Discard()) }
 
 func (l *realLog) ended(err error) error {
 	l.closed = true
-	if l.noted(err); l.failed {
+	l.noted(err)
+	if l.failed {
 		l.disk.failed[l.replica] = true
 	}
 	return err

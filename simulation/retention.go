@@ -114,7 +114,8 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 		case sum.batch && sum.header.BaseOffset < start:
 			return bytes
 		}
-		if key = (entryKey{key.index - 1, sum.before}); sum.kind != partitions.EntryQueue {
+		key = (entryKey{key.index - 1, sum.before})
+		if sum.kind != partitions.EntryQueue {
 			bytes += int64(sum.size)
 		}
 	}

@@ -128,7 +128,8 @@ func newWorld(c Config) *World {
 		deleted: map[id.Partition]bool{}, owners: map[owners]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
 		requested: map[string]requestedCompaction{}, keyed: map[oracle.Value]batch.Record{},
 	}
-	if w.options.Nodes = drawNodes(streams.Named("nodes")); c.Nodes > 0 {
+	w.options.Nodes = drawNodes(streams.Named("nodes"))
+	if c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
 	}
 	talk := streams.Named("kafka's clients")
@@ -205,7 +206,8 @@ func (w *World) settle(admin *Admin) {
 		w.marks.count(MarkHalfUpgraded)
 		w.scheduler.Run(w.scheduler.Now()+restHalfUpgraded, w.over)
 	}
-	if w.cluster.finishUpgrade(); !w.reach("upgrade", w.cluster.raised) || !w.unblockCompaction() {
+	w.cluster.finishUpgrade()
+	if !w.reach("upgrade", w.cluster.raised) || !w.unblockCompaction() {
 		return
 	}
 	if w.several() && chance(w.cluster.random, 40) {
@@ -233,7 +235,8 @@ func (w *World) settle(admin *Admin) {
 		w.security.everywhere) {
 		return
 	}
-	if w.security.Test(); !w.reach("deletion of users and ACLs", func() bool { return w.security.tested }) {
+	w.security.Test()
+	if !w.reach("deletion of users and ACLs", func() bool { return w.security.tested }) {
 		return
 	}
 	w.violate(w.judge(true))

@@ -138,7 +138,8 @@ var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages,
 // Run runs the scenario. As with a seed, a process can run only one at a time.
 func (s *Scenario) Run(trace io.Writer) *Report {
 	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.journal, calm: true, Choice: Choice{Faults: only(fates)}}
-	if c.Compaction = s.compaction(); c.realFiles() {
+	c.Compaction = s.compaction()
+	if c.realFiles() {
 		leave, err := enterRoot()
 		panicOnError(err)
 		defer leave()

@@ -184,7 +184,8 @@ func (p *script) part(one, other []*Broker, bothWays bool) error {
 			if a == b {
 				return fmt.Errorf("%s cannot be on both sides of the network partition", a.name)
 			}
-			if pairs = append(pairs, [2]int{a.number, b.number}); bothWays {
+			pairs = append(pairs, [2]int{a.number, b.number})
+			if bothWays {
 				pairs = append(pairs, [2]int{b.number, a.number})
 			}
 		}

@@ -72,7 +72,8 @@ func (c *copier) poll(s *producerSession) {
 	}
 	c.heartbeats.Call(req, memberTimeout, func(m protocol.Message, err error) {
 		if err != nil {
-			if s.lastError = err; isAny(err, protocol.CodeUnknownMember, protocol.CodeStaleMember) {
+			s.lastError = err
+			if isAny(err, protocol.CodeUnknownMember, protocol.CodeStaleMember) {
 				c.leave()
 			}
 			c.heartbeats.moveOn()
@@ -86,7 +87,8 @@ func (c *copier) poll(s *producerSession) {
 		if !slices.Equal(assigned, c.assigned) || chance(s.random, 30) {
 			c.rewind()
 		}
-		if c.epoch, c.assigned = resp.Epoch, assigned; len(assigned) == 0 {
+		c.epoch, c.assigned = resp.Epoch, assigned
+		if len(assigned) == 0 {
 			s.backOff(s.begin)
 			return
 		}
@@ -116,7 +118,8 @@ func (c *copier) copy(s *producerSession, number int32) {
 	x := s.workload
 	p := &position{topic: x.input, number: number, next: c.next[number]}
 	c.reader.fetch(p, 100, func(_ *protocol.FetchedPartition, records []oracle.Seen) {
-		if c.next[number] = p.next; len(records) == 0 {
+		c.next[number] = p.next
+		if len(records) == 0 {
 			s.later(s.begin)
 			return
 		}
@@ -187,7 +190,8 @@ func (x *transactionWorkload) watchOffsets() func() string {
 	var poll func(n int32)
 	poll = func(n int32) {
 		h := x.history(id.Partition{Topic: x.input.ID, Number: n})
-		if behind = ""; h == nil || x.stopped || x.world.options.Transactions.Copiers == 0 {
+		behind = ""
+		if h == nil || x.stopped || x.world.options.Transactions.Copiers == 0 {
 			return
 		}
 		behind = fmt.Sprintf("the group has not committed a stable offset at the end of %v", h.partition)

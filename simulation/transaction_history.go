@@ -108,11 +108,13 @@ func (x *transactionWorkload) apply(h *keyedHistory, e *proposal) {
 	}
 	for len(l.unstable) > 0 && l.unstable[0].outcome != undecided {
 		b := l.unstable[0]
-		if l.unstable, h.next = l.unstable[1:], b.next; b.outcome == committed {
+		l.unstable, h.next = l.unstable[1:], b.next
+		if b.outcome == committed {
 			x.world.compaction.applyBatch(h, b.entry, b.payload)
 		}
 	}
-	if l.stable[e.Index] = l.end; len(l.open) > 0 {
+	l.stable[e.Index] = l.end
+	if len(l.open) > 0 {
 		l.stable[e.Index] = max(h.start, l.open[0].first)
 	}
 }
@@ -155,7 +157,8 @@ func (x *transactionWorkload) applyMarker(h *keyedHistory, payload []byte, at id
 		return
 	}
 	result, ended := aborted, l.open[i]
-	if l.open = slices.Delete(l.open, i, i+1); m.Commit {
+	l.open = slices.Delete(l.open, i, i+1)
+	if m.Commit {
 		result = committed
 	}
 	hasOffsets := false

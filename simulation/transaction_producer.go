@@ -263,7 +263,8 @@ func (s *producerSession) write(t *transaction, done func()) {
 	left := len(t.batches)
 	for _, b := range t.batches {
 		s.produce(t, b, func() {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				done()
 			}
 		})

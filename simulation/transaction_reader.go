@@ -73,7 +73,8 @@ func (r *committedReader) follow() {
 		}
 		t, number := x.pick(r.random)
 		p := &position{topic: t, number: number}
-		if p.next = r.next[p.partition()]; chance(r.random, 10) {
+		p.next = r.next[p.partition()]
+		if chance(r.random, 10) {
 			p.next = id.Offset(r.random.Int64N(int64(p.next) + 1))
 		}
 		r.fetch(p, r.random.Int32N(100), func(*protocol.FetchedPartition, []oracle.Seen) {
@@ -85,7 +86,8 @@ func (r *committedReader) follow() {
 
 // readToEnd reads partitions until the stable offset is the end of the log and the reader is there.
 func (r *committedReader) readToEnd(left []*position) {
-	if r.behind = ""; len(left) == 0 {
+	r.behind = ""
+	if len(left) == 0 {
 		return
 	}
 	x, p := r.workload, left[0]
@@ -130,7 +132,8 @@ func (r *committedReader) fetch(p *position, wait int32, done func(*protocol.Fet
 		}
 		if resp.Err != nil {
 			w.handleError(p.partition(), p.topic, resp.Err)
-			if r.client.moveOn(); errors.Is(resp.Err, protocol.CodeOffsetOutOfRange) {
+			r.client.moveOn()
+			if errors.Is(resp.Err, protocol.CodeOffsetOutOfRange) {
 				p.next = max(p.next, resp.Err.Details.LogStart)
 			}
 			done(nil, nil)
@@ -151,7 +154,8 @@ func (r *committedReader) decode(p *position, resp *protocol.FetchedPartition) (
 	for _, b := range resp.Batches {
 		records, err := r.decompressor.Decode(nil, b, 1<<20)
 		header, _ := batch.ParseHeader(b)
-		if next = max(next, header.NextOffset()); header.Control() && r.kind == readsKafka {
+		next = max(next, header.NextOffset())
+		if header.Control() && r.kind == readsKafka {
 			continue
 		}
 		for i := range records {

@@ -246,7 +246,8 @@ func (x *transactionWorkload) excused() bool {
 // must end, and the copying group must copy all its input.
 func (x *transactionWorkload) finish() bool {
 	w := x.world
-	if x.start(); !x.started {
+	x.start()
+	if !x.started {
 		return true
 	}
 	w.trace.event("run", "transact", "until no transaction is open")
@@ -266,7 +267,8 @@ func (x *transactionWorkload) stop() bool {
 func (x *transactionWorkload) await(invariant string, obstacle func() string) bool {
 	w, why := x.world, ""
 	for deadline := w.scheduler.Now() + settleTimeout; !w.over() && !x.excused(); {
-		if why = obstacle(); why == "" {
+		why = obstacle()
+		if why == "" {
 			break
 		}
 		if w.scheduler.Now() >= deadline {

@@ -26,7 +26,8 @@ func (w *World) bootStopping(t *testing.T, random *rand.Rand, at *stop) *Disk {
 			if at.dies != dies {
 				return 0
 			}
-			if at.left--; at.left == 0 {
+			at.left--
+			if at.left == 0 {
 				return 10_000
 			}
 			return 0

@@ -97,7 +97,8 @@ func (t *Twin) open(known *knowledge) error {
 	if base != nil {
 		t.terms.Base = base.Term
 	}
-	if t.recovered.Damage = worst(damage, verdict.Damage, t.discontinuity(segments[:surveyed]), unknown); t.recovered.Damage != nil {
+	t.recovered.Damage = worst(damage, verdict.Damage, t.discontinuity(segments[:surveyed]), unknown)
+	if t.recovered.Damage != nil {
 		t.recovered.Torn = 0 // nothing is truncated
 		return nil
 	}

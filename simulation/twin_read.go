@@ -50,7 +50,8 @@ func (t *Twin) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error
 		if err != nil {
 			return nil, err
 		}
-		if bytes += wal.ReadCost(&e); bytes > maxBytes && len(entries) > 0 {
+		bytes += wal.ReadCost(&e)
+		if bytes > maxBytes && len(entries) > 0 {
 			break
 		}
 		entries = append(entries, e)
@@ -89,7 +90,8 @@ func (t *Twin) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error
 		if err != nil {
 			return nil, err
 		}
-		if bytes += len(entry.Payload); bytes > maxBytes && len(batches) > 0 {
+		bytes += len(entry.Payload)
+		if bytes > maxBytes && len(batches) > 0 {
 			break
 		}
 		batches = append(batches, entry.Payload)
@@ -162,7 +164,8 @@ func (t *Twin) StartKeeping(bytes int64) (next id.Offset, err error) {
 				size, entries = size-e.size-int64(len(binary.AppendUvarint(nil, uint64(e.size)))), entries-1
 			}
 		}
-		if bytes -= wal.MinBatchBytes(size, entries); bytes <= 0 {
+		bytes -= wal.MinBatchBytes(size, entries)
+		if bytes <= 0 {
 			break
 		}
 		next = s.first

@@ -55,7 +55,8 @@ func (c *Cluster) upgrade(planned bool) {
 		if planned && !c.world.plan.strike(FaultUpgrade, b.name) {
 			return
 		}
-		if b.upgrades = true; !b.instance.over {
+		b.upgrades = true
+		if !b.instance.over {
 			b.stop()
 		}
 		return

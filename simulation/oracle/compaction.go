@@ -125,7 +125,8 @@ func (t *TableRead) check(log *KeyedLog, start id.Offset) *Violation {
 		if r.Keyless {
 			continue
 		}
-		if newest[r.Key] = r; wasRead[r.Value] {
+		newest[r.Key] = r
+		if wasRead[r.Value] {
 			table[r.Key] = r
 		}
 	}

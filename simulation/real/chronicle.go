@@ -84,7 +84,8 @@ func (c *chronicle) settle(s *oracle.Send, base id.Offset, err error) {
 		s.Base = base
 	}
 	if f := c.outage; f != nil && s.Invoked > f.at && f.waiting[s.Partition.Number] {
-		if delete(f.waiting, s.Partition.Number); len(f.waiting) == 0 {
+		delete(f.waiting, s.Partition.Number)
+		if len(f.waiting) == 0 {
 			c.failovers[f.how] = append(c.failovers[f.how], s.Completed-f.at)
 			c.outage = nil
 		}

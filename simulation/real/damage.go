@@ -90,7 +90,8 @@ func (r *run) flip(ctx context.Context, b *broker) error {
 		if err != nil {
 			return err
 		}
-		if content = bytes.TrimRight(content, "\x00"); len(content) < 4<<10 {
+		content = bytes.TrimRight(content, "\x00")
+		if len(content) < 4<<10 {
 			continue
 		}
 		at := r.random.Int64N(int64(float64(len(content)) * end))

@@ -38,7 +38,8 @@ func (r *run) pass(ctx context.Context, parts []part) {
 		stage := &Stage{Name: p.name, from: r.chronicle.now()}
 		r.report.Stages = append(r.report.Stages, stage)
 		err := p.do(r, ctx)
-		if stage.to = r.chronicle.now(); err != nil {
+		stage.to = r.chronicle.now()
+		if err != nil {
 			r.fail(ctx, p.name, err)
 			return
 		}
