@@ -51,21 +51,10 @@ var plantedInReplicas = []bug{
 		nodes: "3",
 	},
 	{
-		name: "a replica that has forgotten begins again under its id",
-		changes: []change{{"simulation/disk.go", "	if err != nil {\n		if errors.Is(err, partitions.ErrDamaged) {\n			d.world.damaged", `	if err == nil && t.recovered.Damage != nil && t.recovered.Damage.Kind == partitions.DamageAmnesia {
-		for _, name := range d.device.volume.List(t.directory) {
-			_ = d.device.unlink(t.file(name))
-		}
-		t = d.twin(p, r)
-		if err = t.born(nil, partitions.HardState{}); err == nil {
-			err = t.open(&knowledge{})
-		}
-	}
-	if err != nil {
-		if errors.Is(err, partitions.ErrDamaged) {
-			d.world.damaged`}},
-		found: []string{"term-forgotten"},
-		nodes: "3",
+		name:    "a replica that has forgotten begins again under its id",
+		changes: []change{{"simulation/disk.go", "	if err != nil {\n		if errors.Is(err, partitions.ErrDamaged) {\n			d.world.damaged", "\tif err == nil && t.recovered.Damage != nil && t.recovered.Damage.Kind == partitions.DamageAmnesia {\n\t\tfor _, name := range d.device.volume.List(t.directory) {\n\t\t\t_ = d.device.unlink(t.file(name))\n\t\t}\n\t\tt = d.twin(p, r)\n\t\tif err = t.create(nil, partitions.HardState{}); err == nil {\n\t\t\terr = t.open(&knowledge{})\n\t\t}\n\t}\n\tif err != nil {\n\t\tif errors.Is(err, partitions.ErrDamaged) {\n\t\t\td.world.damaged"}},
+		found:   []string{"term-forgotten"},
+		nodes:   "3",
 	},
 	{
 		name:    "the catalog forgets which replica ids it gave",
