@@ -22,24 +22,7 @@ import (
 )
 
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
-func TestQueuePage(t *testing.T) {
-	steps := pageSteps(t, "../../docs/QUEUES.md", func(string) bool { return true })
-	if len(steps) < 6 {
-		t.Fatalf("the page shows only %d commands", len(steps))
-	}
-	directory := t.TempDir()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(self, filepath.Join(directory, "troupe")); err != nil {
-		t.Fatal(err)
-	}
-	environment := append(os.Environ(), "PATH="+directory+":"+os.Getenv("PATH"), "TROUPE_BROKER="+troupetest.Start(t).Addr())
-	for _, s := range steps {
-		s.run(t, directory, environment)
-	}
-}
+func TestQueuePage(t *testing.T) { runPage(t, "../../docs/QUEUES.md") }
 
 func TestQueueCommands(t *testing.T) {
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("more", 1)).Addr()

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"troupe/gateway/troupetest"
+)
+
+// TestTutorialPage runs the tutorial's commands, except those that start and kill brokers.
+func TestTutorialPage(t *testing.T) { runPage(t, "../../docs/TUTORIAL.md") }
+
+// runPage runs a page's console blocks against one broker, and checks the output that they show.
+func runPage(t *testing.T, path string) {
+	steps := pageSteps(t, path, func(string) bool { return true })
+	if len(steps) < 6 {
+		t.Fatalf("the page shows only %d commands", len(steps))
+	}
+	directory := t.TempDir()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(self, filepath.Join(directory, "troupe")); err != nil {
+		t.Fatal(err)
+	}
+	environment := append(os.Environ(), "PATH="+directory+":"+os.Getenv("PATH"), "TROUPE_BROKER="+troupetest.Start(t).Addr())
+	for _, s := range steps {
+		s.run(t, directory, environment)
+	}
+}
