@@ -179,7 +179,7 @@ func find(t *testing.T, binary, from string, b bug) {
 	run.Env = append(os.Environ(), plantedBug+"="+b.name)
 	out, err := run.StdoutPipe()
 	must(t, err)
-	// The command and its workers hold this pipe, and nobody else: it ends when the last of them has ended.
+	// Only the command and its workers hold this pipe, so it closes when the last of them has exited.
 	alive, held, err := os.Pipe()
 	must(t, err)
 	run.Stderr = held
@@ -214,8 +214,8 @@ func find(t *testing.T, binary, from string, b bug) {
 // plantedBug names the bug, in the environment, that a simulator built by plant has. Without it there is none.
 const plantedBug = "TROUPE_PLANTED_BUG"
 
-// plant builds one simulator for all bugs, since each of them would have half of it compiled anew. A function that a bug changes
-// begins with what the bug makes of it, for the process that is told to have that bug.
+// plant builds one simulator for all bugs, because a build for each would recompile half of it. Each
+// function that a bug changes begins with its buggy version, which runs only if that bug is selected.
 func plant(t *testing.T) string {
 	t.Helper()
 	root, err := filepath.Abs("..")

@@ -17,7 +17,7 @@ var standardNames = map[string]string{
 var (
 	nameWord      = regexp.MustCompile(`[A-Z]?[a-z]+`)
 	dialectPhrase = regexp.MustCompile(`(?i)\b(who|whom|whoever|nobody|somebody|anew|tells\s+whether)\b`)
-	packageClause = regexp.MustCompile(`^(Package|Command) [a-z0-9-]+ \w+ \w+`)
+	packageClause = regexp.MustCompile(`^(Package|Command) [a-z0-9-]+ \w+,? \w+`)
 )
 
 // TestVocabulary keeps names and comments in the field's standard terms. It is only a floor.
