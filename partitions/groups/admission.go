@@ -52,7 +52,7 @@ func (c *Coordinator) admitBeat(g *activeGroup, r *revision, q *report) error {
 // isLive reports whether an instance's holder is a live client: it has not disconnected, and has
 // sent a heartbeat recently.
 func (c *Coordinator) isLive(g *activeGroup, a *memberSession) bool {
-	return a == nil || !a.reader.away && c.stored.Elapsed-(a.expiry.due-a.session) < 2*c.every(g, a)
+	return a == nil || !a.reader.away && c.now.Elapsed-(a.expiry.due-a.session) < 2*c.every(g, a)
 }
 
 // checkBeat validates the fields of a Beat. It skips the session timeout of an incremental member,

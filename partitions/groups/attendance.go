@@ -64,7 +64,7 @@ func (c *Coordinator) startSession(g *activeGroup, m *Member) {
 
 // renewSession restarts a member's session timeout.
 func (c *Coordinator) renewSession(a *memberSession) {
-	c.timers.start(&a.expiry, c.stored.Elapsed+a.session)
+	c.timers.start(&a.expiry, c.now.Elapsed+a.session)
 }
 
 // sessionFor returns the session with the given id, and creates it if necessary.

@@ -38,7 +38,7 @@ type Coordinator struct {
 	machine    *StateMachine
 	limits     Limits // configured, with the cluster settings applied
 	configured Limits
-	stored     partitions.Moment // of the current call
+	now        partitions.Moment // of the current call
 	term       id.Term           // in which the replica leads; 0: it does not
 	topics     *catalog.State    // the newest known state; nil at first
 	counted    topicCount        // of topics
@@ -138,7 +138,7 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	if c.term != 0 {
 		c.Resign(partitions.ErrNotLeader)
 	}
-	c.stored, c.term = now, term
+	c.now, c.term = now, term
 	for _, name := range c.machine.names() {
 		stored := c.machine.groups[name]
 		if len(stored.Members) == 0 {
@@ -281,10 +281,10 @@ func (c *Coordinator) Tick(now partitions.Moment) {
 
 // advanceClock records the time of a call. After a stall it extends all timers.
 func (c *Coordinator) advanceClock(now partitions.Moment) {
-	if pause := now.Elapsed - c.stored.Elapsed; pause > maxStall && !c.Idle() {
+	if pause := now.Elapsed - c.now.Elapsed; pause > maxStall && !c.Idle() {
 		c.timers.delay(pause + maxStall)
 	}
-	c.stored = now
+	c.now = now
 }
 
 // Idle reports whether the coordinator needs no ticks: it has no members, no pending work and

@@ -33,9 +33,9 @@ func (c *Coordinator) startSweep() {
 		}
 		first = false
 		c.forgetTopics()
-		c.timers.start(&c.sweep.next, c.stored.Elapsed+sweepInterval)
+		c.timers.start(&c.sweep.next, c.now.Elapsed+sweepInterval)
 	}
-	c.timers.start(&c.sweep.next, c.stored.Elapsed)
+	c.timers.start(&c.sweep.next, c.now.Elapsed)
 }
 
 // expireGroups proposes the removal of expired groups. A group that is used again before the
@@ -45,7 +45,7 @@ func (c *Coordinator) expireGroups() {
 		return
 	}
 	emptyFor := func(g *Group, d time.Duration) bool {
-		return len(g.Members) == 0 && g.Emptied <= c.stored.Time-id.Timestamp(d.Milliseconds())
+		return len(g.Members) == 0 && g.Emptied <= c.now.Time-id.Timestamp(d.Milliseconds())
 	}
 	for _, name := range c.machine.names() {
 		switch g := c.machine.groups[name]; {

@@ -105,7 +105,7 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 			q.Group, t.ID, ErrUnstableOffsets))
 	}
 	r.deadline.call = func() { c.GiveUp(r.req.number) }
-	c.timers.start(&r.deadline, c.stored.Elapsed+MaxPendingWait)
+	c.timers.start(&r.deadline, c.now.Elapsed+MaxPendingWait)
 	c.resumeReader(r)
 }
 

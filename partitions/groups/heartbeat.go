@@ -142,7 +142,7 @@ func (c *Coordinator) revise(g *activeGroup) {
 // retryLater schedules another attempt at a change that could not be written.
 func (c *Coordinator) retryLater(g *activeGroup) {
 	g.heartbeat.retry.call = func() { c.proceed(g) }
-	c.timers.start(&g.heartbeat.retry, c.stored.Elapsed+retryAfter)
+	c.timers.start(&g.heartbeat.retry, c.now.Elapsed+retryAfter)
 }
 
 // afterRevision updates the sessions and notifies the members after a change was applied.
@@ -215,7 +215,7 @@ func (c *Coordinator) await(g *activeGroup, a *memberSession, req *pendingReques
 		return c.beaten(g, a, c.machine.Group(g.name).Member(a.id))
 	}
 	a.reader.pollTimeout.call = func() { c.sendAssignment(g, a, c.machine.Group(g.name).Member(a.id)) }
-	c.timers.start(&a.reader.pollTimeout, c.stored.Elapsed+min(time.Duration(q.Wait)*time.Millisecond, c.every(g, a)))
+	c.timers.start(&a.reader.pollTimeout, c.now.Elapsed+min(time.Duration(q.Wait)*time.Millisecond, c.every(g, a)))
 }
 
 // sendAssignment responds to a member's waiting Beat, unless the member may be leaving.
@@ -275,7 +275,7 @@ func (c *Coordinator) enforceRevocation(g *activeGroup, a *memberSession, m *Mem
 				}
 			})
 		}
-		c.timers.start(&a.reader.revokeDeadline, c.stored.Elapsed+time.Duration(m.Rebalance)*time.Millisecond)
+		c.timers.start(&a.reader.revokeDeadline, c.now.Elapsed+time.Duration(m.Rebalance)*time.Millisecond)
 	}
 	a.reader.revoking = revoking
 }

@@ -45,11 +45,11 @@ func (c *Coordinator) retryAfterChange(g *activeGroup, req *pendingRequest) {
 
 // Concluded passes the outcome of a proposal, once it is applied or has failed.
 func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now partitions.Moment) {
-	all, known := c.proposed.Take(proposal)
-	if !known {
+	if !c.proposed.Has(proposal) {
 		return // from an earlier term; Resign has responded
 	}
-	c.advanceClock(now)
+	c.advanceClock(now) // before Take: the coordinator was not idle while the proposal was in flight
+	all, _ := c.proposed.Take(proposal)
 	results, applied := a.Result.([]error)
 	if a.Err == nil && (!applied || len(results) != len(all)) {
 		panic(&partitions.InvariantError{Invariant: "each group command must have a result", Got: a.Result, Want: len(all)})
@@ -76,7 +76,7 @@ func (c *Coordinator) Outbox() Outbox {
 		if i := slices.IndexFunc(run, func(p proposed) bool { return p.reserve != reserve }); i >= 0 {
 			run = run[:i]
 		}
-		p, n := c.proposed.Propose(run, reserve, MaxBatchBytes, c.stored)
+		p, n := c.proposed.Propose(run, reserve, MaxBatchBytes, c.now)
 		out.Proposals = append(out.Proposals, Proposal(p))
 		c.gathered = c.gathered[n:]
 	}

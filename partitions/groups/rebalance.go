@@ -19,8 +19,8 @@ func (c *Coordinator) startJoining(g *activeGroup) {
 	stored := c.machine.Group(g.name)
 	k.joining, k.missing, k.initialDeadline = true, 0, 0
 	if stored == nil || len(stored.Members) == 0 {
-		k.initialDeadline = c.stored.Elapsed + maxJoinPause
-		c.timers.start(&k.deadline, c.stored.Elapsed+joinPause)
+		k.initialDeadline = c.now.Elapsed + maxJoinPause
+		c.timers.start(&k.deadline, c.now.Elapsed+joinPause)
 		return
 	}
 	for i := range stored.Members {
@@ -72,7 +72,7 @@ func (c *Coordinator) awaitRebalance(g *activeGroup) {
 	for _, m := range c.machine.Group(g.name).Members {
 		longest = max(longest, m.Rebalance)
 	}
-	c.timers.start(&g.classic.deadline, c.stored.Elapsed+time.Duration(longest)*time.Millisecond)
+	c.timers.start(&g.classic.deadline, c.now.Elapsed+time.Duration(longest)*time.Millisecond)
 }
 
 // awaitSync starts the deadline for members to request their assignments.
@@ -97,7 +97,7 @@ func (c *Coordinator) join(g *activeGroup, a *memberSession, req *pendingRequest
 	k.protocolType = q.Type
 	c.renewSession(a)
 	if k.initialDeadline != 0 {
-		c.timers.start(&k.deadline, min(c.stored.Elapsed+joinPause, k.initialDeadline))
+		c.timers.start(&k.deadline, min(c.now.Elapsed+joinPause, k.initialDeadline))
 	}
 	c.proceed(g)
 }
@@ -129,7 +129,7 @@ func (c *Coordinator) proceed(g *activeGroup) {
 func (c *Coordinator) onDeadline(g *activeGroup) {
 	switch {
 	case g.changing:
-		c.timers.start(&g.classic.deadline, c.stored.Elapsed+partitions.TickMillis*time.Millisecond)
+		c.timers.start(&g.classic.deadline, c.now.Elapsed+partitions.TickMillis*time.Millisecond)
 	case g.classic.joining:
 		c.beginEpoch(g)
 	default:

@@ -68,6 +68,6 @@ func (c *Coordinator) every(g *activeGroup, a *memberSession) time.Duration {
 func (c *Coordinator) pauseAssignment(g *activeGroup) {
 	if interval := c.setting(g.name, catalog.GroupAssignmentInterval, 0); interval > 0 {
 		g.heartbeat.pause.call = func() { c.proceed(g) }
-		c.timers.start(&g.heartbeat.pause, c.stored.Elapsed+interval)
+		c.timers.start(&g.heartbeat.pause, c.now.Elapsed+interval)
 	}
 }

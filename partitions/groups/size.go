@@ -55,7 +55,7 @@ const remeasureAfter = time.Second
 // measure computes the size of all groups. It runs periodically, and in between only growth is
 // counted.
 func (c *Coordinator) measure() {
-	m := measurement{at: c.stored.Elapsed}
+	m := measurement{at: c.now.Elapsed}
 	for _, name := range c.machine.names() {
 		g := c.machine.groups[name]
 		size := g.size()
@@ -79,7 +79,7 @@ func (c *Coordinator) reserveBytes(group string, bytes, more int) error {
 	case bytes+more > c.limits.GroupBytes:
 		return fmt.Errorf("the state of group %q would grow to %d bytes, above the limit of %d: %w",
 			group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
-	case c.bytes+more > c.limits.Bytes && c.stored.Elapsed-c.measured.at >= remeasureAfter:
+	case c.bytes+more > c.limits.Bytes && c.now.Elapsed-c.measured.at >= remeasureAfter:
 		c.measure()
 	}
 	if c.bytes+more <= c.limits.Bytes {

@@ -53,6 +53,12 @@ func (t *Tracker[C]) Propose(commands []C, reserve bool, maxBytes int, now parti
 	return Proposal{Number: t.last, Batch: bytes, Reserve: reserve}, n
 }
 
+// Has reports whether a proposal is in flight.
+func (t *Tracker[C]) Has(number uint64) bool {
+	_, ok := t.inFlight[number]
+	return ok
+}
+
 // Take stops tracking a proposal and returns its commands. It returns false if the proposal is not
 // in flight.
 func (t *Tracker[C]) Take(number uint64) ([]C, bool) {

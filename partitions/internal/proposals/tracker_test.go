@@ -33,6 +33,9 @@ func TestProposeSplitsAtTheLimit(t *testing.T) {
 	if got, ok := tracker.Take(1); !ok || !slices.Equal(got, all[:2]) || tracker.Len() != 3 {
 		t.Errorf("Take(1) = %q, %v, leaving %d proposals", got, ok, tracker.Len())
 	}
+	if tracker.Has(1) || !tracker.Has(2) {
+		t.Errorf("after Take(1): Has(1) = %v, Has(2) = %v", tracker.Has(1), tracker.Has(2))
+	}
 }
 
 func TestClearDoesNotReuseNumbers(t *testing.T) {
