@@ -18,10 +18,12 @@
 //   - A slot is one copy of the hard state: term, vote, commit index and durable index. The hard
 //     state file has two fsynced slots and a scratch slot, which is written without an fsync.
 //   - The base is the checkpoint from which the log continues.
+//   - A group commit is the writes to one log that one Sync makes durable.
 //   - A torn write is an incomplete write that was never acknowledged. Damage is the loss or
 //     corruption of data that was durable.
-//   - A hole is damage that a peer can fill: committed entries of a known term are missing. Amnesia
-//     is damage after which the replica may have forgotten a vote or the end of its log.
+//   - A hole is damage that a peer can fill: committed entries of a known term, or compacted
+//     records, are missing. Amnesia is damage after which the replica may have forgotten a vote or
+//     the end of its log.
 //   - A poisoned log has had a write or fsync fail, and rejects writes until it is reopened.
 //
 // # Assumptions about the disk
@@ -44,7 +46,8 @@
 //
 // Every frame has a field, synced, with the highest index known to be durable when the frame was
 // written. Slots carry it too. When a log is opened, its durable index is the highest such value in
-// any frame or slot that verifies.
+// the newest valid slot and in the frames that verify, or the newest checkpoint's index if that is
+// higher. Older slots do not count, because a truncation may have lowered the value since.
 //
 // The durable index never exceeds what really was durable. It is raised only after a sync, and it
 // is lowered durably before anything is truncated.
@@ -100,9 +103,9 @@
 //
 // # Closing the files of an idle log
 //
-// A resting log has no open files. A disk error is reported to the descriptors that were open when
-// it happened, so a descriptor must not be closed while a write that matters is still in flight.
-// The segment is fsynced first, and term and vote were fsynced before Sync returned.
+// An idle log rests: it closes all its files. A disk error is reported to the descriptors that were
+// open when it happened, so a descriptor must not be closed while a write that matters is still in
+// flight. The segment is fsynced first, and term and vote were fsynced before Sync returned.
 //
 // The scratch slot may still be in flight. Losing that write is no worse than tearing it.
 //
@@ -110,14 +113,17 @@
 //
 // # Failed writes and fsyncs
 //
-// A failed write or fsync poisons the log. After a failed fsync, the kernel may have marked pages
-// clean that never reached the disk, so data that reads correctly may not be durable.
+// A failed write or fsync poisons the log, unless it concerns only a temporary file that was not
+// renamed yet. After a failed fsync, the kernel may have marked pages clean that never reached the
+// disk, so data that reads correctly may not be durable.
 //
 // If the same process reopens the log, it trusts nothing above the durable index, and copies the
-// last segment to a new file.
+// last segment to a new file. The exception is a write that only found the disk full, which casts
+// no doubt on earlier writes. That log is reopened as if its process had been killed.
 //
-// Another process cannot know of the failure. It therefore rewrites the hard state, and every entry
-// that it accepts above the durable index, before it fsyncs them.
+// Another process cannot know of the failure. It therefore rewrites every entry that it accepts
+// above the durable index before it fsyncs them. It does the same with the hard state, unless the
+// scratch slot proves that durable.
 //
 // A failure while opening a log does not poison it. A killed process may have acknowledged entries
 // above the highest index known to be durable, so those must not be dropped, and the repair writes
@@ -135,14 +141,14 @@
 // they can be restarted any number of times. An old checkpoint is thus never paired with a new log,
 // nor a new checkpoint with an old log.
 //
-// Nothing is written after the snapshot, and no part of it is acknowledged, until first the names
-// are durable and then a hard state file whose slots all say that the log has begun. No slot
-// remains that would make the next open redo the installation and erase later acknowledged writes,
-// not even a scratch slot that a power loss brings back.
+// The installation ends by making the names durable, and then a new hard state file whose slots all
+// say that the log has begun. Until then no entry is appended, and nothing of the write is
+// acknowledged. No slot remains that would make the next open redo the installation and erase later
+// acknowledged writes, not even a scratch slot that a power loss brings back.
 //
 // The term and vote of the write that carries the snapshot are in the installing slot, and in every
-// later one. That slot does not overwrite the newest durable one, so a torn write leaves term and
-// vote as they were.
+// later one. The installing slot does not overwrite the newest durable one, so a torn write leaves
+// term and vote as they were.
 //
 // # Empty logs
 //
@@ -162,7 +168,8 @@
 // checkpoint. That is simpler than voting with a hole, and it delays nothing that was not already
 // lost.
 //
-// Filling does not touch the hard state, for which nothing has changed.
+// Filling does not change the hard state, which stays true: the restored entries were already
+// counted as durable and committed.
 //
 // Amnesia is never repaired by filling. No peer knows what this replica promised, so none can
 // restore its vote or the end of its log.
@@ -184,11 +191,12 @@
 // between the two is harmless.
 //
 // Replaced segments are removed only after the directory fsync that makes the new manifest durable.
-// An open repeats that fsync before it removes any. If the fsync fails, the log is poisoned and
-// both sets of segments stay. An earlier failure costs only the compaction pass.
+// An open repeats that fsync before it removes any. If the rename of the manifest fails, or the
+// directory fsync before or after it, the log is poisoned and both sets of segments stay. An
+// earlier failure costs only the compaction pass.
 //
-// The store of a closed log changes no file name, because the next open generates the same names
-// and may list them in its manifest.
+// Once a log is closed, a compaction job that is still running creates, renames and removes no
+// file, because the next open generates the same names and may list them in its manifest.
 //
 // # Derived files
 //
@@ -197,7 +205,8 @@
 //
 // The index file is also derived from the entries, and appends to it are never fsynced
 // (index_file.go). A record is written only for a closed segment whose entries are durable and
-// committed. It is used only if its checksum, first and last entry, size and term match the log.
+// committed. It is used only if its checksum verifies, its first entry, last entry and size match
+// the segment, and its term is not below that of the last entry.
 //
 // No crash, truncation, snapshot or fill therefore has to update the index file, and a missing or
 // corrupt record costs one scan of its segment. An offline repair builds a directory without the
@@ -216,7 +225,7 @@
 //
 // A replica's directory is complete and durable before it gets its final name. It has that name
 // before the replica is registered, and the replica is registered before its id is used. A
-// registered id without a directory therefore means amnesia.
+// registered id without a directory therefore means amnesia, unless it is registered as removed.
 //
 // Records are appended to the register one at a time, each durable before the next, so a bad record
 // that is followed by others is damage. A batch of many records is instead written to a new file,
@@ -340,7 +349,9 @@
 // The end of the log is itself uncertain if it is below the durable index, or if no hard state
 // records that index. The last group commit may then have made entries durable of which no trace
 // remains. So the last hole takes 2³¹ offsets for as many entries as one group commit can hold, and
-// the term is raised past as many elections.
+// the term is raised past as many elections. The end is also uncertain after the loss of the commit
+// journal, and the margin then includes as many entries as a journal of the largest default size
+// can hold.
 //
 // That margin covers everything within the stated limit. A log whose lost end is indistinguishable
 // from a torn write is not a case for repair.
