@@ -24,11 +24,11 @@ func (c *Cluster) yieldToOriginal(other Member) {
 	if refusesConnections(other.Gossip) {
 		return // spares a moved broker the ping's timeout
 	}
-	answered := c.pings.answered.Load()
+	replies := c.pings.replies.Load()
 	if _, err := c.serf.Memberlist().Ping(nodeName(other.Node), net.UDPAddrFromAddrPort(at)); err != nil {
 		return
 	}
-	if c.pings.answered.Load() != answered {
+	if c.pings.replies.Load() != replies {
 		return // if that was another broker's ping, AwaitUncontested tries again
 	}
 	// Exchange state, so that the original logs the copy, and a restart of the original is noticed.
@@ -44,11 +44,11 @@ func (c *Cluster) yieldToOriginal(other Member) {
 }
 
 // pingCounter is a memberlist.PingDelegate that counts the pings that this broker answers.
-type pingCounter struct{ answered atomic.Uint64 }
+type pingCounter struct{ replies atomic.Uint64 }
 
 // AckPayload is called before each reply is sent.
 func (p *pingCounter) AckPayload() []byte {
-	p.answered.Add(1)
+	p.replies.Add(1)
 	return nil
 }
 

@@ -119,9 +119,9 @@ func memberOf(s serf.Member) (Member, error) {
 // Then it has the id gossiped.
 func (c *Cluster) adoptOrCreate() {
 	c.mu.Lock()
-	met, epoch, self := c.adopted, c.adoptedEpoch, c.self
+	cluster, epoch, self := c.adopted, c.adoptedEpoch, c.self
 	due, founders := false, []Member(nil)
-	if met == 0 && c.options.Expect > 0 {
+	if cluster == 0 && c.options.Expect > 0 {
 		b := bootstrap{self: self.Node, listed: c.seeds}
 		for _, m := range c.known.Load().Members() {
 			if m.Alive {
@@ -137,9 +137,9 @@ func (c *Cluster) adoptOrCreate() {
 	var err error
 	switch {
 	case due:
-		met, err = c.options.Found(founders)
-	case self.Cluster == 0 && met != 0:
-		err = c.options.Adopt(met, epoch)
+		cluster, err = c.options.Found(founders)
+	case self.Cluster == 0 && cluster != 0:
+		err = c.options.Adopt(cluster, epoch)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,8 +148,8 @@ func (c *Cluster) adoptOrCreate() {
 	case err != nil:
 		c.waiting = err.Error()
 		c.note(Problem{Member: self, Err: fmt.Errorf("cannot save the cluster id: %w", err)})
-	case self.Cluster == 0 && met != 0:
-		c.adopted, c.self.Cluster, c.self.Epoch = met, met, epoch
+	case self.Cluster == 0 && cluster != 0:
+		c.adopted, c.self.Cluster, c.self.Epoch = cluster, cluster, epoch
 		close(c.joined)
 		signal(c.changed)
 		signal(c.dirty)

@@ -16,9 +16,9 @@ import (
 // the copy has replaced by gaps. The copy ends with the last entry that is known to have existed:
 // the recovery skips the offsets that may have followed. The log must only be read.
 //
-// The replica's own files change no more than by Open, so
-// it cannot pass for intact afterwards, and the result is
-// the same after a crash. If the copy lacks any data, they are also linked into aside/.
+// The replica's own files change no more than by Open, so it cannot pass for intact afterwards, and
+// the result is the same after a crash. If the copy lacks any data, they are also linked into
+// aside/.
 func (d *Directory) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
 	return d.salvage(p, r, d.linkAside)
 }

@@ -255,9 +255,9 @@ func (p *Planner) dead(in *Input) []id.Node {
 }
 
 // replicationFactor returns how many replicas a partition should have, given the number of brokers.
-// That is its topic's setting or else the default for the cluster's size, but no fewer than it has.
-// Internal topics have no such setting. They shrink when brokers are drained, so that the cluster
-// can shrink, but not when brokers have died.
+// That is its topic's setting. Without one it is the default for the cluster's size, or the number
+// that it has if that is higher. Internal topics have no such setting. They shrink when brokers are
+// drained, so that the cluster can shrink, but not when brokers have died.
 func (p *Planner) replicationFactor(in *Input, at id.Partition, have, brokers int) int {
 	if at == catalog.Partition() {
 		return voters(brokers)

@@ -295,7 +295,7 @@ func TestReview(t *testing.T) {
 		if err := c.change(); err != nil {
 			t.Fatal(err)
 		}
-		if err := k.closeUntrusted(conn, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errUntrusted) {
+		if err := k.reverify(conn, x509.ExtKeyUsageClientAuth, ""); (err == nil) != c.fine || err != nil && !errors.Is(err, errUntrusted) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

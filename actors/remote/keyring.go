@@ -97,7 +97,7 @@ func (k *keyring) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, host s
 // reverify returns errUntrusted if the certificate that a link began with is no longer signed by a
 // trusted CA. It ignores expiry, because a link may outlive a certificate that was valid when it
 // was presented.
-func (k *keyring) closeUntrusted(c *secureConn, use x509.ExtKeyUsage, host string) error {
+func (k *keyring) reverify(c *secureConn, use x509.ExtKeyUsage, host string) error {
 	if len(c.chain) == 0 || k.verifyAt(c.began, c.chain, use, host) == nil {
 		return nil
 	}

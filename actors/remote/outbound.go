@@ -223,7 +223,7 @@ func (l *Link) closeUntrusted() {
 		d.to.mu.Lock()
 		c := d.conn
 		d.to.mu.Unlock()
-		if c != nil && l.keys.closeUntrusted(c, x509.ExtKeyUsageServerAuth, l.hostDialed(d.key)) != nil {
+		if c != nil && l.keys.reverify(c, x509.ExtKeyUsageServerAuth, l.hostDialed(d.key)) != nil {
 			d.end(errWithdrawn)
 		}
 		return true

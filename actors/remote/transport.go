@@ -162,7 +162,7 @@ func (t *transport) closeUntrusted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.open {
-		if t.keys.closeUntrusted(c, x509.ExtKeyUsageClientAuth, "") != nil {
+		if t.keys.reverify(c, x509.ExtKeyUsageClientAuth, "") != nil {
 			// Close asynchronously: it takes the lock, and may block while it sends the TLS close
 			// alert.
 			go c.conn.Close()

@@ -64,7 +64,7 @@ const noMember = -1
 
 // assignState is an assignment in progress. It numbers the partitions of all topics consecutively,
 // and members as in the input.
-type newState struct {
+type assignState struct {
 	*assignInput
 	first  []int32 // of each topic: the number of its partition 0
 	holder []int32 // of each partition: its member, or noMember
@@ -79,8 +79,8 @@ type newState struct {
 	held               [][]int32
 }
 
-func (d *assignInput) newState() *newState {
-	s := &newState{assignInput: d, first: make([]int32, len(d.topics))}
+func (d *assignInput) newState() *assignState {
+	s := &assignState{assignInput: d, first: make([]int32, len(d.topics))}
 	total := int32(0)
 	for t, topic := range d.topics {
 		s.first[t] = total
@@ -92,7 +92,7 @@ func (d *assignInput) newState() *newState {
 }
 
 // findAudiences computes the audiences. Topics that are in the same subscriptions share one.
-func (s *newState) findAudiences() {
+func (s *assignState) findAudiences() {
 	in := make([][]byte, len(s.topics)) // the numbers of the subscriptions that have a topic
 	for n, subscription := range s.subscriptions {
 		for _, t := range subscription {
@@ -112,7 +112,7 @@ func (s *newState) findAudiences() {
 	}
 }
 
-func (s *newState) subscribers(subscriptions []byte) (members []int32) {
+func (s *assignState) subscribers(subscriptions []byte) (members []int32) {
 	in := make([]bool, len(s.subscriptions))
 	for ; len(subscriptions) > 0; subscriptions = subscriptions[4:] {
 		in[binary.BigEndian.Uint32(subscriptions)] = true
@@ -126,7 +126,7 @@ func (s *newState) subscribers(subscriptions []byte) (members []int32) {
 }
 
 // assignRange is the range assignor.
-func (s *newState) assignRange() {
+func (s *assignState) assignRange() {
 	for t, topic := range s.topics {
 		readers := s.audiences[s.audience[t]]
 		if len(readers) == 0 {
@@ -148,7 +148,7 @@ func (s *newState) assignRange() {
 }
 
 // assignRoundRobin is the round-robin assignor: each partition goes to the next member that is subscribed to its topic.
-func (s *newState) assignRoundRobin() {
+func (s *assignState) assignRoundRobin() {
 	next := int32(0)
 	for t, topic := range s.topics {
 		readers := s.audiences[s.audience[t]]
@@ -165,7 +165,7 @@ func (s *newState) assignRoundRobin() {
 }
 
 // lists returns the partitions of each member.
-func (s *newState) lists() [][]id.Partition {
+func (s *assignState) lists() [][]id.Partition {
 	count := make([]int, len(s.members))
 	for _, m := range s.holder {
 		if m != noMember {

@@ -12,8 +12,8 @@ import (
 )
 
 // A group is vacant if it has no members, no committed offsets and no pending offsets. From feature
-// level catalog.Expiry on, the coordinator discards vacant groups after vacantFor, or at once if
-// it needs room for a new group. A queue loses nothing with its share group: its settings are in
+// level catalog.Expiry on, the coordinator discards vacant groups after vacantFor, or at once if a
+// new group would exceed the limit. A queue loses nothing with its share group: its settings are in
 // the catalog, and its delivery state is in its topics' partitions.
 
 // vacantFor is how long a vacant group remains visible to tools.
@@ -34,15 +34,15 @@ func (f *StateMachine) vacant(g *Group) bool {
 	return len(g.Members) == 0 && len(g.Commits) == 0 && f.pending.offsets[g.Name] == nil
 }
 
-// unattended reports whether no client is joining a group, and its removal is not in flight.
-func (c *Coordinator) unattended(g *Group) bool {
+// isUnused reports whether no client is joining a group, and its removal is not in flight.
+func (c *Coordinator) isUnused(g *Group) bool {
 	_, removing := c.removing[g.Name]
 	return !removing && c.groups[g.Name] == nil
 }
 
 // discardable reports whether a discard command may be proposed for a group.
 func (c *Coordinator) discardable(g *Group) bool {
-	return c.atLevel(catalog.Expiry) && c.machine.vacant(g) && c.unattended(g)
+	return c.atLevel(catalog.Expiry) && c.machine.vacant(g) && c.isUnused(g)
 }
 
 // discardOldest discards up to n groups, those first that have been vacant for longest.

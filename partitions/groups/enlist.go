@@ -128,7 +128,7 @@ func (c *Coordinator) proposePend(req *pendingRequest, q *CommitInTransaction, n
 	}
 	var errs []error
 	k.Commit.Offsets, errs = c.validOffsets(q.Offsets)
-	if err := c.roomForPend(k); err != nil {
+	if err := c.checkPendLimits(k); err != nil {
 		c.reject(req, err)
 		return
 	}
@@ -141,7 +141,7 @@ func (c *Coordinator) proposePend(req *pendingRequest, q *CommitInTransaction, n
 	})
 }
 
-func (c *Coordinator) roomForPend(k *pend) error {
+func (c *Coordinator) checkPendLimits(k *pend) error {
 	p, g := &c.machine.pending, c.machine.Group(k.Commit.Group)
 	bytes := 0
 	for i := range k.Commit.Offsets {

@@ -37,7 +37,7 @@ type reader struct {
 	// inherited is set until the member's first heartbeat in this term. It may have announced to an
 	// earlier coordinator that it is going away.
 	inherited bool
-	// incremental is set if the member's last heartbeat in this term was: see report.
+	// incremental is set if the member's last heartbeat in this term was incremental: see report.
 	incremental bool
 	// highestEpoch is the highest epoch in the member's heartbeats since it last joined.
 	highestEpoch int32

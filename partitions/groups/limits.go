@@ -17,12 +17,12 @@ type Limits struct {
 	GroupBytes    int // of a group's whole state; above it ErrGroupFull; default 3 MiB, so that it fits in one batch
 	Members       int // of one group; above it ErrGroupFull; default 5,000
 	ShareMembers  int // of one share group, in place of Members; default 1,000
-	// in one partition of __groups; above it see checkGroupLimit; default 5,000, so that their list
-	// fits in one frame
+	// Groups limits the groups in one partition of __groups: see checkGroupLimit. The default is
+	// 5,000, so that their list fits in one frame.
 	Groups int
 	Bytes  int // of the state of these groups; above it ErrTooManyGroups; default 128 MiB
-	// in these groups, including clients that only have an id; above it partitions.ErrThrottled;
-	// default 100,000
+	// AllMembers limits the members of these groups, including clients that only have an id. Above
+	// it, joins get partitions.ErrThrottled. The default is 100,000.
 	AllMembers   int
 	Waiting      int           // pending requests; above it partitions.ErrThrottled; default 50,000
 	Transactions int           // open in one partition of __groups; above it partitions.ErrThrottled; default 5,000

@@ -55,7 +55,7 @@ func (c *Coordinator) upgrade(g *activeGroup) bool {
 			joins = append(joins, q)
 		}
 	}
-	refuse := func(err error) {
+	rejectAll := func(err error) {
 		for _, q := range joins {
 			c.reject(q.req, fmt.Errorf("cannot convert classic group %q: %w", g.name, err))
 		}
@@ -64,7 +64,7 @@ func (c *Coordinator) upgrade(g *activeGroup) bool {
 		return false
 	}
 	if err := c.mayMix(stored, g.classic.protocolType); err != nil {
-		refuse(err)
+		rejectAll(err)
 		return false
 	}
 	if stored == nil || len(stored.Members) == 0 { // the first members are still joining
@@ -73,12 +73,12 @@ func (c *Coordinator) upgrade(g *activeGroup) bool {
 	}
 	members, err := c.upgradedMembers(stored)
 	if err != nil {
-		refuse(err)
+		rejectAll(err)
 		return false
 	}
 	c.change(g, &convert{Group: g.name, Epoch: stored.Epoch, Kind: Heartbeat, Put: members}, func(err error) {
 		if err != nil {
-			refuse(err)
+			rejectAll(err)
 			return
 		}
 		c.abandonRebalance(g)
@@ -182,8 +182,8 @@ func (c *Coordinator) upgradedMembers(stored *Group) ([]Member, error) {
 	return members, nil
 }
 
-// downgrades reports whether a heartbeat group has only classic members left.
-func (c *Coordinator) downgrades(g *activeGroup) bool {
+// needsDowngrade reports whether a heartbeat group has only classic members left.
+func (c *Coordinator) needsDowngrade(g *activeGroup) bool {
 	stored := c.machine.Group(g.name)
 	return stored.coordinatorAssigns() && g.heartbeat.retry.heapPos == 0 &&
 		!slices.ContainsFunc(stored.Members, func(m Member) bool { return !m.UsesClassic() })

@@ -113,9 +113,9 @@ func (c *Coordinator) proceed(g *activeGroup) {
 	case g.changing || c.term == 0: // the end of the change calls proceed again; without a term there is nothing to do
 	case len(g.leaving) > 0:
 		c.removeLeaving(g)
-	case c.revisesShare(g):
+	case c.needsShareRevision(g):
 		c.reviseShare(g)
-	case c.downgrades(g):
+	case c.needsDowngrade(g):
 		c.downgrade(g)
 	case c.needsRevision(g):
 		c.revise(g)

@@ -6,8 +6,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// report is what a member of a heartbeat group says about itself, with the omitted fields filled
-// in. It is a copy, because the request may still be redirected to another coordinator.
+// report is the heartbeat of a member of a heartbeat group, with the omitted fields filled in. It
+// is a copy, because the request may still be redirected to another coordinator.
 type report struct {
 	Beat
 	// req is the request to respond to.
@@ -71,12 +71,12 @@ func (q *report) protocols() []Protocol {
 
 // givesUp returns the partitions that the member has to give up and, by this report, does not read.
 //
-// A member that lists its partitions in every heartbeat is believed only at its newest epoch, so
+// A member that lists its partitions in every heartbeat is trusted only at its newest epoch, so
 // delayed and duplicated requests free nothing.
 //
-// An incremental member never repeats its list, and never mentions a partition that was granted
-// and revoked between two of its heartbeats. So its list counts at any epoch. Without a list, it
-// gives up the partitions that were granted after the epoch that it names: it has not heard of them.
+// An incremental member never repeats its list, and never mentions a partition that was granted and
+// revoked between two of its heartbeats. So its list counts at any epoch. Without a list, it gives
+// up the partitions that were granted after the epoch that it names: it has not learned of them.
 func (m *Member) givesUp(q *report) []id.Partition {
 	switch {
 	case q.stale, !q.incremental && q.Epoch != m.Epoch:

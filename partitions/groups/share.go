@@ -117,7 +117,7 @@ func (c *Coordinator) shareBeat(req *pendingRequest, q *ShareBeat) {
 
 // checkShareBeat returns an error unless a heartbeat comes from a member, or from a client that joins.
 func (c *Coordinator) checkShareBeat(stored *Group, q *ShareBeat) error {
-	if err := c.limits.shareBeat(q); err != nil {
+	if err := c.limits.checkShareBeat(q); err != nil {
 		return err
 	}
 	live, m := c.groups[q.Group], stored.Member(q.Member)
@@ -139,8 +139,8 @@ func (c *Coordinator) checkShareBeat(stored *Group, q *ShareBeat) error {
 	return nil
 }
 
-// shareBeat returns an error if no share group could accept a heartbeat.
-func (l *Limits) shareBeat(q *ShareBeat) error {
+// checkShareBeat returns an error if no share group could accept a heartbeat.
+func (l *Limits) checkShareBeat(q *ShareBeat) error {
 	if err := cmp.Or(l.checkGroupName(q.Group), l.checkNames(q.Member, q.Client, q.Host, q.Rack)); err != nil {
 		return err
 	}
@@ -195,8 +195,8 @@ func (q *ShareBeat) NeedsAssignment(epoch int32) bool {
 	return q.Epoch != EpochLeaves && (q.Epoch != epoch || !q.SameTopics)
 }
 
-// revisesShare reports whether a share group needs a change.
-func (c *Coordinator) revisesShare(g *activeGroup) bool {
+// needsShareRevision reports whether a share group needs a change.
+func (c *Coordinator) needsShareRevision(g *activeGroup) bool {
 	stored := c.machine.Group(g.name)
 	return len(g.share.beats) > 0 || g.share.active && stored != nil && len(stored.Members) > 0 &&
 		g.heartbeat.retry.heapPos == 0 && (g.heartbeat.needsAssignment || stored.Left) && c.canAssign(stored.Members)
@@ -234,7 +234,7 @@ func (c *Coordinator) reviseShare(g *activeGroup) {
 	}
 	k := r.change()
 	if k == nil {
-		c.answerShareBeats(beats, nil)
+		c.respondToShareBeats(beats, nil)
 		return
 	}
 	c.change(g, k, func(err error) {
@@ -243,9 +243,9 @@ func (c *Coordinator) reviseShare(g *activeGroup) {
 			c.retryLater(g)
 		} else {
 			c.timers.stop(&g.heartbeat.retry)
-			c.attendShareMembers(g, k.Put)
+			c.startShareSessions(g, k.Put)
 		}
-		c.answerShareBeats(beats, err)
+		c.respondToShareBeats(beats, err)
 	})
 }
 
@@ -284,8 +284,8 @@ func (c *Coordinator) admitShareMember(r *shareRevision, q *ShareBeat) error {
 	return nil
 }
 
-// attendShareMembers starts the sessions of new members, and notes where members may take locks.
-func (c *Coordinator) attendShareMembers(g *activeGroup, members []Member) {
+// startShareSessions starts the sessions of new members, and notes where members may take locks.
+func (c *Coordinator) startShareSessions(g *activeGroup, members []Member) {
 	for i := range members {
 		m := &members[i]
 		if g.members[m.ID] == nil {
@@ -299,7 +299,7 @@ func (c *Coordinator) attendShareMembers(g *activeGroup, members []Member) {
 	}
 }
 
-func (c *Coordinator) answerShareBeats(beats []*pendingRequest, err error) {
+func (c *Coordinator) respondToShareBeats(beats []*pendingRequest, err error) {
 	if errors.Is(err, ErrStaleEpoch) { // the empty group was deleted meanwhile
 		err = fmt.Errorf("%v: %w", err, partitions.ErrNotReady)
 	}
@@ -319,7 +319,7 @@ func (c *Coordinator) answerShareBeats(beats []*pendingRequest, err error) {
 // resumeShare takes over a group from an earlier coordinator. Topics may have changed meanwhile.
 func (c *Coordinator) resumeShare(g *activeGroup, stored *Group) {
 	g.share.active, g.heartbeat.needsAssignment = true, true
-	c.attendShareMembers(g, stored.Members)
+	c.startShareSessions(g, stored.Members)
 	for i := range stored.Members {
 		a := g.members[stored.Members[i].ID]
 		a.session = max(a.session, c.shareSession(g.name)) // the member may follow either

@@ -10,7 +10,7 @@ import "slices"
 // assignment, a member's count is within one of its count in that one. So the second round lets a
 // member keep at most one more. Moving the excess one by one would be slow if a single member had
 // everything.
-func (s *newState) assignSticky() {
+func (s *assignState) assignSticky() {
 	s.loadPrevious()
 	limit := make([]int, len(s.members))
 	for range 2 {
@@ -24,7 +24,7 @@ func (s *newState) assignSticky() {
 }
 
 // loadPrevious records each partition's previous member, if that is still subscribed to its topic.
-func (s *newState) loadPrevious() {
+func (s *assignState) loadPrevious() {
 	s.before = slices.Clone(s.holder)
 	for m, member := range s.members {
 		for _, p := range member.previous {
@@ -44,7 +44,7 @@ func (s *newState) loadPrevious() {
 }
 
 // keep lets each member m hold up to limit[m] of its previous partitions, and nothing else.
-func (s *newState) keep(limit []int) {
+func (s *assignState) keep(limit []int) {
 	s.held = make([][]int32, len(s.members))
 	for n, m := range s.before {
 		s.holder[n] = noMember
@@ -55,7 +55,7 @@ func (s *newState) keep(limit []int) {
 }
 
 // fill gives each free partition to the subscriber that holds the fewest.
-func (s *newState) fill() {
+func (s *assignState) fill() {
 	// Members only gain partitions here, so one that was above a level can be skipped until the
 	// next level.
 	rounds := make([]struct{ level, next int }, len(s.audiences))
@@ -80,7 +80,7 @@ func (s *newState) fill() {
 	}
 }
 
-func (s *newState) give(partition, m int32) {
+func (s *assignState) give(partition, m int32) {
 	s.holder[partition] = m
 	s.held[m] = append(s.held[m], partition)
 }
@@ -88,8 +88,8 @@ func (s *newState) give(partition, m int32) {
 // balance moves partitions until no move helps. It starts with the member that holds the most. If
 // no member that it can reach holds two fewer, the same is true of all the members that it reached,
 // whatever happens to the others. So they are settled.
-func (s *newState) balance() {
-	w := walk{newState: s, settled: make([]bool, len(s.members)), from: make([]int32, len(s.members)), by: make([]int32, len(s.members))}
+func (s *assignState) balance() {
+	w := walk{assignState: s, settled: make([]bool, len(s.members)), from: make([]int32, len(s.members)), by: make([]int32, len(s.members))}
 	for {
 		heaviest, lightest := w.extremes()
 		if heaviest == noMember || len(s.held[heaviest])-len(s.held[lightest]) < 2 {
@@ -110,7 +110,7 @@ func (s *newState) balance() {
 
 // move moves a partition from one member to another. It takes the one that the member got last, so
 // that the member keeps its previous partitions.
-func (s *newState) move(from, to, audience int32) {
+func (s *assignState) move(from, to, audience int32) {
 	held := s.held[from]
 	for i := len(held) - 1; ; i-- {
 		if n := held[i]; s.audienceOf[n] == audience {
@@ -123,7 +123,7 @@ func (s *newState) move(from, to, audience int32) {
 
 // walk searches for a chain of members along which a partition can move.
 type walk struct {
-	*newState
+	*assignState
 	settled []bool
 	reached []int32 // the members found by the last search, the nearest first
 	// For each reached member: the member that can pass a partition to it, and that partition's audience.

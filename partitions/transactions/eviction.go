@@ -43,8 +43,8 @@ type evictions struct {
 	nextSearch time.Duration
 }
 
-// makeRoom returns nil if a new id fits, possibly after evictions that precede its Init in the log.
-func (c *Coordinator) makeRoom(transactionalID string) error {
+// ensureCapacity returns nil if a new id fits, possibly after evictions that precede its Init in the log.
+func (c *Coordinator) ensureCapacity(transactionalID string) error {
 	e := &c.evictions
 	excess := func() (ids, bytes int) {
 		return len(c.machine.records) - e.ids + 1 - c.limits.IDs,

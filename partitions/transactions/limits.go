@@ -69,7 +69,7 @@ func (c *Coordinator) admit(q *Init) error {
 	if c.machine.records[q.ID] != nil {
 		return nil
 	}
-	return c.makeRoom(q.ID)
+	return c.ensureCapacity(q.ID)
 }
 
 // AppendLimitUsage appends the usage of the coordinator's limits, without their Partition.
