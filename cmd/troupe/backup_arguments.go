@@ -12,7 +12,8 @@ import (
 	"troupe/cmd/troupe/backup"
 )
 
-// commandWords are words that users type after `troupe backup` or `troupe restore` and mean as a command.
+// commandWords are words that, after `troupe backup` or `troupe restore`, are probably meant as a
+// subcommand and not as a directory.
 var commandWords = strings.Fields(`ls show status info describe check validate rm delete remove clean cleanup
 	gc forget create run start now init restore list verify prune confirm help`)
 

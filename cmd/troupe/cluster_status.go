@@ -14,8 +14,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// clusterStatus prints a cluster, and returns an error that counts its problems. Fewer brokers than wanted are a problem,
-// and so is each string in more.
+// clusterStatus prints a cluster's status, and returns an *unhealthyError if it has problems.
+// Having fewer brokers than wanted is a problem, and so is each string in more.
 func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeClusterResponse, wanted int, more ...string) error {
 	h := health.Assess(cluster)
 	h.Want(wanted)
@@ -122,11 +122,11 @@ func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 		defer cancel()
 		deadline = limited
 	}
-	ask := s.showCluster
+	check := s.showCluster
 	if flags.untilHealthy {
-		ask = (&restartGate{session: s, began: time.Now()}).ask
+		check = (&restartGate{session: s, began: time.Now()}).check
 	}
-	show := func(ctx context.Context, out io.Writer) error { return ask(ctx, out, flags.brokers) }
+	show := func(ctx context.Context, out io.Writer) error { return check(ctx, out, flags.brokers) }
 	changesOnly := flags.untilHealthy && s.Output == "table" && !terminal.IsTerminal(s.Out)
 	err := s.repeat(deadline, flags.interval, changesOnly, show, func(err error) bool { return err == nil && flags.untilHealthy })
 	switch {
@@ -140,7 +140,7 @@ func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 	return &timeoutError{flags.timeout, s.broker}
 }
 
-// timeoutError says that a cluster did not become healthy in time.
+// timeoutError reports that a cluster did not become healthy in time.
 type timeoutError struct {
 	after  time.Duration
 	broker string

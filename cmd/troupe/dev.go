@@ -140,8 +140,8 @@ Press Ctrl-C to stop all brokers.
 	return err
 }
 
-// nameBrokers returns the line that makes commands use these brokers. It is empty if they do so by default, and neither the environment nor a saved
-// login names others.
+// nameBrokers returns the shell line that points commands at these brokers. It is empty if they are
+// the default, and neither the environment nor a saved login names others.
 func nameBrokers(port int, gateways []string) string {
 	_, err := os.Stat(login.Default())
 	if port == 9642 && os.Getenv("TROUPE_BROKER") == "" && os.Getenv("TROUPE_LOGIN") == "" && err != nil {

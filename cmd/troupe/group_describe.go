@@ -52,7 +52,7 @@ type lagRow struct {
 	Committed id.Offset     `json:"committed"` // -1 if there is no commit
 	Start     id.Offset     `json:"log_start"`
 	End       id.Offset     `json:"high_watermark"`
-	Lag       int64         `json:"lag"`       // Unread, but -1 if nothing is committed, as released
+	Lag       int64         `json:"lag"`       // like Unread, but -1 without a commit, for compatibility
 	Unread    int64         `json:"unread"`    // the column LAG; -1 if the end is unknown
 	Behind    int64         `json:"behind_ms"` // -1 if there is nothing to read
 	Member    string        `json:"member,omitempty"`

@@ -43,7 +43,7 @@ func (l jsonLag) cells() []string {
 	return []string{l.bound() + humanize.Comma(*l.TotalLag), humanize.Comma(int64(l.Uncommitted))}
 }
 
-// notes returns a line for each thing that a reader of the total lag has to know.
+// notes returns a line for each caveat that applies to the total lag.
 func (l jsonLag) notes() string {
 	var notes strings.Builder
 	if l.Uncommitted > 0 {

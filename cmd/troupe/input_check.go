@@ -40,8 +40,8 @@ func (c lineCount) String() string {
 	return fmt.Sprintf("%v and %s", c.first, terminal.Plural(c.count-1, "more line"))
 }
 
-// inputCheck notes the lines that were probably meant otherwise, and those that a broker is likely
-// to reject. It never changes a record.
+// inputCheck notes the lines that are probably mistakes, and those that a broker is likely to
+// reject. It never changes a record.
 type inputCheck struct {
 	paddedNull, paddedKey lineCount
 	keyless               linePosition // the first line without a key

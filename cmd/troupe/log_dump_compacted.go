@@ -81,7 +81,7 @@ type dumpedCompacted struct {
 	Segment   string  `json:"segment"`
 	At        int64   `json:"at"`
 	Key       *string `json:"key,omitempty"`
-	KeyBase64 string  `json:"key_base64,omitempty"` // where the key is no UTF-8
+	KeyBase64 string  `json:"key_base64,omitempty"` // set if the key is not valid UTF-8
 
 	key     []byte
 	segment int // its number in the table of segments

@@ -96,7 +96,7 @@ type repairedLog struct {
 
 	Compacted *repairedCompacted `json:"compacted,omitempty"`
 	Warning   string             `json:"warning,omitempty"`
-	// Replayed is set for the log before whose repair the commit journal was replayed.
+	// Replayed is set if the commit journal was replayed just before this log's repair.
 	Replayed bool `json:"replayed_journal,omitempty"`
 
 	summary string // for text output

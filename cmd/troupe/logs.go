@@ -152,17 +152,17 @@ func (l *logs) readCatalog() {
 		if err != nil {
 			return
 		}
-		fold, from := catalog.NewStateMachine(), id.Index(0)
+		machine, from := catalog.NewStateMachine(), id.Index(0)
 		for _, c := range i.Checkpoints {
-			if c.Checkpoint != nil && c.Checkpoint.Index > from && c.Checkpoint.Fold != nil && fold.Restore(c.Checkpoint.Fold) == nil {
+			if c.Checkpoint != nil && c.Checkpoint.Index > from && c.Checkpoint.Fold != nil && machine.Restore(c.Checkpoint.Fold) == nil {
 				from = c.Checkpoint.Index
 			}
 		}
 		_ = l.Frames(s, from+1, func(f wal.Stretch) (bool, error) { // an error ends the readable part
-			applyToFold(fold, f)
+			applyFrame(machine, f)
 			return !f.Bad, nil
 		})
-		l.catalog, l.catalogDamaged = fold.State(), i.Health() >= wal.HealthHole
+		l.catalog, l.catalogDamaged = machine.State(), i.Health() >= wal.HealthHole
 	}
 }
 
@@ -190,12 +190,12 @@ func (l *logs) peers(s wal.Stored) string {
 	return ""
 }
 
-// applyToFold applies a frame of the catalog's log to its state machine.
-func applyToFold(fold *catalog.StateMachine, f wal.Stretch) {
+// applyFrame applies a frame of the catalog's log to its state machine.
+func applyFrame(machine *catalog.StateMachine, f wal.Stretch) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return
 	}
 	if h, err := batch.ParseHeader(f.Frame.Entry.Payload); err == nil {
-		fold.Apply(h.BaseOffset, f.Frame.Entry.Payload)
+		machine.Apply(h.BaseOffset, f.Frame.Entry.Payload)
 	}
 }

@@ -96,17 +96,17 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 		return false, cannotSalvage(err)
 	}
 	c.status = replica.Status()
-	fold := replica.StateMachine().(*catalog.StateMachine)
+	machine := replica.StateMachine().(*catalog.StateMachine)
 	if found.Newest == nil {
-		c.state = fold.State()
+		c.state = machine.State()
 		return false, nil
 	}
-	return false, c.replay(log, fold, c.status.Applied, found.Last)
+	return false, c.replay(log, machine, c.status.Applied, found.Last)
 }
 
 // replay sets the state and the clock, from a state machine that has applied the log up to an index
 // and from the entries that follow, up to last.
-func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.StateMachine, applied, last id.Index) error {
+func (c *offlineCatalog) replay(log partitions.Log, machine *catalog.StateMachine, applied, last id.Index) error {
 	found := log.Recovered()
 	c.clock = found.Newest.Clock
 	for next := found.Newest.Index + 1; next <= last; {
@@ -117,14 +117,14 @@ func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.StateMachine, 
 		for _, e := range entries {
 			c.clock = max(c.clock, e.AppendTime)
 			if b, err := batch.ParseHeader(e.Payload); err == nil && e.Type == partitions.EntryBatch && e.Index > applied {
-				if err, failed := fold.Apply(b.BaseOffset, e.Payload).(error); failed {
+				if err, failed := machine.Apply(b.BaseOffset, e.Payload).(error); failed {
 					return fmt.Errorf("%w: %w; use a newer version of Troupe", partitions.ErrNotRecoverable, err)
 				}
 			}
 		}
 		next = entries[len(entries)-1].Index + 1
 	}
-	c.state = fold.State()
+	c.state = machine.State()
 	return nil
 }
 

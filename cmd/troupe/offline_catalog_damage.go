@@ -53,13 +53,13 @@ func (c *offlineCatalog) readDamaged(original partitions.Recovered, salvaged par
 		return cannotSalvage(err)
 	}
 	_, last := plan.Range()
-	found, fold := salvaged.Recovered(), catalog.NewStateMachine()
+	found, machine := salvaged.Recovered(), catalog.NewStateMachine()
 	if found.Newest.Fold != nil {
-		if err := fold.Restore(found.Newest.Fold); err != nil {
+		if err := machine.Restore(found.Newest.Fold); err != nil {
 			return cannotSalvage(err)
 		}
 	}
-	if err := c.replay(salvaged, fold, found.Newest.Index, last); err != nil {
+	if err := c.replay(salvaged, machine, found.Newest.Index, last); err != nil {
 		return err
 	}
 	c.damage = &catalogDamage{Reason: damageReason(original, lost), LostFrom: last + 1, Last: found.Last}

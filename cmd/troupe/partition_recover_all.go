@@ -53,8 +53,8 @@ func (s *session) recoverAll(ctx context.Context, broker *client.Client, flags r
 	return s.printRecovered(offline, flags)
 }
 
-// planOffline returns the plans of all partitions without a leader, the coordinators' first. It asks
-// about every partition, because a broker may still take a damaged replica for the leader.
+// planOffline returns the plans of all partitions without a leader, the coordinators' first. It
+// queries every partition, because a broker may still list a damaged replica as the leader.
 func planOffline(ctx context.Context, broker *client.Client) ([]*plannedRecovery, error) {
 	cluster, err := broker.DescribeCluster(ctx)
 	if err != nil {
@@ -113,7 +113,7 @@ func forEachRecovery(plans []*plannedRecovery, do func(*plannedRecovery)) {
 	workers.Wait()
 }
 
-// skipped returns why --all leaves a partition alone, or "".
+// skipped returns why --all skips a partition, or "".
 func (p *plannedRecovery) skipped() string {
 	switch {
 	case len(p.Unreachable) > 0 && p.State == protocol.RecoveryPossible:
@@ -129,7 +129,7 @@ func (p *plannedRecovery) skipped() string {
 	return ""
 }
 
-// printRecovered prints what became of each partition. It returns an error if any is left offline.
+// printRecovered prints each partition's result. It returns an error if any remains offline.
 func (s *session) printRecovered(offline []*plannedRecovery, flags recoverFlags) error {
 	type result struct {
 		Topic     string            `json:"topic"`

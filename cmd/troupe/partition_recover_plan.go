@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// plannedRecovery is the plan for one partition, and what became of it.
+// plannedRecovery is the plan for one partition, and its result.
 type plannedRecovery struct {
 	topic  string
 	number int32
@@ -34,7 +34,7 @@ func (p *plannedRecovery) choice() string {
 		p.Fuller, p.Node, p.name())
 }
 
-// fetch gets the plan. It asks again until a deadline while replicas are opening or being repaired.
+// fetch requests the plan. While replicas are opening or being repaired, it retries until deadline.
 func (p *plannedRecovery) fetch(ctx context.Context, broker *client.Client, from id.Node, deadline time.Time) error {
 	return poll(ctx, func() (bool, error) {
 		plan, err := broker.PlanRecovery(ctx, p.topic, p.number, from)

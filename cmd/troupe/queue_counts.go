@@ -14,8 +14,8 @@ type queueCounts struct {
 	Waiting  int64 `json:"waiting"`
 	InFlight int64 `json:"in_flight"`
 	Delayed  int64 `json:"delayed"`
-	// Dead counts the records that were given up since the queue started. DeadPending is those of them
-	// whose dead letter is not written yet.
+	// Dead counts the records that have failed permanently since the queue started. DeadPending
+	// counts those whose dead letter is not written yet.
 	Dead        int64 `json:"dead"`
 	DeadPending int64 `json:"dead_pending"`
 	Lag         int64 `json:"lag"`           // the unfinished records

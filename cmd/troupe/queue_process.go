@@ -26,8 +26,8 @@ import (
 const (
 	// exitReject is the exit code with which a command rejects its record: EX_DATAERR of sysexits.h.
 	exitReject = 65
-	// killDelay is how long a command has between SIGTERM and SIGKILL. The processes that a command
-	// leaves behind have as long to close its output.
+	// killDelay is how long a command has between SIGTERM and SIGKILL. It also limits how long the
+	// processes that a command leaves behind may keep its output open.
 	killDelay = 2 * time.Second
 	// maxKeyVariable is the largest key that is passed in the environment. Linux limits a variable to
 	// 128 KiB, and base64 adds a third.
@@ -56,7 +56,7 @@ type startError struct {
 
 func (e *startError) Error() string { return fmt.Sprintf("cannot run %q: %v", e.program, e.cause) }
 
-// Unwrap makes the record's delivery not count.
+// Unwrap returns client.ErrNotAttempted, so that the delivery does not count toward the limit.
 func (e *startError) Unwrap() error { return client.ErrNotAttempted }
 
 // findProgram returns the path of a program, after checking that the system can execute it.

@@ -14,7 +14,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// A workReport prints what becomes of the deliveries of queue work.
+// A workReport prints the outcome of each delivery of queue work.
 type workReport struct {
 	queue, broker string
 	problems      io.Writer
@@ -92,7 +92,7 @@ func (w *workReport) writeLine(o jsonOutcome) {
 	w.stop(w.err)
 }
 
-// retry says why no records come, once that has lasted for a moment, and then at intervals.
+// retry prints why no records arrive: first after retryNoticeDelay, then every retryInterval.
 func (w *workReport) retry(err error) {
 	now := time.Now()
 	if now.Sub(w.lastFailure) > retryInterval {

@@ -28,8 +28,9 @@ type restartGate struct {
 // plus a margin for late ticks.
 const staleTime = (partitions.ElectionTicks + 5) * partitions.TickMillis * time.Millisecond
 
-// ask prints the cluster once. It returns an *unhealthyError unless the next broker may be stopped.
-func (g *restartGate) ask(ctx context.Context, out io.Writer, wanted int) error {
+// check prints the cluster once. It returns an *unhealthyError unless the next broker may be
+// stopped.
+func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) error {
 	return g.session.with(ctx, func(broker *client.Client) error {
 		cluster, err := broker.DescribeCluster(ctx)
 		if err != nil {

@@ -11,8 +11,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// settingFlags are the flags of commands that need a broker's configuration: one for each setting that has one, --set for
-// every setting, and --config for the file.
+// settingFlags are the flags of commands that need a broker's configuration: the settings' own
+// flags, --set for any setting, and --config for the file.
 type settingFlags struct {
 	file string
 	set  []string

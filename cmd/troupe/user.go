@@ -244,7 +244,7 @@ func isUser(users []client.ListedUser, name string) bool {
 	return slices.ContainsFunc(users, func(u client.ListedUser) bool { return u.User == name })
 }
 
-// rulesAbout lists the rules that name a user.
+// rulesAbout lists the ACLs that name a user.
 func rulesAbout(ctx context.Context, broker *client.Client, name string) ([]client.Rule, error) {
 	rules, err := broker.ListRules(ctx)
 	return slices.DeleteFunc(rules, func(r client.Rule) bool { return r.User != name }), err

@@ -39,7 +39,7 @@ const (
 	maxRestarts = 2
 	// maxExtensions limits how often one backup moves a partition's end under rule 1.
 	maxExtensions = 50
-	// A partition's leader is asked every leaderRetry, for up to leaderTimeout.
+	// A partition's leader is polled every leaderRetry, for up to leaderTimeout.
 	leaderRetry, leaderTimeout = 200 * time.Millisecond, time.Minute
 )
 

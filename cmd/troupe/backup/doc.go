@@ -14,8 +14,8 @@
 //   - A file is written under a temporary name, synced and renamed. It never changes afterwards.
 //   - A manifest is written after all its segments are durable, and removed before any of them.
 //   - Group offsets and queue positions are read before the end offsets, so a backup has every record
-//     that they point behind, and the dead letter of every record that a queue has given up,
-//     unless an open transaction precedes that letter.
+//     below them, and the dead letter of every record that has failed permanently in a queue,
+//     unless an open transaction precedes that dead letter.
 //   - Segments hold only committed records. Empty batches cover markers and aborted records.
 //   - A restored partition gives no offset to a new record that the original had used when the
 //     backup started (tail.go).

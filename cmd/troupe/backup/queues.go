@@ -28,8 +28,8 @@ type QueueTopic struct {
 	Partitions []QueuePosition `json:"partitions"`
 }
 
-// QueuePosition says that the offsets below Next are finished, except for those in Unfinished. The
-// zero value, for a partition in which the queue has not started, finishes none.
+// QueuePosition records that the offsets below Next are finished, except for those in Unfinished.
+// The zero value, for a partition in which the queue has not started, has no finished offsets.
 type QueuePosition struct {
 	Next id.Offset `json:"next"`
 	// Unfinished lists ranges in ascending order, each as its first offset and the one after its last.

@@ -142,17 +142,17 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 	done := &Restored{Topics: []string{}, Finished: []string{}}
 	var conflicts []string
 	for _, t := range chosen {
-		switch there, exists := existing[t.Name]; {
-		case exists && there.Backup != r.manifest.ID && there.Phase == protocol.RestoreLoading:
+		switch current, exists := existing[t.Name]; {
+		case exists && current.Backup != r.manifest.ID && current.Phase == protocol.RestoreLoading:
 			return nil, fmt.Errorf("topic %s is partly restored from another backup; select that backup with "+
 				"--number to finish the restore, or delete the topic", t.Name)
-		case exists && there.Backup != r.manifest.ID:
+		case exists && current.Backup != r.manifest.ID:
 			conflicts = append(conflicts, t.Name)
-		case exists && there.Phase != protocol.RestoreLoading:
+		case exists && current.Phase != protocol.RestoreLoading:
 			done.Finished, r.finished = append(done.Finished, t.Name), append(r.finished, t)
 		default:
 			done.Topics, r.topics = append(done.Topics, t.Name), append(r.topics, t)
-			r.ids[t.Name] = there.TopicID
+			r.ids[t.Name] = current.TopicID
 		}
 	}
 	if len(conflicts) > 0 {

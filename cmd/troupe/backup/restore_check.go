@@ -32,8 +32,8 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 	return nil
 }
 
-// checkCatalog has a broker try the changes to the catalog, and sets r.limits. If the broker cannot
-// do that, it falls back to checkCapacity.
+// checkCatalog has a broker validate the catalog changes without applying them, and sets r.limits.
+// If the broker cannot do that, it falls back to checkCapacity.
 func (r *restoration) checkCatalog(ctx context.Context, req *protocol.CheckRestoreRequest) error {
 	fallBack := func(reason string) error {
 		r.Observer.Warn("permissions, settings, users, ACLs and the limits on queues are not checked in advance, " +
@@ -99,7 +99,8 @@ func (r *restoration) checkRequest(users []User, acls []protocol.Rule) *protocol
 	return req
 }
 
-// checkCapacity fails if the cluster lacks the brokers or the room for the new topics. It sets r.limits.
+// checkCapacity fails if the new topics need more brokers than are available, or exceed a limit. It
+// sets r.limits.
 func (r *restoration) checkCapacity(ctx context.Context) error {
 	cluster, err := r.client.DescribeCluster(ctx)
 	if err != nil {

@@ -105,15 +105,15 @@ func (r *restoration) missingOffsets(ctx context.Context, g Group,
 		existing[key{o.Topic, o.Partition}] = o
 	}
 	for _, o := range g.Offsets {
-		switch there, found := existing[key{o.Topic, o.Partition}]; {
+		switch committed, found := existing[key{o.Topic, o.Partition}]; {
 		case !found:
 			commits = append(commits, protocol.OffsetCommit{
 				Topic: o.Topic, TopicID: r.ids[o.Topic], Partition: o.Partition, Offset: o.Offset, Metadata: string(o.Metadata),
 			})
-		case there.Offset != o.Offset:
+		case committed.Offset != o.Offset:
 			observer.Warn(fmt.Sprintf("group %q has already committed offset %d for %s/%d, so the backup's offset "+
 				"%d is not restored",
-				g.Name, there.Offset, o.Topic, o.Partition, o.Offset))
+				g.Name, committed.Offset, o.Topic, o.Partition, o.Offset))
 		}
 	}
 	return commits, nil

@@ -51,7 +51,7 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 type partitionLoad struct {
 	*restoration
 	partitionRef
-	from id.Offset // the cluster has the offsets below
+	from id.Offset // the cluster already has the offsets below this one
 	// pending are the batches of the next request, with their end offset, records and bytes.
 	pending        [][]byte
 	pendingEnd     id.Offset
@@ -65,7 +65,7 @@ func (l *partitionLoad) request(next id.Offset) *protocol.RestoreRecordsRequest 
 	}
 }
 
-// resume finds out how far an earlier run has come.
+// resume sets l.from to the offset that an earlier run has reached.
 func (l *partitionLoad) resume(ctx context.Context) (err error) {
 	l.from, err = l.client.RestoreRecords(ctx, l.request(0))
 	return err

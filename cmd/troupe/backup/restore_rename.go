@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// A topic that is restored under another name usually stands beside a successor, whose consumers and
-// workers are running. The restore must not affect them:
+// A topic that is restored under another name usually coexists with its successor, whose consumers
+// and workers are running. The restore must not affect them:
 //
 //   - Groups get their offsets for the new name, which have no effect until a group subscribes to it.
 //     Groups with members are skipped, and no group's settings are restored.

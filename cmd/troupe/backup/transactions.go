@@ -12,9 +12,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// A backup reads committed, so it cannot copy past an open transaction. The records behind one may
-// be acknowledged already, and the group offsets in the backup may rely on them. So it waits for the
-// transactions that were open when it read the ends.
+// A backup reads only committed records, so it cannot copy past an open transaction. Records after
+// the start of one may already be acknowledged, and the group offsets in the backup may rely on
+// them. The backup therefore waits for the transactions that were open when it read the end
+// offsets.
 
 // defaultTransactionWait is Kafka's default transaction.timeout.ms.
 const defaultTransactionWait = time.Minute

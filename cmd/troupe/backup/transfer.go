@@ -128,7 +128,7 @@ type throttle struct {
 	rate int64 // 0 is no limit
 
 	mu   sync.Mutex
-	paid time.Time // when the bytes so far are within the rate
+	paid time.Time // when the bytes so far will be within the rate
 }
 
 // chunkBytes returns how much to transfer per request: less at low rates, to avoid long bursts.

@@ -210,7 +210,7 @@ func (l KeyedLog) Restore(ctx context.Context, address string) (r Restored, err 
 type Compaction struct {
 	Seconds    float64 `json:"seconds"`
 	CPUSeconds float64 `json:"server_cpu_seconds"`
-	// The server's resident memory before compaction, and the most that was seen during it.
+	// The server's resident memory before compaction, and its sampled peak during it.
 	ResidentBytes     int64 `json:"resident_bytes_before"`
 	PeakResidentBytes int64 `json:"peak_resident_bytes"`
 }

@@ -146,7 +146,7 @@ func localHosts() (hosts []string) {
 	}
 	addresses, err := net.InterfaceAddrs()
 	if err != nil {
-		return hosts // an operator can add what is missing by --advertise and --names
+		return hosts // an operator can add the rest with --advertise and --names
 	}
 	for _, a := range addresses {
 		if on, ok := a.(*net.IPNet); ok && on.IP.IsGlobalUnicast() {

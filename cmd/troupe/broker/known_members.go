@@ -54,8 +54,8 @@ const maxUnmatched = 64
 // for a day or since before this broker started. It is safe for concurrent use.
 type knownMembers struct {
 	mu        sync.Mutex
-	last      []membership.Member // last has the members of the previous view.
-	unmatched []string            // unmatched is never modified in place.
+	last      []membership.Member // the members of the previous view
+	unmatched []string            // never modified in place
 }
 
 func newKnownMembers(saved []string) *knownMembers { return &knownMembers{unmatched: saved} }

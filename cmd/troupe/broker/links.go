@@ -19,8 +19,8 @@ import (
 type links struct {
 	link    atomic.Pointer[remote.Link]
 	meter   *metrics.PeersMeter
-	up      sync.Map      // up has an entry for each id.Node to which a link is up.
-	changed chan struct{} // changed buffers one signal that a link has gone down.
+	up      sync.Map      // has an entry for each id.Node whose link is up
+	changed chan struct{} // buffers one signal that a link has gone down
 }
 
 func newLinks(meter *metrics.PeersMeter) *links {

@@ -23,11 +23,11 @@ const (
 )
 
 // orphans finds transactions that are open in a partition that this broker leads, although their
-// coordinator has no record of them. No timeout ends those. They exist only after __transactions
-// has lost data.
+// coordinator has no record of them. Such transactions never time out. They exist only after
+// __transactions has lost data.
 //
-// A transaction can end between the look at its partition and the coordinator's answer. So it is
-// reported only if it is still open at the check after that answer.
+// A transaction can end after its partition is observed and before the coordinator responds. It is
+// therefore reported only if it is still open at the next check.
 type orphans struct {
 	suspects map[openTransaction]bool // not open at their coordinators at the last check
 	found    atomic.Pointer[[]string]
@@ -39,7 +39,7 @@ type openTransaction struct {
 	number    partitions.TransactionNumber
 }
 
-// describeTransaction returns nil if the coordinator has not answered.
+// describeTransaction queries a transaction's coordinator. It returns nil if there is no response.
 type describeTransaction func(transactionalID string) *transactions.Described
 
 func (o *orphans) problems() []string {
@@ -51,7 +51,7 @@ func (o *orphans) problems() []string {
 
 // check examines the oldest open transaction of each partition.
 func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.Time, describe describeTransaction) {
-	suspects, answers := map[openTransaction]bool{}, map[string]*transactions.Described{}
+	suspects, responses := map[openTransaction]bool{}, map[string]*transactions.Described{}
 	var found []string
 	for i := range all {
 		s, t := &all[i], &all[i].OldestTransaction
@@ -60,10 +60,10 @@ func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.
 			continue
 		}
 		key := openTransaction{s.Partition, t.Producer, t.Number}
-		if _, queried := answers[t.ID]; !queried {
-			answers[t.ID] = describe(t.ID)
+		if _, queried := responses[t.ID]; !queried {
+			responses[t.ID] = describe(t.ID)
 		}
-		suspects[key] = isUnknown(t, answers[t.ID])
+		suspects[key] = isUnknown(t, responses[t.ID])
 		if suspects[key] && o.suspects[key] {
 			name := fmt.Sprintf("%s/%d", topic.Name, s.Partition.Number)
 			found = append(found, fmt.Sprintf("transaction %d of %q has blocked read_committed consumers of "+
@@ -80,12 +80,13 @@ func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.
 	o.found.Store(&found)
 }
 
-// isUnknown reports whether a coordinator's answer shows that it will send no marker for a transaction.
-func isUnknown(open *partitions.OpenTransaction, a *transactions.Described) bool {
-	if a == nil || a.Err != nil {
-		return a != nil && errors.Is(a.Err, transactions.ErrUnknownID)
+// isUnknown reports whether a coordinator's response shows that it will send no marker for a
+// transaction.
+func isUnknown(open *partitions.OpenTransaction, resp *transactions.Described) bool {
+	if resp == nil || resp.Err != nil {
+		return resp != nil && errors.Is(resp.Err, transactions.ErrUnknownID)
 	}
-	switch t := &a.Transaction; t.State {
+	switch t := &resp.Transaction; t.State {
 	case transactions.Ongoing, transactions.PrepareCommit, transactions.PrepareAbort:
 		return t.Number != open.Number
 	}
@@ -112,10 +113,10 @@ func (b *service) watchOrphans(ctx context.Context) {
 				if round.Err() != nil {
 					return nil
 				}
-				answer := make(chan transactions.Answer, 1)
-				router.Transact(&transactions.Describe{ID: transactionalID}, func(a transactions.Answer) { answer <- a })
+				resp := make(chan transactions.Answer, 1)
+				router.Transact(&transactions.Describe{ID: transactionalID}, func(a transactions.Answer) { resp <- a })
 				select {
-				case a := <-answer:
+				case a := <-resp:
 					return a.(*transactions.Described)
 				case <-round.Done():
 					return nil

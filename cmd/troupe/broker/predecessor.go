@@ -23,7 +23,7 @@ import (
 // A nil *newMember belongs to an established broker, and never waits.
 type newMember struct {
 	directory *wal.Directory
-	saved     bool // wal.NewMember, which carries the wait over a restart, is set or cannot be
+	saved     bool // the wal.NewMember marker, which lets the wait survive a restart, is set or could not be set
 	finished  bool // there is no predecessor, and the marker is cleared
 	log       *slog.Logger
 }

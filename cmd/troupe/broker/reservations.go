@@ -52,7 +52,7 @@ func (p *peerReservations) record(r membership.Reservation) {
 	}
 }
 
-// check returns an error if a start of a peer runs on a directory that is older than its reservation.
+// check returns an error if an instance of a peer runs on a directory older than its reservation.
 func (p *peerReservations) check(node id.Node, incarnation, nonce uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,12 +100,12 @@ func (b *service) loadReservations() {
 // reserver makes this broker's reservations. One goroutine uses it.
 type reserver struct {
 	*service
-	reserved uint64 // reserved is 0 until this start has made a reservation.
-	written  uint64 // written is the number of group commits that reserved covers.
+	reserved uint64 // 0 until this instance has made a reservation
+	written  uint64 // the number of group commits that reserved covers
 }
 
-// mayReserve reports whether a peer has accepted this start and none has refused it. Any other start
-// may be a copy, which must not overtake the original.
+// mayReserve reports whether a peer has accepted this instance and none has rejected it. Any other
+// instance may be a copy, which must not overtake the original.
 func (b *service) mayReserve() bool { return b.linked.Load() && !b.disowned.Load() }
 
 // reserve makes and announces a reservation if one is due, and reports whether it tried to.

@@ -53,7 +53,7 @@ func (b *service) loadProbation(node *actors.Node, founding bool) (probation, er
 		}
 		return probation{}, b.directory.ClearMarker(wal.Fenced)
 	}
-	// A port that the kernel chose was not a member's by more than chance.
+	// A port that the kernel chose can match a missing broker's only by chance.
 	if founding && b.config.Cluster.Expect <= 1 && !strings.HasSuffix(b.config.Gossip.Address, ":0") {
 		p := probation{gossip: b.cluster.Gossip(), since: time.Now()}
 		if b.firstLevel() < catalog.Operations {

@@ -42,7 +42,8 @@ func (b *service) markIfCopy() {
 	if stale == nil || b.cluster == nil {
 		return
 	}
-	// A copy has no current catalog, so gossip has to show whether the cluster is below the level.
+	// Markers require the feature level catalog.Operations. A copy's catalog is outdated, so the
+	// level comes from gossip.
 	if slices.ContainsFunc(b.cluster.View().Members(), func(m membership.Member) bool {
 		return m.Level < catalog.Operations || m.HoldsLevel
 	}) {

@@ -67,7 +67,8 @@ func decoded(from io.Reader, order binary.ByteOrder) io.Reader {
 	return newWideReader(from, order)
 }
 
-// Decode returns a whole file's text as UTF-8, without its byte-order mark. Its errors are those of NewReader and CheckLine.
+// Decode returns a whole file's text as UTF-8, without its byte-order mark. Its errors are those of
+// NewReader and CheckLine.
 func Decode(file []byte) ([]byte, error) {
 	from, err := NewReader(bytes.NewReader(file))
 	if err != nil {

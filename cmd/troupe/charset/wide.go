@@ -142,8 +142,8 @@ func isText(r rune) bool {
 	return r == '\t' || r == '\r' || r == '\n' || unicode.IsGraphic(r) || unicode.Is(unicode.Cf, r)
 }
 
-// CheckLine returns an *Error for a line that is UTF-16 in a text that is not. Windows PowerShell appends such lines with >>,
-// whatever the file holds. The line has been cut off at its line feed.
+// CheckLine returns an *Error for a UTF-16 line in a text that is otherwise not UTF-16. Windows
+// PowerShell appends such lines with >>, whatever the file's encoding. line excludes its line feed.
 func CheckLine(line []byte) error {
 	if bytes.IndexByte(line, 0) < 0 {
 		return nil

@@ -168,7 +168,7 @@ func (v *visit) moves() error {
 // maxMovingTopics limits the topics whose leaders are queried for reassignment progress.
 const maxMovingTopics = 10
 
-// moveProgress returns, for each moving partition, how many records its new replicas still need.
+// progress returns, for each moving partition, how many records its new replicas still need.
 func (v *visit) progress(moving []protocol.PlannedMove) (map[id.Partition]string, error) {
 	all, described := map[id.Partition]string{}, map[id.TopicID]bool{}
 	for _, m := range moving {

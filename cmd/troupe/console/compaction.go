@@ -73,8 +73,8 @@ func compactionOf(t *protocol.DescribeTopicResponse) *compactionSection {
 	return section
 }
 
-// legacyPolicy returns the cleanup policy that a topic only has in the encoding of older releases,
-// or "" if there is none, or the cluster cannot compact yet.
+// legacyPolicy returns a topic's cleanup policy if an older release stored it, so that it is not in
+// effect. It returns "" otherwise, or if the cluster cannot compact yet.
 func (v *visit) legacyPolicy(t *protocol.DescribeTopicResponse) string {
 	state := v.broker.Catalog()
 	topic := state.Topics.At(t.TopicID)

@@ -155,7 +155,8 @@ func compare(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// decimal is a number of any length: 0.digits times ten to the power of exponent. digits neither begins nor ends with a zero, and is "" for zero.
+// decimal is a number of any length: 0.digits times ten to the power of exponent. digits has no
+// leading or trailing zero, and is "" for zero.
 type decimal struct {
 	negative bool
 	digits   string

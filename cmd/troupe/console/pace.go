@@ -28,17 +28,17 @@ type pace struct {
 
 // stride is the throttling parameters of a search.
 type stride struct {
-	bytes int32         // max size of a fetch
-	piece time.Duration // work between two sleeps
-	rests time.Duration // min ratio of sleep to work
-	share time.Duration // searches get 1/share of the time in the long run
+	bytes      int32         // max size of a fetch
+	slice      time.Duration // work between two sleeps
+	sleepRatio time.Duration // min ratio of sleep to work
+	share      time.Duration // searches get 1/share of the time in the long run
 }
 
 // While the broker is writing, a write is delayed by at most one slice of work, and most writes are
 // not delayed.
 var (
-	idle = stride{bytes: fetchBytes, piece: 500 * time.Microsecond, rests: 1, share: 1}
-	busy = stride{bytes: 64 << 10, piece: 100 * time.Microsecond, rests: 6, share: 40}
+	idle = stride{bytes: fetchBytes, slice: 500 * time.Microsecond, sleepRatio: 1, share: 1}
+	busy = stride{bytes: 64 << 10, slice: 100 * time.Microsecond, sleepRatio: 6, share: 40}
 )
 
 const (
@@ -75,7 +75,7 @@ func (p *pace) end(ctx context.Context) {
 func (p *pace) yield(ctx context.Context) {
 	now := time.Now()
 	p.spent, p.began = p.spent+now.Sub(p.began), now
-	if p.spent < p.now.piece {
+	if p.spent < p.now.slice {
 		return
 	}
 	p.chooseStride(now)
@@ -97,7 +97,7 @@ func (p *pace) rest(now time.Time) time.Duration {
 	if limit := now.Add(maxRest); p.owed.After(limit) {
 		p.owed = limit
 	}
-	return min(max(p.spent*p.now.rests, p.owed.Sub(now)), maxRest)
+	return min(max(p.spent*p.now.sleepRatio, p.owed.Sub(now)), maxRest)
 }
 
 // chooseStride selects the busy stride if the broker has written recently, and otherwise the idle

@@ -16,7 +16,7 @@ func TestPace(t *testing.T) {
 		searches int
 		want     time.Duration // that they take
 	}{
-		{"nobody writes", 0, 1, (1 + idle.rests) * time.Second},
+		{"nobody writes", 0, 1, (1 + idle.sleepRatio) * time.Second},
 		{"somebody writes", 1, 1, busy.share*time.Second - maxCredit},
 		{"four searches", 1, 4, 4*busy.share*time.Second - maxCredit},
 	} {

@@ -62,7 +62,7 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 	return s
 }
 
-// Failed returns how many records have ever died. `troupe queue list` shows the same number.
+// Failed returns how many records have failed permanently, as `troupe queue list` does.
 func (s queueSum) Failed() int64 { return s.Rejected + s.Exhausted }
 
 // State returns the worst state among the partitions.
@@ -94,7 +94,7 @@ func (s queueSum) Age() string {
 
 func queuePath(name string) string { return pathWithName("/queue", name) }
 
-// listQueues returns the queues that the visitor may describe.
+// listQueues returns the queues that the user may describe.
 func (v *visit) listQueues() ([]protocol.QueueInfo, error) {
 	if v.broker.Catalog().Level < catalog.Queues {
 		return nil, nil

@@ -135,7 +135,7 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	if form.Admin { // first, because once a user exists this visitor may need a login
+	if form.Admin { // first, because once a user exists this client may need a login
 		everything, err := client.ParseRules(form.Name, "all")
 		if err == nil {
 			err = v.request(v.r.Context(), &protocol.PutRulesRequest{Rules: everything}, new(protocol.PutRulesResponse))

@@ -192,10 +192,10 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 
 // Want adds a problem if fewer than the given number of brokers are up.
 func (h *Cluster) Want(brokers int) {
-	if there := h.Brokers - h.down; there < brokers {
+	if up := h.Brokers - h.down; up < brokers {
 		h.Problems = append([]string{fmt.Sprintf(
 			"only %d of %d expected brokers are up; start the others with --join and check their logs",
-			there, brokers)}, h.Problems...)
+			up, brokers)}, h.Problems...)
 		h.Healthy = false
 	}
 }

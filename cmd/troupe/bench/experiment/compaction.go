@@ -48,7 +48,7 @@ func (c *Compaction) MeasureAtRest(ctx context.Context) (r AtRest, err error) {
 	}
 	defer admin.Close()
 	r.Log = c.Small
-	// A short segment.ms only saves the five minutes for which new records are left alone.
+	// A short segment.ms only avoids the five minutes for which new records are not compacted.
 	settings := map[string]string{"replicas": "1", "cleanup.policy": "compact", "segment.ms": "1000"}
 	if _, err := admin.CreateTopic(ctx, bench.KeyedTopic, 1, settings); err != nil {
 		return r, err

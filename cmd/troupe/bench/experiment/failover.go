@@ -70,7 +70,8 @@ func (f Failover) endLeaders(ctx context.Context, cluster *local.Cluster, w *ste
 	return all, nil
 }
 
-// settledLeader waits until the partition and the catalog have all their replicas, and returns the partition's leader.
+// settledLeader waits until the partition and the catalog are fully replicated, and returns the
+// partition's leader.
 func settledLeader(ctx context.Context, cluster *local.Cluster) (leader *local.Broker, err error) {
 	err = cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		topic, err := broker.DescribeTopic(ctx, failoverTopic)
@@ -140,7 +141,7 @@ func (w *steadyWriters) measure(end func() error) (time.Duration, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// each writer may have an older record in flight
+	// Each writer may still have a record in flight from before the stop.
 	for after, seen := time.Now(), 0; seen < 2*steadyWriterCount && w.failure == nil; {
 		w.acknowledged.Wait()
 		if w.last.After(after) {

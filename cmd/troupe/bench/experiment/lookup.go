@@ -41,7 +41,8 @@ func (b *Broker) Mark(ctx context.Context) (Mark, error) {
 	return Mark{Time: at, Offset: record.Offset}, nil
 }
 
-// RestartAndLookUp stops the broker or kills it during writes, starts it again, and looks up the time of a mark.
+// RestartAndLookUp stops the broker or kills it during writes, restarts it, and looks up the time
+// of a mark.
 func (b *Broker) RestartAndLookUp(ctx context.Context, mark Mark, kill bool) (Lookup, error) {
 	restart := b.StopAndStart
 	if kill {

@@ -76,7 +76,8 @@ func (b *Broker) writeEach(ctx context.Context) error {
 	return errors.Join(broker.Flush(ctx), failed)
 }
 
-// deleteTopic deletes the measured topic and waits until no more than the other topics' replicas are on the disk.
+// deleteTopic deletes the measured topic and waits until only the other topics' replicas remain on
+// disk.
 func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 	broker, err := client.New(client.WithBroker(b.Gateway))
 	if err != nil {
