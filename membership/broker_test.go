@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// timeout is when a test gives up waiting for what must come; nothing is measured by it.
+// timeout is how long a test waits for an expected event. No test measures anything by it.
 const timeout = time.Minute
 
 // quick is a Timing for tests: a dead broker is noticed in about a second.

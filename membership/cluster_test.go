@@ -164,10 +164,11 @@ func TestRestartElsewhereIsLetInAtOnce(t *testing.T) {
 	a.await("node 2 once more where it was last", func(v *View) bool { m, _ := v.Member(2); return m.Alive && m.Incarnation == 4 })
 }
 
-// TestSuccessorThatDiesIsMissed: memberlist has never known it, and cannot tell that it is gone.
+// TestSuccessorThatDiesIsMissed: memberlist never knew the later start, so it cannot detect its
+// failure.
 func TestSuccessorThatDiesIsMissed(t *testing.T) {
 	slow := quick
-	slow.Suspicion = 10 // about two seconds, until which the successor has ended
+	slow.Suspicion = 10 // about two seconds, by which time the successor has ended
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Timing: slow})
 	b := member(t, 2, a)
 	a.awaitAlive(1, 2)
@@ -443,7 +444,7 @@ func TestGarbageHarmsNobody(t *testing.T) {
 		rand.Read(random)
 		garbage = append(garbage, random, append([]byte(label), random...))
 	}
-	for kind := range byte(16) { // of message, and of what one can be wrapped in
+	for kind := range byte(16) { // message types, including the wrapping ones
 		for _, count := range []int64{-1, 1 << 20, math.MaxInt64} {
 			b := bytes.NewBuffer(append([]byte(label), kind))
 			content := map[string]any{"Name": "x", "Node": nodeName(1), "Addr": []byte{1}, "Meta": []byte("\xff\xdf"), "Vsn": []byte{1}, "Join": true}

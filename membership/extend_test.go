@@ -24,7 +24,7 @@ func loadsOf(all []Assignment) func(id.Node) Load {
 	return func(n id.Node) Load { return loads[n] }
 }
 
-// drawTopic makes the partitions of a new topic.
+// drawTopic generates the partitions of a new topic.
 func drawTopic(r *rand.Rand, topic id.TopicID) []Assignment {
 	all, replicas := make([]Assignment, 1+r.IntN(12)), 1+2*r.IntN(3)
 	for n := range all {
@@ -33,8 +33,8 @@ func drawTopic(r *rand.Rand, topic id.TopicID) []Assignment {
 	return all
 }
 
-// TestExtendingLeavesLittleToMove makes topics one after the other. Where all racks are alike each site has its even share at any time, and
-// Place would move next to nothing.
+// TestExtendingLeavesLittleToMove creates topics one after another. If all racks are alike, each
+// site always has its even share, and Place would move almost nothing.
 func TestExtendingLeavesLittleToMove(t *testing.T) {
 	moves, placed := 0, 0
 	for seed := range uint64(30) {
@@ -55,7 +55,7 @@ func TestExtendingLeavesLittleToMove(t *testing.T) {
 	}
 }
 
-// TestExtendingFillsNewSites: a site that has just come gets new partitions until it holds as much as the others.
+// TestExtendingFillsNewSites: a new site gets new partitions until it holds as many as the others.
 func TestExtendingFillsNewSites(t *testing.T) {
 	sites := []Site{{Node: 1}, {Node: 2}, {Node: 3}, {Node: 4, Draining: true}}
 	held := map[id.Node]Load{1: {Replicas: 5, Leaders: 5}, 2: {Replicas: 5, Leaders: 5}}

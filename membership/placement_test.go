@@ -11,10 +11,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// seeds is how many clusters each property is tried on.
+// seeds is the number of random clusters on which each property is tested.
 const seeds = 100
 
-// drawSites draws brokers; racks is how many racks they are spread over in turn, 0 names none.
+// drawSites generates brokers, and assigns them to the given number of racks in turn. With 0 they
+// have no rack.
 func drawSites(r *rand.Rand, count, racks int) []Site {
 	sites := make([]Site, count)
 	for i := range sites {
@@ -26,7 +27,7 @@ func drawSites(r *rand.Rand, count, racks int) []Site {
 	return sites
 }
 
-// unplaced makes partitions that are nowhere yet.
+// unplaced returns partitions that have no replicas yet.
 func unplaced(count, replicas int) []Assignment {
 	partitions := make([]Assignment, count)
 	for i := range partitions {

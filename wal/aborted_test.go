@@ -230,7 +230,7 @@ func TestAbortedFileInterrupted(t *testing.T) {
 	k.restart(before)
 	c := pendingCheckpoint()
 	disk.failAt, disk.failWith = 1, syscall.ENOSPC
-	must(t, k.log.SaveCheckpoint(c)) // with room from the spare
+	must(t, k.log.SaveCheckpoint(c)) // using the spare file
 	k.replica.CheckpointSaved(c.Index)
 	k.replica.DropCache()
 	k.checkAll("full disk")

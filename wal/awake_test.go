@@ -118,7 +118,7 @@ func TestAwakeLogsAreBounded(t *testing.T) {
 func TestAwakeLogInUseIsLeftAlone(t *testing.T) {
 	m := newMultiLog(t, 3, Options{AwakeLogs: atMost(1)})
 	m.write(0)
-	m.logs[0].writing.Lock() // its owner writes
+	m.logs[0].writing.Lock() // as if its owner were writing
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

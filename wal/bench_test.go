@@ -11,7 +11,7 @@ import (
 
 const benchBatch = 16 << 10
 
-// realBench is a log on a real disk, so that fsync costs what it costs.
+// realBench returns a log on a real disk, so that fsyncs take their real time.
 func realBench(b *testing.B) (*Log, *story) {
 	path := b.TempDir()
 	bench := newBench(b, Options{})
@@ -45,7 +45,8 @@ func BenchmarkGroupCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkManyLogs appends a small batch at a time to each of 500 logs, all at once: most of their fsyncs are one syncfs.
+// BenchmarkManyLogs appends small batches to 500 logs concurrently, so that syncfs replaces most of
+// their fsyncs.
 func BenchmarkManyLogs(b *testing.B) {
 	const logs = 500
 	bench := newBench(b, Options{})

@@ -39,7 +39,7 @@ var compactionJobs = map[string]func(k *keyedLog) id.Offset{
 	},
 }
 
-// crashChecker opens each distinct directory that a crash can leave of a job.
+// crashChecker opens each distinct directory state that a crash during a job can leave.
 type crashChecker struct {
 	*keyedLog
 	start    id.Offset
@@ -164,7 +164,7 @@ func (c *crashChecker) checkFailure(disk *volatileDisk, before map[string][]byte
 	poisoned := errors.Is(c.log.Sync(), partitions.ErrPoisoned)
 	switch {
 	case err == nil && (failed.Kind == StepSync && disk.failWith != syscall.ENOSPC || failed.Kind == StepSyncDirectory):
-		t.Fatalf("%s: the error was lost", what) // without room, a file may be written again with the spare
+		t.Fatalf("%s: the error was lost", what) // on a full disk, the write may be retried using the spare file
 	case err != nil && errors.Is(err, partitions.ErrDiskFull) != (disk.failWith == syscall.ENOSPC) && failed.Kind != StepRename:
 		t.Fatalf("%s: %v", what, err)
 	case failed.Kind == StepSyncDirectory && !poisoned:

@@ -59,7 +59,7 @@ func TestOpenWithCompactedDamage(t *testing.T) {
 	for name, changed := range map[string]map[string][]byte{
 		"missing manifest":               {manifestName: nil},
 		"empty manifest":                 {manifestName: {}},
-		"corrupt manifest":               {manifestName: spoil("flip", s.stored[manifestName], 40)},
+		"corrupt manifest":               {manifestName: corrupt("flip", s.stored[manifestName], 40)},
 		"older manifest":                 {manifestName: s.olderManifest},
 		"missing segment":                {segment: nil},
 		"short segment":                  {segment: s.stored[segment][:100]},

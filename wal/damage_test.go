@@ -305,7 +305,7 @@ func TestNewerFrame(t *testing.T) {
 	}
 }
 
-// TestForeignFrames: the segment of another replica does not verify, though every checksum in it is right.
+// TestForeignFrames: the segment of another replica does not verify, although it is intact.
 func TestForeignFrames(t *testing.T) {
 	w := newCrashedLog(t)
 	var foreign []byte
@@ -350,7 +350,7 @@ func TestHardStateTornAtEveryByte(t *testing.T) {
 	}
 }
 
-// TestHardStateCut: a file that has lost any of its end may have lost the newest vote with both its copies.
+// TestHardStateCut: a truncated file may have lost both copies of the newest vote.
 func TestHardStateCut(t *testing.T) {
 	w := newCrashedLog(t)
 	whole := w.files[hardStateName]
@@ -364,7 +364,8 @@ func TestHardStateCut(t *testing.T) {
 	}
 }
 
-// TestHardStateFlipped: any one damaged slot of a closed log loses nothing; all of them are amnesia.
+// TestHardStateFlipped: damage to any one slot of a closed log loses nothing. Damage to all of them
+// is amnesia.
 func TestHardStateFlipped(t *testing.T) {
 	w := newCrashedLog(t)
 	l, err := w.with(nil)

@@ -20,7 +20,7 @@ func TestStartWithin(t *testing.T) {
 			for _, size := range sizes[first:] {
 				left += size
 			}
-			want := id.Offset(0) // behind the last batch in front of the segment
+			want := id.Offset(0) // after the last batch before the segment
 			for _, e := range s.entries {
 				if span, ok := batchSpan(&e); ok && e.Index < l.segments[first].first {
 					want = span.next

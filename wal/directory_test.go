@@ -221,7 +221,7 @@ func TestRegisterDamaged(t *testing.T) {
 		flipped[at] ^= 0x40
 		must(t, os.WriteFile(path, flipped, 0o640))
 		b.start()
-		wantLast := at >= 3*recordBytes // the last record: a tear
+		wantLast := at >= 3*recordBytes // the last record: a torn write
 		again := b.directory.Create(id.Partition{Topic: 22}, 22, newInitial(), partitions.HardState{})
 		fresh := b.directory.Create(id.Partition{Topic: 30}, 30, newInitial(), partitions.HardState{})
 		if wantLast {

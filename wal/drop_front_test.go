@@ -124,7 +124,7 @@ func TestDropFront(t *testing.T) {
 			t.Fatalf("%+v before, %+v after", before, now)
 		}
 		s.checkAfterBase(t, l, base)
-		s.commit(t, l, s.batches(4, 400)...) // tidwall's handle does not mind
+		s.commit(t, l, s.batches(4, 400)...) // tidwall's handle is unaffected
 		s.checkAfterBase(t, l, base)
 		for _, end := range []func(){func() { must(t, l.Close()) }, b.restart} {
 			end()
@@ -258,7 +258,8 @@ func readFiles(t *testing.T, directory string) map[string][]byte {
 	return files
 }
 
-// TestNothingDroppedWithoutBase: a lost checkpoint file must not turn wanted segments into leftovers.
+// TestNothingDroppedWithoutBase: a lost checkpoint file must not turn needed segments into
+// leftovers.
 func TestNothingDroppedWithoutBase(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	must(t, l.Close())
@@ -271,7 +272,8 @@ func TestNothingDroppedWithoutBase(t *testing.T) {
 	s.check(t, l)
 }
 
-// TestDropFrontFails: each of its operations fails, in turn. What is not dropped is still there, in this process and the next.
+// TestDropFrontFails fails each operation in turn. Whatever was not dropped is still there, in this
+// process and the next.
 func TestDropFrontFails(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for failAt := 1; ; failAt++ {

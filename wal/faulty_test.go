@@ -9,7 +9,7 @@ import (
 	tidwall "github.com/tidwall/wal"
 )
 
-// errDisk is what a faulty system fails with.
+// errDisk is the error that a faulty system injects.
 var errDisk = errors.New("the disk says no")
 
 // faulty is a system that counts its operations and fails one of them. It does not fsync: a test's process is not killed.
@@ -17,7 +17,8 @@ type faulty struct {
 	count  int
 	failAt int // the operation that fails, from 1; 0: none
 	after  bool
-	// after: the operation takes effect and fails nevertheless, as an fsync that reports an error late.
+	// after makes the failing operation take effect anyway, like an fsync that reports an error
+	// late.
 	trace []string
 	watch func(what string) // called before each operation, if set
 }

@@ -82,8 +82,8 @@ func (w *damagedLog) entries(first, last id.Index) []partitions.Entry {
 	return w.story.entries[first-bornAt-1 : last-bornAt]
 }
 
-// heal fills all holes, n entries at a time, and reopens the log.
-func (w *damagedLog) heal(t *testing.T, what string, n int) {
+// fillAll fills all holes, n entries at a time, and reopens the log.
+func (w *damagedLog) fillAll(t *testing.T, what string, n int) {
 	t.Helper()
 	l := w.open()
 	for from := id.Offset(0); from < w.story.offset; from += 2 {
@@ -109,11 +109,11 @@ func (w *damagedLog) heal(t *testing.T, what string, n int) {
 			}
 		}
 	}
-	w.whole(t, what, l)
+	w.checkComplete(t, what, l)
 }
 
-// whole checks that nothing is missing, both now and after reopening.
-func (w *damagedLog) whole(t *testing.T, what string, l *Log) {
+// checkComplete checks that nothing is missing, both now and after reopening.
+func (w *damagedLog) checkComplete(t *testing.T, what string, l *Log) {
 	t.Helper()
 	if holes, err := l.Holes(); err != nil || len(holes) > 0 {
 		t.Fatalf("%s: still missing: %v, %v", what, holes, err)
@@ -217,7 +217,7 @@ func TestFill(t *testing.T) {
 		for what, spoil := range w.holeCases() {
 			for _, n := range []int{3, 1, 100}[:repetitions(3, 1)] {
 				w.damage(t, spoil)
-				w.heal(t, fmt.Sprintf("%s, %d at a time, dropped %v", what, n, dropped), n)
+				w.fillAll(t, fmt.Sprintf("%s, %d at a time, dropped %v", what, n, dropped), n)
 			}
 		}
 	}
@@ -271,16 +271,17 @@ func TestFillInterrupted(t *testing.T) {
 		w.damage(t, spoil)
 		var states []map[string][]byte
 		sys.watch = func(string) { states = append(states, readFiles(t, w.replicaPath())) }
-		w.heal(t, what, 2)
+		w.fillAll(t, what, 2)
 		sys.watch = nil
 		for i, files := range states[:repetitions(len(states), min(1, len(states)))] {
 			w.damage(t, func(spoiled map[string][]byte) { clear(spoiled); maps.Copy(spoiled, files) })
-			w.heal(t, fmt.Sprintf("%s, step %d", what, i), 3)
+			w.fillAll(t, fmt.Sprintf("%s, step %d", what, i), 3)
 		}
 	}
 }
 
-// TestFillFails: each operation of filling fails, in turn; in this process or the next one the rest is filled.
+// TestFillFails fails each operation of a fill in turn. The rest is then filled, in this process or
+// the next.
 func TestFillFails(t *testing.T) {
 	sys := &faulty{}
 	w := newDamagedLog(t, Options{system: sys}, false)
@@ -297,7 +298,7 @@ func TestFillFails(t *testing.T) {
 				sys.failAt = 0
 				if !reached {
 					must(t, err)
-					w.whole(t, what, l)
+					w.checkComplete(t, what, l)
 					break
 				}
 				wantErr(t, err, errDisk)
@@ -305,7 +306,7 @@ func TestFillFails(t *testing.T) {
 				if mode&2 != 0 {
 					w.restart()
 				}
-				w.heal(t, fmt.Sprintf("%s, mode %d, operation %d", what, mode, failAt), 5)
+				w.fillAll(t, fmt.Sprintf("%s, mode %d, operation %d", what, mode, failAt), 5)
 			}
 		}
 	}
@@ -366,7 +367,7 @@ func TestFillRefuses(t *testing.T) {
 		}
 	}
 	must(t, l.Fill([]partitions.Entry{right}))
-	w.whole(t, "refused before", l)
+	w.checkComplete(t, "refused before", l)
 
 	w.damage(t, func(files map[string][]byte) {
 		files[segmentName(w.firsts[end])] = files[segmentName(w.firsts[end])][:50]
@@ -389,7 +390,7 @@ func TestFillRefuses(t *testing.T) {
 	}
 	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), ErrRange)
 	must(t, l.Close())
-	w.heal(t, "opened anew", 1)
+	w.fillAll(t, "opened anew", 1)
 }
 
 // TestHolesAboveCommit: no peer is certain to have an entry above the known commit index.
@@ -480,10 +481,11 @@ func TestReadersBesideNewSegments(t *testing.T) {
 	must(t, w.fillOnce(l))
 	close(stop)
 	group.Wait()
-	w.whole(t, "beside readers", l)
+	w.checkComplete(t, "beside readers", l)
 }
 
-// TestFillAnything: whatever is damaged, what is listed can be filled, and then nothing is missing.
+// TestFillAnything: whatever the damage, the listed holes can be filled, and then nothing is
+// missing.
 func TestFillAnything(t *testing.T) {
 	w := newDamagedLog(t, Options{}, false)
 	healed, forgotten := 0, 0
@@ -518,7 +520,7 @@ func TestFillAnything(t *testing.T) {
 			forgotten++
 			continue
 		}
-		w.heal(t, fmt.Sprintf("seed %d", seed), 1+random.IntN(9))
+		w.fillAll(t, fmt.Sprintf("seed %d", seed), 1+random.IntN(9))
 		healed++
 	}
 	if (healed < 80 || forgotten < 30) && !testing.Short() {

@@ -56,7 +56,7 @@ func TestDiskReallyFull(t *testing.T) {
 		t.Fatalf("space %+v (%v)", room, err)
 	}
 	_ = l.Close()
-	for range 2 { // there is still no room, and it can be read
+	for range 2 { // the disk is still full, but the log can be read
 		l = b.open()
 		if got := l.Recovered(); got.Damage != nil || got.Last != s.next-1 {
 			t.Fatalf("recovered %+v", got)
@@ -70,7 +70,7 @@ func TestDiskReallyFull(t *testing.T) {
 		t.Fatalf("recovered %+v", got)
 	}
 	s.check(t, l)
-	// No room for a checkpoint.
+	// A checkpoint does not fit.
 	must(t, os.WriteFile(ballast, make([]byte, 3<<20), 0o600))
 	for i := 0; ; i++ { // to the last page
 		if err := os.WriteFile(filepath.Join(path, segmentName(l.last)), make([]byte, i<<12), 0o600); err != nil {
@@ -136,7 +136,7 @@ func TestFullDiskIsFreed(t *testing.T) {
 				t.Errorf("%d bytes are free (%v)", room.Free, err)
 			}
 			must(t, os.Remove(filepath.Join(path, "others")))
-			_, err := b.directory.Space() // the spare is whole again
+			_, err := b.directory.Space() // the spare file has its full size again
 			must(t, err)
 			fill()
 			c := s.baseAt(s.next - 1)

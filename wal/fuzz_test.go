@@ -33,7 +33,7 @@ func FuzzParseFrame(f *testing.F) {
 	})
 }
 
-// FuzzSurvey spoils two segments in one place and surveys them.
+// FuzzSurvey corrupts two segments in one place and surveys them.
 func FuzzSurvey(f *testing.F) {
 	f.Add(uint16(100), uint16(200), []byte{}, uint8(0), uint8(5), uint8(5), false)
 	f.Add(uint16(300), uint16(10), []byte{1, 2, 3}, uint8(9), uint8(0), uint8(12), true)
@@ -82,7 +82,7 @@ func FuzzSurvey(f *testing.F) {
 	})
 }
 
-// FuzzSegmentRepair spoils a segment in one place and fills what is missing.
+// FuzzSegmentRepair corrupts a segment in one place and fills what is missing.
 func FuzzSegmentRepair(f *testing.F) {
 	f.Add(uint16(100), uint16(200), []byte{}, uint16(500))
 	f.Add(uint16(300), uint16(10), []byte{1, 2, 3}, uint16(0))

@@ -81,7 +81,7 @@ func TestFrameRoundTrip(t *testing.T) {
 	wantErr(t, err, partitions.ErrDamaged)
 }
 
-// TestSegmentIsTidwalls: the file that tidwall writes is what AppendEntry makes.
+// TestSegmentIsTidwalls checks that AppendEntry produces the same bytes as tidwall.
 func TestSegmentIsTidwalls(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()

@@ -11,11 +11,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// groupBench is a group whose fsyncs and syncfs end when the test says so.
+// groupBench is a groupSync whose fsync and syncfs calls block until the test ends them.
 type groupBench struct {
 	*groupSync
 	t       *testing.T
-	all     chan error // ends the syncfs that is under way
+	all     chan error // ends the syncfs in progress
 	own     chan error // ends one fsync
 	rounds  int        // syncfs begun
 	fsyncs  int        // begun
@@ -70,7 +70,7 @@ func (b *groupBench) served(rounds, fsyncs int, names ...string) {
 func TestFewFilesAreSyncedEachAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 2, 3)
-		b.submit("a", "b", "c", "d") // c and d wait for a place: too few for a syncfs
+		b.submit("a", "b", "c", "d") // c and d wait for their turn: too few for a syncfs
 		b.served(0, 2)
 		b.own <- nil
 		b.own <- errDisk
@@ -84,7 +84,7 @@ func TestFewFilesAreSyncedEachAlone(t *testing.T) {
 	})
 }
 
-// A file that was written after a syncfs began may have been passed over by it.
+// A syncfs may miss a file that was written after it began.
 func TestFilesThatComeDuringSyncfsWaitForTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 1, 2)
@@ -99,7 +99,7 @@ func TestFilesThatComeDuringSyncfsWaitForTheNext(t *testing.T) {
 	})
 }
 
-// A single file does not wait for a syncfs that is under way. More than one do.
+// A single file does not wait for a syncfs in progress, but further files do.
 func TestFewFsyncsBesideSyncfs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newGroupBench(t, 3, 2)
@@ -158,7 +158,7 @@ func TestCrowdedDiskIsAskedAgain(t *testing.T) {
 	})
 }
 
-// A syncfs says nothing of files on other disks.
+// A syncfs does not cover files on other disks.
 func TestFileElsewhereIsNotGrouped(t *testing.T) {
 	g := &groupSync{maxSyncs: 1, syncAllFrom: 1, all: func() error { return nil }}
 	fsyncs := 0
@@ -168,7 +168,8 @@ func TestFileElsewhereIsNotGrouped(t *testing.T) {
 	}
 }
 
-// Many logs that are written to at one time are whole after a restart, however their files were made durable.
+// Logs that are written concurrently are intact after a restart, however their files were made
+// durable.
 func TestManyLogsSyncTogether(t *testing.T) {
 	b := newBench(t, Options{SyncAllFrom: 4})
 	const logs, commits = 40, 10

@@ -15,10 +15,10 @@ import (
 // fullDiskSystem has no space for a new file, and loses power during one of the next slot writes.
 type fullDiskSystem struct {
 	disk
-	durable []byte   // what the disk holds of the hard state
-	written []func() // and what is on its way there
-	whole   int      // writes before the one that is torn
-	torn    bool
+	durable      []byte   // the durable content of the hard state file
+	written      []func() // the content that is not durable yet
+	intactWrites int      // writes before the one that is torn
+	torn         bool
 }
 
 func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
@@ -27,8 +27,8 @@ func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
 	}
 	switch {
 	case c.torn:
-	case c.whole > 0:
-		c.whole--
+	case c.intactWrites > 0:
+		c.intactWrites--
 		c.written = append(c.written, func() { copy(c.durable[at:], b) })
 	default:
 		clear(c.durable[at : int(at)+len(b)])
@@ -67,7 +67,7 @@ func TestNoRoomKeepsVote(t *testing.T) {
 			b := NewSlots(slotOf(7))
 			clear(b[scratchPlace*slotBlock:])
 			copy(b[(1-newest)*slotBlock:], slotOf(8).AppendTo(nil))
-			c := &fullDiskSystem{durable: bytes.Clone(b), whole: whole}
+			c := &fullDiskSystem{durable: bytes.Clone(b), intactWrites: whole}
 			copy(b[newest*slotBlock:], slotOf(9).AppendTo(nil)) // its fsync failed
 			directory := t.TempDir()
 			must(t, os.WriteFile(filepath.Join(directory, hardStateName), b, 0o640))

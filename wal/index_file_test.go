@@ -211,7 +211,7 @@ func (k *timedLog) checkSegments() {
 	}
 }
 
-// randomStep does one thing that can happen to a log. saved is an earlier content of the index file.
+// randomStep applies one random operation to a log. saved is an earlier content of the index file.
 func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 	switch l := k.log; r.IntN(14) {
 	default:

@@ -75,11 +75,11 @@ func (s *installCase) checkReplaced(t *testing.T, l *Log) {
 	if diff := cmp.Diff(want, l.Recovered()); diff != "" {
 		t.Fatalf("recovered (-want +got):\n%s", diff)
 	}
-	s.continues(t, l)
+	s.checkAppend(t, l)
 }
 
-// continues writes after the snapshot and reads.
-func (s *installCase) continues(t *testing.T, l *Log) {
+// checkAppend writes after the snapshot and reads.
+func (s *installCase) checkAppend(t *testing.T, l *Log) {
 	t.Helper()
 	c := s.write.Snapshot
 	behind := &story{next: c.Index + 1, term: 9, offset: c.NextOffset}
@@ -164,7 +164,7 @@ func TestInstall(t *testing.T) {
 		t.Run(name+" and written on", func(t *testing.T) {
 			s := begin(t, Options{})
 			must(t, s.log.Append([]partitions.Write{s.write}))
-			s.continues(t, s.log)
+			s.checkAppend(t, s.log)
 			for place := range slotCount {
 				slot, ok, err := parseSlot(readFiles(t, s.replicaPath())[hardStateName][place*slotBlock:][:slotBytes])
 				if err != nil || !ok || slot.Phase != PhaseBegun {
@@ -200,7 +200,8 @@ func TestInstallOrder(t *testing.T) {
 	}
 }
 
-// TestInstallAmongWrites: what the same call writes before is replaced, what it writes after follows the snapshot.
+// TestInstallAmongWrites: within one Append, writes before the snapshot are replaced, and later
+// ones follow it.
 func TestInstallAmongWrites(t *testing.T) {
 	for name, begin := range installCases {
 		s := begin(t, Options{})
@@ -228,7 +229,7 @@ func TestInstallAmongWrites(t *testing.T) {
 	}
 }
 
-// TestInstallInterrupted opens every state that a kill between two steps leaves, and those that a power loss makes of them.
+// TestInstallInterrupted opens every state that a kill or a power loss between two steps can leave.
 func TestInstallInterrupted(t *testing.T) {
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
@@ -404,8 +405,8 @@ func TestDamagedEndIsNoInstall(t *testing.T) {
 	}
 }
 
-// TestInstallFails: each of its operations fails, in turn. Then the log is opened again in this process, or the next; any
-// operation of the finishing fails, too.
+// TestInstallFails fails each operation of an installation in turn, and then reopens the log in
+// this process or the next. The operations that finish the installation are failed too.
 func TestInstallFails(t *testing.T) {
 	for name, begin := range installCases {
 		for mode := range repetitions(8, 2) {

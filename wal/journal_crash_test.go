@@ -13,7 +13,7 @@ import (
 
 // logModel is the content of a log.
 type logModel struct {
-	base    id.Index // of the birth checkpoint or snapshot
+	base    id.Index // of the initial checkpoint or the snapshot
 	entries []partitions.Entry
 	state   partitions.HardState
 }

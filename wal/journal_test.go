@@ -260,7 +260,7 @@ func TestJournalDamage(t *testing.T) {
 	}
 	// Log 0 writes the groups 0 to 5, which fill the first file, and log 1 the groups 6 to 8.
 	for name, c := range map[string]struct {
-		spoil   func(files, []JournalExtent)
+		corrupt func(files, []JournalExtent)
 		damaged []int
 	}{
 		"a torn last group":              {flip(8), nil},
@@ -285,7 +285,7 @@ func TestJournalDamage(t *testing.T) {
 				r.commit(i/6, 100)
 			}
 			left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
-			c.spoil(left, r.contents().Groups)
+			c.corrupt(left, r.contents().Groups)
 			r = layOutRig(t, r.options, left)
 			r.start()
 			if lost := r.directory.JournalDamage() != nil; lost != (len(c.damaged) == 3) {

@@ -288,7 +288,7 @@ func (k *keyedLog) put(files map[string][]byte) {
 	}
 }
 
-// inspect looks at the replica after put. The caller closes the directory.
+// inspect inspects the replica after put. The caller closes the directory.
 func (k *keyedLog) inspect() (*Offline, *Inspection) {
 	k.t.Helper()
 	o, err := OpenOffline(k.path, "a test")

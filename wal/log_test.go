@@ -76,7 +76,7 @@ func (b *bench) start() {
 	must(b.t, err)
 }
 
-// kill ends the process as kill -9 does: nothing is closed, the lock is gone.
+// kill simulates kill -9: it releases the lock without closing the logs.
 func (b *bench) kill() { b.directory.lock.Close() }
 
 func (b *bench) restart() {
@@ -108,7 +108,8 @@ func wantErr(t testing.TB, err, want error) {
 	}
 }
 
-// makeBatch makes a batch header of n records and padding, with its checksum: enough for what the log looks at.
+// makeBatch returns a padded batch with a valid checksum and a header for n records. The log looks
+// at nothing else.
 func makeBatch(base id.Offset, n int, newest id.Timestamp, size int) []byte {
 	b := make([]byte, max(size, batch.HeaderSize))
 	be := binary.BigEndian

@@ -148,7 +148,7 @@ func TestRepairUsesTheLog(t *testing.T) {
 				end = front // the log is complete below the compacted end
 			}
 			what := fmt.Sprintf("%s, entry %d", job, f.Index)
-			flipped := spoil("flip", s.stored[f.Segment], int(f.End)-1)
+			flipped := corrupt("flip", s.stored[f.Segment], int(f.End)-1)
 			loss, _ := s.repair(what, with(gone, map[string][]byte{f.Segment: flipped}))
 			want := spansBelow([]partitions.Span{{Next: m.Through}}, end)
 			if c := loss.Compacted; c.End != end || !slices.Equal(c.Lost, want) {
@@ -174,16 +174,16 @@ func TestRepairCompactedSegment(t *testing.T) {
 			}
 		}
 		for _, b := range x.Blocks {
-			span, footerless := partitions.Span{First: b.First, Next: b.Next}, spoil("flip", content, len(content)-1)
-			expect("base offset flipped", spoil("flip", content, at+7), span)
+			span, footerless := partitions.Span{First: b.First, Next: b.Next}, corrupt("flip", content, len(content)-1)
+			expect("base offset flipped", corrupt("flip", content, at+7), span)
 			expect("cut", content[:at+10], partitions.Span{First: b.First, Next: x.Segment.Next})
 			if len(x.Blocks) > 1 && !bytes.Contains(content[at+61:at+int(b.Size)], content[at+12:at+17]) { // one batch
-				expect("base offset and footer flipped", spoil("flip", footerless, at+7), span)
-				expect("record and footer flipped", spoil("flip", footerless, at+64), span)
+				expect("base offset and footer flipped", corrupt("flip", footerless, at+7), span)
+				expect("record and footer flipped", corrupt("flip", footerless, at+64), span)
 			}
 			at += int(b.Size)
 		}
-		expect("footer flipped", spoil("flip", content, at+20))
+		expect("footer flipped", corrupt("flip", content, at+20))
 		expect("bytes appended", append(bytes.Clone(content), "more"...))
 		all := partitions.Span{First: x.Segment.First, Next: x.Segment.Next}
 		expect("missing", nil, all)
@@ -197,7 +197,7 @@ func TestRebuildManifest(t *testing.T) {
 	foreign := *s.manifest()
 	foreign.Partition.Number++
 	for what, content := range map[string][]byte{
-		"missing": nil, "corrupt": spoil("flip", s.stored[manifestName], 50), "older": s.olderManifest, "foreign": foreign.AppendTo(nil),
+		"missing": nil, "corrupt": corrupt("flip", s.stored[manifestName], 50), "older": s.olderManifest, "foreign": foreign.AppendTo(nil),
 	} {
 		loss, lost := s.repair(what, map[string][]byte{manifestName: content})
 		if c := loss.Compacted; !c.Rebuilt || c.End != s.through || len(c.Lost)+len(lost)+c.Rewritten > 0 {
@@ -278,7 +278,7 @@ func TestRepairWithWholeLog(t *testing.T) {
 	must(t, s.runJob())
 	s.stored = s.files()
 	for _, name := range []string{manifestName, s.manifest().Segments[0].Name()} {
-		if loss, lost := s.repair(name, map[string][]byte{name: spoil("flip", s.stored[name], 30)}); !loss.Compacted.Dropped || len(lost) > 0 {
+		if loss, lost := s.repair(name, map[string][]byte{name: corrupt("flip", s.stored[name], 30)}); !loss.Compacted.Dropped || len(lost) > 0 {
 			t.Fatalf("%s: %+v", name, loss.Compacted)
 		}
 	}
@@ -301,7 +301,7 @@ func TestRepairCompactedLog(t *testing.T) {
 	covered, points := 0, 0
 	for _, f := range all {
 		span, isBatch := batchSpan(&f.Frame.Entry)
-		flipped := map[string][]byte{f.Segment: spoil("flip", s.stored[f.Segment], int(f.End)-1)}
+		flipped := map[string][]byte{f.Segment: corrupt("flip", s.stored[f.Segment], int(f.End)-1)}
 		what := fmt.Sprintf("entry %d", f.Index)
 		loss, lost := s.repair(what, flipped)
 		if isBatch && span.next <= s.through {
@@ -345,7 +345,7 @@ func TestRepairLosesPendingPoint(t *testing.T) {
 		span, _ := batchSpan(&f.Frame.Entry)
 		return span.next != through, nil
 	}))
-	_, lost := s.repair("the last batch", map[string][]byte{last.Segment: spoil("flip", s.stored[last.Segment], int(last.End)-1)})
+	_, lost := s.repair("the last batch", map[string][]byte{last.Segment: corrupt("flip", s.stored[last.Segment], int(last.End)-1)})
 	if len(lost) != 3 || lost[2].Offset != through-1 {
 		t.Fatalf("lost %v, want the batch below offset %d", lost, through)
 	}
@@ -357,7 +357,7 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newCompactedScene(t)
 	name := s.segments[1]
-	damaged := with(s.stored, map[string][]byte{name: spoil("flip", s.stored[name], 70), manifestName: []byte("corrupt")})
+	damaged := with(s.stored, map[string][]byte{name: corrupt("flip", s.stored[name], 70), manifestName: []byte("corrupt")})
 	for failAt := 1; ; failAt++ {
 		s.put(damaged)
 		o, i := s.inspect()
@@ -417,7 +417,7 @@ func FuzzCompactedRepair(f *testing.F) {
 			name := names[random.IntN(len(names))]
 			if b := s.stored[name]; len(b) > 0 {
 				how, at := []string{"flip", "zero", "cut", "missing"}[random.IntN(4)], random.IntN(len(b))
-				changed[name] = spoil(how, b, at)
+				changed[name] = corrupt(how, b, at)
 				story = append(story, fmt.Sprintf("%s %s at %d", how, name, at))
 			}
 		}

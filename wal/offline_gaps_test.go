@@ -11,7 +11,7 @@ import (
 func TestRepairRecordsGapsInLaterCheckpoints(t *testing.T) {
 	s := newScene(t, 28)
 	name := s.segments()[1]
-	files := map[string][]byte{name: spoil("zero", s.files[name], 400)}
+	files := map[string][]byte{name: corrupt("zero", s.files[name], 400)}
 	for _, name := range s.names {
 		if strings.HasPrefix(name, checkpointPrefix) {
 			c, err := ParseCheckpoint(s.files[name], testReplica)
@@ -20,7 +20,7 @@ func TestRepairRecordsGapsInLaterCheckpoints(t *testing.T) {
 			files[name] = AppendCheckpoint(nil, testReplica, c)
 		}
 	}
-	l, status := s.repair(s.look(files))
+	l, status := s.repair(s.inspectWith(files))
 	if want := (id.Gaps{id.Gap(l.Holes[0].Offsets)}); !l.Folded || !slices.Equal(status.Gaps, want) {
 		t.Errorf("got gaps %v after the loss %+v", status.Gaps, l)
 	}

@@ -41,8 +41,8 @@ func TestInspectEmpty(t *testing.T) {
 	must(t, o.Close())
 }
 
-// TestInspectInstall: whatever a kill leaves of an installation is no damage, and a repair finishes it. A snapshot that does
-// not verify is.
+// TestInspectInstall: an interrupted installation is not damage, and a repair finishes it. A
+// snapshot that does not verify is damage.
 func TestInspectInstall(t *testing.T) {
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestInspectInstall(t *testing.T) {
 				must(t, l.Close())
 				for file, b := range files {
 					if file == snapshotName(s.write.Snapshot.Index) || file == baseName(s.write.Snapshot.Index) {
-						spoiled := map[string][]byte{file: spoil("flip", b, len(b)/2)}
+						spoiled := map[string][]byte{file: corrupt("flip", b, len(b)/2)}
 						for other, c := range files {
 							if other != file {
 								spoiled[other] = c
@@ -112,9 +112,9 @@ func TestChangedVotersAreNotGivenUp(t *testing.T) {
 	}
 	files := map[string][]byte{
 		end:   append(bytes.Clone(s.files[end]), AppendEntry(nil, testReplica, change, id.Index(uint64(change.Index)-1))...),
-		first: spoil("flip", s.files[first], 60),
+		first: corrupt("flip", s.files[first], 60),
 	}
-	o, i := s.look(files)
+	o, i := s.inspectWith(files)
 	if _, err := i.Loss(); i.Health() != HealthHole {
 		t.Fatalf("%v, %v", i.Findings, err)
 	} else {

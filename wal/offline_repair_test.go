@@ -22,7 +22,7 @@ type scene struct {
 	names []string // of its files
 }
 
-// newScene makes it: entries of two terms, a checkpoint in the middle, one at the end with last, or none.
+// newScene writes entries of two terms, and a checkpoint at or just after each given index.
 func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 	w := &crashedLog{bench: newBench(t, Options{SegmentBytes: 2048}), story: newStory()}
 	l := w.open()
@@ -54,8 +54,8 @@ func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 	return s
 }
 
-// look writes the files, with some replaced, and inspects them.
-func (s *scene) look(files map[string][]byte) (*Offline, *Inspection) {
+// inspectWith writes the files, with some replaced, and inspects them.
+func (s *scene) inspectWith(files map[string][]byte) (*Offline, *Inspection) {
 	s.t.Helper()
 	s.put(files)
 	o, err := OpenOffline(s.path, "a test")
@@ -154,8 +154,8 @@ func (s *scene) segments() (names []string) {
 	return names
 }
 
-// spoil corrupts a file as a disk might.
-func spoil(what string, b []byte, at int) []byte {
+// corrupt corrupts a file as a disk might.
+func corrupt(what string, b []byte, at int) []byte {
 	out := bytes.Clone(b)
 	switch what {
 	case "flip":
@@ -170,7 +170,7 @@ func spoil(what string, b []byte, at int) []byte {
 	return out
 }
 
-// TestEveryDamageIsSeenAndRepaired walks through damage of every kind, at many places in every segment.
+// TestEveryDamageIsSeenAndRepaired tries every kind of damage, at many places in every segment.
 func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 	step := 97
 	if testing.Short() {
@@ -181,11 +181,11 @@ func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 		for _, name := range s.segments() {
 			for _, what := range []string{"flip", "zero", "cut", "missing"} {
 				for at := 0; at < len(s.files[name]); at += step {
-					spoiled := spoil(what, s.files[name], at)
+					spoiled := corrupt(what, s.files[name], at)
 					if bytes.Equal(spoiled, s.files[name]) {
 						continue
 					}
-					o, i := s.look(map[string][]byte{name: spoiled})
+					o, i := s.inspectWith(map[string][]byte{name: spoiled})
 					if h := i.Health(); h != HealthHole && h != HealthAmnesia || name == last && what == "cut" && h != HealthAmnesia {
 						t.Fatalf("%s at %d of %s: %v", what, at, name, h)
 					}
@@ -220,7 +220,8 @@ func TestFrontGone(t *testing.T) {
 	}
 }
 
-// TestSegmentsGone: as many as there are, from the front, the end or the middle. Readers from the start get what is left.
+// TestSegmentsGone removes any number of segments from the front, the end or the middle. A read
+// from the start gets the remaining records.
 func TestSegmentsGone(t *testing.T) {
 	for _, s := range []*scene{newScene(t), newScene(t, 17), newScene(t, 17, 31)} {
 		all := s.segments()
@@ -237,7 +238,7 @@ func TestSegmentsGone(t *testing.T) {
 						}
 					}
 				}
-				o, i := s.look(files)
+				o, i := s.inspectWith(files)
 				_, status := s.repair(o, i)
 				s.start()
 				log, err := s.directory.Open(testPartition, testReplica)
@@ -257,7 +258,7 @@ func TestSegmentsGone(t *testing.T) {
 func TestExactLoss(t *testing.T) {
 	s := newScene(t, 17)
 	name := s.segments()[1]
-	o, i := s.look(map[string][]byte{name: spoil("zero", s.files[name], 400)})
+	o, i := s.inspectWith(map[string][]byte{name: corrupt("zero", s.files[name], 400)})
 	l, status := s.repair(o, i)
 	if len(l.Holes) != 1 || !l.Holes[0].Exact || status.HighWatermark != s.story.offset {
 		t.Fatalf("%+v, %+v", l, status)
@@ -305,7 +306,7 @@ func TestForgottenEnd(t *testing.T) {
 		{"no slot verifies", map[string][]byte{hardStateName: make([]byte, HardStateBytes)}},
 		{"hard state and end are gone", map[string][]byte{hardStateName: nil, end: nil}},
 	} {
-		o, i := s.look(c.files)
+		o, i := s.inspectWith(c.files)
 		if i.Health() != HealthAmnesia {
 			t.Fatalf("%s: %v", c.name, i.Health())
 		}
@@ -329,7 +330,7 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 	first := s.story.next - 3 // of the last group commit: no frame records that it was durable
 	at, err := bytesBeforeEntry(testReplica, SegmentBytes{First: segmentNames([]string{end})[0], Bytes: s.files[end]}, first)
 	must(t, err)
-	o, i := s.look(map[string][]byte{hardStateName: nil, end: spoil("flip", s.files[end], len(at)+60)})
+	o, i := s.inspectWith(map[string][]byte{hardStateName: nil, end: corrupt("flip", s.files[end], len(at)+60)})
 	l, _ := s.repair(o, i)
 	if l.Holes[0].From != first {
 		t.Fatalf("%+v", l.Holes)
@@ -343,7 +344,7 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 func TestBeyondRepair(t *testing.T) {
 	s := newScene(t, 17)
 	bad := s.segments()[0]
-	spoiled := spoil("flip", s.files[bad], 60)
+	spoiled := corrupt("flip", s.files[bad], 60)
 	peers := initialCheckpoint()
 	peers.Configuration.Voters = append(peers.Configuration.Voters, 8, 9)
 	newer := bytes.Clone(s.files[hardStateName])
@@ -365,7 +366,7 @@ func TestBeyondRepair(t *testing.T) {
 	for name, files := range map[string]map[string][]byte{
 		"it has peers": with, "no checkpoint": without, "newer": {hardStateName: newer, bad: spoiled},
 	} {
-		o, i := s.look(files)
+		o, i := s.inspectWith(files)
 		before := s.read()
 		if l, err := i.Loss(); !errors.Is(err, ErrBeyondRepair) {
 			t.Fatalf("%s: %+v, %v", name, l, err)
@@ -378,7 +379,7 @@ func TestBeyondRepair(t *testing.T) {
 		}
 		must(t, o.Close())
 	}
-	o, _ := s.look(nil)
+	o, _ := s.inspectWith(nil)
 	must(t, os.RemoveAll(s.replicaPath()))
 	must(t, o.Close())
 	o, err := OpenOffline(s.path, "a test")
@@ -397,7 +398,7 @@ func TestTearIsCutAndKept(t *testing.T) {
 	s := newScene(t, 17)
 	end := s.segments()[len(s.segments())-1]
 	torn := append(bytes.Clone(s.files[end]), "what nobody was told of"...)
-	o, i := s.look(map[string][]byte{end: torn})
+	o, i := s.inspectWith(map[string][]byte{end: torn})
 	if i.Health() != HealthTorn || i.Torn != 23 {
 		t.Fatalf("%+v", i)
 	}
@@ -413,11 +414,12 @@ func TestTearIsCutAndKept(t *testing.T) {
 	s.checkUsable()
 }
 
-// TestRepairInterrupted: killed at any step, it leaves the damage or what can be finished.
+// TestRepairInterrupted: a kill at any step leaves the damaged log, or a repair that can be
+// finished.
 func TestRepairInterrupted(t *testing.T) {
 	s := newScene(t, 17)
 	name := s.segments()[1]
-	o, i := s.look(map[string][]byte{name: nil})
+	o, i := s.inspectWith(map[string][]byte{name: nil})
 	l, err := i.Loss()
 	must(t, err)
 	for fails := 1; ; fails++ {
@@ -447,7 +449,8 @@ func TestRepairInterrupted(t *testing.T) {
 	s.checkUsable()
 }
 
-// TestOfflineIsRefusedWhileABrokerRuns, and whatever is no log.
+// TestOfflineIsRefusedWhileABrokerRuns also checks a directory without a log, and a copy of a
+// replica's directory.
 func TestOfflineIsRefusedWhileABrokerRuns(t *testing.T) {
 	s := newScene(t)
 	s.start()
@@ -491,10 +494,10 @@ func FuzzRepair(f *testing.F) {
 				continue
 			}
 			what, at := []string{"flip", "zero", "cut", "missing"}[random.IntN(4)], random.IntN(len(b))
-			files[name] = spoil(what, b, at)
+			files[name] = corrupt(what, b, at)
 			story = append(story, fmt.Sprintf("%s %s at %d", what, name, at))
 		}
-		o, i := s.look(files)
+		o, i := s.inspectWith(files)
 		defer o.Close()
 		if i.Health() < HealthHole {
 			return

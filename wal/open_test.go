@@ -15,8 +15,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestMisnamedSegment: a segment under the name of another one of its log does not verify either. Its first frames are
-// taken for part of the damage: so few bytes cannot have held the entries that are missing.
+// TestMisnamedSegment: a segment that has the name of another segment of its log does not verify.
+// Its first frames count as damage too, because too few bytes precede them to have held the missing
+// entries.
 func TestMisnamedSegment(t *testing.T) {
 	w := newCrashedLog(t)
 	whole := w.files[crashedSegment]
@@ -52,7 +53,8 @@ func TestNameLost(t *testing.T) {
 	}
 }
 
-// TestDurableFarBack: a group commit that was never reported fills more segments than are always read.
+// TestDurableFarBack: an unacknowledged group commit fills more than the two segments that an open
+// always reads.
 func TestDurableFarBack(t *testing.T) {
 	b := newBench(t, Options{SegmentBytes: 1000, system: &faulty{}})
 	l, s := b.open(), newStory()
@@ -71,8 +73,8 @@ func TestDurableFarBack(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestCommitClamped: the hard state may know of more commits than the log has entries, when both were written and only
-// one of them reached the disk.
+// TestCommitClamped: the commit index may be above the last entry, if the hard state reached the
+// disk and the entries did not.
 func TestCommitClamped(t *testing.T) {
 	w := newCrashedLog(t)
 	slots := NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
@@ -118,7 +120,7 @@ func TestUnfinishedFiles(t *testing.T) {
 	}
 }
 
-// TestNameOfTheTailAfterCut: a cut does not forget that the last segment's name is not durable yet.
+// TestNameOfTheTailAfterCut: after a truncation, the last segment's name must still be fsynced.
 func TestNameOfTheTailAfterCut(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{SegmentBytes: 1000, system: sys})
@@ -168,7 +170,8 @@ func TestBrokenInvariants(t *testing.T) {
 	wantErr(t, l.Sync(), partitions.ErrClosed)
 }
 
-// TestTornBeforeReported: two appends without a sync between them; the first is torn. Nothing says it was durable.
+// TestTornBeforeReported tears the first of two appends without a sync between them. Nothing
+// records it as durable.
 func TestTornBeforeReported(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l, s := b.open(), newStory()

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The broker's own user and group, where root runs the tests.
+// The broker's user and group, for tests that run as root.
 const testUser, testGroup = 12345, 54321
 
 // chownAll gives a data directory to the broker's user, and gives one file a mode that must be
@@ -41,7 +41,8 @@ func checkOwner(t *testing.T, b *bench) {
 	}))
 }
 
-// TestRootLeavesTheOwner: whatever root does to a data directory, the broker's own user can go on with it.
+// TestRootLeavesTheOwner: whatever root does to a data directory, the broker's user can still use
+// it.
 func TestRootLeavesTheOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
@@ -72,7 +73,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 	})
 	for name, spoiled := range map[string]func(b []byte) []byte{
 		"an end is cut off":  func(b []byte) []byte { return append(b, "torn"...) },
-		"a loss is accepted": func(b []byte) []byte { return spoil("zero", b, 100) },
+		"a loss is accepted": func(b []byte) []byte { return corrupt("zero", b, 100) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
@@ -102,7 +103,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 // TestWholeLogIsLeftAlone: a repair that has nothing to do replaces no file.
 func TestWholeLogIsLeftAlone(t *testing.T) {
 	s := newScene(t, 17)
-	o, i := s.look(nil)
+	o, i := s.inspectWith(nil)
 	before := stats(t, s.replicaPath())
 	done, err := o.Repair(i, nil)
 	must(t, err)

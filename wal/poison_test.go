@@ -249,7 +249,7 @@ func TestFailedOpeningCutsNothing(t *testing.T) {
 	}
 }
 
-// TestSyncCosts: what waits for the disk, and what does not.
+// TestSyncCosts checks which operations wait for the disk.
 func TestSyncCosts(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{system: sys, SegmentBytes: 1000})
@@ -287,7 +287,8 @@ func TestSyncCosts(t *testing.T) {
 	}
 }
 
-// TestPoisonRemembersDurable: after a failure the files may read older than what was reported. The process remembers.
+// TestPoisonRemembersDurable: after a failure, the files may lack acknowledged writes. The process
+// remembers the durable index.
 func TestPoisonRemembersDurable(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{system: sys})

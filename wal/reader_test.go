@@ -154,7 +154,7 @@ func TestReadBatchesBounds(t *testing.T) {
 	}
 }
 
-// TestOffsetGap: offsets may have a gap, over which a read goes on with the next batch.
+// TestOffsetGap: a read at a gap in the offsets continues with the next batch.
 func TestOffsetGap(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()

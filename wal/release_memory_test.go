@@ -23,7 +23,7 @@ func TestRest(t *testing.T) {
 		must(t, l.Append([]partitions.Write{{Entries: []partitions.Entry{s.batch(500)}}})) // not synced yet
 		segments := l.Size().Segments
 		rolls := l.segments[len(l.segments)-1].size > restBytes
-		for range 2 { // resting is no reason to wake
+		for range 2 { // a second Rest and Sync must not reopen the files
 			must(t, l.Rest())
 			must(t, l.Sync())
 		}
@@ -44,7 +44,7 @@ func TestRest(t *testing.T) {
 			l = b.open()
 		}
 	}
-	// Cut while resting: a new leader replaces the end.
+	// A new leader truncates the log while it rests.
 	must(t, l.Rest())
 	s.next, s.term = s.next-2, 3
 	s.entries = s.entries[:len(s.entries)-2]
@@ -60,7 +60,7 @@ func TestRest(t *testing.T) {
 	s.check(t, l)
 }
 
-// TestRestFrontLeaves: an empty last segment lets everything before it leave.
+// TestRestFrontLeaves: with an empty last segment, all earlier segments can be dropped.
 func TestRestFrontLeaves(t *testing.T) {
 	b := newBench(t, Options{})
 	l, s := b.open(), newStory()
@@ -84,7 +84,7 @@ func TestRestFrontLeaves(t *testing.T) {
 	}
 }
 
-// TestRestFails: whatever fails, what was reported is there after another opening.
+// TestRestFails: whichever operation fails, all acknowledged entries are there after reopening.
 func TestRestFails(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for failAt := 1; ; failAt++ {
@@ -156,8 +156,8 @@ func TestRestHoldsNothing(t *testing.T) {
 	s.check(t, l)
 }
 
-// descriptors counts those of this process for files below a directory. Logs that other tests gave up are closed by the collector
-// at some time.
+// descriptors counts this process's descriptors for files below a directory. It ignores others,
+// because the garbage collector may close the abandoned logs of other tests at any time.
 func descriptors(t *testing.T, path string) (n int) {
 	t.Helper()
 	all, err := os.ReadDir("/proc/self/fd")

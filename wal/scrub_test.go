@@ -32,7 +32,8 @@ func scrubAll(t *testing.T, l partitions.Log) (bad []id.Index, total int64) {
 	}
 }
 
-// TestScrub reads every old segment, and no other, and finds damage at every place in them that an opening does not look at.
+// TestScrub checks that a scrub reads exactly the closed segments, and finds damage wherever an
+// open does not look.
 func TestScrub(t *testing.T) {
 	s := newScene(t, 17, 31)
 	names := s.segments()
@@ -41,7 +42,7 @@ func TestScrub(t *testing.T) {
 		first := segmentNames([]string{name})[0]
 		for _, what := range []string{"flip", "zero", "cut", "missing"} {
 			for at := 0; at < len(s.files[name]); at += 53 {
-				spoiled := spoil(what, s.files[name], at)
+				spoiled := corrupt(what, s.files[name], at)
 				if bytes.Equal(spoiled, s.files[name]) {
 					continue
 				}
@@ -79,7 +80,7 @@ func TestScrub(t *testing.T) {
 	}
 }
 
-// TestScrubOfAnIdleLog, beside an append, and of one that is closed.
+// TestScrubOfAnIdleLog scrubs an idle log, one that is being appended to, and a closed one.
 func TestScrubOfAnIdleLog(t *testing.T) {
 	_, l, s := longLog(t, Options{})
 	must(t, l.Rest())

@@ -16,7 +16,7 @@ func TestUnchangedClusterIsNotPlannedAgain(t *testing.T) {
 	w.settle()
 	w.create("many", 500, nil)
 	w.settle()
-	w.goes(4)
+	w.takeDown(4)
 	allocations := testing.AllocsPerRun(5, func() {
 		w.now += 1000
 		w.planner.Next(w.input())
@@ -36,11 +36,11 @@ func TestPlannerDecidesTheSameWithoutItsMemory(t *testing.T) {
 		for round := range 100 {
 			switch n := id.Node(1 + r.IntN(5)); r.IntN(12) {
 			case 0:
-				w.goes(n)
+				w.takeDown(n)
 			case 1:
-				w.dies(n)
+				w.cutLink(n)
 			case 2, 3, 4:
-				w.come(n)
+				w.bringUp(n)
 			case 5:
 				w.disks[n] = w.disks[n].After(10*time.Second, true, time.Second)
 			case 6:
@@ -73,9 +73,9 @@ func TestPlannerSeesThatFewerAreAway(t *testing.T) {
 	w.settle()
 	w.create("t", 20, nil)
 	w.settle()
-	w.goes(5)
+	w.takeDown(5)
 	w.now += 120_000
-	w.goes(4)
+	w.takeDown(4)
 	before := w.planner.Next(w.input())
 	delete(w.away, 4)
 	if after := w.planner.Next(w.input()); len(before) > 0 || len(after) == 0 {

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// What an operator assigns stays where it was put: brokers get their even shares by moves of other partitions.
+// Manual assignments stay in place. Brokers get their even shares by moves of other partitions.
 func TestBalanceLeavesWhatWasAssignedByHand(t *testing.T) {
 	for _, replicas := range []string{"1", "3"} {
 		for number := range int32(8) {
@@ -18,7 +18,7 @@ func TestBalanceLeavesWhatWasAssignedByHand(t *testing.T) {
 			w.create("t", 8, map[string]string{"replicas": replicas})
 			w.settle()
 			at := id.Partition{Topic: catalog.FirstUserTopic, Number: number}
-			for range 3 { // each time the last broker leaves the partition, for one that has none of it, and the one before it leads
+			for range 3 { // replace the last replica by a new preferred leader on a broker that has none
 				a, _ := w.fold.State().Assignment(at)
 				nodes := nodesOf(a.Replicas)
 				free := slices.DeleteFunc([]id.Node{1, 2, 3, 4}, func(n id.Node) bool { return slices.Contains(nodes, n) })[0]

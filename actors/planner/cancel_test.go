@@ -59,7 +59,7 @@ func TestNothingMovesToABrokerWithoutALink(t *testing.T) {
 		t.Fatal(r.Err)
 	}
 	before, _ := w.holds()
-	w.dies(4)
+	w.cutLink(4)
 	for range 20 {
 		w.round()
 		w.arrive()
@@ -67,7 +67,7 @@ func TestNothingMovesToABrokerWithoutALink(t *testing.T) {
 	if after, _ := w.holds(); after[4] > before[4] {
 		t.Errorf("broker 4 is unheard of, and goes from %d to %d replicas", before[4], after[4])
 	}
-	w.come(4)
+	w.bringUp(4)
 	w.settle()
 	if replicas, _ := w.holds(); replicas[3] != 0 {
 		t.Errorf("with 4 back, broker 3 still has %d replicas", replicas[3])
@@ -83,7 +83,7 @@ func TestMoveToADeadBrokerIsTakenBack(t *testing.T) {
 	w.assign(1, 2, 3)
 	w.arrive()
 	w.assign(1, 2, 4)
-	w.goes(4)
+	w.takeDown(4)
 	w.now += 14_999
 	if plan := w.round(); plan != "" {
 		t.Errorf("before its time: %s", plan)
@@ -97,7 +97,7 @@ func TestMoveToADeadBrokerIsTakenBack(t *testing.T) {
 	if plan := w.round(); plan != "" {
 		t.Errorf("and then: %s", plan)
 	}
-	w.come(4)
+	w.bringUp(4)
 	w.settle()
 }
 
@@ -158,13 +158,13 @@ func TestGrowthOntoADeadBrokerIsTakenBack(t *testing.T) {
 		w := newModelCluster(t, 1)
 		w.settle()
 		w.create("t", 1, nil)
-		w.come(2, 3)
+		w.bringUp(2, 3)
 		w.round()
 		w.round()
 		if w.places() != "1 2 3" {
 			t.Fatalf("it grows onto %s", w.places())
 		}
-		w.goes(dead)
+		w.takeDown(dead)
 		w.now += 15_000
 		w.round()
 		if d := cmp.Diff(want, w.places()); d != "" {
@@ -179,9 +179,9 @@ func TestGrowthElsewhereIsTakenBack(t *testing.T) {
 		w := newModelCluster(t, 1)
 		w.settle()
 		w.create("t", 1, nil)
-		w.come(2, 3, 4)
+		w.bringUp(2, 3, 4)
 		w.assign(2, 3, 4)
-		w.goes(dead)
+		w.takeDown(dead)
 		w.now += 15_000
 		for _, i := range w.planner.cancel(w.input()) {
 			if r := w.apply(i.Command); r.Err != nil {
@@ -197,11 +197,11 @@ func TestGrowthElsewhereIsTakenBack(t *testing.T) {
 // The move stays if an old replica is away too, may have lost its log, or cannot be identified.
 func TestMoveStaysWhereTheOldReplicasAreNotWhole(t *testing.T) {
 	for name, harm := range map[string]func(w *modelCluster){
-		"another is away":            func(w *modelCluster) { w.goes(2) },
-		"another is dying":           func(w *modelCluster) { w.dies(3) },
+		"another is away":            func(w *modelCluster) { w.takeDown(2) },
+		"another is dying":           func(w *modelCluster) { w.cutLink(3) },
 		"another has lost its log":   func(w *modelCluster) { w.lost[w.at().Replicas[0].Replica] = true },
-		"one that votes is away":     func(w *modelCluster) { w.come(4); w.goes(2) },
-		"the move was already taken": func(w *modelCluster) { w.assign(1, 2, 3); w.come(4); w.goes(3) },
+		"one that votes is away":     func(w *modelCluster) { w.bringUp(4); w.takeDown(2) },
+		"the move was already taken": func(w *modelCluster) { w.assign(1, 2, 3); w.bringUp(4); w.takeDown(3) },
 	} {
 		w := newModelCluster(t, 1, 2, 3, 4, 5)
 		w.settle()
@@ -210,7 +210,7 @@ func TestMoveStaysWhereTheOldReplicasAreNotWhole(t *testing.T) {
 		w.assign(1, 2, 3)
 		w.arrive()
 		w.assign(1, 2, 4)
-		w.goes(4)
+		w.takeDown(4)
 		harm(w)
 		w.now += 30_000
 		before := w.places()

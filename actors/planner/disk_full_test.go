@@ -9,7 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A broker whose disk is full is given nothing, whatever else moves; it takes its share when it has room.
+// A broker with a full disk gets no replicas, whatever else moves. It gets its share once it has
+// free space.
 func TestFullDisksAreGivenNothing(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
@@ -18,7 +19,7 @@ func TestFullDisksAreGivenNothing(t *testing.T) {
 	w.disks[5] = DiskFull{FullFor: time.Second}
 	w.disks[1] = DiskFull{FullFor: time.Second}
 	before, _ := w.holds()
-	w.come(5)
+	w.bringUp(5)
 	w.settle()
 	w.create("new", 8, map[string]string{"replicas": "3"})
 	if r := w.apply(catalog.Drain{Node: 2, On: true}); r.Err != nil {
@@ -49,7 +50,7 @@ func TestDrainPassesByFullDisks(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	w.goes(5)
+	w.takeDown(5)
 	w.disks[4] = DiskFull{FullFor: time.Second}
 	for range 40 {
 		w.round()

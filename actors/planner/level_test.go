@@ -27,17 +27,17 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 1") {
 		t.Errorf("held back by %q", behind)
 	}
-	w.goes(3)
+	w.takeDown(3)
 	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
 		t.Errorf("held back by %q", behind)
 	}
-	w.come(3)
+	w.bringUp(3)
 	w.apply(catalog.Drain{Node: 3, On: true})
 	w.settle()
 	if r := w.apply(catalog.Dismiss{Node: 3}); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	w.come(4) // not enlisted yet, and says nothing
+	w.bringUp(4) // not enlisted yet, and says nothing
 	say(4, 0)
 	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "0000000000000004") {
 		t.Errorf("held back by %q", behind)
@@ -46,11 +46,11 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 	w.apply(catalog.Raise{Level: 2})
 	say(2, 3)
 	w.settle()
-	w.goes(2)
+	w.takeDown(2)
 	if behind := w.input().blockers(3); len(behind) != 2 || strings.Contains(strings.Join(behind, ""), "0000000000000002") {
 		t.Errorf("the catalog remembers what broker 2 knows; held back by %q", behind)
 	}
-	w.come(5) // an older program
+	w.bringUp(5) // an older program
 	say(5, 0)
 	w.settle()
 	if w.fold.State().Nodes[5] != nil {

@@ -46,7 +46,7 @@ func TestPinnedPartitionsStay(t *testing.T) {
 		want := slices.Repeat([][]id.Node{nodes}, 8)
 		w := newPinnedCluster(t, []id.Node{1, 2, 3, 4}, want...)
 		w.create("other", 8, nil)
-		w.come(5)
+		w.bringUp(5)
 		m := w.members[5]
 		m.Rack = "elsewhere"
 		w.members[5] = m
@@ -60,7 +60,7 @@ func TestPinnedPartitionsStay(t *testing.T) {
 				t.Errorf("pinned to %v, and on %v after broker 2 was drained", nodes, got)
 			}
 		}
-		w.come(6, 7)
+		w.bringUp(6, 7)
 		if got := w.pinnedPlacements(); fmt.Sprint(got) != fmt.Sprint(drained) {
 			t.Errorf("the drain removed the pins: from %v to %v", drained, got)
 		}
@@ -72,7 +72,7 @@ func TestTwoReplicasGrowWithTheCluster(t *testing.T) {
 	if got := fmt.Sprint(w.pinnedPlacements()); got != fmt.Sprint([][]id.Node{{2, 1}}) {
 		t.Errorf("on two brokers: %s", got)
 	}
-	w.come(3)
+	w.bringUp(3)
 	if got := fmt.Sprint(w.pinnedPlacements()); got != fmt.Sprint([][]id.Node{{2, 1, 3}}) {
 		t.Errorf("on three brokers: %s", got)
 	}

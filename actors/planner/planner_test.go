@@ -36,11 +36,11 @@ func newModelCluster(t *testing.T, brokers ...id.Node) *modelCluster {
 		planner: Planner{Moves: 4, CancelAfter: 15 * time.Second, ReplaceAfter: time.Minute},
 	}
 	w.apply(catalog.Bootstrap{Cluster: 1, Node: brokers[0]})
-	w.come(brokers...)
+	w.bringUp(brokers...)
 	return w
 }
 
-func (w *modelCluster) come(brokers ...id.Node) {
+func (w *modelCluster) bringUp(brokers ...id.Node) {
 	for _, n := range brokers {
 		w.members[n] = membership.Member{Node: n, Alive: true, Level: catalog.NewestLevel}
 		delete(w.away, n)
@@ -48,14 +48,15 @@ func (w *modelCluster) come(brokers ...id.Node) {
 	}
 }
 
-// goes takes a broker down in both gossip and links. dies takes it down before gossip has noticed.
-func (w *modelCluster) goes(broker id.Node) {
-	w.dies(broker)
+// takeDown takes a broker down in both gossip and links.
+func (w *modelCluster) takeDown(broker id.Node) {
+	w.cutLink(broker)
 	w.members[broker] = membership.Member{Node: broker}
 	w.away[broker] = w.now
 }
 
-func (w *modelCluster) dies(broker id.Node) { w.unheard[broker] = true }
+// cutLink takes a broker down before gossip has noticed.
+func (w *modelCluster) cutLink(broker id.Node) { w.unheard[broker] = true }
 
 func (w *modelCluster) apply(c catalog.Command) catalog.Result {
 	result := w.fold.Apply(w.next, catalog.Batch(c, w.now)).(catalog.Result)
@@ -125,7 +126,8 @@ func (w *modelCluster) settle() (assigned int) {
 	return assigned
 }
 
-// holds counts the replicas of each node, those of the catalog left out, and the partitions that each is to lead.
+// holds counts each node's replicas, except the catalog's, and the partitions that prefer it as
+// their leader.
 func (w *modelCluster) holds() (replicas, leaders map[id.Node]int) {
 	replicas, leaders = map[id.Node]int{}, map[id.Node]int{}
 	for _, at := range w.fold.State().Partitions() {
@@ -150,12 +152,12 @@ func TestClusterGrowsAndShrinksAgain(t *testing.T) {
 	w := newModelCluster(t, 1)
 	w.settle()
 	w.create("early", 6, nil)
-	w.come(2)
+	w.bringUp(2)
 	w.settle()
 	if n := w.catalogHas(); n != 1 {
 		t.Errorf("two brokers have %d replicas of the catalog", n)
 	}
-	w.come(3)
+	w.bringUp(3)
 	w.settle()
 	replicas, leaders := w.holds()
 	if d := cmp.Diff(map[id.Node]int{1: 6, 2: 6, 3: 6}, replicas); d != "" || w.catalogHas() != 3 {
@@ -166,7 +168,7 @@ func TestClusterGrowsAndShrinksAgain(t *testing.T) {
 			t.Errorf("of 7 partitions broker %v leads %d", n, led)
 		}
 	}
-	w.come(4, 5)
+	w.bringUp(4, 5)
 	w.settle()
 	replicas, _ = w.holds()
 	for n, held := range replicas {
@@ -198,7 +200,7 @@ func TestDeadBrokerIsReplacedAfterAWhile(t *testing.T) {
 	w.create("t", 8, nil)
 	w.settle()
 	w.now += 1000
-	w.goes(3)
+	w.takeDown(3)
 	if n := w.settle(); n != 0 {
 		t.Errorf("%d assignments at once", n)
 	}
@@ -212,7 +214,7 @@ func TestDeadBrokerIsReplacedAfterAWhile(t *testing.T) {
 	if d := cmp.Diff(map[id.Node]int{1: 8, 2: 8, 4: 8}, replicas); d != "" {
 		t.Errorf("brokers hold (-want +got):\n%s", d)
 	}
-	w.come(3)
+	w.bringUp(3)
 	if w.settle() == 0 {
 		t.Error("who comes back gets nothing")
 	}
@@ -223,9 +225,9 @@ func TestNothingIsRebuiltWhileATooLargePartIsGone(t *testing.T) {
 	w.settle()
 	w.create("t", 8, nil)
 	w.settle()
-	w.goes(4)
+	w.takeDown(4)
 	w.now += 60_000 - 1
-	w.goes(5) // so that 4 alone has been away for long enough a moment later
+	w.takeDown(5) // so that 4 alone has been away for long enough a moment later
 	w.now++
 	if intents := w.planner.Next(w.input()); len(intents) != 0 {
 		t.Errorf("two of five are gone, one of them for a moment, and it plans %v", intents)
@@ -236,10 +238,9 @@ func TestNothingIsRebuiltWhileATooLargePartIsGone(t *testing.T) {
 	}
 }
 
-// TestRacksAreKeptApart has brokers tell their racks: no two replicas of a partition are in one, also once a broker has moved to
-// another.
-// The topic that groups live in has three copies as soon as there are three brokers, also while one of them is dead, and one when an operator
-// has let a broker go: it has no setting for that.
+// The groups topic has no replication setting. It gets three replicas as soon as there are three
+// brokers, keeps them while one is dead, and goes back to one when an operator has drained a
+// broker.
 func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
 	w := newModelCluster(t, 1)
 	w.settle()
@@ -259,12 +260,12 @@ func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
 		}
 	}
 	copies(1)
-	w.come(2, 3)
+	w.bringUp(2, 3)
 	copies(3)
-	w.goes(3)
+	w.takeDown(3)
 	w.now += 2 * id.Timestamp(w.planner.ReplaceAfter.Milliseconds())
 	copies(3)
-	w.come(3)
+	w.bringUp(3)
 	if r := w.apply(catalog.Drain{Node: 2, On: true}); r.Err != nil {
 		t.Fatal(r.Err)
 	}
@@ -274,6 +275,7 @@ func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
 	}
 }
 
+// No two replicas of a partition are in one rack, even after a broker has moved to another rack.
 func TestRacksAreKeptApart(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4, 5, 6)
 	stand := func(racks map[id.Node]string) {
@@ -328,7 +330,7 @@ func TestLostReplicaIsReplacedOnItsNode(t *testing.T) {
 func TestPlacementsOfANewTopic(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3)
 	w.settle()
-	w.goes(2)
+	w.takeDown(2)
 	c := catalog.CreateTopic{Name: "t", Partitions: 4, Settings: map[string]string{"replicas": "3"}}
 	if _, err := w.input().PlaceTopic(c); err == nil {
 		t.Error("three replicas on two brokers")
@@ -356,7 +358,7 @@ func TestPlanIsTheSameWhoeverPlans(t *testing.T) {
 		w.settle()
 		w.create("a", 7, nil)
 		w.create("b", 5, map[string]string{"replicas": "1"})
-		w.come(11)
+		w.bringUp(11)
 		s := ""
 		for _, i := range w.planner.Next(w.input()) {
 			s += fmt.Sprintf("%+v %s\n", i.Command, i.Why)
@@ -382,7 +384,7 @@ func TestLostMajorityWaits(t *testing.T) {
 	before := w.fold.State()
 	dead := []id.Node{6, 7}
 	for _, n := range dead {
-		w.goes(n)
+		w.takeDown(n)
 	}
 	w.now += id.Timestamp(2 * w.planner.ReplaceAfter / time.Millisecond)
 	w.settle()
@@ -411,7 +413,8 @@ func TestLostMajorityWaits(t *testing.T) {
 	}
 }
 
-// A replica is not written off while another is away that may be needed to do so: it may come back itself.
+// A replica is not replaced while another one that its majority needs is away, because the first
+// may come back.
 func TestNothingIsWrittenOffWithoutAMajorityHere(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4, 5)
 	w.settle()
@@ -419,14 +422,14 @@ func TestNothingIsWrittenOffWithoutAMajorityHere(t *testing.T) {
 	w.settle()
 	w.assign(1, 2, 3)
 	w.arrive()
-	w.goes(3)
+	w.takeDown(3)
 	w.now += id.Timestamp(w.planner.ReplaceAfter.Milliseconds())
-	w.dies(2)
+	w.cutLink(2)
 	w.round()
 	if w.places() != "1 2 3" {
 		t.Fatalf("with 2 and 3 away it moves to %s", w.places())
 	}
-	w.come(2)
+	w.bringUp(2)
 	w.round()
 	if slices.Contains(nodesOf(w.at().Replicas), 3) {
 		t.Errorf("with 2 back it is still on %s", w.places())
@@ -444,7 +447,7 @@ func TestDrainDoesNotWaitForWhoIsAway(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	w.goes(5)
+	w.takeDown(5)
 	for range 40 {
 		w.round()
 		w.arrive()
@@ -452,11 +455,11 @@ func TestDrainDoesNotWaitForWhoIsAway(t *testing.T) {
 	if after, _ := w.holds(); after[6] != 0 || after[5] != 0 {
 		t.Errorf("the drained broker holds %d replicas, the one that is away %d", after[6], after[5])
 	}
-	w.come(5)
+	w.bringUp(5)
 	w.settle()
 }
 
-// Nor does it go to one that is dead, and nothing else stops for it.
+// A drain also avoids a dead broker, and does not wait for it.
 func TestDrainBesideADeadBroker(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4, 6, 7, 8)
 	w.settle()
@@ -467,9 +470,9 @@ func TestDrainBesideADeadBroker(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	w.goes(3)
+	w.takeDown(3)
 	w.now += id.Timestamp(w.planner.ReplaceAfter.Milliseconds())
-	w.goes(5)
+	w.takeDown(5)
 	for range 40 {
 		w.round()
 		w.arrive()

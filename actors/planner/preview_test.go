@@ -20,7 +20,7 @@ func TestPreviewShowsWhatIsToMove(t *testing.T) {
 	w.settle()
 	w.create("t", 24, map[string]string{"replicas": "1"})
 	w.settle()
-	w.come(4)
+	w.bringUp(4)
 	w.round() // 4 is enlisted
 	w.planner.Moves = 1
 	before := w.fold.State().Version
@@ -37,7 +37,7 @@ func TestPreviewShowsWhatIsToMove(t *testing.T) {
 			t.Errorf("why %q does not begin with %q", m.Why, name)
 		}
 	}
-	w.goes(2)
+	w.takeDown(2)
 	held := w.planner.Preview(w.input())
 	if len(held.Next) > 0 || len(held.Held) == 0 || !slices.Equal(held.Away, []id.Node{2}) {
 		t.Errorf("with one away: %+v", held)
@@ -55,7 +55,7 @@ func TestPreviewShowsWhatIsToMove(t *testing.T) {
 	if len(going) != 1 || going[0].Partition != m.Partition || !slices.Equal(going[0].To, m.To) {
 		t.Errorf("%+v was ordered, and on the move are %+v", m, going)
 	}
-	w.come(2)
+	w.bringUp(2)
 	w.settle()
 	if d := cmp.Diff(partitions.MovePlan{}, w.planner.Preview(w.input())); d != "" {
 		t.Errorf("when all is done: %s", d)

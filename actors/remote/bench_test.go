@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// BenchmarkThroughput sends frames of several sizes one way, as fast as they are taken.
+// BenchmarkThroughput sends frames of several sizes in one direction, as fast as Send accepts them.
 func BenchmarkThroughput(b *testing.B) {
 	for _, mode := range []string{"plain", "tls"} {
 		for _, size := range []int{100, 1 << 10, 16 << 10, 256 << 10, 1 << 20, 4 << 20} {
@@ -39,7 +39,7 @@ func throughput(b *testing.B, size int, secured bool) {
 	b.SetBytes(int64(size))
 	for sent := int64(0); b.Loop(); sent++ {
 		for !from.Send(2, frame) {
-			<-arrived // room is made when frames leave
+			<-arrived // the budget is freed as frames are sent
 		}
 	}
 	for got.Load() < int64(b.N) {
@@ -47,7 +47,7 @@ func throughput(b *testing.B, size int, secured bool) {
 	}
 }
 
-// BenchmarkRoundTrip waits for an answer to each small frame.
+// BenchmarkRoundTrip waits for a response to each small frame.
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, mode := range []string{"plain", "tls"} {
 		b.Run(mode, func(b *testing.B) {
@@ -72,7 +72,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 	}
 }
 
-// BenchmarkSmallBehindBulk waits for an answer to a small frame, sent after some that are large.
+// BenchmarkSmallBehindBulk waits for the response to a small frame that is sent after large ones.
 func BenchmarkSmallBehindBulk(b *testing.B) {
 	for _, bulk := range []int{1, 4, 16} {
 		b.Run(fmt.Sprintf("%dx1MiB", bulk), func(b *testing.B) {

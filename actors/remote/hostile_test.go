@@ -24,7 +24,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// pair is two brokers that behave, for hostile tests to disturb.
+// pair is two well-behaved brokers, which hostile tests try to disturb.
 type pair struct {
 	*directory
 	a, b *broker
@@ -46,7 +46,7 @@ func (p *pair) undisturbed(t testing.TB) {
 	p.passes(t, p.b, p.a, numbered(p.sent, 64))
 }
 
-// passes sends a frame until it arrives: links are at most once.
+// passes resends a frame until it arrives, because a link may lose it.
 func (p *pair) passes(t testing.TB, from, to *broker, frame []byte) {
 	t.Helper()
 	deadline := time.After(30 * time.Second)
@@ -131,7 +131,7 @@ func connectRequest() *remote.RemoteMessage {
 	}}}
 }
 
-// frameMessage is a message that passes, for tests to spoil.
+// frameMessage returns a valid message, for tests to corrupt.
 func frameMessage(frame []byte) (*remote.RemoteMessage, *remote.MessageBatch) {
 	data, err := proto.Marshal(wrapperspb.Bytes(frame))
 	if err != nil {
@@ -145,7 +145,7 @@ func frameMessage(frame []byte) (*remote.RemoteMessage, *remote.MessageBatch) {
 	return &remote.RemoteMessage{MessageType: &remote.RemoteMessage_MessageBatch{MessageBatch: b}}, b
 }
 
-// TestHellosRefused has strangers say every wrong hello, with and without TLS.
+// TestHellosRefused sends every kind of invalid hello, with and without TLS.
 func TestHellosRefused(t *testing.T) {
 	for _, mode := range []string{"plain", "secret"} {
 		var change []func(*Options)
@@ -193,7 +193,7 @@ func TestHellosRefused(t *testing.T) {
 	}
 }
 
-// TestOlderLifeRefused meets a node, then older starts of it, on both sides of a link.
+// TestOlderLifeRefused connects to a node, and then to older starts of it, on both sides of a link.
 func TestOlderLifeRefused(t *testing.T) {
 	p := newPair(t)
 	instance := guest
@@ -259,7 +259,8 @@ func TestCopiedDirectory(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestNotTheStartThatGossipShows meets a later start of a node whose earlier one is alive elsewhere, and leaves no trace of it.
+// TestNotTheStartThatGossipShows checks that a later start of a node is rejected, and not
+// remembered, while the earlier one is alive elsewhere.
 func TestNotTheStartThatGossipShows(t *testing.T) {
 	p := newPair(t, func(o *Options) {
 		o.Admit = func(i Identity) error {
@@ -311,7 +312,7 @@ func TestMeantAnother(t *testing.T) {
 	}
 }
 
-// TestImpostor has a broker's certificate and another broker's name.
+// TestImpostor presents one broker's certificate with another broker's id.
 func TestImpostor(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	claimed := Identity{Cluster: testCluster, Node: 2, Incarnation: 5}
@@ -323,7 +324,8 @@ func TestImpostor(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestWithoutTheSecret has brokers and strangers come with a wrong secret, none, and no certificate.
+// TestWithoutTheSecret connects brokers and outsiders with a wrong secret, no secret, and no
+// certificate.
 func TestWithoutTheSecret(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	for _, c := range []struct {
@@ -394,7 +396,7 @@ func TestGarbageOnThePort(t *testing.T) {
 	}
 }
 
-// TestCallsRefused makes every call that is not a link's.
+// TestCallsRefused makes every gRPC call other than a link's stream.
 func TestCallsRefused(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	s := dial(t, p.a.Addr(), credentialsOf(t, guest, first))
@@ -416,7 +418,8 @@ func TestCallsRefused(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestNewestStreamWins has two streams of one node: frames of the older one stop.
+// TestNewestStreamWins opens two streams for one node. The older one's frames are no longer
+// delivered.
 func TestNewestStreamWins(t *testing.T) {
 	p := newPair(t)
 	open := func() remote.Remoting_ReceiveClient {
@@ -453,7 +456,8 @@ func TestNewestStreamWins(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestUnsecuredOffLoopback refuses to listen where others could come in.
+// TestUnsecuredOffLoopback checks that a link without a secret does not listen on a non-loopback
+// address.
 func TestUnsecuredOffLoopback(t *testing.T) {
 	for _, listen := range []string{":0", "0.0.0.0:0", "[::]:0", "192.0.2.1:0", "broker.invalid:0"} {
 		_, err := Open(Options{Listen: listen, Identity: guest, Address: newDirectory().address, Receive: func(id.Node, []byte) {}})
@@ -463,7 +467,7 @@ func TestUnsecuredOffLoopback(t *testing.T) {
 	}
 }
 
-// TestPlainStaysHere dials no other machine without a secret.
+// TestPlainStaysHere checks that a link without a secret dials only loopback addresses.
 func TestPlainStaysHere(t *testing.T) {
 	p := newPair(t)
 	// 0.0.0.0 is not a loopback address, but without the check it would reach only this listener.

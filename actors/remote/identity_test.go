@@ -158,7 +158,7 @@ func TestCertificateNames(t *testing.T) {
 	}
 }
 
-// TestAuthoritiesAgree makes one authority on two brokers, byte by byte.
+// TestAuthoritiesAgree checks that two brokers derive the same CA, byte for byte.
 func TestAuthoritiesAgree(t *testing.T) {
 	var raw [2]string
 	for i := range raw {
@@ -173,7 +173,7 @@ func TestAuthoritiesAgree(t *testing.T) {
 	}
 }
 
-// TestExpired refuses certificates before and after their time.
+// TestExpired checks that certificates are rejected outside their validity period.
 func TestExpired(t *testing.T) {
 	now := time.Now()
 	k := &keyring{self: guest, now: func() time.Time { return now }}
@@ -196,7 +196,8 @@ func TestExpired(t *testing.T) {
 	}
 }
 
-// TestRefusalsAreToldOnce counts lines of the log, per cause and peer, and bounds what is remembered.
+// TestRefusalsAreToldOnce counts log lines per cause and peer, and checks that the throttles are
+// bounded.
 func TestRefusalsAreToldOnce(t *testing.T) {
 	log := newMemory()
 	now := time.Now()
@@ -227,11 +228,12 @@ func TestRefusalsAreToldOnce(t *testing.T) {
 	}
 }
 
-// TestWarningsAreTakenBack logs the first link after a warning, and others as rarely as warnings.
+// TestWarningsAreTakenBack checks that the first link after a warning is logged, and that others
+// are rate-limited like warnings.
 func TestWarningsAreTakenBack(t *testing.T) {
 	log := newMemory()
 	r := &peerLog{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
-	for _, warned := range []bool{false, true, true} { // the last warning is not told any more
+	for _, warned := range []bool{false, true, true} { // the last warning is throttled
 		if warned {
 			r.warn("cannot connect to peer", "a", errBroken)
 		}

@@ -17,7 +17,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestLargestFrames passes frames of the largest size, whole, and refuses one byte more.
+// TestLargestFrames checks that frames of the max size arrive whole, and that one more byte is
+// rejected.
 func TestLargestFrames(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	random := rand.NewChaCha8([32]byte{1})
@@ -31,7 +32,7 @@ func TestLargestFrames(t *testing.T) {
 	}
 }
 
-// TestManyLargeFrames has more of them under way than one message of gRPC holds.
+// TestManyLargeFrames has more large frames in flight than fit in one gRPC message.
 func TestManyLargeFrames(t *testing.T) {
 	p := newPair(t, func(o *Options) { o.PeerBytes = 40 * charge(MaxFrame) })
 	for i := range uint64(40) {
@@ -46,7 +47,7 @@ func TestManyLargeFrames(t *testing.T) {
 	}
 }
 
-// TestEmptyFrame passes a frame of no bytes.
+// TestEmptyFrame sends an empty frame.
 func TestEmptyFrame(t *testing.T) {
 	p := newPair(t)
 	p.passes(t, p.a, p.b, nil)
@@ -92,9 +93,9 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// flow is frames that are sent one after the other, numbered, until it stops.
+// flow sends numbered frames until it is stopped.
 type flow struct {
-	sent    atomic.Uint64 // the number of the last frame that was taken
+	sent    atomic.Uint64 // the number of the last frame that Send accepted
 	seen    uint64        // the highest number that arrived
 	stopped chan struct{}
 	stop    func()
@@ -122,7 +123,8 @@ func startFlow(from *broker, to id.Node) *flow {
 	return f
 }
 
-// arrives waits for a frame that is sent after now. Frames arrive in order, some may be missing.
+// arrives waits for a frame that is sent after the call. Frames arrive in order, but some may be
+// missing.
 func (f *flow) arrives(t *testing.T, at *broker) {
 	t.Helper()
 	for from := f.sent.Load(); f.seen <= from; {
@@ -134,7 +136,7 @@ func (f *flow) arrives(t *testing.T, at *broker) {
 	}
 }
 
-// TestWithdrawnSecret cuts a link that began under a secret which is accepted no more.
+// TestWithdrawnSecret checks that a link is closed once the secret that it began under is removed.
 func TestWithdrawnSecret(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	if err := p.a.SetSecrets(secrets(second)); err != nil {
@@ -150,8 +152,8 @@ func TestWithdrawnSecret(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestOldLinksOutliveRotation adds a secret, and moves it to the top, when the certificates that the links began with have long expired:
-// no link ends.
+// TestOldLinksOutliveRotation adds and promotes a secret long after the links' original
+// certificates have expired. No link ends.
 func TestOldLinksOutliveRotation(t *testing.T) {
 	var passed atomic.Int64
 	p := newPair(t, withSecrets(first), func(o *Options) {
@@ -240,7 +242,7 @@ func TestAnswersLost(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestPeerMoves ends a broker and starts it again elsewhere.
+// TestPeerMoves restarts a broker at another address.
 func TestPeerMoves(t *testing.T) {
 	p := newPair(t)
 	p.b.Close()
@@ -291,7 +293,8 @@ func TestWhoComesInIsReachedAtOnce(t *testing.T) {
 	})
 }
 
-// TestBudget fills the budget of a peer that takes connections and says nothing, and gets it back when the peer goes.
+// TestBudget exhausts the budget for a peer that accepts connections and never responds. The budget
+// is freed when the peer goes away.
 func TestBudget(t *testing.T) {
 	const frames = 8
 	p := newPair(t, func(o *Options) { o.PeerBytes = frames * charge(MaxFrame) })
@@ -318,7 +321,7 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// TestAttemptsLeaveNothing tries to reach a peer that is gone, again and again.
+// TestAttemptsLeaveNothing repeatedly tries to reach a peer that is gone.
 func TestAttemptsLeaveNothing(t *testing.T) {
 	var minutes atomic.Int64 // no pause between attempts
 	p := newPair(t, func(o *Options) {
@@ -345,7 +348,7 @@ func TestAttemptsLeaveNothing(t *testing.T) {
 	}
 }
 
-// processes counts the actors and the like of a link.
+// processes counts the entries in the process registry of a link's actor system.
 func (l *Link) processes() (n int) {
 	for _, bucket := range l.system.ProcessRegistry.LocalPIDs.LocalPIDs {
 		n += bucket.Count()
@@ -353,7 +356,7 @@ func (l *Link) processes() (n int) {
 	return n
 }
 
-// TestSilentPeer gives up a peer that takes connections and says nothing.
+// TestSilentPeer checks the timeout for a peer that accepts connections and never responds.
 func TestSilentPeer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes as long as a connection may")
@@ -422,7 +425,7 @@ func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 	}
 }
 
-// TestPanicInReceive costs one frame and a line of the log.
+// TestPanicInReceive checks that a panic loses only one frame, and is logged.
 func TestPanicInReceive(t *testing.T) {
 	w := newDirectory()
 	a := w.open(t, 1)
@@ -445,7 +448,7 @@ func TestPanicInReceive(t *testing.T) {
 	b.log.says(t, "level=ERROR", "panic=nothing")
 }
 
-// TestCloseReleasesThePort closes and opens on one port, again and again.
+// TestCloseReleasesThePort repeatedly closes and reopens a link on one port.
 func TestCloseReleasesThePort(t *testing.T) {
 	w := newDirectory()
 	a := w.open(t, 1)
@@ -462,7 +465,7 @@ func TestCloseReleasesThePort(t *testing.T) {
 	}
 }
 
-// TestListenEverywhere listens where other machines come in, and on the other loopback.
+// TestListenEverywhere listens on all interfaces, on IPv6 loopback, and on localhost.
 func TestListenEverywhere(t *testing.T) {
 	for _, listen := range []string{":0", "0.0.0.0:0", "[::1]:0", "localhost:0"} {
 		w := newDirectory()
@@ -486,7 +489,7 @@ func TestListenEverywhere(t *testing.T) {
 	}
 }
 
-// TestPortTaken is an error, not the library's panic.
+// TestPortTaken checks that a port in use gives an error, not the library's panic.
 func TestPortTaken(t *testing.T) {
 	w := newDirectory()
 	a := w.open(t, 1)
@@ -497,7 +500,7 @@ func TestPortTaken(t *testing.T) {
 	t.Log(err)
 }
 
-// TestOptions refuses what cannot be meant.
+// TestOptions checks that invalid options are rejected.
 func TestOptions(t *testing.T) {
 	fine := Options{Listen: "127.0.0.1:0", Identity: guest, Address: newDirectory().address, Receive: func(id.Node, []byte) {}}
 	for name, change := range map[string]func(*Options){
@@ -545,7 +548,7 @@ func TestOwnCertificates(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// newCertificates makes an authority, by its name, and a certificate for a host.
+// newCertificates creates a CA with the given name, and a certificate for a host.
 func newCertificates(t *testing.T, name string, host net.IP) Certificates {
 	t.Helper()
 	a, err := newAuthority(Secret{name + "-is-not-known-to-the-brokers-0001"})

@@ -19,7 +19,8 @@ type broker struct {
 	frames chan received
 	reach  chan reached
 	log    *memory
-	// repeated are the frames for it that were sent more than once: they may come again, whenever the link gets to it.
+	// repeated has the frames that were sent to this broker more than once. Duplicates may arrive
+	// at any time.
 	repeated map[string]bool
 }
 
@@ -145,7 +146,7 @@ func (b *broker) reaches(t testing.TB, want reached) {
 	}
 }
 
-// fails sends until a frame is taken, and waits for the link to fail.
+// fails sends until Send accepts a frame, and waits for the link to fail.
 func (b *broker) fails(t testing.TB, to id.Node) {
 	t.Helper()
 	again := time.NewTicker(10 * time.Millisecond)

@@ -18,8 +18,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// asPeer in the environment makes this test binary a broker that sends every frame back: its value is the address to listen
-// on, and which start this is.
+// asPeer is the environment variable that makes this test binary a broker that echoes every frame.
+// Its value is the listen address and the incarnation.
 const asPeer = "TEST_AS_PEER"
 
 func TestMain(m *testing.M) {
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 
 const peerNode id.Node = 0xFE
 
-// beThePeer prints where it listens, and ends with its standard input.
+// beThePeer prints its listen address, and runs until its standard input ends.
 func beThePeer(given string) error {
 	address, start, _ := strings.Cut(given, " ")
 	incarnation, err := strconv.ParseUint(start, 10, 64)
@@ -139,7 +139,7 @@ func TestBesideAnotherProcess(t *testing.T) {
 		if err := a.SetSecrets(secrets(step...)); err != nil {
 			t.Fatal(err)
 		}
-		if i < 2 { // the peer goes on with the first secret: after the last step neither knows the other
+		if i < 2 { // the peer keeps the first secret, so after the last step neither accepts the other
 			echo(3000+uint64(i), 100)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestParseSecrets reads secret files as people write them, and refuses what is no secret.
+// TestParseSecrets parses secret files as people write them, and rejects invalid ones.
 func TestParseSecrets(t *testing.T) {
 	long := strings.Repeat("x", maxSecretBytes)
 	for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestParseSecrets(t *testing.T) {
 	}
 }
 
-// TestNewSecret makes secrets that a file can hold, and none where randomness ends.
+// TestNewSecret checks that a generated secret parses, and that too little randomness is an error.
 func TestNewSecret(t *testing.T) {
 	text, err := NewSecret(bytes.NewReader(bytes.Repeat([]byte{0xFF, 0x10}, 16)))
 	if err != nil {
@@ -76,7 +76,7 @@ func TestNewSecret(t *testing.T) {
 	}
 }
 
-// TestDerivedKeysStay holds what is derived against bytes that brokers of other versions derive.
+// TestDerivedKeysStay pins the derived keys, which brokers of other versions derive too.
 func TestDerivedKeysStay(t *testing.T) {
 	s := Secret{first}
 	got := map[string]string{
@@ -95,7 +95,7 @@ func TestDerivedKeysStay(t *testing.T) {
 	}
 }
 
-// TestSecretsHide prints a secret in every way.
+// TestSecretsHide checks that no way of formatting a secret prints it.
 func TestSecretsHide(t *testing.T) {
 	log := newMemory()
 	s := Secret{first}

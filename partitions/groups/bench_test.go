@@ -57,7 +57,8 @@ func BenchmarkHeartbeats(b *testing.B) {
 	runtime.KeepAlive(h)
 }
 
-// BenchmarkCommits has a member of a large group commit ten partitions, from the request to the answer. The log costs nothing here.
+// BenchmarkCommits has a member of a large group commit ten partitions, from the request to the
+// response. The log costs nothing here.
 func BenchmarkCommits(b *testing.B) {
 	h := newHost(b, Limits{})
 	k := &change{Group: "g", Epoch: 1, Kind: Classic, Leader: "m-500"}

@@ -33,7 +33,7 @@ func (h *host) name() string {
 	return a.Member
 }
 
-// begin has members join one after the other, and the first of them assign; it returns the epoch they have reached.
+// begin has the members join in order and their leader assign. It returns the resulting epoch.
 func (h *host) begin(members ...string) int32 {
 	h.t.Helper()
 	var joins []partitions.Request
@@ -107,7 +107,7 @@ func TestClassicGroupBegins(t *testing.T) {
 		t.Fatalf("a follower does not wait for the leader: %+v", h.answers[waits])
 	}
 	expect(t, "a commit before the assignment", ask[*Committed](h, &CommitOffsets{Group: "g", Member: b, Epoch: 1}).Err, ErrRebalancing)
-	h.failOver() // the wait ends, the epoch stands
+	h.failOver() // the pending sync fails, but the epoch stays
 	expect(t, "the coordinator moves", answer[*ClassicSynced](h, waits).Err, partitions.ErrNotLeader)
 	waits = h.send(&ClassicSync{Group: "g", Member: b, Epoch: 1})
 	synced := ask[*ClassicSynced](h, &ClassicSync{Group: "g", Member: a, Epoch: 1, Assignments: []Assigned{{a, []byte("A")}, {b, []byte("B")}}})
@@ -131,7 +131,7 @@ func TestClassicMembersJoinAnew(t *testing.T) {
 	h := newHost(t, Limits{})
 	a, b := h.name(), h.name()
 	h.begin(a, b)
-	follower := ask[*ClassicJoined](h, joinRequest(b, "range")) // its answer was lost, say
+	follower := ask[*ClassicJoined](h, joinRequest(b, "range")) // as if its response was lost
 	if follower.Epoch != 1 || h.state() != Stable {
 		t.Fatalf("%+v", follower)
 	}
@@ -185,7 +185,7 @@ func TestClassicMembersGo(t *testing.T) {
 		t.Errorf("epoch %d", epoch)
 	}
 	d := h.name()
-	waits := h.send(joinRequest(d, "range")) // and a never joins, though it lives
+	waits := h.send(joinRequest(d, "range")) // a stays alive, but never joins
 	for range 16 {
 		h.pass(4 * time.Second)
 		h.beat(a, 3)
@@ -223,7 +223,7 @@ func TestStaticMembersKeepTheirPlace(t *testing.T) {
 	expect(t, "the old id without its instance", ask[*Committed](h, &CommitOffsets{Group: "g", Member: a.Member, Epoch: 1}).Err, ErrUnknownMember)
 	two.Protocols = []Protocol{{"sticky", nil}, {"range", nil}}
 	two.Member = b.Member
-	waits := h.send(two) // it wants something else
+	waits := h.send(two) // its subscription has changed
 	if h.state() != Joining {
 		t.Fatal("a static member's new wish is not heard")
 	}

@@ -109,13 +109,13 @@ func TestWhoKeepsPartitionsTooLong(t *testing.T) {
 	h.expectAssignment(h.send(beats("b", 0)), 2)
 	h.expectAssignment(h.send(beats("a", 1, parts(0, 1, 2, 3)...)), 2, 0, 1)
 	b := h.send(beats("b", 2))
-	for range 3 { // a lives, and gives up nothing
+	for range 3 { // a stays alive, but releases nothing
 		h.send(beats("a", 2, parts(0, 1, 2, 3)...))
 		h.pass(5 * time.Second)
 		h.expectAssignment(b, 2)
 		b = h.send(beats("b", 2))
 	}
-	a := h.send(beats("a", 2, parts(0, 1, 3)...)) // now it does, and gets as long for the rest
+	a := h.send(beats("a", 2, parts(0, 1, 3)...)) // now it does, which restarts the deadline for the rest
 	h.expectAssignment(b, 3, 2)
 	for range 3 {
 		h.send(beats("b", 3, parts(2)...))
@@ -138,7 +138,7 @@ func TestSilentReadersAreOut(t *testing.T) {
 	h.pass(9 * time.Second)
 	h.failOver()
 	h.c.Know(topicsNamed("t:2"))
-	h.pass(9 * time.Second) // a new coordinator gives everybody a full session
+	h.pass(9 * time.Second) // a new coordinator gives all members a full session timeout
 	a := h.send(beats("a", 1, parts(0, 1)...))
 	h.pass(4 * time.Second)
 	h.expectAssignment(a, 1, 0, 1) // a third of the session

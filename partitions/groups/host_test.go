@@ -23,7 +23,7 @@ type host struct {
 	// taken batches are not applied while paused is set.
 	paused   bool
 	taken    []Proposal
-	enlists  []partitions.Enlist // that have no answer yet
+	enlists  []partitions.Enlist // that have no response yet
 	releases []Release
 }
 

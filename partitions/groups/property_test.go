@@ -23,14 +23,15 @@ type consumer struct {
 
 	member string
 	epoch  int32
-	reads  map[id.Partition]id.Offset // its next record; nil while it joins
-	asks   partitions.Request         // 0: nothing is under way
+	reads  map[id.Partition]id.Offset // the next offset in each partition; nil while it joins
+	asks   partitions.Request         // 0: no request is in flight
 	then   func(a Answer)
 	wants  int            // changes its metadata
-	late   *CommitOffsets // lost on its way, until the consumer is in a later epoch
+	late   *CommitOffsets // delayed until the consumer is in a later epoch
 }
 
-// run of the property test: consumers of one group, whose coordinator moves, and whose log is slow.
+// run is one run of the property test: the consumers of one group, with a slow log and changing
+// coordinators.
 type run struct {
 	*host
 	random    *rand.Rand

@@ -19,16 +19,16 @@ import (
 // lost, delayed or duplicated, and coordinators fail.
 type network struct {
 	*host
-	random  *rand.Rand
-	faults  bool
-	events  timers
-	readers []*client
-	waiting map[partitions.Request]func(*Beaten)
-	topics  []*catalog.State // as they followed one another
-	known   int              // which of them the coordinator knows
-	named   int
-	stops   int                        // how often a client stopped reading a partition
-	come    map[id.Partition]id.Offset // how far
+	random   *rand.Rand
+	faults   bool
+	events   timers
+	readers  []*client
+	waiting  map[partitions.Request]func(*Beaten)
+	topics   []*catalog.State // successive catalog states
+	known    int              // which of them the coordinator knows
+	named    int
+	stops    int                        // how often a client stopped reading a partition
+	progress map[id.Partition]id.Offset // how far each partition was read
 }
 
 // client is a well-behaved member. It reads its assignment, releases the rest, and stops after a
@@ -38,8 +38,8 @@ type client struct {
 	topics         []id.Topic
 	epoch          int32
 	reads          []id.Partition
-	attempt        int           // of a heartbeat: answers to older ones do not count
-	lastAcked      time.Duration // when the last heartbeat was sent that was answered
+	attempt        int           // of a heartbeat; responses to older ones are ignored
+	lastAcked      time.Duration // when the last acknowledged heartbeat was sent
 	stopped        bool
 	next           map[id.Partition]id.Offset // to be read
 	commits        int                        // sent
@@ -51,8 +51,8 @@ const session = 10 * time.Second
 func newNetwork(t testing.TB, seed uint64, topics ...string) *network {
 	w := &network{
 		host: newHost(t, Limits{}), random: rand.New(rand.NewPCG(seed, 0)), waiting: map[partitions.Request]func(*Beaten){},
-		come:   map[id.Partition]id.Offset{},
-		topics: []*catalog.State{topicsNamed(topics...)},
+		progress: map[id.Partition]id.Offset{},
+		topics:   []*catalog.State{topicsNamed(topics...)},
 	}
 	w.know(0)
 	w.paused = true
@@ -190,10 +190,10 @@ func (w *network) checkCommits() {
 		return
 	}
 	for _, o := range g.Commits {
-		if o.Offset < w.come[o.Partition] {
-			w.t.Fatalf("%v: the group goes back from %d to %d in %v", w.now.Elapsed, w.come[o.Partition], o.Offset, o.Partition)
+		if o.Offset < w.progress[o.Partition] {
+			w.t.Fatalf("%v: the group goes back from %d to %d in %v", w.now.Elapsed, w.progress[o.Partition], o.Offset, o.Partition)
 		}
-		w.come[o.Partition] = o.Offset
+		w.progress[o.Partition] = o.Offset
 	}
 }
 

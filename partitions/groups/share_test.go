@@ -252,7 +252,7 @@ func BenchmarkShareJoin(b *testing.B) {
 	}
 }
 
-// withShareGroup adds a share group to a fold.
+// withShareGroup adds a share group to a state machine.
 func withShareGroup(f *StateMachine) *StateMachine {
 	k := &change{Group: "share", Epoch: 2, Kind: Share, Put: []Member{
 		{ID: "a", Rack: "r", Session: 45_000, Topics: []id.Topic{"t"}, Epoch: 1, Target: []id.Partition{first, second}},

@@ -30,7 +30,7 @@ func sampleMessages() []message {
 	}
 }
 
-func sampleFold() *StateMachine {
+func sampleMachine() *StateMachine {
 	f := NewStateMachine(0)
 	f.clock = 100
 	f.insert(&record{
@@ -40,8 +40,8 @@ func sampleFold() *StateMachine {
 	return f
 }
 
-func sampleFoldAfterEviction() *StateMachine {
-	f := sampleFold()
+func sampleMachineAfterEviction() *StateMachine {
+	f := sampleMachine()
 	f.evicted = FirstProducer + 5
 	return f
 }
@@ -51,8 +51,8 @@ func TestFormats(t *testing.T) {
 	for _, m := range sampleMessages() {
 		fmt.Fprintf(&got, "%T %x\n", m, encode(m))
 	}
-	fmt.Fprintf(&got, "snapshot %x\n", sampleFold().Snapshot())
-	fmt.Fprintf(&got, "snapshot after an eviction %x\n", sampleFoldAfterEviction().Snapshot())
+	fmt.Fprintf(&got, "snapshot %x\n", sampleMachine().Snapshot())
+	fmt.Fprintf(&got, "snapshot after an eviction %x\n", sampleMachineAfterEviction().Snapshot())
 	const name = "testdata/formats.txt"
 	if *update {
 		if err := os.WriteFile(name, []byte(got.String()), 0o644); err != nil {
@@ -66,7 +66,7 @@ func TestFormats(t *testing.T) {
 }
 
 func TestNewerFormatsChangeNothing(t *testing.T) {
-	f := sampleFold()
+	f := sampleMachine()
 	before := f.Snapshot()
 	b := batch.NewBuilder(batch.None)
 	b.Append(200, nil, encode(&done{target{"t", 9}}), nil)
@@ -88,8 +88,8 @@ func FuzzDecode(f *testing.F) {
 	for _, m := range sampleMessages() {
 		f.Add(encode(m))
 	}
-	f.Add(sampleFold().Snapshot())
-	f.Add(sampleFoldAfterEviction().Snapshot())
+	f.Add(sampleMachine().Snapshot())
+	f.Add(sampleMachineAfterEviction().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if q, err := DecodeRequest(b); err == nil {
 			if again, err := DecodeRequest(EncodeRequest(q)); err != nil || !cmp.Equal(q, again) {
@@ -103,7 +103,7 @@ func FuzzDecode(f *testing.F) {
 				}
 			}
 		}
-		fold := sampleFold()
+		fold := sampleMachine()
 		if k, err := decodeCommand(b); err == nil && CheckID(idOf(k)) == nil {
 			k.apply(fold, 20)
 		} else {

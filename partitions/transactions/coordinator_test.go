@@ -52,7 +52,7 @@ func TestNextTransactionWaitsForMarkers(t *testing.T) {
 	add := h.send(&Enlist{ID: "t", Writer: w, Partitions: []id.Partition{p0}, Add: true})
 	h.commit()
 	check := h.send(&Enlist{ID: "t", Writer: w, Partitions: []id.Partition{p0}})
-	h.mark(partitions.ErrUnknownTopic) // not an excuse
+	h.mark(partitions.ErrUnknownTopic) // does not prove that the topic is gone
 	if h.answers[add] != nil || h.answers[check] != nil {
 		t.Fatal("an Enlist was answered while a marker was due")
 	}

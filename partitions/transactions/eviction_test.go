@@ -59,7 +59,7 @@ func TestEvictionOrder(t *testing.T) {
 		}
 	}
 	h.start("refused", partitions.ErrThrottled)
-	h.start("recent", nil) // a known id needs no room
+	h.start("recent", nil) // a known id needs no eviction
 	h.pass(evictableAfter + time.Second)
 	h.start("refused", nil)
 }
