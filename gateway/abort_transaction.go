@@ -55,7 +55,7 @@ func (s *Session) abortPartitionTransaction(c call, req *protocol.AbortPartition
 		return
 	}
 	a.partition = id.Partition{Topic: topic.ID, Number: req.Partition}
-	a.findOldest(a.askCoordinator, func(open partitions.OpenTransaction) error {
+	a.findOldest(a.abortViaCoordinator, func(open partitions.OpenTransaction) error {
 		if req.Number != 0 && int64(open.Number) != req.Number {
 			return fmt.Errorf("the oldest open transaction has number %d, not %d: %w", open.Number, req.Number,
 				partitions.ErrTransactionState)
@@ -100,7 +100,7 @@ func (a partitionAbort) findOldest(next func(partitions.OpenTransaction), check 
 	})
 }
 
-func (a partitionAbort) askCoordinator(open partitions.OpenTransaction) {
+func (a partitionAbort) abortViaCoordinator(open partitions.OpenTransaction) {
 	a.session.broker.Transact(&transactions.Abort{ID: open.ID, Number: open.Number}, func(resp transactions.Answer) {
 		switch err := resp.Refused(); {
 		case err == nil:

@@ -34,8 +34,8 @@ type connection struct {
 	account memoryAccount // of its requests; only the reader touches it
 	stopped chan struct{} // closed when no more requests are read
 	readBy  time.Time     // the socket's read deadline, as the reader set it; only the reader touches it
-	// when the newest frame's first byte arrived; zero if the whole frame was buffered. Only the
-	// reader touches it
+	// began is when the newest frame's first byte arrived, or zero if the whole frame was buffered.
+	// Only the reader touches it.
 	began   time.Time
 	largest int // size of the largest complete frame; only the reader touches it
 	// accepted is when the handshake timeout started. Only the reader touches it.

@@ -208,8 +208,8 @@ func (q *queueChange) checkName(done func(error)) {
 	done(nil)
 }
 
-// checkLeaders refuses to start a queue at the end while a partition is unavailable. That partition
-// would start later, and could only tell from clocks which records are new.
+// checkLeaders fails if a queue is to start at the end while a partition is unavailable. That
+// partition would start later, and could only infer from clocks which records are new.
 func (q *queueChange) checkLeaders(done func(error)) {
 	policy, set := q.settings.Set[catalog.QueueOffsetReset]
 	if !set && !slices.Contains(q.settings.Unset, catalog.QueueOffsetReset) {

@@ -21,7 +21,7 @@ var listQueuesAPI = api{
 }
 
 func (s *Session) listQueues(c call, _ *protocol.ListQueuesRequest, seen exchange.CatalogView) {
-	if err := doubted(seen, nil); err != nil {
+	if err := unlessStale(seen, nil); err != nil {
 		c.reject(s.clientError("cannot list queues", err))
 		return
 	}

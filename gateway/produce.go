@@ -62,20 +62,20 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	admission.Limits.AllowTransactional = true // admit has the better error
 	transaction := partitions.Transactional{ID: r.TransactionalID, Add: r.TransactionalID != ""}
 	for i := range r.Partitions {
-		wanted, produced := &r.Partitions[i], &resp.Partitions[i]
+		req, produced := &r.Partitions[i], &resp.Partitions[i]
 		*produced = protocol.ProducedPartition{
-			Partition: wanted.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
+			Partition: req.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		checked, err := admit(&admission, seen, topic, r, wanted)
+		checked, err := admit(&admission, seen, topic, r, req)
 		if err != nil {
-			produced.Err = s.batchError(r.Topic, wanted.Partition, err)
-			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition})
+			produced.Err = s.batchError(r.Topic, req.Partition, err)
+			all.DonePart(exchange.Part{Topic: r.Topic, Number: req.Partition})
 			continue
 		}
 		done := func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
-				produced.Err = s.batchError(r.Topic, wanted.Partition, a.Err)
+				produced.Err = s.batchError(r.Topic, req.Partition, a.Err)
 				if errors.Is(a.Err, partitions.ErrOffsetMismatch) { // the client needs the term, because this leader may have been deposed
 					produced.Term = a.Term
 				}
@@ -83,12 +83,12 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 				produced.BaseOffset, produced.AppendTime, produced.Duplicate = a.Base, a.AppendTime, a.Duplicate
 				produced.LogStart, produced.HighWatermark = a.LogStart, a.HighWatermark
 			}
-			all.DonePart(exchange.AppendedPart(r.Topic, wanted.Partition, a))
+			all.DonePart(exchange.AppendedPart(r.Topic, req.Partition, a))
 		}
 		next := exchange.Append{
-			Partition: id.Partition{Topic: topic.ID, Number: wanted.Partition}, Deadline: deadline, Done: done,
+			Partition: id.Partition{Topic: topic.ID, Number: req.Partition}, Deadline: deadline, Done: done,
 			Produce: partitions.Produce{
-				Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd, Transaction: transaction,
+				Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: req.ExpectEnd, Transaction: transaction,
 			},
 		}
 		if err := admission.Recompress(&next, c.hold, s.run); err != nil {
@@ -109,22 +109,22 @@ func (s *Session) batchError(topic string, number int32, err error) *protocol.Er
 
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
 func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, r *protocol.ProduceRequest,
-	wanted *protocol.ProducePartition) ([]byte, error) {
-	if err := seen.Serves(topic, wanted.Partition); err != nil {
+	req *protocol.ProducePartition) ([]byte, error) {
+	if err := seen.Serves(topic, req.Partition); err != nil {
 		return nil, err
 	}
-	if wanted.Batch == nil {
+	if req.Batch == nil {
 		if r.TransactionalID != "" {
 			return nil, fmt.Errorf("a request with a transactional_id must use the batch field, not the records "+
 				"field: %w", partitions.ErrInvalidBatch)
 		}
-		built, newest, err := build(&wanted.Records, admission)
+		built, newest, err := build(&req.Records, admission)
 		if err == nil {
 			err = admission.CheckTimes(built, newest)
 		}
 		return built, err
 	}
-	header, err := admission.Check(wanted.Batch, false)
+	header, err := admission.Check(req.Batch, false)
 	if err != nil {
 		return nil, err
 	}
@@ -135,9 +135,9 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	if header.Idempotent() && r.Acks != protocol.AcksQuorum {
 		return nil, protocol.NewError(protocol.CodeInvalidRequest,
 			"topic %q partition %d: invalid acks %d: a batch with a producer ID requires acks -1 (quorum)",
-			topic.Name, wanted.Partition, r.Acks)
+			topic.Name, req.Partition, r.Acks)
 	}
-	return wanted.Batch, nil
+	return req.Batch, nil
 }
 
 // build makes a batch from single records, and returns its largest timestamp. Records without a

@@ -38,7 +38,7 @@ func checkQueue(seen exchange.CatalogView, name string, internal bool) error {
 		return err
 	}
 	if seen.Level < catalog.Queues {
-		return doubted(seen, fmt.Errorf("queues need feature level %d, but the cluster is at level %d; "+
+		return unlessStale(seen, fmt.Errorf("queues need feature level %d, but the cluster is at level %d; "+
 			"`troupe cluster status` lists the brokers to upgrade: %w", catalog.Queues, seen.Level, catalog.ErrLevel))
 	}
 	if internal && seen.Identity.MayCluster(seen.Security, catalog.OperationAlter) {
@@ -47,8 +47,9 @@ func checkQueue(seen exchange.CatalogView, name string, internal bool) error {
 	return exchange.ValidateQueueName(name)
 }
 
-// doubted returns err, which says that the catalog lacks something, unless the catalog may be stale.
-func doubted(seen exchange.CatalogView, err error) error {
+// unlessStale returns err, which reports that the catalog lacks something. If the catalog may be
+// stale, it returns a retriable error instead.
+func unlessStale(seen exchange.CatalogView, err error) error {
 	if seen.Doubt != nil {
 		return fmt.Errorf("this broker's metadata may be stale (%v): %w", seen.Doubt, partitions.ErrNotReady)
 	}
@@ -65,11 +66,11 @@ func queueTopics(seen exchange.CatalogView, name string, names []string) ([]*cat
 	}
 	q := seen.Queue(name)
 	if q == nil {
-		return nil, doubted(seen, fmt.Errorf("the queue does not exist: %w", queues.ErrUnknown))
+		return nil, unlessStale(seen, fmt.Errorf("the queue does not exist: %w", queues.ErrUnknown))
 	}
 	for _, t := range topics {
 		if q.Topics.At(t.ID) == 0 {
-			return nil, doubted(seen, fmt.Errorf("the queue does not read topic %q: %w", t.Name, queues.ErrUnknown))
+			return nil, unlessStale(seen, fmt.Errorf("the queue does not read topic %q: %w", t.Name, queues.ErrUnknown))
 		}
 	}
 	if len(names) > 0 {

@@ -15,7 +15,7 @@ type response struct {
 	call
 	e       *protocol.Error
 	message protocol.Message
-	build   func() (protocol.Message, *protocol.Error) // called if there is neither err nor message
+	build   func() (protocol.Message, *protocol.Error) // called if both e and message are nil
 	last    exchange.Part                              // the partition that completed last, if known
 	brief   bool                                       // see exchange.Reply
 }

@@ -48,19 +48,19 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 		})
 		return
 	}
-	answers := make([]partitions.ProduceAnswer, len(produces))
+	responses := make([]partitions.ProduceAnswer, len(produces))
 	all := exchange.NewGather(len(produces), func() {
-		for _, a := range answers {
+		for _, a := range responses {
 			if a.Err != nil { // the first error is the cause of the others
 				c.reject(s.clientError(about, a.Err))
 				return
 			}
 		}
-		c.reply(&protocol.RestoreRecordsResponse{HighWatermark: answers[len(answers)-1].HighWatermark})
+		c.reply(&protocol.RestoreRecordsResponse{HighWatermark: responses[len(responses)-1].HighWatermark})
 	})
 	for i, produce := range produces {
 		s.broker.Produce(p, produce, func(a partitions.ProduceAnswer) {
-			answers[i] = a
+			responses[i] = a
 			all.Done()
 		})
 	}

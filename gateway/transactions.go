@@ -42,8 +42,8 @@ func subjectTransaction(transactionalID string) string {
 	return fmt.Sprintf("transactional id %s", quote(transactionalID))
 }
 
-// transact checks the client's permission, sends a request to the coordinator of a transactional id,
-// and replies with what respond makes of a successful answer.
+// transact checks the client's permission, and sends a request to the coordinator of a
+// transactional id. If that succeeds, it replies with the message that respond builds.
 func transact[A transactions.Answer](s *Session, c call, seen exchange.CatalogView, txID string,
 	q transactions.Request, respond func(A) protocol.Message) {
 	if e := s.checkTransaction(seen, c.row.needs.Transaction, txID); e != nil {

@@ -20,7 +20,7 @@ const (
 	// writeTimeout replaces StallTime where giving up loses more: for acknowledgements, whose outcome
 	// is then unknown, and for locks if no other partition has records.
 	writeTimeout = 2 * time.Second
-	// retryInterval is how often a waiting request asks a partition again that has failed.
+	// retryInterval is how often a waiting request retries a partition that has failed.
 	retryInterval = 250 * time.Millisecond
 )
 
@@ -92,7 +92,7 @@ func (p *QueuePart) AckResult(i int) error {
 type partState struct {
 	ready      int  // estimate of the records that can be locked
 	stale      bool // the estimate is old, or there is none
-	looked     bool // the partition has answered a call for records
+	responded  bool // the partition has responded to a call for records
 	unacked    bool // the Acks have no result yet
 	started    bool // the start policy was applied
 	needsStart bool // the next call applies it
@@ -134,7 +134,7 @@ type Acquisition struct {
 	planned        bool          // step 1 is done
 	launching      bool          // a goroutine is in advance; completions leave the next step to it
 	idle           []int         // parts without a call that may need one
-	failed         []int         // parts that are asked again at retryAt
+	failed         []int         // parts that are retried at retryAt
 	locking        []int         // parts with an OpAcquire in flight
 	acking         int           // calls in flight that carry acknowledgements
 	inFlight       int           // all calls
@@ -363,7 +363,7 @@ func (a *Acquisition) end(now time.Duration) {
 	a.done(a)
 }
 
-// stopTaking ends the waits for records. Calls that have begun still answer.
+// stopTaking ends the waits for records. Calls that have begun still complete.
 func (a *Acquisition) stopTaking() {
 	if a.stage >= fetchEnding {
 		return
@@ -384,14 +384,14 @@ func (a *Acquisition) launch(c queueCall) {
 		a.queues.startPartition(a.Queue, p, func(err error) { a.onResponse(&c, &queues.Answer{Err: err}) })
 		return
 	}
-	giveUp := a.queues.broker.Queue(p, c.request, func(answer queues.Answer) { a.onResponse(&c, &answer) })
+	giveUp := a.queues.broker.Queue(p, c.request, func(resp queues.Answer) { a.onResponse(&c, &resp) })
 	if c.request.Until == 0 {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case c.onResponse:
+	case c.completed:
 	case a.stage >= fetchEnding:
 		a.deferred = append(a.deferred, giveUp)
 	default:

@@ -14,42 +14,42 @@ import (
 // its mu.
 
 // onResponse handles the response to a call.
-func (a *Acquisition) onResponse(c *queueCall, answer *queues.Answer) {
+func (a *Acquisition) onResponse(c *queueCall, resp *queues.Answer) {
 	r, partition := &c.request, c.partition
-	if r.Op == queues.OpAcquire || r.Op == queues.OpAwait && (answer.Ready > 0 || answer.Err != nil) {
-		a.Rotation.note(partition, answer.Ready, a.now())
+	if r.Op == queues.OpAcquire || r.Op == queues.OpAwait && (resp.Ready > 0 || resp.Err != nil) {
+		a.Rotation.note(partition, resp.Ready, a.now())
 	}
 	a.mu.Lock()
-	c.onResponse = true
+	c.completed = true
 	if a.stage == fetchEnded {
 		a.mu.Unlock()
-		a.giveBack(partition, r.Queue, answer.Lock, answer.Acquired)
+		a.giveBack(partition, r.Queue, resp.Lock, resp.Acquired)
 		return
 	}
 	p := &a.Parts[c.part]
 	a.inFlight--
-	p.giveUp, p.budget, p.Term = nil, 0, max(p.Term, answer.Term)
-	p.LockDuration = cmp.Or(answer.LockDuration, p.LockDuration)
+	p.giveUp, p.budget, p.Term = nil, 0, max(p.Term, resp.Term)
+	p.LockDuration = cmp.Or(resp.LockDuration, p.LockDuration)
 	if r.Op == queues.OpAcquire {
 		a.locking = slices.DeleteFunc(a.locking, func(i int) bool { return i == c.part })
 	}
 	if len(r.Acks) > 0 {
 		a.acking--
-		a.acknowledged(p, answer)
+		a.acknowledged(p, resp)
 	}
 	switch {
-	case errors.Is(answer.Err, queues.ErrNotStarted) && !p.started && !p.AckOnly:
+	case errors.Is(resp.Err, queues.ErrNotStarted) && !p.started && !p.AckOnly:
 		p.needsStart = true
 		a.idle = append(a.idle, c.part)
-	case answer.Err != nil:
-		a.fail(c, answer.Err)
-	case len(answer.Acquired) > 0:
+	case resp.Err != nil:
+		a.fail(c, resp.Err)
+	case len(resp.Acquired) > 0:
 		p.Err = nil
-		a.take(p, answer)
+		a.take(p, resp)
 	case r.Op == queues.OpAcquire || r.Op == queues.OpAwait:
-		p.Err, p.looked, p.ready = nil, true, 0
+		p.Err, p.responded, p.ready = nil, true, 0
 		if r.Op == queues.OpAwait {
-			p.ready = int(answer.Ready)
+			p.ready = int(resp.Ready)
 		}
 		// A wait that ends early without records would otherwise be repeated at once.
 		a.reconsider(c.part, r.Until != 0 && p.ready == 0)
@@ -64,11 +64,11 @@ func (a *Acquisition) onResponse(c *queueCall, answer *queues.Answer) {
 
 // acknowledged stores the results of a part's Acks. A failure ends the wait, so that the client
 // learns of it in time to react.
-func (a *Acquisition) acknowledged(p *QueuePart, answer *queues.Answer) {
-	if answer.Acked {
-		p.AckErrs, p.unacked = answer.AckErrs, false
+func (a *Acquisition) acknowledged(p *QueuePart, resp *queues.Answer) {
+	if resp.Acked {
+		p.AckErrs, p.unacked = resp.AckErrs, false
 	} else {
-		p.failAcks(cmp.Or(answer.Err, errAcksStalled))
+		p.failAcks(cmp.Or(resp.Err, errAcksStalled))
 	}
 	if p.AckErr != nil || slices.ContainsFunc(p.AckErrs, func(err error) bool { return err != nil }) {
 		a.stopWaiting()
@@ -81,7 +81,7 @@ func (a *Acquisition) fail(c *queueCall, err error) {
 	if p.AckOnly {
 		return
 	}
-	p.Err, p.looked, p.ready = err, true, 0
+	p.Err, p.responded, p.ready = err, true, 0
 	if !isAny(err, queues.ErrUnknown, queues.ErrInvalid, partitions.ErrUnknownTopic, partitions.ErrTopicRecreated) {
 		a.reconsider(c.part, true)
 		return
@@ -110,21 +110,21 @@ func (a *Acquisition) reconsider(part int, later bool) {
 }
 
 // take keeps as many of a response's records as the budgets allow, and returns the rest.
-func (a *Acquisition) take(p *QueuePart, answer *queues.Answer) {
-	free, bytes := a.MaxRecords-a.records, bytesOf(answer.Batches)
+func (a *Acquisition) take(p *QueuePart, resp *queues.Answer) {
+	free, bytes := a.MaxRecords-a.records, bytesOf(resp.Batches)
 	if a.records > 0 && a.bytes+bytes > a.MaxBytes || free > 0 && !a.reserveFor(bytes) {
 		free = 0
 	}
 	if a.WholeBatches && free > 0 {
-		free = countAcquired(answer.Acquired)
+		free = countAcquired(resp.Acquired)
 	}
-	kept, excess := splitAcquired(answer.Acquired, free)
+	kept, excess := splitAcquired(resp.Acquired, free)
 	if len(excess) > 0 {
-		partition, queue, lock := p.Partition, p.Queue, answer.Lock
+		partition, queue, lock := p.Partition, p.Queue, resp.Lock
 		a.deferred = append(a.deferred, func() { a.giveBack(partition, queue, lock, excess) })
 	}
 	if len(kept) > 0 {
-		p.Acquired, p.Batches, p.Lock = kept, answer.Batches, answer.Lock
+		p.Acquired, p.Batches, p.Lock = kept, resp.Batches, resp.Lock
 		a.records += countAcquired(kept)
 		a.bytes += bytes
 	}

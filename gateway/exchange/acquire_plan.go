@@ -14,10 +14,10 @@ import (
 
 // queueCall is one call of the broker. It is prepared under the lock and made without it.
 type queueCall struct {
-	part       int
-	partition  id.Partition
-	request    queues.Request
-	onResponse bool // guarded by Acquisition.mu
+	part      int
+	partition id.Partition
+	request   queues.Request
+	completed bool // guarded by Acquisition.mu
 }
 
 // due returns the next calls.
@@ -166,7 +166,7 @@ func (a *Acquisition) watch(calls []queueCall, now time.Duration) []queueCall {
 			p.needsStart = false
 			calls = append(calls, a.call(i, queues.OpStart, now))
 			continue
-		case p.looked && !waits:
+		case p.responded && !waits:
 			continue
 		case a.sources == 1:
 			p.budget = a.MaxRecords

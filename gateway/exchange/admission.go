@@ -27,7 +27,8 @@ func (s *Shared) Admission(limits *Limits, topic partitions.Settings, now id.Tim
 }
 
 // Check validates a client's batch, which it may change: see batch.Decompressor.Admit. With
-// fixNewest it corrects the largest timestamp in the header, as Kafka does, instead of refusing it.
+// fixNewest it corrects the largest timestamp in the header, as Kafka does, instead of rejecting
+// the batch.
 func (a *Admission) Check(b []byte, fixNewest bool) (batch.Header, error) {
 	if len(b) > a.Limits.Bytes {
 		return batch.Header{}, a.TooLarge(fmt.Sprintf("batch is %d bytes", len(b)))

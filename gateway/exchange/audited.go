@@ -99,12 +99,12 @@ func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic
 }
 
 func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
-	a.FullBroker.Compact(p, func(answer partitions.CompactAnswer) {
-		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
+	a.FullBroker.Compact(p, func(resp partitions.CompactAnswer) {
+		if t := a.Catalog().Topics.At(p.Topic); t != nil && resp.Err == nil {
 			a.by.TellChange("compaction requested", "topic", string(t.Name), "partition", p.Number,
-				"point", int64(answer.Through))
+				"point", int64(resp.Through))
 		}
-		done(answer)
+		done(resp)
 	})
 }
 
@@ -114,22 +114,22 @@ func (a *audited) Transact(q transactions.Request, done func(transactions.Answer
 		a.FullBroker.Transact(q, done)
 		return
 	}
-	a.FullBroker.Transact(q, func(answer transactions.Answer) {
-		if answer.Refused() == nil {
+	a.FullBroker.Transact(q, func(resp transactions.Answer) {
+		if resp.Refused() == nil {
 			a.by.TellChange("transaction aborted", "transactional_id", abort.ID,
-				"number", int64(answer.(*transactions.Ended).Number))
+				"number", int64(resp.(*transactions.Ended).Number))
 		}
-		done(answer)
+		done(resp)
 	})
 }
 
 func (a *audited) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
-	a.FullBroker.Mark(p, m, func(answer partitions.MarkerAnswer) {
-		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
+	a.FullBroker.Mark(p, m, func(resp partitions.MarkerAnswer) {
+		if t := a.Catalog().Topics.At(p.Topic); t != nil && resp.Err == nil {
 			a.by.TellChange("orphaned transaction aborted", "topic", string(t.Name), "partition", p.Number,
 				"producer", int64(m.Producer), "number", int64(m.Number))
 		}
-		done(answer)
+		done(resp)
 	})
 }
 

@@ -159,7 +159,8 @@ type Watcher interface {
 	// when the bounds or the leader change. That call precedes every response that shows the change,
 	// such as the acknowledgement of a produce. It may still come shortly after cancel.
 	Watch(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func())
-	// Timer is Clock.After with a function that cancels the call.
+	// Timer is Clock.After with a function that cancels the call. If the timer is already firing, f
+	// may still be called after cancel.
 	Timer(d time.Duration, f func()) (cancel func())
 }
 

@@ -28,8 +28,9 @@ func (b *Budget) fitsRecords(h *Hold, n int) bool {
 }
 
 // admitRecords is called once before a request reads up to maxBytes of records, for which the hold
-// has reserved some bytes. It returns how much the request may read, and how much of the reservation
-// it keeps, which is 0 if there is no room. Whatever the hold takes later also counts as records.
+// has reserved some bytes. It returns how much the request may read, and how much of the
+// reservation it keeps, which is 0 if memory is exhausted. Whatever the hold takes later also
+// counts as records.
 func (h *Hold) admitRecords(maxBytes, reserved int) (allowed, kept int) {
 	b := h.account.budget
 	b.mu.Lock()

@@ -68,7 +68,7 @@ func TestFetchHoldsLessAsMemoryGetsShort(t *testing.T) {
 		if held := budget.Used() - c.othersMiB<<20; total != c.batches*len(one) || held != total {
 			t.Errorf("beside %d MiB: read %d bytes and holds %d, want %d batches", c.othersMiB, total, held, c.batches)
 		}
-		if refused := errors.Is(rejection, ErrBytesInAll); refused != (c.batches == 0) || refused && b.read > 0 {
+		if rejected := errors.Is(rejection, ErrBytesInAll); rejected != (c.batches == 0) || rejected && b.read > 0 {
 			t.Errorf("beside %d MiB: read %d bytes, error %v", c.othersMiB, b.read, rejection)
 		}
 	}

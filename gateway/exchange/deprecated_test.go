@@ -20,9 +20,9 @@ func TestDeprecatedCheckTimes(t *testing.T) {
 		t.Fatal(err)
 	}
 	limits := Limits{}.WithDefaults()
-	for ahead, refused := range map[int64]bool{0: false, 3999: true, 4000: false} {
+	for ahead, rejected := range map[int64]bool{0: false, 3999: true, 4000: false} {
 		err := NewDecompressors(1).CheckTimes(b, 5000, 1000, partitions.Settings{MostAhead: ahead}, limits.Batches(1<<20))
-		if times := (*TimesError)(nil); errors.As(err, &times) != refused {
+		if times := (*TimesError)(nil); errors.As(err, &times) != rejected {
 			t.Errorf("MostAhead %d: got %v", ahead, err)
 		}
 	}

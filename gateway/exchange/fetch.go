@@ -217,7 +217,7 @@ func (f *Fetch) releaseUnused() {
 
 func (f *Fetch) launch(a partRead) {
 	s := f.set
-	giveUp := s.broker.Fetch(a.p, a.request, func(answer partitions.FetchAnswer) { f.onResponse(a.part, answer) })
+	giveUp := s.broker.Fetch(a.p, a.request, func(resp partitions.FetchAnswer) { f.onResponse(a.part, resp) })
 	if a.request.Until == 0 {
 		return
 	}

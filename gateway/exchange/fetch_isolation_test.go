@@ -13,7 +13,7 @@ import (
 // scriptedBroker answers each read with the result of a function, and records the requests.
 type scriptedBroker struct {
 	Broker
-	answer   func(partitions.Fetch) partitions.FetchAnswer
+	resp     func(partitions.Fetch) partitions.FetchAnswer
 	requests []partitions.Fetch
 }
 
@@ -21,7 +21,7 @@ func (b *scriptedBroker) Catalog() *catalog.State { return &catalog.State{} }
 
 func (b *scriptedBroker) Fetch(_ id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	b.requests = append(b.requests, q)
-	done(b.answer(q))
+	done(b.resp(q))
 	return func() {}
 }
 
@@ -39,7 +39,7 @@ func TestFetchWaitsForMinBytesAtTheStableOffset(t *testing.T) {
 		partitions.ReadCommitted: true, partitions.ReadUncommitted: false,
 	} {
 		withheld := partitions.Withheld{Unstable: 9, Unreadable: 9}
-		b := &scriptedBroker{answer: func(q partitions.Fetch) partitions.FetchAnswer {
+		b := &scriptedBroker{resp: func(q partitions.Fetch) partitions.FetchAnswer {
 			a := partitions.FetchAnswer{HighWatermark: 10, Withheld: withheld}
 			if q.Offset == 0 {
 				a.Batches = [][]byte{batchOf(t, batch.None, []byte("v"), 1)}
@@ -57,7 +57,7 @@ func TestFetchWaitsForMinBytesAtTheStableOffset(t *testing.T) {
 }
 
 func TestFetchEndsInsideALongAbortedTransaction(t *testing.T) {
-	b := &scriptedBroker{answer: func(q partitions.Fetch) partitions.FetchAnswer {
+	b := &scriptedBroker{resp: func(q partitions.Fetch) partitions.FetchAnswer {
 		return partitions.FetchAnswer{Batches: [][]byte{batch.Hole(q.Offset, q.Offset+10)}, HighWatermark: 1 << 30}
 	}}
 	got, _ := b.fetch(FetchRequest{Sparse: true, MinBytes: 1 << 19, Until: time.Second})

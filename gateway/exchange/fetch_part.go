@@ -23,8 +23,8 @@ type FetchPart struct {
 	Err     error
 	Batches [][]byte
 	Next    id.Offset // where the next fetch continues
-	// LogStart, HighWatermark and Term are the leader's. NotTold if it failed, or is another
-	// broker and was not asked.
+	// LogStart, HighWatermark and Term are the leader's. The offsets are NotTold if the leader
+	// failed, or is another broker and was not queried.
 	LogStart, HighWatermark id.Offset
 	Term                    id.Term
 	// Withheld belongs to HighWatermark. It is zero if the leader did not respond.

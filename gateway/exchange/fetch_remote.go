@@ -80,7 +80,8 @@ func (e *FetchEntry) startPoll(offset id.Offset) bool {
 	return true
 }
 
-// pollEnded wakes the entry. If the poll only ran out, the next look starts another without a read.
+// pollEnded wakes the entry. If the poll only timed out, the next fetch starts another without a
+// read.
 func (e *FetchEntry) pollEnded(poll *longPoll, a *partitions.FetchAnswer) {
 	s := e.set
 	s.mu.Lock()

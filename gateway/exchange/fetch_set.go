@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// fetchBroker is the roles that a fetch needs.
+// fetchBroker combines the roles that a fetch needs.
 type fetchBroker interface {
 	CatalogReader
 	Clock
@@ -190,7 +190,7 @@ func (e *FetchEntry) stopWatching() {
 // entryObserver is a FetchEntry as a partitions.Observer.
 type entryObserver FetchEntry
 
-// Changed wakes the entry. A late call for an earlier registration only costs another look.
+// Changed wakes the entry. A late call for an earlier registration only costs another check.
 func (o *entryObserver) Changed() {
 	e := (*FetchEntry)(o)
 	e.set.mu.Lock()

@@ -16,13 +16,13 @@ import (
 // delivered by settle, so they can be outdated when they arrive.
 type watchedBroker struct {
 	Broker
-	record  []byte
-	logs    []watchedLog
-	now     time.Duration
-	timers  []*testTimer
-	answers []func()
-	fetches int // calls of Fetch
-	read    int // batches returned
+	record    []byte
+	logs      []watchedLog
+	now       time.Duration
+	timers    []*testTimer
+	responses []func()
+	fetches   int // calls of Fetch
+	read      int // batches returned
 }
 
 type watchedLog struct {
@@ -73,24 +73,24 @@ func (b *watchedBroker) Fetch(p id.Partition, q partitions.Fetch, done func(part
 	b.fetches++
 	l := &b.logs[p.Number]
 	end := func() id.Offset { return q.Isolation.End(l.HighWatermark, l.Withheld) }
-	answer := func() {
+	resp := func() {
 		a := l.FetchAnswer(0, nil)
 		for at := q.Offset; at < end() && (at == q.Offset || (len(a.Batches)+1)*len(b.record) <= q.MaxBytes); at++ {
 			a.Batches = append(a.Batches, slices.Clone(b.record))
 			batch.Stamp(a.Batches[len(a.Batches)-1], at, 1)
 		}
 		b.read += len(a.Batches)
-		b.answers = append(b.answers, func() { done(a) })
+		b.responses = append(b.responses, func() { done(a) })
 	}
 	if q.Offset < end() || q.Until <= b.now {
-		answer()
+		resp()
 		return func() {}
 	}
 	var check func()
 	giveUp := func() {
 		if slices.Contains(l.parked, &check) {
 			l.parked = without(l.parked, &check)
-			answer()
+			resp()
 		}
 	}
 	check = func() {
@@ -123,13 +123,13 @@ func (b *watchedBroker) change(n int, apply func(*watchedLog)) {
 func (b *watchedBroker) produce(n int) { b.change(n, func(l *watchedLog) { l.HighWatermark++ }) }
 
 func (b *watchedBroker) deliver(i int) {
-	answer := b.answers[i]
-	b.answers = slices.Delete(b.answers, i, i+1)
-	answer()
+	resp := b.responses[i]
+	b.responses = slices.Delete(b.responses, i, i+1)
+	resp()
 }
 
 func (b *watchedBroker) settle() {
-	for len(b.answers) > 0 {
+	for len(b.responses) > 0 {
 		b.deliver(0)
 	}
 }
@@ -360,8 +360,8 @@ func TestNoWakeUpIsLost(t *testing.T) {
 				b.pass(time.Duration(random.IntN(800)) * time.Millisecond)
 			case draw < 50 && !c.waiting:
 				c.fetch(time.Duration(random.IntN(5)) * time.Second)
-			case draw < 85 && len(b.answers) > 0:
-				b.deliver(random.IntN(len(b.answers)))
+			case draw < 85 && len(b.responses) > 0:
+				b.deliver(random.IntN(len(b.responses)))
 			case draw >= 85:
 				b.settle()
 				lag := 0

@@ -57,7 +57,7 @@ func TestSparseFetchAdvancesWithARecordOrAMarker(t *testing.T) {
 		{"record, hole and gap", [][]byte{record(0), batch.Hole(1, 5)}, far, true, fmt.Sprintf("r0 m%d@7", far-1), "r0 h4", far},
 	} {
 		for _, isolation := range []partitions.Isolation{partitions.ReadCommitted, partitions.ReadUncommitted} {
-			b := &scriptedBroker{answer: func(q partitions.Fetch) partitions.FetchAnswer {
+			b := &scriptedBroker{resp: func(q partitions.Fetch) partitions.FetchAnswer {
 				a := partitions.FetchAnswer{HighWatermark: c.end, Term: 7}
 				switch {
 				case q.Offset == 0 && c.batches != nil:
@@ -83,7 +83,7 @@ func TestSparseFetchAdvancesWithARecordOrAMarker(t *testing.T) {
 }
 
 func TestSparseFetchDoesNotWaitAfterAGap(t *testing.T) {
-	b := &scriptedBroker{answer: func(q partitions.Fetch) partitions.FetchAnswer {
+	b := &scriptedBroker{resp: func(q partitions.Fetch) partitions.FetchAnswer {
 		if q.Until > 0 {
 			t.Errorf("the fetch waits at offset %d", q.Offset)
 		}

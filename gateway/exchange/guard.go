@@ -59,9 +59,9 @@ func (b *guarded) Transact(q transactions.Request, done func(transactions.Answer
 	b.router.TransactGuarded(q, b.guard, done)
 }
 
-// WhileConnected returns a guard that refuses a request with ErrDisconnected once closed is set, or
-// disconnected, which may be nil, returns true. A request that fences must not be sent on after its
-// client has left, because the client may have started again through another broker.
+// WhileConnected returns a guard that rejects a request with ErrDisconnected once closed is set, or
+// disconnected, which may be nil, returns true. A request that fences must not be forwarded after
+// its client has left, because the client may have started again through another broker.
 func WhileConnected(closed *atomic.Bool, disconnected func() bool) Guard {
 	return func(id.Node) error {
 		if closed.Load() || disconnected != nil && disconnected() {

@@ -50,8 +50,8 @@ func TestEveryLimitIsTold(t *testing.T) {
 
 func TestLimitsThatContradict(t *testing.T) {
 	for _, c := range []struct {
-		limits Limits
-		says   string
+		limits   Limits
+		wantText string
 	}{
 		{Limits{FrameBytes: 2000}, "the Hello frame size"},
 		{Limits{FrameBytes: 5 << 20}, "batch_bytes"},
@@ -69,8 +69,8 @@ func TestLimitsThatContradict(t *testing.T) {
 		{Limits{IdleTime: -time.Second}, "idle_ms"},
 		{Limits{FetchBytes: -5}, "fetch_bytes"},
 	} {
-		if err := c.limits.Validate(); !errors.Is(err, ErrLimits) || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%+v: %v, expected %q", c.limits, err, c.says)
+		if err := c.limits.Validate(); !errors.Is(err, ErrLimits) || !strings.Contains(err.Error(), c.wantText) {
+			t.Errorf("%+v: %v, expected %q", c.limits, err, c.wantText)
 		}
 	}
 	small := Limits{FrameBytes: 3 << 20, BatchBytes: 1 << 20, Connections: 10, Partitions: 5}

@@ -66,7 +66,7 @@ func (p *Parking) parkAcquisition(a *Acquisition) error {
 	return err
 }
 
-// unparkAcquisition forgets a request, if it is parked. It reports whether the conversation has ended.
+// unparkAcquisition removes a request, if it is parked. It reports whether the Parking is closed.
 func (p *Parking) unparkAcquisition(a *Acquisition) (closed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

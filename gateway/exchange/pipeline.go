@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// The pause before a refused batch is retried doubles from minRetryPause to maxRetryPause.
+// The pause before a rejected batch is retried doubles from minRetryPause to maxRetryPause.
 const (
 	minRetryPause = 2 * time.Millisecond
 	maxRetryPause = 100 * time.Millisecond
@@ -30,11 +30,11 @@ type Append struct {
 	// Detached keeps the batch retried after Close, for a client that does not wait for responses.
 	Detached bool
 	// Fence makes all later batches for the partition fail if this one fails with a Retriable
-	// error. The caller then closes the connection, because a retry by the client cannot be told
-	// from a later batch.
+	// error. The caller then closes the connection, because a retry by the client looks the same as
+	// a later batch.
 	Fence bool
-	// Guard, if set, restricts where the batch is forwarded. A batch that it refuses with ErrRedirect
-	// fails without a retry.
+	// Guard, if set, restricts where the batch is forwarded. A batch that it rejects with
+	// ErrRedirect fails without a retry.
 	Guard Guard
 	// Prepare, if set, is called when all earlier batches for the partition are finished. It must not
 	// block, and passes the bytes that replace Produce.Batch to its argument, on any goroutine. An
@@ -45,11 +45,11 @@ type Append struct {
 }
 
 // Pipeline appends the batches of one connection, in order for each partition and with many in
-// flight. A batch that meets a busy partition is kept and retried. It stays an unanswered request
+// flight. A batch that meets a busy partition is kept and retried. Its request stays outstanding
 // meanwhile, so the connection's limits bound the pipeline and stop the reading of its socket.
 //
-// Each batch in flight is linked to the one before it (partitions.Link), so the leader refuses
-// everything behind a refused batch. The pipeline waits for those refusals and starts again from
+// Each batch in flight is linked to the one before it (partitions.Link), so the leader rejects
+// everything behind a rejected batch. The pipeline waits for those rejections and starts again from
 // the first. A batch whose outcome is unknown is never retried.
 type Pipeline struct {
 	broker interface {
@@ -68,8 +68,8 @@ type Pipeline struct {
 
 // lane holds the unfinished batches for one partition.
 //
-// Invariants: queue[:sent] were sent since the last restart, and inFlight of them have no answer.
-// Nothing is sent while refused or paused is set. Only the goroutine that set running sends.
+// Invariants: queue[:sent] were sent since the last restart, and inFlight of them have no response.
+// Nothing is sent while rejected or paused is set. Only the goroutine that set running sends.
 type lane struct {
 	partition id.Partition
 	queue     []*queuedBatch
@@ -78,11 +78,11 @@ type lane struct {
 	inFlight  int
 	// window bounds inFlight. It is 1 after a rejection and grows with each success, so that a busy
 	// partition is not sent the whole queue with every retry.
-	window  int
-	refused bool // a batch in queue[:sent] has an error
-	paused  bool // a timer or a Prepare will resume the lane
-	running bool
-	pause   time.Duration // the last pause, or 0 after a success
+	window   int
+	rejected bool // a batch in queue[:sent] has an error
+	paused   bool // a timer or a Prepare will resume the lane
+	running  bool
+	pause    time.Duration // the last pause, or 0 after a success
 	// leaderless is set while attempts find no leader, and leaderlessSince is when the first did.
 	leaderless      bool
 	leaderlessSince time.Duration
@@ -92,7 +92,7 @@ type lane struct {
 // queuedBatch is a batch in a lane. Its Produce.Link is that of the last attempt.
 type queuedBatch struct {
 	Append
-	answer   partitions.ProduceAnswer // of the last attempt, if it failed
+	resp     partitions.ProduceAnswer // of the last attempt, if it failed
 	appended bool
 }
 
@@ -179,9 +179,9 @@ func (p *Pipeline) next(l *lane) (send *queuedBatch, step func()) {
 		l.queue, l.sent = l.queue[1:], l.sent-1
 	}
 	switch {
-	case l.refused && l.inFlight == 0:
+	case l.rejected && l.inFlight == 0:
 		return nil, p.restart(l)
-	case l.refused || l.paused || l.sent == len(l.queue) || l.inFlight >= l.window:
+	case l.rejected || l.paused || l.sent == len(l.queue) || l.inFlight >= l.window:
 		return nil, nil
 	}
 	b := l.queue[l.sent]
@@ -197,7 +197,7 @@ func (p *Pipeline) next(l *lane) (send *queuedBatch, step func()) {
 	if l.sent > 0 {
 		b.Produce.Link.After = l.queue[l.sent-1].Produce.Link.Number
 	}
-	b.answer.Err = nil
+	b.resp.Err = nil
 	l.sent++
 	l.inFlight++
 	return b, nil
@@ -210,7 +210,7 @@ func (p *Pipeline) prepared(l *lane, b *queuedBatch, batch []byte, err error) {
 	if err == nil {
 		b.Produce.Batch, b.Prepare = batch, nil
 	} else {
-		b.answer, l.refused = rejection(err), true
+		b.resp, l.rejected = rejection(err), true
 	}
 	p.advanceAndUnlock(l)
 }
@@ -226,7 +226,7 @@ func (p *Pipeline) onResponse(l *lane, b *queuedBatch, a partitions.ProduceAnswe
 		b.appended = true
 		l.window, l.pause, l.leaderless = min(l.window, math.MaxInt32-1)+1, 0, false
 	} else {
-		b.answer, l.refused = a, true
+		b.resp, l.rejected = a, true
 	}
 	p.advanceAndUnlock(l)
 }
@@ -239,18 +239,18 @@ func (p *Pipeline) restart(l *lane) func() {
 	for _, b := range l.queue {
 		if !b.appended {
 			unfinished = append(unfinished, b)
-			unknown = unknown || classify(b.answer.Err) == failureUnknown
+			unknown = unknown || classify(b.resp.Err) == failureUnknown
 		}
 	}
 	clear(l.queue[len(unfinished):])
-	l.queue, l.sent, l.window, l.refused = unfinished, 0, 1, false
+	l.queue, l.sent, l.window, l.rejected = unfinished, 0, 1, false
 	first := l.queue[0]
-	switch kind := classify(first.answer.Err); {
-	case unknown, errors.Is(first.answer.Err, ErrRedirect):
+	switch kind := classify(first.resp.Err); {
+	case unknown, errors.Is(first.resp.Err, ErrRedirect):
 	case kind == failurePermanent:
 		l.queue[0] = nil
 		l.queue = l.queue[1:]
-		return func() { first.Done(first.answer) }
+		return func() { first.Done(first.resp) }
 	case kind == failureBusy && first.Produce.Link.After != 0:
 		return func() {} // the link may have been the only obstacle, and the retry has none
 	case p.mayWait(l, first, kind):
@@ -287,14 +287,14 @@ func (p *Pipeline) resume(l *lane) {
 // has retried the first.
 func (l *lane) failAll() func() {
 	// The result runs without the lock, while Append may change l.short.
-	failed, cause := slices.Clone(l.queue), l.queue[0].answer.Err
+	failed, cause := slices.Clone(l.queue), l.queue[0].resp.Err
 	behind := fmt.Errorf("an earlier batch on this connection failed: %w", cause)
 	if kind := classify(cause); kind == failureUnknown || kind == failurePermanent {
 		behind = fmt.Errorf("an earlier batch on this connection failed: %v: %w", cause, partitions.ErrNotReady)
 	}
 	for i, b := range failed {
-		if i > 0 && classify(b.answer.Err) != failureUnknown {
-			b.answer = rejection(behind)
+		if i > 0 && classify(b.resp.Err) != failureUnknown {
+			b.resp = rejection(behind)
 		}
 		if b.Fence {
 			l.fenced = behind
@@ -303,7 +303,7 @@ func (l *lane) failAll() func() {
 	l.queue, l.pause, l.leaderless = nil, 0, false
 	return func() {
 		for _, b := range failed {
-			b.Done(b.answer)
+			b.Done(b.resp)
 		}
 	}
 }

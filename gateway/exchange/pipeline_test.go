@@ -15,7 +15,7 @@ import (
 type modelLeader struct {
 	Broker
 	now         time.Duration
-	refuse      func() error // decides about a batch whose link holds
+	reject      func() error // decides about a batch whose link holds
 	log         []byte       // the first byte of each appended batch
 	last        uint64
 	attempts    int
@@ -34,7 +34,7 @@ func (m *modelLeader) Produce(_ id.Partition, p partitions.Produce, done func(pa
 	m.attempts++
 	err := partitions.ErrPredecessor
 	if p.Link.After == 0 || p.Link.After == m.last {
-		err = m.refuse()
+		err = m.reject()
 	}
 	if err == nil || errors.Is(err, partitions.ErrOutcomeUnknown) {
 		m.log, m.last = append(m.log, p.Batch[0]), p.Link.Number
@@ -59,11 +59,11 @@ func (m *modelLeader) run() {
 // appendValue queues a batch like a, and records its outcome in results.
 func appendValue(t *testing.T, p *Pipeline, a Append, value byte, results map[byte]error) {
 	a.Produce.Batch = []byte{value}
-	a.Done = func(answer partitions.ProduceAnswer) {
+	a.Done = func(resp partitions.ProduceAnswer) {
 		if _, twice := results[value]; twice {
 			t.Errorf("batch %d was completed twice", value)
 		}
-		results[value] = answer.Err
+		results[value] = resp.Err
 	}
 	p.Append(a)
 }
@@ -75,7 +75,7 @@ func TestPipelineKeepsOrder(t *testing.T) {
 	common := []error{partitions.ErrThrottled, partitions.ErrNotLeader, partitions.ErrBatchTooLarge}
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		m := &modelLeader{refuse: func() error {
+		m := &modelLeader{reject: func() error {
 			switch n := random.IntN(400); {
 			case n < 80:
 				return common[n%len(common)]
@@ -112,10 +112,10 @@ func TestPipelineKeepsOrder(t *testing.T) {
 }
 
 func TestPipelineSendsConcurrently(t *testing.T) {
-	refusals := 1
-	m := &modelLeader{refuse: func() error {
-		refusals--
-		if refusals >= 0 {
+	rejections := 1
+	m := &modelLeader{reject: func() error {
+		rejections--
+		if rejections >= 0 {
 			return partitions.ErrThrottled
 		}
 		return nil
@@ -150,7 +150,7 @@ func TestPipelineWaitsAreBounded(t *testing.T) {
 		"closed":                {err: partitions.ErrThrottled, closed: true},
 		"closed while detached": {err: partitions.ErrThrottled, closed: true, detached: true, want: 10 * time.Second},
 	} {
-		m := &modelLeader{refuse: func() error { return c.err }}
+		m := &modelLeader{reject: func() error { return c.err }}
 		p, results := NewPipeline(m), map[byte]error{}
 		a := Append{Deadline: 10 * time.Second, LeaderWait: time.Second, Detached: c.detached}
 		appendValue(t, p, a, 0, results)
@@ -162,7 +162,7 @@ func TestPipelineWaitsAreBounded(t *testing.T) {
 		if m.now < c.want || m.now > c.want+maxRetryPause || !errors.Is(results[0], c.err) || !errors.Is(results[1], c.err) {
 			t.Errorf("%s: %v after %v, want a wait of %v", name, results, m.now, c.want)
 		}
-		m.refuse = func() error { return nil }
+		m.reject = func() error { return nil }
 		appendValue(t, p, a, 2, results)
 		m.run()
 		if len(m.log) != 1 {
@@ -173,7 +173,7 @@ func TestPipelineWaitsAreBounded(t *testing.T) {
 
 // The completions of failed batches run without the lock, so the connection may queue more meanwhile.
 func TestPipelineTakesBatchesWhileItFailsOthers(t *testing.T) {
-	m := &modelLeader{refuse: func() error { return partitions.ErrDiskFull }}
+	m := &modelLeader{reject: func() error { return partitions.ErrDiskFull }}
 	p, results := NewPipeline(m), map[byte]error{}
 	appendValue(t, p, Append{}, 0, results)
 	l := p.lanes[id.Partition{}]

@@ -295,9 +295,10 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 	q.findTime(r.Partition, config, r.Time, func(a partitions.OffsetAnswer) { moveTo(a.Offset, a.Err) })
 }
 
-// Delete deletes a queue, or its state in some topics. With the whole queue go its Kafka group and its
-// redrive position. The error is queues.ErrInUse if the queue has Kafka members. Unless force is set,
-// it is also that if records are locked, and a partition's error if that cannot be checked.
+// Delete deletes a queue, or its state in some topics. Deleting the whole queue also deletes its
+// Kafka group and its redrive position. The error is queues.ErrInUse if the queue has Kafka
+// members. Unless force is set, the same holds if records are locked, and the error is a
+// partition's if that cannot be checked.
 func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 	state := q.broker.Catalog()
 	if err := c.Check(state); err != nil {

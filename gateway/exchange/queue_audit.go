@@ -25,16 +25,16 @@ func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answe
 	if config == nil || state.Queue(config.Name).Internal() {
 		return a.FullBroker.Queue(p, r, done)
 	}
-	return a.FullBroker.Queue(p, r, func(answer queues.Answer) {
+	return a.FullBroker.Queue(p, r, func(resp queues.Answer) {
 		about := []any{"queue", config.Name, "topic", string(state.Topics.At(p.Topic).Name), "partition", p.Number}
 		switch {
-		case answer.Err != nil:
+		case resp.Err != nil:
 		case r.Op == queues.OpReset:
-			a.by.TellChange("queue reset", append(about, "offset", int64(answer.Status.Next))...)
-		case len(answer.Redriven) > 0:
-			a.by.TellChange("dead letters redriven", append(about, "records", countOffsets(answer.Redriven))...)
+			a.by.TellChange("queue reset", append(about, "offset", int64(resp.Status.Next))...)
+		case len(resp.Redriven) > 0:
+			a.by.TellChange("dead letters redriven", append(about, "records", countOffsets(resp.Redriven))...)
 		}
-		done(answer)
+		done(resp)
 	})
 }
 

@@ -61,7 +61,7 @@ func (r *Rotation) note(p id.Partition, ready int32, now time.Duration) {
 	r.hints[p] = hint{ready: ready, at: now}
 }
 
-// served notes the first part, in the order of its request, that had records.
+// served records the first part, in the order of its request, that had records.
 func (r *Rotation) served(part int, now time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

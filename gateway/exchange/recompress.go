@@ -7,8 +7,8 @@ import (
 	"troupe/partitions/batch"
 )
 
-// transcoders are lent to recompressions. Their number bounds the memory and the processors that
-// recompression takes over all connections.
+// transcoders is a pool for recompression. Its size bounds the memory and CPU that recompression
+// uses over all connections.
 type transcoders chan *batch.Transcoder
 
 func newTranscoders(n int) transcoders {
@@ -26,7 +26,7 @@ func (t transcoders) transcode(b []byte, to batch.Compression, limits batch.Limi
 	return one.Transcode(b, to, limits)
 }
 
-var errNoRoomToGrow = fmt.Errorf("not enough memory to recompress the batch: %v: %w", ErrBytesInAll,
+var errNoMemoryToGrow = fmt.Errorf("not enough memory to recompress the batch: %v: %w", ErrBytesInAll,
 	partitions.ErrThrottled)
 
 // Recompress converts a checked batch to the topic's compression.type. As in Kafka, a batch that
@@ -56,9 +56,9 @@ func (a *Admission) Recompress(next *Append, hold *Hold, run func(func())) error
 		return nil
 	}
 	growth, done := hold.account.Hold(), next.Done
-	next.Done = func(answer partitions.ProduceAnswer) {
+	next.Done = func(resp partitions.ProduceAnswer) {
 		growth.Release()
-		done(answer)
+		done(resp)
 	}
 	if growth.Try(size) {
 		next.Produce.Batch = result
@@ -66,7 +66,7 @@ func (a *Admission) Recompress(next *Append, hold *Hold, run func(func())) error
 	}
 	next.Prepare = func(prepared func([]byte, error)) {
 		if !growth.tryReserve(size) {
-			prepared(nil, errNoRoomToGrow)
+			prepared(nil, errNoMemoryToGrow)
 			return
 		}
 		run(func() { prepared(pool.transcode(source, to, limits)) })

@@ -55,7 +55,7 @@ func (a *Admission) tooEarly(t id.Timestamp) bool {
 }
 
 // CheckTimes returns a *TimesError for a well-formed batch with timestamps outside the topic's
-// bounds. newest is the largest of them: without a lower bound, only a refused batch is decoded.
+// bounds. newest is the largest of them: without a lower bound, only a rejected batch is decoded.
 func (a *Admission) CheckTimes(b []byte, newest id.Timestamp) error {
 	if !a.tooLate(newest) && !a.topic.BoundBehind {
 		return nil

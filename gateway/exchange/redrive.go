@@ -70,19 +70,19 @@ type letter struct {
 	record  *batch.Record // the copy of the original; nil unless it is complete and may be needed
 	// compacted is set if the letter's topic is compacted, so that its copy must not be produced.
 	compacted bool
-	fate      fate
-	err       error // why its fate is still open
+	outcome   outcome
+	err       error // why its outcome is still pending
 }
 
-// fate is what a step has found out about a letter.
-type fate uint8
+// outcome is what a step has found out about a letter.
+type outcome uint8
 
 const (
-	fateOpen fate = iota
-	fateRedriven
-	fateSkipped
-	fateMissing
-	fateCopied
+	outcomePending outcome = iota
+	outcomeRedriven
+	outcomeSkipped
+	outcomeMissing
+	outcomeCopied
 )
 
 // Redrive performs a step. After an error, r is valid too, and the step can be repeated with it.
@@ -267,7 +267,7 @@ func (l *letter) isCopyOf(r *batch.Record) bool {
 		})
 }
 
-// store counts the letters' fates, and stores which letters are still pending.
+// store counts the letters' outcomes, and stores which letters are still pending.
 func (s *redriveStep) store() {
 	var kept []queues.Span
 	var failure error
@@ -276,14 +276,14 @@ func (s *redriveStep) store() {
 		switch {
 		case l.err != nil:
 			failure = cmp.Or(failure, fmt.Errorf("topic %q partition %d: %w", l.Topic, l.Partition, l.err))
-		case l.fate == fateRedriven:
+		case l.outcome == outcomeRedriven:
 			s.Redriven++
-		case l.fate == fateCopied:
+		case l.outcome == outcomeCopied:
 			s.Copied++
-		case l.fate == fateSkipped:
+		case l.outcome == outcomeSkipped:
 			s.Skipped++
 		}
-		if l.err != nil || l.fate == fateMissing && s.Missing != protocol.MissingDiscard {
+		if l.err != nil || l.outcome == outcomeMissing && s.Missing != protocol.MissingDiscard {
 			kept = appendOffset(kept, l.at)
 		}
 	}
@@ -299,7 +299,7 @@ func (s *redriveStep) store() {
 			return
 		}
 		for i := range s.letters {
-			if l := &s.letters[i]; l.fate == fateMissing {
+			if l := &s.letters[i]; l.outcome == outcomeMissing {
 				s.Gone++
 				if l.compacted {
 					s.Compacted++

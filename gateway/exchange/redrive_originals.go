@@ -42,7 +42,7 @@ func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catal
 			continue
 		}
 		p := id.Partition{Topic: t.ID, Number: l.Partition}
-		if l.fate == fateMissing && !l.mayBeFrom(t) { // the topic may have another size now
+		if l.outcome == outcomeMissing && !l.mayBeFrom(t) { // the topic may have another size now
 			p.Number %= int32(len(t.Partitions))
 			if l.record.Key != nil {
 				p.Number = batch.PartitionFor(l.record.Key, int32(len(t.Partitions)))
@@ -83,9 +83,9 @@ func (s *redriveStep) redriveOriginals(done func()) {
 		l.compacted = t != nil && t.Compacted()
 		switch {
 		case t == nil || !l.mayBeFrom(t) || !l.trusted && l.record == nil:
-			l.fate = fateMissing
+			l.outcome = outcomeMissing
 		case state.QueueID(s.Queue, t.ID) == 0:
-			l.fate = fateSkipped
+			l.outcome = outcomeSkipped
 		default:
 			return t
 		}
@@ -114,7 +114,7 @@ func (s *redriveStep) findOriginals(src *source, from int, done func()) {
 			present, through, err := s.originalsIn(&a, src.letters[from:])
 			for ; from < len(src.letters) && src.letters[from].Offset < through; from++ {
 				if l := src.letters[from]; !present[l] {
-					l.fate = fateMissing
+					l.outcome = outcomeMissing
 				}
 			}
 			switch {
@@ -124,7 +124,7 @@ func (s *redriveStep) findOriginals(src *source, from int, done func()) {
 			case through <= read.Offset: // the rest is beyond the end of the log
 				for _, l := range src.letters[from:] {
 					if !l.trusted { // a new record may take the offset at any moment
-						l.fate = fateMissing
+						l.outcome = outcomeMissing
 					}
 				}
 				done()
@@ -168,7 +168,7 @@ func (s *redriveStep) originalsIn(a *partitions.FetchAnswer, letters []*letter) 
 
 // redriveSource sends the OpRedrive for one partition.
 func (s *redriveStep) redriveSource(src *source, mayStart bool, done func()) {
-	src.letters = slices.DeleteFunc(src.letters, func(l *letter) bool { return l.fate != fateOpen || l.err != nil })
+	src.letters = slices.DeleteFunc(src.letters, func(l *letter) bool { return l.outcome != outcomePending || l.err != nil })
 	r := queues.Request{Op: queues.OpRedrive}
 	for _, l := range src.letters {
 		r.Spans = appendOffset(r.Spans, l.Offset)
@@ -194,13 +194,13 @@ func (s *redriveStep) redriveSource(src *source, mayStart bool, done func()) {
 			}
 			switch {
 			case i > 0 && src.letters[i-1].Offset == l.Offset: // a crash can write a letter twice
-				l.fate = fateSkipped
+				l.outcome = outcomeSkipped
 			case len(redriven) > 0 && redriven[0].First <= l.Offset:
-				l.fate = fateRedriven
+				l.outcome = outcomeRedriven
 			case l.Offset < a.Status.LogStart || l.Offset >= a.Status.HighWatermark:
-				l.fate = fateMissing
+				l.outcome = outcomeMissing
 			default:
-				l.fate = fateSkipped
+				l.outcome = outcomeSkipped
 			}
 		}
 	})
@@ -220,7 +220,7 @@ func (s *redriveStep) copyMissing(done func()) {
 	state := s.queues.broker.Catalog()
 	all := s.bySource(catalog.OperationWrite, func(l *letter) *catalog.Topic {
 		t := state.Topic(l.Topic)
-		if l.fate != fateMissing || l.err != nil || l.record == nil || t == nil || state.QueueID(s.Queue, t.ID) == 0 ||
+		if l.outcome != outcomeMissing || l.err != nil || l.record == nil || t == nil || state.QueueID(s.Queue, t.ID) == 0 ||
 			l.record.Key == nil && t.Effective().RequireKey {
 			return nil
 		}
@@ -250,7 +250,7 @@ func (s *redriveStep) produceCopies(src *source, done func()) {
 				return
 			}
 			for _, l := range sent {
-				l.fate = fateCopied
+				l.outcome = outcomeCopied
 			}
 			src.letters = src.letters[n:]
 			s.Run(func() { s.produceCopies(src, done) })

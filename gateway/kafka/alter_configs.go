@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// alteration is what a request asks of one resource.
+// alteration is the change that a request makes to one resource.
 type alteration struct {
 	of      kmsg.ConfigResourceType
 	name    string
@@ -210,7 +210,7 @@ func (e edit) applyToList(current []catalog.Value) (string, error) {
 		return "", fmt.Errorf("cannot append to or subtract from %s: it is not a list: %w", e.name, catalog.ErrInvalidSetting)
 	}
 	if len(*e.value) > catalog.MaxValueBytes {
-		return *e.value, nil // refused as too long when it is validated
+		return *e.value, nil // rejected as too long when it is validated
 	}
 	items := catalog.SplitList(current[i].Value)
 	for _, item := range catalog.SplitList(*e.value) {

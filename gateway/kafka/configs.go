@@ -170,7 +170,7 @@ func authorizeScope(seen exchange.CatalogView, op catalog.Operation, of kmsg.Con
 	return 0, fmt.Errorf("unsupported resource type %v: must be a topic, group or broker: %w", of, errInvalidRequest)
 }
 
-// replicasSetting is not described: Kafka has no setting of that name, and would refuse it from a
+// replicasSetting is not described: Kafka has no setting of that name, and would reject it from a
 // tool that copies a topic's settings there.
 const replicasSetting = "replicas"
 
@@ -198,7 +198,7 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 		o := config{Setting: setting}
 		o.fromStored(kmsg.ConfigSourceGroupConfig, o.Name, state.GroupSettings.At(group))
 		if o.sources == nil && !catalog.KafkaHas(o.Name) {
-			continue // Kafka would refuse it from a tool that copies the settings there
+			continue // Kafka would reject it from a tool that copies the settings there
 		}
 		o.from(kmsg.ConfigSourceDefaultConfig, "group."+o.Name, o.Default)
 		all = append(all, o)

@@ -127,7 +127,7 @@ func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.Catal
 	return parts
 }
 
-// setParts takes the outcome of the fetch.
+// setParts stores the outcome of the fetch.
 func (a *fetchResponse) setParts(parts []exchange.FetchPart) {
 	a.parts = parts
 	if a.session != nil {

@@ -103,7 +103,7 @@ func (s *Session) attach(session *fetchSession) {
 	if surplus != nil {
 		s.fetchSessions.remove(surplus)
 	}
-	if s.closed.Load() { // requests that were already read are still carried out
+	if s.closed.Load() { // requests that were already read are still executed
 		s.detachSessions()
 	}
 }

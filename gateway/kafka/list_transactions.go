@@ -168,7 +168,8 @@ func (l *transactionListing) matches(t *transactions.Transaction, now id.Timesta
 	return l.pattern == nil || l.pattern.FindString(t.ID) == t.ID
 }
 
-// finish responds. An error has the only code at which Java's admin client retries this request.
+// finish responds. Every error gets the only code on which Java's admin client retries this
+// request.
 func (l *transactionListing) finish(err error) {
 	if err != nil {
 		l.code(err)

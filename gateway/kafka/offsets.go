@@ -63,8 +63,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 	result *kmsg.ListOffsetsResponseTopicPartition, done func()) {
 	result.Default()
 	result.Partition, result.Timestamp, result.Offset, result.LeaderEpoch = req.Partition, -1, -1, -1
-	question, known := offsetQuery(req.Timestamp, c.version)
-	question.Isolation = isolationOf(c.request.(*kmsg.ListOffsetsRequest).IsolationLevel)
+	query, known := offsetQuery(req.Timestamp, c.version)
+	query.Isolation = isolationOf(c.request.(*kmsg.ListOffsetsRequest).IsolationLevel)
 	tiered := req.Timestamp == lastTieredTime && c.version >= 9 || req.Timestamp == pendingUploadTime && c.version >= 11
 	if !known && !tiered {
 		result.ErrorCode = codeUnsupportedVersion
@@ -86,24 +86,24 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 	if req.Timestamp == newestTime {
 		send = s.newest
 	}
-	send(p, question, func(a partitions.OffsetAnswer) {
+	send(p, query, func(a partitions.OffsetAnswer) {
 		defer done()
 		if a.Err == nil {
 			a.Err = checkEpoch(req.CurrentLeaderEpoch, a.Term)
 		}
 		// The records that a damaged log still holds are valid, but its end may not be the
 		// partition's, and Kafka's response cannot say so.
-		if a.Err != nil && !(a.Verified && (question.At == partitions.OffsetEarliest || a.Found())) {
+		if a.Err != nil && !(a.Verified && (query.At == partitions.OffsetEarliest || a.Found())) {
 			result.ErrorCode = c.readCode(a.Err)
 			if result.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
 				result.ErrorCode = codeLeaderNotAvailable
 			}
 			return
 		}
-		if question.At == partitions.OffsetAtTime && !a.Found() {
+		if query.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that recent
 		}
-		if question.At == partitions.OffsetLatest && question.Isolation == partitions.ReadCommitted {
+		if query.At == partitions.OffsetLatest && query.Isolation == partitions.ReadCommitted {
 			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}
 		result.Offset, result.Timestamp, result.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))

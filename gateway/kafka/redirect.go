@@ -13,13 +13,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// redirector decides whether a broker that does not lead forwards a request, or refuses it as Kafka
+// redirector decides whether a broker that does not lead forwards a request, or rejects it as Kafka
 // does. A client that can reach the leader switches to it at its next metadata refresh, and its new
 // requests would overtake those that are still being forwarded. So requests whose order matters are
 // forwarded only to brokers that this client's Metadata does not list.
 //
-// Its methods may be called on any goroutine, except that admit belongs to the one that carries
-// out requests.
+// Its methods may be called on any goroutine, except that admit belongs to the one that executes
+// requests.
 type redirector struct {
 	broker  exchange.Broker
 	numbers Numbers
@@ -27,8 +27,8 @@ type redirector struct {
 	guard   exchange.Guard // check, as a value: creating one for each batch would allocate
 	peers   atomic.Pointer[advertisedPeers]
 
-	// refused has the monotonic time at which admit last refused a batch that needs a fence.
-	refused map[id.Partition]time.Duration
+	// rejectedAt holds the monotonic time at which admit last rejected a batch that needs a fence.
+	rejectedAt map[id.Partition]time.Duration
 }
 
 // advertisedPeers are the brokers that a listener lists while they are alive, in one catalog state.
@@ -56,8 +56,8 @@ func (r *redirector) check(target id.Node) error {
 	return exchange.ErrRedirect
 }
 
-// advertised reports whether the catalog lets this listener list a broker. It saves a look at the
-// whole cluster for each batch that is forwarded in single-address mode.
+// advertised reports whether the catalog lets this listener list a broker. It avoids building a
+// View of the whole cluster for each batch that is forwarded in single-address mode.
 func (r *redirector) advertised(node id.Node) bool {
 	a, ok := r.numbers.(Advertised)
 	if !ok {
@@ -75,32 +75,32 @@ func (r *redirector) advertised(node id.Node) bool {
 	return peers.nodes[node]
 }
 
-// overtakeWindow is how long after a refusal a batch may have been sent without knowledge of it.
+// overtakeWindow is how long after a rejection the client may still be unaware of it.
 const overtakeWindow = 10 * time.Second
 
-// errWouldOvertake ends a connection on which a batch could overtake one that was refused.
+// errWouldOvertake ends a connection on which a batch could overtake one that was rejected.
 var errWouldOvertake = fmt.Errorf("an earlier batch on this connection was refused: %w", partitions.ErrNotLeader)
 
 // admit decides whether a batch may be queued. It returns exchange.ErrRedirect if the client must
-// send it to another broker. If the leader has changed again just after such a refusal, the batch may
-// have been sent behind the refused one, and the error is errWouldOvertake.
+// send it to another broker. If the leader has changed again just after such a rejection, the batch
+// may have been sent behind the rejected one, and the error is errWouldOvertake.
 func (r *redirector) admit(p id.Partition, h batch.Header, now time.Duration) error {
 	leader, _ := r.broker.Leader(p)
 	if err := r.check(leader); err != nil {
 		if needsFence(h) {
-			if r.refused == nil {
-				r.refused = map[id.Partition]time.Duration{}
+			if r.rejectedAt == nil {
+				r.rejectedAt = map[id.Partition]time.Duration{}
 			}
-			r.refused[p] = now
+			r.rejectedAt[p] = now
 		}
 		return err
 	}
-	if at, ok := r.refused[p]; ok {
+	if at, ok := r.rejectedAt[p]; ok {
 		retry := h.Idempotent() && h.FirstSequence == 0
 		if !retry && now-at < overtakeWindow {
 			return errWouldOvertake
 		}
-		delete(r.refused, p)
+		delete(r.rejectedAt, p)
 	}
 	return nil
 }

@@ -210,9 +210,9 @@ func (s *Session) end(reason error) {
 	}
 }
 
-// Close gives up the waits of fetches, those for other members of groups, those for the catalog, and
-// those for busy partitions. Batches with acks=0 keep waiting: their client counts them as sent.
-// It closes the share sessions that the connection has opened.
+// Close ends the waits of fetches, and those for other group members, the catalog and busy
+// partitions. Batches with acks=0 keep waiting, because their client counts them as sent. It also
+// closes the share sessions that the connection has opened.
 func (s *Session) Close() {
 	s.closed.Store(true)
 	s.pipeline.Close()

@@ -18,8 +18,8 @@ const (
 	codeShareSessionLimit    int16 = 133
 )
 
-// shareRefusal returns the code and the message of an error that fails a whole request.
-func (c *call) shareRefusal(err error) (int16, *string) {
+// shareRequestError returns the code and the message of an error that fails a whole request.
+func (c *call) shareRequestError(err error) (int16, *string) {
 	switch {
 	case errors.Is(err, errNoShareSession):
 		return codeShareSessionNotFound, new(err.Error())
@@ -34,9 +34,9 @@ func (c *call) shareRefusal(err error) (int16, *string) {
 	return c.codeAndMessage(err)
 }
 
-// shareFetchRefusal returns the code and the message for a partition whose records were not fetched.
+// shareFetchError returns the code and the message for a partition whose records were not fetched.
 // Java's share consumer fails on any code but those that readCode returns, except OFFSET_OUT_OF_RANGE.
-func (c *call) shareFetchRefusal(err error) (int16, *string) {
+func (c *call) shareFetchError(err error) (int16, *string) {
 	if err == nil {
 		return codeNone, nil
 	}
@@ -51,10 +51,10 @@ func (c *call) shareFetchRefusal(err error) (int16, *string) {
 	return code, new(err.Error())
 }
 
-// shareAckRefusal returns the code and the message for the acknowledgements of a partition. An unknown
+// shareAckError returns the code and the message for the acknowledgements of a partition. An unknown
 // outcome is REQUEST_TIMED_OUT. If a client retries and the first attempt was applied, it gets
 // INVALID_RECORD_STATE, unless all earlier records are finished too.
-func (c *call) shareAckRefusal(err error) (int16, *string) {
+func (c *call) shareAckError(err error) (int16, *string) {
 	if err == nil {
 		return codeNone, nil
 	}

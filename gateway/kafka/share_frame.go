@@ -12,7 +12,7 @@ func (r *shareRequest) frame() protocol.Frame {
 	c := r.call
 	w, h := writer{piece: c.header(), flexible: true}, hints{session: c.session}
 	w.int32(r.throttleMillis)
-	w.outcome(c.shareRefusal(r.err))
+	w.outcome(c.shareRequestError(r.err))
 	if r.isFetch || c.version >= renewFrom {
 		w.int32(int32(r.lockDuration.Milliseconds()))
 	}
@@ -48,11 +48,11 @@ func (r *shareRequest) partition(w *writer, h *hints, p *sharePart) {
 	code := codeNone
 	switch {
 	case p.fetches:
-		code = w.outcome(r.call.shareFetchRefusal(p.err))
+		code = w.outcome(r.call.shareFetchError(p.err))
 	case r.isFetch:
 		w.outcome(codeNone, nil)
 	}
-	ackCode := w.outcome(r.call.shareAckRefusal(p.ackErr))
+	ackCode := w.outcome(r.call.shareAckError(p.ackErr))
 	leader, epoch := int32(-1), int32(-1)
 	if code == codeNotLeader || ackCode == codeNotLeader {
 		if b, e, ok := h.leader(p.partition); ok {

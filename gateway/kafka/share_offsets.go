@@ -18,7 +18,7 @@ import (
 )
 
 // The offsets of a share group are its queue's state in the partitions. Clients send these requests
-// to the group's coordinator, and any broker answers them by asking the partitions' leaders.
+// to the group's coordinator, but any broker can serve them by querying the partitions' leaders.
 
 type (
 	shareOffsetsGroup     = kmsg.DescribeShareGroupOffsetsResponseGroup
@@ -52,7 +52,7 @@ func (s *Session) describeShareOffsets(c *call, r *kmsg.DescribeShareGroupOffset
 			s.describeGroupOffsets(c, seen, req, group, func(err error) {
 				if err != nil {
 					group.Topics = nil
-					group.ErrorCode, group.ErrorMessage = c.shareAdminRefusal(err)
+					group.ErrorCode, group.ErrorMessage = c.shareAdminError(err)
 				}
 				all.Done()
 			})
@@ -139,16 +139,16 @@ func checkShareAdmin(c *call, seen exchange.CatalogView, group string) error {
 	return cmp.Or(c.checkGroup(group), requireQueues(seen), exchange.ValidateQueueName(group), seen.Doubt)
 }
 
-// shareAdminRefusal is shareGroupError for requests that report an invalid name as such.
-func (c *call) shareAdminRefusal(err error) (int16, *string) {
+// shareAdminError is shareGroupError for requests that report an invalid name as such.
+func (c *call) shareAdminError(err error) (int16, *string) {
 	if errors.Is(err, groups.ErrInvalidGroup) {
 		return codeInvalidGroup, new(err.Error())
 	}
 	return c.shareGroupError(err)
 }
 
-// shareTopicRefusal returns the code and the message for one topic or partition of such a request.
-func (c *call) shareTopicRefusal(err error) (int16, *string) {
+// shareTopicError returns the code and the message for one topic or partition of such a request.
+func (c *call) shareTopicError(err error) (int16, *string) {
 	if errors.Is(err, partitions.ErrUnknownTopic) || errors.Is(err, access.ErrNotAuthorized) {
 		return c.codeAndMessage(err)
 	}
@@ -169,7 +169,7 @@ func (s *Session) alterShareOffsets(c *call, r *kmsg.AlterShareGroupOffsetsReque
 	finish := func(err error) {
 		if err != nil {
 			resp.Topics = nil
-			resp.ErrorCode, resp.ErrorMessage = c.shareAdminRefusal(err)
+			resp.ErrorCode, resp.ErrorMessage = c.shareAdminError(err)
 		}
 		c.reply(resp)
 	}
@@ -189,7 +189,7 @@ func (s *Session) alterShareOffsets(c *call, r *kmsg.AlterShareGroupOffsetsReque
 		}
 		s.queues.Reset(r.GroupID, resets, false, func(err error) {
 			for i := range resets {
-				results[i].ErrorCode, results[i].ErrorMessage = c.shareTopicRefusal(resets[i].Err)
+				results[i].ErrorCode, results[i].ErrorMessage = c.shareTopicError(resets[i].Err)
 			}
 			finish(err)
 		})
@@ -220,7 +220,7 @@ func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOff
 			result := &out.Partitions[i]
 			result.Partition = p.Partition
 			topic, err := seen.ResolvePartition(t.Topic, 0, p.Partition)
-			result.ErrorCode, result.ErrorMessage = c.shareTopicRefusal(err)
+			result.ErrorCode, result.ErrorMessage = c.shareTopicError(err)
 			if err == nil {
 				partition := id.Partition{Topic: topic.ID, Number: p.Partition}
 				resets = append(resets, exchange.QueueReset{
@@ -248,7 +248,7 @@ func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsReq
 	finish := func(err error) {
 		if err != nil {
 			resp.Topics = nil
-			resp.ErrorCode, resp.ErrorMessage = c.shareAdminRefusal(err)
+			resp.ErrorCode, resp.ErrorMessage = c.shareAdminError(err)
 		}
 		c.reply(resp)
 	}
@@ -263,7 +263,7 @@ func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsReq
 		if err == nil && seen.QueueID(r.GroupID, topic.ID) == 0 {
 			err = fmt.Errorf("the group has no offsets in topic %q: %w", t.Topic, partitions.ErrUnknownTopic)
 		}
-		out.ErrorCode, out.ErrorMessage = c.shareTopicRefusal(err)
+		out.ErrorCode, out.ErrorMessage = c.shareTopicError(err)
 		if err == nil {
 			out.TopicID, command.Topics = uuidOf(seen.Cluster, topic.ID), append(command.Topics, topic.ID)
 		}

@@ -239,7 +239,8 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	if a.Refusal != nil {
 		r.throttleMillis = int32(s.cfg.Shared.ThrottleMillis())
 	}
-	// Only the first response of a session lists partitions about which there is nothing to say.
+	// Only the first response of a session lists partitions without records, errors or
+	// acknowledgements.
 	bytes := 0
 	r.parts = slices.DeleteFunc(r.parts, func(p sharePart) bool {
 		bytes += p.bytes()

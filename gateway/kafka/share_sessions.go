@@ -42,7 +42,7 @@ var (
 type ShareSessions struct {
 	maxCharged int64
 	charged    atomic.Int64 // partitions beyond each session's free ones
-	refused    atomic.Uint64
+	rejected   atomic.Uint64
 
 	mu     sync.Mutex // never held together with a session's lock
 	random func() uint64
@@ -79,7 +79,7 @@ func (c *ShareSessions) Stats() ShareSessionStats {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return ShareSessionStats{Sessions: len(c.byKey), Refused: c.refused.Load()}
+	return ShareSessionStats{Sessions: len(c.byKey), Refused: c.rejected.Load()}
 }
 
 // open returns the session with a key, which it creates if necessary, and ties it to a connection.
@@ -96,7 +96,7 @@ func (c *ShareSessions) open(key shareSessionKey, conn *Session) (*shareSession,
 	case s != nil && s.conn == conn:
 		return s, nil
 	case len(conn.openShares) >= maxConnectionShareSessions:
-		c.refused.Add(1)
+		c.rejected.Add(1)
 		return nil, errShareSessions
 	case s == nil:
 		holder := queues.Holder{Member: queues.MemberHash(key.member), Session: max(c.random(), 1)}
@@ -158,13 +158,13 @@ func (s *shareSession) untie() {
 // It always allows a session to shrink.
 func (c *ShareSessions) resize(from, to int) error {
 	if to > catalog.MaxPartitionsInAll {
-		c.refused.Add(1)
+		c.rejected.Add(1)
 		return errShareSessionSize
 	}
 	more := int64(max(to, freeSharePartitions) - max(from, freeSharePartitions))
 	if more != 0 && c.charged.Add(more) > c.maxCharged && more > 0 {
 		c.charged.Add(-more)
-		c.refused.Add(1)
+		c.rejected.Add(1)
 		return errSharePartitions
 	}
 	return nil

@@ -58,7 +58,8 @@ const (
 	retryingEndTxn      = 2
 )
 
-// noteClientAge learns from the version of an ApiVersions request whether the client retries EndTxn.
+// noteClientAge infers from the version of an ApiVersions request whether the client retries
+// EndTxn.
 func noteClientAge(c *call, r kmsg.Request) {
 	c.session.retriesEnd = c.session.retriesEnd || r.GetVersion() >= retryingAPIVersions
 }

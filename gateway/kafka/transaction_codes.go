@@ -24,7 +24,7 @@ const (
 	codeTransactionAbortable      int16 = 120
 )
 
-// transactionCodes has the codes of the errors that are a coordinator's own. The first match counts.
+// transactionCodes maps a coordinator's own errors to Kafka's codes. The first match decides.
 var transactionCodes = []struct {
 	sentinel error
 	code     int16
@@ -41,9 +41,9 @@ var transactionCodes = []struct {
 	{transactions.ErrInvalidTimeout, codeInvalidTransactionTimeout},
 }
 
-// transactionCode is code for requests to a transaction's coordinator. Any error that is not known to
-// be final becomes COORDINATOR_NOT_AVAILABLE, at which every client finds the coordinator again and
-// retries.
+// transactionCode is code for requests to a transaction's coordinator. Any error that is not known
+// to be final becomes COORDINATOR_NOT_AVAILABLE, which makes every client rediscover the
+// coordinator and retry.
 func (c *call) transactionCode(err error) int16 {
 	code := c.code(err)
 	if err == nil || errors.Is(err, access.ErrNotAuthorized) {
@@ -78,7 +78,7 @@ const (
 	commitAbortableVersion  = 4
 )
 
-// produceCode is code for a batch that its partition has refused.
+// produceCode is code for a batch that its partition has rejected.
 func (c *call) produceCode(err error, transactional bool) int16 {
 	code := c.code(err)
 	if transactional && code == codeInvalidTransactionState && c.version >= produceAbortableVersion {

@@ -68,8 +68,8 @@ func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {
 	case metadata > groups.DefaultLimits.GroupBytes: // it would not fit in a request between brokers
 		finish(q.Refuse(groups.ErrGroupFull).(*groups.Committed))
 	default:
-		retryLeaderless(s, func(answered func(*groups.Committed)) {
-			s.cfg.Broker.Coordinate(q, func(a groups.Answer) { answered(a.(*groups.Committed)) })
+		retryLeaderless(s, func(onResponse func(*groups.Committed)) {
+			s.cfg.Broker.Coordinate(q, func(a groups.Answer) { onResponse(a.(*groups.Committed)) })
 		}, finish)
 	}
 }
@@ -79,11 +79,11 @@ func (s *Session) txnOffsetCommit(c *call, r *kmsg.TxnOffsetCommitRequest) {
 func (c *call) resolveCommits(r *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) (
 	commits []groups.Commit, codes []*int16) {
 	seen := c.view(c.staleErr)
-	refused := c.checkTransactionAndGroup(r.TransactionalID, r.Group)
-	if refused == nil {
-		refused = requireTransactions(seen)
+	requestErr := c.checkTransactionAndGroup(r.TransactionalID, r.Group)
+	if requestErr == nil {
+		requestErr = requireTransactions(seen)
 	}
-	whole := c.transactionCode(refused)
+	whole := c.transactionCode(requestErr)
 	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -94,7 +94,7 @@ func (c *call) resolveCommits(r *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffs
 			results[j].Partition = p.Partition
 			topic, err := seen.ResolvePartition(name, 0, p.Partition)
 			switch code := &results[j].ErrorCode; {
-			case refused != nil:
+			case requestErr != nil:
 				*code = whole
 			case !known:
 				*code = codeUnknownTopicID

@@ -33,8 +33,8 @@ const coordinatorRetryPause = 20 * time.Millisecond
 func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(A)), done func(A)) {
 	broker := s.cfg.Broker
 	deadline := broker.Now().Elapsed + leaderWait
-	var answered func(A)
-	answered = func(a A) {
+	var onResponse func(A)
+	onResponse = func(a A) {
 		if !exchange.NoLeader(a.Refused()) || broker.Now().Elapsed >= deadline {
 			done(a)
 			return
@@ -44,16 +44,16 @@ func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(
 				done(a)
 				return
 			}
-			send(answered)
+			send(onResponse)
 		})
 	}
-	send(answered)
+	send(onResponse)
 }
 
-// transact sends a request to its coordinator. A is the type of the request's answer.
+// transact sends a request to its coordinator. A is the request's response type.
 func transact[A transactions.Answer](s *Session, q transactions.Request, done func(A)) {
-	retryLeaderless(s, func(answered func(A)) {
-		s.cfg.Broker.Transact(q, func(a transactions.Answer) { answered(a.(A)) })
+	retryLeaderless(s, func(onResponse func(A)) {
+		s.cfg.Broker.Transact(q, func(a transactions.Answer) { onResponse(a.(A)) })
 	}, done)
 }
 
@@ -104,7 +104,7 @@ func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest)
 	q := &transactions.Enlist{ID: r.TransactionalID, Writer: writerOf(r.ProducerID, r.ProducerEpoch), Add: true}
 	seen, denied := c.view(c.staleErr), c.transactionCode(c.checkTransaction(q.ID))
 	var codes []*int16 // of q.Partitions
-	refused := denied != codeNone
+	failed := denied != codeNone
 	for i, t := range r.Topics {
 		results := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, len(t.Partitions))
 		resp.Topics[i] = kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic, Partitions: results}
@@ -115,7 +115,7 @@ func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest)
 			}
 			p, err := resolveWritablePartition(seen, t.Topic, number)
 			if err != nil {
-				results[j].ErrorCode, refused = c.enlistCode(err), true
+				results[j].ErrorCode, failed = c.enlistCode(err), true
 				continue
 			}
 			q.Partitions, codes = append(q.Partitions, p), append(codes, &results[j].ErrorCode)
@@ -127,7 +127,7 @@ func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest)
 		}
 		c.reply(resp)
 	}
-	if refused || len(q.Partitions) == 0 {
+	if failed || len(q.Partitions) == 0 {
 		finish(codeNotAttempted)
 		return
 	}

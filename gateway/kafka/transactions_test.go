@@ -159,14 +159,14 @@ func TestOnlyRequestsWithoutEffectAreSentAgain(t *testing.T) {
 func TestEndTxnIsStampedWhenItIsRead(t *testing.T) {
 	b := newTransacting(t, nil)
 	var stamps []partitions.TransactionNumber
-	var answerEnlist func(transactions.Answer)
+	var completeEnlist func(transactions.Answer)
 	b.coordinate = func(q transactions.Request, done func(transactions.Answer)) {
 		if end, ok := q.(*transactions.End); ok {
 			stamps = append(stamps, end.Stamp)
 			done(&transactions.Ended{Outcome: transactions.Outcome{Err: partitions.ErrTransactionBusy}, Number: 9})
 			return
 		}
-		answerEnlist = done
+		completeEnlist = done
 	}
 	l := newLine(t, b)
 	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "p", Group: "g"}
@@ -174,10 +174,10 @@ func TestEndTxnIsStampedWhenItIsRead(t *testing.T) {
 		return &kmsg.EndTxnRequest{Version: version, TransactionalID: name}
 	}
 	l.send(add)
-	answerEnlist(&transactions.Enlisted{Number: 5})
+	completeEnlist(&transactions.Enlisted{Number: 5})
 	l.send(add)
 	l.send(end(3, "p")) // waits in the backlog
-	answerEnlist(&transactions.Enlisted{Number: 7})
+	completeEnlist(&transactions.Enlisted{Number: 7})
 	l.send(end(3, "p"))
 	l.send(end(3, "other"))
 	l.send(end(1, "p"))

@@ -5,7 +5,7 @@ import (
 	"troupe/partitions"
 )
 
-// fillWatermarks asks for the bounds of the partitions that a fetch has not read, because its
+// fillWatermarks queries the bounds of the partitions that a fetch has not read, because its
 // response was full or there was no memory for it, and then calls done. Clients cache the high
 // watermark of every partition without an error and compute their lag from it.
 func (s *Session) fillWatermarks(parts []exchange.FetchPart, done func()) {

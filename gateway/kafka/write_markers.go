@@ -43,10 +43,10 @@ func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
 		resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(r.Markers))
 		var queue []abortRequest
 		for i, m := range r.Markers {
-			marker, refused := &resp.Markers[i], denied
+			marker, markerErr := &resp.Markers[i], denied
 			marker.ProducerID = m.ProducerID
-			if refused == nil && m.Committed {
-				refused = errCommitMarker
+			if markerErr == nil && m.Committed {
+				markerErr = errCommitMarker
 			}
 			for _, t := range m.Topics {
 				results := make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
@@ -54,8 +54,8 @@ func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
 					kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic, Partitions: results})
 				for j, number := range t.Partitions {
 					p, err := resolveWritablePartition(seen, t.Topic, number)
-					if refused != nil {
-						err = refused
+					if markerErr != nil {
+						err = markerErr
 					}
 					results[j].Partition, results[j].ErrorCode = number, c.abortCode(err)
 					if err == nil {
