@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/queues"
 )
 
-// queueing is a broker whose requests to queues the test answers.
+// queueing is a broker whose queue requests the test completes.
 type queueing struct {
 	*fakeBroker
 	requests []queues.Request
@@ -46,7 +46,7 @@ func (leaderless) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done fun
 }
 
 func TestAcquireChecksPermissionsAgainAfterItsWait(t *testing.T) {
-	rights := []right{{catalog.OperationRead, catalog.ResourceTopic}, {catalog.OperationRead, catalog.ResourceGroup}}
+	rights := []permission{{catalog.OperationRead, catalog.ResourceTopic}, {catalog.OperationRead, catalog.ResourceGroup}}
 	for _, revoked := range rights {
 		b := &queueing{fakeBroker: newFakeBroker(t, topic("orders", 1))}
 		b.apply(catalog.Raise{Level: catalog.NewestLevel})

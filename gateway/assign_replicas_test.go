@@ -49,7 +49,7 @@ func TestAssignReplicas(t *testing.T) {
 	}
 }
 
-// Where a broker has heard of a leader, clients are sent there; where it has not, they are sent to a guess that says so.
+// Metadata returns the leader if the broker knows it, and otherwise a guess with term 0.
 func TestMetadataTellsTheLeader(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	c := newSessionClient(t, b, Limits{})
@@ -82,7 +82,7 @@ func TestMembersAreDescribed(t *testing.T) {
 		{Replica: 5, Node: 5, Role: "learner", State: "snapshot", Match: 5, Lacks: -1},
 		{Replica: 6, Node: 6, Role: "joining", Lacks: -1},
 		{Replica: 3, Node: 3, Role: "leaving", State: "away", Match: 7, Lacks: 440},
-		{Replica: 4, Node: 4, Role: "leaving", Lacks: -1}, // of a configuration older than the assignment
+		{Replica: 4, Node: 4, Role: "leaving", Lacks: -1}, // from a Raft configuration older than the assignment
 	}
 	if diff := cmp.Diff(want, members(a, st)); diff != "" {
 		t.Error(diff)

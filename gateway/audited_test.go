@@ -19,7 +19,7 @@ func TestChangesAreTold(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	b.apply(catalog.PutRules{Rules: []catalog.Rule{
-		right{catalog.OperationAll, catalog.ResourceTopic}.rule(), right{catalog.OperationAll, catalog.ResourceCluster}.rule(),
+		permission{catalog.OperationAll, catalog.ResourceTopic}.rule(), permission{catalog.OperationAll, catalog.ResourceCluster}.rule(),
 	}})
 	c := newClientWithoutHello(t, b, Limits{})
 	c.session.identity = (&access.Policy{Audit: access.NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))}).Begin(access.Peer{Host: "10.1.2.3", Certificate: "ann"})
@@ -32,7 +32,7 @@ func TestChangesAreTold(t *testing.T) {
 		{&protocol.MetadataRequest{}, ""},
 		{produceTo("orders", 0, batchOf(t, "v", 1, testStart)), ""},
 		{&protocol.CreateTopicRequest{Topic: "pets", Partitions: 2}, `"topic":"pets","partitions":2`},
-		{&protocol.CreateTopicRequest{Topic: "pets", Partitions: 2}, ""}, // it is there already
+		{&protocol.CreateTopicRequest{Topic: "pets", Partitions: 2}, ""}, // it already exists
 		{&protocol.AddPartitionsRequest{Topic: "orders", Partitions: 2}, `"topic":"orders","partitions":2`},
 		{&protocol.AlterTopicRequest{Topic: "orders", Settings: map[string]string{"max.message.bytes": "4096"}}, `"settings":{"max.message.bytes":"4096"},"before"`},
 		{&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{testNode}, If: -1}, `"partition":0`},

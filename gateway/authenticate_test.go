@@ -23,7 +23,7 @@ func addUser(t testing.TB, b *fakeBroker) {
 	}
 }
 
-func plainly(password string) *protocol.AuthenticateRequest {
+func plainLogin(password string) *protocol.AuthenticateRequest {
 	return &protocol.AuthenticateRequest{Mechanism: "PLAIN", Data: []byte("\x00ann\x00" + password)}
 }
 
@@ -37,7 +37,7 @@ func newClientNeedingLogin(t testing.TB, b Broker) *sessionClient {
 func TestLoginComesFirst(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	addUser(t, b)
-	b.apply(catalog.PutRules{Rules: []catalog.Rule{right{catalog.OperationRead, catalog.ResourceTopic}.rule()}})
+	b.apply(catalog.PutRules{Rules: []catalog.Rule{permission{catalog.OperationRead, catalog.ResourceTopic}.rule()}})
 	c := newClientNeedingLogin(t, b)
 	describe := &protocol.MetadataRequest{Topics: []string{"orders"}}
 	for _, m := range []protocol.Message{&protocol.HelloRequest{}, &protocol.PingRequest{}} {
@@ -48,7 +48,7 @@ func TestLoginComesFirst(t *testing.T) {
 	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired || c.session.Greeted() || c.session.FrameLimit() != protocol.HelloFrameBytes {
 		t.Errorf("before the login: %v, greeted %v, frames of %d bytes", a.err, c.session.Greeted(), c.session.FrameLimit())
 	}
-	if a := as[*protocol.AuthenticateResponse](t, c.roundTrip(plainly("right"))); !a.Done || a.LifetimeMillis != 0 {
+	if a := as[*protocol.AuthenticateResponse](t, c.roundTrip(plainLogin("right"))); !a.Done || a.LifetimeMillis != 0 {
 		t.Errorf("the login is answered with %+v", a)
 	}
 	if e := errorIn(c.roundTrip(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != (Limits{}).WithDefaults().FrameBytes {
@@ -62,7 +62,7 @@ func TestLoginComesFirst(t *testing.T) {
 	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired {
 		t.Errorf("after the name was given to another user: %v", a.err)
 	}
-	if a := c.roundTrip(plainly("right")); a.err != nil {
+	if a := c.roundTrip(plainLogin("right")); a.err != nil {
 		t.Errorf("a second login: %v", a.err)
 	}
 	if e := errorIn(c.roundTrip(describe)); e != nil {
@@ -70,9 +70,9 @@ func TestLoginComesFirst(t *testing.T) {
 	}
 }
 
-// TestRulesEndParkedFetches: records that come after a right has ended are not told.
+// A parked fetch returns no records if its client's ACL or user was deleted during the wait.
 func TestRulesEndParkedFetches(t *testing.T) {
-	rule := right{catalog.OperationRead, catalog.ResourceTopic}.rule()
+	rule := permission{catalog.OperationRead, catalog.ResourceTopic}.rule()
 	for name, change := range map[string]catalog.Command{
 		"the rule is deleted": catalog.DeleteRules{Rules: []catalog.Rule{rule}}, "the user is deleted": catalog.DeleteCredentials{User: "ann"}, "nothing changes": nil,
 	} {
@@ -81,7 +81,7 @@ func TestRulesEndParkedFetches(t *testing.T) {
 		b.apply(catalog.PutRules{Rules: []catalog.Rule{rule}})
 		c := newClientNeedingLogin(t, b)
 		c.roundTrip(&protocol.HelloRequest{})
-		c.roundTrip(plainly("right"))
+		c.roundTrip(plainLogin("right"))
 		r := fetchOf("orders", 0, 0)
 		r.WaitMillis, r.MinBytes = 10_000, 1
 		n := c.send(r)
@@ -101,7 +101,8 @@ func TestRulesEndParkedFetches(t *testing.T) {
 	}
 }
 
-// TestFailedLoginsWait: the answer comes late, later each time, and the connection ends with it.
+// The response to a failed login is delayed, twice as long each time, and the connection then
+// closes.
 func TestFailedLoginsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serve(t, newFakeBroker(t), Limits{})
@@ -113,7 +114,7 @@ func TestFailedLoginsWait(t *testing.T) {
 		}
 		for _, want := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
 			l, begun := dial().hello(), time.Now()
-			l.send(plainly("right")) // but the connection is not encrypted
+			l.send(plainLogin("right")) // but the connection is not encrypted
 			if _, a := l.receive(); codeOf(a.err) != protocol.CodeLoginFailed || strings.Contains(a.err.Message, "right") {
 				t.Errorf("told %v", a.err)
 			}

@@ -20,7 +20,7 @@ func staleBroker(t testing.TB) *fakeBroker {
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	later := topic("b", 2)
 	later.Placements, later.At = catalog.PlaceOn(2, testNode), testStart
-	b.unheard = []catalog.Command{later}
+	b.unapplied = []catalog.Command{later}
 	return b
 }
 
@@ -60,7 +60,8 @@ func errorIn(a decodedReply) *protocol.Error {
 	return nil
 }
 
-// A topic that this broker has not heard of yet is looked for once; whether it is there is told when that is known.
+// A request for an unknown topic causes one catalog refresh. The topic is reported as missing only
+// if that succeeds.
 func TestUnheardOf(t *testing.T) {
 	for _, m := range requestsNaming(t, "b") {
 		t.Run(m.API().String(), func(t *testing.T) {
@@ -87,7 +88,7 @@ func TestUnheardOf(t *testing.T) {
 	}
 }
 
-// Partitions above those that are known, and lives of a name that are later than the one known, are looked for likewise.
+// A partition number or a topic ID above those that the broker knows also causes a refresh.
 func TestUnheardOfPartitionsAndLives(t *testing.T) {
 	again := topic("a", 3)
 	again.Placements, again.At = catalog.PlaceOn(3, testNode), testStart
@@ -96,8 +97,8 @@ func TestUnheardOfPartitionsAndLives(t *testing.T) {
 		topic     id.TopicID
 		partition int32
 		refreshes int
-		code      protocol.Code // when the broker has looked
-		behind    protocol.Code // when it could not
+		code      protocol.Code // after a successful refresh
+		behind    protocol.Code // after a failed one
 	}{
 		{"known", 0, 0, 0, 0, 0},
 		{"an earlier life", 3, 0, 0, protocol.CodeTopicRecreated, protocol.CodeTopicRecreated},
@@ -110,15 +111,15 @@ func TestUnheardOfPartitionsAndLives(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, behind := range []bool{false, true} {
 				b := newFakeBroker(t, topic("a", 1))
-				b.unheard = []catalog.Command{catalog.DeleteTopic{Topic: 16}, again}
+				b.unapplied = []catalog.Command{catalog.DeleteTopic{Topic: 16}, again}
 				want := c.code
 				if behind {
 					b.behind, want = partitions.ErrNotReady, c.behind
 				}
-				talk := newSessionClient(t, b, Limits{})
+				client := newSessionClient(t, b, Limits{})
 				r := produceTo("a", c.partition, batchOf(t, "v", 1, testStart))
 				r.TopicID = c.topic
-				if e := errorIn(talk.roundTrip(r)); codeOf(e) != want || b.refreshes != c.refreshes {
+				if e := errorIn(client.roundTrip(r)); codeOf(e) != want || b.refreshes != c.refreshes {
 					t.Errorf("behind %v: %v after %d refreshes", behind, e, b.refreshes)
 				}
 			}
@@ -126,7 +127,8 @@ func TestUnheardOfPartitionsAndLives(t *testing.T) {
 	}
 }
 
-// While a request waits for the catalog those behind it wait, too, but for greetings; then all go on in their order.
+// Requests wait behind one that waits for the catalog, except for Hello and Ping. Then all are
+// executed in order.
 func TestBacklogKeepsOrder(t *testing.T) {
 	b := staleBroker(t)
 	c := newSessionClient(t, b, Limits{})
@@ -198,7 +200,7 @@ func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
 			t.Errorf("%v", a.err)
 		}
 	}
-	c.pending(known) // the broker holds its answer
+	c.pending(known) // the broker holds back its response
 	if a := c.roundTrip(produceTo("b", 0, batchOf(t, "v", 1, testStart))); codeOf(a.err) != protocol.CodeNotReady {
 		t.Errorf("later: %v", a.err)
 	}
@@ -212,7 +214,8 @@ func TestClosedWhileTheCatalogIsAwaited(t *testing.T) {
 	}
 }
 
-// What is learnt may make an answer longer than was reserved for it: the budget of all connections holds for that, too.
+// After a refresh, a response may need more memory than was reserved for it. The shared budget
+// limits that too.
 func TestBacklogReserves(t *testing.T) {
 	for _, room := range []int{0, 8 << 10} {
 		b := staleBroker(t)
@@ -244,7 +247,8 @@ type asyncBroker struct{ *fakeBroker }
 
 func (b asyncBroker) Refresh(done func(error)) { go b.fakeBroker.Refresh(done) }
 
-// Over a connection what waits goes on beside the reader, and nothing of one partition changes places.
+// On a connection, waiting requests run concurrently with the reader, and each partition's batches
+// keep their order.
 func TestBacklogOfAConnection(t *testing.T) {
 	b := staleBroker(t)
 	_, dial := serve(t, asyncBroker{b}, Limits{})

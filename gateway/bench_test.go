@@ -58,7 +58,7 @@ func BenchmarkSessionProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkSessionTraced is what a trace context costs those that bring one.
+// BenchmarkSessionTraced measures the cost of a trace context.
 func BenchmarkSessionTraced(b *testing.B) {
 	broker := &instantBroker{fakeBroker: newFakeBroker(b, topic("a", 1))}
 	data := batchOf(b, "a value of some forty bytes, as logs have", 100, testStart)
@@ -81,7 +81,7 @@ func BenchmarkSessionFetch(b *testing.B) {
 	}
 }
 
-// The batch form costs the gateway no allocation per record, either way.
+// In batch form, neither Produce nor Fetch allocates per record.
 func TestSessionAllocations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("under the race detector, which -short goes with, pools forget on purpose")

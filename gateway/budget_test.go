@@ -24,7 +24,8 @@ func near(wait int64, throttleMillis int64) bool {
 	return wait >= throttleMillis/2 && wait <= throttleMillis+throttleMillis/2
 }
 
-// A client whose frame finds no room is not read, and is when there is some; its time for the frame stands still.
+// A connection is not read while its frame waits for memory, and that wait does not count toward
+// FrameTime.
 func TestFramesWaitForTheBudgetOfAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 2))
@@ -52,7 +53,8 @@ func TestFramesWaitForTheBudgetOfAll(t *testing.T) {
 	})
 }
 
-// Where there is no room for a response the request is refused, before anything is read for it, and the session goes on.
+// Without memory for its response, a request is throttled before anything is read for it. The
+// session stays usable.
 func TestResponsesAreThrottled(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	taken := c.session.shared.Bytes.Hold()
@@ -76,7 +78,8 @@ func TestResponsesAreThrottled(t *testing.T) {
 	}
 }
 
-// A fetch that waits holds nothing; woken while there is no room, it is throttled and loses nothing.
+// A parked fetch holds no memory for batches. If it wakes while there is none, it is throttled and
+// loses no records.
 func TestParkedFetchesHoldNothing(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
 	c, p := newSessionClient(t, b, Limits{}), newSessionClient(t, b, Limits{})
@@ -116,7 +119,7 @@ func TestParkedFetchesAreBounded(t *testing.T) {
 		}
 		newSessionClient(t, b, Limits{}).produced("a", 1, batchOf(t, "x", 1, testStart))
 		as[*protocol.FetchResponse](t, c.must(second))
-		c.pending(c.send(fetchOf("a", 60_000, 0))) // a place is free again
+		c.pending(c.send(fetchOf("a", 60_000, 0))) // a slot is free again
 		c.session.Close()
 		if n := c.session.shared.Parked(); n != 0 {
 			t.Errorf("%s: %d parked fetches are left", limit, n)
@@ -124,7 +127,7 @@ func TestParkedFetchesAreBounded(t *testing.T) {
 	}
 }
 
-// However a request names its topics, the answer is no multiple of it beyond the budgets.
+// Repeating a topic name cannot make a Metadata response arbitrarily large.
 func TestMetadataIsBounded(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 10_000))
 	c := newSessionClient(t, b, Limits{})
@@ -135,7 +138,7 @@ func TestMetadataIsBounded(t *testing.T) {
 	as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{Topics: names[:2]}))
 }
 
-// A message quotes the beginning of a name that is none.
+// Error messages truncate overlong names.
 func TestLongNamesAreCut(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t), Limits{})
 	name := string(make([]byte, 1<<20))
@@ -152,8 +155,8 @@ func TestLongNamesAreCut(t *testing.T) {
 	}
 }
 
-// A client that pipelines thousands of requests has a bounded number before the broker, and another one's request goes in
-// right behind those.
+// A client that pipelines thousands of requests has only a bounded number in the broker, and
+// another client's request follows right behind those.
 func TestPipeliningStarvesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pipelined, inflight = 5000, 64
@@ -194,7 +197,7 @@ func TestOneClientTakesNothingFromTheOthers(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
 		s, dial := serve(t, b, Limits{})
 		other := dial().hello()
-		synctest.Wait() // the answer to Hello is written
+		synctest.Wait() // the response to Hello is written
 		taken := s.shared.Bytes.Account("user greedy").Hold()
 		if !taken.Try(s.limits.InflightBytesInAll) {
 			t.Fatal("the budget is not empty")

@@ -15,14 +15,15 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The listener says which part of a client's certificate names its user, whatever language it speaks. Whose certificate has no such part is told so.
+// In either protocol, the listener's policy selects the part of a certificate that names the user.
+// A client whose certificate lacks that part gets an error that says so.
 func TestCertificatesLogIn(t *testing.T) {
 	for _, c := range []struct {
 		by       access.CertificateName
-		language exchange.Protocol
+		proto    exchange.Protocol
 		logs     string
 		code     protocol.Code
-		says     string
+		wantText string
 	}{
 		{access.CommonName, nativeProtocol{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
 		{access.DistinguishedName, nativeProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
@@ -30,7 +31,7 @@ func TestCertificatesLogIn(t *testing.T) {
 		{access.AlternativeName, nativeProtocol{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := secure(t, newFakeBroker(t), Limits{}, false, c.language)
+			s := secure(t, newFakeBroker(t), Limits{}, false, c.proto)
 			s.from.policy = &access.Policy{CertificateName: c.by, Audit: access.NewAudit(s.Server.log)}
 			authority := &s.from.TLS.Certificates[0]
 			ann, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
@@ -45,7 +46,7 @@ func TestCertificatesLogIn(t *testing.T) {
 			s.trusts.Certificates = []tls.Certificate{{Certificate: [][]byte{ann}, PrivateKey: authority.PrivateKey}}
 			l := s.dial().hello()
 			l.send(&protocol.DescribeClusterRequest{})
-			if _, a := l.receive(); codeOf(a.err) != c.code || !strings.Contains(a.err.Message, c.says) {
+			if _, a := l.receive(); codeOf(a.err) != c.code || !strings.Contains(a.err.Message, c.wantText) {
 				t.Errorf("by %s: told %v", c.by, a.err)
 			}
 			l.conn.Close()

@@ -17,8 +17,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// Every sentinel that the rooms behind the gateway declare has exactly one row in the table. A new one without a row would
-// reach clients as INTERNAL.
+// Every sentinel of the packages behind the gateway has exactly one row in exchange.Codes. Without
+// a row, it would reach clients as INTERNAL.
 func TestEverySentinelHasACode(t *testing.T) {
 	want := map[string]bool{}
 	for _, dir := range []string{"../partitions", "../partitions/catalog", "../partitions/batch", "../partitions/groups", "../partitions/queues"} {
@@ -139,7 +139,7 @@ func TestRefusalsWithoutALeaderAreCheap(t *testing.T) {
 	}
 }
 
-// TestRefusalsSpeak keeps the words for programs out of messages: the code stands before them.
+// Error messages omit internal IDs and the sentinel's text, which the code already expresses.
 func TestRefusalsSpeak(t *testing.T) {
 	s := NewSession(newFakeBroker(t), Limits{}, func(Reply) {})
 	for _, c := range []struct {

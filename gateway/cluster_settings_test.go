@@ -32,7 +32,7 @@ func TestChangingClusterSettingsNeedsAlterConfigs(t *testing.T) {
 	for op, allowed := range map[catalog.Operation]bool{catalog.OperationDescribeConfigs: false, catalog.OperationAlterConfigs: true} {
 		b := newFakeBroker(t)
 		b.apply(catalog.Raise{Level: catalog.NewestLevel})
-		got := newClientWith(t, b, right{op, catalog.ResourceCluster}).roundTrip(change)
+		got := newClientWith(t, b, permission{op, catalog.ResourceCluster}).roundTrip(change)
 		if _, set := b.Catalog().ClusterNumber(catalog.NumPartitions); set != allowed || (got.err == nil) != allowed {
 			t.Errorf("with %v: set %v, error %v", op, set, got.err)
 		}

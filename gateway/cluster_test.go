@@ -7,7 +7,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// What the catalog knows of a broker's number and of its port for Kafka's clients is told from the feature level on that knows it.
+// From catalog.NodeLevels on, DescribeCluster reports each broker's number and Kafka address.
 func TestClusterTellsNumbers(t *testing.T) {
 	b := newFakeBroker(t)
 	b.apply(catalog.Raise{Level: catalog.NodeLevels})

@@ -34,7 +34,7 @@ func TestCompact(t *testing.T) {
 	audit := access.NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))
 	c.session.broker = exchange.Audited(b, (&access.Policy{Audit: audit}).Begin(access.Peer{Certificate: "ann"}))
 	// The policy was set through another broker a moment ago.
-	b.unheard = []catalog.Command{
+	b.unapplied = []catalog.Command{
 		catalog.AlterTopic{Topic: catalog.FirstUserTopic, Set: map[string]string{catalog.CleanupPolicy: "compact"}},
 	}
 	got := as[*protocol.CompactResponse](t, c.roundTrip(&protocol.CompactRequest{Topic: "orders", Partitions: []int32{2, 1, 1}})).Partitions

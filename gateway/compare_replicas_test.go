@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestCompareReplicas asks for a piece, and of what is not there.
+// TestCompareReplicas covers a valid range, an invalid scope and a missing partition.
 func TestCompareReplicas(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	c := newSessionClient(t, b, Limits{})

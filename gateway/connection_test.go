@@ -8,7 +8,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The deadline of a frame that came in pieces does not end the connection later: idle time counts from the newest request.
+// The deadline of a frame that arrived in pieces does not close the connection later: idle time
+// counts from the newest request.
 func TestIdleTimeBeginsWithTheNewestRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, dial := serve(t, newFakeBroker(t), Limits{FrameTime: time.Second, IdleTime: time.Minute})

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Each partition has its own answer: moved, there already, out of range, refused.
+// Each partition has its own result: advanced, already advanced, out of range, or rejected.
 func TestDeleteRecords(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 4))
 	c := newSessionClient(t, b, Limits{})
@@ -19,12 +19,12 @@ func TestDeleteRecords(t *testing.T) {
 		c.produced("orders", p, batchOf(t, "x", 4, testStart))
 	}
 	b.fail(id.Partition{Topic: catalog.FirstUserTopic, Number: 3}, partitions.ErrOutcomeUnknown)
-	ask := func(topic string, topicID id.TopicID, n int32, before id.Offset) protocol.DeletePartition {
+	part := func(topic string, topicID id.TopicID, n int32, before id.Offset) protocol.DeletePartition {
 		return protocol.DeletePartition{Topic: topic, TopicID: topicID, Partition: n, Before: before}
 	}
 	got := as[*protocol.DeleteRecordsResponse](t, c.roundTrip(&protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{
-		ask("orders", 0, 0, 3), ask("orders", 0, 1, protocol.EverythingSoFar), ask("orders", 0, 2, 5), ask("orders", 0, 3, 1),
-		ask("orders", 0, 4, 1), ask("nothing", 0, 0, 1), ask("orders", 99, 0, 1), ask("__catalog", 0, 0, 1), ask("orders", 0, 0, 1),
+		part("orders", 0, 0, 3), part("orders", 0, 1, protocol.EverythingSoFar), part("orders", 0, 2, 5), part("orders", 0, 3, 1),
+		part("orders", 0, 4, 1), part("nothing", 0, 0, 1), part("orders", 99, 0, 1), part("__catalog", 0, 0, 1), part("orders", 0, 0, 1),
 	}})).Partitions
 	codes := make([]protocol.Code, len(got))
 	for i, p := range got {

@@ -8,7 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestDrainAndDismiss empties brokers and lets them go, and is told what cannot be.
+// TestDrainAndDismiss drains and decommissions a broker, and checks the errors for unknown brokers
+// and those in use.
 func TestDrainAndDismiss(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
 	c := newSessionClient(t, b, Limits{})

@@ -33,9 +33,9 @@ type fakeBroker struct {
 	logs      map[id.Partition]*fakeLog
 	producer  id.Producer
 	leads     map[id.Partition]id.Node
-	failAll   error             // what CreateTopic, DeleteTopic and InitProducer answer, if set
-	unheard   []catalog.Command // what this broker learns of the catalog with the next refresh
-	behind    error             // what Refresh answers, if set
+	failAll   error             // the error of CreateTopic, DeleteTopic and InitProducer, if set
+	unapplied []catalog.Command // applied to the catalog by the next refresh
+	behind    error             // the error of Refresh, if set
 	refreshes int
 	described atomic.Int32 // calls of Cluster
 
@@ -52,7 +52,7 @@ type fakeLog struct {
 	start   id.Offset
 	end     id.Offset
 	parked  []*fakeFetch
-	err     error // what every request answers, if set
+	err     error // the error of every request, if set
 	lend    bool  // reads return copies in a fakeLease
 	leases  []*fakeLease
 }
@@ -112,10 +112,10 @@ func (b *fakeBroker) Refresh(done func(error)) {
 		b.mu.Lock()
 		err := b.behind
 		if err == nil {
-			for _, c := range b.unheard {
+			for _, c := range b.unapplied {
 				b.apply(c)
 			}
-			b.unheard = nil
+			b.unapplied = nil
 		}
 		b.mu.Unlock()
 		done(err)
@@ -206,7 +206,7 @@ func (b *fakeBroker) AddPartitions(c catalog.AddPartitions, done func(*catalog.T
 	b.mu.Lock()
 	r := catalog.Result{Err: b.failAll}
 	if t := b.fold.State().Topics.At(c.Topic); r.Err == nil {
-		more, _ := t.Missing(c.Partitions) // what is wrong with them the catalog says
+		more, _ := t.Missing(c.Partitions) // the catalog reports an invalid count
 		c.Placements = catalog.PlaceOn(more, testNode)
 		r = b.apply(c)
 	}
@@ -413,7 +413,7 @@ func (l *fakeLog) read(f partitions.Fetch) partitions.FetchAnswer {
 		a.Batches = append(a.Batches, b)
 	}
 	if len(a.Batches) == 0 && f.Offset < l.end {
-		a.Skip = l.end // what was there was lost
+		a.Skip = l.end // the records there were lost
 	}
 	if l.lend {
 		for i, b := range a.Batches {

@@ -70,7 +70,8 @@ func valuesOf(t testing.TB, p *protocol.FetchedPartition, from id.Offset) []stri
 	return list
 }
 
-// A fetch that finds nothing waits; the first record anywhere answers it and gives up all its other waits.
+// A fetch that finds nothing waits. The first record in any partition completes it, and ends its
+// other waits.
 func TestLongPollWakesUp(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
 	c := newSessionClient(t, b, Limits{})
@@ -107,7 +108,7 @@ func TestLongPollEnds(t *testing.T) {
 	}
 }
 
-// With min_bytes a fetch collects what arrives, partition by partition, and still ends in time.
+// A fetch collects min_bytes from all its partitions together, and still ends at its deadline.
 func TestLongPollCollectsMinBytes(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
 	c := newSessionClient(t, b, Limits{})
@@ -157,7 +158,7 @@ func TestCloseGivesUpWaits(t *testing.T) {
 	c.session.Close()
 }
 
-// An error answers at once, beside what the others have.
+// An error ends a fetch at once, and the other partitions' results are kept.
 func TestFetchDoesNotWaitWithErrors(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
 	c := newSessionClient(t, b, Limits{})
@@ -246,7 +247,7 @@ func TestFetchSharesMaxBytes(t *testing.T) {
 	if len(seen) != count {
 		t.Errorf("%d of %d partitions were ever served", len(seen), count)
 	}
-	// One partition that has much beside many that have nothing gets the room of all.
+	// A partition with many records gets the shares of the empty ones.
 	for i := range r.Partitions {
 		if i != 7 {
 			r.Partitions[i].Offset = 1000
@@ -262,7 +263,8 @@ func TestFetchSharesMaxBytes(t *testing.T) {
 	}
 }
 
-// The form of records begins at the offset asked for, whatever the codec, and ends at max_bytes even within a batch.
+// Decoded records begin at the requested offset with any codec, and end at max_bytes even within a
+// batch.
 func TestFetchRecords(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	c.produced("a", 0, batchOf(t, "x", 3, testStart))
@@ -311,7 +313,8 @@ func TestDecodedRecordsReplaceTheirBatches(t *testing.T) {
 	}
 }
 
-// A gap that reaches to the end is told by where to go on, at once; behind it the fetch waits like any other.
+// A gap at the end of the log is reported through next_offset. A fetch that may wait does so behind
+// the gap.
 func TestFetchInAGap(t *testing.T) {
 	for _, form := range []protocol.Form{protocol.FormBatch, protocol.FormRecords} {
 		b := newFakeBroker(t, topic("a", 2))
@@ -340,7 +343,7 @@ func TestFetchInAGap(t *testing.T) {
 	}
 }
 
-// A record that no frame holds is refused by name, and damage is called damage.
+// A record too large for a frame fails with BATCH_TOO_LARGE, and a corrupt batch with DAMAGED.
 func TestFetchRecordsThatCannotBeSpeltOut(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
 	c := newSessionClient(t, b, Limits{FrameBytes: exchange.Headroom + 1000})

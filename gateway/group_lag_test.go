@@ -17,10 +17,10 @@ import (
 // responds, and the fake broker's timers fire at once.
 type lagBroker struct {
 	*fakeBroker
-	groups   []groups.Group
-	offsets  map[id.Partition][2]id.Offset // log start and high watermark
-	refusing map[int32]bool                // partitions of __groups
-	leader   id.Node
+	groups  []groups.Group
+	offsets map[id.Partition][2]id.Offset // log start and high watermark
+	failing map[int32]bool                // partitions of __groups
+	leader  id.Node
 	// onDescribe runs when the offsets of a partition are requested.
 	onDescribe func()
 }
@@ -54,7 +54,7 @@ func (b *lagBroker) Coordinate(q groups.Request, done func(groups.Answer)) (give
 			}
 		}
 	}
-	if b.refusing[q.At().Number] {
+	if b.failing[q.At().Number] {
 		a = q.Refuse(partitions.ErrNotReady)
 	}
 	done(a)
@@ -126,11 +126,11 @@ func TestMeasureLag(t *testing.T) {
 		}
 	}
 
-	b.refusing = map[int32]bool{groups.PartitionOf("team").Number: true}
+	b.failing = map[int32]bool{groups.PartitionOf("team").Number: true}
 	if got := b.measure(LagQuery{}); got.Err == nil || !cmp.Equal(got.Groups, []protocol.GroupLag{fresh}) {
 		t.Errorf("with a coordinator down: %+v", got)
 	}
-	b.refusing, b.onDescribe = nil, func() { b.leader++ }
+	b.failing, b.onDescribe = nil, func() { b.leader++ }
 	if got := b.measure(LagQuery{Coordinator: testNode}); len(got.Groups) > 0 {
 		t.Errorf("a broker that was replaced as coordinator still reports %+v", got.Groups)
 	}
@@ -168,7 +168,7 @@ func TestGroupLagHidesTopicsAndGroups(t *testing.T) {
 	b := newLagBroker(t)
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	c := newClientWith(t, b.fakeBroker,
-		right{catalog.OperationDescribe, catalog.ResourceGroup}, right{catalog.OperationDescribe, catalog.ResourceTopic})
+		permission{catalog.OperationDescribe, catalog.ResourceGroup}, permission{catalog.OperationDescribe, catalog.ResourceTopic})
 	c.session.broker = b
 	want := []protocol.GroupLag{{
 		Group: "team", State: "empty", LagSum: teamInOrders.LagSum, HiddenTopics: 1, Topics: []protocol.TopicLag{teamInOrders},

@@ -23,13 +23,14 @@ func (b *heartbeatRecorder) Coordinate(q groups.Request, done func(groups.Answer
 	return func() {}
 }
 
-// A pattern goes to the group as it is where the member may read all that it describes, and otherwise as the topics that it may read.
+// The coordinator gets a pattern unchanged if the member may read all matching topics, and
+// otherwise the names of those that it may read.
 func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
 	b := &heartbeatRecorder{fakeBroker: newFakeBroker(t, topic("orders", 1), topic("offers", 1), topic("logs", 1))}
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
 	allow := func(op catalog.Operation, of catalog.ResourceType, name string) {
 		t.Helper()
-		rule := right{op, of}.rule()
+		rule := permission{op, of}.rule()
 		rule.Name = name
 		if r := b.apply(catalog.PutRules{Rules: []catalog.Rule{rule}}); r.Err != nil {
 			t.Fatal(r.Err)

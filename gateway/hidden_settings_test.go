@@ -11,8 +11,8 @@ import (
 func TestSettingsAreHiddenWithoutDescribeConfigs(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	c := newClientWith(t, b, right{catalog.OperationRead, catalog.ResourceTopic},
-		right{catalog.OperationAlterConfigs, catalog.ResourceTopic})
+	c := newClientWith(t, b, permission{catalog.OperationRead, catalog.ResourceTopic},
+		permission{catalog.OperationAlterConfigs, catalog.ResourceTopic})
 	alter := func(name, value string) *protocol.AlterTopicResponse {
 		req := &protocol.AlterTopicRequest{Topic: "orders", Settings: map[string]string{name: value}}
 		return as[*protocol.AlterTopicResponse](t, c.roundTrip(req))
@@ -27,7 +27,7 @@ func TestSettingsAreHiddenWithoutDescribeConfigs(t *testing.T) {
 		t.Errorf("DescribeTopic with describe-configs: %+v", resp)
 	}
 
-	deny := right{catalog.OperationDescribeConfigs, catalog.ResourceTopic}.rule()
+	deny := permission{catalog.OperationDescribeConfigs, catalog.ResourceTopic}.rule()
 	deny.Permission = catalog.PermissionDeny
 	b.apply(catalog.PutRules{Rules: []catalog.Rule{deny}})
 	if resp := describe(); !resp.SettingsHidden || len(resp.Settings)+len(resp.Inherited) > 0 {

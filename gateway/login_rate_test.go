@@ -42,13 +42,14 @@ func (s *secured) at(address string) *wireClient {
 // fail makes a failed login.
 func (l *wireClient) fail() {
 	l.t.Helper()
-	l.hello().send(plainly("right")) // but the connection is not encrypted
+	l.hello().send(plainLogin("right")) // but the connection is not encrypted
 	if _, a := l.receive(); codeOf(a.err) != protocol.CodeLoginFailed {
 		l.t.Errorf("told %v", a.err)
 	}
 }
 
-// Where a login has failed, few others begin at the same time, and further ones at a rate. All get through, and other addresses notice nothing.
+// After a failed login, an address gets a burst of logins and then a fixed rate. All succeed, and
+// other addresses are not delayed.
 func TestLoginsBeginAtARateWhereSomeFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := loginServer(t)
@@ -91,7 +92,7 @@ func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 		began := time.Now()
 		for range 2 * loginBurst {
 			l := s.dial().hello()
-			l.send(plainly("right"))
+			l.send(plainLogin("right"))
 			if _, a := l.receive(); a.err != nil {
 				t.Fatal(a.err)
 			}
@@ -106,7 +107,7 @@ func TestRightLoginsGiveTheirPlaceBack(t *testing.T) {
 func (s *secured) crowd(address string) (waiting []*wireClient) {
 	for range 20 * loginBurst {
 		l := s.at(address)
-		l.greet()
+		l.sendHello()
 		waiting = append(waiting, l)
 	}
 	synctest.Wait()
@@ -137,7 +138,7 @@ func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 			s.at("10.0.0.9").hello()
 		}
 		patient := s.at("10.0.0.9")
-		patient.greet()
+		patient.sendHello()
 		synctest.Wait()
 		for _, l := range s.crowd("10.0.0.9") {
 			l.conn.Close()
@@ -152,7 +153,7 @@ func TestClientsThatGiveUpTheirLogin(t *testing.T) {
 	})
 }
 
-// However many addresses there are, few are remembered, and none for long.
+// The number of remembered addresses is bounded, and each expires.
 func TestLoginRatesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l LoginRates
@@ -174,7 +175,8 @@ func TestLoginRatesAreForgotten(t *testing.T) {
 	})
 }
 
-// One connection too many is told so, which takes a handshake: where logins fail, no more often than logins begin.
+// Sending the reason to a rejected connection may take a TLS handshake. So for an address with
+// failed logins, the login rate limits that too.
 func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := loginServer(t)
@@ -184,8 +186,8 @@ func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 		s.at("10.0.0.9").hello()
 		for n := range 2 * loginBurst {
 			l := s.at("10.0.0.9")
-			l.greet()
-			if n >= loginBurst-1 { // the one that is served has a place
+			l.sendHello()
+			if n >= loginBurst-1 { // the served connection holds a token
 				l.ends()
 			} else if _, a := l.receive(); codeOf(a.err) != protocol.CodeThrottled {
 				t.Fatalf("client %d got %v", n, a.err)
@@ -194,7 +196,7 @@ func TestTurnedAwayWhereLoginsFail(t *testing.T) {
 	})
 }
 
-// Logins that come another way, such as the console's, count with those of connections, and wait with them.
+// Logins through Begin, such as the console's, share the rate limit with those of connections.
 func TestLoginsThatComeAnotherWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := loginServer(t)
@@ -209,7 +211,7 @@ func TestLoginsThatComeAnotherWay(t *testing.T) {
 			end(failed)
 			return time.Since(began)
 		}
-		for n := range 2 * loginBurst { // the first failure is the first that counts
+		for n := range 2 * loginBurst { // the limit applies from the first failure on
 			if took, want := begin(true), max(0, n-loginBurst)*int(loginInterval); (took != 0) != (want != 0) {
 				t.Errorf("wrong login %d begins after %v", n+1, took)
 			}

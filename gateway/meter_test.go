@@ -44,7 +44,8 @@ func (b *recordingMeter) Answered(a Answered) {
 	})
 }
 
-// TestMeter follows two connections and one too many, over requests that succeed, fail in part, fail, and cannot be read.
+// TestMeter counts two served connections and a rejected one, and requests that succeed, fail in
+// part, fail, or cannot be parsed.
 func TestMeter(t *testing.T) {
 	b := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{Connections: 2})
@@ -92,7 +93,7 @@ func TestMeter(t *testing.T) {
 	}
 }
 
-// TestMetersOfOneListener tells one meter of all clients, and another of those of one listener.
+// The server's meter counts all clients, and a listener's meter only its own.
 func TestMetersOfOneListener(t *testing.T) {
 	all, some := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}, &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{})
@@ -128,7 +129,7 @@ func TestMetersOfOneListener(t *testing.T) {
 	}
 }
 
-// TestMeterOfTheCut ends a connection with requests under way: each that was received is answered, as far as anyone can.
+// When a connection is aborted, the meter still gets Answered for every Received.
 func TestMeterOfTheCut(t *testing.T) {
 	b := &recordingMeter{answers: map[string]int{}, settled: make(chan struct{}, 8)}
 	server, dial := serve(t, newFakeBroker(t, topic("orders", 1)), Limits{})

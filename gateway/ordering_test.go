@@ -9,15 +9,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// busyBroker refuses its first produces as throttled, and counts requests about groups.
+// busyBroker rejects its first produces as throttled, and counts requests about groups.
 type busyBroker struct {
 	*fakeBroker
-	refusals, coordinated int
+	rejections, coordinated int
 }
 
 func (b *busyBroker) Produce(p id.Partition, r partitions.Produce, done func(partitions.ProduceAnswer)) {
-	b.refusals--
-	if b.refusals >= 0 {
+	b.rejections--
+	if b.rejections >= 0 {
 		b.complete(func() { done(partitions.ProduceAnswer{Err: partitions.ErrThrottled}) })
 		return
 	}
@@ -30,7 +30,7 @@ func (b *busyBroker) Coordinate(q groups.Request, done func(groups.Answer)) func
 }
 
 func TestProduceWaitsForBusyPartition(t *testing.T) {
-	b := &busyBroker{fakeBroker: newFakeBroker(t, topic("a", 1)), refusals: 10}
+	b := &busyBroker{fakeBroker: newFakeBroker(t, topic("a", 1)), rejections: 10}
 	c := newSessionClient(t, b, Limits{})
 	b.hold()
 	var sent []uint64

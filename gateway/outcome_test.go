@@ -9,8 +9,8 @@ import (
 	"troupe/partitions"
 )
 
-// A batch that was proposed when its partition failed is answered "outcome unknown: not ready: ...". The second half alone
-// would tell the client that it may send again without fear. Found by the simulator: aborted-read.
+// A batch that was proposed when its partition failed gets "outcome unknown: not ready: ...". The
+// second half alone would make the client believe that a retry is safe.
 func TestUnknownOutcomeIsNeverToldAsNotDone(t *testing.T) {
 	s := &Session{}
 	for _, r := range exchange.Codes {
@@ -21,8 +21,8 @@ func TestUnknownOutcomeIsNeverToldAsNotDone(t *testing.T) {
 	}
 }
 
-// A quarantined partition that holds less than it did answers "damaged: offset out of range". Told as OFFSET_OUT_OF_RANGE, it
-// would make a client skip what is damaged. Found by the simulator with a planted bug.
+// A quarantined partition whose log has shrunk returns "damaged: offset out of range". Reported as
+// OFFSET_OUT_OF_RANGE, it would make a client skip the damaged records.
 func TestDamageIsNeverToldAsRange(t *testing.T) {
 	s := &Session{}
 	err := fmt.Errorf("%w: %w", partitions.ErrDamaged, &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: 9, LogEnd: 3})

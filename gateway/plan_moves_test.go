@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestPlanMoves names the topics of what is to move.
+// Planned moves have their topics' names.
 func TestPlanMoves(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	c := newSessionClient(t, b, Limits{})

@@ -22,7 +22,7 @@ func TestProduceRequiresKeysOnlyInCompactedTopics(t *testing.T) {
 	create("legacy", catalog.RetentionBytes, "9223372036854775807")
 	b.apply(catalog.Raise{Level: catalog.Operations})
 	create("table", catalog.CleanupPolicy, "compact")
-	talk := newSessionClient(t, b, Limits{})
+	client := newSessionClient(t, b, Limits{})
 	check := func(name string, second []byte, wantRejected bool) {
 		t.Helper()
 		for codec := batch.None; codec.Known(); codec++ {
@@ -38,7 +38,7 @@ func TestProduceRequiresKeysOnlyInCompactedTopics(t *testing.T) {
 			loose := produceTo(name, 0, nil)
 			loose.Partitions[0].Records = records.Records()
 			for form, r := range map[string]*protocol.ProduceRequest{"batch": produceTo(name, 0, data), "records": loose} {
-				got := as[*protocol.ProduceResponse](t, talk.roundTrip(r)).Partitions[0].Err
+				got := as[*protocol.ProduceResponse](t, client.roundTrip(r)).Partitions[0].Err
 				if (got != nil) != wantRejected || got != nil && (got.Code != protocol.CodeInvalidBatch ||
 					got.Retriable || !strings.Contains(got.Message, "record 1 of 2 has no key")) {
 					t.Errorf("%v %s with key %q to %s: %+v", codec, form, second, name, got)

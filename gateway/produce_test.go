@@ -17,7 +17,7 @@ import (
 
 func codedBatchOfZstd(t testing.TB) []byte { return codedBatch(t, batch.Zstd, "z", 100, testStart) }
 
-// Batches of every codec arrive as they were sent, and each partition answers for itself.
+// Batches of every codec are accepted and appended.
 func TestProduceBatches(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 2))
 	c := newSessionClient(t, b, Limits{})
@@ -52,7 +52,7 @@ func TestProduceWithAWideWindow(t *testing.T) {
 	}
 }
 
-// A request may hold good and bad batches; each gets its own answer, and nothing bad reaches the broker.
+// Each batch gets its own result, and no invalid batch reaches the broker.
 func TestProduceIsCheckedAtTheDoor(t *testing.T) {
 	good := batchOf(t, "v", 3, testStart)
 	flipped := batchOf(t, "v", 3, testStart)
@@ -93,11 +93,11 @@ func TestProduceIsCheckedAtTheDoor(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newFakeBroker(t, topic("a", 2), small)
-			talk := newSessionClient(t, b, Limits{DecompressedBytes: 1 << 20})
+			client := newSessionClient(t, b, Limits{DecompressedBytes: 1 << 20})
 			r := produceTo(c.topic, c.number, c.data)
 			r.Acks = c.acks
 			r.Partitions = append(r.Partitions, protocol.ProducePartition{Partition: 0, Batch: good, ExpectEnd: protocol.NoOffset})
-			got := as[*protocol.ProduceResponse](t, talk.roundTrip(r)).Partitions
+			got := as[*protocol.ProduceResponse](t, client.roundTrip(r)).Partitions
 			if codeOf(got[0].Err) != c.code {
 				t.Errorf("got %v, want %v", got[0].Err, c.code)
 			}
@@ -118,7 +118,7 @@ func TestProduceIsCheckedAtTheDoor(t *testing.T) {
 	}
 }
 
-// Topics are resolved at the door, and the broker's own are for reading only.
+// The gateway resolves topic names and IDs, and rejects writes to internal topics.
 func TestProduceResolvesTopics(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
 	c := newSessionClient(t, b, Limits{})
@@ -144,7 +144,7 @@ func TestProduceResolvesTopics(t *testing.T) {
 	}
 }
 
-// What a script sends becomes one batch, with the broker's time where none is given.
+// Single records become one batch. Those without a timestamp get the broker's time.
 func TestProduceRecords(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 1))
 	c := newSessionClient(t, b, Limits{})
@@ -197,7 +197,7 @@ func TestProduceExpectsAnEnd(t *testing.T) {
 	}
 }
 
-// acks none says that a batch passed the checks, and nothing of where it is.
+// With AcksNone, the response confirms that a batch is valid, but has no offset.
 func TestProduceWithoutAcksTellsNoOffset(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	r := produceTo("a", 0, batchOf(t, "v", 3, testStart))
@@ -207,7 +207,8 @@ func TestProduceWithoutAcksTellsNoOffset(t *testing.T) {
 	}
 }
 
-// Pipelined requests reach each partition in the order they were sent, whatever the order of the answers.
+// Pipelined requests reach each partition in the order they were sent, whatever the order of the
+// completions.
 func TestPipeliningKeepsTheOrder(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
 	c := newSessionClient(t, b, Limits{})
@@ -236,7 +237,7 @@ func TestPipeliningKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// A request with several partitions is answered once, when the last of them is known.
+// A request with several partitions gets one response, when the last of them completes.
 func TestProduceToSeveralPartitionsIsAnsweredOnce(t *testing.T) {
 	b := newFakeBroker(t, topic("a", 3))
 	c := newSessionClient(t, b, Limits{})
@@ -262,7 +263,8 @@ func TestProduceToSeveralPartitionsIsAnsweredOnce(t *testing.T) {
 	}
 }
 
-// Records that are dated too far ahead of the broker's clock are named. Topics that were there before such a bound take them.
+// The error names the first record whose timestamp is too far ahead of the broker's clock. Topics
+// that predate this limit accept such records.
 func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 	b := newFakeBroker(t, topic("old", 1))
 	b.apply(catalog.Raise{Level: catalog.RecordTimes})
@@ -275,7 +277,7 @@ func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	talk := newSessionClient(t, b, Limits{})
+	client := newSessionClient(t, b, Limits{})
 	const hour = 3_600_000
 	times := []id.Timestamp{testStart + hour, testStart - hour, testStart + hour + 1, testStart, testStart + 48*hour}
 	for codec := batch.None; codec.Known(); codec++ {
@@ -300,7 +302,7 @@ func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 			loose := produceTo(name, 0, nil)
 			loose.Partitions[0].Records = records.Records()
 			for form, r := range map[string]*protocol.ProduceRequest{"batch": produceTo(name, 0, data), "records": loose} {
-				got := as[*protocol.ProduceResponse](t, talk.roundTrip(r)).Partitions[0].Err
+				got := as[*protocol.ProduceResponse](t, client.roundTrip(r)).Partitions[0].Err
 				switch {
 				case latest == 0 && got == nil:
 				case got == nil || got.Code != protocol.CodeInvalidBatch || got.Details != want ||

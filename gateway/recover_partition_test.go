@@ -10,11 +10,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestRecoverPartition has a partition go on with what one replica has, and describes it so.
+// TestRecoverPartition recovers a partition from one replica, and checks that DescribeTopic lists
+// the recovery.
 func TestRecoverPartition(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 1))
 	c := newSessionClient(t, b, Limits{})
-	ask := func(from id.Node, accept bool, number int32) decodedReply {
+	recoverFrom := func(from id.Node, accept bool, number int32) decodedReply {
 		return c.roundTrip(&protocol.RecoverPartitionRequest{Topic: "orders", Partition: number, From: from, AcceptLoss: accept})
 	}
 	for _, w := range []struct {
@@ -22,9 +23,9 @@ func TestRecoverPartition(t *testing.T) {
 		got  decodedReply
 		code protocol.Code
 	}{
-		{"without a word of loss", ask(0, false, 0), protocol.CodeInvalidRequest},
-		{"no such partition", ask(0, true, 3), protocol.CodeUnknownTopic},
-		{"one replica", ask(0, true, 0), protocol.CodeNotRecoverable},
+		{"without a word of loss", recoverFrom(0, false, 0), protocol.CodeInvalidRequest},
+		{"no such partition", recoverFrom(0, true, 3), protocol.CodeUnknownTopic},
+		{"one replica", recoverFrom(0, true, 0), protocol.CodeNotRecoverable},
 	} {
 		if codeOf(w.got.err) != w.code {
 			t.Errorf("%s: %v", w.name, w.got.err)
@@ -33,7 +34,7 @@ func TestRecoverPartition(t *testing.T) {
 	at := id.Partition{Topic: b.Catalog().Topic("orders").ID}
 	b.apply(catalog.Assign{Partition: at, Nodes: []id.Node{testNode, 0xc3, 0xc4}, If: catalog.AnyVersion})
 	a, _ := b.Catalog().Assignment(at)
-	got := as[*protocol.RecoverPartitionResponse](t, ask(0xc3, true, 0))
+	got := as[*protocol.RecoverPartitionResponse](t, recoverFrom(0xc3, true, 0))
 	after, _ := b.Catalog().Assignment(at)
 	want := protocol.Recovery{
 		At: 5, Node: 0xc3, Survivor: a.Replicas[1].Replica, Heir: after.Replicas[0].Replica, Assigned: after.Version,

@@ -16,9 +16,9 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// right is a permission that an ACL grants: an operation on the topic, the group or the cluster of
+// permission is a permission that an ACL grants: an operation on the topic, the group or the cluster of
 // these tests.
-type right struct {
+type permission struct {
 	op catalog.Operation
 	of catalog.ResourceType
 }
@@ -26,15 +26,15 @@ type right struct {
 var rightNames = map[catalog.ResourceType]string{catalog.ResourceTopic: "orders", catalog.ResourceGroup: "team", catalog.ResourceCluster: catalog.ClusterName,
 	catalog.ResourceTransactionalID: "copier"}
 
-func (r right) rule() catalog.Rule {
+func (r permission) rule() catalog.Rule {
 	return catalog.Rule{Resource: r.of, Pattern: catalog.PatternLiteral, Name: rightNames[r.of], Principal: "User:ann", Host: "*", Operation: r.op, Permission: catalog.PermissionAllow}
 }
 
-func (r right) String() string { return fmt.Sprintf("%v %v", r.op, r.of) }
+func (r permission) String() string { return fmt.Sprintf("%v %v", r.op, r.of) }
 
 // gives reports whether an ACL for one operation implies another, according to Kafka's
 // documentation.
-func (r right) gives(other right) bool {
+func (r permission) gives(other permission) bool {
 	implies := map[catalog.Operation][]catalog.Operation{
 		catalog.OperationDescribe:        {catalog.OperationRead, catalog.OperationWrite, catalog.OperationDelete, catalog.OperationAlter},
 		catalog.OperationDescribeConfigs: {catalog.OperationAlterConfigs},
@@ -42,29 +42,29 @@ func (r right) gives(other right) bool {
 	return r.of == other.of && (r.op == other.op || r.op == catalog.OperationAll || slices.Contains(implies[other.op], r.op))
 }
 
-// everyRight lists all permissions that ACLs can grant here.
-func everyRight() (all []right) {
+// everyPermission lists all permissions that ACLs can grant here.
+func everyPermission() (all []permission) {
 	for op := catalog.OperationAll; op <= catalog.OperationIdempotentWrite; op++ {
 		for of := range rightNames {
-			all = append(all, right{op, of})
+			all = append(all, permission{op, of})
 		}
 	}
-	slices.SortFunc(all, func(a, b right) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(all, func(a, b permission) int { return strings.Compare(a.String(), b.String()) })
 	return all
 }
 
 // aclCase is a request and the alternative sets of permissions that allow it.
 type aclCase struct {
 	request protocol.Message
-	takes   [][]right
+	takes   [][]permission
 }
 
 func everyRequest(t testing.TB) map[protocol.API]aclCase {
-	topic := func(op catalog.Operation) right { return right{op, catalog.ResourceTopic} }
-	group := func(op catalog.Operation) right { return right{op, catalog.ResourceGroup} }
-	cluster := func(op catalog.Operation) right { return right{op, catalog.ResourceCluster} }
-	transaction := func(op catalog.Operation) right { return right{op, catalog.ResourceTransactionalID} }
-	one := func(all ...right) [][]right { return [][]right{all} }
+	topic := func(op catalog.Operation) permission { return permission{op, catalog.ResourceTopic} }
+	group := func(op catalog.Operation) permission { return permission{op, catalog.ResourceGroup} }
+	cluster := func(op catalog.Operation) permission { return permission{op, catalog.ResourceCluster} }
+	transaction := func(op catalog.Operation) permission { return permission{op, catalog.ResourceTransactionalID} }
+	one := func(all ...permission) [][]permission { return [][]permission{all} }
 	const read, write, describe, alter, remove = catalog.OperationRead, catalog.OperationWrite, catalog.OperationDescribe, catalog.OperationAlter, catalog.OperationDelete
 	offset := []protocol.GroupPartitions{{Topic: "orders", Partitions: []int32{0}}}
 	orders, worker := []string{"orders"}, one(group(read), topic(read))
@@ -79,7 +79,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIDismissNode:          {&protocol.DismissNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIPlanMoves:            {&protocol.PlanMovesRequest{}, one(cluster(describe))},
 		protocol.APIClusterSettings:      {&protocol.ClusterSettingsRequest{}, one(cluster(catalog.OperationDescribeConfigs))},
-		protocol.APICreateTopic:          {&protocol.CreateTopicRequest{Topic: "orders", Partitions: 1}, [][]right{{topic(catalog.OperationCreate)}, {cluster(catalog.OperationCreate)}}},
+		protocol.APICreateTopic:          {&protocol.CreateTopicRequest{Topic: "orders", Partitions: 1}, [][]permission{{topic(catalog.OperationCreate)}, {cluster(catalog.OperationCreate)}}},
 		protocol.APIDeleteTopic:          {&protocol.DeleteTopicRequest{Topic: "orders"}, one(topic(remove))},
 		protocol.APIDescribeTopic:        {&protocol.DescribeTopicRequest{Topic: "orders"}, one(topic(describe))},
 		protocol.APIAlterTopic:           {&protocol.AlterTopicRequest{Topic: "orders"}, one(topic(catalog.OperationAlterConfigs))},
@@ -88,7 +88,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIAssignReplicas:       {&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{testNode}, If: -1}, one(cluster(alter))},
 		protocol.APIRecoverPartition:     {&protocol.RecoverPartitionRequest{Topic: "orders", AcceptLoss: true}, one(cluster(alter))},
 		protocol.APICompareReplicas:      {&protocol.CompareReplicasRequest{Topic: "orders"}, one(cluster(describe))},
-		protocol.APIInitProducer:         {&protocol.InitProducerRequest{}, [][]right{{topic(write)}, {cluster(catalog.OperationIdempotentWrite)}}},
+		protocol.APIInitProducer:         {&protocol.InitProducerRequest{}, [][]permission{{topic(write)}, {cluster(catalog.OperationIdempotentWrite)}}},
 		protocol.APIProduce:              {produceTo("orders", 0, batchOf(t, "v", 1, testStart)), one(topic(write))},
 		protocol.APIFetch:                {fetchOf("orders", 0, 0), one(topic(read))},
 		protocol.APIListOffsets:          {&protocol.ListOffsetsRequest{Partitions: []protocol.OffsetPartition{{Topic: "orders"}}}, one(topic(describe))},
@@ -98,7 +98,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APICommitOffsets:        {&protocol.CommitOffsetsRequest{Group: "team", Offsets: []protocol.OffsetCommit{{Topic: "orders"}}}, one(group(read), topic(read))},
 		protocol.APIGroupOffsets:         {&protocol.GroupOffsetsRequest{Group: "team", Partitions: offset}, one(group(describe), topic(describe))},
 		protocol.APIDescribeGroup:        {&protocol.DescribeGroupRequest{Group: "team"}, one(group(describe))},
-		protocol.APIListGroups:           {&protocol.ListGroupsRequest{}, [][]right{{group(describe)}, {cluster(describe)}}},
+		protocol.APIListGroups:           {&protocol.ListGroupsRequest{}, [][]permission{{group(describe)}, {cluster(describe)}}},
 		protocol.APIGroupLag:             {&protocol.GroupLagRequest{}, one(group(describe))},
 		protocol.APIDeleteGroup:          {&protocol.DeleteGroupRequest{Group: "team"}, one(group(remove))},
 		protocol.APIDeleteGroupOffsets:   {&protocol.DeleteGroupOffsetsRequest{Group: "team", Partitions: offset}, one(group(remove), topic(read))},
@@ -130,7 +130,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIAcknowledge:   {&protocol.AcknowledgeRequest{Queue: "team", Acks: []protocol.Ack{ack}}, worker},
 		protocol.APICreateQueue:   {&protocol.CreateQueueRequest{Queue: "team", Topics: orders}, worker},
 		protocol.APIAlterQueue:    {&protocol.AlterQueueRequest{Queue: "team", AddTopics: orders}, one(group(catalog.OperationAlterConfigs), topic(read))},
-		protocol.APIListQueues:    {&protocol.ListQueuesRequest{}, [][]right{{group(describe)}, {cluster(describe)}}},
+		protocol.APIListQueues:    {&protocol.ListQueuesRequest{}, [][]permission{{group(describe)}, {cluster(describe)}}},
 		protocol.APIDescribeQueue: {&protocol.DescribeQueueRequest{Queue: "team"}, one(group(describe))},
 		protocol.APIResetQueue:    {&protocol.ResetQueueRequest{Queue: "team", Topic: "orders"}, worker},
 		protocol.APIRedriveQueue:  {&protocol.RedriveQueueRequest{Queue: "team"}, one(group(read))},
@@ -167,7 +167,7 @@ func (b groupBroker) Transact(q transactions.Request, done func(transactions.Ans
 }
 
 // newClientWith returns a session of the user ann, with exactly these permissions.
-func newClientWith(t testing.TB, b *fakeBroker, rights ...right) *sessionClient {
+func newClientWith(t testing.TB, b *fakeBroker, rights ...permission) *sessionClient {
 	var rules []catalog.Rule
 	for _, r := range rights {
 		rules = append(rules, r.rule())
@@ -183,34 +183,37 @@ func newClientWith(t testing.TB, b *fakeBroker, rights ...right) *sessionClient 
 	return c
 }
 
-// TestEveryRequestTakesItsRights walks every API with no rule, each rule, and each pair of them.
+// TestEveryRequestTakesItsRights sends every API with no ACL, with each ACL, and with each pair of
+// them.
 func TestEveryRequestTakesItsRights(t *testing.T) {
-	requests, all := everyRequest(t), everyRight()
-	sets := [][]right{nil}
+	requests, all := everyRequest(t), everyPermission()
+	sets := [][]permission{nil}
 	for i, a := range all {
-		sets = append(sets, []right{a})
+		sets = append(sets, []permission{a})
 		for _, b := range all[:i] {
-			// Two of one kind say nothing that one does not. TestTransactionalWritesNeedTheID has the requests
-			// that need a transactional id and something else.
+			// Two ACLs for one resource type test nothing new. TestTransactionalWritesNeedTheID has
+			// the requests that need a transactional id and something else.
 			if a.of != b.of && a.of != catalog.ResourceTransactionalID && b.of != catalog.ResourceTransactionalID {
-				sets = append(sets, []right{a, b})
+				sets = append(sets, []permission{a, b})
 			}
 		}
 	}
 	for _, has := range sets {
 		for _, v := range protocol.Versions() {
-			ask, known := requests[v.API]
+			tc, known := requests[v.API]
 			if !known {
 				t.Fatalf("%s: this test does not know which rights it takes", v.Name)
 			}
-			want := slices.ContainsFunc(ask.takes, func(needed []right) bool {
-				return !slices.ContainsFunc(needed, func(n right) bool { return !slices.ContainsFunc(has, func(h right) bool { return h.gives(n) }) })
+			want := slices.ContainsFunc(tc.takes, func(needed []permission) bool {
+				return !slices.ContainsFunc(needed, func(n permission) bool {
+					return !slices.ContainsFunc(has, func(h permission) bool { return h.gives(n) })
+				})
 			})
 			b := newFakeBroker(t, topic("orders", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
 			b.apply(catalog.OpenQueue{Name: "team"})
 			c := newClientWith(t, b, has...)
-			a := c.roundTrip(ask.request)
+			a := c.roundTrip(tc.request)
 			codes := []protocol.Code{}
 			if a.err != nil {
 				codes = append(codes, a.err.Code)
@@ -237,7 +240,7 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 	}
 }
 
-// TestForbiddenLooksUnknown compares what is told of a topic that is there with what is told of one that is not.
+// A client without permission gets the same error whether or not the topic exists.
 func TestForbiddenLooksUnknown(t *testing.T) {
 	for _, m := range requestsNaming(t, "orders") {
 		b, none := newFakeBroker(t, topic("orders", 1)), newFakeBroker(t)
@@ -248,7 +251,7 @@ func TestForbiddenLooksUnknown(t *testing.T) {
 	}
 	b := newFakeBroker(t, topic("orders", 1), topic("secret", 1))
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	all := as[*protocol.MetadataResponse](t, newClientWith(t, b, right{catalog.OperationRead, catalog.ResourceTopic}).roundTrip(&protocol.MetadataRequest{}))
+	all := as[*protocol.MetadataResponse](t, newClientWith(t, b, permission{catalog.OperationRead, catalog.ResourceTopic}).roundTrip(&protocol.MetadataRequest{}))
 	if len(all.Topics) != 1 || all.Topics[0].Topic != "orders" {
 		t.Errorf("all topics are %v", all.Topics)
 	}
@@ -257,7 +260,7 @@ func TestForbiddenLooksUnknown(t *testing.T) {
 // needed describes the permissions that a request requires.
 func needed(n access.Needs) string {
 	var all []string
-	for _, one := range []right{{n.Topic, catalog.ResourceTopic}, {n.Group, catalog.ResourceGroup}, {n.Cluster, catalog.ResourceCluster},
+	for _, one := range []permission{{n.Topic, catalog.ResourceTopic}, {n.Group, catalog.ResourceGroup}, {n.Cluster, catalog.ResourceCluster},
 		{n.Transaction, catalog.ResourceTransactionalID}} {
 		if one.op != 0 {
 			all = append(all, one.String())
@@ -273,7 +276,7 @@ func needed(n access.Needs) string {
 	return words
 }
 
-// TestPageTellsRights holds the page of the protocol to the rows.
+// The table of permissions in PROTOCOL.md must match the rows.
 func TestPageTellsRights(t *testing.T) {
 	page, err := os.ReadFile("../docs/PROTOCOL.md")
 	if err != nil {
@@ -295,17 +298,17 @@ func TestPageTellsRights(t *testing.T) {
 	}
 }
 
-// TestRightsUnheardOf: a right that was given through another broker a moment ago counts here, too.
+// An ACL that was just created through another broker applies here too.
 func TestRightsUnheardOf(t *testing.T) {
 	var given catalog.PutRules
-	for _, r := range everyRight() {
+	for _, r := range everyPermission() {
 		given.Rules = append(given.Rules, r.rule())
 	}
 	for _, m := range append(requestsNaming(t, "orders"), &protocol.DescribeGroupRequest{Group: "team"}) {
 		b := newFakeBroker(t, topic("orders", 1))
 		b.apply(catalog.Raise{Level: catalog.NewestLevel})
 		c := newClientWith(t, b)
-		b.unheard = []catalog.Command{given}
+		b.unapplied = []catalog.Command{given}
 		if e := errorIn(c.roundTrip(m)); codeOf(e) == protocol.CodeNotAuthorized || b.refreshes != 1 {
 			t.Errorf("%v: %v after %d refreshes", m.API(), e, b.refreshes)
 		}

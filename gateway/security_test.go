@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Of a password nothing is told again but how to log in with it.
+// Listing users reveals only the mechanisms and iterations of their credentials.
 func TestUsersAreMadeAndDeleted(t *testing.T) {
 	b := newFakeBroker(t)
 	c := newSessionClient(t, b, Limits{})

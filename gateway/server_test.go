@@ -116,7 +116,7 @@ func TestServerOverTCP(t *testing.T) {
 	if len(got) != 1 || !bytes.Equal(got[0][16:], large[16:]) {
 		t.Errorf("%d batches came back, or another one", len(got))
 	}
-	// A client that ends its side still gets the answers to what it sent.
+	// A client that closes its side still gets the responses to what it sent.
 	l.send(&protocol.PingRequest{})
 	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
@@ -136,7 +136,7 @@ func TestServerOverTCP(t *testing.T) {
 	}
 }
 
-// What is wrong with one connection is told there, ends it, and touches no other.
+// An invalid frame gets an error and closes its connection, but affects no other.
 func TestGarbageEndsItsOwnConnection(t *testing.T) {
 	_, dial := serve(t, newFakeBroker(t), Limits{})
 	healthy := dial().hello()
@@ -176,7 +176,7 @@ func TestGarbageEndsItsOwnConnection(t *testing.T) {
 	}
 }
 
-// Above the limit of unanswered requests the socket is not read, and it is again when answers leave.
+// At the limit of outstanding requests the socket is not read, until responses have been sent.
 func TestInflightRequestsHoldBackTheSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := produceTo("a", 0, batchOf(t, "v", 1, testStart))
@@ -191,7 +191,7 @@ func TestInflightRequestsHoldBackTheSocket(t *testing.T) {
 					l.send(r)
 				}
 			}()
-			// The broker gets two, and however long it takes, no third.
+			// The broker gets two, and no third however long it takes.
 			synctest.Wait()
 			if n := len(b.seen()); n != 2 {
 				t.Fatalf("%+v: the broker has %d requests", limits, n)
@@ -209,7 +209,7 @@ func TestInflightRequestsHoldBackTheSocket(t *testing.T) {
 	})
 }
 
-// Close answers everything that was read, gives up what waits, and ends the connections.
+// Close responds to every request that was read, ends all waits, and closes the connections.
 func TestCloseDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
@@ -245,7 +245,7 @@ func TestCloseDrains(t *testing.T) {
 	})
 }
 
-// When the time for draining is over, connections are cut, whatever is unanswered.
+// When its context ends, Close aborts connections that still have outstanding requests.
 func TestCloseCutsWhenItsContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
@@ -265,7 +265,8 @@ func TestCloseCutsWhenItsContextEnds(t *testing.T) {
 	})
 }
 
-// A client that says nothing, nothing more, or half a frame is told which time is over, and let go.
+// A client that sends nothing, goes idle or stops in a frame gets an error that names the timeout,
+// and is disconnected.
 func TestSilentClientsAreLetGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
@@ -337,7 +338,7 @@ func TestASlowGreetingIsLetGo(t *testing.T) {
 	})
 }
 
-// While the broker owes an answer, the client is not idle.
+// A client is not idle while it waits for a response.
 func TestAClientThatWaitsIsNotIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
@@ -363,7 +364,7 @@ func TestAClientThatWaitsIsNotIdle(t *testing.T) {
 	})
 }
 
-// A client that does not read its answers loses its connection, not the broker its memory.
+// A client that does not read its responses is disconnected.
 func TestAClientThatDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t)
@@ -374,7 +375,7 @@ func TestAClientThatDoesNotRead(t *testing.T) {
 	})
 }
 
-// A client that leaves is forgotten at once, though its fetch could wait for long.
+// A closed connection is released at once, even if its fetch could still wait.
 func TestAClientThatLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
@@ -399,7 +400,7 @@ func (disconnections) TurnedAway()       {}
 func (disconnections) Received(int)      {}
 func (disconnections) Answered(Answered) {}
 
-// The last word reaches the client even if the server has not read all that the client wrote.
+// The last reply reaches the client even if the server has not read all that the client wrote.
 func TestTheLastReplyIsNotOvertakenByAReset(t *testing.T) {
 	s, _ := serve(t, newFakeBroker(t), Limits{})
 	closed := make(disconnections)
@@ -429,7 +430,8 @@ func TestTheLastReplyIsNotOvertakenByAReset(t *testing.T) {
 	}
 }
 
-// As many as may be are served; one more is told which limit was met, and closed; a place that is free is given away.
+// A connection beyond the limit gets an error that names the limit, and is closed. A slot that
+// becomes free is reused.
 func TestConnectionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for limit, limits := range map[string]Limits{

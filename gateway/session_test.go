@@ -35,7 +35,7 @@ func TestTheFirstRequestIsHello(t *testing.T) {
 	}
 }
 
-// Before Hello a frame is small, afterwards it may be as long as the limits say.
+// Frames are limited to HelloFrameBytes before Hello, and to FrameBytes after it.
 func TestFramesBeforeHelloAreSmall(t *testing.T) {
 	c := newClientWithoutHello(t, newFakeBroker(t), Limits{FrameBytes: 100_000})
 	long := &protocol.HelloRequest{Client: strings.Repeat("x", protocol.HelloFrameBytes)}
@@ -52,14 +52,15 @@ func TestFramesBeforeHelloAreSmall(t *testing.T) {
 	}
 }
 
-// A request that cannot be carried out is answered, and the session goes on; one that is no request ends it.
+// An invalid request gets an error, and the session continues. A frame that is not a request ends
+// it.
 func TestRefusals(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		payload string // [api, version, correlation, body] by hand
-		code    protocol.Code
-		says    string // part of the message
-		ends    bool
+		name     string
+		payload  string // [api, version, correlation, body] by hand
+		code     protocol.Code
+		wantText string // part of the message
+		ends     bool
 	}{
 		{"unknown API", "\x94\xcd\x03\xe7\x01\x00\x80", protocol.CodeUnknownAPI, "999", false},
 		{"version 0", "\x94\x02\x00\x00\x80", protocol.CodeUnsupportedVersion, "supports versions 1 to 1", false},
@@ -77,31 +78,32 @@ func TestRefusals(t *testing.T) {
 		{"too deep", "\x94\x02\x01\x00" + strings.Repeat("\x91", 8) + "\x01", protocol.CodeMalformed, "deeper", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			talk := newSessionClient(t, newFakeBroker(t, topic("a", 2)), Limits{})
-			before := len(talk.order)
+			client := newSessionClient(t, newFakeBroker(t, topic("a", 2)), Limits{})
+			before := len(client.order)
 			var got *protocol.Error
-			talk.session.send = func(r Reply) {
+			client.session.send = func(r Reply) {
 				header, _, err := protocol.ParseResponse(r.Frame().Payload())
 				if err != nil {
 					t.Error(err)
 				}
-				talk.order, got = append(talk.order, 0), header.Err
+				client.order, got = append(client.order, 0), header.Err
 			}
-			_, err := talk.session.Receive([]byte(c.payload))
+			_, err := client.session.Receive([]byte(c.payload))
 			if (err != nil) != c.ends {
 				t.Errorf("session ends: %v", err)
 			}
-			if len(talk.order) != before+1 {
-				t.Errorf("%d replies, want 1", len(talk.order)-before)
+			if len(client.order) != before+1 {
+				t.Errorf("%d replies, want 1", len(client.order)-before)
 			}
-			if codeOf(got) != c.code || (got != nil && !strings.Contains(got.Message, c.says)) {
-				t.Errorf("got %v, want %v with %q", got, c.code, c.says)
+			if codeOf(got) != c.code || (got != nil && !strings.Contains(got.Message, c.wantText)) {
+				t.Errorf("got %v, want %v with %q", got, c.code, c.wantText)
 			}
 		})
 	}
 }
 
-// FuzzReceive throws bytes at a session that has said hello: it never panics, and every frame gets exactly one reply.
+// FuzzReceive sends arbitrary bytes after Hello. The session must not panic, and every frame must
+// get exactly one reply.
 func FuzzReceive(f *testing.F) {
 	for _, m := range []protocol.Message{
 		&protocol.PingRequest{}, &protocol.MetadataRequest{Topics: []string{"a"}}, &protocol.DescribeClusterRequest{},

@@ -26,7 +26,8 @@ func (b takingBroker) Produce(p id.Partition, r partitions.Produce, done func(pa
 	})
 }
 
-// The log tells of a request that took long where its time went, once a second at most, and of no fetch that only waited for records.
+// A slow request is logged with its stages, at most once a second. A fetch that only waited for
+// records is not.
 func TestSlowRequestsAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 8))

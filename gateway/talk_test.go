@@ -18,11 +18,11 @@ type sessionClient struct {
 	mu      sync.Mutex
 	next    uint64
 	answers map[uint64]decodedReply
-	order   []uint64 // correlations, as they were answered
+	order   []uint64 // correlations, in the order of their replies
 }
 
 type decodedReply struct {
-	message protocol.Message // nil after a refusal
+	message protocol.Message // nil after an error
 	err     *protocol.Error
 	frame   int // its size
 }

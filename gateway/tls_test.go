@@ -64,16 +64,16 @@ type secured struct {
 	t      testing.TB
 	from   *port
 	trusts *tls.Config
-	log    bytes.Buffer // read it only where nothing goes on
+	log    bytes.Buffer // read it only while the server is idle
 }
 
-func secure(t testing.TB, b Broker, limits Limits, plain bool, language exchange.Protocol) *secured {
+func secure(t testing.TB, b Broker, limits Limits, plain bool, proto exchange.Protocol) *secured {
 	s := &secured{t: t}
 	s.Server, _ = serve(t, b, limits)
 	s.Server.log = slog.New(slog.NewTextHandler(&s.log, nil))
 	config := serverTLS(t)
 	s.trusts = clientTLS(config)
-	s.from = s.portOf(Listener{Language: language, Encryption: Encryption{TLS: config, Plain: plain}})
+	s.from = s.portOf(Listener{Language: proto, Encryption: Encryption{TLS: config, Plain: plain}})
 	return s
 }
 
@@ -92,14 +92,14 @@ func (s *secured) dial() *wireClient {
 	return l
 }
 
-// greet sends Hello to a server that may not read it.
-func (l *wireClient) greet() {
+// sendHello sends Hello to a server that may not read it.
+func (l *wireClient) sendHello() {
 	go func() {
 		_, _ = l.conn.Write(wire(protocol.EncodeRequest(correlation(1, protocol.APIHello), &protocol.HelloRequest{Client: "late"})))
 	}()
 }
 
-// A client gets through TLS what others get without, large frames and the answers after its own end included.
+// TLS carries large frames, and the responses that follow the client's CloseWrite.
 func TestServerOverTLS(t *testing.T) {
 	s, _ := serve(t, newFakeBroker(t, topic("a", 1)), Limits{})
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -145,11 +145,11 @@ func TestServerOverTLS(t *testing.T) {
 // protocol has one, and no bytes otherwise.
 func TestTheFirstByteTells(t *testing.T) {
 	for _, c := range []struct {
-		name     string
-		plain    bool
-		language exchange.Protocol
-		code     protocol.Code // that ends a client without TLS; 0: none does
-		bytes    bool          // there are any
+		name  string
+		plain bool
+		proto exchange.Protocol
+		code  protocol.Code // the last response to a plaintext client; 0 if there is none
+		bytes bool          // a plaintext client receives any bytes
 	}{
 		{"both are taken", true, nativeProtocol{}, 0, true},
 		{"only TLS", false, nativeProtocol{}, protocol.CodeTLSRequired, true},
@@ -157,10 +157,10 @@ func TestTheFirstByteTells(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := secure(t, newFakeBroker(t), Limits{}, c.plain, c.language)
+				s := secure(t, newFakeBroker(t), Limits{}, c.plain, c.proto)
 				encrypted := s.dial().hello()
 				l := s.plain()
-				l.greet()
+				l.sendHello()
 				if !c.bytes {
 					if rest, err := io.ReadAll(l.conn); len(rest) > 0 || err != nil {
 						t.Errorf("got %q, %v", rest, err)
@@ -183,7 +183,7 @@ func TestTheFirstByteTells(t *testing.T) {
 	}
 }
 
-// Clients that begin a handshake and do not go on neither hold up others nor stay.
+// Stalled handshakes delay no other client, and time out.
 func TestStalledHandshakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := secure(t, newFakeBroker(t), Limits{HandshakeTime: time.Second}, false, nil)
@@ -195,7 +195,7 @@ func TestStalledHandshakes(t *testing.T) {
 			}
 			stalled = append(stalled, l)
 		}
-		stalled = append(stalled, s.plain()) // says nothing at all
+		stalled = append(stalled, s.plain()) // sends nothing
 		began := time.Now()
 		s.dial().hello().conn.Close()
 		if took := time.Since(began); took >= time.Second {
@@ -217,7 +217,7 @@ func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 		for _, plain := range []bool{true, false} {
 			s := secure(t, newFakeBroker(t), Limits{}, plain, nil)
 			mute, l := s.plain(), s.plain()
-			synctest.Wait() // until both are listened to
+			synctest.Wait() // until the server reads from both
 			mute.conn.Close()
 			if _, err := l.conn.Write([]byte{tlsFirstByte, 3, 1}); err != nil {
 				t.Fatal(err)
@@ -231,7 +231,7 @@ func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 	})
 }
 
-// Close ends connections that shake hands, and answers what was asked over those that have.
+// Close ends connections that are in their handshake, and responds to the requests of the others.
 func TestCloseDrainsTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
@@ -257,14 +257,14 @@ func TestCloseDrainsTLS(t *testing.T) {
 	})
 }
 
-// A client that is turned away reads why, whether it speaks TLS or not.
+// A rejected client receives the reason, with or without TLS.
 func TestTurnedAwayOverTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := secure(t, newFakeBroker(t), Limits{Connections: 1, ConnectionsPerAddress: 1}, true, nil)
 		served := s.dial().hello()
 		for _, dial := range []func() *wireClient{s.dial, s.plain} {
 			l := dial()
-			l.greet()
+			l.sendHello()
 			if _, a := l.receive(); codeOf(a.err) != protocol.CodeThrottled {
 				t.Errorf("got %v", a.err)
 			}

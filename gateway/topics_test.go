@@ -70,7 +70,7 @@ func TestATopicsLife(t *testing.T) {
 	}
 }
 
-// Partitions are added, never taken away, and only where every broker understands that.
+// Partitions can be added within the limits, but not removed.
 func TestAddPartitions(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
 	c := newSessionClient(t, b, Limits{TopicPartitions: 8, Partitions: 10})
@@ -105,7 +105,7 @@ func TestAddPartitions(t *testing.T) {
 	}
 }
 
-// What the catalog would refuse is refused before it is proposed, and what it does refuse reaches the client.
+// Invalid requests are rejected without a proposal, and the catalog's own errors reach the client.
 func TestTopicsAreRefused(t *testing.T) {
 	b := newFakeBroker(t)
 	c := newSessionClient(t, b, Limits{})
@@ -199,7 +199,7 @@ func TestListOffsets(t *testing.T) {
 	}
 }
 
-// A response that no frame holds is refused, and the client told what to do.
+// A response that exceeds the frame limit is replaced by an error.
 func TestResponsesAreBoundedByFrames(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("a", 1000)), Limits{FrameBytes: 20_000})
 	a := c.roundTrip(&protocol.MetadataRequest{})
@@ -208,7 +208,7 @@ func TestResponsesAreBoundedByFrames(t *testing.T) {
 	}
 }
 
-// The configured limits on topics are met before the catalog's own.
+// The broker's configured limits on topics and partitions apply, although the catalog's are higher.
 func TestTopicsAreBounded(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("a", 2)), Limits{Topics: 3, TopicPartitions: 4, Partitions: 8})
 	create := func(name string, partitions int32) protocol.Code {
@@ -225,7 +225,7 @@ func TestTopicsAreBounded(t *testing.T) {
 		{"too-much", 3, protocol.CodeTooManyTopics},
 		{"c", 2, 0},
 		{"fourth", 1, protocol.CodeTooManyTopics},
-		{"b", 1, protocol.CodeTopicExists}, // what is there stays TOPIC_EXISTS: a script may rely on it
+		{"b", 1, protocol.CodeTopicExists}, // an existing topic still gets TOPIC_EXISTS, because scripts may rely on that
 	} {
 		if got := create(step.name, step.partitions); got != step.want {
 			t.Errorf("topic %.20s with %d partitions: %v, want %v", step.name, step.partitions, got, step.want)

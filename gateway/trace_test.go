@@ -19,7 +19,8 @@ type spanRecorder struct{ spans []Span }
 
 func (s *spanRecorder) Trace(one Span) { s.spans = append(s.spans, one) }
 
-// A request that brings a trace context has a span, from its first byte until the client has taken the answer; no other has one.
+// Only a request with a trace context gets a span. It lasts from the request's first byte until the
+// response is written.
 func TestTracedRequestsHaveSpans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 8))
@@ -30,7 +31,7 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		tracer := &spanRecorder{}
 		server.TellSpans(tracer)
 		client := dial().hello()
-		ask := func(m protocol.Message, traceparent string) {
+		send := func(m protocol.Message, traceparent string) {
 			t.Helper()
 			frame := wire(protocol.EncodeTracedRequest(1, correlation(9, m.API()), m, traceparent))
 			b.hold()
@@ -49,7 +50,7 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 		}
 		produce := produceTo("orders", 7, batchOf(t, "v", 1, testStart))
 		began := time.Now()
-		ask(produce, traceparent)
+		send(produce, traceparent)
 		if len(tracer.spans) != 1 {
 			t.Fatalf("%d spans of one request", len(tracer.spans))
 		}
@@ -65,19 +66,20 @@ func TestTracedRequestsHaveSpans(t *testing.T) {
 			t.Errorf("the log does not tell the trace: %s", log.String())
 		}
 		log.Reset()
-		ask(produce, "")
-		ask(produce, traceparent[1:])
+		send(produce, "")
+		send(produce, traceparent[1:])
 		if len(tracer.spans) != 1 || strings.Contains(log.String(), "trace=") {
 			t.Errorf("a request without a trace context has a span: %+v; %s", tracer.spans[1:], log.String())
 		}
-		ask(produceTo("orders", 99, batchOf(t, "v", 1, testStart)), traceparent)
+		send(produceTo("orders", 99, batchOf(t, "v", 1, testStart)), traceparent)
 		if errors := tracer.spans[len(tracer.spans)-1].Errors; len(errors) != 1 || errors[0] != protocol.CodeUnknownTopic {
 			t.Errorf("the span of a refused produce has the errors %v", errors)
 		}
 	})
 }
 
-// A partition of this broker took the request while it was here, however long the machine paused between the two clocks that are read for it.
+// Span.Taken stays within the request's lifetime, however long the machine paused between reading
+// the two clocks.
 func TestRequestsAreTakenWhileTheyAreHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("orders", 1))

@@ -125,7 +125,7 @@ func TestTransactionsNeedTheirLevel(t *testing.T) {
 		if e := c.roundTrip(req).err; codeOf(e) != protocol.CodeUpgradeNeeded || len(b.calls) > 0 {
 			t.Errorf("%v below the level: %v after %v", req.API(), e, b.calls)
 		}
-		b.unheard = []catalog.Command{catalog.Raise{Level: catalog.Transactions}}
+		b.unapplied = []catalog.Command{catalog.Raise{Level: catalog.Transactions}}
 		if e := c.roundTrip(req).err; codeOf(e) == protocol.CodeUpgradeNeeded {
 			t.Errorf("%v just after the level has risen: %v", req.API(), e)
 		}
@@ -133,14 +133,14 @@ func TestTransactionsNeedTheirLevel(t *testing.T) {
 }
 
 func TestTransactionalWritesNeedTheID(t *testing.T) {
-	others := []right{{catalog.OperationAll, catalog.ResourceTopic}, {catalog.OperationAll, catalog.ResourceGroup}}
+	others := []permission{{catalog.OperationAll, catalog.ResourceTopic}, {catalog.OperationAll, catalog.ResourceGroup}}
 	for op, want := range map[catalog.Operation]protocol.Code{
 		catalog.OperationDescribe: protocol.CodeNotAuthorized, catalog.OperationWrite: 0,
 	} {
 		for _, req := range []protocol.Message{transactionalProduce(t), transactionalCommit()} {
 			b := newFakeBroker(t, topic("orders", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
-			c := newClientWith(t, b, append(others, right{op, catalog.ResourceTransactionalID})...)
+			c := newClientWith(t, b, append(others, permission{op, catalog.ResourceTransactionalID})...)
 			if e := c.roundTrip(req).err; codeOf(e) != want {
 				t.Errorf("%v with %v: %v, want %v", req.API(), op, e, want)
 			}
@@ -285,8 +285,8 @@ func TestAbortPartitionTransaction(t *testing.T) {
 }
 
 func TestDescribeTopicHidesTheTransactionalID(t *testing.T) {
-	describeTopic := right{catalog.OperationDescribe, catalog.ResourceTopic}
-	for want, rights := range map[string][]right{
+	describeTopic := permission{catalog.OperationDescribe, catalog.ResourceTopic}
+	for want, rights := range map[string][]permission{
 		"": {describeTopic}, "copier": {describeTopic, {catalog.OperationDescribe, catalog.ResourceTransactionalID}},
 	} {
 		b := newCoordinating(t)

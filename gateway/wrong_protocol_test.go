@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestForeignProtocolsAreNamed has clients come again and again that were told to use TLS, or HTTP: they see a closed connection and nothing
-// else, so the log has to say it, of each protocol once in a while.
+// TLS and HTTP clients see only a closed connection, so the broker logs them, once per protocol and
+// warnEvery.
 func TestForeignProtocolsAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -39,7 +39,7 @@ func TestForeignProtocolsAreNamed(t *testing.T) {
 			come(get)
 		}
 		expect(1, 1)
-		<-time.After(warnEvery) // by the clock of the story
+		<-time.After(warnEvery) // on the fake clock
 		come(hello)
 		expect(2, 1)
 		if !strings.Contains(log.String(), "clients=3") {

@@ -112,7 +112,7 @@ type partState struct {
 //  3. Partitions that report records get an OpAcquire, while budget is left.
 //
 // No call begins after the first records have arrived. The request completes when its writes have
-// answered, or have stalled; it never waits for an OpAwait then. Records that arrive too late, or
+// finished, or have stalled; it never waits for an OpAwait then. Records that arrive too late, or
 // that exceed the budget because a stalled call's share was given away, are returned.
 //
 // The broker is never called under mu, because it may complete before it returns.

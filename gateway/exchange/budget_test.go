@@ -54,8 +54,8 @@ func TestBudgetIsFair(t *testing.T) {
 	})
 }
 
-// Frames that hold a part and wait for the rest finish one after the other, though the budget is too small for any two; the
-// budget is overdrawn by one of them at a time.
+// Partly read frames finish one after the other, although no two fit into the budget. Only one at a
+// time exceeds it.
 func TestBudgetDoesNotLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(100)

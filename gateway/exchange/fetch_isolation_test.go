@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// scriptedBroker answers each read with the result of a function, and records the requests.
+// scriptedBroker responds to each read with the result of a function, and records the requests.
 type scriptedBroker struct {
 	Broker
 	resp     func(partitions.Fetch) partitions.FetchAnswer

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// endlessBroker answers every read of a partition with one batch of that partition's.
+// endlessBroker responds to every read with the partition's batch.
 type endlessBroker struct {
 	Broker
 	state   *catalog.State

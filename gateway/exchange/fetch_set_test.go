@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// watchedBroker is a Watcher on one goroutine. Each record is a batch. Answers are made at once and
-// delivered by settle, so they can be outdated when they arrive.
+// watchedBroker is a Watcher on one goroutine. Each record is a batch. Responses are built at once
+// and delivered by settle, so they can be outdated when they arrive.
 type watchedBroker struct {
 	Broker
 	record    []byte
@@ -290,7 +290,7 @@ func TestFullResponsesTakeTurns(t *testing.T) {
 		}
 		c := newTestConsumer(t, b, withSet)
 		c.request.MaxBytes = 1 << 20
-		c.fetch(0) // learns the size of answers
+		c.fetch(0) // learns the size of responses
 		b.settle()
 		b.read = 0
 		for range 6 {
@@ -320,7 +320,7 @@ func TestFetchEndsTheSetsPreviousFetch(t *testing.T) {
 	c.close()
 }
 
-// The late answer to a fetch that was replaced stops the long poll on which its successor rests.
+// The late response to a fetch that was replaced stops the long poll on which its successor rests.
 func TestLateAnswerWakesTheNextFetch(t *testing.T) {
 	b := newWatchedBroker(t, 1, true, 1)
 	c := newTestConsumer(t, b, true)
@@ -331,7 +331,7 @@ func TestLateAnswerWakesTheNextFetch(t *testing.T) {
 	r := c.request
 	r.Hold, r.Until = c.parking.shared.Bytes.Hold(), time.Second
 	Start(b, c.parking, r, func(*Fetch, error) {})
-	b.produce(0)        // answers the poll
+	b.produce(0)        // completes the poll
 	b.pass(time.Second) // the fetch asks the leader to confirm that there is nothing
 	c.fetch(time.Second)
 	b.deliver(1)
@@ -341,8 +341,8 @@ func TestLateAnswerWakesTheNextFetch(t *testing.T) {
 	}
 }
 
-// Whatever the order of records, answers, timeouts and leader changes, a fetch never keeps waiting
-// once it could have MinBytes.
+// Whatever the order of records, responses, timeouts and leader changes, a fetch never keeps
+// waiting once it could have MinBytes.
 func TestNoWakeUpIsLost(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -23,10 +23,10 @@ func TestDefaultsAreComplete(t *testing.T) {
 	}
 }
 
-// Every field of Limits reaches a client of its own: one more of it is told in Hello.
+// Changing any field of Limits changes exactly one limit in the Hello response.
 func TestEveryLimitIsTold(t *testing.T) {
 	base := Limits{}.WithDefaults()
-	base.FetchBytes = 1000 // not the most, so that it can change alone
+	base.FetchBytes = 1000 // below the maximum, so that it can change alone
 	for i := range reflect.TypeOf(base).NumField() {
 		l := base
 		field := reflect.ValueOf(&l).Elem().Field(i)

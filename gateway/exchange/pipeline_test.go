@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// modelLeader is a broker with one partition. It answers when the test runs its events.
+// modelLeader is a broker with one partition. It responds when the test runs its events.
 type modelLeader struct {
 	Broker
 	now         time.Duration
@@ -68,8 +68,8 @@ func appendValue(t *testing.T, p *Pipeline, a Append, value byte, results map[by
 	p.Append(a)
 }
 
-// Whatever is refused, and in whatever order the answers come, the log is in order and has no batch
-// twice, and none follows a batch that the client will retry.
+// Whatever is rejected, and in whatever order the responses come, the log is in order and has no
+// batch twice, and none follows a batch that the client will retry.
 func TestPipelineKeepsOrder(t *testing.T) {
 	const batches = 100
 	common := []error{partitions.ErrThrottled, partitions.ErrNotLeader, partitions.ErrBatchTooLarge}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A budget that is short is shared equally by clients, however many connections each of them has.
+// When memory is short, clients get equal shares, however many connections each has.
 func TestClientsGetEqualShares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const frame, frames = 1000, 20
@@ -49,7 +49,8 @@ func TestClientsGetEqualShares(t *testing.T) {
 	})
 }
 
-// A client that holds next to nothing gets a little though others have taken all and wait for more; one that holds much does not.
+// A client that holds little gets some memory even if others have taken all of it and wait for
+// more. One that holds much does not.
 func TestLittleIsSpared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(32_000)

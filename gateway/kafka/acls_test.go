@@ -16,7 +16,7 @@ import (
 type securityBroker struct{ numbered }
 
 func newAdministered(t *testing.T, level id.Level) *securityBroker {
-	b := &securityBroker{numbered{fold: catalog.NewStateMachine()}}
+	b := &securityBroker{numbered{machine: catalog.NewStateMachine()}}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 7})
 	b.apply(t, catalog.Raise{Level: level})
 	return b
@@ -26,7 +26,7 @@ func (b *securityBroker) Refresh(done func(error)) { done(nil) }
 func (b *securityBroker) Now() partitions.Moment   { return partitions.Moment{} }
 
 func (b *securityBroker) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
-	r := b.fold.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result)
+	r := b.machine.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result)
 	b.next++
 	done(r.Err)
 }
@@ -93,7 +93,7 @@ func TestACLs(t *testing.T) {
 	if len(gone) != 2 || len(gone[0].MatchingACLs) != 3 || gone[1].ErrorCode != codeInvalidRequest {
 		t.Errorf("deleted %+v", gone)
 	}
-	if left := b.fold.State().Security.Rules; len(left) != 1 || left[0].Name != "other" {
+	if left := b.machine.State().Security.Rules; len(left) != 1 || left[0].Name != "other" {
 		t.Errorf("left are %v", left)
 	}
 }
@@ -123,7 +123,7 @@ func TestScramUsers(t *testing.T) {
 	if len(result.Results) != 1 || len(result.Results[0].CredentialInfos) != 2 || result.Results[0].CredentialInfos[1].Iterations != 8192 {
 		t.Errorf("users %+v", result.Results)
 	}
-	since := b.fold.State().Security.Users.At("ann").Since
+	since := b.machine.State().Security.Users.At("ann").Since
 	codes = alter(b, []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann", Mechanism: 2}, {Name: "bob", Mechanism: 1}}, put("ann", 1, 4097))
 	if d := cmp.Diff(map[string]int16{"ann": 0, "bob": codeResourceNotFound}, codes); d != "" {
 		t.Errorf("deleted (-want +got):\n%s", d)
@@ -132,7 +132,7 @@ func TestScramUsers(t *testing.T) {
 	if challenge := sendOnce[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; challenge == nil || !strings.Contains(*challenge, "does not exist or has no password") {
 		t.Errorf("of an unknown user is said %v", orEmpty(challenge))
 	}
-	if u := b.fold.State().Security.Users.At("ann"); u.Since != since || len(u.Credentials) != 1 || u.Credentials[0].Iterations != 4097 {
+	if u := b.machine.State().Security.Users.At("ann"); u.Since != since || len(u.Credentials) != 1 || u.Credentials[0].Iterations != 4097 {
 		t.Errorf("left is %+v", u)
 	}
 	req := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "bob"}, {Name: "ann"}}}

@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// trio presents nodes 1, 2 and 3 as brokers 0, 1 and 2. Node 1 answers.
+// trio presents nodes 1, 2 and 3 as brokers 0, 1 and 2. Node 1 is this broker.
 type trio struct{ down id.Node }
 
 func (n trio) Look(exchange.Broker) View {

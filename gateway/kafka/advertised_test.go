@@ -23,7 +23,7 @@ func withMode(mode catalog.Addressing, b catalog.AdvertiseKafka) catalog.Adverti
 	return b
 }
 
-// Nodes 6, 7 and 8 have the numbers 0, 1 and 2. Node 7 answers.
+// Nodes 6, 7 and 8 have the numbers 0, 1 and 2. Node 7 is this broker.
 func TestBrokersThatClientsAreGiven(t *testing.T) {
 	type brokers = [3]catalog.AdvertiseKafka
 	const lo = "127.0.0.1"
@@ -60,7 +60,7 @@ func TestBrokersThatClientsAreGiven(t *testing.T) {
 		"upgraded, named listener":  {brokers: compose, upgraded: true, listener: "out", want: "0=localhost:11 1=localhost:12"},
 		"upgraded, two switched":    {brokers: brokers{withMode(perBroker, a), withMode(perBroker, b), c}, upgraded: true, want: "0=a:1 1=b:1"},
 	} {
-		cluster := &numbered{fold: catalog.NewStateMachine(), down: test.down}
+		cluster := &numbered{machine: catalog.NewStateMachine(), down: test.down}
 		cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
 		if test.upgraded {
 			cluster.apply(t, catalog.Raise{Level: catalog.Access})

@@ -81,9 +81,9 @@ func TestAlterTopicSettings(t *testing.T) {
 		{about: "a new setting during an upgrade", created: old, altered: old,
 			edits: []edit{setTo("compression.type", "lz4")}, err: catalog.ErrInvalidSetting},
 	} {
-		fold := catalog.NewStateMachine()
+		machine := catalog.NewStateMachine()
 		apply := func(command catalog.Command) {
-			if r := fold.Apply(fold.State().Version, catalog.Batch(command, 1)).(catalog.Result); r.Err != nil {
+			if r := machine.Apply(machine.State().Version, catalog.Batch(command, 1)).(catalog.Result); r.Err != nil {
 				t.Fatalf("%s: %v", c.about, r.Err)
 			}
 		}
@@ -93,14 +93,14 @@ func TestAlterTopicSettings(t *testing.T) {
 		if c.altered > c.created {
 			apply(catalog.Raise{Level: c.altered})
 		}
-		command, err := alteration{edits: c.edits, replace: c.replace}.topicCommand(fold.State().Topic("ab"), fold.State())
+		command, err := alteration{edits: c.edits, replace: c.replace}.topicCommand(machine.State().Topic("ab"), machine.State())
 		if !errors.Is(err, c.err) {
 			t.Errorf("%s: %v, want %v", c.about, err, c.err)
 		}
 		if err == nil && len(command.Set)+len(command.Unset) > 0 {
 			apply(command)
 		}
-		if d := cmp.Diff(c.want, fold.State().Topic("ab").Settings, cmpopts.EquateEmpty()); d != "" {
+		if d := cmp.Diff(c.want, machine.State().Topic("ab").Settings, cmpopts.EquateEmpty()); d != "" {
 			t.Errorf("%s (-want +got):\n%s", c.about, d)
 		}
 	}

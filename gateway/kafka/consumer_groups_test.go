@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestConsumerGroupHeartbeat has what a client leaves out stay as it was, and tells partitions by the ids of their topics.
+// Fields that a heartbeat omits stay unchanged, and assignments identify topics by ID.
 func TestConsumerGroupHeartbeat(t *testing.T) {
 	var received groups.Request
 	var resp groups.Answer
@@ -74,7 +74,7 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 	}
 }
 
-// TestConsumerGroupDescribe has groups of the other kind told as not there: clients then ask in the older way.
+// A classic group is reported as not found, so that clients fall back to DescribeGroups.
 func TestConsumerGroupDescribe(t *testing.T) {
 	b := newScripted(t, func(q groups.Request) groups.Answer {
 		g := groups.Group{Name: q.(*groups.Describe).Group, Kind: groups.Heartbeat, Epoch: 5, Members: []groups.Member{

@@ -28,7 +28,8 @@ type multiLeaderBroker struct{ *scripted }
 
 func (multiLeaderBroker) Leader(p id.Partition) (id.Node, id.Term) { return id.Node(p.Number % 4), 1 }
 
-// TestFindCoordinator looks for many groups: each is sent to the broker that leads its partition, or to this one.
+// A group's coordinator is the leader of its partition if that is listed, and otherwise this
+// broker.
 func TestFindCoordinator(t *testing.T) {
 	b := multiLeaderBroker{newScripted(t, nil)}
 	find := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
@@ -59,7 +60,7 @@ func TestFindCoordinator(t *testing.T) {
 	if len(seen) != 4 {
 		t.Errorf("the groups' leaders are only %v", seen)
 	}
-	// Clients end their search for a coordinator of transactions only at these.
+	// Only these codes stop clients from retrying the lookup of a transaction coordinator.
 	if a := find(2, transactionCoordinator, "a"); a.ErrorCode != 53 || a.ErrorMessage == nil {
 		t.Errorf("for transactions, in an old version: %+v", a)
 	}

@@ -11,9 +11,9 @@ import (
 )
 
 func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
-	fold, offset := catalog.NewStateMachine(), id.Offset(0)
+	machine, offset := catalog.NewStateMachine(), id.Offset(0)
 	apply := func(c catalog.Command) {
-		if r := fold.Apply(offset, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+		if r := machine.Apply(offset, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 		offset++
@@ -21,7 +21,7 @@ func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
 	apply(catalog.Bootstrap{Cluster: 1, Node: 1, At: 1})
 	apply(catalog.CreateTopic{Name: "jobs", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
 	apply(catalog.Raise{Level: catalog.Queues})
-	apply(catalog.OpenQueue{Name: "g", Topics: []id.TopicID{fold.State().Topic("jobs").ID}})
+	apply(catalog.OpenQueue{Name: "g", Topics: []id.TopicID{machine.State().Topic("jobs").ID}})
 	for _, step := range []struct {
 		op    catalog.Operation
 		topic string
@@ -31,7 +31,7 @@ func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
 			Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: step.topic, Principal: "User:ann",
 			Host: "*", Operation: step.op, Permission: catalog.PermissionAllow,
 		}}})
-		seen := exchange.CatalogView{State: fold.State(), Identity: (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})}
+		seen := exchange.CatalogView{State: machine.State(), Identity: (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})}
 		for name, value := range map[string]string{catalog.QueueDeadLetterTopic: "dead", catalog.QueueCopyRecords: "true"} {
 			command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: "g", Set: map[string]string{name: value}}
 			if err := checkDeadLetterTopic(seen, command); !errors.Is(err, step.want) {

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions"
 )
 
-// TestTopicsWithoutPartitionsAreAnswered names topics of which no partition is asked for, behind one whose partition is refused at once: the answer must
-// not leave before it has all their names.
+// The response must name topics without partitions too, even if they follow one whose partition
+// fails at once.
 func TestTopicsWithoutPartitionsAreAnswered(t *testing.T) {
 	produce := func(name string, partitions int) kmsg.ProduceRequestTopic {
 		return kmsg.ProduceRequestTopic{Topic: name, Partitions: make([]kmsg.ProduceRequestTopicPartition, partitions)}

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestFetchedBatchesAreNotCopied looks for the broker's own memory in the frame, which connections hand to writev as it is.
+// The frame, which connections pass to writev, must refer to the broker's own batches.
 func TestFetchedBatchesAreNotCopied(t *testing.T) {
 	batches := [][]byte{batchOf(t, 1), batchOf(t, 1000), batchOf(t, 10)}
 	s, shared, frames := newTestSession(instantBroker{stubBroker: newStubBroker(t, nil), batches: batches})

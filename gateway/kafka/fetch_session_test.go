@@ -47,7 +47,7 @@ func (b *leader) change(f func(*catalog.State)) {
 	b.state = &state
 }
 
-// allow grants or revokes every user's right to read the topic.
+// allow grants or revokes every user's permission to read the topic.
 func (b *leader) allow(allowed bool) {
 	rules := allowing(catalog.ResourceTopic)
 	rules[0].Principal = "User:*"

@@ -22,8 +22,8 @@ type groupClient struct {
 }
 
 // newGroupClient connects as user, or without a login if user is empty.
-func newGroupClient(t *testing.T, user string, says func(groups.Request) groups.Answer) *groupClient {
-	c := &groupClient{scripted: newScripted(t, says), t: t}
+func newGroupClient(t *testing.T, user string, script func(groups.Request) groups.Answer) *groupClient {
+	c := &groupClient{scripted: newScripted(t, script), t: t}
 	c.change(t, catalog.Raise{Level: catalog.NewestLevel})
 	c.change(t, catalog.CreateTopic{Name: "orders", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
 	c.topic = c.Catalog().Topic("orders").ID

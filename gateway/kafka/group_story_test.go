@@ -19,7 +19,7 @@ import (
 // coordinatorBroker coordinates one partition's groups, on a log that accepts every proposal.
 type coordinatorBroker struct {
 	scripted
-	fold    *groups.StateMachine
+	machine *groups.StateMachine
 	c       *groups.Coordinator
 	now     partitions.Moment
 	next    id.Offset
@@ -28,10 +28,10 @@ type coordinatorBroker struct {
 }
 
 func newCoordinated(t testing.TB) *coordinatorBroker {
-	b := &coordinatorBroker{scripted: scripted{stubBroker: newStubBroker(t, nil)}, fold: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
+	b := &coordinatorBroker{scripted: scripted{stubBroker: newStubBroker(t, nil)}, machine: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
 	b.change(t, catalog.Raise{Level: catalog.Groups})
 	b.change(t, catalog.CreateInternal{Topic: groups.TopicID, Name: groups.TopicName, Partitions: 1, Placements: catalog.PlaceOn(1, 1)})
-	b.c = groups.NewCoordinator(b.fold, groups.Limits{})
+	b.c = groups.NewCoordinator(b.machine, groups.Limits{})
 	b.c.Lead(1, b.now)
 	b.c.Know(b.state)
 	return b
@@ -53,7 +53,7 @@ func (b *coordinatorBroker) Coordinate(q groups.Request, done func(groups.Answer
 func (b *coordinatorBroker) run() {
 	for out := b.c.Outbox(); len(out.Proposals)+len(out.Answers) > 0; out = b.c.Outbox() {
 		for _, p := range out.Proposals {
-			results := b.fold.Apply(b.next, p.Batch)
+			results := b.machine.Apply(b.next, p.Batch)
 			b.next += id.Offset(len(results.([]error)))
 			b.c.Concluded(p.Number, partitions.ProduceAnswer{Result: results}, b.now)
 		}
@@ -227,7 +227,8 @@ func (c *client) end() []int16 {
 	return append(codes, receive[*kmsg.DeleteGroupsResponse](c).Groups[0].ErrorCode)
 }
 
-// TestGroupStory has two members share a topic until one leaves, in the oldest versions of all requests, and in the newest.
+// Two members share a topic until one leaves, with the oldest and with the newest versions of all
+// requests.
 func TestGroupStory(t *testing.T) {
 	for _, oldest := range []bool{true, false} {
 		t.Run(fmt.Sprint("oldest=", oldest), func(t *testing.T) {

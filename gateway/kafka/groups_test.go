@@ -22,16 +22,16 @@ type scripted struct {
 	requests []groups.Request
 	waiting  []func(groups.Answer)
 	gaveUp   int
-	says     func(groups.Request) groups.Answer // nil answers later
+	script   func(groups.Request) groups.Answer // if it returns nil, the test responds later
 }
 
-func newScripted(t testing.TB, says func(groups.Request) groups.Answer) *scripted {
-	return &scripted{stubBroker: newStubBroker(t, nil), says: says}
+func newScripted(t testing.TB, script func(groups.Request) groups.Answer) *scripted {
+	return &scripted{stubBroker: newStubBroker(t, nil), script: script}
 }
 
 func (b *scripted) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	b.requests = append(b.requests, q)
-	if a := b.says(q); a != nil {
+	if a := b.script(q); a != nil {
 		done(a)
 	} else {
 		b.waiting = append(b.waiting, done)
@@ -42,14 +42,14 @@ func (b *scripted) Coordinate(q groups.Request, done func(groups.Answer)) func()
 // change applies a command to the catalog.
 func (b *scripted) change(t testing.TB, c catalog.Command) {
 	t.Helper()
-	fold := catalog.NewStateMachine()
-	if err := fold.Restore(b.state.Snapshot()); err != nil {
+	machine := catalog.NewStateMachine()
+	if err := machine.Restore(b.state.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if r := fold.Apply(b.state.Version, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+	if r := machine.Apply(b.state.Version, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	b.state = fold.State()
+	b.state = machine.State()
 }
 
 // submit passes a request to a session.
@@ -97,8 +97,8 @@ func joinRequest(version int16, metadata int) *kmsg.JoinGroupRequest {
 	return r
 }
 
-// TestWaitingMemberHoldsLittle has a member with a large frame wait for others: what it sent is given back, answers stay in order, and the end
-// of the connection gives the wait up.
+// A JoinGroup that waits releases its large frame. Later responses stay behind it, and closing the
+// session ends the wait.
 func TestWaitingMemberHoldsLittle(t *testing.T) {
 	b := newScripted(t, func(q groups.Request) groups.Answer {
 		if _, joins := q.(*groups.ClassicJoin); joins {
@@ -137,7 +137,8 @@ func TestWaitingMemberHoldsLittle(t *testing.T) {
 	}
 }
 
-// TestTooMuchForAGroup brings more than a group may hold: no coordinator is asked, and clients do not try again.
+// A request that exceeds a group's size limit fails with a final error, without reaching a
+// coordinator.
 func TestTooMuchForAGroup(t *testing.T) {
 	b, maxBytes := newScripted(t, nil), groups.DefaultLimits.GroupBytes
 	if code := sendOnce[*kmsg.JoinGroupResponse](t, b, joinRequest(5, maxBytes)).ErrorCode; code != codeGroupFull {
@@ -153,7 +154,7 @@ func TestTooMuchForAGroup(t *testing.T) {
 	}
 }
 
-// TestJoinByVersion looks at what only some versions of JoinGroup can say.
+// TestJoinByVersion covers the behaviour that depends on the version of JoinGroup.
 func TestJoinByVersion(t *testing.T) {
 	for version := range int16(10) {
 		b := newScripted(t, func(q groups.Request) groups.Answer {
@@ -167,7 +168,7 @@ func TestJoinByVersion(t *testing.T) {
 		if a.MemberID != "new" || version >= 4 && a.ErrorCode != codeMemberIDRequired || version < 4 && a.ErrorCode != codeNone {
 			t.Errorf("version %d: member %q, code %d", version, a.MemberID, a.ErrorCode)
 		}
-		b.says = func(groups.Request) groups.Answer {
+		b.script = func(groups.Request) groups.Answer {
 			return &groups.ClassicJoined{Member: "new", Leader: "new", Members: []groups.Joined{{Member: "new"}}, Keeps: true}
 		}
 		a = sendOnce[*kmsg.JoinGroupResponse](t, b, r)
@@ -180,14 +181,14 @@ func TestJoinByVersion(t *testing.T) {
 	}
 }
 
-// TestLeaveByVersion has one of two members be unknown.
+// TestLeaveByVersion checks where each version of LeaveGroup reports errors.
 func TestLeaveByVersion(t *testing.T) {
 	for version := range int16(6) {
 		r := kmsg.NewPtrLeaveGroupRequest()
 		r.Version, r.Group, r.MemberID = version, "g", "a"
 		r.Members = []kmsg.LeaveGroupRequestMember{{MemberID: "a"}, {MemberID: "b"}}
 		for _, c := range []struct {
-			says       groups.Left
+			script     groups.Left
 			top, first int16
 		}{
 			{groups.Left{}, 0, 0},
@@ -195,21 +196,22 @@ func TestLeaveByVersion(t *testing.T) {
 			{groups.Left{Outcome: groups.Outcome{Err: groups.ErrUnknownGroup}}, 0, codeUnknownMember},
 			{groups.Left{Outcome: groups.Outcome{Err: partitions.ErrNotLeader}}, codeNotCoordinator, 0},
 		} {
-			a := sendOnce[*kmsg.LeaveGroupResponse](t, newScripted(t, func(groups.Request) groups.Answer { return &c.says }), r)
+			a := sendOnce[*kmsg.LeaveGroupResponse](t, newScripted(t, func(groups.Request) groups.Answer { return &c.script }), r)
 			if version < 3 {
 				if a.ErrorCode != c.top+c.first {
-					t.Errorf("version %d, %+v: told %d", version, c.says, a.ErrorCode)
+					t.Errorf("version %d, %+v: told %d", version, c.script, a.ErrorCode)
 				}
 				continue
 			}
 			if a.ErrorCode != c.top || c.top == 0 && (len(a.Members) != 2 || a.Members[0].ErrorCode != c.first) {
-				t.Errorf("version %d, %+v: told %+v", version, c.says, a)
+				t.Errorf("version %d, %+v: told %+v", version, c.script, a)
 			}
 		}
 	}
 }
 
-// TestGroupCodes keeps codes away from members at which Java's consumer stops for good: what may be tried again has it look for the coordinator.
+// Retriable errors must become codes that make members rediscover the coordinator. Java's consumer
+// treats others as fatal.
 func TestGroupCodes(t *testing.T) {
 	for _, row := range exchange.Codes {
 		code := new(call).memberCode(row.Sentinel)
@@ -297,7 +299,8 @@ func offsetOf(t *testing.T, b *scripted, version int16, all bool) int64 {
 	return -1
 }
 
-// TestOffsetFetchSaysWhyNot has no coordinator answer: no version may take that for a group that has come nowhere.
+// Every version reports an unavailable coordinator, which must not look like a group without
+// offsets.
 func TestOffsetFetchSaysWhyNot(t *testing.T) {
 	for version := int16(1); version <= 9; version++ {
 		r := kmsg.NewPtrOffsetFetchRequest()
@@ -317,12 +320,12 @@ func TestOffsetFetchSaysWhyNot(t *testing.T) {
 	}
 }
 
-// TestDescribeHeartbeatGroup shows Kafka's tools a group whose coordinator divides the partitions: in the words of Kafka's own consumers.
+// DescribeGroups presents a heartbeat group in the formats of the classic consumer protocol.
 func TestDescribeHeartbeatGroup(t *testing.T) {
 	b := newScripted(t, nil)
 	b.change(t, catalog.CreateTopic{Name: "cd", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
 	ab, cd := b.state.Topic("ab").ID, b.state.Topic("cd").ID
-	b.says = func(groups.Request) groups.Answer {
+	b.script = func(groups.Request) groups.Answer {
 		return &groups.Described{State: groups.Stable, Group: groups.Group{Name: "g", Kind: groups.Heartbeat, Members: []groups.Member{{
 			ID: "m", Client: "c", Host: "h", Topics: []id.Topic{"ab", "cd"}, Owned: []id.Partition{{Topic: ab}, {Topic: ab, Number: 1}, {Topic: cd}, {Topic: 99}},
 		}}}}

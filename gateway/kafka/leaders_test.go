@@ -9,24 +9,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// epochBroker is a broker that believes that node leads in term. Its requests complete in the term answers,
-// or fail.
+// epochBroker is a broker that believes that node leads in term. Its requests complete in
+// leaderTerm, or fail.
 type epochBroker struct {
 	*scripted
-	node    id.Node
-	term    id.Term
-	answers id.Term
+	node       id.Node
+	term       id.Term
+	leaderTerm id.Term
 }
 
 func (b *epochBroker) Leader(id.Partition) (id.Node, id.Term) { return b.node, b.term }
 
 func (b *epochBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
-	done(partitions.FetchAnswer{Term: b.answers, HighWatermark: 1, Err: b.err})
+	done(partitions.FetchAnswer{Term: b.leaderTerm, HighWatermark: 1, Err: b.err})
 	return func() {}
 }
 
 func (b *epochBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
-	done(partitions.OffsetAnswer{Term: b.answers, Offset: 1, HighWatermark: 1, Err: b.err})
+	done(partitions.OffsetAnswer{Term: b.leaderTerm, Offset: 1, HighWatermark: 1, Err: b.err})
 }
 
 // fetchOne returns a fetch of partition 1 of the topic, with a leader epoch.
@@ -39,12 +39,12 @@ func fetchOne(version int16, epoch int32) *kmsg.FetchRequest {
 	return r
 }
 
-// TestLeaderEpochsAreCompared has clients count on the epoch of a leader, on one before, on one after, and on none.
+// TestLeaderEpochsAreCompared sends the current leader epoch, an older one, a newer one, and none.
 func TestLeaderEpochsAreCompared(t *testing.T) {
 	for name, b := range map[string]*epochBroker{
-		"known here": {scripted: newScripted(t, nil), node: 1, term: 7, answers: 7},
-		"not heard":  {scripted: newScripted(t, nil), answers: 7},
-		"behind":     {scripted: newScripted(t, nil), node: 1, term: 5, answers: 7},
+		"known here": {scripted: newScripted(t, nil), node: 1, term: 7, leaderTerm: 7},
+		"not heard":  {scripted: newScripted(t, nil), leaderTerm: 7},
+		"behind":     {scripted: newScripted(t, nil), node: 1, term: 5, leaderTerm: 7},
 	} {
 		for epoch, want := range map[int32]int16{anyEpoch: 0, 7: 0, 6: codeFencedLeaderEpoch, 0: 0, -2: codeFencedLeaderEpoch, 8: codeUnknownLeaderEpoch} {
 			for version := int16(4); version <= 12; version++ {
@@ -72,7 +72,8 @@ func TestLeaderEpochsAreCompared(t *testing.T) {
 	}
 }
 
-// TestClientsAreSentToTheLeader names the leader beside NOT_LEADER where clients know the brokers one by one, and only such as they know.
+// NOT_LEADER comes with a hint only if the leader is among the brokers that clients know
+// individually.
 func TestClientsAreSentToTheLeader(t *testing.T) {
 	b := &epochBroker{scripted: newScripted(t, nil), term: 7}
 	b.err = partitions.ErrNotLeader

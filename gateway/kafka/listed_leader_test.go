@@ -102,7 +102,7 @@ func TestIsolatedBrokerSendsClientsToOthers(t *testing.T) {
 
 // threeBrokers returns a cluster of the nodes 6, 7 and 8, as seen by 7.
 func threeBrokers(t *testing.T) *numbered {
-	cluster := &numbered{fold: catalog.NewStateMachine()}
+	cluster := &numbered{machine: catalog.NewStateMachine()}
 	cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
 	cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
 	for n, host := range []string{"a", "b", "c"} {

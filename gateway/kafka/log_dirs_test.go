@@ -23,8 +23,8 @@ func (sizedBroker) DescribeHere(p id.Partition, done func(partitions.Status)) {
 	done(partitions.Status{Log: partitions.LogSize{Bytes: 100 + int64(p.Number)}})
 }
 
-// TestLogDirsAreTheBrokersOwn has a broker tell of the replicas that it has, in the sizes that they have there. One that stands for all tells
-// of every partition.
+// A broker reports the sizes of its own replicas. In single-address mode it reports every
+// partition.
 func TestLogDirsAreTheBrokersOwn(t *testing.T) {
 	b := sizedBroker{newScripted(t, nil)}
 	b.change(t, catalog.Enlist{Node: 2})

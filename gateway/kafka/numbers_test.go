@@ -14,16 +14,16 @@ import (
 // numbered is a Broker that has only a catalog and a list of live brokers.
 type numbered struct {
 	exchange.Broker
-	fold *catalog.StateMachine
-	next id.Offset
-	down id.Node
+	machine *catalog.StateMachine
+	next    id.Offset
+	down    id.Node
 }
 
-func (b *numbered) Catalog() *catalog.State { return b.fold.State() }
+func (b *numbered) Catalog() *catalog.State { return b.machine.State() }
 
 func (b *numbered) Cluster() partitions.ClusterView {
 	v := partitions.ClusterView{Cluster: 1, Self: 7}
-	for _, n := range b.fold.State().NodeIDs() {
+	for _, n := range b.machine.State().NodeIDs() {
 		v.Nodes = append(v.Nodes, partitions.NodeView{Node: n, Alive: n != b.down})
 	}
 	return v
@@ -34,7 +34,7 @@ func (b *numbered) Leader(id.Partition) (id.Node, id.Term) { return 7, 1 }
 
 func (b *numbered) apply(t *testing.T, c catalog.Command) {
 	t.Helper()
-	if r := b.fold.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+	if r := b.machine.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 		t.Fatal(r.Err)
 	}
 	b.next++
@@ -42,7 +42,7 @@ func (b *numbered) apply(t *testing.T, c catalog.Command) {
 
 // Below KafkaParity, clients see every broker only while all are advertised, as in earlier releases.
 func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
-	b := &numbered{fold: catalog.NewStateMachine()}
+	b := &numbered{machine: catalog.NewStateMachine()}
 	here := catalog.Listener{Host: "a", Port: 1, Advertised: true}
 	at := func(host string) catalog.Listener { return catalog.Listener{Host: host, Port: 1, Advertised: true} }
 	one := []Broker{{Host: "a", Port: 1}}

@@ -143,7 +143,7 @@ func (s *Session) newest(p id.Partition, q partitions.ListOffsets, done func(par
 }
 
 // offsetQuery translates a Kafka timestamp into a partition's query.
-func offsetQuery(time int64, version int16) (offsetQuery partitions.ListOffsets, known bool) {
+func offsetQuery(time int64, version int16) (query partitions.ListOffsets, known bool) {
 	switch {
 	case time == latestTime:
 		return partitions.ListOffsets{At: partitions.OffsetLatest}, true

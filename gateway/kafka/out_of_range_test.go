@@ -15,7 +15,7 @@ import (
 type deposedBroker struct {
 	stubBroker
 	ends id.Offset
-	err  error // of the majority
+	err  error // the error of ListOffsets
 }
 
 func (d deposedBroker) Fetch(_ id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) func() {
@@ -27,7 +27,7 @@ func (d deposedBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, don
 	done(partitions.OffsetAnswer{Offset: d.ends, Time: -1, Err: d.err})
 }
 
-// TestReadersDoNotBeginAnew keeps clients from the code at which they give up their place, unless that is certain.
+// OFFSET_OUT_OF_RANGE makes a consumer reset its position, so it is returned only if it is certain.
 func TestReadersDoNotBeginAnew(t *testing.T) {
 	for _, test := range []struct {
 		name string

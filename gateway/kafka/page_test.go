@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestPage holds KAFKA.md to the table of APIs.
+// The table of APIs in KAFKA.md must match apis.
 func TestPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/KAFKA.md")
 	if err != nil {

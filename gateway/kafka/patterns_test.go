@@ -29,12 +29,12 @@ func TestPatternsCountAgainstTheMemoryBudget(t *testing.T) {
 		used := l.shared.Bytes.Used()
 		list := kmsg.NewPtrListTransactionsRequest()
 		list.Version, list.TransactionalIDPattern = 2, &c.pattern
-		if got := l.ask(list).(*kmsg.ListTransactionsResponse).ErrorCode; got != c.list {
+		if got := l.roundTrip(list).(*kmsg.ListTransactionsResponse).ErrorCode; got != c.list {
 			t.Errorf("%s: ListTransactions returned code %d, want %d", name, got, c.list)
 		}
 		beat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		beat.Version, beat.Group, beat.MemberID, beat.SubscribedTopicRegex = 1, "g", "m", &c.pattern
-		if got := l.ask(beat).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode; got != c.heartbeat {
+		if got := l.roundTrip(beat).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode; got != c.heartbeat {
 			t.Errorf("%s: ConsumerGroupHeartbeat returned code %d, want %d", name, got, c.heartbeat)
 		}
 		if leaked := l.shared.Bytes.Used() - used; leaked != 0 {

@@ -17,12 +17,12 @@ type applying struct {
 }
 
 func (b applying) commit(c catalog.Command, done func(*catalog.Topic, error)) {
-	fold := catalog.NewStateMachine()
-	if err := fold.Restore(b.state.Snapshot()); err != nil {
+	machine := catalog.NewStateMachine()
+	if err := machine.Restore(b.state.Snapshot()); err != nil {
 		b.t.Fatal(err)
 	}
-	r := fold.Apply(b.state.Version, catalog.Batch(c, 1)).(catalog.Result)
-	b.state = fold.State()
+	r := machine.Apply(b.state.Version, catalog.Batch(c, 1)).(catalog.Result)
+	b.state = machine.State()
 	done(r.Topic, r.Err)
 }
 

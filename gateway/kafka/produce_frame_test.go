@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestProducedAsKmsgDoes holds the answers that are encoded here to those that kmsg makes.
+// encodeResponse must produce the same bytes as kmsg.
 func TestProducedAsKmsgDoes(t *testing.T) {
 	api := new(Session)
 	api.apis = apis

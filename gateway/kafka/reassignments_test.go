@@ -50,7 +50,7 @@ func newMovableBroker(t *testing.T) *movableBroker {
 
 func TestReassignments(t *testing.T) {
 	b := newMovableBroker(t)
-	ask := func(numbers Numbers, r kmsg.Request) kmsg.Response {
+	roundTrip := func(numbers Numbers, r kmsg.Request) kmsg.Response {
 		s, shared, frames := newTestSession(b)
 		s.numbers = numbers
 		submit(t, s, shared, r)
@@ -61,7 +61,7 @@ func TestReassignments(t *testing.T) {
 		{Partition: 0}, {Partition: 1}, {Partition: 1, Replicas: []int32{2, 0, 1}}, {Partition: 1, Replicas: []int32{7}}, {Partition: 2, Replicas: []int32{0}},
 	}}}
 	codes := func(numbers Numbers) (codes []int16) {
-		for _, p := range ask(numbers, r).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions {
+		for _, p := range roundTrip(numbers, r).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions {
 			codes = append(codes, p.ErrorCode)
 		}
 		return codes
@@ -89,11 +89,11 @@ func TestReassignments(t *testing.T) {
 	want := []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "ab", Partitions: []kmsg.ListPartitionReassignmentsResponseTopicPartition{
 		{Replicas: []int32{2, 1, 0}, AddingReplicas: []int32{1}, RemovingReplicas: []int32{0}},
 	}}}
-	if got := ask(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; !reflect.DeepEqual(want, got) {
+	if got := roundTrip(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; !reflect.DeepEqual(want, got) {
 		t.Errorf("under way are %+v, want %+v", got, want)
 	}
 	list.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "ab", Partitions: []int32{1}}}
-	if got := ask(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; len(got) != 0 {
+	if got := roundTrip(twoBrokers{}, list).(*kmsg.ListPartitionReassignmentsResponse).Topics; len(got) != 0 {
 		t.Errorf("of a partition that stays: %+v", got)
 	}
 }

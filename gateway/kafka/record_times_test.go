@@ -13,21 +13,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestRecordsDatedTooFarAheadAreNamed has a batch refused for two of its records, whatever time its header names.
+// A batch is rejected for the timestamps of two of its records, whatever timestamp its header has.
 func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 	b := newStubBroker(t, nil)
-	fold := catalog.NewStateMachine()
-	if err := fold.Restore(b.state.Snapshot()); err != nil {
+	machine := catalog.NewStateMachine()
+	if err := machine.Restore(b.state.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []catalog.Command{
 		catalog.Raise{Level: catalog.RecordTimes}, catalog.CreateTopic{Name: "new", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1},
 	} {
-		if r := fold.Apply(fold.State().Version, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+		if r := machine.Apply(machine.State().Version, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 	}
-	b.state = fold.State()
+	b.state = machine.State()
 	const hour = 3_600_000
 	builder := batch.NewBuilder(batch.None)
 	for _, at := range []id.Timestamp{1, hour + 2, hour, hour + 1, 9 * hour} { // the clock shows 1

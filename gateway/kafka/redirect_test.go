@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// forwarder is broker 1. It sends every request to target, and has heard that leader leads.
+// forwarder is broker 1. It sends every request to target, and believes that leader leads.
 type forwarder struct {
 	stubBroker
 	leader, target id.Node
@@ -84,7 +84,7 @@ func forwarderSession(t *testing.T) (*forwarder, *Session, func(kmsg.Request) km
 func TestProduceIsNotForwardedToListedLeader(t *testing.T) {
 	const plain = batch.NoSequence
 	type step struct {
-		leader, target id.Node // as heard before the batch is queued, and where it is routed
+		leader, target id.Node // the known leader before the batch is queued, and where the batch is routed
 		sequence       int32
 		acks           int16
 		after          time.Duration
@@ -112,7 +112,7 @@ func TestProduceIsNotForwardedToListedLeader(t *testing.T) {
 			{leader: 1, target: 1, sequence: plain, acks: -1, after: overtakeWindow, sent: true},
 		},
 	} {
-		f, s, ask := forwarderSession(t)
+		f, s, roundTrip := forwarderSession(t)
 		for i, step := range steps {
 			f.leader, f.target, f.sent = step.leader, step.target, 0
 			*f.waited += step.after
@@ -127,7 +127,7 @@ func TestProduceIsNotForwardedToListedLeader(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := *f.waited
-			resp := ask(&kmsg.ProduceRequest{Version: 7, Acks: step.acks, TimeoutMillis: 30_000,
+			resp := roundTrip(&kmsg.ProduceRequest{Version: 7, Acks: step.acks, TimeoutMillis: 30_000,
 				Topics: []kmsg.ProduceRequestTopic{{
 					Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}},
 				}},
@@ -146,7 +146,7 @@ func TestProduceIsNotForwardedToListedLeader(t *testing.T) {
 }
 
 func TestFencingRequestsAreGuarded(t *testing.T) {
-	f, s, ask := forwarderSession(t)
+	f, s, roundTrip := forwarderSession(t)
 	disconnected := false
 	s.cfg.Disconnected = func() bool { return disconnected }
 	for _, c := range []struct {
@@ -157,7 +157,7 @@ func TestFencingRequestsAreGuarded(t *testing.T) {
 		{1, false, codeNone}, {2, false, codeNotCoordinator}, {3, false, codeNone}, {3, true, codeCoordinatorNotAvailable},
 	} {
 		f.target, f.sent, disconnected = c.target, 0, c.disconnected
-		resp := ask(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new("t"), TransactionTimeoutMillis: 1})
+		resp := roundTrip(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new("t"), TransactionTimeoutMillis: 1})
 		if code := resp.(*kmsg.InitProducerIDResponse).ErrorCode; code != c.want || (f.sent > 0) != (c.want == codeNone) {
 			t.Errorf("%+v: code %d, sent %d times", c, code, f.sent)
 		}

@@ -207,8 +207,8 @@ func sendAsAnn(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// TestEveryRequestTakesItsRights walks every API with no rule, each rule, and each pair of them; and with each
-// pair about a group and a topic beside the permission to write with a transactional id.
+// TestEveryRequestTakesItsRights sends every API with no ACL, with each ACL, and with each pair of
+// them. Pairs for a group and a topic are also tried with write permission on a transactional id.
 func TestEveryRequestTakesItsRights(t *testing.T) {
 	t.Parallel()
 	names := map[catalog.ResourceType]string{catalog.ResourceTopic: "ab", catalog.ResourceGroup: "ab", catalog.ResourceCluster: catalog.ClusterName, catalog.ResourceTransactionalID: "ab"}
@@ -260,7 +260,7 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 	}
 }
 
-// TestForbiddenLooksUnknown compares what is told of a topic that is there with what is told of one that is not.
+// A client without permission gets the same response whether or not the topic exists.
 func TestForbiddenLooksUnknown(t *testing.T) {
 	for i := range apis {
 		r := single(&apis[i])

@@ -28,16 +28,16 @@ type stubBroker struct {
 }
 
 func newStubBroker(t testing.TB, err error) stubBroker {
-	fold := catalog.NewStateMachine()
+	machine := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},
 	} {
-		if r := fold.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+		if r := machine.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 	}
-	return stubBroker{state: fold.State(), err: err, waited: new(time.Duration)}
+	return stubBroker{state: machine.State(), err: err, waited: new(time.Duration)}
 }
 
 func (m stubBroker) Catalog() *catalog.State  { return m.state }
@@ -130,7 +130,8 @@ func encodeFullRequest(a *api, version int16) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, r, 7)[4:]
 }
 
-// TestEveryRequestIsAnswered has the broker fail in every way there is: each request of each version gets one answer that kmsg can read.
+// Whatever error the broker returns, each version of each request gets one response that kmsg can
+// decode.
 func TestEveryRequestIsAnswered(t *testing.T) {
 	for _, row := range append(exchange.Codes, struct {
 		Sentinel error
@@ -165,7 +166,7 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 	}
 }
 
-// TestReadersGoOn keeps codes away from Java's consumer at which it stops for good.
+// readCode returns no code that Java's consumer treats as fatal.
 func TestReadersGoOn(t *testing.T) {
 	fine := map[int16]bool{0: true, 1: true, 3: true, 6: true, 9: true, 29: true, 56: true, 74: true, 75: true, 78: true, 100: true, 103: true, -1: true}
 	for _, row := range exchange.Codes {
@@ -175,8 +176,7 @@ func TestReadersGoOn(t *testing.T) {
 	}
 }
 
-// TestEveryCodeIsKnown finds codes of the gateway's own that Kafka's clients would meet as an unknown error, though what they ask can lead
-// to them.
+// Every native code that a Kafka request can cause has a Kafka code.
 func TestEveryCodeIsKnown(t *testing.T) {
 	for _, row := range exchange.Codes {
 		never := row.Code == protocol.CodeInternal || row.Code == protocol.CodeOffsetMismatch || row.Code >= protocol.CodeUnknownBroker

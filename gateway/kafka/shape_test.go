@@ -42,7 +42,8 @@ func fill(v reflect.Value) {
 	}
 }
 
-// TestShapes encodes a request of every version with kmsg: the table's shape must go over exactly its bytes, and over none that was cut.
+// A row's shape must cover exactly the bytes that kmsg encodes in each version, and must reject
+// every truncation.
 func TestShapes(t *testing.T) {
 	for _, a := range apis {
 		for version := a.minVersion; version <= a.maxVersion; version++ {
@@ -64,7 +65,7 @@ func TestShapes(t *testing.T) {
 						t.Errorf("%d of %d bytes pass", cut, len(body))
 					}
 				}
-				for at := range body { // kmsg reads as many tags as it is told, also where these are in another
+				for at := range body { // kmsg trusts the count of tags, also in nested structures
 					if wrong := bytes.Clone(body); bytes.HasPrefix(body[at:], []byte("\x63\x05later")) {
 						wrong[at+1] = 0xff
 						if _, err := walk(wrong, version, version >= a.flexible, a.shape); err == nil {
@@ -77,7 +78,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-// TestWalkTakesNoLengthOnTrust meets counts that no request can have. kmsg would take gigabytes for the first, and minutes for the last.
+// walk rejects impossible lengths and counts, on which kmsg would spend gigabytes or minutes.
 func TestWalkTakesNoLengthOnTrust(t *testing.T) {
 	many := binary.AppendUvarint(nil, math.MaxUint32)
 	for name, c := range map[string]struct {

@@ -27,8 +27,8 @@ type queueBroker struct {
 	sessions *ShareSessions
 	batch    []byte
 	requests []queueCall
-	// resp replaces the default. If it returns nil, the request stays unanswered.
-	resp func(queues.Request) *queues.Answer
+	// respond replaces the default. If it returns nil, the request stays pending.
+	respond func(queues.Request) *queues.Answer
 }
 
 type queueCall struct {
@@ -42,18 +42,18 @@ func newQueueBroker(t *testing.T) *queueBroker {
 	var drawn uint64
 	b := &queueBroker{stubBroker: newStubBroker(t, nil), t: t, batch: batchOf(t, 10)}
 	b.sessions = NewShareSessions(exchange.Limits{}, func() uint64 { drawn++; return drawn })
-	fold := catalog.NewStateMachine()
+	machine := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},
 		catalog.Raise{Level: catalog.Queues},
 		catalog.OpenQueue{Name: "g", Topics: []id.TopicID{b.state.Topic("ab").ID}},
 	} {
-		if r := fold.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
+		if r := machine.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 	}
-	b.state = fold.State()
+	b.state = machine.State()
 	return b
 }
 
@@ -68,9 +68,9 @@ func (b *queueBroker) Queue(p id.Partition, r queues.Request, done func(queues.A
 	}
 	gaveUp := new(bool)
 	b.requests = append(b.requests, queueCall{r, p.Number, done, gaveUp})
-	if b.resp == nil {
+	if b.respond == nil {
 		done(b.deliver(r))
-	} else if a := b.resp(r); a != nil {
+	} else if a := b.respond(r); a != nil {
 		done(*a)
 	}
 	return func() { *gaveUp = true }
@@ -178,11 +178,11 @@ func (c *shareConn) fetch(r *kmsg.ShareFetchRequest, want int16) *kmsg.ShareFetc
 
 // park sends a fetch that waits for records, and returns its request to the partition.
 func (c *shareConn) park(epoch int32) queueCall {
-	c.broker.resp = func(queues.Request) *queues.Answer { return nil }
+	c.broker.respond = func(queues.Request) *queues.Answer { return nil }
 	r := c.request(epoch, 0)
 	r.MaxWaitMillis = 500
 	c.send(r)
-	c.broker.resp = nil
+	c.broker.respond = nil
 	return c.broker.last()
 }
 
@@ -237,9 +237,9 @@ func TestShareErrors(t *testing.T) {
 	b := newQueueBroker(t)
 	for err, code := range want {
 		c := b.connect("")
-		c.numbers, b.resp = twoBrokers{}, nil
+		c.numbers, b.respond = twoBrokers{}, nil
 		c.fetch(c.request(0, 0), codeNone)
-		b.resp = func(r queues.Request) *queues.Answer {
+		b.respond = func(r queues.Request) *queues.Answer {
 			if r.Op == queues.OpStart {
 				return &queues.Answer{}
 			}
@@ -378,14 +378,14 @@ func TestShareFetchIsChargedForItsSession(t *testing.T) {
 	c := b.connect("")
 	c.fetch(c.request(0, numbers...), codeShareSessionLimit)
 	c.fetch(c.request(0, numbers[:size]...), codeNone)
-	b.resp = func(queues.Request) *queues.Answer { return nil }
+	b.respond = func(queues.Request) *queues.Answer { return nil }
 	r := c.request(1)
 	r.MaxWaitMillis = 500
 	c.send(r)
 	if used := c.shared.Bytes.Used(); len(*c.frames) > 0 || used < size*sharePartBytes {
 		t.Errorf("a waiting fetch holds %d bytes for %d partitions", used, size)
 	}
-	b.resp = nil
+	b.respond = nil
 	b.last().done(b.deliver(b.last().Request))
 	c.response()
 

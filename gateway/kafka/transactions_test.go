@@ -19,7 +19,8 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// transacting is a broker at the feature level of transactions whose coordinators a test plays.
+// transacting is a broker at the feature level of transactions, whose coordinators the test
+// controls.
 type transacting struct {
 	stubBroker
 	coordinate func(transactions.Request, func(transactions.Answer))
@@ -84,7 +85,7 @@ func (l *line) send(r kmsg.Request) {
 	}
 }
 
-func (l *line) ask(r kmsg.Request) kmsg.Response {
+func (l *line) roundTrip(r kmsg.Request) kmsg.Response {
 	l.send(r)
 	return l.response(len(l.requests) - 1)
 }
@@ -126,7 +127,7 @@ func TestTemporaryFailuresOfTransactionsAreRetriable(t *testing.T) {
 	}
 	for _, err := range temporary {
 		for _, r := range transactionRequests() {
-			codes := errorCodes(newLine(t, newTransacting(t, err)).ask(r))
+			codes := errorCodes(newLine(t, newTransacting(t, err)).roundTrip(r))
 			if !slices.Equal(codes, []int16{codeCoordinatorNotAvailable}) {
 				t.Errorf("%T version %d returned %v for %q", r, r.GetVersion(), codes, err)
 			}
@@ -142,7 +143,7 @@ func TestOnlyRequestsWithoutEffectAreSentAgain(t *testing.T) {
 				attempts++
 				done(q.Refuse(map[int]error{1: err}[attempts]))
 			}
-			newLine(t, b).ask(r)
+			newLine(t, b).roundTrip(r)
 			want := 1
 			if kmsg.Key(r.Key()) == kmsg.TxnOffsetCommit {
 				want = 0 // it goes to the group's coordinator
@@ -214,13 +215,13 @@ func TestTransactionsWaitForTheirFeatureLevel(t *testing.T) {
 		b := newTransacting(t, nil)
 		b.state.Level = c.level
 		l, finalized := newLine(t, b), int16(0)
-		for _, f := range l.ask(&kmsg.ApiVersionsRequest{Version: 4}).(*kmsg.ApiVersionsResponse).FinalizedFeatures {
+		for _, f := range l.roundTrip(&kmsg.ApiVersionsRequest{Version: 4}).(*kmsg.ApiVersionsResponse).FinalizedFeatures {
 			if f.Name == "transaction.version" {
 				finalized = f.MaxVersionLevel
 			}
 		}
-		find := l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse).ErrorCode
-		code := l.ask(transactionalProduce(t)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+		find := l.roundTrip(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse).ErrorCode
+		code := l.roundTrip(transactionalProduce(t)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
 		if finalized != c.finalized || find != c.find || code != c.code {
 			t.Errorf("level %d: transaction.version %d, FindCoordinator %d, Produce %d", c.level, finalized, find, code)
 		}
@@ -230,7 +231,7 @@ func TestTransactionsWaitForTheirFeatureLevel(t *testing.T) {
 func TestOutdatedFeatureLevelIsRetriableForTransactionalBatches(t *testing.T) {
 	b := newStubBroker(t, partitions.ErrNotReady) // its catalog cannot be refreshed
 	b.state.Level = catalog.Compaction
-	resp := newLine(t, b).ask(transactionalProduce(t)).(*kmsg.ProduceResponse)
+	resp := newLine(t, b).roundTrip(transactionalProduce(t)).(*kmsg.ProduceResponse)
 	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 5 && code != 6 {
 		t.Errorf("error code %d, want LEADER_NOT_AVAILABLE or NOT_LEADER_OR_FOLLOWER", code)
 	}
@@ -284,12 +285,12 @@ func TestListTransactionsReadsEveryPage(t *testing.T) {
 		}
 		done(&transactions.Listed{Transactions: []transactions.Transaction{{ID: name}}, More: list.After == ""})
 	}
-	resp := newLine(t, b).ask(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
+	resp := newLine(t, b).roundTrip(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
 	if all := resp.TransactionStates; len(all) != 32 || all[31].TransactionalID != "15+" {
 		t.Errorf("listed %+v, want two ids of each of 16 partitions", all)
 	}
 	b.err = partitions.ErrNotReady
-	resp = newLine(t, b).ask(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
+	resp = newLine(t, b).roundTrip(kmsg.NewPtrListTransactionsRequest()).(*kmsg.ListTransactionsResponse)
 	if resp.ErrorCode != codeCoordinatorLoading || len(resp.TransactionStates) > 0 {
 		t.Errorf("without leaders the response is %+v", resp)
 	}
@@ -322,7 +323,7 @@ func TestWriteTxnMarkersMarksOnlyOrphans(t *testing.T) {
 			}
 			done(q.Refuse(c.abort))
 		}
-		resp := newLine(t, b).ask(&kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
+		resp := newLine(t, b).roundTrip(&kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
 			ProducerID: 5, ProducerEpoch: 2, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "ab", Partitions: []int32{0}}},
 		}}})
 		if codes := codesIn(reflect.ValueOf(resp)); codes[0] != c.code || !slices.Equal(*b.marked, c.marked) {
@@ -365,7 +366,7 @@ func TestEpochEndsBehindMarkersAndAbortedRecords(t *testing.T) {
 	for log, want := range map[string]int64{
 		"r": 1, "rr": 1, "rm": 2, "rmamrm": 4, "rmom": 2, "ommr": 3, "r" + strings.Repeat("m", 100): 1 + maxEpochReads,
 	} {
-		resp := newLine(t, logged{newTransacting(t, nil), log}).ask(&kmsg.OffsetForLeaderEpochRequest{
+		resp := newLine(t, logged{newTransacting(t, nil), log}).roundTrip(&kmsg.OffsetForLeaderEpochRequest{
 			Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{
 				Topic: "ab", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{LeaderEpoch: 1}},
 			}},

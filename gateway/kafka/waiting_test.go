@@ -61,7 +61,7 @@ func allowing(all ...catalog.ResourceType) (rules []catalog.Rule) {
 	return rules
 }
 
-// TestRightsUnheardOf: a right that was given through another broker a moment ago counts at every request.
+// An ACL that was just created through another broker applies to every API.
 func TestRightsUnheardOf(t *testing.T) {
 	for i := range apis {
 		b := &staleBroker{aclBroker: newACLBroker(t), rules: allowing(catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceCluster)}
@@ -69,14 +69,14 @@ func TestRightsUnheardOf(t *testing.T) {
 		if codes := codesIn(reflect.ValueOf(resp)); resp == nil || slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 }) {
 			t.Errorf("%s: %v after %d refreshes", apis[i].name, codes, b.refreshes)
 		}
-		if b.refreshes > 2 { // what is told of users and rules is always as new as the cluster's
+		if b.refreshes > 2 { // requests about users and ACLs always refresh the catalog themselves
 			t.Errorf("%s: %d refreshes", apis[i].name, b.refreshes)
 		}
 	}
 }
 
-// TestNothingOvertakesWhatWaits has a request wait for its right: the next one, which needs no other, is carried out behind it. Both share one
-// question, and the end of the conversation ends the wait.
+// While a request waits for an ACL, the next one waits behind it although it is allowed. They share
+// one refresh, and closing the session ends a wait.
 func TestNothingOvertakesWhatWaits(t *testing.T) {
 	list := func(partition int32) *kmsg.ListOffsetsRequest {
 		r := kmsg.NewPtrListOffsetsRequest()
@@ -105,7 +105,7 @@ func TestNothingOvertakesWhatWaits(t *testing.T) {
 	}
 }
 
-// TestUnansweredWritesThatWaited: a client that wants no answers is told of a missing right by the end of its connection.
+// With acks=0, a missing ACL closes the connection, also if the request has waited for a refresh.
 func TestUnansweredWritesThatWaited(t *testing.T) {
 	b := &staleBroker{aclBroker: newACLBroker(t)}
 	s, shared, _ := newTestSession(b)
@@ -119,8 +119,8 @@ func TestUnansweredWritesThatWaited(t *testing.T) {
 	}
 }
 
-// TestPatternsAreNarrowedToWhatMayBeRead: a member that subscribes by a pattern gets no partitions that it may not read, and those that it may
-// later without saying its pattern again.
+// A member that subscribes by pattern is assigned only topics that it may read. A later ACL adds
+// topics without the pattern being sent again.
 func TestPatternsAreNarrowedToWhatMayBeRead(t *testing.T) {
 	var received *groups.Beat
 	b := newScripted(t, func(q groups.Request) groups.Answer { received = q.(*groups.Beat); return q.Refuse(nil) })

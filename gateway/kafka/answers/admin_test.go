@@ -7,7 +7,7 @@ func adminScene() scene {
 	const metadataLog = "__cluster_metadata"
 	v0 := []int16{0}
 	orders := topic{name: "orders", partitions: 3, settings: kept, records: [][]byte{numbered(7000, 2, 0, "a", "b")}}
-	return scene{name: "admin", topics: []topic{orders, {name: "pets", partitions: 1}}, asks: []sceneRequest{
+	return scene{name: "admin", topics: []topic{orders, {name: "pets", partitions: 1}}, requests: []sceneRequest{
 		{"the preferred leader", span(0, 2), electLeaders(0, "orders", 0)},
 		{"an unclean election", span(1, 2), electLeaders(1, "orders", 0)},
 		{"an unknown election type", span(1, 2), electLeaders(9, "orders", 0)},

@@ -16,10 +16,10 @@ import (
 
 // scene is a set of topics, and the requests to send about them in order.
 type scene struct {
-	name   string        // of its file in testdata
-	begin  func(*broker) // nil: there is nothing else to wait for
-	topics []topic
-	asks   []sceneRequest
+	name     string        // of its file in testdata
+	begin    func(*broker) // nil: there is nothing else to wait for
+	topics   []topic
+	requests []sceneRequest
 }
 
 // topic is a topic that exists before a scene begins.
@@ -32,7 +32,7 @@ type topic struct {
 
 // sceneRequest is a request, and the versions in which it is sent.
 type sceneRequest struct {
-	what     string // it is about
+	what     string // describes the request
 	versions []int16
 	request  kmsg.Request
 }
@@ -58,8 +58,8 @@ func scenes() []scene {
 
 // requestLog is a request with its responses.
 type requestLog struct {
-	name  string // of the API, and what the request is about
-	tells []observation
+	name         string // of the API, and what the request is about
+	observations []observation
 }
 
 // observation is a broker's response to a request in some versions.
@@ -77,7 +77,7 @@ func (b *broker) play(s scene) (all []requestLog) {
 	for _, t := range s.topics {
 		b.create(t)
 	}
-	for _, a := range s.asks {
+	for _, a := range s.requests {
 		name := strings.TrimSuffix(reflect.TypeOf(a.request).Elem().Name(), "Request")
 		one := requestLog{name: name + ": " + a.what}
 		b.fit(reflect.ValueOf(a.request))
@@ -90,10 +90,10 @@ func (b *broker) play(s scene) (all []requestLog) {
 			if b.slow {
 				b.settle(a.request)
 			}
-			if last := len(one.tells) - 1; last >= 0 && slices.Equal(one.tells[last].facts, facts) {
-				one.tells[last].versions = append(one.tells[last].versions, version)
+			if last := len(one.observations) - 1; last >= 0 && slices.Equal(one.observations[last].facts, facts) {
+				one.observations[last].versions = append(one.observations[last].versions, version)
 			} else {
-				one.tells = append(one.tells, observation{[]int16{version}, facts})
+				one.observations = append(one.observations, observation{[]int16{version}, facts})
 			}
 		}
 		all = append(all, one)
@@ -164,18 +164,18 @@ func compareScenes(t *testing.T, page *page) {
 	}
 }
 
-// TestEveryAPIIsAsked demands a request in the lowest and in the highest version of each API that the broker advertises.
+// The scenes must send the lowest and the highest version of each API that the broker advertises.
 func TestEveryAPIIsAsked(t *testing.T) {
 	sent := map[int16][]int16{}
 	for _, s := range scenes() {
-		for _, a := range s.asks {
+		for _, a := range s.requests {
 			sent[a.request.Key()] = append(sent[a.request.Key()], a.versions...)
 		}
 	}
 	b := connect(t, troupetest.Start(t).KafkaAddr(), false)
 	for _, api := range b.must(versions("", "")).(*kmsg.ApiVersionsResponse).ApiKeys {
 		if api.ApiKey == kmsg.SASLHandshake.Int16() || api.ApiKey == kmsg.SASLAuthenticate.Int16() {
-			continue // the Kafka that was recorded has no listener to log in at: real clients judge logins, in gateway/troupetest
+			continue // the recorded Kafka has no SASL listener; gateway/troupetest tests logins with real clients
 		}
 		for _, version := range []int16{api.MinVersion, api.MaxVersion} {
 			if !slices.Contains(sent[api.ApiKey], version) {

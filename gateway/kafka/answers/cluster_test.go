@@ -9,7 +9,7 @@ import (
 const futureVersion = 99
 
 func clusterScene() scene {
-	return scene{name: "cluster", asks: []sceneRequest{
+	return scene{name: "cluster", requests: []sceneRequest{
 		{"supported APIs", span(0, 5), versions("answers", "1.0")},
 		{"with an unsupported version", []int16{futureVersion}, versions("answers", "1.0")},
 		{"without a name", span(3, 5), versions("", "")},
@@ -23,7 +23,7 @@ func clusterScene() scene {
 }
 
 func coordinatorsScene() scene {
-	return scene{name: "coordinators", begin: (*broker).coordinate, asks: []sceneRequest{
+	return scene{name: "coordinators", begin: (*broker).coordinate, requests: []sceneRequest{
 		{"of a group", span(0, 6), findCoordinator(0, "g")},
 		{"of a transactional producer", span(1, 6), findCoordinator(1, "p")},
 		{"of something else", span(1, 6), findCoordinator(9, "x")},

@@ -38,7 +38,7 @@ func compactionScene() scene {
 	v11 := []int16{11}
 	return scene{name: "compaction", topics: []topic{
 		withPolicy("table", "compact"), withPolicy("both", "compact,delete"), withPolicy("neither", ""),
-	}, asks: []sceneRequest{
+	}, requests: []sceneRequest{
 		{"without a key", span(3, 13), produce(-1, "table", to(0, plain(keyless)))},
 		{"with an empty key", v11, produce(-1, "table", to(0, plain(emptyKey)))},
 		{"with some keys", v11, produce(-1, "table", to(0, plain(keyed, keyless, emptyKey, keyless)))},

@@ -16,7 +16,7 @@ func configsScene() scene {
 	changed := func() *kmsg.DescribeConfigsRequest {
 		return describeConfigs(configsOf(ofTopic, "pets", "max.message.bytes", "message.timestamp.type", "retention.ms"))
 	}
-	return scene{name: "configs", topics: []topic{{name: "orders", partitions: 1, settings: []string{"max.message.bytes", "2048"}}, {name: "pets", partitions: 1}}, asks: []sceneRequest{
+	return scene{name: "configs", topics: []topic{{name: "orders", partitions: 1, settings: []string{"max.message.bytes", "2048"}}, {name: "pets", partitions: 1}}, requests: []sceneRequest{
 		{"some of a topic", span(0, 4), describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes", "message.timestamp.type", "cleanup.policy", "compression.type", "min.insync.replicas"))},
 		{"all of a topic", []int16{4}, describeConfigs(configsOf(ofTopic, "orders"))},
 		{"with synonyms and documentation", span(1, 4), explained(describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes", "retention.bytes")))},

@@ -19,7 +19,7 @@ func consumersScene() scene {
 	describe := func(group string) *kmsg.ConsumerGroupDescribeRequest {
 		return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}, IncludeAuthorizedOperations: true}
 	}
-	return scene{name: "consumers", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}}, asks: []sceneRequest{
+	return scene{name: "consumers", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}}, requests: []sceneRequest{
 		{"without a name", []int16{1}, nameless},
 		{"with an assignor that there is not", []int16{1}, strange},
 		{"with a pattern that is none", []int16{1}, pattern},

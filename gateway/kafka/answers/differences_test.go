@@ -28,14 +28,14 @@ func (d difference) String() string {
 
 // differences compares the responses to one request, version by version.
 func differences(kafka, got requestLog) (all []difference) {
-	for _, one := range got.tells {
+	for _, one := range got.observations {
 		for _, version := range one.versions {
-			i := slices.IndexFunc(kafka.tells, func(t observation) bool { return slices.Contains(t.versions, version) })
+			i := slices.IndexFunc(kafka.observations, func(t observation) bool { return slices.Contains(t.versions, version) })
 			if i < 0 {
 				all = append(all, difference{got.name, []int16{version}, "recording", nothing, there})
 				continue
 			}
-			for _, d := range diffFacts(kafka.tells[i].facts, one.facts) {
+			for _, d := range diffFacts(kafka.observations[i].facts, one.facts) {
 				d.request = got.name
 				if i := slices.IndexFunc(all, func(a difference) bool { return a.field == d.field && a.kafka == d.kafka && a.got == d.got }); i >= 0 {
 					all[i].versions = append(all[i].versions, version)

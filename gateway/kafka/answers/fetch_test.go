@@ -16,7 +16,7 @@ func written() topic {
 
 func fetchScene() scene {
 	const all = 1 << 20
-	return scene{name: "fetch", topics: []topic{written()}, asks: []sceneRequest{
+	return scene{name: "fetch", topics: []topic{written()}, requests: []sceneRequest{
 		{"everything", span(4, 18), fetch(0, all, "orders", from(0, 0, all))},
 		{"from the middle of a batch", span(4, 18), fetch(0, all, "orders", from(0, 3, all))},
 		{"at the end", span(4, 18), fetch(0, all, "orders", from(0, 5, all))},

@@ -125,7 +125,7 @@ func (g *group) add(b *broker, name string, p profile) {
 	g.members[name] = m
 }
 
-// ifMember returns a step of a member. It does nothing if the group has refused that member.
+// ifMember returns a step of a member. It does nothing if the group has rejected that member.
 func (g *group) ifMember(name, stepName string, run func(*broker, *member) outcome) step {
 	return step{stepName, func(b *broker) (o outcome) {
 		if m := g.members[name]; m != nil {
@@ -254,7 +254,7 @@ func (g *group) commitWithoutMember(topic string, partition int32, offset int64)
 	}}
 }
 
-// probe sends a heartbeat, a commit and an offset fetch that the coordinator is expected to refuse.
+// probe sends a heartbeat, a commit and an offset fetch that the coordinator is expected to reject.
 func (m *member) probe(epoch int32) (o outcome) {
 	o.addError("Commit", m.commit(epoch, "orders", 2, 99))
 	if m.protocol == consumer {

@@ -12,7 +12,7 @@ const theMember = "THE MEMBER"
 
 // groupsScene covers the lifecycle of a group of one member, including errors.
 func groupsScene() scene {
-	return scene{name: "groups", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, asks: []sceneRequest{
+	return scene{name: "groups", begin: (*broker).coordinate, topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, requests: []sceneRequest{
 		{"without a name", span(0, 9), joinGroup("", "", "consumer", "range")},
 		{"with a session too short", span(0, 9), joinTimes(joinGroup("g", "", "consumer", "range"), 10)},
 		{"with a session too long", span(0, 9), joinTimes(joinGroup("g", "", "consumer", "range"), 1<<30)},

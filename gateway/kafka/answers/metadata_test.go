@@ -7,7 +7,7 @@ import (
 )
 
 func metadataScene() scene {
-	return scene{name: "metadata", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, asks: []sceneRequest{
+	return scene{name: "metadata", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 1}}, requests: []sceneRequest{
 		{"all topics", span(0, 13), allMetadata()},
 		{"no topics", span(0, 13), noMetadata()},
 		{"one topic", span(0, 13), metadata("orders")},

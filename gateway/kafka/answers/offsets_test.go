@@ -3,7 +3,7 @@ package answers
 import "github.com/twmb/franz-go/pkg/kmsg"
 
 func offsetsScene() scene {
-	return scene{name: "offsets", topics: []topic{written()}, asks: []sceneRequest{
+	return scene{name: "offsets", topics: []topic{written()}, requests: []sceneRequest{
 		{"the end", span(1, 11), listOffsets("orders", at(0, -1))},
 		{"the beginning", span(1, 11), listOffsets("orders", at(0, -2))},
 		{"the newest record", span(1, 11), listOffsets("orders", at(0, -3))},
@@ -35,7 +35,7 @@ func offsetsScene() scene {
 }
 
 func deleteRecordsScene() scene {
-	return scene{name: "delete-records", topics: []topic{written()}, asks: []sceneRequest{
+	return scene{name: "delete-records", topics: []topic{written()}, requests: []sceneRequest{
 		{"beyond the end", span(0, 2), deleteRecords("orders", before(0, 6))},
 		{"below -1", span(0, 2), deleteRecords("orders", before(0, -2))},
 		{"none", span(0, 2), deleteRecords("orders", before(0, 0))},

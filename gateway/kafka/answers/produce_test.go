@@ -13,7 +13,8 @@ import (
 func produceScene() scene {
 	one, taken := records("a"), int32(0)
 	minus2 := []byte{255, 255, 255, 255, 255, 255, 255, 254}
-	// apart sends a batch to a partition of its own, so that offsets do not tell which of the odd ones before it were taken.
+	// apart sends a batch to a partition of its own, so that offsets do not depend on which of the
+	// earlier unusual batches were accepted.
 	apart := func(batch []byte) kmsg.ProduceRequestTopicPartition {
 		taken++
 		return to(taken-1, batch)
@@ -22,7 +23,7 @@ func produceScene() scene {
 		{name: "odd", partitions: 30, settings: kept},
 		{name: "orders", partitions: 2, settings: kept}, {name: "small", partitions: 1, settings: []string{"max.message.bytes", "1024", "retention.ms", "-1"}},
 		{name: "stamped", partitions: 1, settings: []string{"message.timestamp.type", "LogAppendTime"}},
-	}, asks: []sceneRequest{
+	}, requests: []sceneRequest{
 		{"a batch", span(0, 13), produce(-1, "orders", to(0, one))},
 		{"to the leader only", []int16{3, 11}, produce(1, "orders", to(0, one))},
 		{"without an answer", []int16{3, 11}, produce(0, "orders", to(0, one))},
@@ -76,7 +77,7 @@ func producersScene() scene {
 	return scene{name: "producers", topics: []topic{
 		{name: "orders", partitions: 3, settings: kept},
 		{name: "stamped", partitions: 1, settings: []string{"message.timestamp.type", "LogAppendTime"}},
-	}, asks: []sceneRequest{
+	}, requests: []sceneRequest{
 		{"a new one", span(0, 5), initProducer(nil, -1, -1)},
 		{"one that has an id", span(3, 5), initProducer(nil, 5, 3)},
 		{"one with half an id", []int16{4}, initProducer(nil, 5, -1)},

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// write formats answers as they are recorded: a line for each structure.
+// write formats responses as they are recorded: a line for each structure.
 //
 //	# ListOffsets: the end
 //	versions 1 2 3
@@ -19,7 +19,7 @@ func write(all []requestLog) []byte {
 			out.WriteByte('\n')
 		}
 		fmt.Fprintf(&out, "# %s\n", a.name)
-		for _, one := range a.tells {
+		for _, one := range a.observations {
 			fmt.Fprintf(&out, "versions %s\n", spaced(one.versions))
 			of := ""
 			for i, f := range one.facts {
@@ -60,10 +60,10 @@ func parse(t *testing.T, text string) (all []requestLog) {
 				one.versions = append(one.versions, int16(v))
 			}
 			last := &all[len(all)-1]
-			last.tells = append(last.tells, one)
+			last.observations = append(last.observations, one)
 		default:
-			tells := all[len(all)-1].tells
-			last := &tells[len(tells)-1]
+			observations := all[len(all)-1].observations
+			last := &observations[len(observations)-1]
 			for _, w := range words[1:] {
 				name, value, _ := strings.Cut(w, "=")
 				last.facts = append(last.facts, fact{words[0], name, value})

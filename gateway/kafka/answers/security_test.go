@@ -52,7 +52,7 @@ func users(names ...string) *kmsg.DescribeUserSCRAMCredentialsRequest {
 func securityScene() scene {
 	const any, match = kmsg.ACLResourcePatternTypeAny, kmsg.ACLResourcePatternTypeMatch
 	orders := "orders"
-	return scene{name: "security", asks: []sceneRequest{
+	return scene{name: "security", requests: []sceneRequest{
 		{"of nobody", span(1, 3), aclsOf(any, nil)},
 		{"one", span(1, 3), acl(func(*kmsg.CreateACLsRequestCreation) {})},
 		{"for a prefix", []int16{3}, acl(func(c *kmsg.CreateACLsRequestCreation) {

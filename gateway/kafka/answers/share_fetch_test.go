@@ -264,7 +264,7 @@ func shareDeadLetters(g *shareGroup, a, _ *shareMember) []step {
 func shareFetchScene() scene {
 	r := kmsg.NewPtrShareFetchRequest()
 	r.GroupID, r.MemberID, r.ShareSessionEpoch = new("s"), new("m"), 1
-	return scene{name: "share-sessions", asks: []sceneRequest{
+	return scene{name: "share-sessions", requests: []sceneRequest{
 		{"without a session", span(1, 2), r},
 		{"without a session", span(1, 2), acknowledgementsOf(r)},
 	}}

@@ -2,7 +2,7 @@ package answers
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// shareGroupsScene is the life of a share group, and its clashes with consumer groups.
+// shareGroupsScene covers the lifecycle of a share group, and its conflicts with consumer groups.
 func shareGroupsScene() scene {
 	v0, v1 := []int16{0}, []int16{1}
 	join := func(group, member string) *kmsg.ShareGroupHeartbeatRequest {
@@ -28,7 +28,7 @@ func shareGroupsScene() scene {
 		return changeConfigs(true, kmsg.ConfigResourceTypeGroupConfig, "s", change(kmsg.IncrementalAlterConfigOpSet, name, value))
 	}
 	topics := []topic{{name: "jobs", partitions: 2, records: [][]byte{records("a", "b", "c")}}, {name: "other", partitions: 1}}
-	return scene{name: "share-groups", begin: (*broker).coordinate, topics: topics, asks: []sceneRequest{
+	return scene{name: "share-groups", begin: (*broker).coordinate, topics: topics, requests: []sceneRequest{
 		{"without a group", v1, join("", "m")},
 		{"without a member", v1, join("s", "")},
 		{"without topics", v1, shareBeat("s", "m", 0)},

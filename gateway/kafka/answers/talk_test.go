@@ -23,8 +23,8 @@ import (
 // What can happen instead of a response.
 var (
 	errClosed = errors.New("closed")
-	errSilent = errors.New("silent") // the next request is answered
-	errHangs  = errors.New("hangs")  // nor is the next
+	errSilent = errors.New("silent") // the next request gets a response
+	errHangs  = errors.New("hangs")  // the next request gets none either
 )
 
 // These bound the wait for a response. A recorded broker has nothing else to do, so one that
@@ -38,7 +38,8 @@ const (
 type broker struct {
 	t       *testing.T
 	address string
-	// slow brokers answer a change before all of them goes by it: the next request waits until it does.
+	// slow is set for a broker that responds to a change before it has fully applied it. The next
+	// request waits until it has.
 	slow bool
 
 	conn   net.Conn
@@ -47,7 +48,7 @@ type broker struct {
 	member string              // that joined a group last
 	epoch  int32               // of the last member of a consumer group that had a heartbeat accepted
 	apis   []kmsg.ApiVersionsResponseApiKey
-	rounds int // counts settle
+	rounds int // counts the calls of settle
 }
 
 // connect connects to a broker, and waits until it allocates producer IDs, which is the last thing
@@ -100,11 +101,11 @@ func (b *broker) roundTrip(r kmsg.Request) (kmsg.Response, error) {
 	b.send(r)
 	expected := b.sent
 	if p, is := r.(*kmsg.ProduceRequest); is && p.Acks == 0 {
-		b.send(kmsg.NewPtrApiVersionsRequest()) // whose answer is then the next one
+		b.send(kmsg.NewPtrApiVersionsRequest()) // its response is then the next one
 	}
-	answer := r.ResponseKind()
+	resp := r.ResponseKind()
 	if r.Key() == apiVersions && r.GetVersion() == futureVersion {
-		answer.SetVersion(0)
+		resp.SetVersion(0)
 	}
 	payload, err := protocol.ReadFrame(b.conn, 100<<20)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -124,13 +125,13 @@ func (b *broker) roundTrip(r kmsg.Request) (kmsg.Response, error) {
 		b.t.Fatalf("%T version %d: the answer is to request %d, want %d", r, r.GetVersion(), got, expected)
 	}
 	payload = payload[4:]
-	if answer.IsFlexible() && r.Key() != apiVersions {
+	if resp.IsFlexible() && r.Key() != apiVersions {
 		payload = payload[1:]
 	}
-	if err := answer.ReadFrom(payload); err != nil {
-		b.t.Fatalf("%T version %d: %v", answer, r.GetVersion(), err)
+	if err := resp.ReadFrom(payload); err != nil {
+		b.t.Fatalf("%T version %d: %v", resp, r.GetVersion(), err)
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // An ApiVersions response is in version 0 if the request's version is unknown, and its header never
@@ -156,11 +157,11 @@ func (b *broker) send(r kmsg.Request) {
 // must is roundTrip for requests that cannot fail.
 func (b *broker) must(r kmsg.Request) kmsg.Response {
 	b.t.Helper()
-	answer, err := b.roundTrip(r)
+	resp, err := b.roundTrip(r)
 	if err != nil {
 		b.t.Fatalf("%T version %d: %v", r, r.GetVersion(), err)
 	}
-	return answer
+	return resp
 }
 
 // until retries until a condition holds, which should be soon.

@@ -41,21 +41,21 @@ type flattener struct {
 const connection = "Connection"
 
 // flatten returns the facts of a response, or of what happened instead.
-func (b *broker) flatten(answer kmsg.Response, err error) []fact {
+func (b *broker) flatten(resp kmsg.Response, err error) []fact {
 	if err != nil {
 		return []fact{{whole, connection, err.Error()}}
 	}
-	if joined, is := answer.(*kmsg.JoinGroupResponse); is && (joined.ErrorCode == 0 || joined.ErrorCode == kerr.MemberIDRequired.Code) {
+	if joined, is := resp.(*kmsg.JoinGroupResponse); is && (joined.ErrorCode == 0 || joined.ErrorCode == kerr.MemberIDRequired.Code) {
 		b.member = joined.MemberID
 	}
-	if resp, is := answer.(*kmsg.ConsumerGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
+	if resp, is := resp.(*kmsg.ConsumerGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
 		b.epoch = resp.MemberEpoch
 	}
-	if resp, is := answer.(*kmsg.ShareGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
+	if resp, is := resp.(*kmsg.ShareGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
 		b.epoch = resp.MemberEpoch
 	}
-	t := flattener{broker: b, quorum: answer.Key() == kmsg.DescribeQuorum.Int16()}
-	t.structure(whole, "", reflect.ValueOf(answer).Elem())
+	t := flattener{broker: b, quorum: resp.Key() == kmsg.DescribeQuorum.Int16()}
+	t.structure(whole, "", reflect.ValueOf(resp).Elem())
 	return t.facts
 }
 
@@ -88,8 +88,8 @@ func (t *flattener) structure(of, key string, v reflect.Value) {
 			t.add(of, name, t.value(name, field))
 		}
 	}
-	for _, tell := range nested {
-		tell()
+	for _, flatten := range nested {
+		flatten()
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func topicsScene() scene {
-	return scene{name: "topics", topics: []topic{{name: "orders", partitions: 1}, {name: "a.b", partitions: 1}, {name: "lost", partitions: 1}, {name: "gone", partitions: 1}}, asks: []sceneRequest{
+	return scene{name: "topics", topics: []topic{{name: "orders", partitions: 1}, {name: "a.b", partitions: 1}, {name: "lost", partitions: 1}, {name: "gone", partitions: 1}}, requests: []sceneRequest{
 		{"one", []int16{0}, createTopics(false, newTopic("made-0", 1, 1))},
 		{"another", []int16{2}, createTopics(false, newTopic("made-2", 1, 1))},
 		{"of two partitions", []int16{7}, createTopics(false, newTopic("made-7", 2, 1))},
@@ -56,7 +56,7 @@ func topicsScene() scene {
 }
 
 func partitionsScene() scene {
-	return scene{name: "partitions", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 2}}, asks: []sceneRequest{
+	return scene{name: "partitions", topics: []topic{{name: "orders", partitions: 2}, {name: "pets", partitions: 2}}, requests: []sceneRequest{
 		{"one more", []int16{0}, createPartitions(false, more("orders", 3))},
 		{"two more", []int16{3}, createPartitions(false, more("orders", 5))},
 		{"only validated", span(0, 3), createPartitions(true, more("pets", 3))},
@@ -75,7 +75,7 @@ func partitionsScene() scene {
 }
 
 func reassignmentsScene() scene {
-	return scene{name: "reassignments", topics: []topic{{name: "orders", partitions: 2}}, asks: []sceneRequest{
+	return scene{name: "reassignments", topics: []topic{{name: "orders", partitions: 2}}, requests: []sceneRequest{
 		{"to this broker, where it is", span(0, 1), reassign("orders", 0, 0)},
 		{"given up, where none is under way", span(0, 1), reassign("orders", 1)},
 		{"to a broker that is not there", span(0, 1), reassign("orders", 0, 99)},

@@ -113,26 +113,26 @@ type producer struct {
 }
 
 func (p *producer) next(r *rand.Rand, n int) []step {
-	partition, who := r.Int32N(2), "current"
+	partition, role := r.Int32N(2), "current"
 	if r.IntN(7) == 0 {
-		who = "former"
+		role = "former"
 	}
 	prepared := !p.versions.addsImplicitly() && r.IntN(5) > 0
 	switch k := r.IntN(20); {
 	case k < 7 && prepared:
-		return []step{p.add(who, partition), p.write(who, partition, n)}
+		return []step{p.add(role, partition), p.write(role, partition, n)}
 	case k < 7:
-		return []step{p.write(who, partition, n)}
+		return []step{p.write(role, partition, n)}
 	case k < 10 && prepared:
-		return []step{p.addOffsets(who), p.commitOffset(who, n)}
+		return []step{p.addOffsets(role), p.commitOffset(role, n)}
 	case k < 10:
-		return []step{p.commitOffset(who, n)}
+		return []step{p.commitOffset(role, n)}
 	case k < 16:
-		return []step{p.end(who, r.IntN(2) == 0), p.read()}
+		return []step{p.end(role, r.IntN(2) == 0), p.read()}
 	case k < 17:
 		return []step{p.init("new")}
 	case k < 18:
-		return []step{p.init(who)}
+		return []step{p.init(role)}
 	}
 	return []step{p.read()}
 }
@@ -148,9 +148,9 @@ func (p *producer) start() step {
 }
 
 // request returns a step that sends a request until its error code is final.
-func (p *producer) request(api, who, what string, send func(*broker, writer, *outcome) int16) step {
-	return step{strings.TrimSpace(fmt.Sprintf("%s: %s %s %s", api, p.versions.name, who, what)), func(b *broker) (o outcome) {
-		w := map[string]writer{"current": p.current, "former": p.former, "new": {p.name, -1, -1}}[who]
+func (p *producer) request(api, role, what string, send func(*broker, writer, *outcome) int16) step {
+	return step{strings.TrimSpace(fmt.Sprintf("%s: %s %s %s", api, p.versions.name, role, what)), func(b *broker) (o outcome) {
+		w := map[string]writer{"current": p.current, "former": p.former, "new": {p.name, -1, -1}}[role]
 		var code int16
 		b.until(api, func() bool { code = send(b, w, &o); return !transient(code) })
 		o.addError("ErrorCode", code)
@@ -170,8 +170,8 @@ func (p *producer) advance(o *outcome, producer int64, epoch int16) {
 	}
 }
 
-func (p *producer) init(who string) step {
-	return p.request("InitProducerID", who, "", func(b *broker, w writer, o *outcome) int16 {
+func (p *producer) init(role string) step {
+	return p.request("InitProducerID", role, "", func(b *broker, w writer, o *outcome) int16 {
 		resp := b.must(versioned(p.versions.init, initProducer(&w.id, w.producer, w.epoch))).(*kmsg.InitProducerIDResponse)
 		if resp.ErrorCode == 0 {
 			p.advance(o, resp.ProducerID, resp.ProducerEpoch)
@@ -180,15 +180,15 @@ func (p *producer) init(who string) step {
 	})
 }
 
-func (p *producer) add(who string, partition int32) step {
-	return p.request("AddPartitionsToTxn", who, fmt.Sprint(partition), func(b *broker, w writer, _ *outcome) int16 {
+func (p *producer) add(role string, partition int32) step {
+	return p.request("AddPartitionsToTxn", role, fmt.Sprint(partition), func(b *broker, w writer, _ *outcome) int16 {
 		resp := b.must(versioned(p.versions.add, w.add(p.name, partition))).(*kmsg.AddPartitionsToTxnResponse)
 		return resp.Topics[0].Partitions[0].ErrorCode
 	})
 }
 
-func (p *producer) write(who string, partition int32, n int) step {
-	return p.request("Produce", who, fmt.Sprint(partition, " value ", n), func(b *broker, w writer, _ *outcome) int16 {
+func (p *producer) write(role string, partition int32, n int) step {
+	return p.request("Produce", role, fmt.Sprint(partition, " value ", n), func(b *broker, w writer, _ *outcome) int16 {
 		p.sequences[w] = cmp.Or(p.sequences[w], new([2]int32))
 		req := versioned(p.versions.produce, w.produce(p.name, partition, p.sequences[w][partition], fmt.Sprint(n)))
 		code := b.must(req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
@@ -199,22 +199,22 @@ func (p *producer) write(who string, partition int32, n int) step {
 	})
 }
 
-func (p *producer) addOffsets(who string) step {
-	return p.request("AddOffsetsToTxn", who, "", func(b *broker, w writer, _ *outcome) int16 {
+func (p *producer) addOffsets(role string) step {
+	return p.request("AddOffsetsToTxn", role, "", func(b *broker, w writer, _ *outcome) int16 {
 		return b.must(versioned(p.versions.add, w.addOffsets(p.name))).(*kmsg.AddOffsetsToTxnResponse).ErrorCode
 	})
 }
 
-func (p *producer) commitOffset(who string, n int) step {
-	return p.request("TxnOffsetCommit", who, fmt.Sprint("offset ", n), func(b *broker, w writer, _ *outcome) int16 {
+func (p *producer) commitOffset(role string, n int) step {
+	return p.request("TxnOffsetCommit", role, fmt.Sprint("offset ", n), func(b *broker, w writer, _ *outcome) int16 {
 		req := versioned(p.versions.commitOffset, w.commitOffset(p.name, p.name, 0, int64(n)))
 		return b.must(req).(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
 	})
 }
 
-func (p *producer) end(who string, commit bool) step {
+func (p *producer) end(role string, commit bool) step {
 	what := map[bool]string{true: "commit", false: "abort"}[commit]
-	return p.request("EndTxn", who, what, func(b *broker, w writer, o *outcome) int16 {
+	return p.request("EndTxn", role, what, func(b *broker, w writer, o *outcome) int16 {
 		resp := b.must(versioned(p.versions.endTxn, w.end(commit))).(*kmsg.EndTxnResponse)
 		if resp.ErrorCode == 0 && p.versions.addsImplicitly() {
 			p.advance(o, resp.ProducerID, resp.ProducerEpoch)

@@ -84,8 +84,8 @@ func (c *committer) strangers(state string) (steps []step) {
 
 // members returns commits of the members, for a partition of each of them.
 func (c *committer) members() (steps []step) {
-	for _, who := range []string{"a none", "a x", "a b", "b b", "b none", "b x"} {
-		name, instanceName, _ := strings.Cut(who, " ")
+	for _, role := range []string{"a none", "a x", "a b", "b b", "b none", "b x"} {
+		name, instanceName, _ := strings.Cut(role, " ")
 		for _, epoch := range []string{"current", "previous", "future", "no"} {
 			stepName := fmt.Sprintf("TxnOffsetCommit: member %s, instance %s, %s epoch", name, instanceName, epoch)
 			steps = append(steps, c.group.ifMember(name, stepName, func(b *broker, m *member) (o outcome) {

@@ -21,7 +21,7 @@ func transactionsScene() scene {
 		return r
 	}
 	stranger, impostor, nameless := writer{"unknown", noProducer, 0}, writer{"idle", noProducer, 0}, writer{"", noProducer, 0}
-	asks := []sceneRequest{
+	requests := []sceneRequest{
 		{"a first session", []int16{4}, initProducer(new("idle"), -1, -1)},
 		{"another producer's id", span(3, 5), initProducer(new("idle"), noProducer, 0)},
 		{"a timeout of 0", span(0, 5), timeout(0)},
@@ -54,17 +54,17 @@ func transactionsScene() scene {
 		}}}},
 	}
 	for _, pattern := range []string{"i|idle", "dl", "", "("} {
-		asks = append(asks, sceneRequest{"by the pattern '" + pattern + "'", []int16{2},
+		requests = append(requests, sceneRequest{"by the pattern '" + pattern + "'", []int16{2},
 			list(func(r *kmsg.ListTransactionsRequest) { r.TransactionalIDPattern = &pattern })})
 	}
 	for i, w := range []writer{stranger, impostor, nameless} {
 		what := []string{"an unknown transactional id", "another producer's id", "an empty transactional id"}[i]
-		asks = append(asks,
+		requests = append(requests,
 			sceneRequest{what, span(0, 3), w.add("orders", 0)}, sceneRequest{what, span(0, 4), w.addOffsets("g")},
 			sceneRequest{what, span(0, 5), w.end(true)}, sceneRequest{what, span(0, 6), w.commitOffset("g", "orders", 0, 1)},
 			sceneRequest{what, span(3, 13), w.produce("orders", 1, 0, "a")})
 	}
-	return scene{name: "transactions", topics: []topic{{name: "orders", partitions: 2, settings: kept}}, asks: asks,
+	return scene{name: "transactions", topics: []topic{{name: "orders", partitions: 2, settings: kept}}, requests: requests,
 		begin: func(b *broker) {
 			b.coordinate()
 			for _, name := range []string{"idle", "unknown", "timeouts"} {
