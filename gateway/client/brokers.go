@@ -27,7 +27,8 @@ const (
 	pingTimeout = 3 * time.Second
 	// leaderCheckInterval is how often to check for new leaders while a ping is pending.
 	leaderCheckInterval = 100 * time.Millisecond
-	// minPenalty and maxPenalty bound how long a broker is tried last after a failure to connect.
+	// minPenalty and maxPenalty bound how long a broker is tried last after it has failed to accept
+	// a connection or to respond to a ping.
 	minPenalty = time.Second
 	maxPenalty = 30 * time.Second
 )
@@ -58,8 +59,8 @@ func (c *cluster) candidates(address string) []string {
 }
 
 func (c *cluster) isPenalized(address string, now time.Time) bool {
-	s, ok := c.ok[address]
-	return ok && now.Before(s.until)
+	p, ok := c.penalties[address]
+	return ok && now.Before(p.until)
 }
 
 // usable reports whether a broker is worth switching to, because it is not penalized.
@@ -74,7 +75,7 @@ func (c *cluster) usable(address string) bool {
 func (c *cluster) markReachable(address, intended string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.ok, address)
+	delete(c.penalties, address)
 	if at := slices.Index(c.brokers, address); at >= 0 && address != intended {
 		c.first = at
 	}
@@ -86,8 +87,8 @@ func (c *cluster) markReachable(address, intended string) {
 func (c *cluster) penalize(address string, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	period := min(max(minPenalty, took, 2*c.ok[address].period), maxPenalty)
-	c.ok[address] = penalty{period: period, until: time.Now().Add(period)}
+	period := min(max(minPenalty, took, 2*c.penalties[address].period), maxPenalty)
+	c.penalties[address] = penalty{period: period, until: time.Now().Add(period)}
 }
 
 // permanentConnectError returns a permanent error if any broker rejected the login, or if every
@@ -142,9 +143,9 @@ func (c *cluster) learn(nodes []protocol.MetadataNode) {
 	defer c.mu.Unlock()
 	c.first = max(0, slices.Index(brokers, c.brokers[c.first]))
 	c.brokers = brokers
-	for address := range c.ok { // any order
+	for address := range c.penalties { // any order
 		if !slices.Contains(brokers, address) {
-			delete(c.ok, address)
+			delete(c.penalties, address)
 		}
 	}
 }

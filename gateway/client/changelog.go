@@ -109,7 +109,7 @@ func (l *changelog) startDue() {
 	var due []*cursor
 	now := time.Now()
 	for _, c := range l.cursors {
-		if !c.partitionReader && !now.Before(c.retry) {
+		if !c.fetching && !now.Before(c.retry) {
 			due = append(due, c)
 		}
 	}
@@ -119,7 +119,7 @@ func (l *changelog) startDue() {
 			l.state.beginLoad(c.number)
 			l.endLoadIfComplete(c)
 		}
-		c.partitionReader = true
+		c.fetching = true
 		l.reader.readFrom(c.topic, c.number, c.next, p.Term)
 	})
 }
@@ -178,7 +178,7 @@ var (
 
 // take applies what the reader has fetched, unless a tombstone may be missing from it.
 func (l *changelog) take(fetched []Fetched) {
-	var doubtful []*cursor
+	var suspects []*cursor
 	held := map[*cursor]*Fetched{}
 	for i := range fetched {
 		f := &fetched[i]
@@ -187,14 +187,14 @@ func (l *changelog) take(fetched []Fetched) {
 		case s.lost:
 			c.reload = true
 			l.fail(c, errRecordsLost)
-		case s.doubtful != NoOffset:
-			doubtful, held[c] = append(doubtful, c), f
+		case s.suspects != NoOffset:
+			suspects, held[c] = append(suspects, c), f
 		default:
 			l.apply(c, f, s)
 		}
 	}
-	l.describeLeaders(doubtful, func(c *cursor, p *protocol.DescribedPartition) {
-		if s := c.examine(held[c]); p.Compaction != nil && p.Compaction.Purged > s.doubtful {
+	l.describeLeaders(suspects, func(c *cursor, p *protocol.DescribedPartition) {
+		if s := c.examine(held[c]); p.Compaction != nil && p.Compaction.Purged > s.suspects {
 			l.reloadForTombstones(c)
 		} else {
 			l.apply(c, held[c], s)
@@ -235,12 +235,13 @@ func (l *changelog) endLoadIfComplete(c *cursor) {
 	}
 }
 
-// publish shows the cursors to await. It returns when the next paused one is due, or the zero time.
+// publish makes copies of the cursors available to await. It returns when the next paused one is
+// due, or the zero time.
 func (l *changelog) publish() (next time.Time) {
 	copies, complete := make(map[int32]cursor, len(l.cursors)), true
 	for n, c := range l.cursors {
 		copies[n], complete = *c, complete && c.reached(0)
-		if !c.partitionReader && (next.IsZero() || c.retry.Before(next)) {
+		if !c.fetching && (next.IsZero() || c.retry.Before(next)) {
 			next = c.retry
 		}
 	}
@@ -330,7 +331,8 @@ func (l *changelog) await(ctx context.Context, ends []protocol.ListedOffset) err
 			if int(n) < len(ends) {
 				end = ends[n].Offset
 			}
-			// The first load is complete only when all partitions are at once; see publish.
+			// The first load is complete only when all partitions are complete at the same time;
+			// see publish.
 			done[n] = done[n] && ends != nil || c.reached(end)
 			if done[n] {
 				continue

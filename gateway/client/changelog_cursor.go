@@ -28,14 +28,14 @@ type cursor struct {
 	settled Offset // the leader's Settled before the load began
 	loadEnd Offset // the high watermark before the load began
 
-	loading         bool // target has not been reached since the load began
-	partitionReader bool // the reader is fetching the partition
-	reload          bool // the next start begins a new load
+	loading  bool // target has not been reached since the load began
+	fetching bool // the reader is fetching the partition
+	reload   bool // the next start begins a new load
 
 	missed int // consecutive loads that were abandoned because a tombstone may have been missed
 
-	retry    time.Time // the earliest time to start, if not reading
-	failures int       // in a row
+	retry    time.Time // the earliest time to start, unless fetching
+	failures int       // consecutive failures
 	problem  error     // the last failure, or nil after progress
 	progress uint64    // counts the fetches that were applied
 }
@@ -58,20 +58,20 @@ func (c *cursor) reached(end Offset) bool {
 type cursorStep struct {
 	next    Offset
 	skipped bool // some offsets had no record
-	// doubtful is the first skipped offset that may have held a tombstone that matters, or NoOffset.
-	doubtful Offset
+	// suspect is the first skipped offset that may have held a tombstone that matters, or NoOffset.
+	suspects Offset
 	// lost reports a gap that is newer than the load. Records that were applied may be lost too.
 	lost bool
 }
 
 func (c *cursor) examine(f *Fetched) cursorStep {
-	s := cursorStep{next: c.next, doubtful: NoOffset}
+	s := cursorStep{next: c.next, suspects: NoOffset}
 	skipTo := func(to Offset) {
 		if to <= s.next {
 			return
 		}
-		if s.doubtful == NoOffset && to > c.settled {
-			s.doubtful = max(s.next, c.settled)
+		if s.suspects == NoOffset && to > c.settled {
+			s.suspects = max(s.next, c.settled)
 		}
 		s.next, s.skipped = to, true
 	}
@@ -100,6 +100,6 @@ func (c *cursor) advance(s cursorStep, highWatermark Offset) {
 
 // pause stops reading, until a time that grows with the number of failures.
 func (c *cursor) pause(why error) {
-	c.partitionReader, c.problem, c.retry = false, why, time.Now().Add(backoff(c.failures, why))
+	c.fetching, c.problem, c.retry = false, why, time.Now().Add(backoff(c.failures, why))
 	c.failures++
 }

@@ -40,7 +40,7 @@ func TestPing(t *testing.T) {
 		b.mu.Lock()
 		b.down = true
 		b.mu.Unlock()
-		b.cutAll()
+		b.closeConnections()
 		pass(time.Second)
 		_, err := c.Ping(t.Context())
 		if !errors.Is(err, ErrUnreachable) || !Retriable(err) || !strings.Contains(err.Error(), "fake:1") {
@@ -80,7 +80,7 @@ func TestLostAnswerToCreateTopicIsUnknown(t *testing.T) {
 		requests := 0
 		dial := func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			s := &fakeSession{broker: b, conn: ours, over: make(chan struct{})}
+			s := &fakeSession{broker: b, conn: ours, closed: make(chan struct{})}
 			go func() {
 				payload, _ := protocol.ReadFrame(ours, protocol.DefaultFrameBytes)
 				h, _, _ := protocol.ParseRequest(payload)
@@ -108,8 +108,8 @@ func TestFullDiskIsToldAtOnce(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.diskFull = true
-		if _, err := b.client(t).CreateTopic(t.Context(), "new", 1, nil); !errors.Is(err, protocol.CodeDiskFull) || b.refused != 1 {
-			t.Errorf("asked %d times: %v", b.refused, err)
+		if _, err := b.client(t).CreateTopic(t.Context(), "new", 1, nil); !errors.Is(err, protocol.CodeDiskFull) || b.rejected != 1 {
+			t.Errorf("asked %d times: %v", b.rejected, err)
 		}
 	})
 }

@@ -34,12 +34,12 @@ type cluster struct {
 
 	recordHeaders atomic.Int64 // header limit of the last broker connected to; 0 if unknown
 
-	mu      sync.Mutex
-	slots   map[slotKey]*slot
-	brokers []string           // bootstrap addresses, followed by discovered ones
-	first   int                // index of the broker to try first, normally the last to respond
-	ok      map[string]penalty // brokers that failed and are tried last
-	probing map[string]bool    // brokers that are being pinged
+	mu        sync.Mutex
+	slots     map[slotKey]*slot
+	brokers   []string           // bootstrap addresses, followed by discovered ones
+	first     int                // index of the broker to try first, normally the last to respond
+	penalties map[string]penalty // brokers that failed and are tried last
+	probing   map[string]bool    // brokers that are being pinged
 }
 
 type slotKey struct {
@@ -65,7 +65,7 @@ const permanentErrTTL = time.Second
 func newCluster(closing context.Context, s *settings, watch func(string) func() bool) *cluster {
 	return &cluster{
 		settings: s, closing: closing, watch: watch, slots: make(map[slotKey]*slot), brokers: slices.Clone(s.brokers),
-		ok: make(map[string]penalty), probing: make(map[string]bool),
+		penalties: make(map[string]penalty), probing: make(map[string]bool),
 	}
 }
 
@@ -138,7 +138,7 @@ func (c *cluster) connectTo(ctx context.Context, p purpose, address string) (*co
 	if time.Since(s.since) < permanentErrTTL {
 		return nil, s.permanentErr
 	}
-	// A broker that hangs accepts connections, but does not answer Hello.
+	// A broker that hangs accepts connections, but does not respond to Hello.
 	defer time.AfterFunc(pingDelay, func() { c.probe(address) }).Stop()
 	conn, err := dialConnection(ctx, c.settings, address, p, func() { c.probe(address) }, func(ended *connection) {
 		c.mu.Lock()
@@ -213,7 +213,8 @@ func (c *cluster) request(ctx context.Context, p purpose, address string, m, res
 // retryPolicy reports whether a request may be retried after an error.
 type retryPolicy func(error) bool
 
-// retryIdempotent is the policy for requests that may take effect twice.
+// retryIdempotent is the policy for requests that are safe to repeat. It also retries after a lost
+// response.
 func retryIdempotent(err error) bool {
 	return errors.Is(err, errLost) || retryIfNotDone(err)
 }

@@ -130,12 +130,12 @@ func (c *connection) open(ctx context.Context, s *settings) (reader *bufio.Reade
 		}
 		reader = bufio.NewReaderSize(c.conn, readerBytes)
 		// With TLS 1.3, a rejection of the client's certificate only arrives now.
-		return explainTLS(c.address, "", c.greet(reader, s.name))
+		return explainTLS(c.address, "", c.sendHello(reader, s.name))
 	})
 	return reader, err
 }
 
-func (c *connection) greet(reader *bufio.Reader, name string) error {
+func (c *connection) sendHello(reader *bufio.Reader, name string) error {
 	if err := c.roundTrip(reader, &protocol.HelloRequest{Client: name}, &c.hello); err != nil {
 		if speaksTLS(err) || errors.Is(err, protocol.CodeTLSRequired) {
 			text := fmt.Sprintf("the broker at %s requires TLS, but this client is not configured for TLS", c.address)
@@ -234,9 +234,9 @@ func (c *connection) withdraw(req *call) bool {
 // write writes queued requests in order until the connection ends.
 func (c *connection) write() {
 	for {
-		req, over := c.nextToWrite()
+		req, closed := c.nextToWrite()
 		switch {
-		case over:
+		case closed:
 			return
 		case req == nil:
 			<-c.wake
@@ -398,8 +398,8 @@ func (c *connection) end(why error) {
 	}
 	c.mu.Unlock()
 	_ = c.socket.Close()
-	for _, unanswered := range calls {
-		c.fail(unanswered, why)
+	for _, req := range calls {
+		c.fail(req, why)
 	}
 	c.signal()
 }

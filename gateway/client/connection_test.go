@@ -31,16 +31,16 @@ func TestEndOfAConnection(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ask := func() <-chan error {
+			send := func() <-chan error {
 				done := make(chan error, 2)
 				conn.send(&protocol.ProduceRequest{Topic: "t", Partitions: make([]protocol.ProducePartition, 1)}, new(protocol.ProduceResponse),
 					func(err error) { done <- err })
 				return done
 			}
-			sent := ask()
+			sent := send()
 			synctest.Wait()
 			conn.end(why)
-			late := ask()
+			late := send()
 			synctest.Wait()
 			if err := <-sent; !errors.Is(err, errLost) || errors.Is(err, errNotSent) || retryIfNotDone(err) || !mayHaveHappened(err) {
 				t.Errorf("sent, and the connection ended for %q: %v", why, err)
@@ -67,7 +67,7 @@ func TestRecordIsNotWrittenTwiceWhenItsLeaderHangs(t *testing.T) {
 			b.nodes["fake:1"].down = true
 			return fault{held: make(chan struct{})}
 		}
-		b.on(2, func(n *fakeNode) { n.forwards = true })
+		b.updateNode(2, func(n *fakeNode) { n.forwards = true })
 		c := b.client(t, WithBroker("fake:2", "fake:1"), WithAcks(protocol.AcksLeader))
 		err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("once")})
 		if !errors.Is(err, ErrOutcomeUnknown) {
@@ -86,10 +86,10 @@ func TestDeliveryTimeoutWhileTheSocketIsFull(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithDeliveryTimeout(time.Second), WithBatchBytes(1))
 		allDelivered(t, produceEach(t, c, 1), 1)
-		b.deafen(t)
+		b.stopReading(t)
 		start := time.Now()
 		var results []error
-		for i := range 4 { // read and never answered; being written; two that wait for that
+		for i := range 4 { // the first is read and gets no response, the second is being written, and two are queued
 			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) {
 				if took := time.Since(start); took != time.Second {
 					t.Errorf("record %d was settled after %v", i, took)
@@ -137,7 +137,7 @@ func TestContextsWhileTheSocketIsFull(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			c := b.client(t)
 			allDelivered(t, produceEach(t, c, 1), 1)
-			b.deafen(t)
+			b.stopReading(t)
 			for range 4 { // fills the connections
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
@@ -191,7 +191,7 @@ func TestLookingLeavesNothingUnknown(t *testing.T) {
 	} {
 		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
-			b.deafen(t)
+			b.stopReading(t)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if err := call(ctx, b.client(t)); !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrOutcomeUnknown) {
@@ -209,7 +209,7 @@ func TestLostProducerIDIsNoUnknownOutcome(t *testing.T) {
 		if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {
 			t.Fatal(err)
 		}
-		b.deafen(t)
+		b.stopReading(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		err := c.ProduceExpect(ctx, "t", 0, 0, &Record{Value: []byte("v")})

@@ -38,7 +38,8 @@ func (b *fakeBroker) fill(t *testing.T, partition, n, per int) {
 	}
 }
 
-// read polls until n records have come, checks that their offsets are dense per partition, and returns the first offsets.
+// read polls until it has n records, checks that each partition's offsets are consecutive, and
+// returns the first offset of each partition.
 func read(t *testing.T, c *Client, n int) map[int32]id.Offset {
 	t.Helper()
 	first, next := map[int32]id.Offset{}, map[int32]id.Offset{}
@@ -123,7 +124,7 @@ func TestConsumeFromEndWaits(t *testing.T) {
 	})
 }
 
-// Partitions that are added while Consume asks for offsets are read, too, and each once.
+// Partitions that are added while Consume looks up offsets are read too, each only once.
 func TestPartitionsAddedDuringConsumeAreRead(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
@@ -185,7 +186,7 @@ func TestPartitionsAddedToAnotherTopicOfTheNameAreNotRead(t *testing.T) {
 func TestHastyBrokerIsNotAskedAsFastAsItAnswers(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
-		b.hasty = true
+		b.skipsWait = true
 		c := b.client(t)
 		if err := c.Consume(t.Context(), "t", FromStart()); err != nil {
 			t.Fatal(err)
@@ -320,11 +321,12 @@ func TestConsumeSurvivesALostBroker(t *testing.T) {
 		b.down = true
 		dials := b.dials
 		b.mu.Unlock()
-		b.cutAll()
+		b.closeConnections()
 		pass(time.Minute)
 		b.mu.Lock()
 		b.down = false
-		// Two partitions, pauses of up to a second, two purposes: far from a busy loop.
+		// With two partitions, two connections and backoffs of up to a second, this is far below a
+		// busy loop.
 		if tried := b.dials - dials; tried > 600 {
 			t.Errorf("%d connections tried in a minute", tried)
 		}

@@ -18,18 +18,18 @@ type fakeNode struct {
 	address string
 
 	// fakeBroker.mu guards the next fields, and mu those that receive uses.
-	down     bool // refuses connections
-	forwards bool // forwards requests for other leaders' partitions
-	believes leaderView
-	catalog  id.Offset
-	blind    bool // knows of no topic
-	unsure   bool // cannot confirm that its catalog is current
+	down        bool // refuses connections
+	forwards    bool // forwards requests for other leaders' partitions
+	view        leaderView
+	catalog     id.Offset
+	noTopics    bool // knows of no topic
+	unconfirmed bool // cannot confirm that its catalog is current
 
 	mu           sync.Mutex
 	frozen       bool // accepts connections and frames, but never responds
 	old          bool // supports only version 1 of each API
 	requestCount map[protocol.API]int
-	spoken       map[protocol.API]uint16
+	lastVersion  map[protocol.API]uint16
 }
 
 // leaderView is a node's view of the leader of all partitions.
@@ -44,8 +44,8 @@ func newFakeCluster(topic string, partitions, nodes int) *fakeBroker {
 	b := newFakeBroker(topic, partitions)
 	b.nodes = map[string]*fakeNode{}
 	for i := range nodes {
-		n := &fakeNode{cluster: b, id: id.Node(i + 1), address: fmt.Sprintf("fake:%d", i+1), believes: leaderView{1, 1}, catalog: 5,
-			requestCount: map[protocol.API]int{}, spoken: map[protocol.API]uint16{}}
+		n := &fakeNode{cluster: b, id: id.Node(i + 1), address: fmt.Sprintf("fake:%d", i+1), view: leaderView{1, 1}, catalog: 5,
+			requestCount: map[protocol.API]int{}, lastVersion: map[protocol.API]uint16{}}
 		b.nodes[n.address] = n
 	}
 	return b
@@ -64,12 +64,12 @@ func (b *fakeBroker) elect(leader int, informed ...int) {
 		}
 	}
 	for _, n := range append(informed, leader) {
-		b.nodes[fmt.Sprintf("fake:%d", n)].believes = leaderView{id.Node(leader), term}
+		b.nodes[fmt.Sprintf("fake:%d", n)].view = leaderView{id.Node(leader), term}
 	}
 }
 
-// on changes a node.
-func (b *fakeBroker) on(node int, change func(*fakeNode)) {
+// updateNode calls change with a node, under both locks.
+func (b *fakeBroker) updateNode(node int, change func(*fakeNode)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.nodes[fmt.Sprintf("fake:%d", node)]
@@ -80,7 +80,7 @@ func (b *fakeBroker) on(node int, change func(*fakeNode)) {
 
 // kill takes a node down, with its connections.
 func (b *fakeBroker) kill(node int) {
-	b.on(node, func(n *fakeNode) { n.down = true })
+	b.updateNode(node, func(n *fakeNode) { n.down = true })
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for s := range b.open {
@@ -92,7 +92,7 @@ func (b *fakeBroker) kill(node int) {
 
 // requestCount returns how many requests of an API a node has received.
 func (b *fakeBroker) requestCount(node int, api protocol.API) (n int) {
-	b.on(node, func(f *fakeNode) { n = f.requestCount[api] })
+	b.updateNode(node, func(f *fakeNode) { n = f.requestCount[api] })
 	return n
 }
 
@@ -100,7 +100,7 @@ func (n *fakeNode) receive(h protocol.RequestHeader) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.requestCount[h.API]++
-	n.spoken[h.API] = h.Version
+	n.lastVersion[h.API] = h.Version
 	return !n.frozen
 }
 
@@ -139,15 +139,15 @@ func (n *fakeNode) metadata(m *protocol.MetadataResponse) *protocol.MetadataResp
 		m.Nodes = append(m.Nodes, protocol.MetadataNode{Node: other.id, Gateway: other.address, Alive: true})
 	}
 	for i := range m.Topics {
-		if n.blind {
+		if n.noTopics {
 			m.Topics[i] = protocol.MetadataTopic{Topic: m.Topics[i].Topic, Err: protocol.NewError(protocol.CodeUnknownTopic, "node %d knows no topic", n.id)}
 		}
-		if n.unsure {
+		if n.unconfirmed {
 			m.Topics[i] = protocol.MetadataTopic{Topic: m.Topics[i].Topic, Err: protocol.NewError(protocol.CodeNotReady, "node %d cannot tell", n.id)}
 		}
 		for k := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[k]
-			p.Leader, p.Term = n.believes.leader, n.believes.term
+			p.Leader, p.Term = n.view.leader, n.view.term
 		}
 	}
 	return m
@@ -160,16 +160,16 @@ func (n *fakeNode) leaderError(topic string, partition int32) *protocol.Error {
 	switch {
 	case n == nil:
 		return nil
-	case n.blind:
+	case n.noTopics:
 		return protocol.NewError(protocol.CodeUnknownTopic, "node %d knows no topic", n.id)
 	}
-	leads := n.cluster.topics[topic].partitions[partition].term == n.believes.term && n.believes.leader == n.id
-	if leads || n.forwards && n.believes.leader != n.id {
+	leads := n.cluster.topics[topic].partitions[partition].term == n.view.term && n.view.leader == n.id
+	if leads || n.forwards && n.view.leader != n.id {
 		return nil
 	}
 	e := protocol.NewError(protocol.CodeNotLeader, "node %d does not lead", n.id)
-	if n.believes.leader != n.id {
-		e.Details = protocol.Details{Leader: n.believes.leader, Term: n.believes.term, Gateway: fmt.Sprintf("fake:%d", n.believes.leader)}
+	if n.view.leader != n.id {
+		e.Details = protocol.Details{Leader: n.view.leader, Term: n.view.term, Gateway: fmt.Sprintf("fake:%d", n.view.leader)}
 	}
 	return e
 }
@@ -177,11 +177,11 @@ func (n *fakeNode) leaderError(topic string, partition int32) *protocol.Error {
 // noCatalog returns the node's error for a catalog request that it cannot forward. The error points
 // to the partitions' leader.
 func (n *fakeNode) noCatalog() *protocol.Error {
-	if n == nil || n.believes.leader == n.id || n.forwards {
+	if n == nil || n.view.leader == n.id || n.forwards {
 		return nil
 	}
 	e := protocol.NewError(protocol.CodeNotLeader, "node %d cannot reach the catalog", n.id)
-	e.Details = protocol.Details{Leader: n.believes.leader, Term: n.believes.term, Gateway: fmt.Sprintf("fake:%d", n.believes.leader)}
+	e.Details = protocol.Details{Leader: n.view.leader, Term: n.view.term, Gateway: fmt.Sprintf("fake:%d", n.view.leader)}
 	return e
 }
 

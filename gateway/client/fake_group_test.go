@@ -12,7 +12,7 @@ import (
 type fakeGroup struct {
 	member  string
 	epoch   int32
-	until   time.Time // of the member's session
+	until   time.Time // end of the member's session
 	expired int       // sessions that ended
 	joined  []string  // member IDs of the heartbeats with epoch 0
 	offsets map[int32]id.Offset
@@ -25,12 +25,12 @@ func (g *fakeGroup) handle(s *fakeSession, correlation uint64, m protocol.Messag
 		g.member, g.expired = "", g.expired+1
 	}
 	all := s.broker.topics["t"]
-	refuse := func(c protocol.Code) {
+	reject := func(c protocol.Code) {
 		s.respond(protocol.EncodeError(correlation, protocol.NewError(c, "the fake says so")))
 	}
 	switch m := m.(type) {
 	case *protocol.GroupHeartbeatRequest:
-		g.heartbeat(s, correlation, m, refuse)
+		g.heartbeatRequest(s, correlation, m, reject)
 	case *protocol.GroupOffsetsRequest:
 		resp := &protocol.GroupOffsetsResponse{}
 		for _, number := range m.Partitions[0].Partitions {
@@ -43,7 +43,7 @@ func (g *fakeGroup) handle(s *fakeSession, correlation uint64, m protocol.Messag
 		s.respond(protocol.EncodeResponse(correlation, resp))
 	case *protocol.CommitOffsetsRequest:
 		if m.Member != g.member {
-			refuse(protocol.CodeUnknownMember)
+			reject(protocol.CodeUnknownMember)
 			return
 		}
 		resp := &protocol.CommitOffsetsResponse{}
@@ -56,12 +56,12 @@ func (g *fakeGroup) handle(s *fakeSession, correlation uint64, m protocol.Messag
 		g.member = ""
 		s.respond(protocol.EncodeResponse(correlation, &protocol.LeaveGroupResponse{}))
 	default:
-		refuse(protocol.CodeUnknownAPI)
+		reject(protocol.CodeUnknownAPI)
 	}
 }
 
-// heartbeat delays its response for the full wait, because the assignment never changes.
-func (g *fakeGroup) heartbeat(s *fakeSession, correlation uint64, m *protocol.GroupHeartbeatRequest, reject func(protocol.Code)) {
+// heartbeatRequest delays its response for the full wait, because the assignment never changes.
+func (g *fakeGroup) heartbeatRequest(s *fakeSession, correlation uint64, m *protocol.GroupHeartbeatRequest, reject func(protocol.Code)) {
 	if m.Instance != "" && time.Now().Before(g.taken) {
 		reject(protocol.CodeInstanceInUse)
 		return
@@ -94,7 +94,7 @@ func (g *fakeGroup) heartbeat(s *fakeSession, correlation uint64, m *protocol.Gr
 		select {
 		case <-waited.C:
 			s.respond(protocol.EncodeResponse(correlation, resp))
-		case <-s.over:
+		case <-s.closed:
 		}
 	}()
 }

@@ -17,7 +17,7 @@ type fakeLogins struct {
 	instances map[string]int    // counts the creations of each name; a recreated user is a different user
 	lifetime  int64             // of a login, in milliseconds
 	begun     int
-	err       int
+	failures  int
 	impostor  string // sent instead of the server's proof, by a broker that lacks the password
 }
 
@@ -63,15 +63,15 @@ func (f *fakeLogins) checkLogin(l *fakeLogin, m protocol.Message) *protocol.Erro
 func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*protocol.AuthenticateResponse, *protocol.Error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	refuse := func() (*protocol.AuthenticateResponse, *protocol.Error) {
-		f.err++
+	reject := func() (*protocol.AuthenticateResponse, *protocol.Error) {
+		f.failures++
 		return nil, protocol.NewError(protocol.CodeLoginFailed, "the name or the password is wrong")
 	}
 	if m.Mechanism == Plain {
 		f.begun++
 		parts := strings.Split(string(m.Data), "\x00")
 		if len(parts) != 3 || parts[2] == "" || f.users[parts[1]] != parts[2] {
-			return refuse()
+			return reject()
 		}
 		l.user, l.instance = parts[1], f.instances[parts[1]]
 		return &protocol.AuthenticateResponse{Done: true, LifetimeMillis: f.lifetime}, nil
@@ -94,7 +94,7 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 			return c.GetStoredCredentialsWithError(scram.KeyFactors{Salt: "0123456789abcdef", Iters: 4096})
 		})
 		if err != nil {
-			return refuse()
+			return reject()
 		}
 		l.conversation = server.NewConversation()
 	}
@@ -105,7 +105,7 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 		return &protocol.AuthenticateResponse{Data: []byte(f.impostor), Done: true}, nil
 	case err != nil:
 		l.conversation = nil
-		return refuse()
+		return reject()
 	case !done:
 		return &protocol.AuthenticateResponse{Data: []byte(resp)}, nil
 	}

@@ -18,7 +18,7 @@ type fakeQueue struct {
 	locks      uint64
 	deleted    bool
 	delay      time.Duration // of Acquire responses with records
-	brokerErr  protocol.Code // of partition 1 in Acquire responses, if it is not 0
+	errCode    protocol.Code // of partition 1 in Acquire responses, if it is not 0
 	// fault is called for each Acknowledge request; nil serves them all.
 	fault func(*protocol.AcknowledgeRequest) fault
 	// requests has the acknowledgements of each request, such as "[accept 0/1+2]".
@@ -95,13 +95,13 @@ func (q *fakeQueue) acquire(s *fakeSession, correlation uint64, m *protocol.Acqu
 	for waiting := true; ; {
 		q.broker.mu.Lock()
 		response, changed, deleted := &protocol.AcquireResponse{Deliveries: q.lock(m.MaxRecords)}, q.broker.changed, q.deleted
-		delay, brokerErr := q.delay, q.brokerErr
+		delay, errCode := q.delay, q.errCode
 		q.broker.mu.Unlock()
 		if len(response.Deliveries) > 0 {
 			pass(delay)
 		}
-		if brokerErr != 0 {
-			failed := protocol.Delivery{Topic: "t", Partition: 1, Err: protocol.NewError(brokerErr, "refused")}
+		if errCode != 0 {
+			failed := protocol.Delivery{Topic: "t", Partition: 1, Err: protocol.NewError(errCode, "refused")}
 			response.Deliveries = append(response.Deliveries, failed)
 		}
 		switch {
@@ -116,7 +116,7 @@ func (q *fakeQueue) acquire(s *fakeSession, correlation uint64, m *protocol.Acqu
 		case <-changed:
 		case <-timeout:
 			waiting = false
-		case <-s.over:
+		case <-s.closed:
 			return
 		}
 	}
@@ -153,7 +153,7 @@ func (q *fakeQueue) acknowledge(s *fakeSession, correlation uint64, m *protocol.
 	if q.fault != nil {
 		f = q.fault(m)
 	}
-	if f.cutBefore {
+	if f.dropBefore {
 		return false
 	}
 	response := new(protocol.AcknowledgeResponse)
@@ -172,7 +172,7 @@ func (q *fakeQueue) acknowledge(s *fakeSession, correlation uint64, m *protocol.
 	}
 	q.requests = append(q.requests, fmt.Sprint(texts))
 	q.wake()
-	if !f.cutAfter {
+	if !f.dropAfter {
 		go func() {
 			if f.held != nil {
 				<-f.held
@@ -180,7 +180,7 @@ func (q *fakeQueue) acknowledge(s *fakeSession, correlation uint64, m *protocol.
 			s.respond(protocol.EncodeResponse(correlation, response))
 		}()
 	}
-	return !f.cutAfter
+	return !f.dropAfter
 }
 
 func (q *fakeQueue) apply(a protocol.Ack) protocol.Code {

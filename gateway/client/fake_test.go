@@ -26,24 +26,24 @@ type fakeBroker struct {
 	full       bool          // throttles new connections
 	down       bool          // refuses connections
 	diskFull   bool          // rejects new topics
-	refused    int           // number of topics rejected for that reason
-	hasty      bool          // ends every fetch's wait after a millisecond
+	rejected   int           // number of topics rejected for that reason
+	skipsWait  bool          // ends every fetch's wait after a millisecond
 	topicBytes int           // the topics' batch limit; 0 for the broker's
 	tooLarge   int           // number of produce requests rejected for that reason
 	latest     id.Timestamp  // the latest timestamp that topics accept; 0 for any
-	deaf       chan struct{} // if not nil, sessions stop reading requests until it is closed
+	gate       chan struct{} // if not nil, sessions stop reading requests until it is closed
 	topics     map[string]*fakeTopic
 	nextTopic  id.TopicID
 	producers  id.Producer
 	produces   int
 	fetches    int
 	dials      int
-	nodes      map[string]*fakeNode            // by address; nil: one node that answers at every address
+	nodes      map[string]*fakeNode            // by address; nil for a single node that serves every address
 	sent       map[string]map[id.Producer]bool // the producer IDs under which each value was sent
 	changed    chan struct{}                   // closed and replaced whenever a partition grows
 	open       map[*fakeSession]struct{}
-	traced     []string   // the requests that came with a trace context: API and trace
-	group      *fakeGroup // nil: there are none
+	traced     []string   // the API and trace of each request that had a trace context
+	group      *fakeGroup // nil for a broker without groups
 	onFetch    func()     // if not nil, called under mu before each fetch is served
 	describes  int
 	logins     *fakeLogins // nil if no login is required
@@ -74,13 +74,13 @@ type appended struct {
 
 // fault is what happens to one produce request.
 type fault struct {
-	code      protocol.Code // return this error without appending; 0 to serve it
-	end       id.Offset     // the log end in the error's details
-	term      id.Term       // term of the leader that returns the error
-	cutBefore bool          // drop the connection before appending
-	cutAfter  bool          // append, and drop the connection instead of answering
-	silent    bool          // neither append nor answer
-	held      <-chan struct{}
+	code       protocol.Code // return this error without appending; 0 to serve it
+	end        id.Offset     // the log end in the error's details
+	term       id.Term       // term of the leader that returns the error
+	dropBefore bool          // drop the connection before appending
+	dropAfter  bool          // append, and drop the connection instead of responding
+	silent     bool          // neither append nor respond
+	held       <-chan struct{}
 }
 
 func newFakeBroker(topic string, partitions int) *fakeBroker {
@@ -109,7 +109,8 @@ func (t *fakeTopic) grow(partitions int) {
 	}
 }
 
-// client returns a client that reaches the broker through pipes; it is closed with the test.
+// client returns a client that connects to the broker through pipes. It is closed when the test
+// ends.
 func (b *fakeBroker) client(t *testing.T, options ...Option) *Client {
 	t.Helper()
 	c, err := New(append([]Option{WithBroker("fake:1"), WithDialer(b.dial)}, options...)...)
@@ -118,7 +119,7 @@ func (b *fakeBroker) client(t *testing.T, options ...Option) *Client {
 	}
 	t.Cleanup(func() {
 		c.Close()
-		b.cutAll()
+		b.closeConnections()
 	})
 	return c
 }
@@ -143,13 +144,13 @@ func (b *fakeBroker) dial(_ context.Context, _, address string) (net.Conn, error
 		}()
 		return theirs, nil
 	}
-	s := &fakeSession{broker: b, node: node, conn: ours, over: make(chan struct{})}
+	s := &fakeSession{broker: b, node: node, conn: ours, closed: make(chan struct{})}
 	b.open[s] = struct{}{}
 	go s.serve()
 	return theirs, nil
 }
 
-func (b *fakeBroker) cutAll() {
+func (b *fakeBroker) closeConnections() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for s := range b.open {
@@ -157,7 +158,8 @@ func (b *fakeBroker) cutAll() {
 	}
 }
 
-// values lists what a partition holds, in order, with every stored batch checked.
+// values returns the values in a partition, in order. It fails the test if a stored batch is
+// invalid.
 func (b *fakeBroker) values(t *testing.T, topic string, partition int) []string {
 	t.Helper()
 	b.mu.Lock()
@@ -180,13 +182,13 @@ type fakeSession struct {
 	node   *fakeNode // nil: there is only one
 	conn   net.Conn
 	write  sync.Mutex
-	over   chan struct{}
+	closed chan struct{}
 	login  fakeLogin
 }
 
 func (s *fakeSession) serve() {
 	defer func() {
-		close(s.over)
+		close(s.closed)
 		_ = s.conn.Close()
 		s.broker.mu.Lock()
 		delete(s.broker.open, s)
@@ -204,8 +206,8 @@ func (s *fakeSession) serve() {
 		if s.node != nil && !s.node.receive(h) {
 			continue
 		}
-		if hears := s.broker.readGate(); hears != nil && h.API != protocol.APIHello {
-			<-hears
+		if gate := s.broker.readGate(); gate != nil && h.API != protocol.APIHello {
+			<-gate
 		}
 		m := h.API.NewRequest()
 		trace, err := body.DecodeRequest(m)
@@ -232,19 +234,20 @@ func (s *fakeSession) serve() {
 	}
 }
 
-// deafen makes the broker keep its connections open but stop reading, for the rest of the test.
-func (b *fakeBroker) deafen(t *testing.T) {
-	deaf := make(chan struct{})
-	t.Cleanup(func() { close(deaf) })
+// stopReading makes the broker keep its connections open but stop reading, for the rest of the
+// test.
+func (b *fakeBroker) stopReading(t *testing.T) {
+	gate := make(chan struct{})
+	t.Cleanup(func() { close(gate) })
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.deaf = deaf
+	b.gate = gate
 }
 
 func (b *fakeBroker) readGate() chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.deaf
+	return b.gate
 }
 
 // respond writes from a separate goroutine, because a pipe has no buffer.
@@ -294,7 +297,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 			return true
 		}
 		if b.diskFull {
-			b.refused++
+			b.rejected++
 			s.respond(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeDiskFull, "a fault")))
 			return true
 		}
@@ -313,7 +316,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 		switch {
 		case f.silent:
 			return true
-		case f.cutBefore:
+		case f.dropBefore:
 			return false
 		case s.node.leaderError(m.Topic, m.Partitions[0].Partition) != nil:
 			resp = produced(protocol.ProducedPartition{Partition: m.Partitions[0].Partition, Err: s.node.leaderError(m.Topic, m.Partitions[0].Partition), BaseOffset: -1})
@@ -324,7 +327,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 		default:
 			resp = produced(b.produce(m))
 		}
-		if f.cutAfter {
+		if f.dropAfter {
 			return false
 		}
 		if f.held != nil {
@@ -332,7 +335,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 				select {
 				case <-f.held:
 					s.respond(protocol.EncodeResponse(correlation, resp))
-				case <-s.over:
+				case <-s.closed:
 				}
 			}()
 			return true
@@ -395,24 +398,24 @@ func (b *fakeBroker) listOffsets(m *protocol.ListOffsetsRequest) *protocol.ListO
 func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartition {
 	in := m.Partitions[0]
 	out := protocol.ProducedPartition{Partition: in.Partition, BaseOffset: -1, AppendTime: -1}
-	refuse := func(c protocol.Code) protocol.ProducedPartition {
+	reject := func(c protocol.Code) protocol.ProducedPartition {
 		out.Err = protocol.NewError(c, "the fake says so")
 		return out
 	}
 	t := b.topics[m.Topic]
 	switch {
 	case t == nil:
-		return refuse(protocol.CodeUnknownTopic)
+		return reject(protocol.CodeUnknownTopic)
 	case m.TopicID != 0 && m.TopicID != t.id:
-		return refuse(protocol.CodeTopicRecreated)
+		return reject(protocol.CodeTopicRecreated)
 	}
 	if b.topicBytes > 0 && len(in.Batch) > b.topicBytes {
 		b.tooLarge++
-		return refuse(protocol.CodeBatchTooLarge)
+		return reject(protocol.CodeBatchTooLarge)
 	}
 	h, err := batch.Validate(in.Batch, batch.Limits{Bytes: 1 << 20, Decompressed: 1 << 26, Records: 1 << 20, Headers: 1 << 20, RecordHeaders: 1 << 10})
 	if err != nil {
-		return refuse(protocol.CodeInvalidBatch)
+		return reject(protocol.CodeInvalidBatch)
 	}
 	if b.latest > 0 && h.MaxTimestamp > b.latest {
 		return b.rejectTimes(in.Batch, out)
@@ -440,9 +443,9 @@ func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartit
 		}
 		switch {
 		case len(known) == 0 && h.FirstSequence != 0:
-			return refuse(protocol.CodeUnknownProducer)
+			return reject(protocol.CodeUnknownProducer)
 		case len(known) > 0 && batch.NextSequence(known[len(known)-1].last, 1) != h.FirstSequence:
-			return refuse(protocol.CodeOutOfOrderSequence)
+			return reject(protocol.CodeOutOfOrderSequence)
 		}
 		known = append(known, appended{h.FirstSequence, h.LastSequence(), p.next, h.Epoch})
 		p.producers[h.Producer] = known[max(0, len(known)-5):]
@@ -474,7 +477,7 @@ func (s *fakeSession) fetch(correlation uint64, m *protocol.FetchRequest) {
 	if s.broker.onFetch != nil {
 		s.broker.onFetch()
 	}
-	if s.broker.hasty {
+	if s.broker.skipsWait {
 		wait = min(wait, time.Millisecond)
 	}
 	s.broker.mu.Unlock()
@@ -494,7 +497,7 @@ func (s *fakeSession) fetch(correlation uint64, m *protocol.FetchRequest) {
 		case <-changed:
 		case <-timer.C:
 			last = true
-		case <-s.over:
+		case <-s.closed:
 			return
 		}
 	}

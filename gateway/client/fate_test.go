@@ -34,7 +34,7 @@ func TestDeliveryTimeout(t *testing.T) {
 		b.mu.Lock()
 		b.fault, b.down = nil, true
 		b.mu.Unlock()
-		b.cutAll()
+		b.closeConnections()
 		synctest.Wait()
 		err = c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("never sent")})
 		if !errors.Is(err, ErrDeliveryTimeout) || errors.Is(err, ErrOutcomeUnknown) || !Retriable(err) {
@@ -106,7 +106,7 @@ func TestRefusedBatchDoesNotStopOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, err := range results {
-			if refused := errors.Is(err, protocol.CodeBatchTooLarge); refused != (i == 2) {
+			if rejected := errors.Is(err, protocol.CodeBatchTooLarge); rejected != (i == 2) {
 				t.Errorf("record %d: %v", i, err)
 			}
 		}
@@ -168,7 +168,7 @@ func TestForgottenProducerLeavesUnknownWhatWasSentBefore(t *testing.T) {
 			if n == 4 {
 				clear(b.topics["t"].partitions[0].producers)
 			}
-			return fault{cutAfter: n == 3}
+			return fault{dropAfter: n == 3}
 		}
 		err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("once")})
 		if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, protocol.CodeUnknownProducer) {
@@ -188,7 +188,7 @@ func TestForgottenProducerLeavesUnknownWhatWasSentBefore(t *testing.T) {
 func TestLeaderAcksAreNotSentAgain(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
-		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 1} }
+		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{dropAfter: n == 1} }
 		c := b.client(t, WithAcks(protocol.AcksLeader))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("a")}); !errors.Is(err, ErrOutcomeUnknown) {
 			t.Fatal(err)
@@ -316,7 +316,7 @@ func TestNothingIsSentWhileOneMustGoAgain(t *testing.T) {
 }
 
 func TestDecideRetry(t *testing.T) {
-	first, behind, doubtful := &producerBatch{alone: true}, &producerBatch{}, &producerBatch{alone: true, maybeAppended: true}
+	first, behind, uncertain := &producerBatch{alone: true}, &producerBatch{}, &producerBatch{alone: true, maybeAppended: true}
 	brokerErr := func(c protocol.Code) error { return protocol.NewError(c, "refused") }
 	lost := fmt.Errorf("reset: %w", errLost)
 	for _, c := range []struct {
@@ -337,10 +337,10 @@ func TestDecideRetry(t *testing.T) {
 		{"unknown, not idempotent", brokerErr(protocol.CodeOutcomeUnknown), first, false, failed, true},
 		{"overtaken", brokerErr(protocol.CodeOutOfOrderSequence), behind, true, sendAgain, false},
 		{"gap", brokerErr(protocol.CodeOutOfOrderSequence), first, true, sendRenewed, false},
-		{"gap, and perhaps appended", brokerErr(protocol.CodeOutOfOrderSequence), doubtful, true, failed, false},
+		{"gap, and perhaps appended", brokerErr(protocol.CodeOutOfOrderSequence), uncertain, true, failed, false},
 		{"overtaken by the first", brokerErr(protocol.CodeUnknownProducer), behind, true, sendAgain, false},
 		{"forgotten", brokerErr(protocol.CodeUnknownProducer), first, true, sendRenewed, false},
-		{"forgotten, and perhaps appended", brokerErr(protocol.CodeUnknownProducer), doubtful, true, failed, false},
+		{"forgotten, and perhaps appended", brokerErr(protocol.CodeUnknownProducer), uncertain, true, failed, false},
 		{"fenced", brokerErr(protocol.CodeFencedProducer), first, true, failed, false},
 		{"too large", brokerErr(protocol.CodeBatchTooLarge), first, true, failed, false},
 		{"several too large", brokerErr(protocol.CodeBatchTooLarge), &producerBatch{promises: make([]promise, 2)}, false, sendSplit, false},
@@ -366,7 +366,7 @@ func TestExpectationRefusedByADeposedLeader(t *testing.T) {
 			b.fault = func(n int, _ *protocol.ProduceRequest) fault {
 				switch n {
 				case 1:
-					return fault{cutAfter: true}
+					return fault{dropAfter: true}
 				case 2:
 					return fault{code: protocol.CodeOffsetMismatch, end: 5, term: term}
 				}

@@ -42,7 +42,7 @@ type Group struct {
 	heartbeatInterval time.Duration
 	lastHeartbeat     time.Time                     // send time of the last successful heartbeat; the broker's session starts no earlier
 	assignment        map[topicPartition]id.TopicID // the partitions that the broker has assigned, with their topic IDs
-	shares            map[topicPartition]*progress  // the partitions that the member consumes or has yet to release
+	partitions        map[topicPartition]*progress  // the partitions that the member consumes or has yet to release
 	lost              []*progress                   // lost partitions that have yet to be reported to GroupRevoked
 	unread            []Fetched                     // records left over when a loop over Records exited early
 	interrupt         context.CancelFunc            // cancels a waiting heartbeat, so that the next one reports a change
@@ -148,7 +148,7 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 		return nil, fmt.Errorf("group %s: at least one topic or a pattern is required: %w", name, ErrOption)
 	}
 	g := &Group{
-		client: c, name: name, settings: s, member: rand.Text(), shares: map[topicPartition]*progress{}, changed: make(chan struct{}, 1), commits: make(chan struct{}, 1),
+		client: c, name: name, settings: s, member: rand.Text(), partitions: map[topicPartition]*progress{}, changed: make(chan struct{}, 1), commits: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancelCause(c.closing)
 	g.reader = newReader(c)
@@ -157,7 +157,7 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 		return retryIdempotent(err) || s.instance != "" && errors.Is(err, protocol.CodeInstanceInUse)
 	}
 	var resp protocol.GroupHeartbeatResponse
-	if err := c.cluster.callWithRetry(ctx, g.action("join"), g.heartbeat(0), &resp, mayRetry); err != nil {
+	if err := c.cluster.callWithRetry(ctx, g.action("join"), g.heartbeatRequest(0), &resp, mayRetry); err != nil {
 		g.stop(err)
 		return nil, err
 	}
@@ -297,7 +297,7 @@ func (g *Group) Partitions() map[string][]int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var all []*progress
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if p.stage == consuming {
 			all = append(all, p)
 		}
@@ -320,7 +320,7 @@ func (g *Group) Close() error {
 	g.mu.Lock()
 	leaves := g.settings.instance == "" && g.epoch != 0
 	g.epoch = 0
-	clear(g.shares)
+	clear(g.partitions)
 	g.mu.Unlock()
 	if !leaves {
 		return err

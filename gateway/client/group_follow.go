@@ -24,7 +24,7 @@ func (g *Group) assignmentLoop() {
 		}
 		g.reportLost()
 		g.release()
-		err := g.begin()
+		err := g.startAssigned()
 		switch {
 		case err == nil:
 			failures = 0
@@ -62,7 +62,7 @@ func (g *Group) release() {
 	_ = g.commit(g.ctx, releasable)
 	g.mu.Lock()
 	var released []*progress
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if releasable(p) {
 			p.announced = false
 			released = append(released, p)
@@ -75,23 +75,23 @@ func (g *Group) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range released {
-		if g.shares[p.topicPartition] == p {
-			delete(g.shares, p.topicPartition)
+		if g.partitions[p.topicPartition] == p {
+			delete(g.partitions, p.topicPartition)
 		}
 	}
 	g.interruptHeartbeat()
 }
 
-// begin starts consuming the assigned partitions that are not started yet. It returns the errors of
-// those that it could not start.
-func (g *Group) begin() error {
+// startAssigned starts consuming the assigned partitions that are not started yet. It returns the
+// errors of those that it could not start.
+func (g *Group) startAssigned() error {
 	topics := map[id.TopicID][]*progress{}
 	g.mu.Lock()
 	for s, topicID := range g.assignment { // any order
-		p := g.shares[s]
+		p := g.partitions[s]
 		if p == nil {
 			p = &progress{topicPartition: s, topicID: topicID, deleted: NoOffset}
-			g.shares[s] = p
+			g.partitions[s] = p
 		}
 		if p.stage == starting {
 			topics[topicID] = append(topics[topicID], p)
@@ -100,13 +100,13 @@ func (g *Group) begin() error {
 	g.mu.Unlock()
 	var failed error
 	for _, all := range topics { // any order
-		failed = errors.Join(failed, g.beginTopic(all))
+		failed = errors.Join(failed, g.startTopic(all))
 	}
 	return failed
 }
 
-// beginTopic starts partitions of one topic.
-func (g *Group) beginTopic(all []*progress) error {
+// startTopic starts partitions of one topic.
+func (g *Group) startTopic(all []*progress) error {
 	name, topicID := all[0].topic, all[0].topicID
 	numbers := make([]int32, len(all))
 	for i, p := range all {
@@ -123,13 +123,13 @@ func (g *Group) beginTopic(all []*progress) error {
 		return wrapError(g.action("consume in"), protocol.NewError(protocol.CodeNotReady,
 			"the client's metadata for topic %s does not match the group's assignment yet", name))
 	}
-	places, err := g.startPositions(t, all, numbers)
+	positions, err := g.startPositions(t, all, numbers)
 	if err != nil {
 		return err
 	}
 
 	// The broker may have reassigned them in the meantime.
-	still := func(p *progress, s assignmentStage) bool { return g.shares[p.topicPartition] == p && p.stage == s }
+	still := func(p *progress, s assignmentStage) bool { return g.partitions[p.topicPartition] == p && p.stage == s }
 	var fresh []*progress
 	g.mu.Lock()
 	for i, p := range all {
@@ -137,7 +137,7 @@ func (g *Group) beginTopic(all []*progress) error {
 			continue
 		}
 		p.stage, p.deleted, p.rewound = consuming, NoOffset, false
-		p.committed, p.done, p.returned = min(places[i].committed, places[i].next), places[i].next, places[i].next
+		p.committed, p.done, p.returned = min(positions[i].committed, positions[i].next), positions[i].next, positions[i].next
 		if !p.announced {
 			p.announced = true
 			fresh = append(fresh, p)
@@ -188,12 +188,12 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		return nil, wrapError(g.action("look up offsets of"), protocol.NewError(protocol.CodeInternal,
 			"requested %d partitions but the response has %d", len(numbers), len(resp.Offsets)))
 	}
-	places := make([]startPosition, len(numbers))
-	var fresh []int32 // numbers
-	var at []int      // their indexes
+	positions := make([]startPosition, len(numbers))
+	var fresh []int32 // partitions that start at the GroupFrom position
+	var at []int      // their indexes in all
 	for i, p := range all {
 		committed := resp.Offsets[i].Offset
-		places[i] = startPosition{committed, committed}
+		positions[i] = startPosition{committed, committed}
 		if g.settings.resume != nil {
 			next, err := g.settings.resume(g.ctx, t.name, p.partition)
 			if err != nil {
@@ -201,18 +201,18 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 				return nil, fmt.Errorf("resume %s/%d: %v", t.name, p.partition, err)
 			}
 			if next != NoOffset {
-				places[i].next = next
+				positions[i].next = next
 			}
 		}
-		if places[i].next == NoOffset && p.rewound && g.settings.from.kind != atStart {
-			places[i].next = p.done // resolving FromEnd again would skip the records of the transaction
+		if positions[i].next == NoOffset && p.rewound && g.settings.from.kind != atStart {
+			positions[i].next = p.done // resolving FromEnd again would skip the records of the transaction
 		}
-		if places[i].next <= p.deleted || places[i].next == NoOffset {
+		if positions[i].next <= p.deleted || positions[i].next == NoOffset {
 			fresh, at = append(fresh, p.partition), append(at, i)
 		}
 	}
 	if len(fresh) == 0 {
-		return places, nil
+		return positions, nil
 	}
 	from := g.settings.from
 	listed, err := g.client.listOffsets(g.ctx, t, from, fresh)
@@ -220,13 +220,13 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		return nil, err
 	}
 	for k, i := range at {
-		places[i].next = listed[k].Offset
+		positions[i].next = listed[k].Offset
 		if from.kind == atOffset && from.offset > all[i].deleted {
-			places[i].next = from.offset
+			positions[i].next = from.offset
 		}
-		if from.kind == atStart && places[i].committed == NoOffset {
-			places[i].committed = places[i].next // nothing to commit: the next owner also begins at the start
+		if from.kind == atStart && positions[i].committed == NoOffset {
+			positions[i].committed = positions[i].next // nothing to commit: the next owner also begins at the start
 		}
 	}
-	return places, nil
+	return positions, nil
 }

@@ -13,8 +13,8 @@ import (
 // groupWait bounds how long a broker holds a heartbeat while the assignment is unchanged.
 const groupWait = 5 * time.Second
 
-// heartbeat builds the next request. The broker may hold it for wait.
-func (g *Group) heartbeat(wait time.Duration) *protocol.GroupHeartbeatRequest {
+// heartbeatRequest builds the next heartbeat. The broker may hold it for wait.
+func (g *Group) heartbeatRequest(wait time.Duration) *protocol.GroupHeartbeatRequest {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := &g.settings
@@ -24,7 +24,7 @@ func (g *Group) heartbeat(wait time.Duration) *protocol.GroupHeartbeatRequest {
 	}
 	topicIDs := map[string]id.TopicID{}
 	var all []*progress
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if p.stage != lapsed {
 			all = append(all, p)
 			topicIDs[p.topic] = p.topicID
@@ -40,7 +40,7 @@ func (g *Group) heartbeat(wait time.Duration) *protocol.GroupHeartbeatRequest {
 // for the program, so a slow program remains a member.
 func (g *Group) heartbeatLoop() {
 	for failures := 0; ; failures++ {
-		err := g.beat()
+		err := g.sendHeartbeat()
 		if err == nil {
 			failures = -1
 			continue
@@ -51,9 +51,9 @@ func (g *Group) heartbeatLoop() {
 	}
 }
 
-// beat sends one heartbeat and applies the response. It returns early if interruptHeartbeat is
-// called or the session expires.
-func (g *Group) beat() error {
+// sendHeartbeat sends one heartbeat and applies the response. It returns early if
+// interruptHeartbeat is called or the session expires.
+func (g *Group) sendHeartbeat() error {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
 	g.mu.Lock()
@@ -68,7 +68,7 @@ func (g *Group) beat() error {
 	deadlineCtx, done := context.WithDeadline(ctx, ends)
 	defer done()
 	resp := new(protocol.GroupHeartbeatResponse)
-	err := g.client.cluster.request(deadlineCtx, forGroup, "", g.heartbeat(wait), resp)
+	err := g.client.cluster.request(deadlineCtx, forGroup, "", g.heartbeatRequest(wait), resp)
 	switch {
 	case err == nil:
 		g.applyAssignment(resp, sent)
@@ -97,12 +97,12 @@ func (g *Group) applyAssignment(resp *protocol.GroupHeartbeatResponse, sent time
 			g.assignment[topicPartition{named.Topic, number}] = named.TopicID
 		}
 	}
-	for s, p := range g.shares { // any order
+	for s, p := range g.partitions { // any order
 		topicID, keeps := g.assignment[s]
 		switch {
 		case keeps && topicID == p.topicID || p.stage == revoking || p.stage == lapsed:
 		case !p.announced:
-			delete(g.shares, s)
+			delete(g.partitions, s)
 		default:
 			p.stage = revoking
 			g.reader.forget(s.topic, []int32{s.partition})
@@ -148,7 +148,7 @@ func (g *Group) recover(err error) bool {
 // lose stops consuming at once, because other members may already own the partitions. The next
 // heartbeat rejoins the group. The caller holds g.mu.
 func (g *Group) lose() {
-	for s, p := range g.shares { // any order
+	for s, p := range g.partitions { // any order
 		g.reader.forget(s.topic, []int32{s.partition})
 		if p.announced {
 			p.announced = false
@@ -156,7 +156,7 @@ func (g *Group) lose() {
 		}
 		p.stage = lapsed
 		if !p.polled {
-			delete(g.shares, s)
+			delete(g.partitions, s)
 		}
 	}
 	g.assignment, g.epoch = nil, 0

@@ -53,11 +53,11 @@ type progress struct {
 func (g *Group) beginPoll() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for s, p := range g.shares { // any order
+	for s, p := range g.partitions { // any order
 		p.polled = false
 		switch {
 		case p.stage == lapsed:
-			delete(g.shares, s)
+			delete(g.partitions, s)
 		case p.stage == consuming && p.deleted != NoOffset:
 			p.stage = starting
 		case p.stage != revoking:
@@ -66,7 +66,7 @@ func (g *Group) beginPoll() {
 		g.notify()
 	}
 	g.unread = slices.DeleteFunc(g.unread, func(f Fetched) bool {
-		p := g.shares[topicPartition{f.Topic, f.Partition}]
+		p := g.partitions[topicPartition{f.Topic, f.Partition}]
 		return p == nil || p.stage != consuming
 	})
 }
@@ -80,7 +80,7 @@ func (g *Group) take() ([]Fetched, <-chan struct{}) {
 	ready := append(g.unread, fetched...)
 	g.unread = nil
 	ready = slices.DeleteFunc(ready, func(f Fetched) bool {
-		p := g.shares[topicPartition{f.Topic, f.Partition}]
+		p := g.partitions[topicPartition{f.Topic, f.Partition}]
 		if p == nil || p.stage != consuming || topicIsGone(f.Err) && len(f.Records) == 0 {
 			return true
 		}
@@ -113,7 +113,7 @@ func (g *Group) putBack(rest []Fetched, from int) {
 	defer g.mu.Unlock()
 	rest[0].Records = rest[0].Records[from:]
 	for _, f := range rest {
-		p := g.shares[topicPartition{f.Topic, f.Partition}]
+		p := g.partitions[topicPartition{f.Topic, f.Partition}]
 		if p == nil || p.stage == lapsed || len(f.Records) == 0 && f.Err == nil {
 			continue
 		}
@@ -131,7 +131,7 @@ func (g *Group) markProcessed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	own := true
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		p.done = p.returned
 		own = own && p.stage != lapsed
 	}
@@ -143,7 +143,7 @@ func (g *Group) markProcessed() bool {
 func (g *Group) processed(r *Record) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.shares[topicPartition{r.Topic, r.Partition}]
+	p := g.partitions[topicPartition{r.Topic, r.Partition}]
 	if p == nil || p.stage == lapsed || r.Offset >= p.returned {
 		return false
 	}
@@ -159,7 +159,7 @@ func (g *Group) passed(r *Record) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.shares[topicPartition{r.Topic, r.Partition}]
+	p := g.partitions[topicPartition{r.Topic, r.Partition}]
 	return p != nil && p.stage != lapsed
 }
 
@@ -168,7 +168,7 @@ func (g *Group) filter(which func(*progress) bool) []*progress {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var all []*progress
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if which(p) {
 			all = append(all, p)
 		}
@@ -227,7 +227,7 @@ func (g *Group) commitRequest(which func(*progress) bool) (*protocol.CommitOffse
 	defer g.mu.Unlock()
 	request := &protocol.CommitOffsetsRequest{Group: g.name, Member: g.member, Instance: g.settings.instance, Epoch: g.epoch}
 	var parts []*progress
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if p.stage != lapsed && p.done > p.committed && which(p) && len(parts) < protocol.MaxPartitions {
 			parts = append(parts, p)
 			request.Offsets = append(request.Offsets, protocol.OffsetCommit{Topic: p.topic, TopicID: p.topicID, Partition: p.partition, Offset: p.done})

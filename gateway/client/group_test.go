@@ -32,7 +32,7 @@ func join(t *testing.T, c *Client, options ...GroupOption) *Group {
 	return g
 }
 
-// next polls until records come, and returns their offsets.
+// next polls until there are records, and returns their offsets.
 func next(t *testing.T, g *Group) (offsets []id.Offset) {
 	t.Helper()
 	fetches := g.Poll(t.Context())
@@ -45,13 +45,13 @@ func next(t *testing.T, g *Group) (offsets []id.Offset) {
 	return offsets
 }
 
-// away makes the broker unreachable, or reachable again.
-func (b *fakeBroker) away(away bool) {
+// setDown makes the broker unreachable, or reachable again.
+func (b *fakeBroker) away(down bool) {
 	b.mu.Lock()
-	b.down = away
+	b.down = down
 	b.mu.Unlock()
-	if away {
-		b.cutAll()
+	if down {
+		b.closeConnections()
 	}
 }
 

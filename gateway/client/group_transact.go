@@ -100,7 +100,7 @@ func (g *Group) beginTransaction() (polled []polledOffset) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inTransaction = true
-	for _, p := range g.shares { // any order
+	for _, p := range g.partitions { // any order
 		if p.polled || p.stage == consuming && p.returned > p.done {
 			p.polled = true
 			polled = append(polled, polledOffset{p, p.returned})
@@ -163,7 +163,7 @@ func (g *Group) sendOffsets(tx *Tx, action string, polled []polledOffset) error 
 		TransactionalID: tx.id, Producer: tx.identity.producer, ProducerEpoch: tx.identity.epoch,
 	}
 	lost := slices.ContainsFunc(polled, func(p polledOffset) bool {
-		return g.shares[p.topicPartition] != p.progress || p.stage == lapsed
+		return g.partitions[p.topicPartition] != p.progress || p.stage == lapsed
 	})
 	g.mu.Unlock()
 	if lost {

@@ -23,7 +23,7 @@ func TestExpiredProducerSurvivesALostConnection(t *testing.T) {
 					if n == 2 {
 						clear(b.topics["t"].partitions[0].producers)
 					}
-					return fault{cutBefore: n == 2, cutAfter: n == 3}
+					return fault{dropBefore: n == 2, dropAfter: n == 3}
 				}
 				c := b.client(t)
 				for _, r := range []*Record{

@@ -70,7 +70,7 @@ func (f *inflight) advance(now time.Time) (next time.Time, ended bool) {
 		}
 		f.settle()
 		if _, ended, why := f.producer.state(); ended {
-			f.giveUp(why)
+			f.finishAll(why)
 			return time.Time{}, true
 		}
 		f.expire(now)
@@ -123,8 +123,8 @@ func (f *inflight) acks() protocol.Acks {
 	return f.producer.client.settings.acks
 }
 
-func (f *inflight) deadline(born time.Time) time.Time {
-	return born.Add(f.producer.client.settings.deliveryTimeout)
+func (f *inflight) deadline(created time.Time) time.Time {
+	return created.Add(f.producer.client.settings.deliveryTimeout)
 }
 
 func (f *inflight) action() string {
@@ -362,7 +362,7 @@ func (f *inflight) rewind() {
 func (f *inflight) postpone(b *producerBatch, err error) {
 	f.pause, f.lastErr = time.Now().Add(backoff(b.failures, err)), err
 	b.failures++
-	if report := f.producer.client.settings.trouble; report != nil {
+	if report := f.producer.client.settings.onRetry; report != nil {
 		report(f.producer.topic, f.producer.number, err)
 	}
 	f.producer.client.topics.refresh(f.producer.topic)
@@ -448,9 +448,9 @@ func (f *inflight) expire(now time.Time) {
 	}
 }
 
-// giveUp finishes all batches when the producer ends: those that are not delivered fail. why is nil
-// if the client was closed.
-func (f *inflight) giveUp(why *protocol.Error) {
+// finishAll finishes all batches when the producer ends: those that are not delivered fail. why is
+// nil if the client was closed.
+func (f *inflight) finishAll(why *protocol.Error) {
 	reason := error(ErrClosed)
 	if why != nil {
 		reason = why

@@ -84,9 +84,9 @@ func (t *topic) setLeader(partition int32, address string, term id.Term) {
 
 // noteLeader records what a response reveals about a partition's leader, and refreshes the metadata
 // if necessary.
-func (t *topics) noteLeader(rule *topic, partition int32, term id.Term, err error) {
-	if rule.noteLeader(partition, term, err) {
-		t.refresh(rule.name)
+func (t *topics) noteLeader(meta *topic, partition int32, term id.Term, err error) {
+	if meta.noteLeader(partition, term, err) {
+		t.refresh(meta.name)
 	}
 }
 

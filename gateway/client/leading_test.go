@@ -32,7 +32,7 @@ func produceFrom(t *testing.T, c *Client, first, last int, results *[]error, bet
 	}
 }
 
-func (b *fakeBroker) holds(t *testing.T, n int) {
+func (b *fakeBroker) wantLog(t *testing.T, n int) {
 	t.Helper()
 	if d := cmp.Diff(wantValues(n), b.values(t, "t", 0)); d != "" {
 		t.Error(d)
@@ -52,7 +52,7 @@ func TestHintIsFollowed(t *testing.T) {
 			}
 		})
 		allDelivered(t, results, 30)
-		b.holds(t, 30)
+		b.wantLog(t, 30)
 		if old, now, other := b.requestCount(1, protocol.APIProduce), b.requestCount(2, protocol.APIProduce), b.requestCount(3, protocol.APIProduce); old > 12 || now < 20 || other != 0 {
 			t.Errorf("%d produces to the old leader, %d to the new one, %d to the third", old, now, other)
 		}
@@ -65,7 +65,7 @@ func TestLeaderIsFollowedWithoutAFailure(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
-			b.on(n+1, func(n *fakeNode) { n.forwards = true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		var troubles int
 		c := b.client(t, WithBatchBytes(1), WithTrouble(func(string, int32, error) { troubles++ }))
@@ -89,7 +89,7 @@ func TestLeaderIsFollowedWithoutAFailure(t *testing.T) {
 			}
 		})
 		allDelivered(t, results, 30)
-		b.holds(t, 30)
+		b.wantLog(t, 30)
 		if now := b.requestCount(2, protocol.APIProduce); now < 12 || troubles != 0 {
 			t.Errorf("%d produces to the new leader, %d failures", now, troubles)
 		}
@@ -101,7 +101,7 @@ func TestABusyLaneTurns(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
-			b.on(n+1, func(n *fakeNode) { n.forwards = true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		b.fault = func(int, *protocol.ProduceRequest) fault {
 			late := make(chan struct{})
@@ -116,7 +116,7 @@ func TestABusyLaneTurns(t *testing.T) {
 			}
 		})
 		allDelivered(t, results, 60)
-		b.holds(t, 60)
+		b.wantLog(t, 60)
 		if now := b.requestCount(2, protocol.APIProduce); now < 30 {
 			t.Errorf("%d produces to the new leader", now)
 		}
@@ -131,7 +131,7 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		c := b.client(t, WithBatchBytes(1), WithBroker("fake:1", "fake:2"))
 		var results []error
-		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 11} }
+		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{dropAfter: n == 11} }
 		produceFrom(t, c, 0, 60, &results, func(i int) {
 			switch i {
 			case 10: // appended, and its response is lost
@@ -142,11 +142,11 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 					b.elect(3, 2)
 				}()
 			case 40:
-				b.on(1, func(n *fakeNode) { n.down = false })
+				b.updateNode(1, func(n *fakeNode) { n.down = false })
 			}
 		})
 		allDelivered(t, results, 60)
-		b.holds(t, 60)
+		b.wantLog(t, 60)
 		if back := b.requestCount(1, protocol.APIProduce); back > 12 {
 			t.Errorf("%d produces to the leader that died", back)
 		}
@@ -164,7 +164,7 @@ func TestFrozenLeaderIsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		read(t, c, 10)
-		b.on(1, func(n *fakeNode) { n.frozen = true })
+		b.updateNode(1, func(n *fakeNode) { n.frozen = true })
 		b.elect(2, 3)
 		start := time.Now()
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(10))}); err != nil {
@@ -187,7 +187,7 @@ func TestFrozenLeaderIsLeft(t *testing.T) {
 // Failover is just as fast if a metadata request is waiting for the hung leader too, or if the new
 // leader was known before the probe began.
 func TestFrozenLeaderIsLeftWhateverIsAsked(t *testing.T) {
-	for name, ask := range map[string]func(*Client){
+	for name, refresh := range map[string]func(*Client){
 		"it":      func(c *Client) { c.topics.refresh("t") },
 		"another": func(c *Client) { c.cluster.rotate(); c.topics.refresh("t") },
 	} {
@@ -198,19 +198,19 @@ func TestFrozenLeaderIsLeftWhateverIsAsked(t *testing.T) {
 				if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {
 					t.Fatal(err)
 				}
-				b.on(1, func(n *fakeNode) { n.frozen = true })
+				b.updateNode(1, func(n *fakeNode) { n.frozen = true })
 				b.elect(2, 3)
 				start, written := time.Now(), make(chan error, 1)
 				go func() { written <- c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}) }()
 				synctest.Wait()
-				ask(c)
+				refresh(c)
 				if err := <-written; err != nil {
 					t.Fatal(err)
 				}
 				if took := time.Since(start); took > pingDelay+2*leaderCheckInterval {
 					t.Errorf("written after %v", took)
 				}
-				b.holds(t, 1)
+				b.wantLog(t, 1)
 			})
 		})
 	}
@@ -243,13 +243,13 @@ func TestSlowLeaderIsWaitedFor(t *testing.T) {
 func TestUnknownIsToldHonestly(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
-		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 2} }
+		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{dropAfter: n == 2} }
 		c := b.client(t, WithBatchBytes(1), WithDeliveryTimeout(10*time.Second))
 		var results []error
 		produceFrom(t, c, 0, 4, &results, func(i int) {
 			if i == 1 { // its response is lost, and then no broker is reachable
 				for n := range 3 {
-					b.on(n+1, func(n *fakeNode) { n.down = true })
+					b.updateNode(n+1, func(n *fakeNode) { n.down = true })
 				}
 			}
 		})
@@ -258,7 +258,7 @@ func TestUnknownIsToldHonestly(t *testing.T) {
 				t.Errorf("record %d: %v", i, err)
 			}
 		}
-		b.holds(t, 2)
+		b.wantLog(t, 2)
 	})
 }
 
@@ -268,7 +268,7 @@ func TestBrokersToldOfAreAskedToo(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
-			b.on(n+1, func(n *fakeNode) { n.forwards = true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		c := b.client(t, WithBroker("gone:1", "gone:2", "fake:2"))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}); err != nil {
@@ -285,7 +285,7 @@ func TestBrokersToldOfAreAskedToo(t *testing.T) {
 		if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {
 			t.Fatal(err)
 		}
-		b.holds(t, 4)
+		b.wantLog(t, 4)
 	})
 }
 
@@ -294,20 +294,20 @@ func TestBrokerBehindIsNotBelieved(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 2)
 		for n := range 2 {
-			b.on(n+1, func(n *fakeNode) { n.forwards = true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		c := b.client(t, WithBroker("fake:1", "fake:2"))
-		b.on(2, func(n *fakeNode) { n.catalog, n.blind = 4, true })
+		b.updateNode(2, func(n *fakeNode) { n.catalog, n.noTopics = 4, true })
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}); err != nil {
 			t.Fatal(err)
 		}
 		b.kill(1)
-		time.AfterFunc(3*time.Second, func() { b.on(2, func(n *fakeNode) { n.catalog, n.blind = 6, false }) })
+		time.AfterFunc(3*time.Second, func() { b.updateNode(2, func(n *fakeNode) { n.catalog, n.noTopics = 6, false }) })
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(1))}); err != nil {
 			t.Fatal(err)
 		}
-		b.holds(t, 2)
-		b.on(2, func(n *fakeNode) { n.catalog, n.blind = 7, true }) // and this time it is true
+		b.wantLog(t, 2)
+		b.updateNode(2, func(n *fakeNode) { n.catalog, n.noTopics = 7, true }) // this time the topic really was deleted
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t"}); !errors.Is(err, protocol.CodeUnknownTopic) {
 			t.Errorf("to a topic that is gone: %v", err)
 		}
@@ -319,15 +319,15 @@ func TestBrokerThatCannotTell(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 2)
 		for n := range 2 {
-			b.on(n+1, func(n *fakeNode) { n.forwards, n.unsure = true, true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards, n.unconfirmed = true, true })
 		}
 		c := b.client(t, WithBroker("fake:1", "fake:2"))
-		time.AfterFunc(3*time.Second, func() { b.on(2, func(n *fakeNode) { n.unsure = false }) })
+		time.AfterFunc(3*time.Second, func() { b.updateNode(2, func(n *fakeNode) { n.unconfirmed = false }) })
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}); err != nil {
 			t.Fatal(err)
 		}
-		b.holds(t, 1)
-		b.on(2, func(n *fakeNode) { n.unsure = true })
+		b.wantLog(t, 1)
+		b.updateNode(2, func(n *fakeNode) { n.unconfirmed = true })
 		late := b.client(t, WithBroker("fake:2"))
 		if err := late.ProduceSync(t.Context(), &Record{Topic: "t"}); !errors.Is(err, protocol.CodeNotReady) {
 			t.Errorf("while no broker can tell: %v", err)
@@ -350,7 +350,7 @@ func TestCallsFollowHints(t *testing.T) {
 	})
 }
 
-// Readers follow the leader, too.
+// Consumers follow the leader too.
 func TestReaderFollowsTheLeader(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 2, 3)
@@ -388,7 +388,7 @@ func TestMetadataIsRefreshed(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
-			b.on(n+1, func(n *fakeNode) { n.forwards = true })
+			b.updateNode(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		joining := b.nodes["fake:3"]
 		b.mu.Lock()
@@ -411,7 +411,7 @@ func TestMetadataIsRefreshed(t *testing.T) {
 		b.kill(2)
 		b.elect(3)
 		produce(2)
-		b.holds(t, 3)
+		b.wantLog(t, 3)
 	})
 }
 
@@ -419,13 +419,13 @@ func TestMetadataIsRefreshed(t *testing.T) {
 func TestOldBrokerIsSpokenToInItsVersion(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 1)
-		b.on(1, func(n *fakeNode) { n.old = true })
+		b.updateNode(1, func(n *fakeNode) { n.old = true })
 		c := b.client(t)
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t"}); err != nil {
 			t.Fatal(err)
 		}
-		b.on(1, func(n *fakeNode) {
-			if v := n.spoken[protocol.APIMetadata]; v != 1 {
+		b.updateNode(1, func(n *fakeNode) {
+			if v := n.lastVersion[protocol.APIMetadata]; v != 1 {
 				t.Errorf("Metadata in version %d", v)
 			}
 		})
@@ -436,25 +436,25 @@ func TestOldBrokerIsSpokenToInItsVersion(t *testing.T) {
 // better is known.
 func TestNewsCountByTheirTerm(t *testing.T) {
 	meta := &topic{leaders: make([]leaderHint, 1)}
-	tell := func(address string, term id.Term, want string) {
+	update := func(address string, term id.Term, want string) {
 		t.Helper()
 		meta.updateLeaders([]protocol.MetadataPartition{{Leader: 1, Term: term}}, map[id.Node]string{1: address})
 		if got := meta.leader(0); got != want {
 			t.Errorf("told of %s in term %d: goes to %s, want %s", address, term, got, want)
 		}
 	}
-	tell("guess", 0, "guess")
-	tell("other guess", 0, "other guess")
-	tell("a", 3, "a")
-	tell("guess", 0, "a")
-	tell("b", 2, "a")
-	tell("b", 3, "b")
+	update("guess", 0, "guess")
+	update("other guess", 0, "other guess")
+	update("a", 3, "a")
+	update("guess", 0, "a")
+	update("b", 2, "a")
+	update("b", 3, "b")
 	if !meta.noteLeader(0, 5, nil) || meta.noteLeader(0, 5, nil) && time.Since(meta.lastLookup) < leaderRefreshInterval {
 		t.Error("an answer of a later term asks for the leader, once")
 	}
-	tell("c", 4, "b")
-	tell("guess", 0, "b")
-	tell("d", 5, "d")
+	update("c", 4, "b")
+	update("guess", 0, "b")
+	update("d", 5, "d")
 	if !meta.stale(0, 4) || meta.stale(0, 5) {
 		t.Error("term 4 is stale, term 5 is not")
 	}

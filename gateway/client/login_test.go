@@ -12,8 +12,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// guarded returns a fake broker with a user ann, whose password is "secret".
-func guarded() (*fakeBroker, *fakeLogins) {
+// newLoginBroker returns a fake broker with a user ann, whose password is "secret".
+func newLoginBroker() (*fakeBroker, *fakeLogins) {
 	b := newFakeBroker("t", 1)
 	b.logins = &fakeLogins{users: map[string]string{}, instances: map[string]int{}}
 	b.logins.put("ann", "secret")
@@ -25,7 +25,7 @@ func TestLogin(t *testing.T) {
 	config := &tls.Config{Certificates: []tls.Certificate{sign(t, trusted, &x509.Certificate{DNSNames: []string{"fake"}})}}
 	for _, mechanism := range []string{ScramSHA256, ScramSHA512, Plain} {
 		withFakeClock(t, func(t *testing.T) {
-			b, _ := guarded()
+			b, _ := newLoginBroker()
 			c := b.client(t, overTLS(b, config), WithAuthority(trusted.pem), WithLogin("ann", "secret"), WithMechanism(mechanism))
 			if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")}); err != nil {
 				t.Errorf("%s: %v", mechanism, err)
@@ -37,7 +37,7 @@ func TestLogin(t *testing.T) {
 // Every call reports a failed login at once, without repeating the login each time.
 func TestWrongPassword(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
-		b, logins := guarded()
+		b, logins := newLoginBroker()
 		c := b.client(t, WithLogin("ann", "guess"))
 		start := time.Now()
 		for range 50 {
@@ -53,8 +53,8 @@ func TestWrongPassword(t *testing.T) {
 				}
 			}
 		}
-		if logins.err > 1 || time.Since(start) > 0 {
-			t.Errorf("%d logins, and %v", logins.err, time.Since(start))
+		if logins.failures > 1 || time.Since(start) > 0 {
+			t.Errorf("%d logins, and %v", logins.failures, time.Since(start))
 		}
 	})
 }
@@ -63,7 +63,7 @@ func TestWrongPassword(t *testing.T) {
 func TestBrokerThatDoesNotKnowThePassword(t *testing.T) {
 	for _, proof := range []string{"v=" + strings.Repeat("A", 43) + "=", "v=", "e=other-error", "nonsense"} {
 		withFakeClock(t, func(t *testing.T) {
-			b, logins := guarded()
+			b, logins := newLoginBroker()
 			logins.impostor = proof
 			err := b.client(t, WithLogin("ann", "secret")).ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")})
 			if !errors.Is(err, ErrLogin) || !strings.Contains(err.Error(), "failed SCRAM server verification") || len(b.sent) > 0 {
@@ -75,7 +75,7 @@ func TestBrokerThatDoesNotKnowThePassword(t *testing.T) {
 
 func TestPasswordStaysWhereItWouldBeSeen(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
-		b, logins := guarded()
+		b, logins := newLoginBroker()
 		_, err := b.client(t, WithLogin("ann", "secret"), WithMechanism(Plain)).Ping(t.Context())
 		if !errors.Is(err, ErrLogin) || logins.begun > 0 {
 			t.Errorf("PLAIN without TLS: %v, and %d logins", err, logins.begun)
@@ -87,7 +87,7 @@ func TestPasswordStaysWhereItWouldBeSeen(t *testing.T) {
 // records.
 func TestLoginThatTheBrokerEnds(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
-		b, logins := guarded()
+		b, logins := newLoginBroker()
 		c := b.client(t, WithLogin("ann", "secret"))
 		allDelivered(t, produceEach(t, c, 1), 1)
 		logins.put("ann", "secret")
@@ -110,7 +110,7 @@ func TestLoginThatTheBrokerEnds(t *testing.T) {
 // A consumer gets the login error too, instead of waiting for records forever.
 func TestReaderWithoutALogin(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
-		b, logins := guarded()
+		b, logins := newLoginBroker()
 		c := b.client(t, WithLogin("ann", "secret"))
 		if err := c.Consume(t.Context(), "t", FromStart()); err != nil {
 			t.Fatal(err)
@@ -127,7 +127,7 @@ func TestReaderWithoutALogin(t *testing.T) {
 // A login with a lifetime is renewed while the connection stays in use.
 func TestLoginIsRenewed(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
-		b, logins := guarded()
+		b, logins := newLoginBroker()
 		logins.lifetime = 10_000
 		c := b.client(t, WithLogin("ann", "secret"))
 		if _, err := c.Ping(t.Context()); err != nil {

@@ -34,7 +34,7 @@ type settings struct {
 	maxRecordBytes     int // has no effect below bufferBytes
 	codec              batch.Codec
 	deliveryTimeout    time.Duration
-	trouble            func(topic string, partition int32, err error) // may be nil
+	onRetry            func(topic string, partition int32, err error) // may be nil
 	fetchBytes         int
 	fetchWait          time.Duration
 	tls                *tls.Config // nil: no encryption
@@ -121,7 +121,7 @@ func WithDeliveryTimeout(d time.Duration) Option { return func(s *settings) { s.
 // WithTrouble sets a function that is called each time a batch fails and will be retried. Use it to
 // log or display the cause of a delay. The function may be called concurrently and must not block.
 func WithTrouble(f func(topic string, partition int32, err error)) Option {
-	return func(s *settings) { s.trouble = f }
+	return func(s *settings) { s.onRetry = f }
 }
 
 // WithFetchBytes limits the bytes prefetched per partition. A single batch may exceed the limit.

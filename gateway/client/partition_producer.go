@@ -204,9 +204,9 @@ func (p *partitionProducer) addResult(a sendResult) {
 func (p *partitionProducer) takeResults() []sendResult {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	answers := p.results
+	results := p.results
 	p.results = nil
-	return answers
+	return results
 }
 
 // waitingSince returns the creation time of the oldest batch that take has not returned, or zero if

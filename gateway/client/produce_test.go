@@ -199,8 +199,8 @@ func TestProduceEveryCodec(t *testing.T) {
 // Whatever fails between request and response, every record is appended once, in order.
 func TestFaultsNeitherDuplicateNorReorder(t *testing.T) {
 	single := map[string]fault{
-		"cut before append": {cutBefore: true},
-		"cut after append":  {cutAfter: true},
+		"cut before append": {dropBefore: true},
+		"cut after append":  {dropAfter: true},
 		"not ready":         {code: protocol.CodeNotReady},
 		"throttled":         {code: protocol.CodeThrottled},
 		"outcome unknown":   {code: protocol.CodeOutcomeUnknown},
@@ -267,9 +267,9 @@ func TestFaultsUnderLoad(t *testing.T) {
 					time.AfterFunc(time.Duration(faults.IntN(20))*time.Millisecond, func() { close(held) })
 					switch faults.IntN(12) {
 					case 0:
-						return fault{cutBefore: true}
+						return fault{dropBefore: true}
 					case 1:
-						return fault{cutAfter: true}
+						return fault{dropAfter: true}
 					case 2:
 						return fault{code: protocol.CodeNotReady}
 					case 3:
@@ -374,7 +374,8 @@ func TestBufferFull(t *testing.T) {
 	})
 }
 
-// With WithMaxRecordBytes a record that is larger than the buffer has it to itself.
+// With WithMaxRecordBytes, a record that is larger than the buffer is accepted once the buffer is
+// empty.
 func TestRecordLargerThanTheBuffer(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 1).client(t, WithBufferBytes(10_000), WithBatchBytes(10_000), WithMaxRecordBytes(30_000))
@@ -437,7 +438,7 @@ func TestBatchesFill(t *testing.T) {
 	})
 }
 
-// A topic that grew keeps the partition producers it has, with their sequences.
+// When partitions are added, the existing partition producers and their sequence numbers are kept.
 func TestTopicGrows(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)

@@ -29,8 +29,8 @@ type producerBatch struct {
 	completed bool   // the last attempt has a result
 	result    sendResult
 	// maybeAppended is set once an attempt has ended with an unknown outcome. From then on the
-	// batch is either delivered or fails with an unknown outcome. Only proof that it cannot have
-	// been appended clears the flag (inflight.abandon).
+	// batch is either delivered or fails with an unknown outcome. Only renew clears the flag, when
+	// an earlier batch's failure proves that this one cannot have been appended (see inflight).
 	maybeAppended bool
 }
 

@@ -21,7 +21,8 @@ type Queue struct {
 	client *Client
 	name   string
 	topics []string
-	// discovery is one of the queue's topics, or nil. Its metadata brings the brokers' addresses.
+	// discovery is one of the queue's topics, or nil. Refreshing its metadata discovers the
+	// brokers' addresses.
 	discovery *topic
 
 	mu sync.Mutex // also guards Delivery.lease

@@ -22,8 +22,8 @@ type renewer struct {
 
 	mu    sync.Mutex
 	timer *time.Timer
-	// waiting is set while a renewal is outstanding, and for good once one has failed. The timer then
-	// runs until the lock expires, and otherwise until the next renewal.
+	// waiting is set while a renewal is outstanding, and permanently once one has failed. The timer
+	// then runs until the lock expires, and otherwise until the next renewal.
 	waiting bool
 }
 
@@ -68,7 +68,7 @@ func (r *renewer) due() bool {
 	return due
 }
 
-// renewed handles the final result of a renewal. Other errors than a lost lock leave the handler
+// renewed handles the final result of a renewal. Errors other than a lost lock leave the handler
 // running until the lock expires: the queue may not allow renewals, for example.
 func (r *renewer) renewed(err error) {
 	r.mu.Lock()

@@ -170,7 +170,7 @@ func TestWorkSurvivesOutage(t *testing.T) {
 			return nil
 		})
 		fake.do(func() { fake.broker.down = true })
-		fake.broker.cutAll()
+		fake.broker.closeConnections()
 		pass(fakeLockDuration / 2)
 		w.expect(t)
 		fake.do(func() { fake.broker.down = false })
@@ -195,7 +195,7 @@ func TestWorkSkipsExpiredDelivery(t *testing.T) {
 func TestWorkOutlastsPartitionError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, q := newFakeQueue(t)
-		fake.brokerErr = CodeQueueLimit
+		fake.errCode = CodeQueueLimit
 		var retries atomic.Int32
 		w := startWork(t, q, 1, acceptAll, WorkRetries(func(error) { retries.Add(1) }))
 		pass(time.Minute)
@@ -309,12 +309,12 @@ func TestAcknowledgeRetries(t *testing.T) {
 	}{
 		"new leader":                  {AckAccept, fault{code: CodeNotLeader}, 0, "confirmed"},
 		"unknown outcome":             {AckAccept, fault{code: CodeOutcomeUnknown}, 0, "confirmed"},
-		"request lost":                {AckAccept, fault{cutBefore: true}, 0, "confirmed"},
-		"response lost":               {AckAccept, fault{cutAfter: true}, time.Second, "confirmed"},
-		"response to a release lost":  {AckRelease, fault{cutAfter: true}, 0, "confirmed"},
-		"response lost, lock expired": {AckAccept, fault{cutAfter: true}, fakeLockDuration * 3 / 4, "unknown"},
+		"request lost":                {AckAccept, fault{dropBefore: true}, 0, "confirmed"},
+		"response lost":               {AckAccept, fault{dropAfter: true}, time.Second, "confirmed"},
+		"response to a release lost":  {AckRelease, fault{dropAfter: true}, 0, "confirmed"},
+		"response lost, lock expired": {AckAccept, fault{dropAfter: true}, fakeLockDuration * 3 / 4, "unknown"},
 		"refused, lock expired":       {AckAccept, fault{code: CodeNotLeader}, fakeLockDuration * 3 / 4, "lost"},
-		"response lost, no broker":    {AckAccept, fault{cutAfter: true}, time.Hour, "unknown"},
+		"response lost, no broker":    {AckAccept, fault{dropAfter: true}, time.Hour, "unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -166,7 +166,8 @@ type route struct {
 // smaller.
 const fetchLanes = 3
 
-// plan groups the partitions that are due by their route, and marks them busy. next is when another one will be due.
+// plan groups the partitions that are due by their route, and marks them busy. next is when another
+// one will be due.
 func (r *reader) plan(now time.Time) (groups map[route][]*partitionReader, next time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -228,9 +229,9 @@ func (r *reader) fetch(address string, group []*partitionReader) {
 			x.served = r.rounds
 		}
 		p := &resp.Partitions[i]
-		fresh, elsewhere := x.take(p, results[i], now)
+		fresh, lookUp := x.take(p, results[i], now)
 		updated = updated || fresh
-		if x.topic.noteLeader(x.number, p.Term, asError(p.Err)) || elsewhere {
+		if x.topic.noteLeader(x.number, p.Term, asError(p.Err)) || lookUp {
 			reroute[x.topic.name] = struct{}{}
 		}
 	}

@@ -26,17 +26,17 @@ func TestGapsAreTold(t *testing.T) {
 		return out
 	}
 	r := &partitionReader{topic: &topic{name: "pets"}, next: 3}
-	answers := []protocol.FetchedPartition{
+	responses := []protocol.FetchedPartition{
 		{Batches: [][]byte{at(2, 3), at(5, 1), at(10, 2)}, HighWatermark: 40, NextOffset: 12},
 		{Batches: [][]byte{at(20, 1)}, HighWatermark: 40, NextOffset: 21},
 		{HighWatermark: 40, NextOffset: 40},
 		{HighWatermark: 40, NextOffset: 40},
 	}
 	var d decoder
-	for i := range answers {
-		news, _ := r.take(&answers[i], d.decode(&answers[i], r.next), time.Now())
-		if want := i < 3; news != want {
-			t.Errorf("answer %d: news %v", i, news)
+	for i := range responses {
+		updated, _ := r.take(&responses[i], d.decode(&responses[i], r.next), time.Now())
+		if want := i < 3; updated != want {
+			t.Errorf("answer %d: news %v", i, updated)
 		}
 	}
 	got, ok := r.polled(false)
@@ -49,7 +49,8 @@ func TestGapsAreTold(t *testing.T) {
 	}
 }
 
-// TestFetchReservesWhatItMayBring: a parked fetch holds its MaxBytes of the connection's budget at the broker.
+// A waiting fetch reserves its MaxBytes of the connection's budget at the broker, so it must not
+// request more than its partitions can return.
 func TestFetchReservesWhatItMayBring(t *testing.T) {
 	c, err := New(WithFetchBytes(1 << 20))
 	if err != nil {

@@ -32,7 +32,7 @@ func TestFewerHeadersThanARecordMayHave(t *testing.T) {
 func TestRecordIsRefusedAlone(t *testing.T) {
 	for name, c := range map[string]struct {
 		odd  Record
-		code protocol.Code // 0: it is fine
+		code protocol.Code // 0 if the record is valid
 	}{
 		"1969":              {Record{Timestamp: time.Date(1969, 7, 20, 20, 17, 0, 0, time.UTC)}, protocol.CodeInvalidBatch},
 		"year 1":            {Record{Timestamp: time.Time{}.Add(time.Hour)}, protocol.CodeInvalidBatch},
@@ -56,21 +56,21 @@ func TestRecordIsRefusedAlone(t *testing.T) {
 			if c.code != 0 {
 				want = slices.Delete(want, 1, 2)
 			}
-			refused := func(err error) bool { return err == nil && c.code == 0 || c.code != 0 && errors.Is(err, c.code) }
+			expected := func(err error) bool { return err == nil && c.code == 0 || c.code != 0 && errors.Is(err, c.code) }
 			for _, r := range records {
 				err := client.Produce(t.Context(), r, func(_ *Record, err error) {
 					if err != nil {
 						t.Errorf("%s: %s: %v", name, r.Value, err)
 					}
 				})
-				if r == &odd && !refused(err) || r != &odd && err != nil {
+				if r == &odd && !expected(err) || r != &odd && err != nil {
 					t.Errorf("%s: Produce of %s: %v", name, r.Value, err)
 				}
 			}
 			if err := client.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if err := client.ProduceSync(t.Context(), records...); !refused(err) {
+			if err := client.ProduceSync(t.Context(), records...); !expected(err) {
 				t.Errorf("%s: ProduceSync: %v", name, err)
 			}
 			if (odd.Offset == NoOffset) != (c.code != 0) || records[2].Offset == NoOffset {
@@ -79,8 +79,8 @@ func TestRecordIsRefusedAlone(t *testing.T) {
 			if d := cmp.Diff(slices.Concat(want, want), b.values(t, "t", 0)); d != "" {
 				t.Errorf("%s: %s", name, d)
 			}
-			// All or none.
-			if err := client.ProduceExpect(t.Context(), "t", 0, b.topics["t"].partitions[0].next, records...); !refused(err) {
+			// ProduceExpect appends all records or none.
+			if err := client.ProduceExpect(t.Context(), "t", 0, b.topics["t"].partitions[0].next, records...); !expected(err) {
 				t.Errorf("%s: ProduceExpect: %v", name, err)
 			}
 		})

@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Batches that wait for a broker reach it partition by partition, and each partition's in their order.
+// Queued batches reach the broker grouped by partition, and in order within each.
 func TestWaitingBatchesOfAPartitionLeaveTogether(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 3)
@@ -28,15 +28,15 @@ func TestWaitingBatchesOfAPartitionLeaveTogether(t *testing.T) {
 			}
 		}
 		send("a", 0, 1, 2)
-		deaf := make(chan struct{})
+		gate := make(chan struct{})
 		b.mu.Lock()
-		b.deaf, arrived = deaf, nil
+		b.gate, arrived = gate, nil
 		b.mu.Unlock()
 		send("in the way", 2, 2)
 		send("b", 0, 1)
 		send("c", 0, 1)
 		send("d", 1, 0)
-		close(deaf)
+		close(gate)
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -51,7 +51,7 @@ func TestWaitingBatchesOfAPartitionLeaveTogether(t *testing.T) {
 	})
 }
 
-// On a slow link a busy partition always has a batch that waits. Others get their turn all the same.
+// On a slow link, a busy partition always has a queued batch. It must not starve the others.
 func TestBusyPartitionLetsOthersLeave(t *testing.T) {
 	var q sendQueue
 	busy, other := new(call), new(call)

@@ -140,9 +140,9 @@ func (p *partitionProducer) part(b *producerBatch) *producerBatch {
 }
 
 // take adds a record from another batch.
-func (b *producerBatch) take(r *batch.Record, owed promise) {
+func (b *producerBatch) take(r *batch.Record, p promise) {
 	b.builder.Append(r.Timestamp, r.Key, r.Value, r.Headers)
-	b.promises = append(b.promises, owed)
+	b.promises = append(b.promises, p)
 	b.charged += int64(batch.RecordBound(r.Key, r.Value, r.Headers))
 }
 

@@ -100,7 +100,7 @@ func TestRecordAboveTheTopicsLimitIsRefusedAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, err := range results {
-				if refused := errors.Is(err, protocol.CodeBatchTooLarge); refused != (i == 13) || err != nil && i != 13 {
+				if rejected := errors.Is(err, protocol.CodeBatchTooLarge); rejected != (i == 13) || err != nil && i != 13 {
 					t.Errorf("%s: record %d: %v", name, i, err)
 				}
 			}
@@ -123,7 +123,7 @@ func TestSplitOfWhatIsThereIsUnknown(t *testing.T) {
 			if n == 3 {
 				b.topicBytes = 90
 			}
-			return fault{cutAfter: n == 2}
+			return fault{dropAfter: n == 2}
 		}
 		err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(1))}, &Record{Topic: "t", Value: []byte(value(2))},
 			&Record{Topic: "t", Value: []byte(value(3))})
@@ -167,7 +167,7 @@ func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 			}
 			for i := range 30 {
 				err, called := results[value(i)]
-				if refused := errors.Is(err, protocol.CodeInvalidBatch) && !errors.Is(err, ErrOutcomeUnknown); !called || refused != late[i] || err != nil && !late[i] {
+				if rejected := errors.Is(err, protocol.CodeInvalidBatch) && !errors.Is(err, ErrOutcomeUnknown); !called || rejected != late[i] || err != nil && !late[i] {
 					t.Errorf("%s: record %d: %v", name, i, err)
 				}
 			}
@@ -191,7 +191,7 @@ func TestRefusedTimesAfterALostAnswerAreUnknown(t *testing.T) {
 			if n == 2 {
 				b.latest = 1
 			}
-			return fault{cutAfter: n == 1}
+			return fault{dropAfter: n == 1}
 		}
 		var results []error
 		for i := range 3 {

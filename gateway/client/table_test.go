@@ -296,7 +296,7 @@ func TestTableOutlivesAnOutage(t *testing.T) {
 		b.put(0, 0, "a", "1")
 		table, check := openTable(t, b.client(t))
 		b.locked(func() { b.down = true })
-		b.cutAll()
+		b.closeConnections()
 		if err := table.Sync(t.Context()); !errors.Is(err, ErrUnreachable) || table.Err() != nil {
 			t.Errorf("Sync returned %v and Err %v", err, table.Err())
 		}

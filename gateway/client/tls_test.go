@@ -82,7 +82,7 @@ func overTLS(b *fakeBroker, server *tls.Config) Option {
 				_, _ = io.Copy(plain, secured)
 				return
 			}
-			_, _ = io.Copy(io.Discard, ours) // until the client has read why, and closes
+			_, _ = io.Copy(io.Discard, ours) // until the client has read the alert and closed the connection
 			out.writes <- nil
 		}()
 		return theirs, nil
@@ -100,7 +100,7 @@ func (o *outbox) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// write writes until it receives no data, and then closes the connection.
+// write writes the buffered data until it receives nil, and then closes the connection.
 func (o *outbox) write() {
 	defer o.Conn.Close()
 	for b := range o.writes {
@@ -132,27 +132,27 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 	broker := func(c *x509.Certificate) *tls.Config {
 		return &tls.Config{Certificates: []tls.Certificate{sign(t, trusted, c)}}
 	}
-	picky := broker(&x509.Certificate{DNSNames: []string{"fake"}})
-	picky.ClientAuth = tls.RequireAnyClientCert
+	mutual := broker(&x509.Certificate{DNSNames: []string{"fake"}})
+	mutual.ClientAuth = tls.RequireAnyClientCert
 	for _, test := range []struct {
-		name    string
-		server  *tls.Config
-		options []Option
-		says    []string
+		name     string
+		server   *tls.Config
+		options  []Option
+		contains []string
 	}{
 		{"unknown authority", broker(&x509.Certificate{DNSNames: []string{"fake"}}), []Option{WithAuthority(other.pem)}, []string{"fake:1", "untrusted CA", "an authority"}},
 		{"wrong host", broker(&x509.Certificate{DNSNames: []string{"a.example", "b.example"}, IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}), []Option{WithAuthority(trusted.pem)},
 			[]string{"a.example, b.example, 10.0.0.5", "not for fake"}},
 		{"expired", broker(&x509.Certificate{DNSNames: []string{"fake"}, NotBefore: time.Unix(6e8, 0), NotAfter: time.Unix(7e8, 0)}), []Option{WithAuthority(trusted.pem)},
 			[]string{"valid from 1989-01-05", "to 1992-03-07"}},
-		{"certificate demanded", picky, []Option{WithAuthority(trusted.pem)}, []string{"certificate required"}},
+		{"certificate demanded", mutual, []Option{WithAuthority(trusted.pem)}, []string{"certificate required"}},
 		{"plain listener", nil, []Option{WithTLS(nil)}, []string{"does not use TLS"}},
 	} {
 		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			options := test.options
 			if test.server == nil {
-				options = append(options, answering(b, protocol.EncodeError(0, protocol.NewError(protocol.CodeFrameTooLarge, "a frame of 369295617 bytes"))...))
+				options = append(options, respondWith(b, protocol.EncodeError(0, protocol.NewError(protocol.CodeFrameTooLarge, "a frame of 369295617 bytes"))...))
 			} else {
 				options = append(options, overTLS(b, test.server))
 			}
@@ -161,12 +161,12 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 			for range 100 {
 				_, ping := c.Ping(t.Context())
 				write := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")})
-				_, look := c.ListTopics(t.Context())
-				for _, err := range []error{ping, write, look} {
+				_, list := c.ListTopics(t.Context())
+				for _, err := range []error{ping, write, list} {
 					if !errors.Is(err, ErrTLS) || Retriable(err) || errors.Is(err, ErrOutcomeUnknown) {
 						t.Fatalf("%s: %v", test.name, err)
 					}
-					for _, part := range test.says {
+					for _, part := range test.contains {
 						if !strings.Contains(err.Error(), part) {
 							t.Fatalf("%s: %v; it does not say %q", test.name, err, part)
 						}
@@ -180,8 +180,8 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 	}
 }
 
-// answering makes a listener respond to any input with fixed bytes, and close the connection.
-func answering(b *fakeBroker, reply ...[]byte) Option {
+// respondWith makes a listener respond to any input with fixed bytes, and close the connection.
+func respondWith(b *fakeBroker, reply ...[]byte) Option {
 	return WithDialer(func(context.Context, string, string) (net.Conn, error) {
 		b.dials++
 		ours, theirs := net.Pipe()
@@ -203,7 +203,7 @@ func TestPlainClientOfAListenerWithTLS(t *testing.T) {
 	} {
 		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
-			if _, err := b.client(t, answering(b, reply...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "requires TLS, but this client is not") {
+			if _, err := b.client(t, respondWith(b, reply...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "requires TLS, but this client is not") {
 				t.Errorf("%s: %v", name, err)
 			}
 		})
@@ -223,7 +223,7 @@ func TestOneBrokerThatCannotBeSecured(t *testing.T) {
 	})
 }
 
-// A cluster's own CA vouches for its brokers at any address.
+// A certificate from a cluster's own CA is accepted at any address.
 func TestClusterIsTrustedWhereverItIs(t *testing.T) {
 	cluster := newAuthority(t, clusterAuthority+"0123456789abcdef")
 	config := &tls.Config{Certificates: []tls.Certificate{sign(t, cluster, &x509.Certificate{DNSNames: []string{brokerName, "elsewhere"}})}}

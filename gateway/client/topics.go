@@ -298,8 +298,8 @@ func (t *topics) replace(change func(map[string]*topic)) {
 }
 
 func endProducers(t *topic, why *protocol.Error) {
-	for instance := t; instance != nil; instance = instance.former {
-		instance.cause.Store(why)
+	for version := t; version != nil; version = version.former {
+		version.cause.Store(why)
 	}
 	for _, p := range t.producers {
 		p.end(why)

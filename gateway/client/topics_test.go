@@ -13,11 +13,11 @@ func TestFormerTopicsHear(t *testing.T) {
 	c := newFakeBroker("pets", 1).client(t)
 	at := map[id.Node]string{1: "a:1", 2: "b:1"}
 	meta := func(partitions int32, leader id.Node, term id.Term) *protocol.MetadataTopic {
-		old := &protocol.MetadataTopic{Topic: "pets", TopicID: 7}
+		m := &protocol.MetadataTopic{Topic: "pets", TopicID: 7}
 		for n := range partitions {
-			old.Partitions = append(old.Partitions, protocol.MetadataPartition{Partition: n, Leader: leader, Term: term})
+			m.Partitions = append(m.Partitions, protocol.MetadataPartition{Partition: n, Leader: leader, Term: term})
 		}
-		return old
+		return m
 	}
 	first := c.topics.merge(meta(1, 1, 1), at, 0)
 	second := c.topics.merge(meta(2, 1, 1), at, 0)

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A request has the trace context of the call that it is made for, and a batch that of its first record that has one.
+// A request carries the trace context of its call. A batch carries that of its first traced record.
 func TestRequestsHaveTheTraceContextOfTheirCalls(t *testing.T) {
 	type key struct{}
 	of := func(trace string) context.Context {

@@ -45,7 +45,7 @@ func countTraffic(broker string) error {
 		return err
 	}
 	defer c.Close()
-	options := []client.GroupOption{client.GroupSession(6 * time.Second)} // the shortest that brokers take
+	options := []client.GroupOption{client.GroupSession(6 * time.Second)} // the minimum that brokers accept
 	if name := os.Getenv(countAs); name != "" {
 		options = append(options, client.GroupInstance(name))
 	}
@@ -66,7 +66,7 @@ func TestTrafficIsExact(t *testing.T) {
 	// A static member gets its partitions back at once. Those of a dynamic member wait until its
 	// session expires.
 	one, two, other := countingProcess(t, broker.Addr(), "one"), countingProcess(t, broker.Addr(), "two"), countingProcess(t, broker.Addr(), "")
-	blows := []func(){one.kill, two.kill, one.kill, two.kill, one.kill, two.kill, one.kill, two.kill}
+	kills := []func(){one.kill, two.kill, one.kill, two.kill, one.kill, two.kill, one.kill, two.kill}
 
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -93,19 +93,19 @@ func TestTrafficIsExact(t *testing.T) {
 		if len(ends) == 0 {
 			break
 		}
-		if counted >= next && len(blows) > 0 {
-			blows[0]()
-			blows, next = blows[1:], counted+1+moments.IntN(60)
+		if counted >= next && len(kills) > 0 {
+			kills[0]()
+			kills, next = kills[1:], counted+1+moments.IntN(60)
 		}
-		if !other.stopped() && slices.Contains(readUnnamed(t, c), r.Partition) {
+		if !other.stopped() && slices.Contains(dynamicPartitions(t, c), r.Partition) {
 			other.stop()
 		}
 	}
-	if len(blows) > 0 || !other.stopped() {
-		t.Errorf("%d processes were to be killed yet when everything was counted; one is stopped: %v", len(blows), other.stopped())
+	if len(kills) > 0 || !other.stopped() {
+		t.Errorf("%d processes were to be killed yet when everything was counted; one is stopped: %v", len(kills), other.stopped())
 	}
 	other.resume()
-	for len(readUnnamed(t, c)) == 0 { // until it is in the group again, or its successor
+	for len(dynamicPartitions(t, c)) == 0 { // until it or its replacement has rejoined the group
 		if _, err := c.Ping(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -162,8 +162,8 @@ func sendAccessLog(t *testing.T, c *client.Client) (times map[string]int, ends m
 	return times, ends
 }
 
-// readUnnamed returns the partitions that are assigned to members without an instance ID.
-func readUnnamed(t *testing.T, c *client.Client) (partitions []int32) {
+// dynamicPartitions returns the partitions that are assigned to members without an instance ID.
+func dynamicPartitions(t *testing.T, c *client.Client) (partitions []int32) {
 	group, err := c.DescribeGroup(t.Context(), "traffic")
 	if err != nil {
 		t.Fatal(err)
@@ -178,17 +178,18 @@ func readUnnamed(t *testing.T, c *client.Client) (partitions []int32) {
 	return partitions
 }
 
-// countingProcesses run one after the other: whenever one has ended, the next one starts.
+// countingProcesses runs one counter process at a time, and starts the next when it exits.
 type countingProcesses struct {
-	mu      sync.Mutex
-	running *exec.Cmd
-	killed  bool // running was killed
-	still   bool // running is suspended
-	late    bool // running was suspended, so another member may have taken over
-	over    bool // no further process starts
+	mu           sync.Mutex
+	running      *exec.Cmd
+	killed       bool // running was killed
+	suspended    bool // running is suspended
+	wasSuspended bool // running was suspended, so another member may have taken over
+	done         bool // no further process starts
 }
 
-// countingProcess runs countTraffic in a process that is started again whenever it ends, until the test does.
+// countingProcess runs countTraffic in a process that is restarted whenever it exits, until the
+// test ends.
 func countingProcess(t *testing.T, broker, name string) *countingProcesses {
 	p := &countingProcesses{}
 	var ended sync.WaitGroup
@@ -198,7 +199,7 @@ func countingProcess(t *testing.T, broker, name string) *countingProcesses {
 	})
 	t.Cleanup(func() {
 		p.mu.Lock()
-		p.over = true
+		p.done = true
 		p.mu.Unlock()
 		p.kill()
 		ended.Wait()
@@ -209,20 +210,21 @@ func countingProcess(t *testing.T, broker, name string) *countingProcesses {
 // run runs one process, and reports whether to start another.
 func (p *countingProcesses) run(t *testing.T, broker, name string) bool {
 	command := exec.Command(os.Args[0])
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a stopped process of a group without a parent is ended by the system
+	// the kernel sends SIGHUP to an orphaned process group with a stopped process
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	command.Env = append(os.Environ(), countFor+"="+broker, countAs+"="+name)
 	var problems strings.Builder
 	command.Stderr = &problems
-	_, err := command.StdinPipe() // closed with this process, whatever ends it
+	_, err := command.StdinPipe() // closed when this process exits, for whatever reason
 	p.mu.Lock()
-	if p.over {
+	if p.done {
 		p.mu.Unlock()
 		return false
 	}
 	if err == nil {
 		err = command.Start()
 	}
-	p.running, p.killed, p.still, p.late = command, false, false, false
+	p.running, p.killed, p.suspended, p.wasSuspended = command, false, false, false
 	p.mu.Unlock()
 	if err != nil {
 		t.Error(err)
@@ -231,14 +233,14 @@ func (p *countingProcesses) run(t *testing.T, broker, name string) bool {
 	err = command.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.killed && !(p.late && strings.Contains(problems.String(), "OFFSET_MISMATCH")) {
+	if !p.killed && !(p.wasSuspended && strings.Contains(problems.String(), "OFFSET_MISMATCH")) {
 		t.Errorf("a counter named %q ended by itself: %v\n%s", name, err, problems.String())
 		return false
 	}
-	return !p.over
+	return !p.done
 }
 
-// kill ends the process that runs as kill -9 does.
+// kill sends SIGKILL to the running process.
 func (p *countingProcesses) kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -252,15 +254,15 @@ func (p *countingProcesses) kill() {
 func (p *countingProcesses) stop()   { p.signal(syscall.SIGSTOP, true) }
 func (p *countingProcesses) resume() { p.signal(syscall.SIGCONT, false) }
 
-func (p *countingProcesses) signal(s syscall.Signal, still bool) {
+func (p *countingProcesses) signal(s syscall.Signal, suspended bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_ = p.running.Process.Signal(s) // an error means that it is gone
-	p.still, p.late = still, true
+	p.suspended, p.wasSuspended = suspended, true
 }
 
 func (p *countingProcesses) stopped() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.still
+	return p.suspended
 }

@@ -21,7 +21,7 @@ type txError struct {
 	outcome error // ErrAborted, ErrFenced or ErrOutcomeUnknown
 	cause   error
 	id      string
-	// resumable is set if the next transaction is correct whatever became of this one.
+	// resumable is set if the next transaction is correct whatever the outcome of this one.
 	resumable bool
 }
 

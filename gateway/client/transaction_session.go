@@ -104,8 +104,9 @@ type txSession struct {
 	// confirmed is when the coordinator issued identity. It is zero if identity is out of date.
 	confirmed time.Time
 	fenced    bool
-	// decision is the commit or abort that the coordinator has not answered. Nothing else is sent for
-	// this id until it has. sent reports whether it may have taken effect; it then never changes.
+	// decision is the commit or abort that the coordinator has not confirmed or rejected. Nothing
+	// else is sent for this id until it has. sent reports whether the decision may have taken
+	// effect; it then never changes.
 	decision *protocol.EndTransactionRequest
 	sent     bool
 }

@@ -21,8 +21,8 @@ type fakeCoordinator struct {
 	epoch  int16
 }
 
-// cut as a fault closes the connection without a response.
-const cut protocol.Code = 9999
+// dropConnection as a fault closes the connection without a response.
+const dropConnection protocol.Code = 9999
 
 func (c *fakeCoordinator) handle(s *fakeSession, correlation uint64, m protocol.Message) (handled, connected bool) {
 	if c == nil {
@@ -40,7 +40,7 @@ func (c *fakeCoordinator) handle(s *fakeSession, correlation uint64, m protocol.
 		code, c.faults[kind] = script[0], script[min(1, len(script)-1):]
 	}
 	switch code {
-	case cut:
+	case dropConnection:
 		return true, false
 	case 0:
 		s.respond(protocol.EncodeResponse(correlation, resp))
@@ -113,19 +113,19 @@ func TestTransactOutcomes(t *testing.T) {
 		next      string // the requests of the next transaction, without faults
 	}{
 		"no fault": {nil, "committed", false, "init produce commit", "produce commit"},
-		"commit repeated": {faults{"commit": {cut, CodeOutcomeUnknown, CodeTransactionBusy, 0}},
+		"commit repeated": {faults{"commit": {dropConnection, CodeOutcomeUnknown, CodeTransactionBusy, 0}},
 			"committed", false, "init produce commit", "produce commit"},
-		"commit unconfirmed": {faults{"commit": {cut, CodeNotLeader}},
+		"commit unconfirmed": {faults{"commit": {dropConnection, CodeNotLeader}},
 			"unknown", false, "init produce commit", "commit produce commit"},
-		"commit unconfirmed, then denied": {faults{"commit": {cut, CodeNotAuthorized}},
+		"commit unconfirmed, then denied": {faults{"commit": {dropConnection, CodeNotAuthorized}},
 			"unknown", false, "init produce commit", "commit produce commit"},
 		"commit never accepted": {faults{"commit": {CodeNotLeader}},
 			"aborted", true, "init produce commit abort", "produce commit"},
-		"timed out": {faults{"commit": {cut, fenced}},
+		"timed out": {faults{"commit": {dropConnection, fenced}},
 			"aborted", true, "init produce commit recover", "produce commit"},
 		"taken over": {faults{"commit": {fenced}, "recover": {fenced}},
 			"fenced", false, "init produce commit recover", ""},
-		"taken over after an unconfirmed commit": {faults{"commit": {cut, fenced}, "recover": {fenced}},
+		"taken over after an unconfirmed commit": {faults{"commit": {dropConnection, fenced}, "recover": {fenced}},
 			"unknown", false, "init produce commit recover", ""},
 		"record rejected": {faults{"produce": {CodeInvalidBatch}},
 			"aborted", false, "init produce abort", "produce commit"},
@@ -133,7 +133,7 @@ func TestTransactOutcomes(t *testing.T) {
 			"aborted", true, "init produce abort", "produce commit"},
 		"sequence lost": {faults{"produce": {CodeUnknownProducer, 0}},
 			"aborted", true, "init produce abort", "produce commit"},
-		"abort unconfirmed": {faults{"produce": {CodeInvalidBatch}, "abort": {cut}},
+		"abort unconfirmed": {faults{"produce": {CodeInvalidBatch}, "abort": {dropConnection}},
 			"aborted", false, "init produce abort", "abort produce commit"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -235,14 +235,14 @@ func TestTransactionalRequestsAreNotDowngraded(t *testing.T) {
 	}
 }
 
-// Whatever prevents a commit, the records come again and no automatic commit covers them.
+// Whatever prevents a commit, the records are delivered again and no automatic commit covers them.
 func TestGroupTransactRewinds(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults map[string][]protocol.Code
 		during func(*testing.T, *fakeBroker, *Group) error
 	}{
 		"error":   {during: func(*testing.T, *fakeBroker, *Group) error { return ErrBufferFull }},
-		"unknown": {faults: map[string][]protocol.Code{"commit": {cut}}},
+		"unknown": {faults: map[string][]protocol.Code{"commit": {dropConnection}}},
 		"removed": {faults: map[string][]protocol.Code{"offsets": {CodeUnknownMember}}},
 		"rejoined": {during: func(_ *testing.T, b *fakeBroker, _ *Group) error {
 			b.away(true)

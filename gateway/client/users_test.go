@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Users and rules are made, listed and deleted, more rules than fit one request among them.
+// Users and ACLs can be created, listed and deleted, including more ACLs than fit into one request.
 func TestUsersAndRules(t *testing.T) {
 	c, ctx := troupetest.Start(t).Client(t), t.Context()
 	credentials, err := client.PasswordCredentials("pencil", client.LeastIterations, client.ScramSHA512)
