@@ -15,21 +15,21 @@ const (
 	MaxAcks = 10_000
 )
 
-// AckType is what a worker reports about records. On the wire it is a word.
+// AckType is what a worker reports about records. It is encoded as a string.
 type AckType uint8
 
 // The types of acknowledgements.
 const (
 	AckAccept  AckType = iota // "accept": the records are finished
 	AckRelease                // "release": retry them after a delay, up to the delivery limit
-	AckReject                 // "reject": give them up, and write their dead letters
+	AckReject                 // "reject": stop delivering them, and write their dead letters
 	AckRenew                  // "renew": restart the lock's duration
 	AckReturn                 // "return": no handler has seen them, so the delivery does not count
 )
 
 var ackTypeNames = []string{"accept", "release", "reject", "renew", "return"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (t AckType) String() string { return ackTypeNames[t] }
 
 // Ack acknowledges Count consecutive records of one delivery. It applies to all of them or to none.
@@ -74,7 +74,7 @@ type AcquireResponse struct {
 	Acks []AckResult // in the order of the request
 	// Deliveries lists only the partitions that have records or an error.
 	Deliveries []Delivery
-	// Err is set if a limit of the broker left no room for records. Acks is valid all the same.
+	// Err is set if a broker limit prevented it from returning records. Acks is still valid.
 	Err *Error
 }
 
@@ -124,7 +124,7 @@ func (*AcknowledgeRequest) API() API { return APIAcknowledge }
 // API returns APIAcknowledge.
 func (*AcknowledgeResponse) API() API { return APIAcknowledge }
 
-// These messages are sent for every few records, so they do not use the closures of layout.go.
+// These messages are sent for every few records, so they have handwritten codecs (see layout.go).
 
 func (m *AcquireRequest) encode(w *writer) {
 	w.fields(7)

@@ -2,7 +2,7 @@ package protocol
 
 import "troupe/partitions/id"
 
-// AnyAssignment as AssignReplicasRequest.If makes no condition.
+// AnyAssignment as AssignReplicasRequest.If makes the reassignment unconditional.
 const AnyAssignment = NoOffset
 
 // MaxReplicas is how many replicas one AssignReplicas may name.

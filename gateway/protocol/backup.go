@@ -45,7 +45,8 @@ type ExportedTopic struct {
 	InheritsRetention bool
 	// LegacyPolicy reports whether retention.bytes encodes an unconfirmed cleanup policy.
 	LegacyPolicy bool
-	// Backup and Phase are the backup that the topic is restored from, and how far that has come.
+	// Backup identifies the backup that the topic is restored from, and Phase is the phase of that
+	// restore.
 	Backup uint64
 	Phase  string
 }

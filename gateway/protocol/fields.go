@@ -117,7 +117,7 @@ func numbersField(key string, v *[]int32) field {
 	return sliceField(key, v, maxResponseItems, func(w *writer, n int32) { w.int(int64(n)) }, (*reader).partition)
 }
 
-// nodesField is a list of brokers' ids.
+// nodesField is a list of broker ids. It writes 0 in digits, as hexField does.
 func nodesField(key string, v *[]id.Node) field {
 	return sliceField(key, v, maxResponseItems, (*writer).hexNode, (*reader).node)
 }

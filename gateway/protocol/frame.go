@@ -66,9 +66,9 @@ func (f Frame) Payload() []byte {
 	return whole[lengthBytes:]
 }
 
-// initialAlloc is the most that is allocated on the strength of a frame's length prefix alone. Once
-// that much has arrived, the buffer grows to secondAlloc. Typical client batches fit into that, so
-// they are copied only once.
+// initialAlloc is the maximum that is allocated for a frame when only its length prefix has
+// arrived. Once that much data has arrived, the buffer grows to secondAlloc. Typical client batches
+// fit into that, so they are copied only once.
 const (
 	initialAlloc = 128 << 10
 	secondAlloc  = 1 << 20

@@ -38,7 +38,7 @@ func TestReadFrame(t *testing.T) {
 	}
 }
 
-// A peer that announces much and sends little costs little.
+// A peer that announces a large frame and sends nothing causes only a small allocation.
 func TestAnAnnouncementAllocatesLittle(t *testing.T) {
 	stream := binary.BigEndian.AppendUint32(nil, 1<<30)
 	allocated := testing.Benchmark(func(b *testing.B) {
@@ -117,19 +117,19 @@ func FuzzReadFrame(f *testing.F) {
 		maxBytes := int(limit)
 		rest := bytes.NewReader(stream)
 		for {
-			at, reserve := len(stream)-rest.Len(), 0
+			at, reserved := len(stream)-rest.Len(), 0
 			payload, err := ReadFrameWithin(rest, maxBytes, func(more int) error {
-				if have := len(stream) - rest.Len() - at - lengthBytes; more < 0 || reserve+more > max(initialAlloc, 2*have) {
+				if have := len(stream) - rest.Len() - at - lengthBytes; more < 0 || reserved+more > max(initialAlloc, 2*have) {
 					t.Fatalf("room for %d more after %d bytes", more, have)
 				}
-				reserve += more
+				reserved += more
 				return nil
 			})
 			if err != nil {
 				return
 			}
-			if n := int(binary.BigEndian.Uint32(stream[at:])); len(payload) != n || reserve != n || n > maxBytes || !bytes.Equal(payload, stream[at+lengthBytes:at+lengthBytes+n]) {
-				t.Fatalf("a frame of %d bytes, announced %d, room for %d", len(payload), n, reserve)
+			if n := int(binary.BigEndian.Uint32(stream[at:])); len(payload) != n || reserved != n || n > maxBytes || !bytes.Equal(payload, stream[at+lengthBytes:at+lengthBytes+n]) {
+				t.Fatalf("a frame of %d bytes, announced %d, room for %d", len(payload), n, reserved)
 			}
 		}
 	})

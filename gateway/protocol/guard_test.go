@@ -13,7 +13,7 @@ func TestGuard(t *testing.T) {
 	deep := func(n int) string { return strings.Repeat("\x91", n) + "\xc0" }
 	for _, c := range []struct {
 		name, payload string
-		fine          bool
+		valid         bool
 	}{
 		{"nil", "\xc0", true},
 		{"empty array", "\x90", true},
@@ -37,7 +37,7 @@ func TestGuard(t *testing.T) {
 		{"more values than allowed", "\xdc\x00\x10" + strings.Repeat("\xc0", 16), false},
 	} {
 		err := guard([]byte(c.payload), 16)
-		if (err == nil) != c.fine || (err != nil && !errors.Is(err, ErrMalformed)) {
+		if (err == nil) != c.valid || (err != nil && !errors.Is(err, ErrMalformed)) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

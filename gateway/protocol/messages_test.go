@@ -16,7 +16,8 @@ var update = flag.Bool("update", false, "rewrite testdata; review the diff befor
 
 var compare = cmp.AllowUnexported(Records{})
 
-// Every message comes back as it was sent, and every API has both its messages among the samples.
+// Every message survives a round trip, and the samples include the request and response of every
+// API.
 func TestMessagesReturnAsSent(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range samples() {

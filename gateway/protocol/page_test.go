@@ -200,15 +200,15 @@ func TestPageTellsDefaults(t *testing.T) {
 				m := s.empty()
 				return m, Body(b).Decode(m)
 			}
-			var wrong *FieldError
-			if _, err := decode(1.5, false); !errors.As(err, &wrong) || wrong.Path != path {
+			var fieldErr *FieldError
+			if _, err := decode(1.5, false); !errors.As(err, &fieldErr) || fieldErr.Path != path {
 				t.Errorf("%s of a wrong type: %v", name, err)
 			}
-			for _, left := range []bool{true, false} {
-				m, err := decode(nil, left)
+			for _, removed := range []bool{true, false} {
+				m, err := decode(nil, removed)
 				switch r.def {
 				case "*required*":
-					if !errors.As(err, &wrong) || wrong.Path != path {
+					if !errors.As(err, &fieldErr) || fieldErr.Path != path {
 						t.Errorf("%s left out: %v", name, err)
 					}
 				case "*none*": // the key is not sent if it has no value

@@ -7,7 +7,7 @@ import "troupe/partitions/id"
 type CreateQueueRequest struct {
 	Queue    string
 	Topics   []string
-	Settings map[string]string // group settings, as people write them
+	Settings map[string]string // group settings; values may have units
 	// Bare creates only the queue and its settings, for a restore: it starts in no partition, and the
 	// dead-letter topic is left alone. Topics may then be empty. An existing queue only gets the topics.
 	Bare bool
@@ -87,7 +87,7 @@ type QueuePartition struct {
 // OffsetSpan is the offsets from First to below Next.
 type OffsetSpan struct{ First, Next id.Offset }
 
-// ResetTo selects the position of a reset. On the wire it is a word.
+// ResetTo selects the position of a reset. It is encoded as a string.
 type ResetTo uint8
 
 // The positions.
@@ -100,7 +100,7 @@ const (
 
 var resetToNames = []string{"earliest", "latest", "offset", "time"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (t ResetTo) String() string { return resetToNames[t] }
 
 // ResetQueueRequest moves a queue: records before the position are finished, and all others are
@@ -132,8 +132,8 @@ type ResetPartition struct {
 	Offset    id.Offset // the new start
 }
 
-// Missing selects what a redrive does with a dead letter whose original record is gone from the log.
-// On the wire it is a word.
+// Missing selects what a redrive does with a dead letter whose original record is gone from the
+// log. It is encoded as a string.
 type Missing uint8
 
 // The choices.
@@ -145,7 +145,7 @@ const (
 
 var missingNames = []string{"keep", "copy", "discard"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (m Missing) String() string { return missingNames[m] }
 
 // RedriveQueueRequest is one bounded step of a redrive, which makes the originals of a queue's dead

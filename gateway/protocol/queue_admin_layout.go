@@ -75,7 +75,7 @@ func (p *ResetPartition) layout() []field {
 	}
 }
 
-// maxRedriveRanges is the most partitions that a topic can have.
+// maxRedriveRanges is the maximum number of partitions in a topic.
 const maxRedriveRanges = 10_000
 
 func (m *RedriveQueueRequest) layout() []field {

@@ -334,7 +334,8 @@ func (r *reader) fields(field func(key string) bool) {
 	}
 }
 
-// borrow returns b as a string without copying. The frame does not change while it is decoded. A string that is kept must be cloned.
+// borrow returns b as a string without copying. The frame does not change while it is decoded. A
+// string that is kept must be cloned.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // need fails the reader if a required key is missing.

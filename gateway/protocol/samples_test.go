@@ -73,7 +73,7 @@ func sampleRule() Rule {
 
 func samples() []sample {
 	const node, other, cluster = id.Node(0x1122334455667788), id.Node(0x99), id.Cluster(0xcafe)
-	large := bytes.Repeat([]byte("batch"), 2000) // long enough to be referred to, not copied
+	large := bytes.Repeat([]byte("batch"), 2000) // long enough to be referenced instead of copied
 	recovery := Recovery{At: 1700000000000, Node: node, Survivor: 6, Heir: 9, Assigned: 12, GivenUp: []id.Replica{7, 8}, Nodes: []id.Node{other, other}}
 	return append([]sample{
 		{"HelloRequest", &HelloRequest{Client: "troupe-go 1"}},

@@ -12,8 +12,8 @@ const NoProducer id.Producer = -1
 // transactionsVersion is the first version of Produce and CommitOffsets with a transactional id.
 const transactionsVersion = 2
 
-// MinVersion returns the oldest version of its API in which a request means what it says. Brokers
-// ignore unknown keys, so an older version would write outside the request's transaction.
+// MinVersion returns the oldest version of its API that can carry a request. Brokers ignore unknown
+// keys, so an older version would write outside the request's transaction.
 func MinVersion(request Message) uint16 {
 	switch m := request.(type) {
 	case *ProduceRequest:
@@ -28,7 +28,7 @@ func MinVersion(request Message) uint16 {
 	return 1
 }
 
-// Isolation selects which records a read returns. On the wire it is a word.
+// Isolation selects which records a read returns. It is encoded as a string.
 type Isolation uint8
 
 // The isolation levels.
@@ -39,7 +39,7 @@ const (
 
 var isolationNames = [...]string{"committed", "uncommitted"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (i Isolation) String() string { return isolationNames[i] }
 
 func (r *reader) isolation() Isolation {

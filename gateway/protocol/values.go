@@ -64,7 +64,7 @@ func (w *writer) node(n id.Node) {
 	w.hexNode(n)
 }
 
-// hexNode is node for elements of lists, where 0 is written in digits too.
+// hexNode is like node, but writes 0 in digits too.
 func (w *writer) hexNode(n id.Node) { w.str(n.String()) }
 
 func (r *reader) hex() uint64 {
