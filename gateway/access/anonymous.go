@@ -25,8 +25,9 @@ func (s *permissions) admitAnonymous(x *index, host string) {
 // Unrestricted reports whether no rule can deny the client anything.
 func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.permissions(s).all }
 
-// MayOrCluster is like May, but also accepts the same right on the cluster. For a client without a
-// login it does not: its right on the cluster is implicit and must not override a deny rule.
+// MayOrCluster is like May, but also accepts the same permission on the cluster. For a client
+// without a login it does not: its permission on the cluster is implicit and must not override a
+// deny rule.
 func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
 	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.permissions(s).anonymous && i.MayCluster(s, op)
 }

@@ -15,7 +15,7 @@ func TestAudit(t *testing.T) {
 	var log bytes.Buffer
 	all := ""
 	p := &Policy{Audit: NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))}
-	s := with(&catalog.Security{}, 7, "ann", "xyzzy")
+	s := addUser(&catalog.Security{}, 7, "ann", "xyzzy")
 	lines := func(want ...string) {
 		t.Helper()
 		got := strings.Split(strings.TrimSpace(log.String()), "\n")

@@ -22,23 +22,23 @@ func TestCertificatesNameUsers(t *testing.T) {
 		subject names
 		other   x509.Certificate
 		user    string
-		says    string // expected error, if there is no user name
+		wantErr string // expected error, if there is no user name
 	}{
 		{by: "", subject: names{cn("ann")}, user: "ann"},
 		{by: CommonName, subject: names{cn("ann")}, user: "ann"},
-		{by: CommonName, subject: names{cn("ann"), cn("_operator")}, says: "2 common names"},
-		{by: CommonName, other: x509.Certificate{DNSNames: []string{"ann"}}, says: "no common name"},
-		{by: CommonName, subject: names{cn("_operator")}, says: "choose another name"},
-		{by: CommonName, subject: names{cn("a\nb")}, says: "control characters"},
+		{by: CommonName, subject: names{cn("ann"), cn("_operator")}, wantErr: "2 common names"},
+		{by: CommonName, other: x509.Certificate{DNSNames: []string{"ann"}}, wantErr: "no common name"},
+		{by: CommonName, subject: names{cn("_operator")}, wantErr: "choose another name"},
+		{by: CommonName, subject: names{cn("a\nb")}, wantErr: "control characters"},
 		{by: DistinguishedName, subject: names{cn("ann")}, user: "CN=ann"},
-		{by: DistinguishedName, says: "no subject"},
-		{by: DistinguishedName, subject: names{cn(strings.Repeat("a", 250))}, says: "must be 1 to 249"},
+		{by: DistinguishedName, wantErr: "no subject"},
+		{by: DistinguishedName, subject: names{cn(strings.Repeat("a", 250))}, wantErr: "must be 1 to 249"},
 		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"billing.example"}}, user: "billing.example"},
 		{by: AlternativeName, other: x509.Certificate{EmailAddresses: []string{"ann@example"}}, user: "ann@example"},
 		{by: AlternativeName, other: x509.Certificate{IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}, user: "10.0.0.5"},
 		{by: AlternativeName, other: x509.Certificate{URIs: []*url.URL{uri}}, user: "spiffe://example.org/billing"},
-		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"a"}, URIs: []*url.URL{uri}}, says: "2 subject alternative names"},
-		{by: AlternativeName, subject: names{cn("ann")}, says: "no subject alternative name"},
+		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"a"}, URIs: []*url.URL{uri}}, wantErr: "2 subject alternative names"},
+		{by: AlternativeName, subject: names{cn("ann")}, wantErr: "no subject alternative name"},
 	} {
 		one := c.other
 		var sets pkix.RDNSequence
@@ -51,7 +51,7 @@ func TestCertificatesNameUsers(t *testing.T) {
 		}
 		one.RawSubject, one.Subject.Names = raw, c.subject
 		user, err := c.by.User(&one)
-		if user != c.user || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if user != c.user || (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("%q of %v: user %q, %v", c.by, c.subject, user, err)
 		}
 	}

@@ -74,8 +74,8 @@ func OperatorCredentials(key []byte, passwords ...string) (all []catalog.Credent
 // imitates that user, so both take equally long. The choice is by a keyed hash: an alphabetical
 // neighbour would let a client locate other users' names by probing.
 func (u users) similarUser(name string) *catalog.User {
-	drawn := derive(u.identity.policy.key(), "like", scramMechanisms[0], name)
-	return u.Users.Nearest(strings.ToLower(base32.StdEncoding.EncodeToString(drawn[:10])))
+	digest := derive(u.identity.policy.key(), "like", scramMechanisms[0], name)
+	return u.Users.Nearest(strings.ToLower(base32.StdEncoding.EncodeToString(digest[:10])))
 }
 
 // decoy returns a credential for a user that does not exist. Its salt is stable and its iteration

@@ -20,11 +20,12 @@ const (
 	maxAddresses = 4096
 )
 
-// failures counts failed logins by address. It does not count by user, or anyone could lock a user out. The zero value is ready for use.
+// failures counts failed logins by address. It does not count by user, or anyone could lock a user
+// out. The zero value is ready for use.
 type failures struct {
 	mu        sync.Mutex
 	byNetwork map[netip.Prefix]*list.Element // elements of latest
-	latest    list.List                      // of *failed, the newest failure first
+	latest    list.List                      // of *failureRecord, the newest failure first
 }
 
 // failureRecord counts the failed logins from one address.

@@ -9,7 +9,7 @@ import (
 )
 
 func TestFailuresAreSlowedDownByAddress(t *testing.T) {
-	s, p := with(&catalog.Security{}, 7, "ann", "right"), &Policy{}
+	s, p := addUser(&catalog.Security{}, 7, "ann", "right"), &Policy{}
 	fail := func(host string, now time.Duration) time.Duration {
 		_, failure := p.Begin(Peer{Host: host}).Login(s, now, "NONE", nil)
 		return failure.Wait

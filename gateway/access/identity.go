@@ -7,7 +7,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// Identity is the user of one connection. One goroutine at a time may log in. Any number may call the other methods.
+// Identity is the user of one connection. One goroutine at a time may log in. Any number may call
+// the other methods.
 type Identity struct {
 	policy *Policy
 	peer   Peer

@@ -131,7 +131,7 @@ type users struct {
 // password matches, and known is nil.
 func (u users) find(name string, m catalog.Mechanism) (all []catalog.Credential, known *login) {
 	u.identity.claimed = name
-	madeUp := u.decoy(name, m) // always computed, so that the timing is the same
+	decoy := u.decoy(name, m) // always computed, so that the timing is the same
 	if name == catalog.Operator && u.identity.policy.Operators != nil {
 		for _, c := range u.identity.policy.Operators() {
 			if c.Mechanism == m {
@@ -146,5 +146,5 @@ func (u users) find(name string, m catalog.Mechanism) (all []catalog.Credential,
 	if c, ok := user.Credential(m); ok {
 		return []catalog.Credential{c}, &login{name: name, since: user.Since}
 	}
-	return []catalog.Credential{madeUp}, nil
+	return []catalog.Credential{decoy}, nil
 }

@@ -14,7 +14,7 @@ func TestCatalogAgreesAboutPrincipals(t *testing.T) {
 	for range 1000 {
 		security := new(catalog.Security)
 		for range r.IntN(40) {
-			security.Rules = append(security.Rules, draw(r))
+			security.Rules = append(security.Rules, randomRule(r))
 		}
 		policy, host := &Policy{Open: true}, pick(r, "10.0.0.1", "10.0.0.2")
 		user, withUser := ann(policy, security, host)

@@ -20,7 +20,7 @@ func ann(p *Policy, s *catalog.Security, host string) (*Identity, *catalog.Secur
 	return i, s
 }
 
-// naive decides as Kafka's documentation says, by looking at each rule.
+// naive evaluates ACLs as Kafka's documentation describes, with a linear scan.
 func naive(s *catalog.Security, user, host string, op catalog.Operation, of catalog.ResourceType, name string) bool {
 	implied := map[catalog.Operation][]catalog.Operation{
 		catalog.OperationDescribe:        {catalog.OperationRead, catalog.OperationWrite, catalog.OperationDelete, catalog.OperationAlter},
@@ -28,10 +28,10 @@ func naive(s *catalog.Security, user, host string, op catalog.Operation, of cata
 	}
 	allowed := false
 	for _, r := range s.Rules {
-		about := r.Resource == of && (r.Principal == "User:"+user || r.Principal == "User:*") && (r.Host == host || r.Host == "*") &&
+		applies := r.Resource == of && (r.Principal == "User:"+user || r.Principal == "User:*") && (r.Host == host || r.Host == "*") &&
 			(r.Pattern == catalog.PatternPrefixed && strings.HasPrefix(name, r.Name) || r.Pattern == catalog.PatternLiteral && (r.Name == name || r.Name == "*"))
 		switch {
-		case !about:
+		case !applies:
 		case r.Permission == catalog.PermissionDeny && (r.Operation == op || r.Operation == catalog.OperationAll):
 			return false
 		case r.Permission == catalog.PermissionAllow:
@@ -43,8 +43,8 @@ func naive(s *catalog.Security, user, host string, op catalog.Operation, of cata
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// draw returns a random rule from a small vocabulary, so that many rules overlap.
-func draw(r *rand.Rand) catalog.Rule {
+// randomRule returns a random rule from a small vocabulary, so that many rules overlap.
+func randomRule(r *rand.Rand) catalog.Rule {
 	rule := catalog.Rule{
 		Resource:   pick(r, catalog.ResourceTopic, catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceTransactionalID),
 		Pattern:    pick(r, catalog.PatternLiteral, catalog.PatternPrefixed),
@@ -75,7 +75,7 @@ func TestRulesDecideAsNaively(t *testing.T) {
 	for range 3000 {
 		s := &catalog.Security{}
 		for range 1 + r.IntN(12) {
-			s.Rules = append(s.Rules, draw(r))
+			s.Rules = append(s.Rules, randomRule(r))
 		}
 		slices.SortFunc(s.Rules, catalog.Rule.Compare)
 		s.Rules = slices.Compact(s.Rules)
@@ -94,7 +94,7 @@ func TestRulesDecideAsNaively(t *testing.T) {
 				decided[0]++
 			}
 		}
-		for op, may := range some { // each by itself
+		for op, may := range some { // any order
 			if may && !i.MaySome(s, op, catalog.ResourceTopic) {
 				t.Fatalf("%v is allowed for some topic, and for none, by these rules:\n%v", op, s.Rules)
 			}
@@ -125,23 +125,23 @@ func TestUserIsGone(t *testing.T) {
 	}
 	gone := *s
 	gone.Users = s.Users.Without("ann")
-	again := with(&gone, 8, "ann", "right")
-	unruled := *s
-	unruled.Rules = nil
-	if !may(s) || may(&gone) || may(again) || may(&unruled) || !may(s) {
-		t.Errorf("with the user %v, without %v, with a later one %v, without rules %v", may(s), may(&gone), may(again), may(&unruled))
+	again := addUser(&gone, 8, "ann", "right")
+	noRules := *s
+	noRules.Rules = nil
+	if !may(s) || may(&gone) || may(again) || may(&noRules) || !may(s) {
+		t.Errorf("with the user %v, without %v, with a later one %v, without rules %v", may(s), may(&gone), may(again), may(&noRules))
 	}
-	if anybody := i.policy.Begin(Peer{}); anybody.Admitted(s) || !anybody.Admitted(&gone) || !anybody.MayCluster(&gone, catalog.OperationAlter) {
+	if anonymous := i.policy.Begin(Peer{}); anonymous.Admitted(s) || !anonymous.Admitted(&gone) || !anonymous.MayCluster(&gone, catalog.OperationAlter) {
 		t.Error("loopback is open exactly while there are no users")
 	}
 	if certified := i.policy.Begin(Peer{Certificate: "ann"}); !certified.Admitted(&gone) || !certified.May(&gone, catalog.OperationRead, catalog.ResourceTopic, "orders") ||
-		certified.May(&unruled, catalog.OperationRead, catalog.ResourceTopic, "orders") {
+		certified.May(&noRules, catalog.OperationRead, catalog.ResourceTopic, "orders") {
 		t.Error("a certificate is a login of its own, held to rules")
 	}
 }
 
-// many returns 10,000 rules of several kinds, many of them about ann.
-func many() *catalog.Security {
+// manyRules returns 10,000 rules of several kinds, most of them for ann.
+func manyRules() *catalog.Security {
 	s := &catalog.Security{}
 	for n := range 10_000 {
 		r := catalog.Rule{Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: fmt.Sprintf("team-%d.orders", n), Principal: "User:ann", Host: "*",
@@ -162,7 +162,7 @@ func many() *catalog.Security {
 
 // BenchmarkMay checks a different topic each time, with 10,000 rules.
 func BenchmarkMay(b *testing.B) {
-	i, s := ann(&Policy{}, many(), "10.0.0.1")
+	i, s := ann(&Policy{}, manyRules(), "10.0.0.1")
 	names := make([]string, 1024)
 	for n := range names {
 		names[n] = fmt.Sprintf("team-%d.orders", n*9)
@@ -175,7 +175,7 @@ func BenchmarkMay(b *testing.B) {
 
 // BenchmarkNewRules measures the first request after a rule has changed, which rebuilds the index.
 func BenchmarkNewRules(b *testing.B) {
-	i, s := ann(&Policy{}, many(), "10.0.0.1")
+	i, s := ann(&Policy{}, manyRules(), "10.0.0.1")
 	for b.Loop() {
 		next := *s
 		i.May(&next, catalog.OperationWrite, catalog.ResourceTopic, "team-4.orders")
@@ -184,7 +184,7 @@ func BenchmarkNewRules(b *testing.B) {
 
 // May does not allocate.
 func TestMayAllocatesNothing(t *testing.T) {
-	i, s := ann(&Policy{}, many(), "10.0.0.1")
+	i, s := ann(&Policy{}, manyRules(), "10.0.0.1")
 	if n := testing.AllocsPerRun(100, func() { i.May(s, catalog.OperationWrite, catalog.ResourceTopic, "team-4.orders") }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -17,8 +17,8 @@ func credential(m catalog.Mechanism, password string, salt []byte, iterations in
 	return catalog.Credential{Mechanism: m, Salt: salt, StoredKey: stored, ServerKey: server, Iterations: iterations}
 }
 
-// with returns s with one more user, which has a credential for each mechanism.
-func with(s *catalog.Security, since id.Offset, name, password string) *catalog.Security {
+// addUser returns a copy of s with one more user, which has a credential for each mechanism.
+func addUser(s *catalog.Security, since id.Offset, name, password string) *catalog.Security {
 	next := *s
 	u := &catalog.User{Name: name, Since: since}
 	for _, m := range scramMechanisms {
@@ -48,7 +48,7 @@ func scramClient(i *Identity, s *catalog.Security, m catalog.Mechanism, name, pa
 		}
 		msg = string(resp.Data)
 		if resp.Done {
-			_, err := c.Step(msg) // the broker has to prove itself, too
+			_, err := c.Step(msg) // verifies the server signature
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func TestVectors(t *testing.T) {
 }
 
 func TestScramLogsIn(t *testing.T) {
-	s := with(with(&catalog.Security{}, 7, "ann", "right"), 9, "b,o=b", "other")
+	s := addUser(addUser(&catalog.Security{}, 7, "ann", "right"), 9, "b,o=b", "other")
 	for _, m := range scramMechanisms {
 		for _, row := range []struct {
 			name, password, as string
@@ -108,8 +108,8 @@ func TestNobodyLearnsWhoExists(t *testing.T) {
 		first, salt, last string
 		wait              time.Duration
 	}
-	s, p := with(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
-	ask := func(host, name string) observed {
+	s, p := addUser(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
+	attempt := func(host, name string) observed {
 		i := p.Begin(Peer{Host: host})
 		resp, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n="+name+",r=abc"))
 		fields := strings.Split(string(resp.Data), ",")
@@ -119,7 +119,7 @@ func TestNobodyLearnsWhoExists(t *testing.T) {
 		}
 		return observed{fmt.Sprintf("%d %d %s", len(fields[0]), len(fields[1]), fields[2]), fields[1], failure.Sentence, failure.Wait}
 	}
-	ann, bob, again := ask("10.0.0.1", "ann"), ask("10.0.0.2", "bob"), ask("10.0.0.3", "bob")
+	ann, bob, again := attempt("10.0.0.1", "ann"), attempt("10.0.0.2", "bob"), attempt("10.0.0.3", "bob")
 	if bob != again {
 		t.Errorf("an unknown name is told %+v, then %+v", bob, again)
 	}
@@ -148,7 +148,7 @@ func TestNobodyLearnsFromTheTime(t *testing.T) {
 		t.Errorf("a wrong password costs %s, an unknown name %s", ann, bob)
 	}
 	two := add(add(&catalog.Security{}, "ann", catalog.ScramSHA256, 4096), "max", catalog.ScramSHA512, 16_384)
-	for _, letter := range "alnz" { // before, between and behind them
+	for _, letter := range "alnz" { // names that sort before, between and after the users
 		seen := map[string]bool{}
 		for n := range 64 {
 			seen[work(two, fmt.Sprintf("%c%d", letter, n))] = true
@@ -162,7 +162,7 @@ func TestNobodyLearnsFromTheTime(t *testing.T) {
 // BenchmarkWrongLogin measures how long the broker takes to reject a wrong password and an unknown
 // name.
 func BenchmarkWrongLogin(b *testing.B) {
-	s, p := with(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
+	s, p := addUser(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"} {
 		for _, name := range []string{"ann", "bob"} {
 			b.Run(mechanism+"/"+name, func(b *testing.B) {
@@ -183,13 +183,13 @@ func BenchmarkWrongLogin(b *testing.B) {
 
 // A connection cannot log in again as a different user.
 func TestSecondLogin(t *testing.T) {
-	s := with(with(&catalog.Security{}, 7, "ann", "right"), 9, "bob", "other")
+	s := addUser(addUser(&catalog.Security{}, 7, "ann", "right"), 9, "bob", "other")
 	i := (&Policy{}).Begin(encrypted)
-	for _, step := range []struct{ name, password, says string }{
+	for _, step := range []struct{ name, password, wantErr string }{
 		{"ann", "right", ""}, {"ann", "right", ""}, {"bob", "other", `already logged in as user "ann"`}, {"ann", "wrong", errBadCredentials.Error()},
 	} {
 		err := scramClient(i, s, catalog.ScramSHA256, step.name, step.password, "")
-		if (err == nil) != (step.says == "") || err != nil && !strings.Contains(err.Error(), step.says) || i.User() != "ann" {
+		if (err == nil) != (step.wantErr == "") || err != nil && !strings.Contains(err.Error(), step.wantErr) || i.User() != "ann" {
 			t.Errorf("as %s: %v, and it is %q", step.name, err, i.User())
 		}
 	}
@@ -201,7 +201,7 @@ func TestSecondLogin(t *testing.T) {
 
 // A client that repeats its nonce gets an error that names the upgrade.
 func TestOldLibrdkafka(t *testing.T) {
-	s := with(&catalog.Security{}, 7, "ann", "right")
+	s := addUser(&catalog.Security{}, 7, "ann", "right")
 	i := (&Policy{}).Begin(encrypted)
 	resp, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n=ann,r=abc"))
 	whole, _, _ := strings.Cut(strings.TrimPrefix(string(resp.Data), "r="), ",")
@@ -242,12 +242,12 @@ func FuzzLogin(f *testing.F) {
 	f.Add("n,a=x,n=ann,r=", "c=,r=,p=", 4096)
 	f.Add("p=tls-unique,,n==2C,r=abc,x=y", "c=biws,r=abcdef", 32)
 	f.Add("\x00ann\x00wrong", "", 1)
-	s := with(&catalog.Security{}, 7, "ann", "right")
+	s := addUser(&catalog.Security{}, 7, "ann", "right")
 	p := &Policy{Key: []byte("key")}
 	f.Fuzz(func(t *testing.T, first, last string, proof int) {
 		for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"} {
 			if mechanism == "PLAIN" && strings.HasPrefix(first, "n,") {
-				continue // a key is derived for each: these are the slow ones
+				continue // skip slow key derivations
 			}
 			i := p.Begin(encrypted)
 			resp, failure := i.Login(s, 0, mechanism, []byte(first))
