@@ -17,8 +17,8 @@ import (
 	"troupe/partitions/batch"
 )
 
-// noise is what a broker and a client allocate by themselves while something else is measured.
-const noise = 4 << 20
+// allocSlack allows for the background allocations of a broker and a client during a measurement.
+const allocSlack = 4 << 20
 
 // A malformed frame costs a small multiple of its size, gets an error and closes the connection.
 func TestBadFrames(t *testing.T) {
@@ -59,8 +59,8 @@ func TestBadFrames(t *testing.T) {
 					t.Fatalf("got %v, want %v", e, c.code)
 				}
 			})
-			// The hostile side itself copies the payload once into its frame.
-			if limit := 5*len(c.payload) + noise; cost > limit {
+			// The test client itself copies the payload once into its frame.
+			if limit := 5*len(c.payload) + allocSlack; cost > limit {
 				t.Errorf("%d bytes sent made %d, at most %d", len(c.payload), cost, limit)
 			}
 			if c.kept {
@@ -180,8 +180,8 @@ func TestNamesThatAreNone(t *testing.T) {
 	}
 }
 
-// built returns a batch of one record.
-func built(t testing.TB, codec batch.Codec, value []byte, headers int) []byte {
+// buildBatch returns a batch of one record.
+func buildBatch(t testing.TB, codec batch.Codec, value []byte, headers int) []byte {
 	b := batch.NewBuilder(codec)
 	b.Append(1, nil, value, make([]batch.RecordHeader, headers))
 	data, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
@@ -205,7 +205,7 @@ func change(b []byte, f func([]byte)) []byte {
 func TestBadBatches(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	h := connectWithHello(t, broker)
-	good := built(t, batch.None, []byte("value"), 0)
+	good := buildBatch(t, batch.None, []byte("value"), 0)
 	put := func(at int, v uint32) func([]byte) { return func(b []byte) { binary.BigEndian.PutUint32(b[at:], v) } }
 	for _, c := range []struct {
 		name string
@@ -226,11 +226,11 @@ func TestBadBatches(t *testing.T) {
 		{"count of billions", change(good, func(b []byte) { put(57, 1<<31-1)(b); put(23, 1<<31-2)(b) }), protocol.CodeBatchTooLarge},
 		{"count and delta disagree", change(good, put(57, 2)), protocol.CodeInvalidBatch},
 		{"no records", change(good, put(57, 0)), protocol.CodeInvalidBatch},
-		{"larger than the topic allows", built(t, batch.None, make([]byte, 1<<20), 0), protocol.CodeBatchTooLarge},
-		{"2,000 headers", built(t, batch.None, nil, 2000), protocol.CodeBatchTooLarge},
-		{"gzip bomb", built(t, batch.Gzip, make([]byte, 100<<20), 0), protocol.CodeBatchTooLarge},
-		{"zstd bomb", built(t, batch.Zstd, make([]byte, 100<<20), 0), protocol.CodeBatchTooLarge},
-		{"flood of headers", built(t, batch.Zstd, nil, 4<<20), protocol.CodeBatchTooLarge},
+		{"larger than the topic allows", buildBatch(t, batch.None, make([]byte, 1<<20), 0), protocol.CodeBatchTooLarge},
+		{"2,000 headers", buildBatch(t, batch.None, nil, 2000), protocol.CodeBatchTooLarge},
+		{"gzip bomb", buildBatch(t, batch.Gzip, make([]byte, 100<<20), 0), protocol.CodeBatchTooLarge},
+		{"zstd bomb", buildBatch(t, batch.Zstd, make([]byte, 100<<20), 0), protocol.CodeBatchTooLarge},
+		{"flood of headers", buildBatch(t, batch.Zstd, nil, 4<<20), protocol.CodeBatchTooLarge},
 		{"garbage as gzip", change(good, func(b []byte) { b[22] = 1 }), protocol.CodeInvalidBatch},
 		{"garbage as zstd", change(good, func(b []byte) { b[22] = 4 }), protocol.CodeInvalidBatch},
 	} {
@@ -243,15 +243,15 @@ func TestBadBatches(t *testing.T) {
 			if e != nil {
 				t.Fatal(e)
 			}
-			var answer protocol.ProduceResponse
-			if err := body.Decode(&answer); err != nil {
+			var resp protocol.ProduceResponse
+			if err := body.Decode(&resp); err != nil {
 				t.Fatal(err)
 			}
-			if e := answer.Partitions[0].Err; e == nil || e.Code != c.code {
+			if e := resp.Partitions[0].Err; e == nil || e.Code != c.code {
 				t.Errorf("got %v, want %v", e, c.code)
 			}
-			// One decompressor works; it keeps its window and a megabyte.
-			if kept := heapInUse() - before; kept > 4*len(c.data)+(32<<20)+noise {
+			// One decompressor is in use. It retains its window and one more MiB.
+			if kept := heapInUse() - before; kept > 4*len(c.data)+(32<<20)+allocSlack {
 				t.Errorf("%d bytes are kept", kept)
 			}
 		})
@@ -314,8 +314,9 @@ func TestSlowAndVanishingClients(t *testing.T) {
 				h.write([]byte{0x91})
 			}
 		}
-		// While half of them still announce 8 MiB each: a connection has its buffers and the first piece of a frame.
-		if kept, limit := heapInUse()-before, len(silent)*(64<<10)+len(slow)*(256<<10)+2*noise; kept > limit {
+		// Each connection holds its buffers. The slow ones, which have announced 8 MiB, also hold
+		// the first allocation for a frame.
+		if kept, limit := heapInUse()-before, len(silent)*(64<<10)+len(slow)*(256<<10)+2*allocSlack; kept > limit {
 			t.Errorf("%d bytes are held, at most %d", kept, limit)
 		}
 		for _, h := range silent {
@@ -331,13 +332,13 @@ func TestSlowAndVanishingClients(t *testing.T) {
 			h.closed()
 		}
 	})
-	if kept := heapInUse() - before; kept > 2*noise {
+	if kept := heapInUse() - before; kept > 2*allocSlack {
 		t.Errorf("%d bytes are kept", kept)
 	}
 }
 
-// Clients that request much and read nothing hold no more than the budgets, and not for long if
-// another client needs them.
+// Clients that request much data and read none hold no more memory than the budgets allow, and
+// release it soon if another client needs it.
 func TestClientsThatReadNothing(t *testing.T) {
 	limits := gateway.Limits{InflightBytesInAll: 48 << 20, InflightBytes: 16 << 20, LingerTime: 100 * time.Millisecond}
 	broker := troupetest.Start(t, troupetest.WithLimits(limits), troupetest.WithTopic("t", 2))
@@ -345,7 +346,7 @@ func TestClientsThatReadNothing(t *testing.T) {
 	value := bytes.Repeat([]byte("incompressible enough "), 40_000)
 	for i := range 16 {
 		filler.request(&protocol.ProduceRequest{Topic: "t", Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{
-			{Partition: int32(i % 2), Batch: built(t, batch.None, value, 0), ExpectEnd: protocol.NoOffset}}})
+			{Partition: int32(i % 2), Batch: buildBatch(t, batch.None, value, 0), ExpectEnd: protocol.NoOffset}}})
 		if _, e := filler.receive(); e != nil {
 			t.Fatal(e)
 		}
@@ -365,7 +366,7 @@ func TestClientsThatReadNothing(t *testing.T) {
 					sent += h.sent
 				}
 			})
-			if kept, limit := heapInUse()-before, 4*sent+limits.InflightBytesInAll+2*noise; kept > limit {
+			if kept, limit := heapInUse()-before, 4*sent+limits.InflightBytesInAll+2*allocSlack; kept > limit {
 				t.Errorf("%d bytes are held, at most %d", kept, limit)
 			}
 		})

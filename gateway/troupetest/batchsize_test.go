@@ -20,7 +20,7 @@ func TestTopicWithSmallBatches(t *testing.T) {
 	if _, err := c.CreateTopic(t.Context(), "t", 1, map[string]string{"max.message.bytes": "64KiB"}); err != nil {
 		t.Fatal(err)
 	}
-	var refused atomic.Int64
+	var rejected atomic.Int64
 	for i := range records {
 		r := &client.Record{Topic: "t", Value: fmt.Appendf(nil, "%0100d", i)}
 		switch i {
@@ -34,7 +34,7 @@ func TestTopicWithSmallBatches(t *testing.T) {
 			continue
 		}
 		if err := c.Produce(t.Context(), r, func(r *client.Record, err error) {
-			if err != nil && refused.Add(1) > 1 {
+			if err != nil && rejected.Add(1) > 1 {
 				t.Errorf("record %.20s: %v", r.Value, err)
 			}
 		}); err != nil {
@@ -45,7 +45,7 @@ func TestTopicWithSmallBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	listed, err := c.ListOffsets(t.Context(), "t", client.FromEnd())
-	if err != nil || listed[0].Offset != records-2 || refused.Load() != 1 {
-		t.Errorf("%v records and %d refused, %v", listed, refused.Load(), err)
+	if err != nil || listed[0].Offset != records-2 || rejected.Load() != 1 {
+		t.Errorf("%v records and %d refused, %v", listed, rejected.Load(), err)
 	}
 }

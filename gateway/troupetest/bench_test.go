@@ -9,8 +9,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// One operation is one record of 100 bytes, acknowledged by the quorum; client and broker share the process. The one
-// allocation per operation is the record, which is the caller's.
+// One operation is one record of 100 bytes with acks=all. The client and the broker share the
+// process. The only allocation per operation is the caller's Record.
 func BenchmarkProduce(b *testing.B) {
 	for _, partitions := range []int32{1, 6, 64} {
 		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
@@ -35,7 +35,8 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// One operation is one record that waits for its acknowledgement: nothing lingers, so it is the whole path's latency.
+// One operation is one record that waits for its acknowledgement. There is no linger, so this
+// measures the end-to-end produce latency.
 func BenchmarkProduceSync(b *testing.B) {
 	c := troupetest.Start(b, troupetest.WithTopic("t", 1)).Client(b)
 	r := &client.Record{Topic: "t", Value: bytes.Repeat([]byte("x"), 100)}

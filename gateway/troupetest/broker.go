@@ -23,7 +23,8 @@ import (
 	"troupe/wal"
 )
 
-// startStopTimeout bounds starting and stopping. A broker that takes longer is stuck.
+// startStopTimeout bounds starting and stopping a broker, creating its topics and users, and
+// Broker.Compact. A broker that takes longer is stuck.
 const startStopTimeout = 30 * time.Second
 
 // syncs bounds how many fsyncs and cold reads run at once, as in cmd/troupe.

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// consume reads a topic from its start until n records have come, and returns the values per key.
+// consume reads n records from the start of a topic, and returns the values by key.
 func consume(t *testing.T, c *client.Client, topic string, n int) map[string][]string {
 	t.Helper()
 	if err := c.Consume(t.Context(), topic, client.FromStart()); err != nil {

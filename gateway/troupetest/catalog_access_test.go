@@ -50,19 +50,19 @@ func TestOnlyTheOperatorReadsTheCatalog(t *testing.T) {
 		denied(user+": a queue", err)
 
 		kafka := shareAdminAs(t, b, user)
-		described := kafka.ask(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(name)}}})
+		described := kafka.roundTrip(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(name)}}})
 		topic := described.(*kmsg.MetadataResponse).Topics[0]
 		kafka.want(user+": metadata", topic.ErrorCode, nil)
 		for _, epoch := range []int32{-1, 0} { // without and with a fetch session
 			fetch := fetchRequest(0, name, 0, 0)
 			fetch.Topics[0].TopicID, fetch.SessionEpoch = topic.TopicID, epoch
-			p := kafka.ask(fetch).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+			p := kafka.roundTrip(fetch).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			if p.ErrorCode != kerr.TopicAuthorizationFailed.Code || len(p.RecordBatches) > 0 {
 				t.Errorf("%s: a fetch with session epoch %d returned code %d and %d bytes",
 					user, epoch, p.ErrorCode, len(p.RecordBatches))
 			}
 		}
-		share := kafka.ask(&kmsg.ShareFetchRequest{
+		share := kafka.roundTrip(&kmsg.ShareFetchRequest{
 			GroupID: new("q"), MemberID: new("member-" + user), MaxBytes: 1 << 20, MaxRecords: 10, BatchSize: 10,
 			Topics: []kmsg.ShareFetchRequestTopic{{
 				TopicID: topic.TopicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}},

@@ -125,7 +125,7 @@ func TestPartitionMovesUnderLoad(t *testing.T) {
 	for deadline := time.Now().Add(30 * time.Second); ; {
 		produce(10)
 		p := described()
-		if p.Assigned >= moved.Assigned && p.Settled && p.Ready { // later: the cluster has moved it on for balance
+		if p.Assigned >= moved.Assigned && p.Settled && p.Ready { // Assigned is higher if rebalancing has moved the partition again
 			if len(p.Members) != 3 || p.Assigned == moved.Assigned && p.Members[0].Node != outside {
 				t.Errorf("arrived as %+v", p.Members)
 			}

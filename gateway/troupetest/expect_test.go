@@ -32,8 +32,8 @@ func TestProduceExpect(t *testing.T) {
 	}
 	for _, end := range []id.Offset{0, 1, 3, 1000} {
 		err := c.ProduceExpect(t.Context(), "t", 1, end, records("no")...)
-		var refused *client.Error
-		if !errors.As(err, &refused) || refused.Code() != protocol.CodeOffsetMismatch || refused.Cause.Details.LogEnd != 2 || refused.Retriable() {
+		var e *client.Error
+		if !errors.As(err, &e) || e.Code() != protocol.CodeOffsetMismatch || e.Cause.Details.LogEnd != 2 || e.Retriable() {
 			t.Errorf("expecting %d: %v", end, err)
 		}
 	}
@@ -75,7 +75,7 @@ func TestExpectationsUnderContentionAndLoss(t *testing.T) {
 			for i := 0; i < each; {
 				value := fmt.Sprintf("%d-%d", w, i)
 				err := c.ProduceExpect(t.Context(), "t", 0, end, &client.Record{Value: []byte(value)})
-				var refused *client.Error
+				var e *client.Error
 				switch {
 				case err == nil:
 					mu.Lock()
@@ -83,8 +83,8 @@ func TestExpectationsUnderContentionAndLoss(t *testing.T) {
 					mu.Unlock()
 					i++
 					end++
-				case errors.As(err, &refused) && refused.Code() == protocol.CodeOffsetMismatch:
-					end = refused.Cause.Details.LogEnd
+				case errors.As(err, &e) && e.Code() == protocol.CodeOffsetMismatch:
+					end = e.Cause.Details.LogEnd
 				default:
 					t.Error(err)
 					return

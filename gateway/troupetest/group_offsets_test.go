@@ -18,13 +18,13 @@ func TestGroupOffsets(t *testing.T) {
 	if groups, err := c.ListGroups(ctx); err != nil || len(groups) > 0 {
 		t.Fatalf("before there is any: %v, %v", groups, err)
 	}
-	answers, err := c.SetGroupOffsets(ctx, "billing", map[string]map[int32]id.Offset{"events": {0: 4, 2: 7, 3: 1}, "nowhere": {0: 1}})
-	if err != nil || len(answers) != 4 {
-		t.Fatalf("%v, %v", answers, err)
+	results, err := c.SetGroupOffsets(ctx, "billing", map[string]map[int32]id.Offset{"events": {0: 4, 2: 7, 3: 1}, "nowhere": {0: 1}})
+	if err != nil || len(results) != 4 {
+		t.Fatalf("%v, %v", results, err)
 	}
-	for i, refused := range []bool{false, false, true, true} {
-		if got := answers[i].Err; refused != errors.Is(asError(got), protocol.CodeUnknownTopic) || !refused && got != nil {
-			t.Errorf("%s/%d: %v", answers[i].Topic, answers[i].Partition, got)
+	for i, rejected := range []bool{false, false, true, true} {
+		if got := results[i].Err; rejected != errors.Is(asError(got), protocol.CodeUnknownTopic) || !rejected && got != nil {
+			t.Errorf("%s/%d: %v", results[i].Topic, results[i].Partition, got)
 		}
 	}
 	broker.Restart(t)

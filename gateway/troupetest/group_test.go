@@ -13,14 +13,14 @@ import (
 
 // tally counts the deliveries of each record, over all members.
 type tally struct {
-	mu    sync.Mutex
-	seen  map[string]int
-	whole chan struct{} // closed when the expected number of distinct records has arrived
-	want  int
+	mu   sync.Mutex
+	seen map[string]int
+	done chan struct{} // closed when the expected number of distinct records has arrived
+	want int
 }
 
 func newTally(want int) *tally {
-	return &tally{seen: map[string]int{}, whole: make(chan struct{}), want: want}
+	return &tally{seen: map[string]int{}, done: make(chan struct{}), want: want}
 }
 
 func (c *tally) count(r *client.Record) {
@@ -28,7 +28,7 @@ func (c *tally) count(r *client.Record) {
 	defer c.mu.Unlock()
 	c.seen[string(r.Value)]++
 	if c.seen[string(r.Value)] == 1 && len(c.seen) == c.want {
-		close(c.whole)
+		close(c.done)
 	}
 }
 
@@ -68,13 +68,13 @@ func TestGroupMembersTakeOver(t *testing.T) {
 		members.Go(func() { runMember(t, ctx, member, count, options...) })
 	}
 	assigned := make(chan map[string][]int32, 64)
-	tell := client.GroupAssigned(func(p map[string][]int32) { assigned <- p })
+	onAssigned := client.GroupAssigned(func(p map[string][]int32) { assigned <- p })
 	for i := range records {
 		switch i {
 		case 0:
-			join(tell)
+			join(onAssigned)
 		case records / 4, records / 2:
-			join(tell)
+			join(onAssigned)
 			<-assigned // a member has got new partitions
 		case 3 * records / 4:
 			leave[0]()
@@ -84,7 +84,7 @@ func TestGroupMembersTakeOver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	<-count.whole
+	<-count.done
 	for _, cancel := range leave {
 		cancel()
 	}

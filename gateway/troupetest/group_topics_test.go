@@ -22,11 +22,11 @@ func TestGroupReadsATopicMadeAnew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, lives := range []string{"old", "new"} {
+	for _, generation := range []string{"old", "new"} {
 		if _, err := c.CreateTopic(t.Context(), "orders", 1, nil); err != nil {
 			t.Fatal(err)
 		}
-		want := []string{lives + " 1", lives + " 2"}
+		want := []string{generation + " 1", generation + " 2"}
 		for _, value := range want {
 			if err := c.ProduceSync(t.Context(), &client.Record{Topic: "orders", Value: []byte(value)}); err != nil {
 				t.Fatal(err)

@@ -48,8 +48,8 @@ func connectWithHello(t testing.TB, broker *troupetest.Broker) *hostile {
 	t.Helper()
 	h := connect(t, broker)
 	h.request(&protocol.HelloRequest{Client: "hostile"})
-	if _, refusal := h.receive(); refusal != nil {
-		t.Fatal(refusal)
+	if _, brokerErr := h.receive(); brokerErr != nil {
+		t.Fatal(brokerErr)
 	}
 	return h
 }
@@ -126,7 +126,8 @@ func allocated(f func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// heapInUse returns the heap that is in use. Idle buffers in a sync.Pool survive the first collection.
+// heapInUse returns the size of the live heap. It collects twice, because idle buffers in a
+// sync.Pool survive the first collection.
 func heapInUse() int {
 	runtime.GC()
 	runtime.GC()

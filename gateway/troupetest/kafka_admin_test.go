@@ -24,10 +24,10 @@ const (
 func TestKafkaCreatePartitions(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 2)))
 	want := int32(2)
-	ask := func(version int16, only bool, topic string, count int32, on ...int32) int16 {
+	send := func(version int16, validateOnly bool, topic string, count int32, on ...int32) int16 {
 		t.Helper()
 		r := kmsg.NewPtrCreatePartitionsRequest()
-		r.Version, r.ValidateOnly = version, only
+		r.Version, r.ValidateOnly = version, validateOnly
 		one := kmsg.NewCreatePartitionsRequestTopic()
 		one.Topic, one.Count = topic, count
 		if len(on) > 0 {
@@ -42,10 +42,10 @@ func TestKafkaCreatePartitions(t *testing.T) {
 	}
 	for version := range int16(4) {
 		want++
-		if code := ask(version, true, "orders", want); code != 0 {
+		if code := send(version, true, "orders", want); code != 0 {
 			t.Errorf("version %d, only validated: %d", version, code)
 		}
-		if code := ask(version, false, "orders", want); code != 0 {
+		if code := send(version, false, "orders", want); code != 0 {
 			t.Errorf("version %d: %d", version, code)
 		}
 	}
@@ -58,7 +58,7 @@ func TestKafkaCreatePartitions(t *testing.T) {
 		{"orders", want, nil, kafkaInvalidPartitions}, {"orders", want - 1, nil, kafkaInvalidPartitions}, {"orders", 1 << 30, nil, kafkaInvalidPartitions},
 		{"nothing", 3, nil, kafkaUnknownTopic}, {"__catalog", 3, nil, kafkaInvalidTopic}, {"orders", want + 1, []int32{9}, kafkaInvalidAssignment},
 	} {
-		if code := ask(3, false, w.topic, w.count, w.on...); code != w.code {
+		if code := send(3, false, w.topic, w.count, w.on...); code != w.code {
 			t.Errorf("%s with %d partitions on %v: %d, want %d", w.topic, w.count, w.on, code, w.code)
 		}
 	}
@@ -97,11 +97,11 @@ func TestKafkaDeleteRecords(t *testing.T) {
 		for _, topics := range [][]kmsg.DescribeLogDirsRequestTopic{nil, {{Topic: "orders", Partitions: []int32{1}}}} {
 			r := kmsg.NewPtrDescribeLogDirsRequest()
 			r.Version, r.Topics = version, topics
-			answer := l.roundTrip(r).(*kmsg.DescribeLogDirsResponse)
-			if len(answer.Dirs) != 1 || answer.ErrorCode != 0 {
-				t.Fatalf("version %d: %+v", version, answer)
+			resp := l.roundTrip(r).(*kmsg.DescribeLogDirsResponse)
+			if len(resp.Dirs) != 1 || resp.ErrorCode != 0 {
+				t.Fatalf("version %d: %+v", version, resp)
 			}
-			all := answer.Dirs[0].Topics
+			all := resp.Dirs[0].Topics
 			last := all[len(all)-1]
 			if p := last.Partitions[len(last.Partitions)-1]; last.Topic != "orders" || p.Partition != 1 || p.Size == 0 || p.OffsetLag != 0 || topics != nil && len(last.Partitions) != 1 {
 				t.Errorf("version %d: %+v", version, last)
@@ -129,10 +129,10 @@ func configsOf(t *testing.T, l *kafkaConn, version int16, of kmsg.ConfigResource
 func TestKafkaConfigs(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 1)))
 	const topic, broker = kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker
-	set := func(version int16, only bool, name string, pairs ...string) int16 {
+	set := func(version int16, validateOnly bool, name string, pairs ...string) int16 {
 		t.Helper()
 		r := kmsg.NewPtrAlterConfigsRequest()
-		r.Version, r.ValidateOnly = version, only
+		r.Version, r.ValidateOnly = version, validateOnly
 		one := kmsg.AlterConfigsRequestResource{ResourceType: topic, ResourceName: name}
 		for i := 0; i < len(pairs); i += 2 {
 			one.Configs = append(one.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: pairs[i], Value: &pairs[i+1]})
@@ -148,7 +148,7 @@ func TestKafkaConfigs(t *testing.T) {
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: setting, Op: op, Value: value}}}}
 		return l.roundTrip(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode
 	}
-	holds := func(when, size, stamps string) {
+	expect := func(when, size, stamps string) {
 		t.Helper()
 		_, all := configsOf(t, l, 4, topic, "orders")
 		if got := all["max.message.bytes"]; *got.Value != size || got.IsDefault || (got.Source == kmsg.ConfigSourceDefaultConfig) != (size == "1048588") {
@@ -161,7 +161,7 @@ func TestKafkaConfigs(t *testing.T) {
 			t.Errorf("%s: %+v", when, got)
 		}
 	}
-	holds("at first", "1048588", "CreateTime")
+	expect("at first", "1048588", "CreateTime")
 	for version := range int16(3) {
 		if code := set(version, true, "orders", "max.message.bytes", "2048"); code != 0 {
 			t.Errorf("version %d, only validated: %d", version, code)
@@ -170,22 +170,22 @@ func TestKafkaConfigs(t *testing.T) {
 			t.Errorf("version %d: %d", version, code)
 		}
 	}
-	holds("replaced", "1048588", "LogAppendTime")
+	expect("replaced", "1048588", "LogAppendTime")
 	size := "4096"
 	for version := range int16(2) {
 		if code := change(version, topic, "orders", "max.message.bytes", kmsg.IncrementalAlterConfigOpSet, &size); code != 0 {
 			t.Errorf("version %d: %d", version, code)
 		}
 	}
-	holds("changed", "4096", "LogAppendTime")
+	expect("changed", "4096", "LogAppendTime")
 	if code := change(1, topic, "orders", "message.timestamp.type", kmsg.IncrementalAlterConfigOpDelete, nil); code != 0 {
 		t.Errorf("deleted: %d", code)
 	}
-	holds("deleted", "4096", "CreateTime")
+	expect("deleted", "4096", "CreateTime")
 	if code := set(2, false, "orders"); code != 0 {
 		t.Errorf("replaced by nothing: %d", code)
 	}
-	holds("replaced by nothing", "1048588", "CreateTime")
+	expect("replaced by nothing", "1048588", "CreateTime")
 	for what, codes := range map[string][2]int16{
 		"no topic":              {set(2, false, "nothing", "max.message.bytes", "2048"), kafkaUnknownTopic},
 		"an unknown setting":    {set(2, false, "orders", "colour", "red"), kafkaInvalidConfig},

@@ -19,7 +19,7 @@ func TestKafkaDenyRuleWithoutUsers(t *testing.T) {
 		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "closed", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 		Principal: "User:*", Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeDeny,
 	}}})
-	records := sealed(t, "a", id.Timestamp(time.Now().UnixMilli()))
+	records := oneRecordBatch(t, "a", id.Timestamp(time.Now().UnixMilli()))
 	for topic, want := range map[string]int16{"open": 0, "closed": kerr.TopicAuthorizationFailed.Code} {
 		resp := l.roundTrip(produceRequest(9, -1, topic, records)).(*kmsg.ProduceResponse)
 		if got := resp.Topics[0].Partitions[0].ErrorCode; got != want {

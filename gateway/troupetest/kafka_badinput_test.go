@@ -21,8 +21,8 @@ func inFrame(payload string) string {
 // in proportion to its size.
 func TestKafkaBadInput(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
-	well := dialKafka(t, b)
-	well.roundTrip(kmsg.NewPtrApiVersionsRequest())
+	healthy := dialKafka(t, b)
+	healthy.roundTrip(kmsg.NewPtrApiVersionsRequest())
 	header := func(key, version byte) string { return string([]byte{0, key, 0, version, 0, 0, 0, 1, 0xff, 0xff}) }
 	for _, c := range []struct{ name, sent string }{
 		{"a TLS hello", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"},
@@ -51,10 +51,10 @@ func TestKafkaBadInput(t *testing.T) {
 					t.Errorf("%d bytes come back (%v): %q", len(got), err, got)
 				}
 			})
-			if limit := 5*len(c.sent) + noise; cost > limit {
+			if limit := 5*len(c.sent) + allocSlack; cost > limit {
 				t.Errorf("%d bytes sent made %d, at most %d", len(c.sent), cost, limit)
 			}
 		})
 	}
-	well.roundTrip(kmsg.NewPtrApiVersionsRequest()) // was not disturbed
+	healthy.roundTrip(kmsg.NewPtrApiVersionsRequest()) // the other connection still works
 }

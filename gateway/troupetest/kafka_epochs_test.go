@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/batch"
 )
 
-// untilLed repeats a request while it fails with a code that a change of leader causes.
-func untilLed(t *testing.T, request func() (code int16)) {
+// retryUntilLeader repeats a request while it fails with a code that a leader change causes.
+func retryUntilLeader(t *testing.T, request func() (code int16)) {
 	t.Helper()
 	poll, deadline := time.NewTicker(10*time.Millisecond), time.Now().Add(time.Minute)
 	defer poll.Stop()
@@ -30,7 +30,7 @@ func endOfEpoch(t *testing.T, l *kafkaConn, epoch int32) (got kmsg.OffsetForLead
 	r := &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{
 		Topic: "orders", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: epoch}},
 	}}}
-	untilLed(t, func() int16 {
+	retryUntilLeader(t, func() int16 {
 		got = l.roundTrip(r).(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
 		return got.ErrorCode
 	})
@@ -43,7 +43,7 @@ func listOffsetAt(t *testing.T, l *kafkaConn, timestamp int64) (got kmsg.ListOff
 	r := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
 		Topic: "orders", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
 	}}}
-	untilLed(t, func() int16 {
+	retryUntilLeader(t, func() int16 {
 		got = l.roundTrip(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 		return got.ErrorCode
 	})
@@ -53,7 +53,7 @@ func listOffsetAt(t *testing.T, l *kafkaConn, timestamp int64) (got kmsg.ListOff
 // recordEpochs fetches partition 0 of "orders" and returns the leader epoch of each of n records.
 func recordEpochs(t *testing.T, l *kafkaConn, n int) (epochs []int32) {
 	t.Helper()
-	untilLed(t, func() int16 {
+	retryUntilLeader(t, func() int16 {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.PartitionMaxBytes, p.FetchOffset = 1<<20, int64(len(epochs))
 		r := kmsg.NewPtrFetchRequest()
@@ -130,12 +130,12 @@ func TestKafkaLeaderEpochsAfterRestarts(t *testing.T) {
 		r := &kmsg.DeleteRecordsRequest{Version: 2, Topics: []kmsg.DeleteRecordsRequestTopic{{
 			Topic: "orders", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: int64(start)}},
 		}}}
-		untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode })
+		retryUntilLeader(t, func() int16 { return l.roundTrip(r).(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode })
 		checkEpochs(t, l, epochs, start)
 	}
 }
 
-// Both surviving brokers are asked, so one of them forwards the requests.
+// The requests go to both surviving brokers, so one of them forwards them.
 func TestKafkaLeaderEpochsAfterFailover(t *testing.T) {
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", 1))

@@ -11,7 +11,8 @@ import (
 	"troupe/partitions/batch"
 )
 
-// TestKafkaFetchTakesNoMemoryForRecords reads a large batch again and again: from the broker's memory to the socket it is never copied.
+// TestKafkaFetchTakesNoMemoryForRecords fetches a large batch repeatedly. The broker writes it to
+// the socket without copying it.
 func TestKafkaFetchTakesNoMemoryForRecords(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
 	l := dialKafka(t, b)
@@ -32,7 +33,7 @@ func TestKafkaFetchTakesNoMemoryForRecords(t *testing.T) {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.PartitionMaxBytes = 1 << 20
 	fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	read := func(into []byte) int { // without memory of its own
+	read := func(into []byte) int { // reads into the caller's buffer
 		l.send(fetch)
 		if _, err := io.ReadFull(l.conn, into[:4]); err != nil {
 			t.Fatal(err)

@@ -56,7 +56,7 @@ func TestGroupOutlivesItsCoordinator(t *testing.T) {
 		return n
 	}
 	reading, stop := context.WithCancel(ctx)
-	read := make(chan struct{}, 1) // more was read
+	read := make(chan struct{}, 1) // signaled after each poll
 	var all sync.WaitGroup
 	for i := range 3 {
 		consumer := franz(t, through(i), kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -71,7 +71,7 @@ func TestGroupOutlivesItsCoordinator(t *testing.T) {
 				case read <- struct{}{}:
 				default:
 				}
-				_ = consumer.CommitRecords(reading, fetched.Records()...) // what fails is read again
+				_ = consumer.CommitRecords(reading, fetched.Records()...) // after a failed commit, the records are read again
 			}
 		})
 	}

@@ -17,7 +17,7 @@ import (
 
 // franz-go logs in with every mechanism, and is subject to its user's ACLs.
 func TestKafkaClientsLogIn(t *testing.T) {
-	b := guarded(t)
+	b := startSecured(t)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(b.Authority())
 	encrypted := &tls.Config{RootCAs: roots}

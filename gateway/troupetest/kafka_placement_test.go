@@ -33,7 +33,7 @@ func reassign(t *testing.T, l *kafkaConn, topic string, replicas ...int32) {
 	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
 	}}
-	untilLed(t, func() int16 {
+	retryUntilLeader(t, func() int16 {
 		got := l.roundTrip(r).(*kmsg.AlterPartitionAssignmentsResponse)
 		if got.ErrorCode == 41 { // NOT_CONTROLLER: retry, as admin clients do
 			return 6
@@ -55,7 +55,7 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 		reassign(t, l, "orders", replicas...)
 		elect := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}
 		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
-		untilLed(t, func() int16 {
+		retryUntilLeader(t, func() int16 {
 			switch code := l.roundTrip(elect).(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0].ErrorCode; code {
 			case 84: // the leader has handed over by itself
 				return 0
@@ -81,8 +81,8 @@ func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
 	for _, topic := range []string{"orders", "free"} {
 		createOn(t, l, topic, 0)
 		for range records {
-			r := produceRequest(9, -1, topic, sealed(t, strings.Repeat("v", 500_000), 1))
-			untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
+			r := produceRequest(9, -1, topic, oneRecordBatch(t, strings.Repeat("v", 500_000), 1))
+			retryUntilLeader(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
 		}
 	}
 	if err := errors.Join(
@@ -92,7 +92,7 @@ func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitMove := func(topic string, to int32) {
-		untilLed(t, func() int16 {
+		retryUntilLeader(t, func() int16 {
 			if got := describeFirst(l, topic); !slices.Equal(got.Replicas, []int32{to}) || got.LeaderID != to {
 				return 6
 			}

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Every broker is asked, so two of them forward the request.
+// The request goes to every broker, so two of them forward it.
 func TestKafkaDescribeProducers(t *testing.T) {
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", 1))
@@ -28,13 +28,13 @@ func TestKafkaDescribeProducers(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := produceRequest(9, -1, "orders", records)
-		untilLed(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
+		retryUntilLeader(t, func() int16 { return l.roundTrip(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
 	}
 	r := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "orders", Partitions: []int32{0, 1}}}}
 	for i := range 3 {
 		var got []kmsg.DescribeProducersResponseTopicPartition
 		l := dialKafka(t, c.Broker(i))
-		untilLed(t, func() int16 {
+		retryUntilLeader(t, func() int16 {
 			got = l.roundTrip(r).(*kmsg.DescribeProducersResponse).Topics[0].Partitions
 			return got[0].ErrorCode
 		})

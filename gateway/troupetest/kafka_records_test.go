@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// sealed returns a batch of one record with a value and a time.
-func sealed(t *testing.T, value string, at id.Timestamp) []byte {
+// oneRecordBatch returns a batch of one record with the given value and timestamp.
+func oneRecordBatch(t *testing.T, value string, at id.Timestamp) []byte {
 	t.Helper()
 	b := batch.NewBuilder(batch.None)
 	b.Append(at, nil, []byte(value), nil)
@@ -56,7 +56,7 @@ func TestKafkaRecordsInEveryVersion(t *testing.T) {
 		if version == 7 {
 			time = at + 100 // the newest is not the last
 		}
-		b := sealed(t, "v", time)
+		b := oneRecordBatch(t, "v", time)
 		batch.StampNewest(b, -1)
 		p := l.roundTrip(produceRequest(version, -1, "orders", b)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if p.ErrorCode != 0 || p.BaseOffset != end || p.LogAppendTime != -1 {
@@ -65,7 +65,7 @@ func TestKafkaRecordsInEveryVersion(t *testing.T) {
 		end++
 	}
 	for version := int16(0); version <= 2; version++ {
-		if p := l.roundTrip(produceRequest(version, -1, "orders", sealed(t, "v", at))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode != 43 {
+		if p := l.roundTrip(produceRequest(version, -1, "orders", oneRecordBatch(t, "v", at))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode != 43 {
 			t.Errorf("Produce %d: %+v", version, p)
 		}
 	}
@@ -114,7 +114,7 @@ func TestKafkaAnswersKeepTheOrder(t *testing.T) {
 	waits, versions := fetchRequest(4, "orders", 0, 60_000), kmsg.NewPtrApiVersionsRequest()
 	l.send(waits)
 	l.send(versions)
-	silent := produceRequest(3, 0, "orders", sealed(t, "wakes the first", 1))
+	silent := produceRequest(3, 0, "orders", oneRecordBatch(t, "wakes the first", 1))
 	l.send(silent)
 	l.send(versions)
 	if p := l.receive(waits, 1).(*kmsg.FetchResponse).Topics[0].Partitions[0]; !bytes.Contains(p.RecordBatches, []byte("wakes the first")) {
@@ -123,7 +123,7 @@ func TestKafkaAnswersKeepTheOrder(t *testing.T) {
 	l.receive(versions, 2)
 	l.receive(versions, 4)
 
-	l.send(produceRequest(3, 0, "nowhere", sealed(t, "x", 1))) // closing the connection is the only way to report this error
+	l.send(produceRequest(3, 0, "nowhere", oneRecordBatch(t, "x", 1))) // closing the connection is the only way to report this error
 	_ = l.conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if got, err := io.ReadAll(l.conn); err != nil || len(got) > 0 {
 		t.Errorf("%q, %v", got, err)

@@ -17,11 +17,11 @@ func TestKafkaNonLeaderRefuses(t *testing.T) {
 	t.Parallel()
 	requests := []struct {
 		name    string
-		refusal *kerr.Error
+		wantErr *kerr.Error
 		send    func(l *kafkaConn) int16
 	}{
 		{"Produce", kerr.NotLeaderForPartition, func(l *kafkaConn) int16 {
-			req := produceRequest(9, -1, "orders", sealed(l.t, "a", id.Timestamp(1)))
+			req := produceRequest(9, -1, "orders", oneRecordBatch(l.t, "a", id.Timestamp(1)))
 			req.TimeoutMillis = 30_000
 			return l.roundTrip(req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
 		}},
@@ -47,20 +47,20 @@ func TestKafkaNonLeaderRefuses(t *testing.T) {
 			for _, r := range requests {
 				// Leaders may still move in a new cluster, so one consistent round is enough.
 				untilFinal(t, func() int16 {
-					accepted, refused := 0, 0
+					accepted, rejected := 0, 0
 					for i := range 3 {
 						l := dialKafka(t, c.Broker(i))
 						switch r.send(l) {
 						case 0:
 							accepted++
-						case r.refusal.Code:
+						case r.wantErr.Code:
 							if l.isOpen() {
-								refused++
+								rejected++
 							}
 						}
 						l.conn.Close()
 					}
-					if accepted != want || refused != 3-want {
+					if accepted != want || rejected != 3-want {
 						return kerr.NotLeaderForPartition.Code
 					}
 					return 0

@@ -12,10 +12,10 @@ import (
 	"troupe/partitions/batch"
 )
 
-// A producer that the partition does not know may start anywhere, and what lies below its start is
-// not reported as stored. The same error with acks=0 closes the connection without another request.
+// An unknown producer may start at any sequence number. A batch below that number is rejected, not
+// reported as a duplicate. With acks=0, the same error closes the connection at once.
 func TestKafkaBatchBelowFirstSequence(t *testing.T) {
-	line := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 1)))
+	conn := dialKafka(t, troupetest.Start(t, troupetest.WithTopic("orders", 1)))
 	produce := func(acks int16, sequence int32) *kmsg.ProduceRequest {
 		b := batch.NewBuilder(batch.None)
 		b.Append(1, nil, []byte("value"), nil)
@@ -31,16 +31,16 @@ func TestKafkaBatchBelowFirstSequence(t *testing.T) {
 		code     int16
 		offset   int64
 	}{{40, 0, 0}, {39, outOfOrder, -1}, {40, 0, 0}, {41, 0, 1}} {
-		got := line.roundTrip(produce(-1, step.sequence)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		got := conn.roundTrip(produce(-1, step.sequence)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if got.ErrorCode != step.code || got.BaseOffset != step.offset {
 			t.Errorf("%+v: code %d, offset %d", step, got.ErrorCode, got.BaseOffset)
 		}
 	}
-	line.send(produce(0, 39))
-	if err := line.conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+	conn.send(produce(0, 39))
+	if err := conn.conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := line.conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+	if _, err := conn.conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("after a failed batch with acks=0: %v, want EOF", err)
 	}
 }

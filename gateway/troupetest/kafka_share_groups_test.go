@@ -17,8 +17,8 @@ import (
 
 // shareAdmin sends requests about the share group "q".
 type shareAdmin struct {
-	t   *testing.T
-	ask func(kmsg.Request) kmsg.Response
+	t         *testing.T
+	roundTrip func(kmsg.Request) kmsg.Response
 }
 
 func (a shareAdmin) want(what string, code int16, want error) {
@@ -31,12 +31,12 @@ func (a shareAdmin) want(what string, code int16, want error) {
 func (a shareAdmin) heartbeat(epoch int32, want error, topics ...string) {
 	a.t.Helper()
 	r := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "q", MemberID: "m", MemberEpoch: epoch, SubscribedTopicNames: topics}
-	a.want(fmt.Sprint("heartbeat for ", topics), a.ask(r).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode, want)
+	a.want(fmt.Sprint("heartbeat for ", topics), a.roundTrip(r).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode, want)
 }
 
 func (a shareAdmin) reset(topic string, want error) {
 	a.t.Helper()
-	resp := a.ask(&kmsg.AlterShareGroupOffsetsRequest{GroupID: "q", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+	resp := a.roundTrip(&kmsg.AlterShareGroupOffsetsRequest{GroupID: "q", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
 		{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
 	}}).(*kmsg.AlterShareGroupOffsetsResponse)
 	if resp.ErrorCode == 0 {
@@ -48,7 +48,7 @@ func (a shareAdmin) reset(topic string, want error) {
 func (a shareAdmin) deleteOffsets(topic string, want error) {
 	a.t.Helper()
 	r := &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "q", Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: topic}}}
-	resp := a.ask(r).(*kmsg.DeleteShareGroupOffsetsResponse)
+	resp := a.roundTrip(r).(*kmsg.DeleteShareGroupOffsetsResponse)
 	if resp.ErrorCode == 0 {
 		resp.ErrorCode = resp.Topics[0].ErrorCode
 	}
@@ -57,13 +57,13 @@ func (a shareAdmin) deleteOffsets(topic string, want error) {
 
 func (a shareAdmin) delete(want error) {
 	a.t.Helper()
-	resp := a.ask(&kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{"q"}}).(*kmsg.DeleteGroupsResponse)
+	resp := a.roundTrip(&kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{"q"}}).(*kmsg.DeleteGroupsResponse)
 	a.want("deletion", resp.Groups[0].ErrorCode, want)
 }
 
 func (a shareAdmin) set(name, value string, want error) {
 	a.t.Helper()
-	resp := a.ask(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+	resp := a.roundTrip(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "q",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 	}}}).(*kmsg.IncrementalAlterConfigsResponse)
@@ -77,7 +77,7 @@ func (a shareAdmin) offsets(topic string, want ...string) {
 	if topic != "" {
 		r.Groups[0].Topics = []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: topic, Partitions: []int32{0}}}
 	}
-	group := a.ask(r).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0]
+	group := a.roundTrip(r).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0]
 	var got []string
 	for _, t := range group.Topics {
 		got = append(got, fmt.Sprint(t.Topic, " ", t.Partitions[0].StartOffset, t.Partitions[0].Lag, t.Partitions[0].ErrorCode))
@@ -90,7 +90,7 @@ func (a shareAdmin) offsets(topic string, want ...string) {
 func (a shareAdmin) listed(want ...string) {
 	a.t.Helper()
 	var got []string
-	for _, g := range a.ask(&kmsg.ListGroupsRequest{Version: 5}).(*kmsg.ListGroupsResponse).Groups {
+	for _, g := range a.roundTrip(&kmsg.ListGroupsRequest{Version: 5}).(*kmsg.ListGroupsResponse).Groups {
 		got = append(got, fmt.Sprint(g.Group, " ", g.GroupType, " ", g.GroupState))
 	}
 	if d := cmp.Diff(want, got); d != "" {
@@ -153,7 +153,7 @@ func TestShareGroupsNeedTopicACLs(t *testing.T) {
 	root, ann := shareAdminAs(t, b, "root"), shareAdminAs(t, b, "ann")
 	root.reset("secret", nil)
 	ann.heartbeat(0, kerr.TopicAuthorizationFailed, "jobs", "secret")
-	ann.heartbeat(0, nil, "jobs", "seen") // which opens only what she may read
+	ann.heartbeat(0, nil, "jobs", "seen") // opens only the topics that ann may read
 	ann.heartbeat(-1, nil)
 	root.offsets("", "jobs -1 -1 0", "secret 0 0 0")
 	ann.offsets("", "jobs -1 -1 0")

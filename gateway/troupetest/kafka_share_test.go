@@ -19,7 +19,7 @@ func shareConsumer(t *testing.T, seeds []string, with ...kgo.Opt) *kgo.Client {
 	return franz(t, seeds, append(quickRetries(), append(with, kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))...)...)
 }
 
-// produceJobs writes records with the values 0 to n-1, and with so many keys in turn.
+// produceJobs writes records with the values 0 to n-1, cycling through the given number of keys.
 func produceJobs(t *testing.T, seeds []string, n, keys int) {
 	t.Helper()
 	var jobs []*kgo.Record

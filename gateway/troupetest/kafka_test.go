@@ -54,11 +54,11 @@ func (l *kafkaConn) receive(r kmsg.Request, correlation int32) kmsg.Response {
 		}
 		payload = payload[1:]
 	}
-	answer := r.ResponseKind()
-	if err := answer.ReadFrom(payload); err != nil {
-		l.t.Fatalf("%T version %d: %v", answer, r.GetVersion(), err)
+	resp := r.ResponseKind()
+	if err := resp.ReadFrom(payload); err != nil {
+		l.t.Fatalf("%T version %d: %v", resp, r.GetVersion(), err)
 	}
-	return answer
+	return resp
 }
 
 // roundTrip sends a request and returns its response.
@@ -116,14 +116,14 @@ func TestKafkaMetadata(t *testing.T) {
 // An ApiVersions request in an unknown version gets the supported versions in the oldest format.
 func TestKafkaVersionsOfTomorrow(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t))
-	tomorrow := []byte{0, 0, 0, 10, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff}
-	if _, err := l.conn.Write(tomorrow); err != nil {
+	future := []byte{0, 0, 0, 10, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff}
+	if _, err := l.conn.Write(future); err != nil {
 		t.Fatal(err)
 	}
 	oldest := kmsg.NewPtrApiVersionsRequest()
-	answer := l.receive(oldest, 7).(*kmsg.ApiVersionsResponse)
-	if answer.ErrorCode != 35 || len(answer.ApiKeys) == 0 {
-		t.Errorf("%+v", answer)
+	resp := l.receive(oldest, 7).(*kmsg.ApiVersionsResponse)
+	if resp.ErrorCode != 35 || len(resp.ApiKeys) == 0 {
+		t.Errorf("%+v", resp)
 	}
 	l.roundTrip(oldest) // the connection stays open, and counts from 1
 }
@@ -132,15 +132,15 @@ func TestKafkaVersionsOfTomorrow(t *testing.T) {
 func TestKafkaTopicsAreMadeOnFirstUse(t *testing.T) {
 	l := dialKafka(t, troupetest.Start(t))
 	for _, c := range []struct {
-		name    string
-		version int16
-		makes   bool
-		code    int16
+		name       string
+		version    int16
+		autoCreate bool
+		code       int16
 	}{{"looked-for", 12, false, 3}, {"a", 12, true, 0}, {"b", 1, false, 0}, {"not a name", 12, true, 17}} {
 		r := kmsg.NewPtrMetadataRequest()
 		topic := kmsg.NewMetadataRequestTopic()
 		topic.Topic = &c.name
-		r.Version, r.AllowAutoTopicCreation, r.Topics = c.version, c.makes, []kmsg.MetadataRequestTopic{topic}
+		r.Version, r.AllowAutoTopicCreation, r.Topics = c.version, c.autoCreate, []kmsg.MetadataRequestTopic{topic}
 		if got := l.roundTrip(r).(*kmsg.MetadataResponse).Topics[0]; got.ErrorCode != c.code || c.code == 0 && len(got.Partitions) != 1 {
 			t.Errorf("%s: %+v", c.name, got)
 		}

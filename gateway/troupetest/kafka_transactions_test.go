@@ -206,12 +206,12 @@ func untilFinal(t *testing.T, send func() int16) int16 {
 // testLateEndTxn delivers the EndTxn of one transaction while the next is open (KAFKA-17754).
 func testLateEndTxn(t *testing.T, c *troupetest.Cluster) {
 	const name = "late"
-	abandoned, living := dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1))
+	abandoned, active := dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1))
 	var session *kmsg.InitProducerIDResponse
-	lines, attempts := []*kafkaConn{dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1)), dialKafka(t, c.Broker(2))}, 0
+	conns, attempts := []*kafkaConn{dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1)), dialKafka(t, c.Broker(2))}, 0
 	untilFinal(t, func() int16 { // only the coordinator accepts this request
 		attempts++
-		session = lines[attempts%len(lines)].roundTrip(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
+		session = conns[attempts%len(conns)].roundTrip(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
 			TransactionTimeoutMillis: 600_000}).(*kmsg.InitProducerIDResponse)
 		return session.ErrorCode
 	})
@@ -239,18 +239,18 @@ func testLateEndTxn(t *testing.T, c *troupetest.Cluster) {
 		}
 	}
 	begin(abandoned)
-	end("a first transaction's abort on a new connection", living, 3, false, nil)
-	begin(living)
+	end("a first transaction's abort on a new connection", active, 3, false, nil)
+	begin(active)
 	end("the delayed abort", abandoned, 3, false, kerr.ConcurrentTransactions)
-	end("the second transaction's commit", living, 3, true, nil)
+	end("the second transaction's commit", active, 3, true, nil)
 
-	begin(living)
+	begin(active)
 	moved := dialKafka(t, c.Broker(2))
 	end("a commit on a new connection", moved, 3, true, kerr.ConcurrentTransactions)
 	end("its retry", moved, 3, true, nil)
 
 	// kafkajs never retries, and may return to a connection that has seen an earlier transaction.
-	begin(living)
+	begin(active)
 	end("kafkajs's commit on another connection", moved, 1, true, nil)
 }
 

@@ -105,9 +105,9 @@ func TestShareGroupsHideTopics(t *testing.T) {
 		shareAdmin
 		want error
 	}{{root, nil}, {ann, kerr.TopicAuthorizationFailed}} {
-		group := c.ask(&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"q"}}).(*kmsg.ShareGroupDescribeResponse).Groups[0]
+		group := c.roundTrip(&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"q"}}).(*kmsg.ShareGroupDescribeResponse).Groups[0]
 		c.shareAdmin.want("description", group.ErrorCode, c.want)
-		topic := c.ask(&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
+		topic := c.roundTrip(&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
 			GroupID: "q", Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "secret", Partitions: []int32{0}}},
 		}}}).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics[0]
 		if allowed := c.want == nil; allowed != (len(group.Members) > 0) || allowed != (topic.TopicID != [16]byte{}) {
@@ -141,7 +141,7 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	refused := func(_ any, err error) {
+	rejected := func(_ any, err error) {
 		t.Helper()
 		if !errors.Is(err, client.CodeInvalidRequest) || !strings.Contains(err.Error(), `chosen by user "ann"`) {
 			t.Errorf("got %v, want a refusal that names ann", err)
@@ -153,8 +153,8 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	kafkaRoot.set(catalog.QueueDeadLetterTopic, "dead", nil)
 	kafkaRoot.heartbeat(0, kerr.InvalidRequest, "wages")
 	kafkaRoot.reset("wages", kerr.InvalidRequest)
-	refused(root.Queue(ctx, "q", wages))
-	refused(root.CreateQueue(ctx, "q", wages, nil))
+	rejected(root.Queue(ctx, "q", wages))
+	rejected(root.CreateQueue(ctx, "q", wages, nil))
 	succeeds(root.Queue(ctx, "q", []string{"jobs"}))
 	kafkaRoot.set(catalog.QueueDeadLetterTopic, "other", nil)
 	kafkaRoot.reset("wages", nil)
@@ -162,7 +162,7 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	ann := b.Client(t, client.WithLogin("ann", "ann-password"))
 	succeeds(ann.CreateQueue(ctx, "native", []string{"jobs"}, deadLettersTo("dead")))
 	alter := client.AlterQueueRequest{Queue: "native", AddTopics: wages}
-	refused(root.AlterQueue(ctx, alter))
+	rejected(root.AlterQueue(ctx, alter))
 	alter.Settings = deadLettersTo("dead")
 	succeeds(root.AlterQueue(ctx, alter))
 }

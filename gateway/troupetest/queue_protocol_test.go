@@ -43,9 +43,9 @@ func queueAt(t *testing.T, b *troupetest.Broker, queue string) *queueConn {
 func roundTrip[R protocol.Message](q *queueConn, m protocol.Message) R {
 	q.t.Helper()
 	q.request(m)
-	body, refusal := q.receive()
-	if refusal != nil {
-		q.t.Fatalf("%v: %v", m.API(), refusal)
+	body, brokerErr := q.receive()
+	if brokerErr != nil {
+		q.t.Fatalf("%v: %v", m.API(), brokerErr)
 	}
 	resp := m.API().NewResponse()
 	if err := body.Decode(resp); err != nil {
@@ -465,10 +465,10 @@ func TestQueueProtocolOnThreeBrokers(t *testing.T) {
 	at[0].produce("bulk", 0, 5000, noHeaders)
 	remote := (cluster.Leader("bulk", 0) + 1) % 3
 	(&queueConn{at[remote].hostile, "bulk"}).take(1, "bulk")
-	inside, answers := cluster.Broker(remote).Inside(), make(chan queues.Answer, 1)
+	inside, results := cluster.Broker(remote).Inside(), make(chan queues.Answer, 1)
 	exchange.NewQueues(inside, queues.StartEarliest).Do("bulk", id.Partition{Topic: inside.Catalog().Topic("bulk").ID},
-		queues.Request{Op: queues.OpAcquire, MaxRecords: 1, MaxBytes: 1 << 20}, func(a queues.Answer) { answers <- a })
-	if a := <-answers; len(a.Batches) != 1 || len(a.Batches[0]) > 100 {
+		queues.Request{Op: queues.OpAcquire, MaxRecords: 1, MaxBytes: 1 << 20}, func(a queues.Answer) { results <- a })
+	if a := <-results; len(a.Batches) != 1 || len(a.Batches[0]) > 100 {
 		t.Errorf("one record comes in %d bytes: %v", len(slices.Concat(a.Batches...)), a.Err)
 	}
 

@@ -186,7 +186,7 @@ func testRedriveCompacted(t *testing.T, q *queueConn, c *client.Client, b *troup
 // One partition reaches its limit in the middle of a step. Its letters wait, and those of the other
 // partition are not repeated.
 func testRedriveLimit(t *testing.T, q *queueConn, b *troupetest.Broker) {
-	const dead, letters, room = "limit.dead", 2500, 600
+	const dead, letters, free = "limit.dead", 2500, 600
 	q.produce(q.queue, 0, queues.MaxUnfinished+letters, noHeaders)
 	q.produce(q.queue, 1, letters, noHeaders)
 	q.create(q.queue, deadLettersTo(dead))
@@ -196,7 +196,7 @@ func testRedriveLimit(t *testing.T, q *queueConn, b *troupetest.Broker) {
 			Unfinished: unfinished,
 		})
 	}
-	reset(0, protocol.OffsetSpan{First: letters, Next: letters + queues.MaxUnfinished - room})
+	reset(0, protocol.OffsetSpan{First: letters, Next: letters + queues.MaxUnfinished - free})
 	reset(1)
 	state := b.Inside().Catalog()
 	topic := q.describe()[0].TopicID

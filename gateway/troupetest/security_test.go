@@ -9,15 +9,16 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// guarded starts a secured broker with a user that may use the topic orders and the group billing.
-func guarded(t *testing.T) *troupetest.Broker {
+// startSecured starts a broker with TLS and a user that may use the topic orders and the group
+// billing.
+func startSecured(t *testing.T) *troupetest.Broker {
 	t.Helper()
 	return troupetest.Start(t, troupetest.WithTLS(), troupetest.WithTopic("orders", 1), troupetest.WithTopic("wages", 1),
 		troupetest.WithUser("ann", "anns password", "read,write topic:orders", "read group:billing"))
 }
 
 func TestUserIsHeldToRules(t *testing.T) {
-	b := guarded(t)
+	b := startSecured(t)
 	ann := b.Client(t, client.WithLogin("ann", "anns password"))
 	if err := ann.ProduceSync(t.Context(), &client.Record{Topic: "orders", Value: []byte("v")}); err != nil {
 		t.Fatal(err)
@@ -55,7 +56,7 @@ func TestUserIsHeldToRules(t *testing.T) {
 }
 
 func TestWhoIsNotLetIn(t *testing.T) {
-	b := guarded(t)
+	b := startSecured(t)
 	open := func(options ...client.Option) error {
 		c, err := client.New(append([]client.Option{client.WithBroker(b.Addr())}, options...)...)
 		if err != nil {

@@ -183,7 +183,7 @@ func TestTimestampBounds(t *testing.T) {
 	for i, tc := range []struct {
 		settings []string
 		times    []id.Timestamp
-		refused  string // places of the records
+		rejected string // indexes of the rejected records
 	}{
 		{nil, []id.Timestamp{0, now + hour/2}, ""},
 		{[]string{after + "0"}, []id.Timestamp{now, now + hour/2}, "1"},
@@ -193,12 +193,12 @@ func TestTimestampBounds(t *testing.T) {
 	} {
 		createWith(t, c, fmt.Sprint(i), tc.settings...)
 		got := produceBatch(l, fmt.Sprint(i), timedBatch(t, batch.Zstd, 0, nil, tc.times...))
-		refused := ""
+		rejected := ""
 		for _, r := range got.ErrorRecords {
-			refused += fmt.Sprint(r.RelativeOffset)
+			rejected += fmt.Sprint(r.RelativeOffset)
 		}
-		if refused != tc.refused || (got.ErrorCode == kerr.InvalidTimestamp.Code) != (refused != "") {
-			t.Errorf("%q: error %d for records %q, want %q: %s", tc.settings, got.ErrorCode, refused, tc.refused, errorText(got))
+		if rejected != tc.rejected || (got.ErrorCode == kerr.InvalidTimestamp.Code) != (rejected != "") {
+			t.Errorf("%q: error %d for records %q, want %q: %s", tc.settings, got.ErrorCode, rejected, tc.rejected, errorText(got))
 		}
 	}
 	err := c.ProduceExpect(t.Context(), "3", 0, 0, &client.Record{Timestamp: time.UnixMilli(1)})
