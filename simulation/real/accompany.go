@@ -11,7 +11,7 @@ import (
 func Accompany(ctx context.Context, c Config, gateways []string, name string, action func(context.Context) error) (*Report, error) {
 	s := shape{partitions: 12, rate: 1000, filling: 500, gateways: gateways}
 	return c.run(ctx, s, func(r *run, ctx context.Context) {
-		r.pass(ctx, []part{{"before", (*run).wait}, {name, func(*run, context.Context) error { return action(ctx) }}, {"after", (*run).wait}})
+		r.runStages(ctx, []stagePlan{{"before", (*run).wait}, {name, func(*run, context.Context) error { return action(ctx) }}, {"after", (*run).wait}})
 	})
 }
 

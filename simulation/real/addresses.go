@@ -36,7 +36,7 @@ func (a *addresses) watch(ctx context.Context) {
 		for _, b := range a.run.brokers {
 			if m, err := metadata(ctx, b.kafka); err == nil {
 				a.responses++
-				if wrong := a.judge(b.kafka, m); wrong != "" {
+				if wrong := a.check(b.kafka, m); wrong != "" {
 					a.run.chronicle.violate("wrong-address", b.name+" reported to Kafka clients that "+wrong)
 				}
 			}
@@ -44,8 +44,8 @@ func (a *addresses) watch(ctx context.Context) {
 	}
 }
 
-// judge returns what is wrong with a response from the broker at an address, or "".
-func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
+// check returns what is wrong with a response from the broker at an address, or "".
+func (a *addresses) check(at string, m *kmsg.MetadataResponse) string {
 	for _, b := range m.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 		if len(m.Brokers) == 1 && b.NodeID == 0 && address == at {

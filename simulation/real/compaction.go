@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// needsCompaction is the need of faults that damage the compacted topic.
+// needsCompaction is the prerequisite of faults that damage the compacted topic.
 const needsCompaction = "compaction"
 
 // Compaction is the part of a report that covers the compacted topic.
@@ -63,8 +63,8 @@ func (r *run) createCompacted(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// checkCompacted waits until each partition has at most one record per key, and then has
-// `cluster verify` compare the replicas. The writers must have been told to stop.
+// checkCompacted waits until each partition has at most one record per key, and then has `cluster
+// verify` compare the replicas. stopWriting must have been called.
 func (r *run) checkCompacted(ctx context.Context) error {
 	if r.keyed == nil {
 		return nil
@@ -97,9 +97,9 @@ func (r *run) checkCompacted(ctx context.Context) error {
 	return nil
 }
 
-// judgeCompacted stops the clients of the compacted topic and checks their tables. If the run was
+// finishCompacted stops the clients of the compacted topic and checks their tables. If the run was
 // complete, it must also have exercised compaction.
-func (r *run) judgeCompacted(ctx context.Context) {
+func (r *run) finishCompacted(ctx context.Context) {
 	if r.keyed == nil {
 		return
 	}

@@ -53,7 +53,7 @@ func (r *run) end(ctx context.Context) {
 	r.load.producing.Wait()
 	r.load.stop()
 	r.load.reading.Wait()
-	r.judgeCompacted(ctx)
+	r.finishCompacted(ctx)
 	r.countTransactions()
 	r.countQueues()
 	if r.verifiable != nil {
@@ -62,7 +62,7 @@ func (r *run) end(ctx context.Context) {
 	}
 	r.sum(early)
 	if r.report.Violation == nil || r.report.Violation == r.broken() {
-		if v := judged(&r.chronicle.history, ends != nil); v != nil {
+		if v := checkHistory(&r.chronicle.history, ends != nil); v != nil {
 			r.report.Violation = v // the oracle's verdict is more precise than a violation seen during the run
 		}
 	}
@@ -98,16 +98,16 @@ func (r *run) writable(ctx context.Context) error {
 func (r *run) silent(since time.Duration) (all []int32) {
 	r.chronicle.mu.Lock()
 	defer r.chronicle.mu.Unlock()
-	loud := make([]bool, r.shape.partitions)
+	acknowledged := make([]bool, r.shape.partitions)
 	for i := len(r.chronicle.history.Sends) - 1; i >= 0; i-- {
 		s := r.chronicle.history.Sends[i]
 		if s.Invoked < since {
 			break
 		}
-		loud[s.Partition.Number] = loud[s.Partition.Number] || s.Outcome == oracle.OutcomeAcknowledged
+		acknowledged[s.Partition.Number] = acknowledged[s.Partition.Number] || s.Outcome == oracle.OutcomeAcknowledged
 	}
-	for number := range loud {
-		if !loud[number] {
+	for number := range acknowledged {
+		if !acknowledged[number] {
 			all = append(all, int32(number))
 		}
 	}

@@ -71,12 +71,12 @@ const minFaultGap, maxFaultGap = 500 * time.Millisecond, 2500 * time.Millisecond
 // injectFaults injects one fault at a time until the time is up: first each kind once in random
 // order, then random ones.
 func (r *run) injectFaults(ctx context.Context) {
-	able := r.available(faults)
-	order := r.random.Perm(len(able))
+	enabled := r.available(faults)
+	order := r.random.Perm(len(enabled))
 	for n := 0; r.chronicle.now() < r.config.Length && ctx.Err() == nil; n++ {
-		f := able[r.random.IntN(len(able))]
+		f := enabled[r.random.IntN(len(enabled))]
 		if n < len(order) {
-			f = able[order[n]]
+			f = enabled[order[n]]
 		}
 		if !r.injectFault(ctx, f) {
 			return
@@ -169,7 +169,7 @@ func (r *run) between(low, high time.Duration) time.Duration {
 }
 
 // lasting draws a fault's duration of up to limit. It is lower in a short run, so that more faults
-// get their turn.
+// fit.
 func (r *run) lasting(limit time.Duration) time.Duration {
 	if r.config.Observe != nil {
 		return observedTime

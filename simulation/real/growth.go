@@ -44,7 +44,7 @@ var errUneven = errors.New("not balanced")
 
 // grow runs the stages of Grow.
 func (r *run) grow(ctx context.Context) {
-	r.pass(ctx, []part{
+	r.runStages(ctx, []stagePlan{
 		{"3 brokers", (*run).wait},
 		{"3 to 5", (*run).join},
 		{"5 brokers", (*run).wait},
@@ -62,16 +62,16 @@ func (r *run) wait(ctx context.Context) error {
 // join starts new brokers, with empty directories and only the addresses to join.
 func (r *run) join(ctx context.Context) error {
 	seeds := r.seeds(nil)
-	var come []*broker
+	var added []*broker
 	for i := len(r.brokers); i < grown; i++ {
 		b, err := r.broker(i, fmt.Sprintf("broker-%d", i+1))
 		if err != nil {
 			return err
 		}
-		come = append(come, b)
+		added = append(added, b)
 	}
-	r.setMembers(slices.Concat(r.brokers, come), nil)
-	if err := atOnce(come, func(b *broker) error { return b.start(ctx, "--join", seeds) }); err != nil {
+	r.setMembers(slices.Concat(r.brokers, added), nil)
+	if err := concurrently(added, func(b *broker) error { return b.start(ctx, "--join", seeds) }); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
@@ -79,22 +79,22 @@ func (r *run) join(ctx context.Context) error {
 
 // shrink decommissions brokers as an operator would, and stops them once they are removed.
 func (r *run) shrink(ctx context.Context) error {
-	leaving, err := r.drawn(ctx, grown-brokers)
+	leaving, err := r.drawLeaving(ctx, grown-brokers)
 	if err != nil {
 		return err
 	}
-	if err := atOnce(leaving, func(b *broker) error { return r.decommission(ctx, b) }); err != nil {
+	if err := concurrently(leaving, func(b *broker) error { return r.decommission(ctx, b) }); err != nil {
 		return err
 	}
 	r.setMembers(slices.DeleteFunc(slices.Clone(r.brokers), func(b *broker) bool { return slices.Contains(leaving, b) }), leaving)
-	if err := atOnce(leaving, (*broker).stop); err != nil {
+	if err := concurrently(leaving, (*broker).stop); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
 }
 
-// drawn draws n brokers, including the catalog's leader.
-func (r *run) drawn(ctx context.Context, n int) ([]*broker, error) {
+// drawLeaving draws n brokers, including the catalog's leader.
+func (r *run) drawLeaving(ctx context.Context, n int) ([]*broker, error) {
 	c, err := r.client()
 	if err != nil {
 		return nil, err
@@ -140,8 +140,8 @@ func (r *run) members() []*broker {
 	return r.brokers
 }
 
-// atOnce runs do concurrently for several brokers.
-func atOnce(all []*broker, do func(*broker) error) error {
+// concurrently runs do concurrently for several brokers.
+func concurrently(all []*broker, do func(*broker) error) error {
 	errs := make([]error, len(all))
 	var working sync.WaitGroup
 	for i, b := range all {

@@ -28,8 +28,8 @@ type site struct {
 // gatewayPort is the first port of a broker with its own address. Each move adds basePorts.
 const gatewayPort, basePorts = 9642, 10
 
-// nowhere is an unused MAC address. Frames sent to it are silently lost.
-const nowhere = "02:00:00:00:00:01"
+// unusedMAC is an unused MAC address. Frames sent to it are silently lost.
+const unusedMAC = "02:00:00:00:00:01"
 
 // openNetwork creates a network for n brokers, with namespaces if they are wanted and permitted.
 func openNetwork(n int, wanted bool) *network {
@@ -142,7 +142,7 @@ func (s site) addresses(moves int) (gateway, peer, gossip string, err error) {
 
 // cut starts dropping everything that one broker sends to another.
 func (w *network) cut(from, to site) error {
-	return ip(fmt.Sprintf("-n %s neigh replace %s lladdr %s dev eth0 nud permanent", from.namespace, to.address, nowhere))
+	return ip(fmt.Sprintf("-n %s neigh replace %s lladdr %s dev eth0 nud permanent", from.namespace, to.address, unusedMAC))
 }
 
 // heal undoes a cut.

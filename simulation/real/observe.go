@@ -29,17 +29,17 @@ var (
 		{name: "certificate ends", strike: (*run).ageCertificate},
 		{name: "disk fills", needs: "full disk", strike: (*run).nearlyFillDisk},
 	}
-	// worst come last. The first leaves counters that stay until a restart, and the second makes
-	// the cluster unavailable.
-	worst = []fault{
+	// finalFaults come last. The first leaves counters that stay until a restart, and the second
+	// makes the cluster unavailable.
+	finalFaults = []fault{
 		{name: "rot", strike: (*run).rot},
 		{name: "quorum lost", strike: (*run).killMajority},
 	}
 )
 
-// show injects each fault and trouble once, in random order and with a quiet time around it, and
-// then those of worst.
-func (r *run) show(ctx context.Context) {
+// injectObserved injects each of faults and troubles once, in random order and with a quiet time
+// around it, and then finalFaults.
+func (r *run) injectObserved(ctx context.Context) {
 	all := append(r.available(faults), r.available(troubles)...)
 	// These faults are sequences of restarts and wipes, which are shown on their own. An observed run
 	// has no compacted topic.
@@ -47,7 +47,7 @@ func (r *run) show(ctx context.Context) {
 	r.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	r.notify("", "")
 	sleep(ctx, observedCalm)
-	for _, f := range append(all, r.available(worst)...) {
+	for _, f := range append(all, r.available(finalFaults)...) {
 		if ctx.Err() != nil || !r.injectFault(ctx, f) {
 			return
 		}
@@ -79,7 +79,7 @@ func (r *run) killMajority(ctx context.Context, b *broker) error {
 			break
 		}
 	}
-	_ = atOnce(both, func(b *broker) error { b.kill(); return nil })
+	_ = concurrently(both, func(b *broker) error { b.kill(); return nil })
 	sleep(ctx, observedTime)
-	return atOnce(both, func(b *broker) error { return b.start(ctx) })
+	return concurrently(both, func(b *broker) error { return b.start(ctx) })
 }

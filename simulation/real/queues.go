@@ -94,7 +94,7 @@ func (r *run) checkQueues(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if v := l.history.judge(jobs, letters, ends); v != nil {
+	if v := l.history.check(jobs, letters, ends); v != nil {
 		r.chronicle.violate(v.Invariant, v.Evidence)
 	}
 	return nil
@@ -110,8 +110,8 @@ func readWhole(ctx context.Context, c *client.Client, topic string) (records []c
 	return records, err
 }
 
-// judge completes the history with the topics' records and the queues' last states, and checks it.
-func (h *queueHistory) judge(jobs, letters []client.Record, ends map[string][]protocol.QueuePartition) *oracle.Violation {
+// check completes the history with the topics' records and the queues' last states, and checks it.
+func (h *queueHistory) check(jobs, letters []client.Record, ends map[string][]protocol.QueuePartition) *oracle.Violation {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var values [jobsPartitions]map[client.Offset]string

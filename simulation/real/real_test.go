@@ -120,7 +120,7 @@ func TestStageIsWeighed(t *testing.T) {
 
 // TestOutcomes checks the outcome that is derived from each error of the client library.
 func TestOutcomes(t *testing.T) {
-	refusal := func(c protocol.Code) error {
+	rejection := func(c protocol.Code) error {
 		return &client.Error{Action: "produce", Cause: protocol.NewError(c, "because")}
 	}
 	for _, test := range []struct {
@@ -128,10 +128,10 @@ func TestOutcomes(t *testing.T) {
 		want oracle.Outcome
 	}{
 		{nil, oracle.OutcomeAcknowledged},
-		{refusal(protocol.CodeDuplicate), oracle.OutcomeAcknowledged},
-		{refusal(protocol.CodeOutcomeUnknown), oracle.OutcomeUnknown},
-		{refusal(protocol.CodeNotLeader), oracle.OutcomeFailed},
-		{fmt.Errorf("%w: %w", client.ErrDeliveryTimeout, refusal(protocol.CodeNotReady)), oracle.OutcomeFailed},
+		{rejection(protocol.CodeDuplicate), oracle.OutcomeAcknowledged},
+		{rejection(protocol.CodeOutcomeUnknown), oracle.OutcomeUnknown},
+		{rejection(protocol.CodeNotLeader), oracle.OutcomeFailed},
+		{fmt.Errorf("%w: %w", client.ErrDeliveryTimeout, rejection(protocol.CodeNotReady)), oracle.OutcomeFailed},
 		{client.ErrClosed, oracle.OutcomeFailed},
 		{errors.New("something else"), oracle.OutcomeUnknown},
 	} {
@@ -166,7 +166,7 @@ func TestHistoryIsJudged(t *testing.T) {
 			c.settle(second, 1, nil)
 			c.poll(2, c.now(), 0, test.seen(first, second))
 			got := ""
-			if v := judged(&c.history, true); v != nil {
+			if v := checkHistory(&c.history, true); v != nil {
 				got = v.Invariant
 			}
 			if got != test.want {

@@ -100,7 +100,7 @@ func (r *run) awaitReady(ctx context.Context, b, predecessor *broker) error {
 		}
 		err := r.decommission(ctx, predecessor)
 		if err != nil && strings.Contains(err.Error(), "other brokers are down") {
-			return false, nil // the broker that answered is not connected to the new one yet
+			return false, nil // the responding broker is not connected to the new one yet
 		}
 		predecessor = nil
 		return false, err

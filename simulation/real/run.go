@@ -40,8 +40,8 @@ type Config struct {
 	// Trace, if set, receives a line for each action.
 	Trace io.Writer
 	// Observe, if set, is called at the start and end of each fault of Run. Each fault then happens
-	// once, however long that takes. It and the quiet time after it last long enough to show in the
-	// brokers' metrics.
+	// once, regardless of Length. The fault and the quiet time after it last long enough to show in
+	// the brokers' metrics.
 	Observe func(Moment)
 }
 
@@ -110,7 +110,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	}
 	action := (*run).injectFaults
 	if c.Observe != nil {
-		action, s.rate = (*run).show, min(s.rate, observedRate)
+		action, s.rate = (*run).injectObserved, min(s.rate, observedRate)
 	}
 	if c.Released != "" {
 		s.replayFlags, s.programs = s.replayFlags+" --released"+c.fromFlag(), c.both()
@@ -242,7 +242,7 @@ func (r *run) begin(ctx context.Context) error {
 		}
 		r.brokers = append(r.brokers, b)
 	}
-	err := atOnce(r.brokers, func(b *broker) error { return b.start(ctx, r.bootstrapArguments()...) })
+	err := concurrently(r.brokers, func(b *broker) error { return b.start(ctx, r.bootstrapArguments()...) })
 	if err != nil {
 		return err
 	}
@@ -478,7 +478,7 @@ func (r *run) nodes() []id.Node {
 	return all
 }
 
-// judged returns the oracle's verdict on a history.
-func judged(h *oracle.History, complete bool) *oracle.Violation {
+// checkHistory returns the first anomaly in a history, or nil.
+func checkHistory(h *oracle.History, complete bool) *oracle.Violation {
 	return oracle.New(h, nil).Anomaly(complete)
 }

@@ -17,21 +17,21 @@ func TestSecretsInLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		says   string
-		silent bool
+		logged string
+		clean  bool
 	}{{"ready", true}, {"the secret is " + secret, false}, {"_operator:" + parsed[0].OperatorPassword(), false}} {
 		b := &broker{name: "broker-1", directory: t.TempDir()}
 		b.log = filepath.Join(b.directory, "log")
 		if err := os.MkdirAll(b.data(), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		for name, text := range map[string]string{filepath.Join(b.data(), secretName): secret + "\n", b.log: "one line\n" + test.says + "\n"} {
+		for name, text := range map[string]string{filepath.Join(b.data(), secretName): secret + "\n", b.log: "one line\n" + test.logged + "\n"} {
 			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := (&run{directory: t.TempDir(), brokers: []*broker{b}}).checkSecrets(); (err == nil) != test.silent {
-			t.Errorf("%q: %v", test.says, err)
+		if err := (&run{directory: t.TempDir(), brokers: []*broker{b}}).checkSecrets(); (err == nil) != test.clean {
+			t.Errorf("%q: %v", test.logged, err)
 		}
 	}
 }

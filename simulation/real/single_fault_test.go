@@ -11,7 +11,7 @@ import (
 
 var chosenFaults = flag.String("faults", "", "comma-separated names of the faults that TestChosenFaults injects, in order")
 
-// TestChosenFaults injects the faults named by -faults, for work on one of them.
+// TestChosenFaults injects only the faults named by -faults, which helps to debug one of them.
 func TestChosenFaults(t *testing.T) {
 	if *chosenFaults == "" {
 		t.Skip("-faults names the faults to inject")

@@ -23,14 +23,14 @@ type Stage struct {
 	Shares []Share `json:",omitempty"`
 }
 
-// part defines a stage.
-type part struct {
+// stagePlan defines a stage.
+type stagePlan struct {
 	name string
 	do   func(*run, context.Context) error
 }
 
-// pass runs stages in order until one fails.
-func (r *run) pass(ctx context.Context, parts []part) {
+// runStages runs stages in order until one fails.
+func (r *run) runStages(ctx context.Context, parts []stagePlan) {
 	for _, p := range parts {
 		if ctx.Err() != nil {
 			return

@@ -200,7 +200,8 @@ func (h *txnHistory) checkTails(w *txnWrite) {
 	}
 }
 
-// checkCopies returns the evidence unless each group has copied each source record exactly once.
+// checkCopies returns a violated invariant and its evidence, unless each group has copied each
+// source record exactly once.
 func (h *txnHistory) checkCopies() (invariant, evidence string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -37,7 +37,7 @@ func (s txnScript) copy(group string, state txnState, sources ...*txnWrite) {
 	}
 }
 
-// keep has the source records of a transaction read and copied.
+// keep records that the source records of a transaction were read and copied.
 func (s txnScript) keep(t *txn) *txn {
 	s.see(finalReader, t.Writes[:2]...)
 	for _, group := range copyGroups {
@@ -46,7 +46,7 @@ func (s txnScript) keep(t *txn) *txn {
 	return t
 }
 
-// whole is keep, and the compacted record is read too.
+// whole is like keep, but the record in the compacted topic is read too.
 func (s txnScript) whole(t *txn) *txn {
 	s.see(finalReader, s.keep(t).Writes[2])
 	return t

@@ -37,9 +37,9 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 func (r *run) upgradeAllFeatures(ctx context.Context) {
 	released, current := r.shape.programs[0], program{path: r.config.Binary}
 	holding := program{path: current.path, arguments: holdLevel}
-	r.pass(ctx, []part{
+	r.runStages(ctx, []stagePlan{
 		{"released", (*run).writeKept},
-		{"upgrade", relayed(released, replacing(holding, (*run).converse))},
+		{"upgrade", relayed(released, replacing(holding, (*run).runOperatorCommands))},
 		{"back", relayed(holding, replacing(released))},
 		{"let go", replacing(current)},
 		{"raised", (*run).raised},
@@ -51,22 +51,22 @@ func (r *run) upgradeAllFeatures(ctx context.Context) {
 // upgrade runs the stages of Upgrade.
 func (r *run) upgrade(ctx context.Context) {
 	released, current := r.shape.programs[0], r.config.current(holdLevel...)
-	forth, back := relayed(released, replacing(current, (*run).converse)), relayed(current, replacing(released))
-	end := []part{{"let go", replacing(r.config.current())}, {"raised", (*run).raised}, {"large", (*run).readLarge},
+	forward, back := relayed(released, replacing(current, (*run).runOperatorCommands)), relayed(current, replacing(released))
+	end := []stagePlan{{"let go", replacing(r.config.current())}, {"raised", (*run).raised}, {"large", (*run).readLarge},
 		{"compacted", (*run).readCompacted}}
 	if r.config.FromLast { // upgrade and downgrade once, then upgrade without holding the level
-		begin := []part{{"released", (*run).writeKept}, {"upgrade", forth}, {"held", (*run).refuseLarge}, {"back", back}}
-		r.pass(ctx, slices.Concat(begin, end, []part{{"kept", (*run).readKept}}))
+		begin := []stagePlan{{"released", (*run).writeKept}, {"upgrade", forward}, {"held", (*run).checkLargeRejected}, {"back", back}}
+		r.runStages(ctx, slices.Concat(begin, end, []stagePlan{{"kept", (*run).readKept}}))
 		return
 	}
-	parts := []part{{"released", (*run).wait}}
+	parts := []stagePlan{{"released", (*run).wait}}
 	for n := range upgrades {
 		if n > 0 {
-			parts = append(parts, part{fmt.Sprintf("back %d", n), back})
+			parts = append(parts, stagePlan{fmt.Sprintf("back %d", n), back})
 		}
-		parts = append(parts, part{fmt.Sprintf("upgrade %d", n+1), forth})
+		parts = append(parts, stagePlan{fmt.Sprintf("upgrade %d", n+1), forward})
 	}
-	r.pass(ctx, append(parts, end...))
+	r.runStages(ctx, append(parts, end...))
 }
 
 // holdLevel holds the feature level, so that a downgrade stays possible.
@@ -136,9 +136,9 @@ func replacing(p program, between ...func(*run, context.Context) error) func(*ru
 // large is a line of nearly the maximum batch size below feature level 4.
 var large = strings.Repeat("0123456789abcde ", 260_000)[:260_000*16-1] + "\n"
 
-// conversation lists an operator's commands, each with its input and a part of its expected output.
+// operatorCommands lists an operator's commands, each with its input and a part of its expected output.
 // TOPIC stands for a new topic.
-var conversation = []struct{ line, in, want string }{
+var operatorCommands = []struct{ line, in, want string }{
 	{"topic create TOPIC --partitions 2 --replicas 3 --set max.message.bytes=1MiB", "", "TOPIC"},
 	{"produce TOPIC --partition 1 --key-delimiter : --header from:here --compression zstd", "a:1\nb:2\nc:3\n", ""},
 	{"produce TOPIC --partition 1 --expect-end 3", "4\n", ""},
@@ -158,12 +158,12 @@ var conversation = []struct{ line, in, want string }{
 	{"topic delete TOPIC", "", ""},
 }
 
-// converse runs those commands with both versions against each broker.
-func (r *run) converse(ctx context.Context) error {
+// runOperatorCommands runs operatorCommands with both versions against each broker.
+func (r *run) runOperatorCommands(ctx context.Context) error {
 	for name, p := range map[string]program{"released": {path: r.config.Released}, "today": {path: r.config.Binary}} {
 		for _, b := range r.brokers {
 			topic := fmt.Sprintf("%s-%s-%d", name, b.name, r.chronicle.now().Milliseconds())
-			for _, c := range conversation {
+			for _, c := range operatorCommands {
 				output, err := r.command(ctx, p, c.in, []string{b.gateway}, strings.ReplaceAll(c.line, "TOPIC", topic))
 				if err != nil {
 					return err

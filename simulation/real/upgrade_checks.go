@@ -11,7 +11,7 @@ import (
 // step is a command line, its input, and a part of what it must print.
 type step struct{ line, in, want string }
 
-// script runs commands of a program, which ask one broker.
+// script runs commands of a program against one broker.
 func (r *run) script(ctx context.Context, path string, b *broker, steps ...step) error {
 	for _, s := range steps {
 		r.tracef(b.name, "running: %s", s.line)
@@ -35,8 +35,8 @@ var keptTopics = []struct{ name, settings string }{
 	{"kept-size", "--set retention.bytes=1KiB"},
 }
 
-// writeKept has the last release write what readKept looks for: records under each kind of retention, and
-// the offsets of a group.
+// writeKept uses the release to write what readKept looks for: records under each kind of
+// retention, and the offsets of a group.
 func (r *run) writeKept(ctx context.Context) error {
 	if err := r.awaitLevel(ctx, r.config.releasedLevel()); err != nil {
 		return err
@@ -90,8 +90,8 @@ func (r *run) readCompacted(ctx context.Context) error {
 
 const createLarge = "topic create large --replicas 3 --set max.message.bytes=33MiB"
 
-// refuseLarge checks that large batches are not allowed while the way back is open.
-func (r *run) refuseLarge(ctx context.Context) error {
+// checkLargeRejected checks that large batches are not allowed while a downgrade is still possible.
+func (r *run) checkLargeRejected(ctx context.Context) error {
 	_, err := r.command(ctx, program{path: r.config.Binary}, "", r.gateways(), createLarge)
 	if err == nil || !strings.Contains(err.Error(), "feature level") {
 		return fmt.Errorf("`%s` must fail with a feature level error: %w", createLarge, err)

@@ -55,7 +55,7 @@ func TestVerifiableIsJudged(t *testing.T) {
 			t.Errorf("%s: %+v", test.name, stats)
 		}
 		verdict := ""
-		if broken := judged(&c.history, true); broken != nil {
+		if broken := checkHistory(&c.history, true); broken != nil {
 			verdict = broken.Invariant
 		}
 		if verdict != test.verdict {
@@ -66,7 +66,7 @@ func TestVerifiableIsJudged(t *testing.T) {
 
 // TestWrongAddressesAreFound checks that impossible Metadata responses are detected.
 func TestWrongAddressesAreFound(t *testing.T) {
-	answer := func(leader, epoch int32, ports ...int32) *kmsg.MetadataResponse {
+	response := func(leader, epoch int32, ports ...int32) *kmsg.MetadataResponse {
 		m := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader, LeaderEpoch: epoch}}}}}
 		for n, port := range ports {
 			m.Brokers = append(m.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(n), Host: "here", Port: port})
@@ -74,23 +74,23 @@ func TestWrongAddressesAreFound(t *testing.T) {
 		return m
 	}
 	for _, test := range []struct {
-		name string
-		then *kmsg.MetadataResponse
-		well bool
+		name  string
+		then  *kmsg.MetadataResponse
+		valid bool
 	}{
-		{"the same again", answer(1, 4, 1, 2), true},
-		{"another leads", answer(0, 5, 1, 2), true},
-		{"a guess", answer(0, -1, 1, 2), true},
-		{"the one that is asked stands for all", answer(0, 4, 2), true},
-		{"nobody is there", answer(1, 4, 1, 3), false},
-		{"they change places", answer(1, 4, 2, 1), false},
-		{"two lead in one epoch", answer(0, 4, 1, 2), false},
+		{"the same again", response(1, 4, 1, 2), true},
+		{"another leads", response(0, 5, 1, 2), true},
+		{"a guess", response(0, -1, 1, 2), true},
+		{"the one that is asked stands for all", response(0, 4, 2), true},
+		{"nobody is there", response(1, 4, 1, 3), false},
+		{"they change places", response(1, 4, 2, 1), false},
+		{"two lead in one epoch", response(0, 4, 1, 2), false},
 	} {
 		a := &addresses{run: &run{brokers: []*broker{{kafka: "here:1"}, {kafka: "here:2"}}}, numbers: map[int32]string{}, leaders: map[[2]int32]int32{}}
-		if wrong := a.judge("here:2", answer(1, 4, 1, 2)); wrong != "" {
+		if wrong := a.check("here:2", response(1, 4, 1, 2)); wrong != "" {
 			t.Fatal(wrong)
 		}
-		if wrong := a.judge("here:2", test.then); (wrong == "") != test.well {
+		if wrong := a.check("here:2", test.then); (wrong == "") != test.valid {
 			t.Errorf("%s: %q", test.name, wrong)
 		}
 	}

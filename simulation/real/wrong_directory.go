@@ -12,7 +12,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// errSecondCluster means that a member that lost its directory went on as a cluster of its own.
+// errSecondCluster means that a broker that lost its directory has formed a cluster of its own.
 var errSecondCluster = errors.New("a broker restarted with an empty data directory and formed a second cluster")
 
 // startOnEmptyDirectory restarts a broker without --join and without its data, as if its disk were
@@ -43,9 +43,10 @@ func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	return b.start(ctx)
 }
 
-// awaitFencedOrGone also accepts that the broker exits, which a cluster without topics does once the
-// original cluster's gossip reaches it. Nothing fences it earlier if less than half of the original
-// brokers are up, and wiped brokers count as down until they are decommissioned.
+// awaitFencedOrGone is like awaitFenced, but also accepts that the broker exits, which a cluster
+// without topics does once the original cluster's gossip reaches it. Nothing fences it earlier if
+// less than half of the original brokers are up, and wiped brokers count as down until they are
+// decommissioned.
 func (b *broker) awaitFencedOrGone(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
