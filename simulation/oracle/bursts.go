@@ -7,7 +7,7 @@ import "troupe/partitions/id"
 type Burst struct {
 	Partition id.Partition
 	Sends     []*Send // in the order in which they were sent
-	// Retriable has the sends that were refused with an error after which clients retry.
+	// Retriable has the sends that were rejected with an error after which clients retry.
 	Retriable map[*Send]bool
 	// From and Until are the partition's ends before and after a burst with acks=0, as returned on
 	// the same connection. Both are 0 unless the connection stayed open until the second response.
@@ -34,26 +34,26 @@ func (o *Oracle) bursts() *Violation {
 // burstOrder checks one burst. A batch with an unknown outcome may have been written and deleted
 // before any client read it, so it counts as rejected only if every offset it could have is known.
 func (o *Oracle) burstOrder(b *Burst) *Violation {
-	var refused *Send
+	var rejected *Send
 	previous := id.Offset(-1)
 	for _, s := range b.Sends {
 		at := o.places[s.Values[0]]
 		switch {
 		case len(at) == 0:
-			if b.Retriable[s] && (refused == nil || refused.Outcome != OutcomeFailed) {
-				refused = s
+			if b.Retriable[s] && (rejected == nil || rejected.Outcome != OutcomeFailed) {
+				rejected = s
 			}
-		case refused != nil && (refused.Outcome == OutcomeFailed || o.allKnown(b.Partition, previous+1, at[0].offset)):
+		case rejected != nil && (rejected.Outcome == OutcomeFailed || o.allKnown(b.Partition, previous+1, at[0].offset)):
 			return NewViolation("overtaken",
 				"value %d was rejected, but the later value %d from the same connection was written at offset %d of %v",
-				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
+				rejected.Values[0], s.Values[0], at[0].offset, b.Partition)
 		case at[0].offset < previous:
 			return NewViolation("overtaken",
 				"writes on one connection were reordered: value %d is at offset %d of %v, but the value sent "+
 					"before it is at offset %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
-			refused, previous = nil, at[0].offset
+			rejected, previous = nil, at[0].offset
 		}
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestOvertaken judges a burst of three batches whose second one gets a retriable error.
+// TestOvertaken checks a burst of three batches whose second one gets a retriable error.
 func TestOvertaken(t *testing.T) {
 	for _, test := range []struct {
 		name    string

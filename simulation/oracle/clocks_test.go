@@ -13,10 +13,10 @@ func TestOracleKnowsWhatClocksShowed(t *testing.T) {
 	const start id.Timestamp = 1_767_225_600_000
 	wrong := []*WrongClock{{Since: 10 * time.Second, Until: 20 * time.Second, Ahead: time.Hour}, {Since: 40 * time.Second, Until: Never, Ahead: -time.Hour}}
 	for _, test := range []struct {
-		name         string
-		stamp        time.Duration // the record's timestamp, relative to the start of the run
-		sent, polled time.Duration
-		astray       bool
+		name          string
+		stamp         time.Duration // the record's timestamp, relative to the start of the run
+		sent, polled  time.Duration
+		wantViolation bool
 	}{
 		{"the right time", 5 * time.Second, 5 * time.Second, 6 * time.Second, false},
 		{"cut to milliseconds", 5 * time.Second, 5*time.Second + 900*time.Microsecond, 6 * time.Second, false},
@@ -33,7 +33,7 @@ func TestOracleKnowsWhatClocksShowed(t *testing.T) {
 		}
 		o := New(&h, nil)
 		o.Clocks = &Clocks{Start: start, Wrong: wrong}
-		if v := o.Anomaly(true); (v != nil) != test.astray || v != nil && v.Invariant != "time-astray" {
+		if v := o.Anomaly(true); (v != nil) != test.wantViolation || v != nil && v.Invariant != "time-astray" {
 			t.Errorf("%s: %v", test.name, v)
 		}
 	}

@@ -67,7 +67,7 @@ type TableRead struct {
 	Values            []Value // in the order in which they were read
 }
 
-// keyedLogs enters the committed history, so that the other checks also cover records that were
+// keyedLogs records the committed history, so that the other checks also cover records that were
 // compacted before any client read them.
 func (o *Oracle) keyedLogs() *Violation {
 	for _, p := range slices.SortedFunc(maps.Keys(o.history.Logs), id.Partition.Compare) {

@@ -47,7 +47,7 @@ func (o *Oracle) watermarks() *Violation {
 			observed[s.Partition] = append(observed[s.Partition], observation{invoked: Never, completed: s.Completed, at: end, term: s.Term})
 		}
 	}
-	o.forgive(observed)
+	o.dropLossy(observed)
 	return findDecrease("watermark-fell", "high watermark", observed)
 }
 
@@ -67,12 +67,12 @@ func (o *Oracle) starts() *Violation {
 			observed[t.Partition] = append(observed[t.Partition], observation{invoked: t.Invoked, completed: t.Completed, at: t.LogStart})
 		}
 	}
-	o.forgive(observed)
+	o.dropLossy(observed)
 	return findDecrease("log-start-fell", "log start offset", observed)
 }
 
-// forgive drops the observations of partitions that may have lost their tail.
-func (o *Oracle) forgive(observed map[id.Partition][]observation) {
+// dropLossy drops the observations of partitions that may have lost their tail.
+func (o *Oracle) dropLossy(observed map[id.Partition][]observation) {
 	for p, h := range o.Harmed {
 		if h.Lossy {
 			delete(observed, p)

@@ -182,7 +182,8 @@ func (o *Oracle) repeats() *Violation {
 	return nil
 }
 
-// order checks the order of sends: by sequence for one producer, and for all if one began after another was acknowledged.
+// order checks that one producer's sends have offsets in the order of their sequences, and that all
+// sends respect real-time order.
 func (o *Oracle) order() *Violation {
 	type stream struct {
 		partition id.Partition
@@ -214,8 +215,8 @@ func (o *Oracle) order() *Violation {
 	return nil
 }
 
-// realTime checks that a send has a higher offset than all that were acknowledged before it began. Of a retried send, only the first attempt's
-// beginning and the acknowledgement count.
+// realTime checks that a send has a higher offset than all that were acknowledged before it
+// started. A retried send lasts from the start of its first attempt to its acknowledgement.
 func realTime(sends []*Send) *Violation {
 	byOffset := slices.Clone(sends)
 	sort.Slice(byOffset, func(i, j int) bool { return byOffset[i].Base < byOffset[j].Base })
@@ -238,7 +239,8 @@ func realTime(sends []*Send) *Violation {
 	return nil
 }
 
-// losses finds acknowledged values that were missing where a client has read.
+// losses finds acknowledged values that are missing below the highest offset that a client has
+// read.
 func (o *Oracle) losses() *Violation {
 	seen, bound := o.seen(), o.bound()
 	for _, s := range o.history.Sends {

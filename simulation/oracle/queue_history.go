@@ -73,7 +73,8 @@ type Delivery struct {
 	Term   id.Term     // 0 if unknown
 	// LockDuration is the one in the response. With 0, the lock may end at any time.
 	LockDuration time.Duration
-	// Invoked is no later than the request was sent, and Completed no earlier than the response came.
+	// Invoked is at or before the time when the request was sent, and Completed at or after the
+	// time when the response arrived.
 	Invoked, Completed time.Duration
 }
 
@@ -89,9 +90,9 @@ type QueueAck struct {
 	// LockDuration is the one in the response to an AckRenew, or 0 if unknown.
 	LockDuration       time.Duration
 	Invoked, Completed time.Duration
-	// Outcome is OutcomeFailed only if every attempt was refused.
+	// Outcome is OutcomeFailed only if every attempt was rejected.
 	Outcome Outcome
-	// LockLost is set if the only attempt was refused because the lock with that number had ended.
+	// LockLost is set if the only attempt was rejected because the lock with that number had ended.
 	LockLost bool
 }
 

@@ -65,13 +65,13 @@ func (r *recordHistory) applied(a *QueueAck, d *Delivery) bool {
 		a.Completed < r.heldUntil(d, a)
 }
 
-// soundUntil reports whether all wall clocks were right up to a time.
+// soundUntil reports whether all wall clocks were correct up to a time.
 func (h *QueueHistory) soundUntil(t time.Duration) bool {
 	return h.WrongClocksSince == 0 || t < h.WrongClocksSince
 }
 
-// expiry returns the earliest time at which the lock of d may expire, if clocks are sound. It ignores
-// the acknowledgement except.
+// expiry returns the earliest time at which the lock of d may expire, if clocks are correct. It
+// ignores the acknowledgement except.
 func (r *recordHistory) expiry(d *Delivery, except *QueueAck) time.Duration {
 	start, duration := d.Invoked, d.LockDuration
 	for _, a := range r.acks {
@@ -116,13 +116,13 @@ func (r *recordHistory) surrendered(d *Delivery, except *QueueAck) time.Duration
 	return end
 }
 
-// heldUntil returns the earliest time at which the lock of d may end, if clocks are sound.
+// heldUntil returns the earliest time at which the lock of d may end, if clocks are correct.
 func (r *recordHistory) heldUntil(d *Delivery, except *QueueAck) time.Duration {
 	return min(r.expiry(d, except), r.surrendered(d, except))
 }
 
 // availableFrom returns the earliest time at which the record may be delivered again after d, if
-// clocks are sound and the queue is not rewound.
+// clocks are correct and the queue is not rewound.
 func (r *recordHistory) availableFrom(d *Delivery, until time.Duration) time.Duration {
 	weakest, _ := r.queue.weakestSettings(d.Invoked, until)
 	backoff := weakest.backoff(d.Count)
