@@ -88,10 +88,10 @@ func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-ch
 	workers := make([]*worker, 2)
 	defer stopWorkers(workers)
 	for n := range todo {
-		r, err := once(&workers[0], jobs[n], over)
+		r, err := runInWorker(&workers[0], jobs[n], over)
 		if err == nil && f.checkDeterminism {
 			var again *result
-			if again, err = once(&workers[1], jobs[n], over); err == nil && again.hash() != r.hash() {
+			if again, err = runInWorker(&workers[1], jobs[n], over); err == nil && again.hash() != r.hash() {
 				err = fmt.Errorf("seed %d is not deterministic: its hash was %s in one process and %s in another",
 					jobs[n].Seed, r.hash(), again.hash())
 			}
@@ -104,8 +104,8 @@ func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-ch
 	}
 }
 
-// once runs a job in a worker, which it starts if needed. Closing over kills the worker.
-func once(w **worker, j job, over <-chan struct{}) (*result, error) {
+// runInWorker runs a job in a worker, which it starts if needed. Closing over kills the worker.
+func runInWorker(w **worker, j job, over <-chan struct{}) (*result, error) {
 	if *w == nil {
 		started, err := newWorker()
 		if err != nil {

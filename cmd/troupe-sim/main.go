@@ -58,8 +58,8 @@ func main() {
 	debug.SetGCPercent(400)
 	if err := command().Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "troupe-sim:", err)
-		var wrong *usageError
-		if errors.As(err, &wrong) {
+		var usage *usageError
+		if errors.As(err, &usage) {
 			os.Exit(2)
 		}
 		os.Exit(1)
@@ -73,7 +73,7 @@ func command() *cobra.Command {
 		Short:         "Inject faults into a simulated cluster and check its invariants",
 		Long:          manual,
 		Example:       examples,
-		Args:          func(c *cobra.Command, arguments []string) error { return wrong(cobra.NoArgs(c, arguments)) },
+		Args:          func(c *cobra.Command, arguments []string) error { return asUsageError(cobra.NoArgs(c, arguments)) },
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -103,16 +103,16 @@ func command() *cobra.Command {
 			case c.Flags().Changed("real"):
 				return f.torture(p, c.Flags().Changed("seed"))
 			case f.growth:
-				return f.processes(p, c.Flags().Changed("seed"), calm, real.Grow)
+				return f.processes(p, c.Flags().Changed("seed"), quietTime, real.Grow)
 			case f.upgrade:
-				return f.processes(p, c.Flags().Changed("seed"), calm/5, real.Upgrade)
+				return f.processes(p, c.Flags().Changed("seed"), quietTime/5, real.Upgrade)
 			case c.Flags().Changed("seeds"):
 				return f.many(p)
 			}
 			return f.one(p)
 		},
 	}
-	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return wrong(err) })
+	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return asUsageError(err) })
 	f.declare(c)
 	return c
 }

@@ -24,25 +24,25 @@ func (f *flags) readScenario(c *cobra.Command) error {
 	}
 	for _, name := range scenarioConflicts {
 		if c.Flags().Changed(name) {
-			return wrong(fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run",
+			return asUsageError(fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run",
 				name))
 		}
 	}
 	file, err := os.Open(f.scenario)
 	if err != nil {
-		return wrong(fmt.Errorf("--scenario: %w", err))
+		return asUsageError(fmt.Errorf("--scenario: %w", err))
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxScenarioBytes+1))
 	if err != nil {
-		return wrong(fmt.Errorf("--scenario: %w", err))
+		return asUsageError(fmt.Errorf("--scenario: %w", err))
 	}
 	if len(text) > maxScenarioBytes {
-		return wrong(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, maxScenarioBytes))
+		return asUsageError(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, maxScenarioBytes))
 	}
 	s, err := simulation.ParseScenario(f.scenario, string(text))
 	if err != nil {
-		return wrong(err)
+		return asUsageError(err)
 	}
 	f.text = string(text)
 	if !c.Flags().Changed("seed") {

@@ -18,7 +18,7 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 	workers := make([]*worker, max(1, f.jobs))
 	defer stopWorkers(workers)
 	s, err := simulation.Shrink(r, f.shrink, len(workers), func(configs []simulation.Config) ([]*simulation.Report, error) {
-		return together(workers, configs)
+		return runConcurrently(workers, configs)
 	})
 	if err != nil {
 		return err
@@ -27,13 +27,13 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 	return nil
 }
 
-// together runs configurations concurrently, each in its own worker.
-func together(workers []*worker, configs []simulation.Config) ([]*simulation.Report, error) {
+// runConcurrently runs configurations concurrently, each in its own worker.
+func runConcurrently(workers []*worker, configs []simulation.Config) ([]*simulation.Report, error) {
 	outcomes := make(chan outcome)
 	never := make(chan struct{})
 	for i, c := range configs {
 		go func() {
-			r, err := once(&workers[i], job{
+			r, err := runInWorker(&workers[i], job{
 				Seed: c.Seed, Length: int64(c.Length), Nodes: c.Nodes, RealDisk: c.RealDisk, Choice: c.Choice,
 				Compaction: c.Compaction, Transactions: c.Transactions, Queues: c.Queues,
 			}, never)

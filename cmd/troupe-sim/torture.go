@@ -87,5 +87,5 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 // maxMinutes limits a run, because its history is held in memory.
 const maxMinutes = 24 * 60
 
-// calm is the time without changes before, between and after the steps of --growth.
-const calm = 10 * time.Second
+// quietTime is the time without changes before, between and after the steps of --growth.
+const quietTime = 10 * time.Second

@@ -14,8 +14,8 @@ type usageError struct{ error }
 // Unwrap returns the underlying error.
 func (e *usageError) Unwrap() error { return e.error }
 
-// wrong wraps an error in a usageError. It returns nil for nil.
-func wrong(err error) error {
+// asUsageError wraps an error in a usageError. It returns nil for nil.
+func asUsageError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -68,34 +68,34 @@ func (f *flags) choose(c *cobra.Command) error {
 	for _, choice := range []string{"faults", "only", "operations", "compaction", "transactions", "queues"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
-				return wrong(fmt.Errorf("--%s cannot be used with --%s", choice, other))
+				return asUsageError(fmt.Errorf("--%s cannot be used with --%s", choice, other))
 			}
 		}
 	}
 	var err error
 	if f.choice.Faults, err = simulation.ParseFaults(f.faults); err != nil {
-		return wrong(fmt.Errorf("--faults: %w", err))
+		return asUsageError(fmt.Errorf("--faults: %w", err))
 	}
 	if f.choice.Only, err = simulation.ParseStrikes(f.only); err != nil {
-		return wrong(fmt.Errorf("--only: %w", err))
+		return asUsageError(fmt.Errorf("--only: %w", err))
 	}
 	if f.choice.Operations, err = simulation.ParseSelection(f.operations); err != nil {
-		return wrong(fmt.Errorf("--operations: %w", err))
+		return asUsageError(fmt.Errorf("--operations: %w", err))
 	}
 	if f.disk != diskTwin && f.disk != diskReal {
-		return wrong(fmt.Errorf("invalid value %q for --disk: must be %q or %q", f.disk, diskTwin, diskReal))
+		return asUsageError(fmt.Errorf("invalid value %q for --disk: must be %q or %q", f.disk, diskTwin, diskReal))
 	}
 	if f.compactionMode, err = simulation.ParseCompactionMode(f.compaction); err != nil {
-		return wrong(fmt.Errorf("--compaction: %w", err))
+		return asUsageError(fmt.Errorf("--compaction: %w", err))
 	}
 	if f.transactionMode, err = simulation.ParseTransactionMode(f.transactions); err != nil {
-		return wrong(fmt.Errorf("--transactions: %w", err))
+		return asUsageError(fmt.Errorf("--transactions: %w", err))
 	}
 	if f.queueMode, err = simulation.ParseQueueMode(f.queues); err != nil {
-		return wrong(fmt.Errorf("--queues: %w", err))
+		return asUsageError(fmt.Errorf("--queues: %w", err))
 	}
 	if f.shrink < 0 || f.shrink > maxShrinkRuns {
-		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, maxShrinkRuns))
+		return asUsageError(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, maxShrinkRuns))
 	}
 	return nil
 }
