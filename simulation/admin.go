@@ -102,7 +102,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(name), Placements: placements()}
 	command.Partitions = int32(len(command.Placements))
 	if len(command.Placements[0]) == 1 {
-		a.world.lonely = a.world.scheduler.Now() + commandTime
+		a.world.unseenTopicUntil = a.world.scheduler.Now() + commandTime
 	}
 	b.node.Router().CreateTopic(command, func(t *catalog.Topic, err error) {
 		once(func() {

@@ -37,8 +37,8 @@ func (w *World) startCompactionClients() {
 	w.compactionAdmin().next()
 }
 
-// keylessRefused reports whether err is the expected rejection of a batch with a keyless record.
-func (s *stream) keylessRefused(b *sending, err error) bool {
+// keylessRejected reports whether err is the expected rejection of a batch with a keyless record.
+func (s *stream) keylessRejected(b *sending, err error) bool {
 	w := s.producer.world
 	if !b.keyless || !errors.Is(err, protocol.CodeInvalidBatch) || w.requestedCompaction(s.topic.Name).policy == "" {
 		return false
@@ -100,10 +100,11 @@ func (r *tableReader) read(p *position, read *oracle.TableRead) {
 	})
 }
 
-// tableRead hands a read to the oracle, unless a wrong clock hastened a purge while it ran.
+// tableRead passes a read to the oracle, unless a wrong clock may have caused an early purge since
+// the read started.
 func (c *compactionChecker) tableRead(read *oracle.TableRead) {
 	h := c.histories[read.Partition]
-	if h == nil || slices.ContainsFunc(h.hastyPurges, func(at time.Duration) bool { return at >= read.Started }) {
+	if h == nil || slices.ContainsFunc(h.earlyPurges, func(at time.Duration) bool { return at >= read.Started }) {
 		return
 	}
 	c.world.history.Tables = append(c.world.history.Tables, read)
@@ -179,12 +180,12 @@ func (a *compactionAdmin) force(t *Topic, number int32) {
 	if !b.Up() || b.dark {
 		return
 	}
-	b.node.Router().Compact(p, func(answer partitions.CompactAnswer) {
-		if answer.Err != nil {
+	b.node.Router().Compact(p, func(resp partitions.CompactAnswer) {
+		if resp.Err != nil {
 			return
 		}
 		w.marks.count(MarkPassForced)
-		w.trace.event("compaction", "forced", "%v through offset %d", p, answer.Through)
+		w.trace.event("compaction", "forced", "%v through offset %d", p, resp.Through)
 		if w.requestedCompaction(t.Name).policy == "" {
 			w.violate(oracle.NewViolation("compacted-unasked",
 				"%v was never given a compact policy, but a request to compact it succeeded", p))

@@ -22,7 +22,7 @@ import (
 type compactionChecker struct {
 	world     *World
 	histories map[id.Partition]*keyedHistory
-	// catalog is the newest catalog that a broker has shown.
+	// catalog is the newest catalog seen on any broker.
 	catalog *catalog.State
 	// enabledAt is the highest offset in the catalog's log of a command that sets a compact policy.
 	enabledAt    map[id.TopicID]id.Offset
@@ -56,9 +56,10 @@ type keyedHistory struct {
 	points  []committedPoint
 	// compacted is the highest compacted end of any replica.
 	compacted id.Offset
-	// hastyPurges are the times at which a wrong clock shortened delete.retention.ms.
-	hastyPurges []time.Duration
-	// unfinished says why the partition is not at rest yet, in the last phase of a run.
+	// earlyPurges are the times at which a wrong clock shortened delete.retention.ms.
+	earlyPurges []time.Duration
+	// unfinished is the reason why the partition is not fully compacted yet, in the last phase of a
+	// run.
 	unfinished string
 	// verified holds the batch headers of each encoded manifest that has passed its checks.
 	verified map[string][]batch.Header
@@ -161,7 +162,7 @@ func (c *compactionChecker) appending(l *recordedLog, writes []partitions.Write)
 			}
 			previous = e
 			if l.partition == catalog.Partition() {
-				c.commanded(e)
+				c.recordCommands(e)
 			} else {
 				c.proposed(l.partition, e, before)
 			}
@@ -169,8 +170,8 @@ func (c *compactionChecker) appending(l *recordedLog, writes []partitions.Write)
 	}
 }
 
-// commanded notes the commands in an entry of the catalog that turn compaction on.
-func (c *compactionChecker) commanded(e *partitions.Entry) {
+// recordCommands records the commands in a catalog entry that turn compaction on.
+func (c *compactionChecker) recordCommands(e *partitions.Entry) {
 	if e.Type != partitions.EntryBatch {
 		return
 	}
@@ -206,7 +207,7 @@ func (c *compactionChecker) proposed(p id.Partition, e *partitions.Entry, before
 	entry.Payload, h.pending[key] = slices.Clone(e.Payload), entry
 }
 
-// forget gives up on a partition whose only replica may have lost its end.
+// forget stops checking a partition whose only replica may have lost its tail.
 func (c *compactionChecker) forget(p id.Partition) {
 	if h := c.histories[p]; h != nil {
 		h.Unknown = true
@@ -384,7 +385,7 @@ func (c *compactionChecker) checkPurge(h *keyedHistory, purged id.Offset, point 
 			h.partition, h.requested.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
 	}
 	if point.at-settled.at < h.requested.deleteRetention && len(c.world.wrongClocks) > 0 {
-		h.hastyPurges = append(h.hastyPurges, point.at)
+		h.earlyPurges = append(h.earlyPurges, point.at)
 	}
 	return nil
 }

@@ -150,7 +150,8 @@ func (c *compactionChecker) checkBase(l *recordedLog, base *partitions.Checkpoin
 	}
 }
 
-// installed checks a manifest that has replaced another. durable is whether wal claims that it is.
+// installed checks a manifest that has replaced another. durable is set if wal reported the new one
+// as durable.
 func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Manifest, durable bool) {
 	w, h := c.world, c.histories[l.partition]
 	w.trace.event("compaction", "installed", "replica %d of %v: offsets %d to %d, purged below %d, %d records in %d segments",
@@ -216,8 +217,8 @@ func (c *compactionChecker) countChanges(previous, m *compaction.Manifest) {
 	}
 }
 
-// checkManifest checks that a replica's segments hold what the definition of compaction leaves of
-// the committed history, and then notes which records clients may no longer find.
+// checkManifest checks that a replica's segments hold exactly the committed records that survive
+// compaction, and records which ones clients may no longer find.
 func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *compaction.Manifest) {
 	w := c.world
 	l.compacted = nil
@@ -323,7 +324,7 @@ func (k *contentCheck) checkShape(header *batch.Header, records []batch.Record) 
 	return nil
 }
 
-// skipTo checks that no record survives from the last one compared to below offset.
+// skipTo checks that none of the uncompared records below offset should have survived.
 func (k *contentCheck) skipTo(offset id.Offset) error {
 	for h := k.history; k.index < len(h.Records) && h.Records[k.index].Offset < offset; k.index++ {
 		if h.survives(k.index, k.manifest.Through, k.manifest.Purged) {

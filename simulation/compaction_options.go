@@ -56,8 +56,9 @@ const (
 	policyCompactDelete = "compact,delete"
 )
 
-// requestedCompaction is the compaction that clients ask for. Like requestedRetention, it is independent of
-// what the brokers store. The zero value is a topic whose records have no keys.
+// requestedCompaction is the compaction configuration that clients request. Like
+// requestedRetention, it is independent of what the brokers store. The zero value is a topic whose
+// records have no keys.
 type requestedCompaction struct {
 	// keys is the number of keys that are in use at one time.
 	keys int
@@ -75,7 +76,7 @@ type requestedCompaction struct {
 	dirtyRatio                          float64
 }
 
-// requestedCompaction returns what clients ask for whenever they create a topic of the given name.
+// requestedCompaction returns what clients request whenever they create a topic of the given name.
 func (w *World) requestedCompaction(topic string) requestedCompaction {
 	a, drawn := w.requested[topic]
 	if !drawn && w.options.Compaction {
@@ -174,7 +175,7 @@ func (o *Options) enableCompaction(r *rand.Rand) {
 	}
 }
 
-// absenceEvery is the mean time between two attempts to keep a broker away.
+// absenceEvery is the mean time between two calls of keepAway.
 const absenceEvery = 4 * time.Second
 
 // keepAway crashes a broker and restarts it only after delete.retention.ms has likely passed. It

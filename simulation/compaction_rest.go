@@ -15,7 +15,7 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// restCheckEvery is how often the last phase of compaction looks at the replicas and their files.
+// restCheckEvery is how often finishCompaction checks the replicas and their files.
 const restCheckEvery = 500 * time.Millisecond
 
 // finishCompaction runs after the last write. It turns compaction on for every topic that may have
@@ -55,7 +55,8 @@ func (w *World) finishCompaction() bool {
 	return w.reach("compaction", func() bool { return finished })
 }
 
-// finish reports whether a partition is at rest. It forces a pass unless the settings promise one.
+// finish reports whether a partition is fully compacted. It forces a pass unless the settings
+// guarantee one.
 func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int32) bool {
 	w, p := c.world, id.Partition{Topic: t.ID, Number: number}
 	h := c.histories[p]
@@ -79,14 +80,15 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 	return h.unfinished == ""
 }
 
-// aging reports whether a partition's entry timestamps follow the true time. They stand still after
-// an entry from a clock that was ahead, and a clock that was set right from behind is not believed.
+// aging reports whether a partition's entry timestamps follow the true time. They stop advancing
+// after an entry from a clock that was ahead, and a leader does not trust a clock that was behind
+// and has been corrected.
 func (c *compactionChecker) aging(h *keyedHistory) bool {
 	return sinceEpoch(max(epoch, h.clock)) <= c.world.scheduler.Now() &&
 		!slices.ContainsFunc(c.world.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < 0 })
 }
 
-// unfinished returns why a partition is not at rest, or "".
+// unfinished returns why a partition is not fully compacted, or "".
 func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
 	cluster := c.world.cluster
 	voters := cluster.voters(h.partition)
@@ -170,7 +172,7 @@ func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, p
 // maxAppendBytes is more than the largest batch of a run, by which a segment can exceed its limit.
 const maxAppendBytes = 16 << 10
 
-// describe says for a report which partitions are not at rest.
+// describe lists the partitions that are not fully compacted, for a violation report.
 func (c *compactionChecker) describe() (s string) {
 	for _, p := range slices.SortedFunc(maps.Keys(c.histories), id.Partition.Compare) {
 		if why := c.histories[p].unfinished; why != "" {

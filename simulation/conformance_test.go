@@ -30,14 +30,14 @@ func TestTwinConformsToWAL(t *testing.T) {
 			return real, w.boot(t, random, 0, 0)
 		}
 		real, twin := open()
-		s := newScribe(random)
-		founder := s.origin
+		s := newLogWriter(random)
+		initial := s.origin
 		if chance(random, 50) {
 			*s = logWriter{random: random}
-			founder = nil
+			initial = nil
 		}
-		must(t, real.Create(twinPartition, twinReplica, founder, s.state))
-		must(t, twin.Create(twinPartition, twinReplica, founder, s.state))
+		must(t, real.Create(twinPartition, twinReplica, initial, s.state))
+		must(t, twin.Create(twinPartition, twinReplica, initial, s.state))
 		for range 4 {
 			conform(t, s, real, twin)
 			sameFiles(t, filepath.Join(path, "replicas", "t7-p2-r41"), w.cluster.brokers[0].volume, twin.twin(twinPartition, twinReplica).directory)
@@ -123,9 +123,9 @@ func sums(all [][]byte, err error) any {
 	return []any{len(all), trace.Hash(), err == nil}
 }
 
-func same(t *testing.T, what string, logs [2]partitions.Log, ask func(partitions.Log) any) {
+func same(t *testing.T, what string, logs [2]partitions.Log, query func(partitions.Log) any) {
 	t.Helper()
-	if diff := cmp.Diff(ask(logs[0]), ask(logs[1]), cmpopts.EquateEmpty()); diff != "" {
+	if diff := cmp.Diff(query(logs[0]), query(logs[1]), cmpopts.EquateEmpty()); diff != "" {
 		t.Fatalf("%s (-wal +twin):\n%s", what, diff)
 	}
 }

@@ -165,7 +165,7 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, resu
 	}
 	p.term = max(p.term, result.Term)
 	if result.Err != nil {
-		w.handleError(p.partition(), p.topic, result.Err)
+		w.checkPartitionError(p.partition(), p.topic, result.Err)
 		c.client.moveOn()
 		switch start := result.Err.Details.LogStart; {
 		case !errors.Is(result.Err, protocol.CodeOffsetOutOfRange) || p.topic.Deleted:

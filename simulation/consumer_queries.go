@@ -89,7 +89,7 @@ func (c *Consumer) offsets(p *position, at protocol.OffsetAt, since id.Timestamp
 		result := &m.(*protocol.ListOffsetsResponse).Partitions[0]
 		if result.Err != nil {
 			p.damaged = errors.Is(result.Err, protocol.CodeDamaged) && w.damageMap.sole(p.partition()) != nil
-			w.handleError(p.partition(), p.topic, result.Err)
+			w.checkPartitionError(p.partition(), p.topic, result.Err)
 			c.client.moveOn()
 			return
 		}

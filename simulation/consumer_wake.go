@@ -11,8 +11,9 @@ import (
 // record, while no fault has happened. It covers a dozen messages on the slowest network.
 const maxWakeDelay = 400 * time.Millisecond
 
-// checkWake verifies that a fetch which has just been answered did not sleep through a record. A
-// lost wake-up loses no data, since the wait ends anyway, so no other invariant would notice it.
+// checkWake checks that a fetch that has just completed did not keep waiting while a record was
+// available. A lost wake-up loses no data, since the wait ends anyway, so no other invariant would
+// detect it.
 func (c *Consumer) checkWake(positions []*position, from []id.Offset, invoked time.Duration) {
 	w := c.world
 	limit := w.scheduler.Now() - maxWakeDelay

@@ -33,8 +33,8 @@ func (a *DamageMap) permits(p id.Partition, r id.Replica) bool {
 	}
 	// The replica set may shrink at any time, and must not be left with only undetected damage.
 	size := a.world.replicas.stableVoters(p)
-	if fewest := a.world.replicas.group(p).fewest; fewest > 0 {
-		size = min(size, fewest)
+	if minReplicas := a.world.replicas.group(p).minReplicas; minReplicas > 0 {
+		size = min(size, minReplicas)
 	}
 	if p == catalog.Partition() && len(a.world.operator.drains) > 0 {
 		return false
@@ -90,13 +90,13 @@ func (a *DamageMap) unhealthy(p id.Partition) int { return a.without(p, 0) }
 
 // without is like unhealthy, but does not count replica r.
 func (a *DamageMap) without(p id.Partition, r id.Replica) int {
-	sick := a.damaged(p)
+	all := a.damaged(p)
 	for _, r := range a.writtenOff[p] {
-		if !slices.Contains(sick, r) {
-			sick = append(sick, r)
+		if !slices.Contains(all, r) {
+			all = append(all, r)
 		}
 	}
-	return len(slices.DeleteFunc(sick, func(s id.Replica) bool { return s == r }))
+	return len(slices.DeleteFunc(all, func(s id.Replica) bool { return s == r }))
 }
 
 // damaged lists the replicas of a partition that are currently damaged.

@@ -34,6 +34,8 @@
 // that it needs (shrink.go). A scenario (scenario.go) is a run with scripted faults and load;
 // scenarios/*.txt are the named regression tests. planted_test.go removes the fsync, the repair,
 // the sequence check and more, to prove that runs detect such bugs.
+//
+// Runs also include these clients and operations:
 //   - Some clients use the Kafka protocol against the production sessions (connecting.go,
 //     kafka_client.go). Their requests are translated (kafka_translator.go), and the metadata that
 //     they receive is checked against the cluster's history (kafka_metadata.go).

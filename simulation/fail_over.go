@@ -99,8 +99,8 @@ func (s *study) run() {
 			w.replicas.group(s.partition()).leader))
 		return
 	}
-	leader.scope.over = true
-	if s.result.Ending == EndingStopped { // prevents its restart
+	leader.scope.over = true // prevents its restart
+	if s.result.Ending == EndingStopped {
 		s.stop(leader)
 		return
 	}

@@ -106,7 +106,7 @@ func (m *Member) sync(j *groups.ClassicJoined) {
 			return
 		}
 		m.classic.assigned = m.decodeAssignment(s.Assignment)
-		m.world.assigned(m, m.epoch, j.Epoch, m.classic.assigned)
+		m.world.checkAssignment(m, m.epoch, j.Epoch, m.classic.assigned)
 		m.epoch, m.lastHeartbeat = j.Epoch, invoked
 		m.begin(m.classic.assigned)
 	})

@@ -23,7 +23,7 @@ type incremental struct {
 	sent []id.Partition
 	// full is set until a heartbeat with all fields has succeeded.
 	full bool
-	// interval is the time between heartbeats that the coordinator has asked for.
+	// interval is the heartbeat interval that the coordinator has set.
 	interval time.Duration
 	// verified is the last epoch that verifyOwned has checked.
 	verified int32
@@ -42,7 +42,8 @@ const (
 	kafkaUnreleasedInstance      = 111
 )
 
-// beatIncremental sends the next heartbeat when it is due, or at once if there is something to say.
+// beatIncremental sends the next heartbeat when it is due, or immediately if there is a change to
+// report.
 func (m *Member) beatIncremental() {
 	if k := m.incremental; k.full || !slices.Equal(k.sent, k.assigned) {
 		m.sendIncremental()
@@ -92,7 +93,7 @@ func (m *Member) sendIncremental() {
 		}
 		resp := r.(*kmsg.ConsumerGroupHeartbeatResponse)
 		if resp.ErrorCode != 0 {
-			m.refusedIncremental(resp)
+			m.handleIncrementalError(resp)
 			return
 		}
 		k.full, k.interval = false, time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond
@@ -105,7 +106,7 @@ func (m *Member) sendIncremental() {
 				}
 			}
 		}
-		m.world.assigned(m, req.MemberEpoch, resp.MemberEpoch, k.assigned)
+		m.world.checkAssignment(m, req.MemberEpoch, resp.MemberEpoch, k.assigned)
 		m.epoch, m.lastHeartbeat = resp.MemberEpoch, invoked
 		if !slices.Equal(k.sent, k.assigned) || k.verified == m.epoch {
 			m.follow(held, k.assigned)
@@ -115,7 +116,7 @@ func (m *Member) sendIncremental() {
 	})
 }
 
-func (m *Member) refusedIncremental(resp *kmsg.ConsumerGroupHeartbeatResponse) {
+func (m *Member) handleIncrementalError(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	err := fmt.Errorf("error code %d", resp.ErrorCode)
 	switch resp.ErrorCode {
 	case kafkaUnknownMember, kafkaGroupNotFound, kafkaFencedInstance, kafkaFencedEpoch:
@@ -128,8 +129,8 @@ func (m *Member) refusedIncremental(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	}
 }
 
-// verifyOwned is called when the member has nothing more to say about its epoch. If the coordinator
-// still waits for it to give a partition up, no member will read that partition.
+// verifyOwned is called once the member has reported its whole assignment in its epoch. If the
+// coordinator still waits for it to give up a partition, no member will read that partition.
 func (m *Member) verifyOwned(then func()) {
 	k, member := m.incremental, m.member
 	k.verified = m.epoch

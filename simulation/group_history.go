@@ -8,7 +8,7 @@ import (
 )
 
 // ownerKey identifies a partition in one epoch of a group. It has at most one owner.
-type owners struct {
+type ownerKey struct {
 	group     string
 	partition id.Partition
 	epoch     int32
@@ -16,14 +16,14 @@ type owners struct {
 
 // checkAssignment checks the epoch and partitions that a member received while it was at epoch
 // before.
-func (w *World) assigned(m *Member, before, epoch int32, all []id.Partition) {
+func (w *World) checkAssignment(m *Member, before, epoch int32, all []id.Partition) {
 	w.trace.mix(uint64(epoch))
 	if epoch < before {
 		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and later the lower epoch %d",
 			m.member, before, m.group, epoch))
 	}
 	for _, p := range all {
-		g := owners{m.group, p, epoch}
+		g := ownerKey{m.group, p, epoch}
 		if other := w.owners[g]; other != "" && other != m.member {
 			w.violate(oracle.NewViolation("two-owners", "%s and %s were both assigned %v in group %s, epoch %d",
 				other, m.member, p, m.group, epoch))
@@ -40,7 +40,7 @@ func (w *World) tenure(m *Member, p id.Partition) *oracle.Tenure {
 	return t
 }
 
-func (w *World) commits(m *Member, p id.Partition, at id.Offset) *oracle.GroupCommit {
+func (w *World) recordCommit(m *Member, p id.Partition, at id.Offset) *oracle.GroupCommit {
 	c := &oracle.GroupCommit{Group: m.group, Member: m.member, Partition: p, Offset: at, Invoked: w.scheduler.Now(), Completed: oracle.Never}
 	w.history.Commits = append(w.history.Commits, c)
 	return c

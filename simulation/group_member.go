@@ -115,7 +115,7 @@ const classicGroup = "group-1"
 func (m *Member) Start() {
 	m.join()
 	m.read()
-	m.commitOn()
+	m.commitPeriodically()
 	m.disturb()
 }
 
@@ -223,7 +223,7 @@ func (m *Member) beat() {
 				assigned = append(assigned, id.Partition{Topic: t.TopicID, Number: n})
 			}
 		}
-		m.world.assigned(m, request.Epoch, resp.Epoch, assigned)
+		m.world.checkAssignment(m, request.Epoch, resp.Epoch, assigned)
 		m.epoch, m.lastHeartbeat = resp.Epoch, invoked
 		m.follow(held, assigned)
 	})
@@ -344,8 +344,8 @@ func (m *Member) read() {
 	m.reader.fetch([]*position{s.position}, int32(m.random.IntN(100)), on)
 }
 
-func (m *Member) commitOn() {
-	m.later(commitEvery, func() { m.commit(m.commitOn) })
+func (m *Member) commitPeriodically() {
+	m.later(commitEvery, func() { m.commit(m.commitPeriodically) })
 }
 
 // commit commits the member's offsets, and calls then whether or not that succeeds.
@@ -358,7 +358,7 @@ func (m *Member) commit(then func()) {
 	}
 	noted := make([]*oracle.GroupCommit, len(due))
 	for i, s := range due {
-		noted[i] = m.world.commits(m, s.partition(), s.next)
+		noted[i] = m.world.recordCommit(m, s.partition(), s.next)
 		request.Offsets = append(request.Offsets, protocol.OffsetCommit{Topic: s.topic.Name, TopicID: s.topic.ID, Partition: s.number, Offset: s.next})
 	}
 	m.commits++

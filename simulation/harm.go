@@ -26,7 +26,7 @@ type damagedReplica struct {
 }
 
 // checkPartitionError checks the error of one partition in a response.
-func (w *World) handleError(p id.Partition, t *Topic, err error) {
+func (w *World) checkPartitionError(p id.Partition, t *Topic, err error) {
 	if !errors.Is(err, protocol.CodeDamaged) {
 		w.checkError(t, err)
 		return

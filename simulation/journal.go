@@ -14,10 +14,10 @@ import (
 
 // JournalOptions configure wal's commit journal. They are zero for the twin, which has none.
 type JournalOptions struct {
-	Bytes       int64         // of both files; so few that space is reused often, and sometimes runs out
+	Bytes       int64         // the size of both files; so small that space is reused often, and sometimes runs out
 	RecordBytes int           // larger commits sync their own log
 	Age         time.Duration // after which logs are synced in the background
-	Damage      int           // in 100 power losses: the journal is damaged
+	Damage      int           // the percentage of power losses that damage the journal
 }
 
 func drawJournal(r *rand.Rand) JournalOptions {
@@ -95,7 +95,8 @@ func (l *realLog) Commit(writes []partitions.Write, done func(error)) {
 
 const identityFile = "identity"
 
-// parseJournal reads the journal of a data directory whose files read returns; it is empty if there is none.
+// parseJournal parses a data directory's journal, using read to get its files. The result is empty
+// if there is none.
 func parseJournal(read func(name string) []byte) (wal.JournalState, *wal.JournalContents) {
 	identity, err := wal.ParseIdentity(read(identityFile))
 	if err != nil || identity.Journal.ID == 0 {
@@ -105,7 +106,7 @@ func parseJournal(read func(name string) []byte) (wal.JournalState, *wal.Journal
 	return identity.Journal, wal.ParseJournal(identity.Journal, [2][]byte{read(names[0]), read(names[1])})
 }
 
-// syncedBytes returns what no power loss can take from a file of the directory, or nil.
+// syncedBytes returns the durable contents of a file in the directory, or nil.
 func (p *inode) syncedBytes(name string) []byte {
 	if inside := p.durable[name]; inside != nil {
 		return inside.file.synced

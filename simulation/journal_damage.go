@@ -24,18 +24,19 @@ func (c *Cluster) exposeJournal() {
 }
 
 // maybeCorruptJournal may damage or remove a file of the commit journal while the power is off, and
-// reports whether it did. What the cluster must survive follows from the position of the damage:
-//
-//   - Within one group it may damage the replicas that have records there.
-//   - The last group cannot be told from a torn write, the limit that wal/doc.go states. It is spared.
-//   - Anything else may cost every replica on the broker except the catalog's, like a wiped disk.
+// reports whether it did. What the cluster must survive depends on the position of the damage:
+//   - Damage within one group may affect the replicas that have records there.
+//   - Damage to the last group looks like a torn write (the limitation described in wal/doc.go), so
+//     that group is spared.
+//   - Any other damage may destroy every replica on the broker except the catalog's, like a wiped
+//     disk.
 func (b *Broker) maybeCorruptJournal() bool {
 	w := b.world
 	if !w.realFiles || !chance(b.damage, w.options.Journal.Damage) {
 		return false
 	}
 	state, journal := parseJournal(b.volume.Synced)
-	// A second stroke could take the evidence of the first.
+	// A second corruption could destroy the evidence of the first.
 	if len(journal.Groups) < 2 || journal.Damage != nil || b.mirror.corruptedJournal == state.ID {
 		return false
 	}
@@ -60,21 +61,21 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 	only := make([]byte, len(f.synced))
 	copy(only[group.At:], f.synced[group.At:group.End])
 	records := wal.ParseJournal(state, [2][]byte{only, only}).Records
-	var harmed []victim
+	var affected []victim
 	for _, v := range b.victims() {
 		if len(records[v.owner]) > 0 && v.name == hardStateFile {
 			if h := w.damageMap.byReplica[v.owner]; h != nil && h.unhealthy || !w.damageMap.permits(v.partition, v.owner) {
 				return false
 			}
-			harmed = append(harmed, v)
+			affected = append(affected, v)
 		}
 	}
 	what := FaultBitFlip + Fault(b.damage.IntN(2))
-	if len(harmed) < len(records) || !w.plan.strike(what, b.name+", "+group.File) {
+	if len(affected) < len(records) || !w.plan.strike(what, b.name+", "+group.File) {
 		return false
 	}
 	low, high := f.damage(what, at, b.damage.IntN(8))
-	for _, v := range harmed {
+	for _, v := range affected {
 		w.damageMap.markDamaged(v.partition, v.owner)
 	}
 	w.marks.count(MarkJournalDamaged)
@@ -86,20 +87,20 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 // cluster can survive that. It sees the directory as it was last synced or captured.
 func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted bool) {
 	w := b.world
-	if !w.several() || !b.cluster.founded || b.absent || w.scheduler.Now() < w.lonely {
+	if !w.several() || !b.cluster.founded || b.absent || w.scheduler.Now() < w.unseenTopicUntil {
 		return nil, false
 	}
 	replicas := b.mirror.top.names["replicas"]
 	if replicas == nil {
 		return nil, false
 	}
-	lost, living := map[id.Replica]id.Partition{}, w.livePartitions()
+	lost, live := map[id.Replica]id.Partition{}, w.livePartitions()
 	for name := range replicas.names { // all or nothing: the order does not matter
 		p, r, ok := parseReplicaDirectory(name)
 		if !ok || p == catalog.Partition() {
 			continue
 		}
-		if !w.deleted[id.Partition{Topic: p.Topic}] && !(slices.Contains(living, p) && w.mayLose(p, r)) {
+		if !w.deleted[id.Partition{Topic: p.Topic}] && !(slices.Contains(live, p) && w.mayLose(p, r)) {
 			return nil, false
 		}
 		lost[r] = p
@@ -111,7 +112,7 @@ func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted 
 // have never changed. Otherwise nearly every broker would have one replica that must be spared.
 func (w *World) mayLose(p id.Partition, r id.Replica) bool {
 	g := w.replicas.group(p)
-	unchanged := g.prevVoters == 0 && !g.joint && g.fewest == 0 && g.replicas == g.voters
+	unchanged := g.prevVoters == 0 && !g.joint && g.minReplicas == 0 && g.replicas == g.voters
 	return w.damageMap.permits(p, r) || unchanged && g.voters >= 3 && w.damageMap.without(p, r) == 0
 }
 

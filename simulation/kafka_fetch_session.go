@@ -21,10 +21,10 @@ const fetchSessionNotFound = 70
 // connections and restarts of the broker.
 type kafkaFetchSession struct {
 	id, epoch int32 // of the next request
-	busy      bool  // a request is unanswered
+	busy      bool  // a request awaits its response
 	topic     string
 	requested map[int32]kmsg.FetchRequestTopicPartition  // what the broker remembers
-	received  map[int32]kmsg.FetchResponseTopicPartition // last, without batches
+	received  map[int32]kmsg.FetchResponseTopicPartition // the last result of each partition, without batches
 }
 
 // fetchInSession sends a fetch for one topic, incrementally if it can. done gets every partition of

@@ -41,7 +41,7 @@ type burst struct {
 	topic *Topic
 	link  *kafkaLink
 	acks  int16
-	size  int // how many batches it is to have
+	size  int // the target number of batches
 }
 
 func (w *World) startPipeliner() {
@@ -111,7 +111,7 @@ func (p *pipeliner) continueBurst(b *burst, from id.Offset) {
 	}
 }
 
-// listEnd asks where the burst's partition ends.
+// listEnd requests the end offset of the burst's partition.
 func (p *pipeliner) listEnd(at catalog.Listener, b *burst, done func(end id.Offset, ok bool)) {
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
 	partition.Partition, partition.Timestamp = b.Partition.Number, -1
@@ -132,8 +132,8 @@ func (p *pipeliner) listEnd(at catalog.Listener, b *burst, done func(end id.Offs
 	})
 }
 
-// produce sends one more batch of the burst. Sizes vary, so a small batch fits where a large one
-// has just been refused.
+// produce sends one more batch of the burst. Sizes vary, so a small batch may fit where a large one
+// has just been rejected.
 func (p *pipeliner) produce(b *burst) {
 	w, value := p.world, p.world.newValue()
 	builder := batch.NewBuilder(batch.None)

@@ -18,7 +18,7 @@ var kafkaTransactionCodes = map[int16]protocol.Code{
 	14: protocol.CodeNotReady, 16: protocol.CodeNotLeader, 22: protocol.CodeStaleMember, 25: protocol.CodeUnknownMember,
 	48: protocol.CodeTransactionState, 49: protocol.CodeProducerMismatch, 51: protocol.CodeTransactionBusy,
 	88: protocol.CodeTransactionBusy, 90: protocol.CodeFencedProducer, 120: protocol.CodeTransactionState,
-	15: protocol.CodeOutcomeUnknown, // COORDINATOR_NOT_AVAILABLE promises nothing
+	15: protocol.CodeOutcomeUnknown, // COORDINATOR_NOT_AVAILABLE implies nothing about the outcome
 }
 
 // versionFor draws a version from the range of the client's transaction protocol. v2 has only one.
@@ -37,8 +37,8 @@ func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req
 		t.send(t.coordinator, &kafkaCall{request: req, done: func(r kmsg.Response, err error) {
 			resp, _ := r.(R)
 			if err == nil {
-				if refused := t.nativeError(id.Partition{}, code(resp)); refused != nil {
-					err = refused
+				if rejection := t.nativeError(id.Partition{}, code(resp)); rejection != nil {
+					err = rejection
 				}
 			}
 			// After CONCURRENT_TRANSACTIONS, clients retry on the same connection.

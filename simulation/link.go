@@ -90,8 +90,8 @@ func (l *link) send(frame []byte) bool {
 		return true
 	}
 	if n.random.IntN(100_000) < n.weather.Broken {
-		if what, spoilt := n.broken(frame); n.plan.strike(what, l.String()) {
-			frame = spoilt
+		if what, corrupted := n.broken(frame); n.plan.strike(what, l.String()) {
+			frame = corrupted
 		}
 	}
 	l.put(c, frame)
@@ -173,16 +173,16 @@ func (l *link) release() {
 // broken returns a variant of a frame that the receiver must reject: truncated, of an unknown
 // format or type, or too large.
 func (n *Network) broken(frame []byte) (Fault, []byte) {
-	spoilt := bytes.Clone(frame)
+	corrupted := bytes.Clone(frame)
 	switch n.random.IntN(4) {
 	case 0:
-		return FaultCutFrame, spoilt[:n.random.IntN(len(spoilt))]
+		return FaultCutFrame, corrupted[:n.random.IntN(len(corrupted))]
 	case 1:
-		spoilt[0] += byte(1 + n.random.IntN(255))
+		corrupted[0] += byte(1 + n.random.IntN(255))
 	case 2:
-		spoilt[1] |= 0x80
+		corrupted[1] |= 0x80
 	default:
-		return FaultOversizeFrame, append(spoilt, make([]byte, actors.MaxFrameBytes+1-len(spoilt))...)
+		return FaultOversizeFrame, append(corrupted, make([]byte, actors.MaxFrameBytes+1-len(corrupted))...)
 	}
-	return FaultForeignFrame, spoilt
+	return FaultForeignFrame, corrupted
 }

@@ -3,8 +3,9 @@ package simulation
 import "troupe/partitions/catalog"
 
 // listener returns the broker's advertised Kafka listener. Each instance has another port, as if it
-// had moved. The first release has no listener. Neither has every third instance of the third
-// broker, as if it were misconfigured: clients must then reach its partitions through the others.
+// had moved. The first release has no listener. In runs without an earlier release, every third
+// instance of the third broker has none either, as if it were misconfigured: clients must then
+// reach its partitions through the others.
 func (b *Broker) listener() catalog.Listener {
 	othersListen := len(b.world.options.Earlier) == 0
 	if b.maxLevel == catalog.FirstLevel || othersListen && b.number == 2 && b.starts%3 == 2 {

@@ -117,7 +117,7 @@ const (
 	MarkPassForced       // a leader accepted a request to compact
 	MarkTableRead        // a reader restored a compacted partition within delete.retention.ms
 	MarkCompactedDamaged // a compacted segment or a manifest was damaged
-	MarkCompactedAtRest  // a partition came to rest within its bounds, with all tombstones purged
+	MarkCompactedAtRest  // a partition was fully compacted within its size bounds, with all tombstones purged
 	MarkQueueCompacted   // a queue was drained in a compacted partition
 
 	// The marks of runs with compaction and several brokers.

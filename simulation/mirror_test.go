@@ -134,7 +134,7 @@ func TestMirrorLosesNames(t *testing.T) {
 	}
 }
 
-// A removal that is lost brings back what was synced, not what was written later.
+// If a removal is lost, the file returns with its synced contents.
 func TestMirrorBringsBackWhatWasSynced(t *testing.T) {
 	back := 0
 	for seed := range uint64(50) {

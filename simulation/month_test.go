@@ -93,7 +93,7 @@ func (m *month) await(what string, done func() bool) {
 	}
 }
 
-// advance moves all wall and monotonic clocks ahead. Coordinators take a jump for a stall of their
+// advance moves all wall and monotonic clocks ahead. Coordinators treat a jump as a stall of their
 // process and postpone their timers, so a further 70 s pass in small steps, which lets them sweep.
 func (m *month) advance(d time.Duration) {
 	m.Helper()
@@ -113,22 +113,22 @@ func (m *month) call(req protocol.Message) (resp protocol.Message) {
 	m.Helper()
 	var err error
 	for range 100 {
-		answered := false
-		done := func(r protocol.Message, failure error) { resp, err, answered = r, failure, true }
+		responded := false
+		done := func(r protocol.Message, failure error) { resp, err, responded = r, failure, true }
 		if produce, ok := req.(*protocol.ProduceRequest); ok {
 			m.client.Send(produce, [][]byte{produce.Partitions[0].Batch}, 5*time.Second, done)
 		} else {
 			m.client.Call(req, 5*time.Second, done)
 		}
-		m.await(req.API().String(), func() bool { return answered })
+		m.await(req.API().String(), func() bool { return responded })
 		if r, ok := resp.(*protocol.ProduceResponse); ok && r.Partitions[0].Err != nil {
 			err = r.Partitions[0].Err
 		}
 		if r, ok := resp.(*protocol.CommitOffsetsResponse); ok && r.Offsets[0].Err != nil {
 			err = r.Offsets[0].Err
 		}
-		var refusal *protocol.Error
-		if err == nil || errors.As(err, &refusal) && !refusal.Retriable {
+		var rejection *protocol.Error
+		if err == nil || errors.As(err, &rejection) && !rejection.Retriable {
 			break
 		}
 		m.world.scheduler.Run(m.world.scheduler.Now()+100*time.Millisecond, m.world.over)

@@ -90,8 +90,8 @@ func (o *Operator) join() {
 
 // move assigns a partition to other brokers.
 func (o *Operator) move() {
-	living, present := o.world.livePartitions(), o.world.cluster.present()
-	p := living[o.random.IntN(len(living))]
+	live, present := o.world.livePartitions(), o.world.cluster.present()
+	p := live[o.random.IntN(len(live))]
 	var names []string
 	var nodes []id.Node
 	for _, i := range o.random.Perm(len(present))[:o.replicas(p, len(present))] {
@@ -113,7 +113,7 @@ func (o *Operator) move() {
 // assign asks a random broker to reassign a partition to nodes. The response may never come.
 func (o *Operator) assign(p id.Partition, nodes []id.Node, done func(error)) {
 	if len(nodes) < len(o.assignment(p).Replicas) {
-		o.world.replicas.narrowed(p, len(nodes))
+		o.world.replicas.recordReplicationFactor(p, len(nodes))
 	}
 	if b := o.contact(); b != nil {
 		b.node.Router().Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(t *catalog.Topic, err error) {

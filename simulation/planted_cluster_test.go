@@ -1,6 +1,7 @@
 package simulation
 
-// The bugs that only several brokers can have.
+// Bugs that need several brokers. planted_replicas_test.go has more, which only `make planted`
+// looks for.
 var plantedAmongSeveral = []bug{
 	{
 		name: "a vote that is not synced",

@@ -76,7 +76,8 @@ var plantedInCompaction = []bug{
 	{
 		name:    "the heir of a recovery gets no compacted segments",
 		changes: []change{{"actors/partition_inherit.go", "if err := i.copyCompacted(from); err != nil {", "if err := error(nil); err != nil {"}},
-		// The heir's base checkpoint requires them, so it is quarantined instead of serving a partial log.
+		// The new replica's base checkpoint requires them, so it is quarantined instead of serving
+		// a partial log.
 		found: []string{"false-damage"}, scenario: "compacted_recovered",
 	},
 	{

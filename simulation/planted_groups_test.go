@@ -1,6 +1,6 @@
 package simulation
 
-// Bugs that only members of consumer groups meet. `make planted` looks for them.
+// Bugs that affect only members of consumer groups. `make planted` looks for them.
 var plantedInGroups = []bug{
 	{
 		name: "what groups have committed is not part of a checkpoint",

@@ -1,6 +1,6 @@
 package simulation
 
-// The bugs of the commit journal.
+// Bugs in the commit journal. `make planted` looks for them.
 var plantedInJournal = []bug{
 	{
 		name: "acknowledge before the journal is synced",
@@ -25,7 +25,7 @@ var plantedInJournal = []bug{
 			{"wal/journal_replay.go", "if n := len(r.records); n > 0 && r.records[0].Sequence >= current.Sequence {",
 				"if err := r.writeSegment(sys, false); err != nil {\nreturn err\n}\nif n := len(r.records); n > 0 && r.records[n-1].Sequence >= current.Sequence {"},
 		},
-		// The old entry takes the place of the new one, or of a part of it.
+		// The old entry overwrites all or part of the new one.
 		found: []string{"entry-forgotten", "false-damage"},
 		nodes: "3", disk: "real",
 	},

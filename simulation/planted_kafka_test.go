@@ -1,6 +1,6 @@
 package simulation
 
-// Bugs that only clients of Kafka's protocol meet. `make planted` looks for them.
+// Bugs that affect only Kafka clients. `make planted` looks for them.
 var plantedInKafka = []bug{
 	{
 		name: "Kafka's clients are told that what nobody knows was not done",
@@ -39,8 +39,8 @@ var plantedInKafka = []bug{
 	},
 }
 
-// refuseAndGoOn takes away the wait for a busy partition, and closes the connection after a failed
-// batch only on the given condition.
+// refuseAndGoOn returns changes that reject a batch for a busy partition instead of waiting, and
+// that close the connection after a failed batch only if the condition closes holds.
 func refuseAndGoOn(closes string) []change {
 	return []change{
 		{"gateway/exchange/pipeline.go", "return kind == failureBusy\n", "return false\n"},

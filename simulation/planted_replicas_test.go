@@ -1,6 +1,7 @@
 package simulation
 
-// More bugs that only several brokers can have, in what replicas promise each other. `make planted` looks for them.
+// More bugs in replicas and replication, most of which need several brokers. `make planted` looks
+// for them.
 var plantedInReplicas = []bug{
 	{
 		name: "a quorum is the leader's own disk",

@@ -1,6 +1,6 @@
 package simulation
 
-// Bugs that delete records which a client asked to keep. `make planted` looks for them.
+// Bugs that delete records which the retention settings should keep. `make planted` looks for them.
 var plantedInRetention = []bug{
 	{
 		name: "retention.ms=-1 becomes a limit under compact,delete",

@@ -18,18 +18,19 @@ import (
 	"testing"
 )
 
-// change is a piece of a source file that a planted bug replaces. The piece must occur exactly once.
+// change replaces the text from with to in a source file. from must occur exactly once.
 type change struct{ file, from, to string }
 
-// bug is what is planted, and what finds it.
+// bug is a planted bug and the runs that must find it. found lists prefixes of the names of the
+// invariants that may report it.
 type bug struct {
 	name    string
 	changes []change
 	found   []string
-	nodes   string // how many brokers; "": each seed draws it
-	length  string // of the runs, for what needs a rare fault; "": 20s
-	faults  string // which kinds of fault happen; "": all
-	disk    string // where logs are kept; "": on the twin's
+	nodes   string // the number of brokers; "": each seed draws it
+	length  string // the length of each run, longer for a bug that needs a rare fault; "": 20s
+	faults  string // the enabled fault kinds; "": all
+	disk    string // the log storage; "": the twin
 	// compaction is set if the bug needs compacted topics. Otherwise no seed has any.
 	compaction bool
 	// transactions is set if the bug needs transactional clients. Otherwise no seed has any.
@@ -42,13 +43,15 @@ type bug struct {
 	scenario string
 }
 
-// The bugs of one broker: each takes away something that the promises rest on, and must be found by one of the named invariants within 50
-// seeds, on three ranges of them. They exist only in an overlay, never in a file of the repository. What is changed lies in functions.
+// planted lists bugs that a single broker can have. Each removes something that a guarantee depends
+// on, and must violate one of its named invariants within 150 seeds. Bugs exist only in a build
+// overlay, never in the repository's files. Every change must be inside a function body.
 var planted = []bug{
 	{
 		name:    "acknowledge before fsync",
 		changes: []change{{"actors/storage.go", "if err := log.Sync(); err != nil {", "if err := error(nil); err != nil {"}},
-		// Where the power goes before any client is acknowledged, the catalog itself is lost and the broker cannot start.
+		// If the power fails before any write is acknowledged, the catalog itself is lost and the
+		// broker cannot start.
 		found: []string{"ack-before-durable", "not-live"},
 	},
 	{
@@ -85,7 +88,8 @@ var planted = []bug{
 	{
 		name:    "serve a damaged log without saying so",
 		changes: []change{{"partitions/quarantine.go", "	a.Verified = true\n	until :=", "	a.Err = nil\n	until :="}},
-		// A log that lost its end ends earlier than clients know, and does not say why.
+		// The log has lost its tail, so it ends before offsets that clients have seen, and returns
+		// no error.
 		found: []string{"damage-hidden", "watermark-fell"},
 		nodes: "1",
 	},
@@ -138,8 +142,9 @@ func (b bug) flags() []string {
 	}
 }
 
-// everyPlanted is set by `make planted`: then all bugs are looked for, on all ranges of seeds. Otherwise on one range, and only
-// those of one broker and the ones that show soonest.
+// everyPlanted is the environment variable that `make planted` sets to search for all bugs, in
+// three ranges of seeds. Without it, the test searches one range, and only for the bugs in planted
+// and plantedAmongSeveral.
 const everyPlanted = "TROUPE_PLANTED"
 
 func TestPlantedBugsAreFound(t *testing.T) {
@@ -153,7 +158,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		cleanSeeds = "10"
 	}
 	binary := plant(t)
-	// What is found with a bug must not be found without.
+	// Without a bug, no invariant may be violated.
 	if out, err := exec.Command(binary, "--seeds", cleanSeeds, "--length", "20s", "--jobs", "2").CombinedOutput(); err != nil {
 		t.Fatalf("without any bug: %v\n%s", err, out)
 	}
@@ -171,8 +176,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// find demands that 150 seeds from a given one on find the bug, by one of the named invariants. What else goes wrong on the way, a
-// crash above all, does not count.
+// find requires that one of 150 seeds, starting at from, violates one of the bug's named
+// invariants. Other failures, such as panics, do not count.
 func find(t *testing.T, binary, from string, b bug) {
 	t.Helper()
 	run := exec.Command(binary, append(b.flags(), "--seed", from, "--seeds", "150", "--jobs", "1", "--json")...)
@@ -211,7 +216,8 @@ func find(t *testing.T, binary, from string, b bug) {
 	}
 }
 
-// plantedBug names the bug, in the environment, that a simulator built by plant has. Without it there is none.
+// plantedBug is the environment variable that selects a bug by name in a simulator built by plant.
+// If it is not set, no bug is active.
 const plantedBug = "TROUPE_PLANTED_BUG"
 
 // plant builds one simulator for all bugs, because a build for each would recompile half of it. Each
@@ -221,7 +227,7 @@ func plant(t *testing.T) string {
 	root, err := filepath.Abs("..")
 	must(t, err)
 	directory := t.TempDir()
-	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
+	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's index
 	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
@@ -278,14 +284,15 @@ func plant(t *testing.T) string {
 	return binary
 }
 
-// function is the inside of one: its text, where that begins in the file, and what ends it early.
+// function describes a function body: its text, its offset in the file, and the statement that must
+// follow a copy of the body so that it does not fall through.
 type function struct {
 	body string
 	at   int
 	end  string
 }
 
-// functions are those of a source file, in order.
+// functions returns the bodies of a source file's functions, in order.
 func functions(t *testing.T, source string) (all []function) {
 	t.Helper()
 	files := token.NewFileSet()
@@ -297,7 +304,7 @@ func functions(t *testing.T, source string) (all []function) {
 			continue
 		}
 		from, to := files.Position(f.Body.Lbrace).Offset+1, files.Position(f.Body.Rbrace).Offset
-		end := "" // one with results ends with a return of its own
+		end := "" // a function with results already ends in a terminating statement
 		if f.Type.Results == nil {
 			end = "return\n"
 		}

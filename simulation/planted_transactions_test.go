@@ -29,9 +29,9 @@ var plantedInTransactions = []bug{
 		faults: "lost-frame,slow-frame,clog", seed: 4,
 	},
 	{
-		// Peer connections keep their order, so a marker can overtake the answer to an enlist only when the
-		// coordinator changes. That is too rare to wait for, so the bug also delays the answers by 200 ms,
-		// and clients abort more often in that time.
+		// Peer connections keep their order, so a marker can overtake the response to an enlist
+		// only when the coordinator changes. That is too rare to wait for, so the bug also delays
+		// the responses by 200 ms, and clients abort more often in that time.
 		name: "a transaction begins after its marker",
 		changes: []change{
 			{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},

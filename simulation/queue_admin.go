@@ -77,7 +77,8 @@ func (a *queueAdmin) configure(done func()) {
 	}
 }
 
-// setViaKafka leaves the dead-letter topic alone, unlike the native requests.
+// setViaKafka sets the queue's settings with IncrementalAlterConfigs, and retries until that
+// succeeds. Unlike the native requests, it does not touch the dead-letter topic.
 func (a *queueAdmin) setViaKafka(done func()) {
 	x, settings := a.workload, a.queue.requested.named()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{

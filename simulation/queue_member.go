@@ -82,7 +82,7 @@ func (m *shareMember) mayRelease(since time.Duration) *oracle.QueueRelease {
 	return r
 }
 
-// restart ends this run without a word to the brokers, and starts the next.
+// restart ends this run without notifying the brokers, and starts the next.
 func (m *shareMember) restart() {
 	if !m.over {
 		m.over = true
@@ -187,8 +187,8 @@ func ackBatches(acks []pendingAck, p id.Partition) (all []kmsg.ShareFetchRequest
 	return all
 }
 
-// ask sends a request of the share session. done gets nil after an error, which ends the session.
-func (m *shareMember) ask(req kmsg.Request, wait time.Duration, code func(kmsg.Response) int16, done func(kmsg.Response)) {
+// send sends a request of the share session. done gets nil after an error, which ends the session.
+func (m *shareMember) send(req kmsg.Request, wait time.Duration, code func(kmsg.Response) int16, done func(kmsg.Response)) {
 	w, invoked := m.workload.world, m.workload.world.scheduler.Now()
 	if m.sessionLoss == nil {
 		m.at, m.sessionLoss = m.fetches.Bootstrap(), m.mayRelease(invoked)
@@ -261,7 +261,7 @@ func (m *shareMember) acknowledge(acks []pendingAck, epoch int32) {
 		}
 	}
 	code := func(r kmsg.Response) int16 { return r.(*kmsg.ShareAcknowledgeResponse).ErrorCode }
-	m.ask(req, 0, code, func(r kmsg.Response) {
+	m.send(req, 0, code, func(r kmsg.Response) {
 		if resp, ok := r.(*kmsg.ShareAcknowledgeResponse); ok {
 			for _, t := range resp.Topics {
 				for _, p := range t.Partitions {
@@ -302,7 +302,7 @@ func (m *shareMember) fetch(acks []pendingAck) {
 		}
 	}
 	code := func(r kmsg.Response) int16 { return r.(*kmsg.ShareFetchResponse).ErrorCode }
-	m.ask(req, time.Duration(req.MaxWaitMillis)*time.Millisecond, code, func(r kmsg.Response) {
+	m.send(req, time.Duration(req.MaxWaitMillis)*time.Millisecond, code, func(r kmsg.Response) {
 		resp, ok := r.(*kmsg.ShareFetchResponse)
 		if !ok {
 			x.after(200*time.Millisecond, m.work)

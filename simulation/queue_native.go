@@ -107,7 +107,7 @@ func (k *nativeWorker) acknowledged(groups [][]pendingAck, results []protocol.Ac
 			if err.Outcome() == protocol.NotDone {
 				outcome = oracle.OutcomeFailed
 			}
-			w.handleError(g[0].log.partition, g[0].log.topic, err)
+			w.checkPartitionError(g[0].log.partition, g[0].log.topic, err)
 		}
 		lost := err != nil && errors.Is(err, protocol.CodeLockLost)
 		if lost {
@@ -154,7 +154,7 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 func (k *nativeWorker) delivered(d *protocol.Delivery, invoked time.Duration) {
 	x, p := k.workload, id.Partition{Topic: d.TopicID, Number: d.Partition}
 	if d.Err != nil {
-		x.world.handleError(p, x.jobs, d.Err)
+		x.world.checkPartitionError(p, x.jobs, d.Err)
 		k.client.moveOn()
 	}
 	for _, a := range d.Acquired {

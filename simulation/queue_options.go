@@ -73,7 +73,7 @@ func isQueueTopic(name string) bool { return strings.HasPrefix(name, queueTopicP
 // shareSessionTimeout is how long a member may be silent before it expires.
 const shareSessionTimeout = 6 * time.Second
 
-// queueSettings are the group settings that an administrator asks for.
+// queueSettings are the group settings that an administrator requests.
 type queueSettings struct {
 	oracle.QueueSettings
 	maxLocks      int

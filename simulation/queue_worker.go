@@ -20,7 +20,7 @@ type queueWorker struct {
 	name         string // in histories; a member gets a new one when it restarts
 	random       *rand.Rand
 	decompressor batch.Decompressor
-	renewed      bool         // the locks of held
+	renewed      bool         // whether the locks of held were renewed
 	held         []heldRecord // delivered, and not acknowledged yet
 }
 
@@ -36,7 +36,7 @@ type pendingAck struct {
 	log *queueLog
 }
 
-// poisonEvery is the share of values whose every delivery fails.
+// Every delivery of a value that is a multiple of poisonEvery fails.
 const poisonEvery = 16
 
 // receive records the deliveries of a span of offsets, whose records must be in batches. template has
@@ -95,7 +95,7 @@ func (k *queueWorker) workTime() (d time.Duration, renew bool) {
 	return time.Duration(k.random.Int64N(int64(limit))), renew
 }
 
-// decide returns the acknowledgement of a delivery. ok is false if the worker stays silent.
+// decide returns the acknowledgement for a delivery. ok is false if the worker sends none.
 func (k *queueWorker) decide(d *oracle.Delivery) (t queues.AckType, delay time.Duration, ok bool) {
 	native := d.Lock != 0
 	switch draw := k.random.IntN(100); {

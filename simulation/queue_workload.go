@@ -49,13 +49,13 @@ const (
 	briefQueue
 )
 
-// simulatedQueue is a queue's name, with what its clients have asked for.
+// simulatedQueue is the clients' view of a queue: its name and requested settings.
 type simulatedQueue struct {
 	name      string
 	role      queueRole
 	topics    []*Topic
 	requested queueSettings
-	settings  []*oracle.QueueSettings // all that were asked for
+	settings  []*oracle.QueueSettings // all that were ever requested
 	releases  []*oracle.QueueRelease
 	ids       map[id.TopicID]queues.ID // in the last request of any gateway
 	paused    bool                     // workers take no records
@@ -110,7 +110,7 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 	w := x.world
 	s := w.operator.catalog()
 	if s == nil || s.Level < catalog.Queues {
-		// No broker of an earlier release may meet anything that this request causes.
+		// This request must not produce data that a broker of an earlier release cannot read.
 		req := &protocol.AcquireRequest{Queue: "premature", Topics: []string{jobsTopic}, MaxRecords: 1}
 		x.admin.client.Call(req, x.timeout(), func(protocol.Message, error) {
 			x.after(400*time.Millisecond, func() { x.awaitLevel(waited || s != nil) })

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// memory is a directory on a file system in memory.
-const memory = "/dev/shm"
+// memoryDirectory is a directory on an in-memory file system.
+const memoryDirectory = "/dev/shm"
 
 // rootPattern is the prefix of a run's directory. It identifies what killed runs have left.
 const rootPattern = "troupe-sim-"
@@ -16,8 +16,8 @@ const rootPattern = "troupe-sim-"
 // paths, and all messages that contain one, are the same in every run. leave changes back and
 // removes it.
 func enterRoot() (leave func(), err error) {
-	within := memory
-	if info, err := os.Stat(memory); err != nil || !info.IsDir() {
+	within := memoryDirectory
+	if info, err := os.Stat(memoryDirectory); err != nil || !info.IsDir() {
 		within = os.TempDir()
 	}
 	back, err := os.Getwd()

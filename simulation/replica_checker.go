@@ -18,7 +18,7 @@ import (
 type ReplicaChecker struct {
 	world    *World
 	groups   map[id.Partition]*group
-	replicas map[id.Replica]*replicaPromises
+	replicas map[id.Replica]*replicaRecord
 	// deposed counts, for each node, how often one of its leaders was succeeded.
 	deposed map[id.Node]int
 }
@@ -32,15 +32,15 @@ type group struct {
 	appending map[attempt]time.Duration
 	// committed has the term of each entry that any replica has applied, from entry 1 on, or 0 if
 	// it is unknown.
-	committed []id.Term
-	next      id.Offset    // the offset after the last committed batch; -1 if unknown
-	time      id.Timestamp // of the newest committed entry that has a timestamp
-	sequences map[sequence]id.Index
-	written   []written  // the committed idempotent batches and producer expiries
-	gaps      bool       // some committed entries are unknown
-	replicas  int        // the number of replicas ever created
-	judged    id.Index   // at least this many committed entries are below the last log start that was checked
-	leader    id.Replica // the most recently elected replica
+	committed   []id.Term
+	next        id.Offset    // the offset after the last committed batch; -1 if unknown
+	time        id.Timestamp // of the newest committed entry that has a timestamp
+	sequences   map[sequence]id.Index
+	written     []written  // the committed idempotent batches and producer expiries
+	gaps        bool       // some committed entries are unknown
+	replicas    int        // the number of replicas ever created
+	agesChecked id.Index   // at least this many committed entries are below the last log start that was checked
+	leader      id.Replica // the most recently elected replica
 	// voters is the number of voters of the newest ready leader. prevVoters is the number before
 	// the time changed.
 	voters, prevVoters int
@@ -50,9 +50,10 @@ type group struct {
 	inheriting bool
 	// sealed is set once the voters from before the last change are no longer needed.
 	sealed bool
-	// fewest is the lowest replication factor that was requested recently, at the time since, or 0.
-	fewest int
-	since  time.Duration
+	// minReplicas is the lowest replication factor that was requested recently, at the time since,
+	// or 0.
+	minReplicas int
+	since       time.Duration
 }
 
 // entryKey identifies a Raft entry. Two logs that hold the same key are identical up to it.
@@ -83,8 +84,8 @@ type sequence struct {
 	first    int32
 }
 
-// replicaPromises is the state that a replica must not lose.
-type replicaPromises struct {
+// replicaRecord is the state that a replica must not lose.
+type replicaRecord struct {
 	partition id.Partition
 	node      id.Node
 	durable   partitions.HardState // as of the last sync; no crash may roll it back
@@ -94,7 +95,7 @@ type replicaPromises struct {
 }
 
 func newReplicaChecker(w *World) *ReplicaChecker {
-	return &ReplicaChecker{world: w, groups: map[id.Partition]*group{}, replicas: map[id.Replica]*replicaPromises{}, deposed: map[id.Node]int{}}
+	return &ReplicaChecker{world: w, groups: map[id.Partition]*group{}, replicas: map[id.Replica]*replicaRecord{}, deposed: map[id.Node]int{}}
 }
 
 func (l *ReplicaChecker) group(p id.Partition) *group {
@@ -112,7 +113,7 @@ func (l *ReplicaChecker) group(p id.Partition) *group {
 func (l *ReplicaChecker) created(p id.Partition, r id.Replica, node id.Node) {
 	c := l.replicas[r]
 	if c == nil {
-		l.replicas[r] = &replicaPromises{partition: p, node: node}
+		l.replicas[r] = &replicaRecord{partition: p, node: node}
 		l.group(p).replicas++
 		return
 	}
@@ -170,7 +171,7 @@ func (l *ReplicaChecker) synced(r id.Replica, s partitions.HardState, last entry
 	}
 }
 
-// replacing releases a log from keeping the entries that writes replace.
+// replacing records that a log no longer has to keep the entries that writes replace.
 func (l *ReplicaChecker) replacing(log *recordedLog, writes []partitions.Write) {
 	c := l.replicas[log.replica]
 	if c == nil {
@@ -224,7 +225,7 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 			sum.header, _ = batch.ParseHeader(e.Payload)
 			sum.batch = true
 			if p == catalog.Partition() {
-				l.commanded(e.Payload)
+				l.recordCommands(e.Payload)
 			}
 		}
 		if e.Type == partitions.EntryExpiry {
@@ -255,24 +256,24 @@ func (l *ReplicaChecker) durable(p id.Partition, i id.Index, term id.Term) {
 	}
 }
 
-// narrowed records a requested replication factor.
-func (l *ReplicaChecker) narrowed(p id.Partition, replicas int) {
+// recordReplicationFactor records a requested replication factor.
+func (l *ReplicaChecker) recordReplicationFactor(p id.Partition, replicas int) {
 	g, now := l.group(p), l.world.scheduler.Now()
-	if g.fewest == 0 || replicas <= g.fewest || now > g.since+commandTime {
-		g.fewest, g.since = replicas, now
+	if g.minReplicas == 0 || replicas <= g.minReplicas || now > g.since+commandTime {
+		g.minReplicas, g.since = replicas, now
 	}
 }
 
 // commandTime is longer than a catalog command can stay in flight before it is decided.
 const commandTime = 15 * time.Second
 
-// commanded records the replicas that the catalog commands in a batch remove.
-func (l *ReplicaChecker) commanded(b []byte) {
+// recordCommands records the replicas that the catalog commands in a batch remove.
+func (l *ReplicaChecker) recordCommands(b []byte) {
 	records, _ := batch.Decode(nil, b, 1<<20)
 	for _, record := range records {
 		if c, err := catalog.Decode(record.Value); err == nil {
 			if assign, ok := c.(catalog.Assign); ok {
-				l.narrowed(assign.Partition, len(assign.Nodes))
+				l.recordReplicationFactor(assign.Partition, len(assign.Nodes))
 				for _, r := range assign.Replace {
 					l.world.damageMap.writeOff(assign.Partition, r)
 				}

@@ -17,7 +17,7 @@ type checkerFixture struct {
 	logs map[id.Replica]*recordedLog
 }
 
-func newStory() *checkerFixture {
+func newCheckerFixture() *checkerFixture {
 	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
 	w.operator, w.compaction = &Operator{world: w}, newCompactionChecker(w)
 	s := &checkerFixture{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
@@ -62,7 +62,7 @@ func batched(index id.Index, term id.Term, base id.Offset, producer id.Producer,
 func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	tests := []struct {
 		name string
-		tell func(s *checkerFixture)
+		run  func(s *checkerFixture)
 		want string
 	}{
 		{"a whole reign", func(s *checkerFixture) {
@@ -141,8 +141,8 @@ func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newStory()
-			test.tell(s)
+			s := newCheckerFixture()
+			test.run(s)
 			got := ""
 			if v := s.world.broken; v != nil {
 				got = v.Invariant
@@ -155,13 +155,13 @@ func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	}
 }
 
-// A leader may die while it alone knows that a change of voters is over. Until the change is
+// A leader may die while only it knows that a change of voters is complete. Until the change is
 // sealed, the old voters may be asked for votes, so no replica may be damaged.
 func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
-	s := newStory()
+	s := newCheckerFixture()
 	s.world.scheduler = NewScheduler(Streams{}.Named("scheduler"), s.world.trace)
 	for _, step := range []struct {
-		stands       partitions.RaftStatus
+		status       partitions.RaftStatus
 		stableVoters int
 	}{
 		{partitions.RaftStatus{Voters: 1, Sealed: true}, 1},
@@ -170,10 +170,10 @@ func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 		{partitions.RaftStatus{Voters: 3}, 0},
 		{partitions.RaftStatus{Voters: 3, Sealed: true}, 3},
 	} {
-		s.recordVoters(somewhere, step.stands)
+		s.recordVoters(somewhere, step.status)
 		s.world.scheduler.Run(s.world.scheduler.Now()+settleTime, func() bool { return false })
-		if firm := s.stableVoters(somewhere); firm != step.stableVoters {
-			t.Errorf("%+v: %d voters are firm, want %d", step.stands, firm, step.stableVoters)
+		if got := s.stableVoters(somewhere); got != step.stableVoters {
+			t.Errorf("%+v: %d voters are firm, want %d", step.status, got, step.stableVoters)
 		}
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// keeps returns the requested retention of a partition's topic. It returns false for an internal
-// topic or one that no broker knows.
-func (w *World) keeps(p id.Partition) (requestedRetention, bool) {
+// retentionOf returns the requested retention of a partition's topic. It returns false for an
+// internal topic or one that no broker knows.
+func (w *World) retentionOf(p id.Partition) (requestedRetention, bool) {
 	for _, b := range w.cluster.brokers {
 		if b.node == nil || p.Topic < catalog.FirstUserTopic {
 			continue
@@ -26,9 +26,9 @@ func (w *World) keeps(p id.Partition) (requestedRetention, bool) {
 	return requestedRetention{}, false
 }
 
-// latest returns the highest time that any wall clock shows or has shown recently. A broker may
-// still act on an earlier reading.
-func (w *World) latest() id.Timestamp {
+// latestClock returns the highest time that any wall clock shows or has shown recently. A broker
+// may still act on an earlier reading.
+func (w *World) latestClock() id.Timestamp {
 	ahead := time.Duration(0)
 	for _, c := range w.wrongClocks {
 		if c.Until >= w.scheduler.Now()-settleTimeout {
@@ -53,7 +53,7 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	if before <= gone {
 		return
 	}
-	kept, known := w.keeps(g.partition)
+	kept, known := w.retentionOf(g.partition)
 	if !known {
 		return // the oracle reports records that are missing
 	}
@@ -61,7 +61,7 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	switch left := g.bytesFrom(before, e); {
 	case kept.bySize() && left >= kept.bytes:
 	case kept.byAge():
-		c.judgeAges(g, kept, gone, before)
+		c.checkAges(g, kept, gone, before)
 	case kept.bySize():
 		w.violate(oracle.NewViolation("deleted-too-much",
 			"%v has retention.bytes=%d, but was trimmed to offset %d, which leaves only %d bytes",
@@ -73,11 +73,11 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	w.history.Trims = append(w.history.Trims, &oracle.Trim{Partition: g.partition, Before: before, Invoked: w.scheduler.Now(), Completed: oracle.Never})
 }
 
-// judgeAges checks that retention by age may delete the batches from gone to before.
-func (c *ReplicaChecker) judgeAges(g *group, kept requestedRetention, gone, before id.Offset) {
-	w, latest := c.world, c.world.latest()
+// checkAges checks that retention by age may delete the batches from gone to before.
+func (c *ReplicaChecker) checkAges(g *group, kept requestedRetention, gone, before id.Offset) {
+	w, latest := c.world, c.world.latestClock()
 	grace := min(5*time.Minute, time.Duration(kept.millis)*time.Millisecond)
-	for i := g.judged; i < id.Index(len(g.committed)); i++ {
+	for i := g.agesChecked; i < id.Index(len(g.committed)); i++ {
 		batch := g.entries[entryKey{i + 1, g.committed[i]}]
 		if !batch.batch {
 			continue
@@ -85,26 +85,26 @@ func (c *ReplicaChecker) judgeAges(g *group, kept requestedRetention, gone, befo
 		if batch.header.BaseOffset >= before {
 			break
 		}
-		young, remains := w.compaction.newestRemaining(g.partition, &batch.header, before)
+		newest, remains := w.compaction.newestRemaining(g.partition, &batch.header, before)
 		switch age := w.scheduler.Now() - batch.appended; {
 		case batch.header.NextOffset() <= gone || !remains:
-		case latest-young <= id.Timestamp(kept.millis):
+		case latest-newest <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young",
 				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d had not expired: "+
 					"its timestamp is %v and the most advanced broker clock had reached only %v "+
 					"(both measured from the start of the run)",
-				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
+				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(newest), sinceEpoch(latest)))
 		case age < grace:
 			w.violate(oracle.NewViolation("deleted-unread",
 				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d was appended only %v ago",
 				g.partition, kept.millis, before, batch.header.BaseOffset, age))
 		}
-		g.judged = i
+		g.agesChecked = i
 	}
 }
 
-// bytesFrom returns the size of the payloads that stay in front of an entry if the log begins at
-// start, or math.MaxInt64 if not all of them are known. Queue entries do not count.
+// bytesFrom returns the total payload size from offset start up to entry e, or math.MaxInt64 if not
+// all of those entries are known. Queue entries do not count.
 func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 	for key := (entryKey{e.Index, e.Term}); ; {
 		sum, known := g.entries[key]
@@ -121,14 +121,14 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 	}
 }
 
-// bounded reports whether every partition is within its retention limits: its first batch has not
+// withinRetention reports whether every partition is within its retention limits: its first batch has not
 // expired, and its leader's files fit the size limit, allowing for a segment and the checkpoints.
 // The age is not checked after a large clock jump, because a leader trusts such a jump, or its
 // correction, only minutes later.
-func (w *World) bounded() bool {
+func (w *World) withinRetention() bool {
 	jumped := slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
 	for _, p := range w.livePartitions() {
-		kept, known := w.keeps(p)
+		kept, known := w.retentionOf(p)
 		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.unhealthy(p) > 0 {
 			continue
 		}

@@ -11,16 +11,17 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// requestedRetention is the retention that a client asks for. The checks use it, not what brokers made
-// of it, so they also find settings that are lost or rewritten on their way.
+// requestedRetention is the retention that a client requests. The checks use it instead of the
+// settings that brokers store, so they also detect settings that were lost or rewritten on the way.
 type requestedRetention struct {
-	policy        string // "": not named
+	policy        string // "": not set
 	millis, bytes int64  // -1: no limit
-	// viaKafka: the topic is created without retention, which is then set through the Kafka port.
+	// viaKafka is set if the topic is created without retention, which is then set through the
+	// Kafka port.
 	viaKafka bool
 }
 
-// requestedRetention returns what clients ask for whenever they create a topic of the given name.
+// requestedRetention returns what clients request whenever they create a topic of the given name.
 func (w *World) requestedRetention(topic string) requestedRetention {
 	a := requestedRetention{millis: -1, bytes: -1}
 	compaction := w.requestedCompaction(topic)

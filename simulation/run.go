@@ -125,15 +125,15 @@ func newWorld(c Config) *World {
 	streams := Streams{c.Seed}
 	w := &World{
 		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
-		deleted: map[id.Partition]bool{}, owners: map[owners]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
+		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
 		requested: map[string]requestedCompaction{}, keyed: map[oracle.Value]batch.Record{},
 	}
 	w.options.Nodes = drawNodes(streams.Named("nodes"))
 	if c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
 	}
-	talk := streams.Named("kafka's clients")
-	w.options.KafkaProducers, w.options.KafkaConsumers = talk.IntN(3), talk.IntN(2)
+	kafkaClients := streams.Named("kafka's clients")
+	w.options.KafkaProducers, w.options.KafkaConsumers = kafkaClients.IntN(3), kafkaClients.IntN(2)
 	w.options.UncommittedBytes = drawUncommittedBytes(streams.Named("overload"))
 	w.options.Members, w.options.Groups = drawMembers(streams.Named("consumer groups"))
 	w.options.Late = drawLate(streams.Named("late"), w.options.Nodes)
@@ -231,7 +231,7 @@ func (w *World) settle(admin *Admin) {
 	admin.Check()
 	if !w.reach("read", func() bool { return admin.checked && reader.settled() && kafka.settled() }) ||
 		!w.reach("groups", func() bool { return w.groupsSettled(reader) }) || !w.reach("level", w.caughtUp) ||
-		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.bounded) || !w.reach("users and ACLs",
+		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.withinRetention) || !w.reach("users and ACLs",
 		w.security.everywhere) {
 		return
 	}
@@ -239,11 +239,11 @@ func (w *World) settle(admin *Admin) {
 	if !w.reach("deletion of users and ACLs", func() bool { return w.security.tested }) {
 		return
 	}
-	w.violate(w.judge(true))
+	w.violate(w.checkHistory(true))
 	w.expireProducers(admin)
 }
 
-func (w *World) judge(complete bool) *oracle.Violation {
+func (w *World) checkHistory(complete bool) *oracle.Violation {
 	o := oracle.New(&w.history, w.deleted)
 	o.Harmed, o.Clocks = w.damageMap.excuses(), &oracle.Clocks{Start: epoch, Wrong: w.wrongClocks}
 	return o.Judge(complete)
@@ -258,9 +258,9 @@ func (w *World) reach(phase string, settled func() bool) bool {
 	w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || settled() })
 	if !w.over() && !settled() {
 		// An earlier violation may be the cause.
-		w.violate(w.judge(false))
+		w.violate(w.checkHistory(false))
 		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v (%s): %s",
-			phase, settleTimeout, w.recently(), w.describe()))
+			phase, settleTimeout, w.describeInjection(), w.describe()))
 	}
 	return !w.over()
 }
@@ -279,8 +279,8 @@ func (w *World) describe() string {
 	return s
 }
 
-// recently describes whether faults were injected during the phase.
-func (w *World) recently() string {
+// describeInjection returns a phrase that says whether faults were injected during the phase.
+func (w *World) describeInjection() string {
 	if w.injecting {
 		return "with faults injected from the start"
 	}

@@ -171,7 +171,7 @@ func TestSetDemandsWhatCanHappen(t *testing.T) {
 		}
 		r.Marks[MarkDamageRead] = 0
 		var s Set
-		for range enough {
+		for range minCoverageRuns {
 			s.Add(r)
 		}
 		if err := s.Err(); (err != nil) != demanded {
@@ -191,7 +191,7 @@ func TestSetDemandsEveryFault(t *testing.T) {
 	}
 	lacking := &Report{Marks: whole.Marks, Faults: whole.Faults}
 	lacking.Faults[FaultTornPage] = 0
-	for range enough - 1 {
+	for range minCoverageRuns - 1 {
 		s.Add(lacking)
 	}
 	if err := s.Err(); err != nil {

@@ -37,7 +37,7 @@ func (w *words) producing() (action, error) {
 			producer.client.home = at[0]
 		}
 		until := p.world.scheduler.Now() + lasts
-		producer.ready(func() { producer.pour(p.streams(producer, to), every, until) })
+		producer.ready(func() { producer.produceEvery(p.streams(producer, to), every, until) })
 		return nil
 	}, err
 }
@@ -90,8 +90,8 @@ func (w *words) trimming() (action, error) {
 	}, err
 }
 
-// pour sends a batch to each of the streams periodically.
-func (p *Producer) pour(to []*stream, every, until time.Duration) {
+// produceEvery sends a batch to each of the streams periodically.
+func (p *Producer) produceEvery(to []*stream, every, until time.Duration) {
 	if !p.world.load || p.world.scheduler.Now() > until {
 		return
 	}
@@ -100,7 +100,7 @@ func (p *Producer) pour(to []*stream, every, until time.Duration) {
 			s.send()
 		}
 	}
-	p.world.scheduler.At(p.client.instance, every, func() { p.pour(to, every, until) })
+	p.world.scheduler.At(p.client.instance, every, func() { p.produceEvery(to, every, until) })
 }
 
 // follow reads partitions from their start, and then follows their tail.

@@ -35,7 +35,7 @@ func (w *words) compactedTopic() (string, error) {
 	return name, nil
 }
 
-// restoring starts a client that reads a topic into a table, again and again.
+// restoring parses a line that starts a client that repeatedly reads a topic into a table.
 func (w *words) restoring() (action, error) {
 	name, err := w.compactedTopic()
 	return func(p *script) error {
@@ -46,7 +46,8 @@ func (w *words) restoring() (action, error) {
 	}, err
 }
 
-// switching turns compaction on or off, and waits until a broker has acknowledged that.
+// switching parses a line that turns compaction on or off, and waits until a broker has
+// acknowledged that.
 func (w *words) switching() (action, error) {
 	name, err := w.compactedTopic()
 	on := w.word(policyCompact)
@@ -59,7 +60,7 @@ func (w *words) switching() (action, error) {
 	}, err
 }
 
-// retry repeats an attempt until it succeeds. An attempt need not ever end.
+// retry repeats an attempt until it succeeds. An attempt may never complete.
 func (p *script) retry(what string, attempt func(done func(ok bool))) error {
 	succeeded := false
 	for range scenarioTimeout / time.Second {
@@ -71,8 +72,8 @@ func (p *script) retry(what string, attempt func(done func(ok bool))) error {
 	return fmt.Errorf("cannot %s: %s", what, p.world.describe())
 }
 
-// recovering continues a partition that has lost its majority from the replica on one broker. That
-// replica must have every committed entry, so that all invariants still apply.
+// recovering parses a line that recovers a partition that has lost its majority, from the replica
+// on one broker. That replica must have every committed entry, so that all invariants still apply.
 func (w *words) recovering() (action, error) {
 	where, err := w.one()
 	if err != nil {
@@ -100,15 +101,15 @@ func (w *words) recovering() (action, error) {
 	}, err
 }
 
-// recovering prepares for an heir that copies the survivor's log and then adds entries of its own.
-// It reports whether the survivor has all committed entries.
+// recovering prepares for a new replica that copies the survivor's log and then adds entries of its
+// own. It reports whether the survivor has all committed entries.
 func (l *ReplicaChecker) recovering(survivor *recordedLog) bool {
 	g, last := l.group(survivor.partition), survivor.first+id.Index(len(survivor.terms))-1
 	if last < id.Index(len(g.committed)) {
 		return false
 	}
 	g.inheriting = true
-	// The heir replaces configuration entries by empty ones.
+	// The new replica replaces configuration entries with empty ones.
 	maps.DeleteFunc(g.entries, func(key entryKey, e entrySum) bool {
 		return key.index > last || e.kind == partitions.EntryConfiguration
 	})

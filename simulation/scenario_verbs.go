@@ -42,9 +42,9 @@ var verbs = map[string]verb{
 	"assign":       {"assign TOPIC[/PARTITION] BROKER[,BROKER]", (*words).assigning},
 	"recover":      {"recover TOPIC[/PARTITION] from BROKER", (*words).recovering},
 
-	"clock": {"clock BROKER (ahead|behind) DURATION", (*words).misdating},
+	"clock": {"clock BROKER (ahead|behind) DURATION", (*words).settingClock},
 
-	"partition": {"partition (BROKER[,BROKER]|rest) (from|to) (BROKER[,BROKER]|rest)", (*words).parting},
+	"partition": {"partition (BROKER[,BROKER]|rest) (from|to) (BROKER[,BROKER]|rest)", (*words).partitioning},
 	"heal":      {"heal", func(*words) (action, error) { return (*script).heal, nil }},
 	"fill":      {"fill (BROKER[,BROKER]|all) [partly]", (*words).filling},
 	"free":      {"free (BROKER[,BROKER]|all)", each((*script).free)},
@@ -100,8 +100,8 @@ func (w *words) naming() (action, error) {
 	}, err
 }
 
-// misdating parses a line that sets a broker's clock offset. An offset of 0s corrects the clock.
-func (w *words) misdating() (action, error) {
+// settingClock parses a line that sets a broker's clock offset. An offset of 0s corrects the clock.
+func (w *words) settingClock() (action, error) {
 	selector, err := w.broker()
 	if err != nil {
 		return nil, err
@@ -124,9 +124,9 @@ func (w *words) misdating() (action, error) {
 	}, err
 }
 
-// parting parses a network partition: in both directions, or only from the first side to the
+// partitioning parses a network partition: in both directions, or only from the first side to the
 // second.
-func (w *words) parting() (action, error) {
+func (w *words) partitioning() (action, error) {
 	these, err := w.side()
 	if err != nil {
 		return nil, err

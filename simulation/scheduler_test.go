@@ -82,7 +82,7 @@ func (c echoActor) Receive(context actor.Context) {
 	}
 }
 
-func chat(seed uint64) (uint64, []int) {
+func runEchoActors(seed uint64) (uint64, []int) {
 	trace := NewTrace(nil)
 	s, instance := NewScheduler(Streams{seed}.Named("scheduler"), trace), &Life{}
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
@@ -103,8 +103,8 @@ func chat(seed uint64) (uint64, []int) {
 func TestActorsRunInTheSameOrderForTheSameSeed(t *testing.T) {
 	hashes := map[uint64]bool{}
 	for seed := range uint64(10) {
-		first, log := chat(seed)
-		second, again := chat(seed)
+		first, log := runEchoActors(seed)
+		second, again := runEchoActors(seed)
 		if diff := cmp.Diff(log, again); diff != "" || first != second {
 			t.Fatalf("seed %d: hashes %x and %x, messages (-first +second):\n%s", seed, first, second, diff)
 		}

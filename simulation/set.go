@@ -26,9 +26,9 @@ type Set struct {
 	Chosen        bool // some run had faults or operations disabled
 }
 
-// enough is the number of runs after which a fault or mark that never happened counts as a defect
-// of the simulator.
-const enough = 500
+// minCoverageRuns is the number of runs after which a fault or mark that never happened counts as a
+// defect of the simulator.
+const minCoverageRuns = 500
 
 // Add adds a run to the set.
 func (s *Set) Add(r *Report) {
@@ -68,7 +68,7 @@ func (s *Set) Err() error {
 		return fmt.Errorf("%d of %d runs violated an invariant; seed %d: %w\nreplay: %s",
 			len(s.Failed), s.Runs, first.Seed, first.Violation, first.Replay())
 	}
-	if s.Runs < enough || s.Chosen {
+	if s.Runs < minCoverageRuns || s.Chosen {
 		return nil
 	}
 	faults, marks := s.Faults.Missing(s.Several), s.Marks.Missing(s.Several, s.Single, s.Compacted > 0)
@@ -78,7 +78,7 @@ func (s *Set) Err() error {
 	if s.Queued == 0 {
 		marks = slices.DeleteFunc(marks, Mark.queued)
 	}
-	if s.Journaled < enough {
+	if s.Journaled < minCoverageRuns {
 		marks = slices.DeleteFunc(marks, Mark.journaled)
 	}
 	if len(faults) > 0 {

@@ -110,7 +110,7 @@ func (s *stream) transmit(b *sending) {
 	}
 	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		b.flying = false
-		s.result(b, result, err)
+		s.handleResult(b, result, err)
 	})
 }
 
@@ -146,7 +146,7 @@ func (p *Producer) acks() protocol.Acks {
 }
 
 // handleResult handles the result of one attempt.
-func (s *stream) result(b *sending, result *protocol.ProducedPartition, err error) {
+func (s *stream) handleResult(b *sending, result *protocol.ProducedPartition, err error) {
 	marks := &s.producer.world.marks
 	switch {
 	case err == nil:
@@ -174,8 +174,8 @@ func (s *stream) result(b *sending, result *protocol.ProducedPartition, err erro
 
 func (s *stream) handleError(b *sending, term id.Term, err error) {
 	b.maybe = b.maybe || outcomeOf(err) == protocol.Unknown
-	if !s.keylessRefused(b, err) {
-		s.producer.world.handleError(b.Partition, s.topic, err)
+	if !s.keylessRejected(b, err) {
+		s.producer.world.checkPartitionError(b.Partition, s.topic, err)
 	}
 	s.producer.client.moveOn()
 	s.checkSequence(b, err)

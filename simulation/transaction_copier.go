@@ -145,15 +145,15 @@ func (c *copier) commitOffset(s *producerSession, t *transaction, p *position) {
 		TransactionalID: s.id, Producer: s.writer.Producer, ProducerEpoch: s.writer.Epoch,
 		Offsets: []protocol.OffsetCommit{{Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.number, Offset: p.next}},
 	}
-	s.retry(t, func(answered func(error)) {
+	s.retry(t, func(finished func(error)) {
 		s.call(req, func(m protocol.Message, err error) {
 			if err == nil {
-				if refused := m.(*protocol.CommitOffsetsResponse).Offsets[0].Err; refused != nil {
-					err = refused
+				if rejection := m.(*protocol.CommitOffsetsResponse).Offsets[0].Err; rejection != nil {
+					err = rejection
 				}
 			}
 			s.needsEpoch = s.needsEpoch || err != nil && s.writing == t
-			answered(err)
+			finished(err)
 		})
 	}, func() {
 		t.hasOffsets = true

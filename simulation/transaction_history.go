@@ -62,8 +62,9 @@ func (t *transaction) observe(o outcome, witness string) *oracle.Violation {
 }
 
 // transactionLog is the reference model of one partition's transactions. It follows Kafka's rule
-// that a marker ends all earlier batches of its producer, and shares no code with the replica. It
-// passes a batch on to the keyedHistory once it is stable, so that holds only committed records.
+// that a marker ends all earlier batches of its producer, and shares no code with the replica. A
+// batch is added to the keyedHistory only once it is stable, so the history holds only committed
+// records.
 type transactionLog struct {
 	end      id.Offset
 	unstable []*loggedBatch // from the first batch of the oldest open transaction
@@ -211,8 +212,9 @@ func (x *transactionWorkload) history(p id.Partition) *keyedHistory {
 	return nil
 }
 
-// checkWrites checks, at rest, that the logs have every acknowledged batch at its offset. Clients
-// commit only after all batches were acknowledged, so committed transactions are complete.
+// checkWrites checks, at the end of the run, that the logs have every acknowledged batch at its
+// offset. Clients commit only after all batches were acknowledged, so committed transactions are
+// complete.
 func (x *transactionWorkload) checkWrites() *oracle.Violation {
 	for _, b := range x.sent {
 		if !b.acked || b.topic.Deleted || x.world.damageMap.sole(b.partition) != nil {

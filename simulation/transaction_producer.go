@@ -283,20 +283,20 @@ func (s *producerSession) writeInOrder(t *transaction, left []*sentBatch, done f
 
 // enlist adds the partition of a batch to the transaction, or for nil that of the copying group.
 func (s *producerSession) enlist(t *transaction, b *sentBatch, done func()) {
-	s.retry(t, func(answered func(error)) {
+	s.retry(t, func(finished func(error)) {
 		s.client.kafka.enlist(s.id, s.writer, b, s.workload.timeout(), func(err error) {
 			s.check("AddPartitionsToTxn", err)
-			answered(err)
+			finished(err)
 		})
 		s.abandonConnection()
 	}, done)
 }
 
 func (s *producerSession) produce(t *transaction, b *sentBatch, done func()) {
-	s.retry(t, func(answered func(error)) {
+	s.retry(t, func(finished func(error)) {
 		s.workload.produce(s.client, s.id, b, func(err error) {
 			s.check("Produce", err)
-			answered(err)
+			finished(err)
 		})
 		s.abandonConnection()
 	}, done)
@@ -362,8 +362,8 @@ func (s *producerSession) resume(t *transaction, restarts int) {
 	})
 }
 
-// end repeats a decision until it gets a final response, which is nil for an error. maybe reports
-// whether an earlier request may have taken effect.
+// end retries a commit or abort until it gets a final response, which is nil for an error. maybe is
+// set if an earlier request may have taken effect.
 func (s *producerSession) end(t *transaction, commit, maybe bool, done func(*protocol.EndTransactionResponse)) {
 	w := s.world
 	if n := s.successor; !t.commitSent && n != nil && n.writer != transactions.NoWriter {

@@ -131,7 +131,7 @@ func (r *committedReader) fetch(p *position, wait int32, done func(*protocol.Fet
 			w.violate(h.checkCommittedRead(r.client.name, p.next, next, records))
 		}
 		if resp.Err != nil {
-			w.handleError(p.partition(), p.topic, resp.Err)
+			w.checkPartitionError(p.partition(), p.topic, resp.Err)
 			r.client.moveOn()
 			if errors.Is(resp.Err, protocol.CodeOffsetOutOfRange) {
 				p.next = max(p.next, resp.Err.Details.LogStart)

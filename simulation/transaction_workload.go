@@ -100,8 +100,8 @@ func (x *transactionWorkload) start() {
 
 // pick returns a random partition of a topic that is not deleted.
 func (x *transactionWorkload) pick(r *rand.Rand) (*Topic, int32) {
-	living := slices.DeleteFunc(slices.Clone(x.topics), func(t *Topic) bool { return t.Deleted })
-	t := living[r.IntN(len(living))]
+	live := slices.DeleteFunc(slices.Clone(x.topics), func(t *Topic) bool { return t.Deleted })
+	t := live[r.IntN(len(live))]
 	return t, r.Int32N(t.Partitions)
 }
 
@@ -141,7 +141,7 @@ func (x *transactionWorkload) produce(c *Client, transactionalID string, b *sent
 		if err == nil || outcomeOf(err) == protocol.Done {
 			b.acked, err = true, nil
 		} else {
-			x.world.handleError(b.partition, b.topic, err)
+			x.world.checkPartitionError(b.partition, b.topic, err)
 		}
 		done(err)
 	})
@@ -234,7 +234,7 @@ func (x *transactionWorkload) partitions() (all []*position) {
 	return all
 }
 
-// excused reports whether the only replica of a partition was damaged. Such a partition may refuse
+// excused reports whether the only replica of a partition was damaged. Such a partition may reject
 // markers until an operator repairs it, so transactions need not finish.
 func (x *transactionWorkload) excused() bool {
 	return slices.ContainsFunc(x.partitions(), func(p *position) bool {

@@ -75,7 +75,7 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 				return
 			}
 		}
-		w.handleError(trim.Partition, topic, err)
+		w.checkPartitionError(trim.Partition, topic, err)
 		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.unsettled() && !w.damageMap.sole(trim.Partition).Excuses() {
 			w.violate(oracle.NewViolation("watermark-fell",
 				"%s/%d had already reached offset %d, but trimming to that offset failed: %v", topic.Name, number,

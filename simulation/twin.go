@@ -303,7 +303,7 @@ func (t *Twin) SaveCheckpoint(c *partitions.Checkpoint) error {
 	if !slices.Contains(t.checkpoints, c.Index) {
 		t.checkpoints = append(t.checkpoints, c.Index)
 	}
-	return t.thin()
+	return t.pruneCheckpoints()
 }
 
 // writeCheckpoint writes a checkpoint to its own file. If the disk is full, the log is unchanged.

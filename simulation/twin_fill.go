@@ -10,7 +10,7 @@ import (
 
 // Holes implements partitions.Log. wal.SegmentRepair decides what is missing.
 func (t *Twin) Holes() ([]partitions.Hole, error) {
-	if err := t.healable(); err != nil {
+	if err := t.repairable(); err != nil {
 		return nil, err
 	}
 	var holes []partitions.Hole
@@ -36,7 +36,7 @@ func (t *Twin) Holes() ([]partitions.Hole, error) {
 	return holes, nil
 }
 
-func (t *Twin) healable() error {
+func (t *Twin) repairable() error {
 	switch d := t.recovered.Damage; {
 	case t.closed:
 		return partitions.ErrClosed
@@ -66,7 +66,7 @@ func (t *Twin) examine(index id.Index) (*wal.SegmentRepair, error) {
 
 // Fill implements partitions.Log.
 func (t *Twin) Fill(entries []partitions.Entry) error {
-	if err := t.healable(); err != nil {
+	if err := t.repairable(); err != nil {
 		return err
 	}
 	if t.poison != nil {

@@ -63,7 +63,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 		real, err := wal.OpenDirectory(path, wal.Options{SegmentBytes: 2048, Random: rand.New(rand.NewPCG(1, seed))})
 		must(t, err)
 		twin := w.boot(t, random, 0, 0)
-		s := newScribe(random)
+		s := newLogWriter(random)
 		disks := [2]actors.Disk{real, twin}
 		for _, d := range disks {
 			must(t, d.Create(twinPartition, twinReplica, s.origin, s.state))
@@ -164,7 +164,8 @@ func fillBoth(t *testing.T, s *logWriter, disks [2]actors.Disk) bool {
 	return true
 }
 
-// TestTwinFillStopped stops filling at every storage step, by a kill, a power loss or an error; the rest is filled later.
+// TestTwinFillStopped interrupts a repair at every storage step, by a kill, a power loss or an
+// error, and then checks that it can be completed.
 func TestTwinFillStopped(t *testing.T) {
 	w := twinWorld(7, 2048)
 	for seed := range seeds() {
@@ -199,12 +200,12 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	var at stop
 	d := w.bootStopping(t, random, &at)
 	log, err = d.Open(twinPartition, twinReplica)
-	if _, unhealable := fillable(log, err); unhealable {
+	if _, unrepairable := fillable(log, err); unrepairable {
 		return false
 	}
 	at = stop{left: step, dies: mode != 2}
 	err = s.fill(log)
-	if !at.recordGroupOffset() {
+	if !at.happened() {
 		must(t, err)
 		return false
 	}
@@ -234,7 +235,7 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 }
 
 // fillable returns the holes of an opened log, and reports whether it is beyond repair.
-func fillable(log partitions.Log, err error) (holes []partitions.Hole, unhealable bool) {
+func fillable(log partitions.Log, err error) (holes []partitions.Hole, unrepairable bool) {
 	if err == nil {
 		holes, err = log.Holes()
 	}

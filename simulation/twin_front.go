@@ -59,7 +59,7 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 		return t.poisoned(err)
 	}
 	t.disk.world.marks.count(MarkFrontDropped)
-	return t.thin()
+	return t.pruneCheckpoints()
 }
 
 // Rest implements partitions.Log. If the last segment exceeds 64 KiB, it starts a new one.
@@ -103,8 +103,8 @@ func (t *Twin) unlinkFront(firsts []id.Index) error {
 	return t.device.syncDirectory(t.directory)
 }
 
-// thin removes all checkpoints except the base and the newest.
-func (t *Twin) thin() error {
+// pruneCheckpoints removes all checkpoints except the base and the newest.
+func (t *Twin) pruneCheckpoints() error {
 	for len(t.bases) > 1 {
 		if err := t.device.unlink(t.file(baseFile(t.bases[0]))); err != nil {
 			return t.poisoned(err)
@@ -134,7 +134,7 @@ func (t *Twin) finishDrop(leftovers []id.Index) error {
 	if err := t.unlinkFront(leftovers); err != nil {
 		return err
 	}
-	return t.thin()
+	return t.pruneCheckpoints()
 }
 
 // trimmed returns the error for an offset below the start of the log.

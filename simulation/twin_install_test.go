@@ -9,13 +9,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// stop is a storage step at which the broker dies, or which fails.
+// stop specifies a storage step at which the broker crashes or, unless dies is set, which fails.
 type stop struct {
 	left int // steps until it happens; 0: never
 	dies bool
 }
 
-func (s *stop) recordGroupOffset() bool { return s.left <= 0 }
+func (s *stop) happened() bool { return s.left <= 0 }
 
 // bootStopping opens a new instance of the disk that is interrupted as at specifies. at may be
 // changed later.
@@ -79,7 +79,7 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 		s.resume(t, log)
 		at = stop{left: step, dies: mode < 8 && mode&1 == 0}
 		err = s.installAt(t, log, kind)
-		if !at.recordGroupOffset() {
+		if !at.happened() {
 			must(t, err)
 			return false
 		}
@@ -101,7 +101,7 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 			s.resume(t, log)
 			return true // recovery has fewer steps, so all have been tried
 		}
-		if !at.recordGroupOffset() {
+		if !at.happened() {
 			t.Fatalf("%s, mode %d, step %d, then %d: %v", kind, mode, step, second, w.broken)
 		}
 		w.cluster.brokers[0].volume.PowerLoss(random, w.plan, "broker-a")
@@ -123,7 +123,7 @@ func installStopped(t *testing.T, w *World, kind string, mode, step int) bool {
 func prepared(t *testing.T, w *World, random *rand.Rand, kind string) *logWriter {
 	t.Helper()
 	d := w.boot(t, random, 0, 0)
-	s := newScribe(random)
+	s := newLogWriter(random)
 	if kind == "empty" {
 		s = &logWriter{random: random}
 	}
@@ -148,5 +148,5 @@ func (s *logWriter) installAt(t *testing.T, log partitions.Log, kind string) err
 	if kind == "within" {
 		index = 2 + id.Index(s.random.IntN(10))
 	}
-	return s.installBehind(t, log, index)
+	return s.installSnapshot(t, log, index)
 }

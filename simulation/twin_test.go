@@ -66,7 +66,7 @@ type logWriter struct {
 	written []partitions.Entry // from entry 2 on; those at or below origin are not in the log
 	state   partitions.HardState
 	write   uint64
-	// durable is what was there when a Sync last returned.
+	// durable is the last index when a Sync last returned, and durableState the hard state then.
 	durable      id.Index
 	durableState partitions.HardState
 	checkpoint   id.Index
@@ -79,7 +79,7 @@ type logWriter struct {
 	before *logWriter
 }
 
-func newScribe(random *rand.Rand) *logWriter {
+func newLogWriter(random *rand.Rand) *logWriter {
 	c, state := initialState()
 	return &logWriter{
 		random: random, state: state, durable: c.Index, durableState: state, checkpoint: c.Index, base: c.Index, dropping: c.Index, origin: &c,
@@ -195,10 +195,10 @@ func (s *logWriter) install(t *testing.T, log partitions.Log) error {
 	if chance(s.random, 50) {
 		index = s.last()
 	}
-	return s.installBehind(t, log, index+1+id.Index(s.random.IntN(20)))
+	return s.installSnapshot(t, log, index+1+id.Index(s.random.IntN(20)))
 }
 
-func (s *logWriter) installBehind(t *testing.T, log partitions.Log, index id.Index) error {
+func (s *logWriter) installSnapshot(t *testing.T, log partitions.Log, index id.Index) error {
 	before := *s
 	c, _ := initialState()
 	c.Index, c.NextOffset = index, s.end()+id.Offset(s.random.IntN(30))
@@ -303,7 +303,7 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 		w := twinWorld(seed, 1<<between(random, 11, 15))
 		c, state := initialState()
 		d := w.boot(t, random, 0, 0)
-		s := newScribe(random)
+		s := newLogWriter(random)
 		if chance(random, 50) {
 			s = &logWriter{random: random}
 			must(t, d.Create(twinPartition, twinReplica, nil, s.state))

@@ -13,7 +13,7 @@ import (
 func (c *Cluster) wipe(b *Broker) {
 	w := c.world
 	lost, permitted := c.heldBy(b.identity)
-	if !permitted || b.absent || w.scheduler.Now() < w.lonely {
+	if !permitted || b.absent || w.scheduler.Now() < w.unseenTopicUntil {
 		return
 	}
 	if !w.plan.strike(FaultWipedDisk, b.name) {
@@ -59,13 +59,13 @@ func (c *Cluster) markLostAtCreation(t *catalog.Topic) {
 // once.
 func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permitted bool) {
 	lost = map[id.Partition]id.Replica{}
-	living := c.world.livePartitions()
+	live := c.world.livePartitions()
 	for _, r := range c.world.replicas.replicas { // all or nothing: the order does not matter
-		if r.node == node && !slices.Contains(living, r.partition) && !c.world.deleted[id.Partition{Topic: r.partition.Topic}] {
+		if r.node == node && !slices.Contains(live, r.partition) && !c.world.deleted[id.Partition{Topic: r.partition.Topic}] {
 			return nil, false // no client has seen this topic's creation yet
 		}
 	}
-	for _, p := range living {
+	for _, p := range live {
 		members := c.voters(p)
 		if members == nil {
 			return nil, false

@@ -34,7 +34,7 @@ type World struct {
 	producers    []*Producer
 	consumers    []*Consumer
 	members      []*Member
-	owners       map[owners]string // the member to which each was assigned
+	owners       map[ownerKey]string // the member ID of each partition's owner, by group and epoch
 	leaderProbe  *leaderProbe
 	operator     *Operator
 	security     *securityAdmin
@@ -45,8 +45,9 @@ type World struct {
 	requested    map[string]requestedCompaction // by topic name
 	keyed        map[oracle.Value]batch.Record  // the records that were sent to topics with keys
 	loaded       time.Duration                  // when the load started
-	lonely       time.Duration                  // until then, a topic with one replica may be created without any client knowing
-	healed       time.Duration                  // when the faults ended, or a broker last went down after that
+	// until then, a topic with one replica may be created without any client knowing
+	unseenTopicUntil time.Duration
+	healed           time.Duration // when the faults ended, or a broker last went down after that
 	// wrongClocks lists all clock offsets that brokers have had, in the order in which they
 	// started.
 	wrongClocks []*oracle.WrongClock
@@ -76,8 +77,8 @@ type Options struct {
 	Nodes          int // brokers
 	Topics         int // that exist for the whole run
 	Partitions     int // the maximum initial number per topic
-	Producers      int // at least one idempotent
-	Consumers      int //
+	Producers      int // native; at least one is idempotent
+	Consumers      int // native
 	KafkaProducers int // that use the Kafka protocol
 	KafkaConsumers int // likewise
 	// UncommittedBytes limits what a leader has proposed and not applied. If it is not 0, a pipeliner exceeds it.
