@@ -12,7 +12,7 @@ func TestGuardsBite(t *testing.T) {
 	for _, c := range []struct {
 		name, path, text string
 		check            func(*file) []string
-		want             string // part of the one complaint; empty: none
+		want             string // part of the only finding; empty if there is none
 	}{
 		{"arrow against the picture", "partitions/x.go", "package p\nimport _ \"troupe/wal\"", wrongImports, "partitions ──► troupe/wal"},
 		{"arrow of the picture", "wal/x.go", "package p\nimport _ \"troupe/partitions\"", wrongImports, ""},

@@ -12,23 +12,23 @@ import (
 	"testing"
 )
 
-// fileName finds what reads like the name of a file of ours, with or without folders before it.
+// fileName matches what looks like the name of a file in the repository, with or without folders.
 var fileName = regexp.MustCompile(`(?:[\w-]+/)*[\w-]+\.(?:go|md|txt|hex)\b`)
 
-// address finds what leads out of the repository.
+// address matches a URL.
 var address = regexp.MustCompile(`https?://\S+`)
 
-// link finds a link in Markdown that leads to a file or folder, and its target.
+// link matches a Markdown link to a file or folder, and captures its target.
 var link = regexp.MustCompile(`\[[^]]*\]\(([^)#:]+)(?:#[^)]*)?\)`)
 
 // sourcePath matches a code span that holds a path in the repository. The manual names source
 // files this way, because links to them would break in an installed package.
 var sourcePath = regexp.MustCompile("`((?:actors|cmd|docs|gateway|membership|partitions|simulation|wal)/[\\w./-]+)`")
 
-// anyFile are names that stand for a kind of file.
+// anyFile lists names that stand for a kind of file.
 var anyFile = []string{"doc.go", "_test.go"}
 
-// TestReferences demands that every file exists that a comment or a document names.
+// TestReferences checks that every file that a comment or a document names exists.
 func TestReferences(t *testing.T) {
 	checkAll(t, deadReferences)
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
@@ -74,7 +74,7 @@ func deadReferences(f *file) []string {
 	return problems
 }
 
-// deadLinks does the same for a document: what it links to, and what it names.
+// deadLinks returns the files that a document links to or names and that do not exist.
 func deadLinks(name, text string) []string {
 	var problems []string
 	for number, line := range strings.Split(text, "\n") {

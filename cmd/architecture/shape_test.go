@@ -142,7 +142,7 @@ func badNames(f *file) []string {
 	return problems
 }
 
-// TestNoSleeps finds tests that wait for time to pass instead of for what they need.
+// TestNoSleeps finds tests that wait for a fixed time instead of for a condition.
 func TestNoSleeps(t *testing.T) { checkAll(t, sleeps) }
 
 func sleeps(f *file) []string {
@@ -160,7 +160,7 @@ func sleeps(f *file) []string {
 		return ok && names[x.Name] == "time"
 	}
 	bubbles := slices.Contains(slices.Collect(maps.Values(names)), "testing/synctest")
-	var limits []ast.Stmt // time.After as a case of a select; alone it is a sleep, which costs nothing in a synctest bubble only
+	var limits []ast.Stmt // time.After as a case of a select; on its own it is a sleep, which is free only in a synctest bubble
 	ast.Inspect(f.tree, func(n ast.Node) bool {
 		if ofTime(n, "Sleep") {
 			problems = append(problems, fmt.Sprintf("%s: time.Sleep in a test; wait for the thing itself", f.at(n.Pos())))

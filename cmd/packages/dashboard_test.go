@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// TestDashboard has Prometheus watch a cluster of three, and puts every query of the dashboard to it: each has an answer.
+// TestDashboard runs Prometheus against a cluster of three, and checks that every query of the
+// dashboard has a result.
 func TestDashboard(t *testing.T) {
 	needs(t, "prometheus", "dpkg-deb")
 	root := t.TempDir()
@@ -28,7 +29,7 @@ func TestDashboard(t *testing.T) {
 	}
 	prometheus := watch(t, targets, filepath.Join(root, shared, "alerts.yml"))
 
-	// Something of everything that is counted: a group, a queue, fetches that memory cannot answer, an error.
+	// Exercise every kind of metric: a group, a queue, fetches from disk, and an error.
 	script := `seq 100000 | troupe produce seen && troupe consume seen --group readers -n 1000 >/dev/null && troupe consume seen --until end >/dev/null
 		troupe queue work workers -n 10 -- true
 		troupe consume unseen --until end 2>/dev/null || true`
@@ -55,7 +56,7 @@ func TestDashboard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	left := map[string]string{} // queries without an answer so far, and their panels
+	left := map[string]string{} // queries without a result so far, and their panels
 	for _, panel := range board.Panels {
 		for _, target := range panel.Targets {
 			left[strings.NewReplacer("$__rate_interval", "30s", "$instance", ".*").Replace(target.Expr)] = panel.Title
@@ -78,7 +79,7 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
-// broker is one of `troupe dev`.
+// broker is a broker of `troupe dev`.
 type broker struct{ Gateway, HTTP string }
 
 // cluster starts three brokers that end with the test.
@@ -100,7 +101,7 @@ func cluster(t *testing.T, program string) (brokers []broker) {
 	return brokers
 }
 
-// stopped ends a process in order with the test.
+// stopped stops a process gracefully when the test ends.
 func stopped(t *testing.T, command *exec.Cmd) {
 	t.Cleanup(func() {
 		_ = command.Process.Signal(syscall.SIGTERM)
@@ -110,7 +111,7 @@ func stopped(t *testing.T, command *exec.Cmd) {
 	})
 }
 
-// watch starts a Prometheus for the brokers, with the alerts, and returns where it answers.
+// watch starts a Prometheus for the brokers, with the alerts, and returns its address.
 func watch(t *testing.T, targets []string, alerts string) string {
 	t.Helper()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -119,7 +120,7 @@ func watch(t *testing.T, targets []string, alerts string) string {
 	}
 	address := free.Addr().String()
 	free.Close()
-	settings, err := json.Marshal(map[string]any{ // which is YAML, too
+	settings, err := json.Marshal(map[string]any{ // JSON is valid YAML
 		"global": map[string]string{"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": []string{alerts},
 		"scrape_configs": []any{map[string]any{"job_name": "troupe", "static_configs": []any{map[string]any{"targets": targets}}}},
 	})
@@ -140,7 +141,7 @@ func watch(t *testing.T, targets []string, alerts string) string {
 	return "http://" + address
 }
 
-// answers tells how many series Prometheus has for a query; none before it listens.
+// answers returns the number of series that Prometheus has for a query, or 0 before it listens.
 func answers(t *testing.T, prometheus, query string) int {
 	t.Helper()
 	response, err := http.Get(prometheus + "/api/v1/query?query=" + url.QueryEscape(query))

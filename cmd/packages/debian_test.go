@@ -43,7 +43,7 @@ func TestDebian(t *testing.T) {
 		}
 	}
 
-	// The next version has other settings, and finds edited ones.
+	// The next version has other settings, and finds that the installed ones were edited.
 	settings, record := filepath.Join(root, settingsPath), filepath.Join(root, home, "record")
 	const edited = "data: {directory: /var/lib/troupe}\n"
 	for name, text := range map[string]string{settings: edited, record: "kept"} {

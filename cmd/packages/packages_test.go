@@ -15,10 +15,11 @@ import (
 // checkout is where the tests find Troupe's source.
 const checkout = "../.."
 
-// created is the directory of the packages for this machine's architecture, which most tests share; "" where they are not built.
+// created is the directory with the packages for this machine's architecture, which most tests
+// share. It is "" if they were not built.
 var created string
 
-// TestMain builds the packages if it is told to by TROUPE_PACKAGES: that takes a minute or two.
+// TestMain builds the packages if TROUPE_PACKAGES is set, which takes a minute or two.
 func TestMain(m *testing.M) {
 	if os.Getenv("TROUPE_PACKAGES") == "" {
 		os.Exit(m.Run())
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// built skips a test where the packages are not.
+// built skips a test if the packages were not built.
 func built(t *testing.T) {
 	t.Helper()
 	if created == "" {
@@ -45,7 +46,7 @@ func built(t *testing.T) {
 	}
 }
 
-// one returns the package whose name ends so.
+// one returns the package whose name has the given ending.
 func one(t *testing.T, ending string) string {
 	t.Helper()
 	built(t)
@@ -56,7 +57,8 @@ func one(t *testing.T, ending string) string {
 	return found[0]
 }
 
-// run runs a command that has to succeed, and returns what it printed; its test is skipped where there is no such command.
+// run runs a command that must succeed, and returns its output. It skips the test if the command is
+// missing.
 func run(t *testing.T, name string, arguments ...string) string {
 	t.Helper()
 	needs(t, name)
@@ -70,7 +72,7 @@ func run(t *testing.T, name string, arguments ...string) string {
 	return string(output)
 }
 
-// needs skips a test where a command is missing.
+// needs skips a test if a command is missing.
 func needs(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -80,7 +82,7 @@ func needs(t *testing.T, names ...string) {
 	}
 }
 
-// TestSameBytes makes the packages of one commit in two places.
+// TestSameBytes builds the packages of one commit in two places, and compares them.
 func TestSameBytes(t *testing.T) {
 	built(t)
 	t.Parallel()
@@ -108,7 +110,7 @@ func TestSameBytes(t *testing.T) {
 	}
 }
 
-// TestInstallFromClone installs as a packager does, and throws the checkout away.
+// TestInstallFromClone installs as a packager does, and then deletes the checkout.
 func TestInstallFromClone(t *testing.T) {
 	built(t)
 	t.Parallel()
@@ -123,7 +125,8 @@ func TestInstallFromClone(t *testing.T) {
 	quickStart(t, filepath.Join(root, "usr/bin"), broker)
 }
 
-// TestOtherArchitecture has each tool read what a package for another machine says of itself.
+// TestOtherArchitecture reads the metadata of another architecture's packages with each format's
+// tool.
 func TestOtherArchitecture(t *testing.T) {
 	r := release{architecture: "arm64", version: "v1.2.4-0.20260102150405-0123456789ab", time: noCommit}
 	files := []file{{path: settingsPath, mode: 0o644, body: []byte("{}\n"), settings: true}, {path: programPath, mode: 0o755, body: []byte("no program")}}
@@ -155,14 +158,15 @@ func TestOtherArchitecture(t *testing.T) {
 	}
 }
 
-// TestLintian has Debian's own tool look for errors.
+// TestLintian checks the deb with lintian.
 func TestLintian(t *testing.T) {
 	t.Parallel()
 	needs(t, "lintian")
 	t.Log(run(t, "lintian", "--allow-root", "--fail-on", "error", "--tag-display-limit", "0", one(t, ".deb")))
 }
 
-// TestUnit has systemd read the unit, beside the program that it starts, and rate what a broker that is broken into could do.
+// TestUnit has systemd verify the unit together with its binary, and rate the exposure of a
+// compromised broker.
 func TestUnit(t *testing.T) {
 	needs(t, "systemd-analyze", "dpkg-deb")
 	root := t.TempDir()
@@ -173,7 +177,7 @@ func TestUnit(t *testing.T) {
 	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=30", filepath.Join(root, unitPath))
 }
 
-// TestSettings looks for addresses in the packages' configuration that other machines reach.
+// TestSettings checks that the packaged configuration has no address that other machines can reach.
 func TestSettings(t *testing.T) {
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)

@@ -17,8 +17,9 @@ import (
 	"troupe/simulation/real"
 )
 
-// TestRollingUpgrade installs the last release's package on three machines, and replaces it by today's on one after the other, as INSTALL.md
-// says: clients that write and read all the time lose nothing, and nothing is doubled.
+// TestRollingUpgrade installs the last release's package on three machines, and upgrades them one
+// at a time as INSTALL.md describes. Clients that produce and consume throughout must see no lost
+// or duplicated records.
 func TestRollingUpgrade(t *testing.T) {
 	built(t)
 	needs(t, "rpm", "unshare", "chroot")
@@ -83,7 +84,7 @@ func lastRelease(t *testing.T) string {
 	return found[0]
 }
 
-// upgradeScript is what INSTALL.md has run on each machine after the package is installed.
+// upgradeScript returns what INSTALL.md says to run on each machine after the package is installed.
 func upgradeScript(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/INSTALL.md")
@@ -99,13 +100,14 @@ func upgradeScript(t *testing.T) string {
 	return script
 }
 
-// machine is a root directory with a package, an address of its own, and a broker that is run as the package's unit says.
+// machine is a root directory with a package, its own address, and a broker that runs as the
+// package's unit specifies.
 type machine struct {
 	root, data, address string
 	broker              *exec.Cmd
 }
 
-// install has rpm install a package, or replace the one that is there.
+// install installs or upgrades a package with rpm.
 func (m *machine) install(t *testing.T, name string) {
 	t.Helper()
 	run(t, "rpm", "--root", m.root, "--noscripts", "--nodeps", "--upgrade", "--replacepkgs", "--oldpackage", name)
@@ -144,7 +146,7 @@ func (m *machine) configure(t *testing.T, others []*machine) {
 	}
 }
 
-// start starts the broker, and waits for nothing.
+// start starts the broker without waiting for it.
 func (m *machine) start(t *testing.T) {
 	t.Helper()
 	m.broker = enclosedWith(t, m.root, m.data, started(t, filepath.Join(m.root, unitPath)))
@@ -178,7 +180,7 @@ func (m *machine) stop(t *testing.T) {
 	}
 }
 
-// says runs a line of a shell on the machine, which has to succeed.
+// says runs a shell command on the machine. The command must succeed.
 func (m *machine) says(t *testing.T, line string) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "sh", "-ec", line)

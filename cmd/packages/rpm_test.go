@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestRPM has rpm check the sums of a package, and list what is in it.
+// TestRPM verifies a package's checksums and lists its contents with rpm.
 func TestRPM(t *testing.T) {
 	name := one(t, ".rpm")
 	run(t, "rpm", "--checksig", "--nosignature", name)
@@ -24,8 +24,8 @@ func TestRPM(t *testing.T) {
 	}
 }
 
-// TestRPMUpgrade has rpm install a package, replace it by one with other settings, and remove it, in a root without a system: its scripts
-// do not run.
+// TestRPMUpgrade installs a package, upgrades it to one with other settings, and removes it. The
+// root has no operating system, so the package's scripts do not run.
 func TestRPMUpgrade(t *testing.T) {
 	first := one(t, ".rpm")
 	needs(t, "rpm")

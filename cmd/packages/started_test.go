@@ -59,8 +59,8 @@ func TestStarted(t *testing.T) {
 	})
 }
 
-// TestListensHereOnly starts the broker as the package does, with the settings as they come, in a network of its own, and looks for sockets
-// that other machines could reach.
+// TestListensHereOnly starts the broker with the packaged settings in its own network namespace,
+// and checks that it has no socket that other machines could reach.
 func TestListensHereOnly(t *testing.T) {
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
@@ -76,7 +76,8 @@ func TestListensHereOnly(t *testing.T) {
 	end(t, broker)
 }
 
-// started is the command that a unit starts. The unit lets the broker write to its state directory, and to nothing else.
+// started returns the command that a unit starts. The unit must let the broker write only to its
+// state directory.
 func started(t *testing.T, unit string) []string {
 	t.Helper()
 	text, err := os.ReadFile(unit)
@@ -106,13 +107,14 @@ const enclosure = `
 	mount -o remount,bind,ro "$root"
 	exec "$chroot" --userspec=65532:65532 "$root" "$@"`
 
-// enclosed is a broker's command in a root directory that has nothing but a package, with a data directory that is empty.
+// enclosed returns a broker's command in a root directory that holds only a package, with an empty
+// data directory.
 func enclosed(t *testing.T, root string, command []string, variables ...string) *exec.Cmd {
 	t.Helper()
 	return enclosedWith(t, root, t.TempDir(), command, variables...)
 }
 
-// enclosedWith has the broker's data in a directory that outlives it.
+// enclosedWith is like enclosed, with a data directory that outlives the broker.
 func enclosedWith(t *testing.T, root, data string, command []string, variables ...string) *exec.Cmd {
 	t.Helper()
 	needs(t, "unshare", "chroot")
@@ -128,7 +130,8 @@ func enclosedWith(t *testing.T, root, data string, command []string, variables .
 	return broker
 }
 
-// quickStart starts a broker, has the README's first commands talk to it, with the program in a directory, and stops it in order.
+// quickStart starts a broker, runs the README's first commands against it with the binary in
+// directory, and stops it gracefully.
 func quickStart(t *testing.T, directory string, broker *exec.Cmd) {
 	t.Helper()
 	for _, port := range []string{"GATEWAY", "HTTP", "KAFKA", "PEER", "GOSSIP"} {
@@ -146,7 +149,7 @@ func quickStart(t *testing.T, directory string, broker *exec.Cmd) {
 	end(t, broker)
 }
 
-// readyLine is what the log says of a broker that serves.
+// readyLine is the log entry of a broker that is ready.
 type readyLine struct{ Msg, Gateway string }
 
 // begin starts a broker, and returns when it serves. It is killed after a minute.
@@ -168,13 +171,13 @@ func begin(t *testing.T, broker *exec.Cmd) (ready readyLine) {
 		if err != nil {
 			t.Fatalf("%s did not get ready: %v", broker, broker.Wait())
 		}
-		_ = json.Unmarshal(line, &ready) // a shell's complaint is no JSON
+		_ = json.Unmarshal(line, &ready) // an error from the shell is not JSON
 	}
 	go io.Copy(io.Discard, lines)
 	return ready
 }
 
-// end stops a broker in order.
+// end stops a broker gracefully.
 func end(t *testing.T, broker *exec.Cmd) {
 	t.Helper()
 	if err := broker.Process.Signal(syscall.SIGTERM); err != nil {
@@ -185,13 +188,14 @@ func end(t *testing.T, broker *exec.Cmd) {
 	}
 }
 
-// step is a command of the README, and a line that it prints anywhere.
+// step is a command of the README, and a line that it prints on any machine.
 type step struct{ command, output string }
 
-// quickStartTitle is above the README's commands for one broker on this machine. Those further down name other machines.
+// quickStartTitle is the heading of the README's commands for one local broker. Later commands name
+// other machines.
 const quickStartTitle = "\n## Quick start\n"
 
-// readme returns the commands of the README's quick start but for the one that starts a broker.
+// readme returns the commands of the README's quick start, except the one that starts a broker.
 func readme(t *testing.T) (steps []step) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(checkout, "README.md"))

@@ -17,8 +17,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// Until the feature level is raised, today's program and the first release make the same catalog of the same log, to the byte, whatever
-// was proposed: what only one of them takes is refused by both.
+// Until the feature level rises, the current code and the first release must build byte-identical
+// catalogs from the same log, whatever was proposed. A command that only one of them supports is
+// rejected by both.
 func TestSameCatalogFromOneLog(t *testing.T) {
 	fold := buildFold(t)
 	for seed := range uint64(5) {
@@ -81,7 +82,8 @@ func buildFold(t *testing.T) string {
 	return fold
 }
 
-// randomLog draws commands that a catalog may meet: most of them fit its state, some do not, and some are none.
+// randomLog generates catalog commands. Most fit the catalog's state, some do not, and some are
+// malformed.
 type randomLog struct {
 	random  *rand.Rand
 	fold    *catalog.StateMachine
@@ -103,7 +105,7 @@ func (l *randomLog) next() []byte {
 	return catalog.Batch(commands[0], id.Timestamp(l.random.IntN(1000)), commands[1:]...)
 }
 
-// draw draws a command of every kind that the first release knows.
+// draw returns a random command of any kind that the first release knows.
 func (l *randomLog) draw() catalog.Command {
 	r, s := l.random, l.fold.State()
 	if s.Cluster == 0 {
@@ -161,7 +163,7 @@ func (l *randomLog) draw() catalog.Command {
 	return catalog.Succeed{Epoch: s.Epoch + 1<<32, Survivor: id.Replica(r.Uint64N(4)), At: 9}
 }
 
-// partition draws one, mostly of a topic that is there.
+// partition returns a random partition, usually of an existing topic.
 func (l *randomLog) partition() (id.Partition, catalog.Assignment) {
 	topics := append(slices.Collect(l.fold.State().Topics.Keys()), 99)
 	p := id.Partition{Topic: topics[l.random.IntN(len(topics))], Number: int32(l.random.IntN(2))}
@@ -178,7 +180,8 @@ func (l *randomLog) nodes(n int) (all []id.Node) {
 	return all
 }
 
-// settings draws some of those that today's program knows, the first release's or not, with values that it may take.
+// settings returns random settings, including some that the first release does not know. Their
+// values may be invalid.
 func (l *randomLog) settings() map[string]string {
 	names := []string{"retention.ms", "cleanup.policy", "no.such.setting"}
 	for _, s := range catalog.Settings() {

@@ -27,7 +27,7 @@ func TestProgram(t *testing.T) {
 	}
 }
 
-// TestAbsent asks for the program where there is no repository.
+// TestAbsent requests the program outside a repository.
 func TestAbsent(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := Oldest.Extract(t.Context(), "source"); !errors.Is(err, ErrAbsent) {

@@ -116,7 +116,7 @@ func TestReleasedGroupReachesLagZero(t *testing.T) {
 	}
 }
 
-// await returns the answer that a broker passes to a completion.
+// await returns the result that a broker passes to a callback.
 func await[A any](ask func(done func(A))) A {
 	answers := make(chan A, 1)
 	ask(func(a A) { answers <- a })

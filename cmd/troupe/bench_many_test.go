@@ -27,7 +27,7 @@ type manyOutput struct {
 	}
 }
 
-// TestBenchMany measures a few of everything, for people and for programs.
+// TestBenchMany runs every part at a small scale, with text and JSON output.
 func TestBenchMany(t *testing.T) {
 	const few = "bench many --partitions 3 --topics 5 --clients 4 --pairs 1 --duration 100ms --rest 0s --in "
 	var got manyOutput
@@ -81,7 +81,7 @@ func TestBenchMany(t *testing.T) {
 	}
 }
 
-// TestBenchManyRefuses what cannot be meant, before a broker starts.
+// TestBenchManyRefuses checks that invalid flags are rejected before a broker starts.
 func TestBenchManyRefuses(t *testing.T) {
 	for line, want := range map[string]string{
 		"rest":                "one of start, neighbours",

@@ -9,7 +9,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 )
 
-// TestBenchCommands runs every kind of bench through the command line, for people and for programs.
+// TestBenchCommands runs each kind of load through the command line, with text and JSON output.
 func TestBenchCommands(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	const quick = "--records 200 --partitions 2"
@@ -58,7 +58,7 @@ func TestBenchCommands(t *testing.T) {
 	}
 }
 
-// TestBenchFailover measures one kill and one orderly stop: that it does, not what.
+// TestBenchFailover measures one kill and one graceful stop. It checks the output, not the figures.
 func TestBenchFailover(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -73,7 +73,7 @@ func TestBenchFailover(t *testing.T) {
 	}
 }
 
-// TestBenchCatchUp measures one small pair: that it does, not what.
+// TestBenchCatchUp measures one small pair. It checks the output, not the figures.
 func TestBenchCatchUp(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -87,7 +87,8 @@ func TestBenchCatchUp(t *testing.T) {
 	}
 }
 
-// TestBenchOfAnOwnBroker measures a little data at rest: that it does, and leaves nothing behind.
+// TestBenchOfAnOwnBroker runs the benchmarks that start their own broker on a little data, and
+// checks that they leave no files behind.
 func TestBenchOfAnOwnBroker(t *testing.T) {
 	if !besideOthers(t) {
 		return

@@ -18,8 +18,9 @@ import (
 	"troupe/gateway/client"
 )
 
-// Certificates are replaced while clients write over connections old and new: no request fails, and the next handshake shows the new one. A pair
-// that cannot be used changes nothing, and `cluster status` says so. A metric has the end of the one in use.
+// Certificates are replaced while clients write over old and new connections. No request fails, and
+// the next handshake presents the new certificate. An invalid pair changes nothing, and `cluster
+// status` reports it. A metric has the expiry time of the certificate in use.
 func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	directory := t.TempDir()
 	text, err := remote.NewSecret(rand.Reader)

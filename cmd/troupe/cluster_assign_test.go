@@ -16,7 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestClusterPartitionsAndAssign looks at a broker's partitions, assigns one to where it is, and meets every refusal.
+// TestClusterPartitionsAndAssign lists a broker's partitions, assigns one to its current broker,
+// and checks the errors.
 func TestClusterPartitionsAndAssign(t *testing.T) {
 	gateway := startBroker(t).Gateway
 	at := "--broker=127.0.0.1:1," + gateway // nothing listens at the first
@@ -63,7 +64,8 @@ func TestClusterPartitionsAndAssign(t *testing.T) {
 	}
 }
 
-// TestKeptReplicas: given another number of brokers than its topic has replicas, a partition does not stay so.
+// TestKeptReplicas checks that a partition returns to its topic's replication factor after it is
+// assigned another number of brokers.
 func TestKeptReplicas(t *testing.T) {
 	active, draining := protocol.ClusterNode{State: "active"}, protocol.ClusterNode{State: "draining"}
 	three := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{active, active, active, draining}}
@@ -91,7 +93,7 @@ func TestKeptReplicas(t *testing.T) {
 	}
 }
 
-// TestReplicasAreShown shows partitions whose replicas move, or are away.
+// TestReplicasAreShown prints partitions whose replicas are moving or unreachable.
 func TestReplicasAreShown(t *testing.T) {
 	const a, b, c, d = id.Node(0xaaaa1 << 44), id.Node(0xaaaa2 << 44), id.Node(0xcccc << 48), id.Node(0xdddd << 48)
 	member := func(n id.Node, role, state string) protocol.DescribedReplica {
@@ -150,7 +152,7 @@ pets   9          none              aaaa2                                       
 	}
 }
 
-// TestPartitionsAreWatched shows them again and again, until Ctrl-C, which is no failure.
+// TestPartitionsAreWatched checks that --watch repeats until Ctrl-C, and then succeeds.
 func TestPartitionsAreWatched(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
@@ -179,7 +181,7 @@ func TestPartitionsAreWatched(t *testing.T) {
 	}
 }
 
-// TestBrokersAreFoundByTheirFirstDigits names brokers the way people do.
+// TestBrokersAreFoundByTheirFirstDigits selects brokers by ID prefix.
 func TestBrokersAreFoundByTheirFirstDigits(t *testing.T) {
 	nodes := []protocol.ClusterNode{{Node: 0xabc1 << 48}, {Node: 0xabc2 << 48}, {Node: 0xd << 60}}
 	for digits, want := range map[string]id.Node{"abc1": 0xabc1 << 48, "ABC2": 0xabc2 << 48, "d": 0xd << 60, "abc": 0, "e": 0, "": 0} {
@@ -189,7 +191,7 @@ func TestBrokersAreFoundByTheirFirstDigits(t *testing.T) {
 	}
 }
 
-// TestPartitionsAsksAboutWhatIsShown counts the partitions of topics that no row is left for.
+// TestPartitionsAsksAboutWhatIsShown checks that topics beyond the row limit are only counted.
 func TestPartitionsAsksAboutWhatIsShown(t *testing.T) {
 	var listed []protocol.MetadataTopic
 	for _, name := range []string{"a", "b", "c", "d"} {

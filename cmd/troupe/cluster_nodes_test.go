@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestTransfer moves leadership by hand.
+// TestTransfer transfers leadership manually.
 func TestTransfer(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -20,7 +20,7 @@ func TestTransfer(t *testing.T) {
 	members := cluster(t, 3)
 	at := "--broker=" + members[0].Gateway
 	must(t, "", "topic", "create", "pets", "--replicas", "3", at)
-	first := map[string]id.Node{} // preferred leaders: a broker that leads both will not keep both
+	first := map[string]id.Node{} // preferred leaders; balancing would undo a transfer to one of them
 	for _, topic := range []string{"__catalog", "pets"} {
 		awaitTopic(t, members[0].Gateway, topic, "settled", func(p *protocol.DescribedPartition) bool {
 			first[topic] = p.Replicas[0]
@@ -36,7 +36,7 @@ func TestTransfer(t *testing.T) {
 	t.Fatal("there is no third broker")
 }
 
-// TestStillness tells of what has not moved for long, and tells it again later.
+// TestStillness checks that a stall is reported after stallTime, and again at that interval.
 func TestStillness(t *testing.T) {
 	now := time.Unix(0, 0)
 	s := stallWatch{now: func() time.Time { return now }}
@@ -56,7 +56,8 @@ func TestStillness(t *testing.T) {
 	}
 }
 
-// TestRemains tells what is left of a broker that was let go, and what is not its own.
+// TestRemains checks the advice after a decommission, also when another broker has the same
+// address.
 func TestRemains(t *testing.T) {
 	cluster := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{
 		{Node: 1, Gateway: "10.0.0.1:9642", Alive: true}, {Node: 2, Gateway: "10.0.0.2:9642"}, {Node: 3, Gateway: "10.0.0.1:9642"}, {Node: 4},
@@ -79,7 +80,7 @@ func TestRemains(t *testing.T) {
 	}
 }
 
-// TestNodeOperations empties a broker, takes that back, and lets one go for ever, while producers write.
+// TestNodeOperations drains a broker, undoes the drain, and decommissions a broker, all under load.
 func TestNodeOperations(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -114,7 +115,8 @@ func TestNodeOperations(t *testing.T) {
 	w.verify(t, members[2].Gateway)
 }
 
-// TestLostBrokerIsNotMissed lets a broker go that will never come back. Gossip remembers it as down for long; what operators watch does not.
+// TestLostBrokerIsNotMissed decommissions a broker that is permanently lost. Gossip lists it as
+// down for a long time, but the metrics must not.
 func TestLostBrokerIsNotMissed(t *testing.T) {
 	if !besideOthers(t) {
 		return

@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestRebalanceAlone has nothing to move, and says so.
+// TestRebalanceAlone checks that a single broker reports that there is nothing to move.
 func TestRebalanceAlone(t *testing.T) {
 	broker, _ := serving(t)
 	for _, arguments := range [][]string{{"--dry-run"}, nil, {"--wait=false", "--output", "json"}} {
@@ -30,7 +30,7 @@ func TestRebalanceAlone(t *testing.T) {
 	}
 }
 
-// TestPlanIsShown lists what moves, what will and what is held back.
+// TestPlanIsShown prints running, pending and deferred reassignments.
 func TestPlanIsShown(t *testing.T) {
 	move := func(topic string) []protocol.PlannedMove {
 		return []protocol.PlannedMove{{Topic: topic, From: []id.Node{0xa << 60}, To: []id.Node{0xb << 60}, Why: "balance"}}
@@ -61,7 +61,8 @@ func TestPlanIsShown(t *testing.T) {
 	}
 }
 
-// TestMovesAreTakenBack interrupts the command while a broker that is to get a replica is frozen: the partition stays where it was.
+// TestMovesAreTakenBack interrupts the command while a target broker is frozen. The partition must
+// stay on its previous brokers.
 func TestMovesAreTakenBack(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -74,8 +75,9 @@ func TestMovesAreTakenBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	governing := ledBy(t, members[0].Gateway, "__catalog", members) // what it is asked while it is frozen stays unknown
-	i := slices.IndexFunc(members, func(m *member) bool { return m != leader && m != governing })
+	// must not be frozen, or requests would have unknown outcomes
+	catalogLeader := ledBy(t, members[0].Gateway, "__catalog", members)
+	i := slices.IndexFunc(members, func(m *member) bool { return m != leader && m != catalogLeader })
 	frozen := members[i]
 	to, err := id.ParseNode(frozen.Node)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// data is a member's data directory.
+// data returns a member's data directory.
 func (m *member) data() string { return filepath.Join(m.directory, "data") }
 
 // loseData moves a member's data directory to a temporary directory, and returns the latter.
@@ -64,7 +64,7 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 	done := must(t, "", append(from, "--accept-loss")...)
 	epoch = regexp.MustCompile(`--epoch (\S+)`).FindStringSubmatch(done)[1]
 	t.Log(done)
-	for range 2 { // again: nothing is left to do
+	for range 2 { // the second run has nothing to do
 		if again := must(t, "", append(from, "--accept-loss")...); !strings.Contains(again, "nothing to recover") || !strings.Contains(again, epoch) {
 			t.Fatal(again)
 		}
@@ -100,8 +100,9 @@ func (m *member) expectExit(t *testing.T, why string) {
 	}
 }
 
-// TestRecoveredCatalogIsFollowed loses the catalogs of two brokers as far as anybody can tell, and recovers it from the third. One of
-// the two comes back with all it had: it is refused, and once it follows, its partitions are as they were.
+// TestRecoveredCatalogIsFollowed treats two of three brokers as lost, and recovers the catalog from
+// the third. One of the two returns with all its data. It is rejected until it adopts the new
+// catalog, and then its partitions are intact.
 func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -157,8 +158,9 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	}
 }
 
-// TestRecoveredCatalogLacksWhatTheLostOneMade recovers from a broker that was down when a topic was created. The topic is gone, which is
-// shown where its bytes are; one of its name is another.
+// TestRecoveredCatalogLacksWhatTheLostOneMade recovers from a broker that was down when a topic was
+// created. The topic is gone, the brokers with its logs report them, and a new topic of the same
+// name starts empty.
 func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -195,8 +197,9 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	awaitTopic(t, others[0].Gateway, "__catalog", "a catalog on all three", fullyInSync)
 }
 
-// TestRecoveredCatalogOfAWipedCluster loses two of three data directories for good. Empty brokers come in their place, the lost ones
-// are let go, and a partition that lost its majority with them goes on with what the survivor has.
+// TestRecoveredCatalogOfAWipedCluster permanently loses two of three data directories. Empty
+// brokers replace them, the lost ones are decommissioned, and a partition that lost its quorum
+// continues from the survivor.
 func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	if !besideOthers(t) {
 		return

@@ -12,7 +12,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestUnhealthy shows what is wrong with a cluster, and tells programs and scripts.
+// TestUnhealthy checks how a cluster's problems are reported to users and to scripts.
 func TestUnhealthy(t *testing.T) {
 	cluster := &protocol.DescribeClusterResponse{Cluster: 1, Topics: 1, Partitions: 2, Self: 3, Leaderless: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{
 		{Node: 1, Gateway: "127.0.0.1:9642", Version: "test", Alive: true, AgeMillis: 1234, Problems: []string{"topic pets, partition 1: quarantined"}},
@@ -69,7 +69,7 @@ func TestUnhealthy(t *testing.T) {
 	}
 }
 
-// TestFewerBrokersThanWanted is told to wait for more than have come.
+// TestFewerBrokersThanWanted expects more brokers than are up.
 func TestFewerBrokersThanWanted(t *testing.T) {
 	alone := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{{Node: 1, Alive: true, State: "active"}}}
 	s := &session{Session: terminal.Session{Output: "table"}}
@@ -87,7 +87,7 @@ func TestFewerBrokersThanWanted(t *testing.T) {
 	}
 }
 
-// TestCauseComesFirst words an error of a cluster that has lost its majority.
+// TestCauseComesFirst checks the wording of an error from a cluster that has lost its majority.
 func TestCauseComesFirst(t *testing.T) {
 	refused := protocol.NewError(protocol.CodeNotLeader, "2 of 3 brokers are down: topic %q: no leader is known", "pets")
 	got := explain(fmt.Errorf("create topic pets: %w", refused), "127.0.0.1:1").Error()
@@ -109,7 +109,8 @@ func TestExitWhenHealthy(t *testing.T) {
 	}
 }
 
-// TestHealthyWithAllReplicas asks when a leader has just noticed that a replica is away, and no broker complains yet.
+// TestHealthyWithAllReplicas checks health when a leader has just noticed an unreachable replica,
+// and no broker reports a problem yet.
 func TestHealthyWithAllReplicas(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -130,7 +131,7 @@ func TestHealthyWithAllReplicas(t *testing.T) {
 	must(t, "", wait...)
 }
 
-// TestNeverHealthy gives up on time, with a code of its own.
+// TestNeverHealthy checks the timeout and its exit code.
 func TestNeverHealthy(t *testing.T) {
 	address := freeAddress(t)
 	got := troupe(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "1ms", "--timeout", "20ms", "--broker", address)
@@ -147,7 +148,7 @@ func TestNeverHealthy(t *testing.T) {
 	}
 }
 
-// TestExitCodes reads the page that documents them.
+// TestExitCodes checks the help topic that documents the exit codes.
 func TestExitCodes(t *testing.T) {
 	page := must(t, "", "help", "exit-codes")
 	for _, code := range []string{"\n  0 ", "\n  1 ", "\n  2 ", "\n  10 "} {

@@ -10,7 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestVerifyAlone compares what one broker has: there is nothing to compare, and nothing wrong.
+// TestVerifyAlone checks that a single broker has nothing to compare, and that this is not an
+// error.
 func TestVerifyAlone(t *testing.T) {
 	broker, _ := serving(t)
 	on := func(in string, arguments ...string) result {
@@ -37,7 +38,7 @@ func TestVerifyAlone(t *testing.T) {
 	}
 }
 
-// TestVerifyShows says of each partition what was found, and where.
+// TestVerifyShows checks that each partition's result and its location are printed.
 func TestVerifyShows(t *testing.T) {
 	one := func(verdict string, offset int) protocol.ComparedReplica {
 		return protocol.ComparedReplica{Node: 0xa1, Verdict: verdict, Index: 7, Offset: id.Offset(offset), Reason: "its broker cannot be reached"}

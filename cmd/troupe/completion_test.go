@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TestFlagsTakeOneWord holds every flag's help to one word for its value: backquotes elsewhere in a sentence become that word.
+// TestFlagsTakeOneWord checks that every flag's placeholder is one word. pflag uses any backquoted
+// text in the help as the placeholder.
 func TestFlagsTakeOneWord(t *testing.T) {
 	var look func(*cobra.Command)
 	look = func(c *cobra.Command) {
@@ -24,7 +25,7 @@ func TestFlagsTakeOneWord(t *testing.T) {
 	look(rootCommand(&session{}))
 }
 
-// TestCompletion sets shells up, and offers the topics there are.
+// TestCompletion generates the shell scripts, and completes the names of existing topics.
 func TestCompletion(t *testing.T) {
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		if script := must(t, "", "completion", shell); !strings.Contains(script, "__complete") || !strings.Contains(script, "troupe") {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestConfigShow prints what a broker would run with, and where each value comes from.
+// TestConfigShow prints the effective settings and their sources.
 func TestConfigShow(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "troupe.yaml")
 	if err := os.WriteFile(file, []byte("gateway:\n  idle_time: 7d\n"), 0o600); err != nil {
@@ -46,7 +46,8 @@ func TestConfigShow(t *testing.T) {
 	}
 }
 
-// TestConfigRefusals meets settings that cannot be meant, by serve and by show: both say what would be right.
+// TestConfigRefusals passes invalid settings to serve and to config show. Both must say what is
+// valid.
 func TestConfigRefusals(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "troupe.yaml")
 	if err := os.WriteFile(file, []byte("gateway:\n  adress: 127.0.0.1:0\n"), 0o600); err != nil {
@@ -68,7 +69,7 @@ func TestConfigRefusals(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			verbs := [][]string{{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0"}, {"config", "show"}}
-			if c.name == "pprof for all" { // which show does not judge
+			if c.name == "pprof for all" { // only serve checks this
 				verbs = verbs[:1]
 			}
 			for _, verb := range verbs {

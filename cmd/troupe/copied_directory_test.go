@@ -38,8 +38,9 @@ func (m *member) snapshot(t *testing.T) *member {
 	return copied
 }
 
-// startRefused starts a broker on free ports, and checks that it exits as a copy for a reason.
-func (m *member) startRefused(t *testing.T, reason string, more ...string) {
+// startRejected starts a broker on free ports, and checks that it exits as a copy for the given
+// reason.
+func (m *member) startRejected(t *testing.T, reason string, more ...string) {
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "broker.log")
 	if p, err := local.StartProcess(t.Context(), m.data(), "127.0.0.1:0", log, more...); err == nil {
@@ -56,8 +57,8 @@ func (m *member) startRefused(t *testing.T, reason string, more ...string) {
 	}
 }
 
-// againTogether restarts brokers that need each other to become ready.
-func againTogether(t *testing.T, members ...*member) {
+// restartTogether restarts brokers that need each other to become ready.
+func restartTogether(t *testing.T, members ...*member) {
 	t.Helper()
 	var starting sync.WaitGroup
 	for _, m := range members {
@@ -83,7 +84,7 @@ func TestCopiedDirectory(t *testing.T) {
 	original := ledBy(t, members[0].Gateway, "solo", members)
 	others := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m == original })
 	beside, unseen := original.snapshot(t), original.snapshot(t)
-	beside.startRefused(t, "is already running at "+original.Gossip, "--join", others[0].Gossip)
+	beside.startRejected(t, "is already running at "+original.Gossip, "--join", others[0].Gossip)
 	must(t, "cat\n", "produce", "solo", "--broker", original.Gateway)
 
 	var cold []*member
@@ -96,10 +97,10 @@ func TestCopiedDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	beside.startRefused(t, "at an earlier start")
-	againTogether(t, others...)
-	unseen.startRefused(t, "the cluster has already seen", "--join", others[0].Gossip)
-	unseen.startRefused(t, "at an earlier start")
+	beside.startRejected(t, "at an earlier start")
+	restartTogether(t, others...)
+	unseen.startRejected(t, "the cluster has already seen", "--join", others[0].Gossip)
+	unseen.startRejected(t, "at an earlier start")
 
 	// The original returns at another path and address.
 	moved := &member{directory: t.TempDir()}
@@ -139,15 +140,15 @@ func TestCopiedDirectory(t *testing.T) {
 	for _, m := range append(others, unseen) {
 		m.Kill()
 	}
-	againTogether(t, cold...)
+	restartTogether(t, cold...)
 	awaitTopic(t, cold[1].Gateway, "pets", "whole after a restore", fullyInSync)
 	if out := must(t, "", "consume", "solo", "--until", "end", "--broker", cold[1].Gateway); out != "cat\n" {
 		t.Errorf("consumed %q", out)
 	}
 }
 
-// TestCopiesStartedTogether starts a broker and a copy of its data directory at the same moment: one of them ends, and says what to do,
-// the other one is the broker.
+// TestCopiesStartedTogether starts a broker and a copy of its data directory at the same time. One
+// of them exits with advice, and the other keeps running.
 func TestCopiesStartedTogether(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -192,9 +193,10 @@ func TestCopiesStartedTogether(t *testing.T) {
 	}
 }
 
-// TestOlderDirectoryInPlace puts an older copy of a broker's data directory in its place while everybody is down. Alone it cannot
-// know. The first broker that it meets has met later starts of it, before its own start, and refuses it: together they would be a
-// majority that has forgotten what was acknowledged.
+// TestOlderDirectoryInPlace replaces a broker's data directory with an older copy while all brokers
+// are down. The broker cannot detect that alone. The first peer to connect has stored a later
+// incarnation of it, and must reject it: together they would form a majority that lacks
+// acknowledged records.
 func TestOlderDirectoryInPlace(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -224,7 +226,8 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 	awaitTopic(t, behind.Gateway, "acked", "followed again by all", func(p *protocol.DescribedPartition) bool {
 		return p.Ready && followedByAll(p)
 	})
-	await(t, behind.Gateway, "the later start written down", func(*client.Client) (bool, error) { // keeps may lead, and behind not be linked yet
+	// keeps may be the leader, and behind not linked yet
+	await(t, behind.Gateway, "the later start written down", func(*client.Client) (bool, error) {
 		written, err := os.ReadFile(filepath.Join(behind.directory, "data", "lives"))
 		if err != nil {
 			return false, err
@@ -232,7 +235,7 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 		met, err := wal.ParsePeerStarts(written)
 		return slices.ContainsFunc(met, func(s wal.PeerStart) bool { return s.Node.String() == restored.Node && s.Incarnation > 1 }), err
 	})
-	behind.Kill() // what comes now is acknowledged by the two others
+	behind.Kill() // the other two acknowledge the next records
 	writeNumbered(t, keeps.Gateway, 100, 200)
 	restored.Kill()
 	keeps.Kill()
@@ -242,7 +245,7 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 	}
 	restored.restart(t)
 	var starting sync.WaitGroup
-	starting.Go(func() { behind.restart(t) }) // which takes seconds: it has no majority until keeps is back
+	starting.Go(func() { behind.restart(t) }) // takes seconds: it has no majority until keeps is back
 	<-restored.Exited
 	log, err := os.ReadFile(filepath.Join(restored.directory, "broker.log"))
 	if err != nil {

@@ -131,7 +131,7 @@ func TestOwnCertificates(t *testing.T) {
 	trustOnly(t, both, ours, theirs)
 	late := &member{directory: t.TempDir()}
 	starting := make(chan struct{})
-	go func() { // it is not ready before it is let in: the catalog is on the others
+	go func() { // it is not ready until it is linked, because the others have the catalog
 		defer close(starting)
 		late.Process = processAt(t, late.directory, "127.0.0.1:0", append(theirs.issue(t, both), "--join", first.Gossip)...)
 	}()

@@ -7,8 +7,8 @@ import (
 	"troupe/cmd/troupe/login"
 )
 
-// TestDemo runs the demo, short: it kills the broker that leads most of three, starts it again, and judges by itself. A login that its user has
-// saved for other brokers takes it to none of them.
+// TestDemo runs a short demo, which checks its own results. A saved login for other brokers must
+// not redirect it to them.
 func TestDemo(t *testing.T) {
 	if !besideOthers(t) {
 		return

@@ -14,7 +14,7 @@ import (
 	"troupe/cmd/troupe/login"
 )
 
-// TestDev runs a local cluster, twice on the same data, and ends it as Ctrl-C does.
+// TestDev runs a local cluster twice on the same data, and stops it as Ctrl-C does.
 func TestDev(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -72,7 +72,7 @@ func TestDevNamesItsBrokersBesideALogin(t *testing.T) {
 	}
 }
 
-// TestDevRefusals names what does not fit.
+// TestDevRefusals checks the errors for invalid flags.
 func TestDevRefusals(t *testing.T) {
 	for _, arguments := range [][]string{{"dev", "--nodes", "0"}, {"dev", "--nodes", "10"}, {"dev", "--port", "65530"}, {"bench", "failover", "--nodes", "2"}, {"bench", "catch-up", "--pairs", "0"},
 		{"bench", "open", "--bytes", "much"}, {"bench", "open", "--partitions", "0"}, {"bench", "open", "--rounds", "0"}, {"bench", "idle", "--over", "0s"},
@@ -83,7 +83,8 @@ func TestDevRefusals(t *testing.T) {
 	}
 }
 
-// TestDevPortTaken has one broker that does not start: the reason is told at once, and the others do not wait for it.
+// TestDevPortTaken checks that the error of a broker that cannot start is reported immediately, and
+// that the others do not wait for it.
 func TestDevPortTaken(t *testing.T) {
 	c, err := local.NewCluster(t.TempDir(), 3, 0)
 	if err != nil {
@@ -107,7 +108,8 @@ func TestDevPortTaken(t *testing.T) {
 	}
 }
 
-// TestLocalBrokersAreStopped after one was killed, as `troupe dev` suggests: that was no failure of stopping.
+// TestLocalBrokersAreStopped checks that stopping a cluster succeeds after one broker was killed,
+// as `troupe dev` suggests doing.
 func TestLocalBrokersAreStopped(t *testing.T) {
 	c, err := local.NewCluster(t.TempDir(), 2, 0)
 	if err != nil {
@@ -127,7 +129,7 @@ func TestLocalBrokersAreStopped(t *testing.T) {
 	}
 }
 
-// unread is an output whose reader has ended.
+// unread is an output whose reader has exited.
 type unread struct{ tried func() }
 
 // Write fails as it does on a pipe without a reader.
@@ -136,7 +138,8 @@ func (u unread) Write([]byte) (int, error) {
 	return 0, syscall.EPIPE
 }
 
-// TestDevIsNotRead: what it prints has no reader from the beginning, as of `troupe dev | head -0`. The brokers run until they are stopped.
+// TestDevIsNotRead runs dev with an output that never has a reader, as in `troupe dev | head -0`.
+// The brokers run until they are stopped.
 func TestDevIsNotRead(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.WithoutCancel(t.Context()))
 	defer interrupt()

@@ -11,7 +11,8 @@ import (
 	"troupe/gateway/client"
 )
 
-// TestJSONLosesNothing prints bytes that are no UTF-8: two that differ stay different. Text is printed as it always was.
+// TestJSONLosesNothing checks that different byte strings that are not valid UTF-8 stay distinct in
+// JSON, and that valid text is unchanged.
 func TestJSONLosesNothing(t *testing.T) {
 	record := client.Record{Topic: "pets", Partition: 1, Offset: 2, Timestamp: time.UnixMilli(0), Key: []byte("z\xfc"), Value: []byte("\xff"),
 		Headers: []client.Header{{Key: "m\xfc", Value: []byte("\xfe")}, {Key: "mü\ufffd", Value: nil}, {Key: "", Value: []byte{}}}}

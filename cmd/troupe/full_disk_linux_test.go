@@ -29,8 +29,9 @@ func smallDisk(t *testing.T) string {
 	return path
 }
 
-// TestDiskReallyFull fills a real disk through a real broker: it refuses with a sentence that says what to do, serves what it
-// has, and goes on as soon as that was done, without a restart.
+// TestDiskReallyFull fills a real disk through a real broker. The broker rejects writes with
+// advice, keeps serving reads, and accepts writes again without a restart once the advice is
+// followed.
 func TestDiskReallyFull(t *testing.T) {
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "8MiB")
 	p := brokerAt(t, smallDisk(t), "127.0.0.1:0")
@@ -50,7 +51,7 @@ func TestDiskReallyFull(t *testing.T) {
 			t.Fatal("the disk does not fill")
 		}
 	}
-	acknowledged-- // the first turn produced nothing
+	acknowledged-- // the first iteration produced nothing
 	for _, part := range []string{"DISK_FULL", "8.0 MiB", "topic trim"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("the refusal does not name %q: %v", part, err)
@@ -82,7 +83,7 @@ func fill(t *testing.T, disk string) {
 	}
 }
 
-// TestTrimFreesAFullDisk: with nothing left, for a broker that is started on it, too.
+// TestTrimFreesAFullDisk trims a topic on a disk without any free space, also after a restart.
 func TestTrimFreesAFullDisk(t *testing.T) {
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	disk := smallDisk(t)
@@ -96,10 +97,11 @@ func TestTrimFreesAFullDisk(t *testing.T) {
 		t.Errorf("%d bytes are served", len(got))
 	}
 	must(t, "", "topic", "trim", "pets", "--before", "end", "--broker", p.Gateway)
-	must(t, "more\n", "produce", "pets", "--broker", p.Gateway) // goes on until there is room, for a while
+	must(t, "more\n", "produce", "pets", "--broker", p.Gateway) // retries until space is free
 }
 
-// TestTrimFreesAFullFollower: one broker of three has no room for what the others write, nor for the news that it was deleted.
+// TestTrimFreesAFullFollower trims a topic while one of three brokers has no space for new records,
+// or even for the entry that deletes the old ones.
 func TestTrimFreesAFullFollower(t *testing.T) {
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	members := cluster(t, 2)

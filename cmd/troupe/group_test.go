@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestGroupLife reads as a member of a group, watches, resets and deletes it, and meets every refusal on the way.
+// TestGroupLife consumes as a group member, then describes, resets and deletes the group, and
+// checks the errors.
 func TestGroupLife(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)

@@ -67,19 +67,19 @@ type readyResponse struct {
 // get sends an HTTP GET request to a broker.
 func get(t *testing.T, address, path string) (status int, body string) {
 	t.Helper()
-	answer, err := http.Get("http://" + address + path)
+	resp, err := http.Get("http://" + address + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer.StatusCode, string(text)
+	return resp.StatusCode, string(text)
 }
 
-// TestHealth asks a broker whether it is alive and may be sent traffic.
+// TestHealth checks the liveness and readiness endpoints.
 func TestHealth(t *testing.T) {
 	broker, _ := serving(t)
 	if status, body := get(t, broker.HTTP, "/healthz"); status != http.StatusOK || !strings.Contains(body, `"alive": true`) {
@@ -99,7 +99,7 @@ func TestHealth(t *testing.T) {
 	}
 }
 
-// TestClusterOverHTTP is told of the whole cluster as seen from a broker, and by the code whether all is well.
+// TestClusterOverHTTP checks the body and the status code of /cluster.
 func TestClusterOverHTTP(t *testing.T) {
 	broker, _ := serving(t)
 	status, body := get(t, broker.HTTP, "/cluster")
@@ -110,7 +110,7 @@ func TestClusterOverHTTP(t *testing.T) {
 	}
 }
 
-// TestMetrics finds what a client did among what a broker counts.
+// TestMetrics checks that a client's activity appears in the broker's metrics.
 func TestMetrics(t *testing.T) {
 	broker, _ := serving(t)
 	at := "--broker=" + broker.Gateway
@@ -140,11 +140,11 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// TestNotReadyWhenFull keeps more in reserve than any disk has.
+// TestNotReadyWhenFull sets a disk reserve larger than any disk.
 func TestNotReadyWhenFull(t *testing.T) {
 	broker, _ := serving(t, "--set", "data.reserve_bytes=1000TiB")
 	status, body := http.StatusOK, ""
-	for status == http.StatusOK && t.Context().Err() == nil { // until the disk was looked at for the first time
+	for status == http.StatusOK && t.Context().Err() == nil { // until the first check of free space
 		status, body = get(t, broker.HTTP, "/readyz")
 	}
 	var r readyResponse
@@ -157,7 +157,7 @@ func TestNotReadyWhenFull(t *testing.T) {
 	}
 }
 
-// TestServeOrderlyEnd stops a broker the way SIGTERM does, over its log.
+// TestServeOrderlyEnd stops a broker as SIGTERM does, and checks its log.
 func TestServeOrderlyEnd(t *testing.T) {
 	broker, stop := serving(t, "--drain-time", "30s")
 	must(t, "", "topic", "create", "pets", "--broker", broker.Gateway)

@@ -43,7 +43,7 @@ func records(t *testing.T, i input, texts ...string) ([]string, error) {
 	return read, err
 }
 
-// TestInput reads lines as people's programs save them.
+// TestInput reads lines in the forms that common programs save.
 func TestInput(t *testing.T) {
 	const plain, windows = "ann:first\nben:second\n", "ann:first\r\nben:second\r\n"
 	want := []string{"ann=first", "ben=second"}
@@ -81,7 +81,7 @@ func TestInput(t *testing.T) {
 	}
 }
 
-// TestTabDelimiter takes the text that a shell hands on for a tab.
+// TestTabDelimiter accepts \t, as a shell passes it, for a tab.
 func TestTabDelimiter(t *testing.T) {
 	keys, err := parseKeyRule(`\t`, "")
 	if err != nil {

@@ -55,7 +55,7 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestManual has groff read the pages, where it is there, and looks for what only commands have.
+// TestManual checks the man pages' contents, and renders them with groff if it is installed.
 func TestManual(t *testing.T) {
 	directory := t.TempDir()
 	must(t, "", "man", directory)

@@ -16,8 +16,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestBootstrapExpect starts brokers that know of each other and of no cluster: one of them makes it, once. Nothing makes another
-// when all are started in the same way again.
+// TestBootstrapExpect starts brokers that list each other and have no cluster. Exactly one of them
+// creates it, and restarting all with the same flags creates no other.
 func TestBootstrapExpect(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -49,7 +49,8 @@ func TestBootstrapExpect(t *testing.T) {
 		return cluster
 	}
 	first := start("three brokers")
-	must(t, "", "acl", "allow", "ann", "read", "topic:pets", "--broker", members[1].Gateway) // new clusters know rules at once
+	// a new cluster supports ACLs immediately
+	must(t, "", "acl", "allow", "ann", "read", "topic:pets", "--broker", members[1].Gateway)
 	must(t, "", "topic", "create", "pets", "--broker", members[0].Gateway)
 	for _, m := range members {
 		m.Kill()
@@ -60,8 +61,9 @@ func TestBootstrapExpect(t *testing.T) {
 	must(t, "", "topic", "describe", "pets", "--broker", members[1].Gateway)
 }
 
-// TestOneAfterTheOther starts brokers as a StatefulSet does: each when the one before is ready, so that the first must be before there is a
-// cluster. It refuses clients meanwhile, and says why.
+// TestOneAfterTheOther starts brokers as a StatefulSet does, each when the previous one is ready.
+// The first must therefore be ready before there is a cluster. Meanwhile it rejects clients with
+// the reason.
 func TestOneAfterTheOther(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -105,10 +107,10 @@ func awaitReady(t *testing.T, address string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for ctx.Err() == nil {
-		if answer, err := http.Get("http://" + address + "/healthz"); err != nil {
-			continue // it does not listen yet
+		if resp, err := http.Get("http://" + address + "/healthz"); err != nil {
+			continue // it is not listening yet
 		} else {
-			answer.Body.Close()
+			resp.Body.Close()
 		}
 		if status, body := get(t, address, "/readyz"); status == http.StatusOK {
 			return body
@@ -118,7 +120,7 @@ func awaitReady(t *testing.T, address string) string {
 	return ""
 }
 
-// TestForeigners has a broker of one cluster told to join another: neither takes the other in.
+// TestForeigners makes a broker of one cluster join another. Neither accepts the other.
 func TestForeigners(t *testing.T) {
 	if !besideOthers(t) {
 		return

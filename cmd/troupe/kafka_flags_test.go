@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestKafkaFlags types what hands know from Kafka's tools: the answer names the same thing here.
+// TestKafkaFlags passes flags of Kafka's tools, and checks that the error names the equivalent.
 func TestKafkaFlags(t *testing.T) {
 	for line, want := range map[string]string{
 		"consume pets --from-beginning": "unknown flag: --from-beginning; use --from start",

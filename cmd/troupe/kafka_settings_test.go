@@ -58,9 +58,9 @@ func TestKafkaToolsReadBrokerSettings(t *testing.T) {
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "0",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "max.connections", Value: new("5")}},
 	}}
-	refusal := request(alter).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorMessage
-	if refusal == nil || !strings.Contains(*refusal, "gateway.connections") {
-		t.Errorf("the error for max.connections does not name gateway.connections: %v", refusal)
+	message := request(alter).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorMessage
+	if message == nil || !strings.Contains(*message, "gateway.connections") {
+		t.Errorf("the error for max.connections does not name gateway.connections: %v", message)
 	}
 
 	for _, factor := range []int16{5, 6, 32767} {

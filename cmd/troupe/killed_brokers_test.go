@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// TestCrashes kills a broker process with SIGKILL at random moments, twenty times over, while several producers write to
-// it, and demands afterwards that every acknowledged record is there once and every key's records are in order.
+// TestCrashes kills a broker with SIGKILL twenty times at random points while several producers
+// write. Afterwards, every acknowledged record must be present once, and each key's records in
+// order.
 //
-// The moments are numbers of acknowledgements, not times, so that every kill lands while records are on their way however
-// fast the machine is.
+// The points are counts of acknowledgements, not times, so that records are in flight at every kill
+// however fast the machine is.
 func TestCrashes(t *testing.T) {
 	rounds := 20
 	if testing.Short() {
@@ -43,9 +44,9 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// TestThreeBrokers has three processes find each other, and lets producers write through one of them while the leader is killed
-// with SIGKILL, comes back and catches up, and then the next leader stops in order. Nothing acknowledged may be missing,
-// doubled or out of order.
+// TestThreeBrokers produces to a cluster of three while the leader is killed with SIGKILL, restarts
+// and catches up, and the next leader then stops gracefully. No acknowledged record may be missing,
+// duplicated or out of order.
 func TestThreeBrokers(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -59,7 +60,7 @@ func TestThreeBrokers(t *testing.T) {
 	rest := other(members, leader)
 	began := time.Now()
 	leader.Kill()
-	w.awaitAcknowledged(t, 500+4*500) // more than was under way
+	w.awaitAcknowledged(t, 500+4*500) // more than were in flight
 	t.Logf("writes went on %v after a SIGKILL", time.Since(began).Round(time.Millisecond))
 	leader.restart(t)
 	awaitTopic(t, rest.Gateway, "crash", "caught up", fullyInSync)
@@ -81,8 +82,9 @@ func TestThreeBrokers(t *testing.T) {
 // the next start.
 const maxBetweenKills = 5000
 
-// TestKillsUnderLoad kills one broker after the other with SIGKILL at random moments, whatever it leads and whether or not the
-// last one has caught up, while producers write. Nothing acknowledged may be missing, doubled or out of order.
+// TestKillsUnderLoad kills one broker after another with SIGKILL at random points under load,
+// whatever it leads and whether or not the previous one has caught up. No acknowledged record may
+// be missing, duplicated or out of order.
 func TestKillsUnderLoad(t *testing.T) {
 	rounds := 8
 	if testing.Short() {
@@ -125,7 +127,7 @@ func TestRestartOfAll(t *testing.T) {
 		m.Kill()
 	}
 	var starting sync.WaitGroup
-	for _, m := range members { // at once: one alone has no quorum to get ready with
+	for _, m := range members { // concurrently, because one alone has no quorum
 		starting.Go(func() { m.restart(t) })
 	}
 	starting.Wait()

@@ -10,7 +10,7 @@ import (
 	"troupe/wal"
 )
 
-// The catalog's commands are printed, the keys of users are not.
+// The catalog's commands are printed, but the users' keys are not.
 func TestDumpHidesKeys(t *testing.T) {
 	key := strings.Repeat("k", 32)
 	put := catalog.PutCredentials{User: "ann", Credentials: []catalog.Credential{{

@@ -17,7 +17,7 @@ func TestLostJournal(t *testing.T) {
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "", "topic", "create", "hurt", "--broker", p.Gateway)
 	want := ""
-	for n := 0; !hasJournal(t, data); n++ { // the first write has it created in the background
+	for n := 0; !hasJournal(t, data); n++ { // the first write starts its creation in the background
 		if n == 100 {
 			t.Fatal("the broker does not use a journal")
 		}

@@ -13,8 +13,8 @@ import (
 // The ID of an unprivileged user that owns nothing else.
 const nobody = 65534
 
-// TestRootsRepairLocksNobodyOut: a broker of another user starts again after root has repaired its logs. Where it may not read
-// one, it ends at once, and says whose that is and what to do.
+// TestRootsRepairLocksNobodyOut checks that another user's broker starts after root has repaired
+// its logs. If it may not read a log, it exits immediately with the owner and the remedy.
 func TestRootsRepairLocksNobodyOut(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can run a broker as another user")

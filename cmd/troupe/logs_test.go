@@ -44,10 +44,10 @@ var varies = []struct{ pattern, mask string }{
 	{`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z`, "0000-00-00T00:00:00.000Z"},
 	{`"append_time_ms":\d{10,}`, `"append_time_ms":TIME`},
 	{`[0-9a-f]{16}, cluster [0-9a-f]{16}`, "NODE, cluster CLUSTER"},
-	{`(?m)^[012]     \d+ .*$`, "a slot"}, // the last commit index may have come with a write of its own
+	{`(?m)^[012]     \d+ .*$`, "a slot"}, // the last commit index may have needed its own write
 	{`(?m)^(\d .*Z  )\d `, "${1}N "},     // the log's own file is synced until the commit journal is ready
 	{`"synced":\d+`, `"synced":N`},
-	{`(__catalog/0 .* )\d+ B`, "${1}430 B"}, // ids that were drawn take more bytes or fewer
+	{`(__catalog/0 .* )\d+ B`, "${1}430 B"}, // random IDs vary in encoded size
 	{`"sequence": \d+`, `"sequence": N`},
 	{`process \d+, clients at [0-9.:]+`, "process PID, clients at HOST:PORT"},
 }
@@ -79,7 +79,8 @@ func damagedLog(t *testing.T) (directory string) {
 	return directory
 }
 
-// TestLogCommands shows a flipped bit to each command, in words that are pinned.
+// TestLogCommands runs each command on a log with a flipped bit, and compares the output with a
+// golden file.
 func TestLogCommands(t *testing.T) {
 	directory := damagedLog(t)
 	s := &transcript{t: t, data: filepath.Join(directory, "data")}
@@ -128,8 +129,8 @@ func TestLogCommands(t *testing.T) {
 	}
 }
 
-// TestLossAtTheEnd: damage of every kind; after it was accepted the broker takes records again, at offsets never used, and a
-// reader gets past a gap that nothing follows.
+// TestLossAtTheEnd damages the end of a log in several ways. After the loss is accepted, the broker
+// takes records at unused offsets, and a consumer gets past a gap at the very end.
 func TestLossAtTheEnd(t *testing.T) {
 	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
@@ -144,7 +145,7 @@ func TestLossAtTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	third := bytes.Index(whole, []byte("third"))
-	for name, hurt := range map[string]func() error{
+	for name, damage := range map[string]func() error{
 		"cut":               func() error { return os.Truncate(segment, int64(third)) },
 		"zeroed":            func() error { return os.WriteFile(segment, append(whole[:third:third], make([]byte, 500)...), 0o640) },
 		"missing segment":   func() error { return os.Remove(segment) },
@@ -156,7 +157,7 @@ func TestLossAtTheEnd(t *testing.T) {
 		if err := os.CopyFS(data, os.DirFS(saved)); err != nil {
 			t.Fatal(err)
 		}
-		if err := hurt(); err != nil {
+		if err := damage(); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []struct {
@@ -221,7 +222,8 @@ func TestPeersAreAskedFirst(t *testing.T) {
 	}
 }
 
-// TestNamesAreUnknownWithoutCatalog: a broker that holds no replica of the catalog knows its logs by their topics' ids alone.
+// TestNamesAreUnknownWithoutCatalog checks that a directory without a catalog replica names its
+// logs by topic ID.
 func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
 	knows := catalogWith(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
@@ -248,7 +250,8 @@ func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 	}
 }
 
-// TestRepairIsLeftToPeers: of a damaged log that has other replicas nothing is given up, and people are told that its broker mends it.
+// TestRepairIsLeftToPeers checks that nothing is discarded from a damaged log that has other
+// replicas, and that the error says that the broker will repair it.
 func TestRepairIsLeftToPeers(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -260,11 +263,11 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 	for _, topic := range []string{"__catalog", "pets"} {
 		awaitTopic(t, members[0].Gateway, topic, "three replicas that have caught up", fullyInSync)
 	}
-	hurt := members[2]
-	if err := hurt.Drain(); err != nil {
+	damaged := members[2]
+	if err := damaged.Drain(); err != nil {
 		t.Fatal(err)
 	}
-	data := filepath.Join(hurt.directory, "data")
+	data := filepath.Join(damaged.directory, "data")
 	flip(t, data, "cat")
 	want := "troupe: pets/0: other replicas may still have the lost data; nothing was changed; " +
 		"start the broker to repair the log from the other replicas, then check it with `troupe cluster verify pets/0`; " +
@@ -275,7 +278,8 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 	}
 }
 
-// TestCatalogIsNotGivenUp: ids that its lost commands gave could be given twice.
+// TestCatalogIsNotGivenUp checks that catalog entries are not discarded, because the IDs that they
+// assigned could be reused.
 func TestCatalogIsNotGivenUp(t *testing.T) {
 	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
@@ -299,7 +303,7 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 	if r := troupe(t, "", "log", "repair", log, "--accept-loss"); r.code != exitFailed || !strings.Contains(r.problems, "IDs to be reused") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
-	// With a checkpoint that holds the state behind everything that is lost, nothing of it is.
+	// No state is lost if a checkpoint covers all lost entries.
 	if err := os.WriteFile(newest, content, 0o640); err != nil {
 		t.Fatal(err)
 	}

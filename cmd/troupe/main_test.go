@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	os.Setenv("TROUPE_GOSSIP_ADDRESS", "127.0.0.1:0")
 	flag.Parse()
 	if !slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "-test.parallel") }) {
-		_ = flag.Set("test.parallel", "4") // these tests wait, see besideOthers; of more the brokers would take too much memory
+		_ = flag.Set("test.parallel", "4") // these tests mostly wait (see besideOthers); more brokers would need too much memory
 	}
 	os.Exit(keepAll(m.Run))
 }
@@ -50,7 +50,8 @@ func isolateFromUser() {
 	os.Setenv("XDG_CONFIG_HOME", filepath.Join(os.TempDir(), "troupe-absent-"+rand.Text()))
 }
 
-// startBroker starts a broker process on a free port, over a directory that outlives it, and ends it with the test.
+// startBroker starts a broker process on a free port, and stops it when the test ends. Its
+// directory outlives it.
 func startBroker(t *testing.T) *local.Process {
 	t.Helper()
 	return brokerAt(t, t.TempDir(), "127.0.0.1:0")

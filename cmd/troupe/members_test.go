@@ -73,8 +73,8 @@ const testTimeout = time.Minute
 func awaitCluster(t *testing.T, gateway, what string, condition func(*protocol.DescribeClusterResponse) bool) {
 	t.Helper()
 	await(t, gateway, what, func(c *client.Client) (bool, error) {
-		answer, err := c.DescribeCluster(t.Context())
-		return err == nil && condition(answer), err
+		resp, err := c.DescribeCluster(t.Context())
+		return err == nil && condition(resp), err
 	})
 }
 
@@ -82,13 +82,13 @@ func awaitCluster(t *testing.T, gateway, what string, condition func(*protocol.D
 func awaitTopic(t *testing.T, gateway, topic, what string, condition func(*protocol.DescribedPartition) bool) {
 	t.Helper()
 	await(t, gateway, what, func(c *client.Client) (bool, error) {
-		answer, err := c.DescribeTopic(t.Context(), topic)
+		resp, err := c.DescribeTopic(t.Context(), topic)
 		if err != nil {
 			return false, err
 		}
-		for i := range answer.Partitions {
-			if !condition(&answer.Partitions[i]) {
-				return false, fmt.Errorf("partition %d: %+v", i, answer.Partitions[i])
+		for i := range resp.Partitions {
+			if !condition(&resp.Partitions[i]) {
+				return false, fmt.Errorf("partition %d: %+v", i, resp.Partitions[i])
 			}
 		}
 		return true, nil

@@ -14,7 +14,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// TestServeNotifies starts a broker as systemd does, on data that kill -9 has left, and stops it.
+// TestServeNotifies starts a broker as systemd does, on data left by kill -9, and stops it.
 func TestServeNotifies(t *testing.T) {
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
@@ -28,16 +28,17 @@ func TestServeNotifies(t *testing.T) {
 	if p == nil {
 		t.FailNow()
 	}
-	if output := until("READY=1"); !slices.Contains(output, "STATUS=the broker is opening its data directory") { // the watchdog may hear from it before
+	// a watchdog message may come first
+	if output := until("READY=1"); !slices.Contains(output, "STATUS=the broker is opening its data directory") {
 		t.Errorf("heard %q before it was ready", output)
 	}
-	answer, err := http.Get("http://" + p.HTTP + "/readyz")
+	resp, err := http.Get("http://" + p.HTTP + "/readyz")
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		t.Errorf("systemd takes it for ready, and /readyz says %s", answer.Status)
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("systemd takes it for ready, and /readyz says %s", resp.Status)
 	}
 	until("WATCHDOG=1")
 	if err := p.Drain(); err != nil {
@@ -72,19 +73,20 @@ func systemd(t *testing.T) (until func(line string) []string) {
 	}
 }
 
-// TestServeNotifiesOfDamage starts a broker on a log that the others mend, slowly: until they have, systemd hears what it waits for.
+// TestServeNotifiesOfDamage starts a broker on a damaged log that the other replicas repair slowly.
+// Until they finish, its status says what it is waiting for.
 func TestServeNotifiesOfDamage(t *testing.T) {
 	members := cluster(t, 3, "--set", "cluster.catch_up_bytes=128KiB")
-	at, hurt := members[0].Gateway, members[2]
+	at, damaged := members[0].Gateway, members[2]
 	must(t, "", "topic", "create", "hurt", "--replicas", "3", "--broker", at)
 	must(t, "second\n"+strings.Repeat(strings.Repeat("0123456789abcdef", 1000)+"\n", 64), "produce", "hurt", "--broker", at, "--compression", "none")
 	must(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "50ms", "--broker", at)
-	if err := hurt.Drain(); err != nil {
+	if err := damaged.Drain(); err != nil {
 		t.Fatal(err)
 	}
-	flip(t, filepath.Join(hurt.directory, "data"), "second")
+	flip(t, filepath.Join(damaged.directory, "data"), "second")
 
-	writing, enough := context.WithCancel(t.Context()) // alone a follower is sent everything at once
+	writing, enough := context.WithCancel(t.Context()) // without producers, catch-up is not throttled
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		c, err := client.New(client.WithBroker(at))
@@ -98,7 +100,7 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 		}
 	})
 	until := systemd(t)
-	hurt.restart(t, "--join", members[0].Gossip)
+	damaged.restart(t, "--join", members[0].Gossip)
 	output := until("READY=1")
 	enough()
 	writer.Wait()
@@ -107,7 +109,7 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 	}) {
 		t.Errorf("while a log was mended systemd heard %q", output)
 	}
-	if got := must(t, "", "consume", "hurt", "-n", "1", "--broker", hurt.Gateway); got != "second\n" {
+	if got := must(t, "", "consume", "hurt", "-n", "1", "--broker", damaged.Gateway); got != "second\n" {
 		t.Errorf("it reads %q", got)
 	}
 }

@@ -24,7 +24,7 @@ func TestOffLoopback(t *testing.T) {
 	authority := client.WithAuthority([]byte(must(t, "", "cert", "authority", "--secret-file", secret)))
 	pair := []byte(must(t, "", "cert", "client", "ann", "--secret-file", secret))
 	ann := client.WithCertificate(pair, pair)
-	asks := func(want error, options ...client.Option) {
+	connects := func(want error, options ...client.Option) {
 		t.Helper()
 		c, err := client.New(append(options, client.WithBroker(p.Gateway))...)
 		if err != nil {
@@ -35,9 +35,9 @@ func TestOffLoopback(t *testing.T) {
 			t.Errorf("%v, want %v", err, want)
 		}
 	}
-	asks(client.CodeTLSRequired)
-	asks(client.CodeLoginRequired, authority)
-	asks(client.CodeNotAuthorized, authority, ann)
+	connects(client.CodeTLSRequired)
+	connects(client.CodeLoginRequired, authority)
+	connects(client.CodeNotAuthorized, authority, ann)
 	must(t, "", "topic", "create", "pets", "--broker", p.Gateway, "--secret-file", secret)
 	if err := p.Drain(); err != nil {
 		t.Fatal(err)
@@ -46,9 +46,9 @@ func TestOffLoopback(t *testing.T) {
 	if p == nil {
 		t.FailNow()
 	}
-	asks(nil)
-	asks(nil, authority)
-	asks(client.CodeNotAuthorized, authority, ann)
+	connects(nil)
+	connects(nil, authority)
+	connects(client.CodeNotAuthorized, authority, ann)
 	if info, err := os.Stat(secret); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info, err)
 	}

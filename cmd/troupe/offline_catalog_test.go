@@ -78,8 +78,8 @@ func recovered(t *testing.T, path string) *offlineCatalog {
 	return c
 }
 
-// TestSuccessionGoesOn interrupts a recovery between its steps. No broker starts then, and the command, run again, ends it with the same
-// catalog, whichever step it was.
+// TestSuccessionGoesOn interrupts a recovery after each of its steps. No broker can start then, and
+// running the command again produces the same catalog in every case.
 func TestSuccessionGoesOn(t *testing.T) {
 	var heirs []*catalog.State
 	for interrupted, steps := range map[string]func(*wal.Directory, *offlineCatalog, id.Epoch) error{
@@ -135,7 +135,7 @@ func TestSuccessionGoesOn(t *testing.T) {
 				"--http", ""); got.code != exitFailed || !strings.Contains(got.problems, "cluster recover") {
 				t.Fatalf("%s: a broker starts: exit %d\n%s", interrupted, got.code, got.problems)
 			}
-			accepted = accepted[:4] // it was accepted once
+			accepted = accepted[:4] // the loss was already accepted
 		}
 		must(t, "", accepted...)
 		c := recovered(t, path)
@@ -164,7 +164,8 @@ func TestSuccessionGoesOn(t *testing.T) {
 	}
 }
 
-// TestRecoverIsRefused: where nothing is lost, or it cannot be known what is there, nothing is changed.
+// TestRecoverIsRefused checks that nothing changes if there is nothing to recover, or if the
+// replica is unreadable.
 func TestRecoverIsRefused(t *testing.T) {
 	damaged := catalogOf(t, 3)
 	segment := filepath.Join(damaged, "replicas", "t1-p0-r1", "00000000000000000002")

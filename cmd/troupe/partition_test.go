@@ -11,8 +11,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestPartitionRecover loses two of a partition's three brokers for good, as far as the others can tell, and goes on with what
-// the third one has; then the two come back.
+// TestPartitionRecover treats two of a partition's three brokers as lost, and continues from the
+// third. Then the two return.
 func TestPartitionRecover(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -41,30 +41,30 @@ func TestPartitionRecover(t *testing.T) {
 			lacks = append(lacks, m)
 		}
 	}
-	ask := func(line string) result {
+	attempt := func(line string) result {
 		return troupe(t, "", append(strings.Fields("partition recover "+line), "--broker", lacks[0].Gateway)...)
 	}
-	refused := func(line string, code int, problem string) {
+	rejects := func(line string, code int, problem string) {
 		t.Helper()
-		if got := ask(line); got.code != code || !strings.Contains(got.problems, problem) || got.out != "" {
+		if got := attempt(line); got.code != code || !strings.Contains(got.problems, problem) || got.out != "" {
 			t.Errorf("partition recover %s: exit %d\n%s%s\nwant exit %d with %q", line, got.code, got.out, got.problems, code, problem)
 		}
 	}
-	refused("", exitUsage, "TOPIC/N")
-	refused("pets --accept-loss", exitUsage, "TOPIC/N")
-	refused("pets/0", exitUsage, "--accept-loss")
-	refused("pets/0 --accept-loss --from xyz", exitUsage, "cluster status")
-	refused("dogs/0 --accept-loss", exitFailed, "UNKNOWN_TOPIC_OR_PARTITION")
-	refused("pets/0 --accept-loss", exitFailed, "its leader is broker")
-	refused("single/0 --accept-loss", exitFailed, "single/0 is available and its leader is broker "+ledBy(t, at, "single", members).Node+": nothing to recover")
-	refused("__catalog/0 --accept-loss", exitFailed, "NOT_RECOVERABLE")
+	rejects("", exitUsage, "TOPIC/N")
+	rejects("pets --accept-loss", exitUsage, "TOPIC/N")
+	rejects("pets/0", exitUsage, "--accept-loss")
+	rejects("pets/0 --accept-loss --from xyz", exitUsage, "cluster status")
+	rejects("dogs/0 --accept-loss", exitFailed, "UNKNOWN_TOPIC_OR_PARTITION")
+	rejects("pets/0 --accept-loss", exitFailed, "its leader is broker")
+	rejects("single/0 --accept-loss", exitFailed, "single/0 is available and its leader is broker "+ledBy(t, at, "single", members).Node+": nothing to recover")
+	rejects("__catalog/0 --accept-loss", exitFailed, "NOT_RECOVERABLE")
 
 	survivor, lost := has[0], has[1:]
 	lost[0].Kill()
-	refused("pets/0 --accept-loss --from "+survivor.Node, exitFailed, "NOT_RECOVERABLE")
+	rejects("pets/0 --accept-loss --from "+survivor.Node, exitFailed, "NOT_RECOVERABLE")
 	lost[1].Kill()
-	refused("pets/0 --accept-loss --from "+lacks[1].Node, exitFailed, "NOT_RECOVERABLE")
-	got := awaitRecovery(t, func() result { return ask("pets/0 --accept-loss --wait --from " + survivor.Node) })
+	rejects("pets/0 --accept-loss --from "+lacks[1].Node, exitFailed, "NOT_RECOVERABLE")
+	got := awaitRecovery(t, func() result { return attempt("pets/0 --accept-loss --wait --from " + survivor.Node) })
 	if !strings.Contains(got.out, "recovered from the replica on broker "+survivor.Node+" (") || !strings.Contains(got.out, "is available again") {
 		t.Errorf("%s%s", got.out, got.problems)
 	}

@@ -8,7 +8,7 @@ import (
 	"troupe/cmd/troupe/internal/position"
 )
 
-// TestParsePosition reads times as people and programs write them.
+// TestParsePosition parses the common ways to write a time.
 func TestParsePosition(t *testing.T) {
 	here := time.FixedZone("here", 2*60*60)
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, here)

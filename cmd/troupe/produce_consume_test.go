@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/client"
 )
 
-// TestProduceConsume writes records in every way the command line knows and reads them back in every way.
+// TestProduceConsume produces and consumes records with all the options of the command line.
 func TestProduceConsume(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
@@ -71,7 +71,7 @@ func TestProduceConsume(t *testing.T) {
 	})
 }
 
-// TestProduceTombstone writes a key without a value, in each way of writing.
+// TestProduceTombstone produces a null value, with and without --expect-end.
 func TestProduceTombstone(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
@@ -93,7 +93,7 @@ func TestProduceTombstone(t *testing.T) {
 	}
 }
 
-// TestProduceSummary tells programs and people what was written.
+// TestProduceSummary checks the summary in text and JSON.
 func TestProduceSummary(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
@@ -113,7 +113,7 @@ func TestProduceSummary(t *testing.T) {
 	}
 }
 
-// TestStreamRefusals meets what produce and consume cannot do.
+// TestStreamRefusals checks the errors of produce and consume.
 func TestStreamRefusals(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--set", "max.message.bytes=1KiB", at)
@@ -181,7 +181,7 @@ func TestNoBroker(t *testing.T) {
 	}
 }
 
-// TestProduceExpectEnd writes only where the partition ends.
+// TestProduceExpectEnd checks that a write succeeds only at the expected end offset.
 func TestProduceExpectEnd(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
@@ -199,7 +199,7 @@ func TestProduceExpectEnd(t *testing.T) {
 	}
 }
 
-// TestNotABroker connects to something that answers in another language.
+// TestNotABroker connects to a server that speaks another protocol.
 func TestNotABroker(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -229,7 +229,8 @@ func TestNotABroker(t *testing.T) {
 	}
 }
 
-// TestProduceInterrupted ends a produce whose input goes on: what was read is written, and told.
+// TestProduceInterrupted interrupts a produce whose input has not ended. The lines read so far are
+// written and reported.
 func TestProduceInterrupted(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)

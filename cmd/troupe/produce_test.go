@@ -43,7 +43,8 @@ func TestProduceOutcome(t *testing.T) {
 	}
 }
 
-// An interrupt that comes when all lines are read is told of: the command may go on for a while, for answers.
+// An interrupt after all lines are read prints a notice, because the command may still wait for
+// responses.
 func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
 	server := startBroker(t)
 	must(t, "", "topic", "create", "pets", "--broker", server.Gateway)
@@ -65,7 +66,7 @@ func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
 		_ = new(production).flush(ctx, &session{Session: terminal.Session{Problems: problems}}, broker)
 		problems.Close()
 	}()
-	time.AfterFunc(20*time.Millisecond, interrupt) // whenever it comes, it is told of; that late, flush waits already
+	time.AfterFunc(20*time.Millisecond, interrupt) // the notice appears in any case; this late, flush is already waiting
 	line, _ := bufio.NewReader(output).ReadString('\n')
 	if !strings.HasPrefix(line, "interrupted; waiting up to 10s for pending acknowledgements") {
 		t.Errorf("%q", line)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestProgress shows long work: one line again and again on a terminal, a line now and then in a log.
+// TestProgress checks that progress rewrites one line on a terminal, and prints periodic lines
+// elsewhere.
 func TestProgress(t *testing.T) {
 	for _, c := range []struct {
 		name  string

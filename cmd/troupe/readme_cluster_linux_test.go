@@ -19,8 +19,9 @@ import (
 // machine matches the addresses of the README's machines.
 var machine = regexp.MustCompile(`10\.0\.0\.\d+`)
 
-// TestReadmeCluster executes what the README shows of a cluster on several machines, word for word but for one: they are addresses of one machine
-// here, so that each broker listens on its own, where it says all.
+// TestReadmeCluster runs the README's commands for a cluster on several machines. They are
+// unchanged except that all addresses are on one machine here, so each broker listens on its own
+// address instead of the wildcard.
 func TestReadmeCluster(t *testing.T) {
 	if !ownNetwork(t) {
 		return

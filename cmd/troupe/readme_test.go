@@ -23,9 +23,9 @@ type step struct {
 // clusterSection is the part of the README that is about several machines: TestReadmeCluster executes it.
 const clusterSection = "## Run a cluster"
 
-// TestReadme executes the README's console blocks word for word, in order, in one empty directory, the two make commands
-// and the cluster excepted, and compares what they print with what the README shows: loosely, since numbers and times differ from run to
-// run and partitions are read in any order.
+// TestReadme runs the README's console blocks verbatim and in order, in one empty directory, except
+// for the two make commands and the cluster. It compares their output with the README loosely,
+// since numbers and times vary and partitions are read in any order.
 func TestReadme(t *testing.T) {
 	steps := readmeSteps(t, func(section string) bool { return section != clusterSection })
 	if len(steps) < 4 {
@@ -87,7 +87,7 @@ func TestReadmeFromGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	require = strings.Replace(require, "../troupe", checkout, 1) // where everything is compiled already
+	require = strings.Replace(require, "../troupe", checkout, 1) // already in the build cache
 	own := t.TempDir()
 	lines := strings.ReplaceAll(strings.Replace(block, imports, "", 1), "…", "_, _ = record, err")
 	source := "package own\n\nimport \"context\"\n" + imports + "\n\nfunc own(ctx context.Context) error {\n" + lines + "\nreturn err\n}\n"
@@ -102,7 +102,7 @@ func TestReadmeFromGo(t *testing.T) {
 	}
 }
 
-// readmeSteps reads the commands of the README's console blocks, of the sections that are wanted.
+// readmeSteps returns the commands in the console blocks of the README's wanted sections.
 func readmeSteps(t *testing.T, wanted func(section string) bool) []step {
 	t.Helper()
 	return pageSteps(t, "../../README.md", wanted)
@@ -153,7 +153,8 @@ func normalize(lines []string) []string {
 	return kept
 }
 
-// serveInBackground runs the README's serve command until the test ends, and returns when the broker answers.
+// serveInBackground runs the README's serve command until the test ends, and returns when the
+// broker responds.
 func serveInBackground(t *testing.T, directory string, environment []string, line string) {
 	t.Helper()
 	command := exec.Command("sh", "-c", "exec "+line)

@@ -23,8 +23,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestReleasedDirectories starts today's brokers on data directories that released ones have left, and demands every record, setting,
-// placement and log start that was written down then. The brokers go on writing, and start again.
+// TestReleasedDirectories starts current brokers on data directories that releases wrote, and
+// checks every record, setting, placement and log start offset that was listed then. The brokers
+// then take writes and restart.
 func TestReleasedDirectories(t *testing.T) {
 	for name, count := range map[string]int{"one": 1, "three": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -59,8 +60,8 @@ func TestReleasedDirectories(t *testing.T) {
 	}
 }
 
-// TestReleasedUsers starts today's broker on what a released one has left that had users: each logs in with its old password, and may do
-// what it might do then.
+// TestReleasedUsers starts a current broker on a release's data directory with users. Each must log
+// in with its old password and keep its permissions.
 func TestReleasedUsers(t *testing.T) {
 	t.Parallel()
 	directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
@@ -98,9 +99,10 @@ func TestReleasedUsers(t *testing.T) {
 	}
 }
 
-// TestReleasedPolicies starts today's brokers on what the release at feature level 3 has left with users, groups and every kind of cleanup.policy.
-// Before the feature level rises, after it, and after a restart, both ports describe all of it as that release did, and retention has
-// deleted nothing.
+// TestReleasedPolicies starts current brokers on data from the release at feature level 3, with
+// users, groups and every cleanup.policy. Before and after the feature level rises, and after a
+// restart, both ports must describe everything as that release did, and retention must have deleted
+// nothing.
 func TestReleasedPolicies(t *testing.T) {
 	t.Parallel()
 	for name, count := range map[string]int{"policies-one": 1, "policies-three": 3} {
@@ -205,7 +207,7 @@ func inheritWith(t *testing.T, directory string, count int, login []string, flag
 	}
 	brokers := make([]*local.Process, count)
 	var starting sync.WaitGroup
-	for i := range brokers { // at once: one alone has no quorum to get ready with
+	for i := range brokers { // concurrently, because one alone has no quorum
 		more := append(flags(), "--gossip", gossip[i])
 		starting.Go(func() {
 			if count > 1 {
@@ -258,7 +260,7 @@ func sendAgain(t *testing.T, gateway string) {
 		t.Fatal(err)
 	}
 	defer connection.Close()
-	ask := func(request protocol.Message) protocol.Message {
+	send := func(request protocol.Message) protocol.Message {
 		t.Helper()
 		buffers := net.Buffers(protocol.EncodeRequest(1, request))
 		if _, err := buffers.WriteTo(connection); err != nil {
@@ -279,13 +281,13 @@ func sendAgain(t *testing.T, gateway string) {
 		return response
 	}
 	const last = id.Offset(3)
-	ask(&protocol.HelloRequest{})
-	fetched := ask(&protocol.FetchRequest{MaxBytes: 1 << 20, Partitions: []protocol.FetchPartition{{Topic: "damaged", Offset: last}}}).(*protocol.FetchResponse)
+	send(&protocol.HelloRequest{})
+	fetched := send(&protocol.FetchRequest{MaxBytes: 1 << 20, Partitions: []protocol.FetchPartition{{Topic: "damaged", Offset: last}}}).(*protocol.FetchResponse)
 	batches := fetched.Partitions[0].Batches
 	if len(batches) != 1 {
 		t.Fatalf("%d batches: %+v", len(batches), fetched)
 	}
-	produced := ask(&protocol.ProduceRequest{Topic: "damaged", Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{
+	produced := send(&protocol.ProduceRequest{Topic: "damaged", Acks: protocol.AcksQuorum, Partitions: []protocol.ProducePartition{
 		{Batch: batches[0], ExpectEnd: protocol.NoOffset}}}).(*protocol.ProduceResponse)
 	if p := produced.Partitions[0]; p.Err != nil || !p.Duplicate || p.BaseOffset != last {
 		t.Errorf("a batch that is there already is answered with %+v", p)

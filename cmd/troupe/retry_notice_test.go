@@ -10,7 +10,8 @@ import (
 	"troupe/gateway/client"
 )
 
-// TestRetryNotice wants a notice when failures last, not too often, and none when they are over.
+// TestRetryNotice checks that lasting failures print a notice at a limited rate, and that a success
+// resets the delay.
 func TestRetryNotice(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(1000, 0)

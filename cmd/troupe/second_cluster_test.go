@@ -37,7 +37,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 	empty.restart(t, "--http", web)
 	must(t, "", "topic", "create", "orders", "--partitions", "1", "--broker", empty.Gateway)
 	must(t, "paid\n", "produce", "orders", "--broker", empty.Gateway)
-	againTogether(t, members[1:]...)
+	restartTogether(t, members[1:]...)
 
 	const problem = "started a second cluster"
 	checkFenced := func() {

@@ -19,7 +19,7 @@ func TestSecretRotates(t *testing.T) {
 		return
 	}
 	file, trusted := filepath.Join(t.TempDir(), "secret"), filepath.Join(t.TempDir(), "authorities")
-	old, young := must(t, "", "secret", "new"), must(t, "", "secret", "new")
+	old, fresh := must(t, "", "secret", "new"), must(t, "", "secret", "new")
 	give := func(secrets string) {
 		if err := os.WriteFile(file, []byte(secrets), 0o600); err != nil {
 			t.Fatal(err)
@@ -32,14 +32,14 @@ func TestSecretRotates(t *testing.T) {
 	for _, m := range members {
 		m.awaitLog(t, 1, "cannot reload the cluster secret or peer certificates; keeping")
 	}
-	alone := map[string]string{old: filepath.Join(t.TempDir(), "old"), young: filepath.Join(t.TempDir(), "young")}
+	alone := map[string]string{old: filepath.Join(t.TempDir(), "old"), fresh: filepath.Join(t.TempDir(), "young")}
 	for secret, name := range alone {
 		if err := os.WriteFile(name, []byte(secret), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	authorities := filepath.Join(t.TempDir(), "authorities")
-	for i, secrets := range []string{old + young, young + old, young} {
+	for i, secrets := range []string{old + fresh, fresh + old, fresh} {
 		give(secrets)
 		if i == 0 {
 			if err := os.WriteFile(authorities, []byte(must(t, "", "cert", "authority", "--secret-file", file)), 0o600); err != nil {
@@ -55,7 +55,7 @@ func TestSecretRotates(t *testing.T) {
 				}
 			}
 		}
-		if i == 0 { // what it prints now lasts for all that comes
+		if i == 0 { // these CA certificates stay valid for all later steps
 			if err := os.WriteFile(trusted, []byte(must(t, "", "cert", "authority", "--secret-file", file)), 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -64,7 +64,7 @@ func TestSecretRotates(t *testing.T) {
 			must(t, "", "topic", "describe", "pets", "--authority", trusted, "--broker", m.Gateway)
 		}
 	}
-	for n, m := range members { // the first administrator is made, and again after the last one is gone
+	for n, m := range members { // creates the first administrator, and again after the last one is deleted
 		must(t, "", "user", "create", "ann", "--admin", "--broker", m.Gateway, "--secret-file", file)
 		must(t, "", "user", "delete", "ann", "--broker", members[(n+1)%len(members)].Gateway, "--secret-file", file)
 	}
@@ -73,8 +73,8 @@ func TestSecretRotates(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 
-	strange := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(strange, []byte(old), 0o600); err != nil {
+	foreignFile := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(foreignFile, []byte(old), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -82,11 +82,11 @@ func TestSecretRotates(t *testing.T) {
 	from, to := io.Pipe()
 	go func() {
 		defer to.Close()
-		execute(ctx, []string{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", members[0].Gossip, "--secret-file", strange,
+		execute(ctx, []string{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", members[0].Gossip, "--secret-file", foreignFile,
 			"--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0"}, strings.NewReader(""), io.Discard, to)
 	}()
 	lines := bufio.NewScanner(from)
-	says := func(text string) (line string) {
+	awaitLine := func(text string) (line string) {
 		for lines.Scan() {
 			if strings.Contains(lines.Text(), text) {
 				return lines.Text()
@@ -95,13 +95,13 @@ func TestSecretRotates(t *testing.T) {
 		t.Errorf("a broker with an old secret has not said %q", text)
 		return ""
 	}
-	if line := says("waiting for a cluster"); !strings.Contains(line, "different cluster secret") {
+	if line := awaitLine("waiting for a cluster"); !strings.Contains(line, "different cluster secret") {
 		t.Error(line)
 	}
-	if err := os.WriteFile(strange, []byte(young), 0o600); err != nil { // the operator corrects the mistake
+	if err := os.WriteFile(foreignFile, []byte(fresh), 0o600); err != nil { // the operator corrects the mistake
 		t.Fatal(err)
 	}
-	says(terminal.ReadyMessage)
+	awaitLine(terminal.ReadyMessage)
 	cancel()
 	for lines.Scan() { // until it has stopped
 	}

@@ -12,7 +12,7 @@ import (
 	"troupe/actors/remote"
 )
 
-// TestSecretNew prints secrets that a secret file may hold, each another one.
+// TestSecretNew checks that the printed secrets are valid and distinct.
 func TestSecretNew(t *testing.T) {
 	file := must(t, "", "secret", "new") + must(t, "", "secret", "new")
 	var third struct{ Secret string }

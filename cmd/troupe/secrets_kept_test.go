@@ -159,15 +159,15 @@ func keepMetrics(t *testing.T, p *local.Process) {
 	if p.HTTP == "" {
 		return
 	}
-	answer, err := http.Get("http://" + p.HTTP + "/metrics")
+	resp, err := http.Get("http://" + p.HTTP + "/metrics")
 	if err != nil {
-		return // it has ended
+		return // it has exited
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	printed := keep(keptText)
 	defer printed.Close()
 	fmt.Fprintln(printed, "/metrics of a broker of", t.Name())
-	if _, err := io.Copy(printed, answer.Body); err != nil {
+	if _, err := io.Copy(printed, resp.Body); err != nil {
 		t.Error(err)
 	}
 }
@@ -212,7 +212,7 @@ func (k kept) Write(text []byte) (int, error) {
 func keepAll(run func() int) int {
 	directory, err := os.MkdirTemp("", "troupe-printed-")
 	if err == nil {
-		err = errors.Join(os.Chmod(directory, 0o777), os.Setenv(keptIn, directory)) // some brokers are of another user
+		err = errors.Join(os.Chmod(directory, 0o777), os.Setenv(keptIn, directory)) // some brokers run as another user
 	}
 	if err != nil {
 		panic(err)

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// TestLeaksAreFound plants leaks: every secret that a broker and its users had is typed where it does not belong, so that an error repeats it.
+// TestLeaksAreFound plants leaks: it types every secret of a broker and its users where an error
+// will repeat it.
 func TestLeaksAreFound(t *testing.T) {
 	kept, chosen := t.TempDir(), filepath.Join(t.TempDir(), "chosen")
 	t.Setenv(keptIn, kept)
@@ -31,7 +32,7 @@ func TestLeaksAreFound(t *testing.T) {
 		t.Errorf("before anything is planted: %v", err)
 	}
 
-	known := map[string][]byte{} // what is kept of each secret
+	known := map[string][]byte{} // the recorded form of each secret
 	names, _ := filepath.Glob(filepath.Join(kept, keptSecret+"*"))
 	for _, name := range names {
 		text, err := os.ReadFile(name)
@@ -68,7 +69,7 @@ func TestLeaksAreFound(t *testing.T) {
 	}
 }
 
-// TestEverythingIsKept demands that tests run commands by execute, which keeps what they print.
+// TestEverythingIsKept checks that tests run commands through execute, which records their output.
 func TestEverythingIsKept(t *testing.T) {
 	names, err := filepath.Glob("*_test.go")
 	if err != nil {

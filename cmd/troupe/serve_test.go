@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestServeRefusals meets what a broker cannot be started with; each refusal names what to do.
+// TestServeRefusals checks that each startup error names the remedy.
 func TestServeRefusals(t *testing.T) {
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
@@ -69,7 +69,8 @@ func TestTakenPortIsNamedAsItWasGiven(t *testing.T) {
 	}
 }
 
-// TestDataDirectoryIsTakenAway: a broker whose directory is deleted or moved ends, and says why, where it could only lose what is written.
+// TestDataDirectoryIsTakenAway checks that a broker whose directory is deleted or moved exits with
+// the reason, since further writes would be lost.
 func TestDataDirectoryIsTakenAway(t *testing.T) {
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
@@ -87,7 +88,7 @@ func TestDataDirectoryIsTakenAway(t *testing.T) {
 	brokerAt(t, directory, "127.0.0.1:0")
 }
 
-// TestServeDrains stops a broker in order, and finds everything in the next one on its data.
+// TestServeDrains stops a broker gracefully, and finds all its data after a restart.
 func TestServeDrains(t *testing.T) {
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")

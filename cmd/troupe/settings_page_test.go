@@ -10,7 +10,8 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// TestSettingsPage holds the reference tables of SETTINGS.md to the catalog's. -update rewrites them.
+// TestSettingsPage checks the reference tables in SETTINGS.md against the catalog. -update rewrites
+// them.
 func TestSettingsPage(t *testing.T) {
 	const heading = "## Topic settings\n"
 	var want strings.Builder

@@ -55,7 +55,8 @@ func collect(t *testing.T) func() []*spans.Span {
 	}
 }
 
-// TestSpansReachTheCollector produces within a trace, and looks at what a collector is told of it.
+// TestSpansReachTheCollector produces within a trace, and checks the spans that a collector
+// receives.
 func TestSpansReachTheCollector(t *testing.T) {
 	collected := collect(t)
 	p := startBroker(t)
@@ -101,10 +102,10 @@ func TestSpansReachTheCollector(t *testing.T) {
 	}
 }
 
-// TestSpansCoverWhatTheClientSaw has requests wait for replicas that do not answer for a while, each in a trace of its own, and holds each
-// trace to the time that the client measured: the broker's spans account for 95 % of it.
+// TestSpansCoverWhatTheClientSaw makes traced requests wait for frozen replicas, and checks that
+// the broker's spans cover 95% of the latency that the client measured.
 func TestSpansCoverWhatTheClientSaw(t *testing.T) {
-	const traces, tries, covered, pause = 2, 5, 0.95, 400 * time.Millisecond // a busy machine may take some time between the two, once
+	const traces, tries, covered, pause = 2, 5, 0.95, 400 * time.Millisecond // several tries, because a busy machine may add a delay
 	collected := collect(t)
 	members := cluster(t, 3)
 	must(t, "", "topic", "create", "pets", "--replicas", "3", "--broker", members[0].Gateway)
@@ -129,7 +130,8 @@ func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 	saw := map[string]time.Duration{} // by trace
 	for n := range traces * tries {
 		trace := fmt.Sprintf("%032x", n+1)
-		if err := c.ProduceSync(t.Context(), &client.Record{Topic: "pets", Value: []byte("cat")}); err != nil { // the client knows the way
+		// makes the client connect first
+		if err := c.ProduceSync(t.Context(), &client.Record{Topic: "pets", Value: []byte("cat")}); err != nil {
 			t.Fatal(err)
 		}
 		signal(syscall.SIGSTOP)
@@ -166,7 +168,8 @@ func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 	}
 }
 
-// TestCollectorThatHangs produces while a collector answers nothing: neither clients nor the broker's end wait for it, and the log tells.
+// TestCollectorThatHangs produces while the collector does not respond. Neither clients nor the
+// shutdown wait for it, and the broker logs the problem.
 func TestCollectorThatHangs(t *testing.T) {
 	if !besideOthers(t) {
 		return
@@ -186,7 +189,7 @@ func TestCollectorThatHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	for range 1000 { // more spans than the queue takes
+	for range 1000 { // more spans than the queue holds
 		if err := c.ProduceSync(t.Context(), &client.Record{Topic: "pets", Value: []byte("cat")}); err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestCommandSurface lists the commands with what they are given, and their flags with types and defaults.
+// TestCommandSurface lists the commands with their arguments, and their flags with types and
+// defaults.
 func TestCommandSurface(t *testing.T) {
 	var lines []string
 	var walk func(c *cobra.Command)
@@ -44,7 +45,7 @@ func TestCommandSurface(t *testing.T) {
 	surface.Hold(t, "commands", lines)
 }
 
-// TestJSONSurface lists the keys of everything that is told to programs, and their types: by commands, and over HTTP.
+// TestJSONSurface lists the keys and types of all JSON output, from commands and over HTTP.
 func TestJSONSurface(t *testing.T) {
 	directory := t.TempDir()
 	b := processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0")
@@ -52,41 +53,41 @@ func TestJSONSurface(t *testing.T) {
 		t.FailNow()
 	}
 	k := keys{}
-	say := func(in, line string) {
+	addKeys := func(in, line string) {
 		t.Helper()
 		out := must(t, in, append(strings.Fields(line), "--output", "json", "--broker", b.Gateway)...)
 		k.read(t, strings.Join(verbs(line), "/"), strings.NewReader(out))
 	}
-	say("", "topic create orders --partitions 2")
-	say("k=v\n\xff=\xfe\n", "produce orders --partition 0 --key-delimiter = --header a:b")
-	say("", "consume orders --until end")
-	say("", "topic alter orders --set max.message.bytes=2MiB")
-	say("", "topic trim orders --before 1 --partition 0")
+	addKeys("", "topic create orders --partitions 2")
+	addKeys("k=v\n\xff=\xfe\n", "produce orders --partition 0 --key-delimiter = --header a:b")
+	addKeys("", "consume orders --until end")
+	addKeys("", "topic alter orders --set max.message.bytes=2MiB")
+	addKeys("", "topic trim orders --before 1 --partition 0")
 	for _, line := range []string{"topic list", "topic describe orders", "cluster status", "cluster nodes", "cluster partitions", "cluster rebalance", "cluster rebalance --dry-run",
 		"cluster verify", "cluster assign orders/1 --nodes " + b.Node, "cluster transfer orders/1 --to " + b.Node, "config show", "secret new", "version",
 		"bench produce --records 100 --warmup 1ms", "topic delete orders --dry-run"} {
-		say("", line)
+		addKeys("", line)
 	}
 	for _, route := range []string{"/", "/metrics", "/healthz", "/readyz", "/cluster"} {
-		answer, err := http.Get("http://" + b.HTTP + route)
+		resp, err := http.Get("http://" + b.HTTP + route)
 		if err != nil {
 			t.Fatal(err)
 		}
-		kind := answer.Header.Get("Content-Type")
+		kind := resp.Header.Get("Content-Type")
 		k["GET"+route+" "+strings.SplitN(kind, ";", 2)[0]] = true
 		if kind == "application/json" {
-			k.read(t, "GET"+route, answer.Body)
+			k.read(t, "GET"+route, resp.Body)
 		}
-		answer.Body.Close()
+		resp.Body.Close()
 	}
 	if err := b.Drain(); err != nil {
 		t.Fatal(err)
 	}
 	data := filepath.Join(directory, "data")
 	for _, line := range []string{"log verify ", "log dump ", "log repair --dry-run ", "cluster recover --from "} {
-		say("", line+data)
+		addKeys("", line+data)
 	}
-	// What only a loss or a move brings.
+	// These appear only after a loss or during a reassignment.
 	for name, value := range map[string]any{
 		"partition/recover.recovery": jsonRecoveryOf(&protocol.Recovery{GivenUp: []id.Replica{1}, Nodes: []id.Node{2}}),
 		"log/repair.logs[].lost[]":   lostRange{},
@@ -106,7 +107,7 @@ func TestJSONSurface(t *testing.T) {
 	surface.Hold(t, "json", lines)
 }
 
-// verbs are the words of a command line that name the command.
+// verbs returns the words of a command line that name the command.
 func verbs(line string) []string {
 	words := strings.Fields(line)
 	if words[0] == "produce" || words[0] == "consume" || words[0] == "version" {
@@ -143,7 +144,7 @@ func (k keys) add(name string, v any) {
 		for _, below := range v {
 			k.add(name+"[]", below)
 		}
-	case nil: // a value that is not there now has its type from elsewhere
+	case nil: // the type of a null value comes from another document
 	case float64:
 		k[name+" number"] = true
 	default:

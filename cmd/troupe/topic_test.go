@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestTopicLife creates, lists, describes and deletes a topic, and meets every refusal on the way.
+// TestTopicLife creates, lists, describes and deletes a topic, and checks the errors.
 func TestTopicLife(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	for _, c := range []struct {
@@ -83,7 +83,7 @@ func TestTopicLife(t *testing.T) {
 	}
 }
 
-// TestTopicTrim deletes the oldest records, by offset and by time, and meets every refusal on the way.
+// TestTopicTrim deletes the oldest records by offset and by time, and checks the errors.
 func TestTopicTrim(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
@@ -120,7 +120,7 @@ func TestTopicTrim(t *testing.T) {
 	}
 }
 
-// TestTopicJSON describes a topic for a program.
+// TestTopicJSON describes a topic in JSON.
 func TestTopicJSON(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
@@ -150,7 +150,7 @@ func TestTopicJSON(t *testing.T) {
 	}
 }
 
-// TestCreatedIsNotUsable tells what a new topic lacks.
+// TestCreatedIsNotUsable checks the reason given for a new topic that is not writable yet.
 func TestCreatedIsNotUsable(t *testing.T) {
 	topic := &protocol.DescribeTopicResponse{Topic: "pets", Partitions: []protocol.DescribedPartition{{Leader: 1}, {Partition: 1, Leader: 2}, {Partition: 2}}}
 	cluster := &protocol.DescribeClusterResponse{Self: 1, Nodes: []protocol.ClusterNode{{Node: 1, Alive: true}, {Node: 2}, {Node: 3}}}
@@ -176,7 +176,8 @@ func decode(t *testing.T, text string, into any) {
 	}
 }
 
-// TestTimesHitTheRecord reads and deletes by time within one batch whose times fall on the way.
+// TestTimesHitTheRecord consumes and trims by time within one batch whose timestamps are not in
+// order.
 func TestTimesHitTheRecord(t *testing.T) {
 	gateway := startBroker(t).Gateway
 	at := "--broker=" + gateway
@@ -214,7 +215,8 @@ func TestTimesHitTheRecord(t *testing.T) {
 	}
 }
 
-// TestRecordsOfWhoIsAway counts what can be seen of a topic, and says that there may be more.
+// TestRecordsOfWhoIsAway checks that the record count is a lower bound while a partition is
+// offline.
 func TestRecordsOfWhoIsAway(t *testing.T) {
 	seen := protocol.DescribedPartition{HighWatermark: 1200}
 	topic := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{seen}}

@@ -21,7 +21,7 @@ func TestBrokersOutliveTheReader(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name, until string
-		terminated  bool // to end, by SIGTERM
+		terminated  bool // it ends only on SIGTERM
 		code        int
 		arguments   []string
 	}{
@@ -66,7 +66,7 @@ func foreground(t *testing.T, user *syscall.Credential, arguments ...string) (*e
 		t.Fatal(err)
 	}
 	defer to.Close()
-	command := exec.Command("/proc/self/exe", arguments...) // by this name everybody may run it
+	command := exec.Command("/proc/self/exe", arguments...) // any user may run it by this name
 	command.Stdout, command.Stderr = to, to
 	command.SysProcAttr = local.ChildAttributes()
 	command.SysProcAttr.Credential = user

@@ -10,8 +10,8 @@ import (
 	"troupe/cmd/troupe/local"
 )
 
-// TestUnread closes the output of commands that go on, as `| head -1` does. Nothing is written to the topic any more, so that no
-// write could tell them.
+// TestUnread closes the output of long-running commands, as `| head -1` does. The topic gets no
+// more records, so they cannot detect it by a failed write.
 func TestUnread(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)

@@ -22,7 +22,7 @@ func TestUsersAndRules(t *testing.T) {
 	}
 	t.Setenv("TROUPE_BROKER", b.Gateway)
 	must(t, "", "user", "create", "ann", "--admin", "--save", saved)
-	for _, test := range []struct{ line, says string }{
+	for _, test := range []struct{ line, want string }{
 		{"topic list", "LOGIN_REQUIRED"},
 		{"--login " + saved + " topic create orders", "created topic orders"},
 		{"--login " + saved + " user create ben --new-password-file " + chosen, "created user ben\n"},
@@ -53,8 +53,8 @@ func TestUsersAndRules(t *testing.T) {
 		{"--secret-file " + secret + " user create eve --admin", "created user eve with all permissions; password"},
 	} {
 		r := troupe(t, "", strings.Fields(test.line)...)
-		if !strings.Contains(r.out+r.problems, test.says) {
-			t.Errorf("troupe %s: exit %d, %s%s\nit does not say %q", test.line, r.code, r.out, r.problems, test.says)
+		if !strings.Contains(r.out+r.problems, test.want) {
+			t.Errorf("troupe %s: exit %d, %s%s\nit does not say %q", test.line, r.code, r.out, r.problems, test.want)
 		}
 	}
 }

@@ -27,8 +27,8 @@ type writers struct {
 	mu        sync.Mutex
 	checks    []*deliveryCheck // by producer
 	completed int
-	last      time.Time     // when the last answer came
-	gap       time.Duration // the longest time without one since slowest began
+	last      time.Time     // when the last response arrived
+	gap       time.Duration // the longest time without one since longestGap began
 	changed   *sync.Cond    // broadcast when answered grows or a producer ends
 	ended     int
 }

@@ -26,8 +26,9 @@ type policyTopic struct {
 	name     string
 	settings string // name=value, separated by spaces
 	altered  string // set afterwards
-	// expires is set if the release deletes records by age. They are dated in the future then, so
-	// that the archive holds for many years. All others are old, so that any retention would show.
+	// expires is set if the release deletes records by age. They are then dated in the future, so
+	// that the archive stays valid for many years. All others are old, so that any retention would
+	// show.
 	expires bool
 }
 
@@ -39,7 +40,7 @@ var policyTopics = []policyTopic{
 	{name: "compact", settings: "cleanup.policy=compact"},
 	{name: "compact-minute", settings: "cleanup.policy=compact retention.ms=60000"},
 	{name: "both-month", settings: "cleanup.policy=compact,delete retention.ms=2592000000", expires: true},
-	// The release stores the next five as something other than what was asked for.
+	// The release stores the next five differently from how they were requested.
 	{name: "sentinel-forever", settings: "cleanup.policy=delete retention.ms=-1 " + sentinelBytes},
 	{name: "sentinel-alone", settings: sentinelBytes, expires: true},
 	{name: "both-size", settings: "cleanup.policy=compact,delete retention.bytes=1073741824", expires: true},
@@ -47,7 +48,7 @@ var policyTopics = []policyTopic{
 	{name: "compact-then-delete", settings: "cleanup.policy=compact retention.ms=-1", altered: "cleanup.policy=delete", expires: true},
 }
 
-// fillWithPolicies is the life of brokers with users, consumer groups, and every kind of retention.
+// fillWithPolicies creates users, consumer groups, and topics with every kind of retention.
 func fillWithPolicies(c *cluster) error {
 	file := filepath.Join(c.directory, adminUser)
 	if err := os.WriteFile(file, []byte(adminPassword+"\n"), 0o600); err != nil {

@@ -15,15 +15,17 @@ import (
 
 const module = "troupe/"
 
-// clientPackages are what programs of users import.
+// clientPackages are the packages that users' programs import.
 var clientPackages = []string{module + "gateway/client", module + "gateway/troupetest"}
 
-// handedOut are packages whose types they hand out: with a type come its constants, variables and constructors.
+// handedOut are the packages whose types the client packages expose. A type brings its constants,
+// variables and constructors with it.
 var handedOut = []string{module + "partitions/id", module + "partitions/batch", module + "gateway/protocol"}
 
 // TestNamesSurface lists the exported names of the client packages with their types.
 func TestNamesSurface(t *testing.T) {
-	// In this order: an import alone brings no more of a package than it mentions.
+	// The order matters: an import alone loads only the parts of a package that the importer
+	// mentions.
 	all := load(t, slices.Concat(handedOut, clientPackages))
 	n := &names{reached: map[*types.TypeName]bool{}, packages: all}
 	for _, p := range all[len(handedOut):] {
@@ -34,7 +36,7 @@ func TestNamesSurface(t *testing.T) {
 	Hold(t, "names", n.lines)
 }
 
-// load reads packages as the compiler left them.
+// load reads the packages' export data.
 func load(t *testing.T, paths []string) (all []*types.Package) {
 	t.Helper()
 	list := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
@@ -59,12 +61,12 @@ func load(t *testing.T, paths []string) (all []*types.Package) {
 	return all
 }
 
-// names collects a line for each exported thing.
+// names collects a line for each exported name.
 type names struct {
 	lines    []string
 	reached  map[*types.TypeName]bool
 	packages []*types.Package
-	// moved is a type that is being told under the name from, which it had before.
+	// moved is a type that is being listed under its former name, from.
 	moved, from *types.TypeName
 }
 
@@ -88,7 +90,7 @@ func (n *names) object(o types.Object) {
 	}
 }
 
-// reach takes a type of this module with all that can be done with it, the first time that it is met.
+// reach lists a type of this module with its members and values, the first time that it is seen.
 func (n *names) reach(o *types.TypeName) {
 	if n.reached[o] || o.Pkg() == nil || !strings.HasPrefix(o.Pkg().Path(), module) || !o.Exported() {
 		return
@@ -96,7 +98,7 @@ func (n *names) reach(o *types.TypeName) {
 	n.reached[o] = true
 	if o.IsAlias() {
 		n.add(o, o.Name(), "type = %s", n.text(types.Unalias(o.Type())))
-		// A type that has moved, and left its name behind, is still all that it was under that name.
+		// A type that has moved and left an alias is still listed in full under its former name.
 		if moved, ok := types.Unalias(o.Type()).(*types.Named); ok && moved.Obj().Pkg() != nil && strings.HasPrefix(moved.Obj().Pkg().Path(), module) {
 			outer, from := n.moved, n.from
 			n.moved, n.from = moved.Obj(), o
@@ -109,7 +111,7 @@ func (n *names) reach(o *types.TypeName) {
 	n.values(o)
 }
 
-// members lists what a type is, with its fields and methods.
+// members lists a type's definition, fields and methods.
 func (n *names) members(o *types.TypeName) {
 	switch under := o.Type().Underlying().(type) {
 	case *types.Struct:
@@ -130,7 +132,8 @@ func (n *names) members(o *types.TypeName) {
 	}
 }
 
-// values lists the values of a type, and how they are made: from an error code to the words that a broker's id is read from.
+// values lists the constants, variables and constructors of a type, such as error codes and the
+// parser of broker IDs.
 func (n *names) values(o *types.TypeName) {
 	for _, p := range n.packages {
 		for _, name := range p.Scope().Names() {
@@ -157,7 +160,7 @@ func (n *names) text(t types.Type) string {
 		return types.TypeString(t, local)
 	case *types.Named:
 		if o := t.Obj(); !o.Exported() && o.Pkg() != nil && strings.HasPrefix(o.Pkg().Path(), module) {
-			return "(hidden)" // under any name
+			return "(hidden)" // so that it can be renamed
 		}
 		if t.Obj() == n.moved {
 			return local(n.from.Pkg()) + "." + n.from.Name()
@@ -192,7 +195,7 @@ func (n *names) text(t types.Type) string {
 		var methods []string
 		for m := range t.Methods() {
 			method := m.Name() + strings.TrimPrefix(n.text(m.Type()), "func")
-			if !m.Exported() { // programs can neither call it nor have the like
+			if !m.Exported() { // other packages can neither call nor implement it
 				method = "(hidden)"
 			}
 			methods = append(methods, method)
@@ -219,7 +222,7 @@ func formerName(t *types.Named) string {
 	return ""
 }
 
-// local writes a package's path as a user knows it.
+// local returns a package's path relative to the module.
 func local(p *types.Package) string { return strings.TrimPrefix(p.Path(), module) }
 
 func (n *names) tuple(t *types.Tuple, variadic bool) string {

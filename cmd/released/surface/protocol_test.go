@@ -12,8 +12,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestProtocolSurface lists APIs with their versions, errors, and all that a frame of each kind, as released clients and brokers send
-// it, says to today's program.
+// TestProtocolSurface lists the APIs with their versions, the errors, and every field that the
+// current code decodes from each kind of released frame.
 func TestProtocolSurface(t *testing.T) {
 	holdProtocol(t, "")
 	if !*record { // the frames of the release at feature level 3 have older versions
@@ -42,8 +42,8 @@ func holdProtocol(t *testing.T, suffix string) {
 	Hold(t, "protocol"+suffix, lines)
 }
 
-// frames reads the released frames, by the names of their messages. They were pinned by the tests of package protocol, whose page of
-// them -record copies.
+// frames returns the released frames by message name. -record copies them from the golden frames of
+// package protocol.
 func frames(t *testing.T, file string) map[string][]byte {
 	t.Helper()
 	const pinned = "../../../gateway/protocol/testdata/golden.txt"
@@ -79,7 +79,7 @@ func frames(t *testing.T, file string) map[string][]byte {
 	return all
 }
 
-// decode reads a frame's payload by what it is named: the message, or the error.
+// decode decodes a frame's payload as the message or error that name identifies.
 func decode(name string, payload []byte) (any, error) {
 	if strings.HasSuffix(name, "Request") {
 		header, body, err := protocol.ParseRequest(payload)
@@ -102,7 +102,7 @@ func decode(name string, payload []byte) (any, error) {
 	return nil, fmt.Errorf("no API has it")
 }
 
-// flat writes a line for each field of a message, those of its parts included.
+// flat returns a line for each field of a message, including nested ones.
 func flat(name string, v reflect.Value) (lines []string) {
 	if v.CanInterface() {
 		switch x := v.Interface().(type) {

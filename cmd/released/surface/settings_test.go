@@ -22,7 +22,8 @@ func TestSettingsSurface(t *testing.T) {
 	Hold(t, "settings", lines)
 }
 
-// TestMetricsSurface lists metrics with their types and labels, from the page that package metrics holds to its registry.
+// TestMetricsSurface lists the metrics with their types and labels. It reads the page that package
+// metrics checks against its registry.
 func TestMetricsSurface(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/METRICS.md")
 	if err != nil {

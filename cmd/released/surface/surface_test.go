@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestMissing has one thing go, one change and one come.
+// TestMissing removes one item, changes one and adds one.
 func TestMissing(t *testing.T) {
 	got := missing([]string{"a int", "b int", "c int"}, []string{"a int", "b string", "d int"})
 	want := []string{"released was b int; now b string", "released was c int; gone"}
@@ -15,7 +15,7 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// A change excuses one text of one thing, and today's text is held in its place.
+// A change excuses one released line, and its replacement is then required instead.
 func TestWithChanges(t *testing.T) {
 	got := withChanges([]string{"a default 1", "ab default 1", "b default 1"}, "# b | 1 | 3\na | default 1 | default 2\n")
 	if diff := cmp.Diff([]string{"a default 2", "ab default 1", "b default 1"}, got); diff != "" {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestUnchanged holds the bundled file against the checksum that its notice names.
+// TestUnchanged checks the bundled file against the checksum in its notice.
 func TestUnchanged(t *testing.T) {
 	text, err := Read()
 	if err != nil {

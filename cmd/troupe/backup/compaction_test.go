@@ -353,7 +353,7 @@ func TestRestoreChecksTheFeatureLevelFirst(t *testing.T) {
 	must(x.c.AlterTopic(ctx, "t", map[string]string{"cleanup.policy": "delete"}, nil))
 	m, _ := create(t, x.c, x.dir)
 	d, o := must(Open(x.dir)), RestoreOptions{Observer: new(recorder)}
-	refused := func(target *client.Client, want string) {
+	failsWith := func(target *client.Client, want string) {
 		t.Helper()
 		for _, dryRun := range []bool{false, true} {
 			before := must(target.ExportMetadata(ctx, false))
@@ -368,12 +368,12 @@ func TestRestoreChecksTheFeatureLevelFirst(t *testing.T) {
 	for i := range m.Topics {
 		m.Topics[i].Level = compactionLevel
 	}
-	refused(target, "level 6 is required for these topics: plain (created at level 6), t (has compacted records)")
+	failsWith(target, "level 6 is required for these topics: plain (created at level 6), t (has compacted records)")
 	for i := range m.Topics {
 		m.Topics[i].Level = restoreLevel - 1 // as if they were created before an upgrade
 	}
-	refused(target, "is at feature level 5, and level 6 is required for these topics: t (has compacted records)")
-	refused(troupetest.Start(t, troupetest.WithFeatureLevel(restoreLevel-1)).Client(t), "level 5 is required for every restore")
+	failsWith(target, "is at feature level 5, and level 6 is required for these topics: t (has compacted records)")
+	failsWith(troupetest.Start(t, troupetest.WithFeatureLevel(restoreLevel-1)).Client(t), "level 5 is required for every restore")
 
 	o.Exclude = []string{"t"}
 	must(d.Restore(ctx, target, m, o))

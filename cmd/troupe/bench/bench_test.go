@@ -11,7 +11,7 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// smallLoad is a load that takes a moment, on a broker inside the test.
+// smallLoad returns a short load for an in-process broker.
 func smallLoad(b *troupetest.Broker) Load {
 	l := DefaultLoad()
 	l.Broker, l.Records, l.Warmup, l.Partitions = b.Addr(), 5000, 10*time.Millisecond, 3
@@ -57,8 +57,8 @@ func TestProduce(t *testing.T) {
 	}
 }
 
-// TestLatencyCountsFromTheTimeDue begins a run ten seconds ago: what was due then is that late, however fast the broker is.
-// A loop that measures from the time of sending would not show it.
+// TestLatencyCountsFromTheTimeDue starts a run ten seconds in the past. Records that were due then
+// must show that latency, however fast the broker is. Measuring from the send time would hide it.
 func TestLatencyCountsFromTheTimeDue(t *testing.T) {
 	l := smallLoad(troupetest.Start(t))
 	l.Topic = "late"
@@ -85,7 +85,7 @@ func TestLatencyCountsFromTheTimeDue(t *testing.T) {
 	}
 }
 
-// TestConsume reads a topic that is filled for it, and one that is there.
+// TestConsume reads a topic that it has to fill first, and an existing one.
 func TestConsume(t *testing.T) {
 	b := troupetest.Start(t)
 	l := smallLoad(b)
@@ -106,7 +106,7 @@ func TestConsume(t *testing.T) {
 	}
 }
 
-// TestEndToEnd sees every record of the measured run arrive, and none of the warm-up's.
+// TestEndToEnd checks that every record of the measured run is counted, and none of the warm-up.
 func TestEndToEnd(t *testing.T) {
 	l := smallLoad(troupetest.Start(t))
 	l.Rate, l.RecordBytes = 20_000, 1 // smaller than a stamp
@@ -119,7 +119,7 @@ func TestEndToEnd(t *testing.T) {
 	}
 }
 
-// TestFindRate runs a whole search whose bound nothing passes, then one that everything does.
+// TestFindRate runs a search whose bound no rate meets, and one whose bound every rate meets.
 func TestFindRate(t *testing.T) {
 	l := smallLoad(troupetest.Start(t))
 	l.Records = 500
@@ -139,7 +139,8 @@ func TestFindRate(t *testing.T) {
 	}
 }
 
-// TestWrongEnds names what is wrong, ends with the context, and leaves nothing behind.
+// TestWrongEnds checks the errors for an invalid load and a canceled context, and that nothing is
+// left behind.
 func TestWrongEnds(t *testing.T) {
 	b := troupetest.Start(t)
 	for _, change := range []func(*Load){

@@ -11,7 +11,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// TestConnections counts every request of a run, spreads the writes, and says what a broker refuses.
+// TestConnections checks that every request is counted, that writes are spread over partitions, and
+// that a broker's error is returned.
 func TestConnections(t *testing.T) {
 	b := troupetest.Start(t)
 	c := b.Client(t)
@@ -73,7 +74,8 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// TestBeside writes for as long as something lasts, here until so many records are there, and ends with what goes wrong meanwhile.
+// TestBeside checks that the load runs until the event ends, and that the event's error is
+// returned.
 func TestBeside(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("beside", 1))
 	c := b.Client(t)

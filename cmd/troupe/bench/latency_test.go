@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestSummarize sums up a thousand known latencies.
+// TestSummarize summarizes a thousand known latencies.
 func TestSummarize(t *testing.T) {
 	h := newHistogram()
 	for i := 1; i <= 1000; i++ {
@@ -29,7 +29,7 @@ func TestSummarize(t *testing.T) {
 	}
 }
 
-// TestRecordEdges brings what is out of range to the edge instead of losing it.
+// TestRecordEdges checks that a latency out of range is clamped, not dropped.
 func TestRecordEdges(t *testing.T) {
 	h := newHistogram()
 	record(h, -time.Second)
@@ -64,8 +64,8 @@ func TestPayload(t *testing.T) {
 	}
 }
 
-// TestNothingIsAllocatedForARecord measures what the loop does beside the client library: a record is taken, filled, stamped,
-// answered and taken again.
+// TestNothingIsAllocatedForARecord counts the generator's own allocations while a record is taken,
+// filled, stamped, acknowledged and reused.
 func TestNothingIsAllocatedForARecord(t *testing.T) {
 	l := DefaultLoad()
 	l.Keys, l.Rate = 1000, 1
@@ -75,7 +75,7 @@ func TestNothingIsAllocatedForARecord(t *testing.T) {
 	for range 4 * chunk { // until the first chunk comes back
 		round()
 	}
-	// A chunk costs one allocation when it goes back; AllocsPerRun rounds down what is shared by its records.
+	// Returning a chunk costs one allocation, which AllocsPerRun rounds down to 0 per record.
 	if n := testing.AllocsPerRun(10*chunk, round); n != 0 {
 		t.Errorf("%g allocations for a record", n)
 	}

@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// TestLookAt reads what this process takes, and nothing of one that there is not.
+// TestLookAt reads the resource usage of this process, and of one that does not exist.
 func TestLookAt(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has /proc")
 	}
 	p, ok := LookAt(os.Getpid())
-	for ok && p.Seconds == 0 { // a hundredth of a second passes
+	for ok && p.Seconds == 0 { // until it has used a hundredth of a second
 		p, ok = LookAt(os.Getpid())
 	}
 	if !ok || p.Bytes < 1<<20 || p.Files < 3 {

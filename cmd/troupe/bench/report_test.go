@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestReportTellsOfStolenTime has people warned where the machine's own stops are in what was measured, and only there.
+// TestReportTellsOfStolenTime checks that the report warns of CPU steal only if it affected the
+// results.
 func TestReportTellsOfStolenTime(t *testing.T) {
 	for stolen, ok := range map[float64]string{0: "", 0.01: "", 0.084: "CPU steal was 8 %"} {
 		r := Report{Results: []*Result{{Kind: produce, Machine: &Machine{}}, {Kind: produce, Machine: &Machine{Stolen: stolen}}, {Kind: consume}}}

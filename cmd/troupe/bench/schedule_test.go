@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestScheduleKeepsItsTimes walks schedules of awkward rates: every record is due exactly from its time on.
+// TestScheduleKeepsItsTimes checks, for awkward rates, that each record becomes due exactly at its
+// time.
 func TestScheduleKeepsItsTimes(t *testing.T) {
 	for _, rate := range []float64{0.3, 1, 3, 7, 1000, 999_999.5, 1e6, 3e6} {
 		s := Schedule{Rate: rate, Records: math.MaxInt64}

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestCaughtUp judges whether another broker may be stopped, by what the leader of a partition says.
+// TestCaughtUp decides from a leader's status whether another broker may be stopped.
 func TestCaughtUp(t *testing.T) {
 	peer := func(n id.Node, state string, active, learner bool) partitions.PeerStatus {
 		return partitions.PeerStatus{Placed: partitions.Placed{Node: n}, State: state, Active: active, Learner: learner}
@@ -91,7 +91,7 @@ func TestWaitIsFutile(t *testing.T) {
 		}
 	}
 
-	// The catalog has given up two quarantined replicas, and their replacements cannot join.
+	// The catalog has abandoned two quarantined replicas, and their replacements cannot join.
 	a.Leaving, a.Ruined = []partitions.Placed{{Replica: 4, Node: 1}, {Replica: 5, Node: 2}}, []id.Replica{4, 5}
 	if !waitIsFutile(a, false, func(id.Node) bool { return false }, func(partitions.Placed) bool { return false }) {
 		t.Error("a broker without a replica waits for a partition with two lost replicas")

@@ -11,7 +11,7 @@ import (
 	"troupe/cmd/troupe/config"
 )
 
-// TestSecretFilesOfWindows reads files as PowerShell and Notepad save them: the secret is the same.
+// TestSecretFilesOfWindows checks that files saved by PowerShell and Notepad yield the same secret.
 func TestSecretFilesOfWindows(t *testing.T) {
 	secret := strings.Repeat("s3cret+", 6) + "\n"
 	want, err := remote.ParseSecrets([]byte(secret))
@@ -32,7 +32,8 @@ func TestSecretFilesOfWindows(t *testing.T) {
 	}
 }
 
-// TestSecretFilesAreRefused tells what is wrong with a secret file, and what to do.
+// TestSecretFilesAreRefused checks that the error for an invalid secret file has the cause and the
+// remedy.
 func TestSecretFilesAreRefused(t *testing.T) {
 	short := filepath.Join(t.TempDir(), "short")
 	if err := os.WriteFile(short, []byte("short\n"), 0o600); err != nil {
@@ -49,7 +50,8 @@ func TestSecretFilesAreRefused(t *testing.T) {
 	}
 }
 
-// TestReadableByAll: a secret that others can read is told of, and one that is not there is another error's.
+// TestReadableByAll checks that a world-readable secret is reported. A missing file causes another
+// error.
 func TestReadableByAll(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "secret")
 	if readableByAll(name) {

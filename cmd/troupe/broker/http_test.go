@@ -12,7 +12,7 @@ import (
 	"troupe/cmd/troupe/metrics"
 )
 
-// TestNotReady asks a server whose broker has not opened its data yet, and one that stops.
+// TestNotReady checks readiness before the data is open, and during shutdown.
 func TestNotReady(t *testing.T) {
 	s := &httpServer{metrics: metrics.New("test", 1)}
 	for _, reason := range []string{"the broker is opening its data directory", "the broker is stopping"} {
@@ -29,7 +29,7 @@ func TestNotReady(t *testing.T) {
 	}
 }
 
-// TestClusterBeforeTheData asks for the cluster's health before there is anything to tell.
+// TestClusterBeforeTheData requests /cluster before the data is open.
 func TestClusterBeforeTheData(t *testing.T) {
 	w := httptest.NewRecorder()
 	new(httpServer).cluster(w, nil)
@@ -38,14 +38,15 @@ func TestClusterBeforeTheData(t *testing.T) {
 	}
 }
 
-// TestWhoIsServedWhat asks as programs do, as browsers do, and as a page does whose name was made to mean this machine.
+// TestWhoIsServedWhat sends the requests of programs, of browsers, and of a page after DNS
+// rebinding.
 func TestWhoIsServedWhat(t *testing.T) {
 	s := &httpServer{metrics: metrics.New("test", 1)}
 	routes := s.routes(false, console.Options{Hosts: []string{"queue.example"}, Local: true, Log: slog.New(slog.DiscardHandler)})
 	for _, c := range []struct {
 		host, path, accept string
 		status             int
-		want               string // part of the answer
+		want               string // part of the response
 	}{
 		{"127.0.0.1", "/", "*/*", 200, "/metrics  Prometheus metrics"},
 		{"127.0.0.1", "/", "text/html,*/*", 503, "<!doctype html>"},

@@ -114,7 +114,8 @@ func TestPeerReservations(t *testing.T) {
 	}
 }
 
-// A copy may link to a peer that has been down since the copy was made before another refuses it.
+// A copy may link to a peer that has been down since the copy was made, before another peer rejects
+// it.
 func TestRefusedStartStopsReserving(t *testing.T) {
 	b := &service{stop: func(err error) { t.Errorf("a linked broker stopped: %v", err) }}
 	b.linked.Store(true)

@@ -8,7 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A cluster begins with what all its founders know, so that users and groups can be made at once.
+// A cluster starts at the highest level that all its founders support, so that users and groups
+// work immediately.
 func TestFirstLevel(t *testing.T) {
 	now, released, holding := membership.Member{Level: catalog.NewestLevel}, membership.Member{Level: 2}, membership.Member{Level: catalog.NewestLevel, HoldsLevel: true}
 	for name, test := range map[string]struct {

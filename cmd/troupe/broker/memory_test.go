@@ -11,8 +11,9 @@ import (
 	"troupe/cmd/troupe/config"
 )
 
-// TestMemoryIsLimited: a container's limit leads, but for GOMEMLIMIT. What the broker holds for clients follows unless it was set,
-// and nothing is taken that counts as used and is not.
+// TestMemoryIsLimited checks that the cgroup limit applies unless GOMEMLIMIT is set. The buffer
+// space for clients follows the limit unless it was configured, and no ballast is allocated under a
+// limit.
 func TestMemoryIsLimited(t *testing.T) {
 	before := debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
@@ -34,7 +35,8 @@ func TestMemoryIsLimited(t *testing.T) {
 		{"small", "", 500 << 20, nil, "", "450 MiB (the cgroup limit is 500 MiB)", 450 << 20, 450 << 20 / 4, 0},
 		{"tiny", "", 100 << 20, nil, "", "90 MiB (the cgroup limit is 100 MiB)", 90 << 20, 40 << 20, 0},
 		{"set for clients", "", 500 << 20, nil, "200MiB", "450 MiB (the cgroup limit is 500 MiB)", 450 << 20, 200 << 20, 0},
-		{"GOMEMLIMIT", "1GiB", 500 << 20, nil, "", "GOMEMLIMIT=1GiB", math.MaxInt64, 256 << 20, headroomBytes}, // read by the runtime, at its start
+		// the runtime reads it at startup
+		{"GOMEMLIMIT", "1GiB", 500 << 20, nil, "", "GOMEMLIMIT=1GiB", math.MaxInt64, 256 << 20, headroomBytes},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			debug.SetMemoryLimit(math.MaxInt64)
@@ -65,7 +67,7 @@ func TestMemoryIsLimited(t *testing.T) {
 	}
 }
 
-// Memory is given back twice after each busy time, when it is over for good.
+// Memory is released twice after each busy period, once the broker has stayed idle.
 func TestMemoryIsGivenBack(t *testing.T) {
 	var m memoryReleaser
 	var allocated uint64
@@ -73,7 +75,7 @@ func TestMemoryIsGivenBack(t *testing.T) {
 		more uint64
 		want bool
 	}{
-		{1 << 20, false}, {1, false}, {1, false}, {1, false}, {1, false}, // an idle start is not worth it
+		{1 << 20, false}, {1, false}, {1, false}, {1, false}, {1, false}, // too little was allocated since startup
 		{200 << 20, false}, {200 << 20, false}, {1, false}, {30 << 20, false}, {1, false}, {1, true}, {1, false}, {1, false}, {1, false},
 		{1, true}, {1, false}, {1, false}, {1, false}, {1, false},
 		{65 << 20, false}, {1, false}, {1, false}, {1, false}, {1, false}, // too little

@@ -49,7 +49,7 @@ func (l listener) until(line string, within time.Duration) (lines []string) {
 	}
 }
 
-// TestNotify follows a broker from its start to its end as systemd hears of it.
+// TestNotify checks the messages to systemd from a broker's startup to its shutdown.
 func TestNotify(t *testing.T) {
 	systemd := listenForNotes(t)
 	environment := map[string]string{"NOTIFY_SOCKET": systemd.name}
@@ -124,7 +124,7 @@ func (p *gatedPool) Run(kind actors.Work, job func()) {
 	}
 }
 
-// TestWatchdog has the watchdog hear from a broker whose disk does nothing any more, and not from one whose actors do not run.
+// TestWatchdog checks that the watchdog is fed while the disk hangs, but not while the actors do.
 func TestWatchdog(t *testing.T) {
 	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
@@ -163,7 +163,7 @@ func TestWatchdog(t *testing.T) {
 	}
 	pool.set(false)
 	crew.set(true)
-	if lines := systemd.until("nothing", time.Second); len(lines) > 1 { // one answer may have been under way
+	if lines := systemd.until("nothing", time.Second); len(lines) > 1 { // one message may have been in flight
 		t.Errorf("the watchdog hears %q while no actor runs", lines)
 	}
 	crew.set(false)

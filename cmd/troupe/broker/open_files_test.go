@@ -16,7 +16,7 @@ func TestFilesAreShared(t *testing.T) {
 		limit       int
 		connections string // "": the default, 4096
 		served      int
-		idle, busy  int // logs that may hold files without a client, and with as many as are served
+		idle, busy  int // logs that may be open with no clients, and with the max number
 	}{
 		{1 << 20, "", 4096, 507664, 505616},
 		{20000, "", 4096, 9447, 7399},
@@ -24,7 +24,7 @@ func TestFilesAreShared(t *testing.T) {
 		{1024, "", 384, 256, 64},
 		{1024, "100", 100, 334, 284},
 		{512, "", 104, 84, 32},
-		{64, "", 1, 16, 16}, // hopeless, and told so
+		{64, "", 1, 16, 16}, // far too low, which is logged
 	} {
 		var given config.Sources
 		if c.connections != "" {

@@ -14,7 +14,7 @@ import (
 	"troupe/wal"
 )
 
-// TestTellOpening has a broker that does not get ready say so.
+// TestTellOpening checks that a broker that is slow to open logs its progress.
 func TestTellOpening(t *testing.T) {
 	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {

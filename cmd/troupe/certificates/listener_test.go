@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// One port serves HTTP with and without TLS, and a request tells which.
+// One port serves HTTP with and without TLS, and the request shows which was used.
 func TestListenTakesBoth(t *testing.T) {
 	f := open(t, Files{})
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -26,15 +26,15 @@ func TestListenTakesBoth(t *testing.T) {
 	defer silent.Close()
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: insecureClient()}}
 	for scheme, want := range map[string]string{"http": "false", "https": "true"} {
-		answer, err := client.Get(scheme + "://" + socket.Addr().String())
+		resp, err := client.Get(scheme + "://" + socket.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := io.ReadAll(answer.Body)
+		text, err := io.ReadAll(resp.Body)
 		if err != nil || !strings.HasPrefix(string(text), want) {
 			t.Errorf("%s: encrypted %s, %v", scheme, text, err)
 		}
-		answer.Body.Close()
+		resp.Body.Close()
 	}
 	if err := server.Close(); err != nil {
 		t.Error(err)

@@ -124,7 +124,8 @@ func write(t *testing.T, name string, text []byte) {
 	}
 }
 
-// Without files a broker makes its certificate, and makes another when the old one has its time behind it, or the machine other addresses.
+// Without files, a broker generates its certificate, and renews it when it is due or the machine's
+// addresses change.
 func TestMadeCertificates(t *testing.T) {
 	f := open(t, Files{})
 	own, err := f.secret.ClientAuthority()
@@ -179,7 +180,8 @@ func TestASecretThatComesLate(t *testing.T) {
 	f.handshake(insecureClient())
 }
 
-// An operator's certificate is replaced while the broker runs; one that cannot load TLS certificate changes nothing, and is complained of once.
+// An operator's certificate is replaced while the broker runs. An invalid one changes nothing, and
+// is reported once.
 func TestReplacedCertificates(t *testing.T) {
 	at := t.TempDir()
 	files := Files{Certificate: filepath.Join(at, "certificate"), Key: filepath.Join(at, "key")}
@@ -245,7 +247,7 @@ func TestFileFormats(t *testing.T) {
 	}
 }
 
-// Two weeks before the end the log warns, once a day.
+// The log warns once a day, starting two weeks before the certificate expires.
 func TestTheEndIsWarnedOf(t *testing.T) {
 	at := t.TempDir()
 	files := Files{Certificate: filepath.Join(at, "certificate"), Key: filepath.Join(at, "key")}
@@ -275,7 +277,8 @@ func TestTheEndIsWarnedOf(t *testing.T) {
 	}
 }
 
-// An authority for clients that also makes brokers is refused, whichever way it does.
+// A client CA that is also trusted for brokers is rejected, whether it is trusted directly or
+// through its issuer.
 func TestClientsAreNoBrokers(t *testing.T) {
 	at, later := t.TempDir(), start.Add(24*time.Hour)
 	files := Files{Clients: filepath.Join(at, "clients"), Brokers: filepath.Join(at, "brokers")}

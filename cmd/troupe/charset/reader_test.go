@@ -21,7 +21,7 @@ func wide(order binary.AppendByteOrder, text string) string {
 	return string(saved)
 }
 
-// TestDecode reads texts as programs save them, whole and a byte at a time.
+// TestDecode decodes texts as common programs save them, both whole and a byte at a time.
 func TestDecode(t *testing.T) {
 	little, big := binary.LittleEndian, binary.BigEndian
 	const text = "ann:fürst 😀\r\nben:上\n"
@@ -58,7 +58,7 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-// TestDecodeRefuses meets what cannot be read, or not for certain.
+// TestDecodeRefuses checks the errors for invalid and ambiguous encodings.
 func TestDecodeRefuses(t *testing.T) {
 	little := binary.LittleEndian
 	for _, c := range []struct{ name, saved, want string }{
@@ -82,7 +82,8 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-// TestReaderWaitsForNoMoreThanALine gives out the first line while the writer has not written the second.
+// TestReaderWaitsForNoMoreThanALine checks that the first line is returned before the second is
+// written.
 func TestReaderWaitsForNoMoreThanALine(t *testing.T) {
 	const line, data = "first\n", "data\x00\xff\x00\xff\n"
 	for saved, want := range map[string]string{
@@ -103,7 +104,7 @@ func TestReaderWaitsForNoMoreThanALine(t *testing.T) {
 	}
 }
 
-// TestCheckLine tells lines that PowerShell appends from others.
+// TestCheckLine distinguishes lines that PowerShell has appended from others.
 func TestCheckLine(t *testing.T) {
 	for line, want := range map[string]bool{
 		"h\x00i\x00\r\x00": true, "\x00h\x00i\x00\r\x00": true,
@@ -116,7 +117,8 @@ func TestCheckLine(t *testing.T) {
 	}
 }
 
-// FuzzDecode holds every text against what it was made of, and bytes against the promises of the package.
+// FuzzDecode checks that encoded text round-trips, and that arbitrary bytes keep the package's
+// invariants.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte("a text\n"))
 	f.Add([]byte("\xff\xfea\x00\n\x00"))

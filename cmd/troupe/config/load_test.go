@@ -36,7 +36,7 @@ func load(t *testing.T, sources Sources) *Effective {
 	return e
 }
 
-// TestDefaults is a broker that is told nothing.
+// TestDefaults loads a configuration without any source.
 func TestDefaults(t *testing.T) {
 	e := load(t, Sources{})
 	want := Config{
@@ -60,7 +60,8 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestPrecedence gives one setting after the other in one more source: the last decides, and is named.
+// TestPrecedence sets each setting in one more source than the previous one. The last source wins,
+// and is named.
 func TestPrecedence(t *testing.T) {
 	file := write(t, `
 # what a stranger writes
@@ -105,7 +106,7 @@ http:
 	}
 }
 
-// TestWrongFile meets files that cannot be meant; each answer tells the line, and what would be right.
+// TestWrongFile checks that the error for an invalid file has the line and what is valid.
 func TestWrongFile(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"unknown key", "gateway:\n  adress: x\n", `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
@@ -182,7 +183,7 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestAsTyped reads values as hands write them.
+// TestAsTyped accepts the common spellings of values.
 func TestAsTyped(t *testing.T) {
 	e := load(t, Sources{File: write(t, "cluster: {join: 'a, b:9644 , [::1]:9644'}\nlog: {level: WARN}\ngateway: {frame_bytes: '16,777,216'}\n")})
 	if e.Cluster.Join != "a,b:9644,[::1]:9644" || e.Log.Level != "warn" || e.Gateway.Limits.FrameBytes != 16<<20 {
@@ -190,7 +191,7 @@ func TestAsTyped(t *testing.T) {
 	}
 }
 
-// TestEnvironment finds typing errors, and leaves what belongs to others.
+// TestEnvironment checks that misspelled variables are errors, and that unrelated ones are ignored.
 func TestEnvironment(t *testing.T) {
 	for _, c := range []struct{ name, variable, want string }{
 		{"a typing error", "TROUPE_GATEWAY_ADRESS=x", "closest match is TROUPE_GATEWAY_ADDRESS"},
@@ -229,7 +230,8 @@ func TestUnrelatedVariablesAreIgnored(t *testing.T) {
 	}
 }
 
-// TestSecretOpensPorts gives a broker a secret: what no one has chosen then listens on all interfaces.
+// TestSecretOpensPorts checks that with a secret, the default peer and gossip addresses are on all
+// interfaces.
 func TestSecretOpensPorts(t *testing.T) {
 	e := load(t, Sources{Flags: []Assignment{{"cluster.secret_file", "s", "flag"}, {"gossip.address", "127.0.0.1:1", "flag"}}})
 	if got := e.Peer.Address + " " + e.Gossip.Address; got != ":9643 127.0.0.1:1" {
@@ -237,7 +239,7 @@ func TestSecretOpensPorts(t *testing.T) {
 	}
 }
 
-// TestContradictions gives settings that are fine alone and not together.
+// TestContradictions checks settings that are valid alone but not together.
 func TestContradictions(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"an expectation without names", "cluster: {bootstrap_expect: 3, join: 'a,b'}\n", "exactly 3 addresses, including this broker's; got 2"},
@@ -253,7 +255,7 @@ func TestContradictions(t *testing.T) {
 	}
 }
 
-// TestFlags names the flag that is wrong.
+// TestFlags checks that an error names the invalid flag.
 func TestFlags(t *testing.T) {
 	_, err := Load(Sources{Flags: []Assignment{{"gateway.idletime", "5s", "flag --set"}}})
 	if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "flag --set") || !strings.Contains(err.Error(), "gateway.idle_time") {
@@ -261,7 +263,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// TestTable holds the table to what is promised of it.
+// TestTable checks the invariants of the table of settings.
 func TestTable(t *testing.T) {
 	var c Config
 	fields := map[any]string{}
@@ -291,7 +293,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestTextReadsBack writes every value in effect and reads it again: nothing is lost on the way.
+// TestTextReadsBack checks that every effective value round-trips through its text.
 func TestTextReadsBack(t *testing.T) {
 	first := load(t, Sources{File: write(t, "gateway: {frame_bytes: 10000001, idle_time: 1500ms, linger_time: 36h}\n")})
 	var again []Assignment

@@ -72,7 +72,7 @@ func (p *tab) tour() (missed string) {
 	stops, err := strconv.Atoi(p.eval(tourBegins))
 	must(p.t, err)
 	key := map[string]any{"type": "rawKeyDown", "key": "Tab", "code": "Tab", "windowsVirtualKeyCode": 9}
-	for range stops + 20 { // tables that scroll are stops, too, and so is the end of the page, after which comes the first again
+	for range stops + 20 { // scrollable tables are tab stops too, and so is the end of the page, where the focus wraps around
 		p.do("Input.dispatchKeyEvent", key, nil)
 	}
 	return p.eval(tourEnds)
@@ -126,14 +126,14 @@ func (i *inspector) look(name string) {
 			i.t.Errorf("%s in %s stands out too little: %s", name, in.scheme, found)
 		}
 	}
-	if !i.toured[name] { // in another state a page has the same things to use
+	if !i.toured[name] { // the page has the same controls in every state
 		i.toured[name] = true
 		if missed := i.tour(); missed != "" {
 			i.t.Errorf("%s: the Tab key does not reach, or not visibly:\n%s", name, missed)
 		}
 	}
 	for _, text := range i.takeErrors() {
-		if !strings.Contains(text, "the server responded with a status of 4") { // of pages that tell what is wrong
+		if !strings.Contains(text, "the server responded with a status of 4") { // from error pages
 			i.t.Errorf("%s: %s", name, text)
 		}
 	}
@@ -158,7 +158,7 @@ func (i *inspector) submit(action string, fields ...string) {
 	i.look("after " + action)
 }
 
-// TestNoBarriers opens every page of the console, over clusters that are busy, in trouble and empty.
+// TestNoBarriers checks the accessibility of every page, with busy, unhealthy and empty clusters.
 func TestNoBarriers(t *testing.T) {
 	file, err := os.ReadFile(axeFile)
 	if err != nil {

@@ -25,11 +25,11 @@ type browser struct {
 
 	mu      sync.Mutex
 	last    int
-	answers map[int]chan resp
+	pending map[int]chan message
 	tabs    map[string]*tab // by session
 }
 
-type resp struct {
+type message struct {
 	ID     int             `json:"id"`
 	Result json.RawMessage `json:"result"`
 	Error  *struct {
@@ -62,7 +62,7 @@ func browse(t *testing.T, extraFlags ...string) *browser {
 	flags := []string{"--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--disable-dev-shm-usage", "--user-data-dir=" + t.TempDir()}
 	if os.Geteuid() == 0 {
-		flags = append(flags, "--no-sandbox") // it does not start as root with one
+		flags = append(flags, "--no-sandbox") // as root, it does not start with a sandbox
 	}
 	command := exec.Command(program, append(flags, extraFlags...)...)
 	theirs, to, err := os.Pipe()
@@ -76,11 +76,11 @@ func browse(t *testing.T, extraFlags ...string) *browser {
 	}
 	theirs.Close()
 	ours.Close()
-	b := &browser{to: to, from: from, answers: map[int]chan resp{}, tabs: map[string]*tab{}}
+	b := &browser{to: to, from: from, pending: map[int]chan message{}, tabs: map[string]*tab{}}
 	read := make(chan struct{})
 	go func() { defer close(read); b.read() }()
 	t.Cleanup(func() {
-		_ = b.request("", "Browser.close", nil, nil) // its answer may come after the end
+		_ = b.request("", "Browser.close", nil, nil) // the browser may exit before it responds
 		to.Close()
 		_ = command.Wait()
 		from.Close()
@@ -96,20 +96,20 @@ func (b *browser) read() {
 		text, err := lines.ReadBytes(0)
 		if err != nil {
 			b.mu.Lock()
-			for _, waits := range b.answers {
+			for _, waits := range b.pending {
 				close(waits)
 			}
-			b.answers = nil
+			b.pending = nil
 			b.mu.Unlock()
 			return
 		}
-		var a resp
+		var a message
 		if json.Unmarshal(bytes.TrimRight(text, "\x00"), &a) != nil {
 			continue
 		}
 		b.mu.Lock()
-		if waits := b.answers[a.ID]; waits != nil {
-			delete(b.answers, a.ID)
+		if waits := b.pending[a.ID]; waits != nil {
+			delete(b.pending, a.ID)
 			waits <- a
 		} else if tab := b.tabs[a.Session]; tab != nil {
 			tab.onEvent(a.Method, a.Params)
@@ -123,13 +123,13 @@ var errEnded = errors.New("the browser has ended")
 // request sends a command to the browser and waits for its result.
 func (b *browser) request(session, method string, params, result any) error {
 	b.mu.Lock()
-	if b.answers == nil {
+	if b.pending == nil {
 		b.mu.Unlock()
 		return errEnded
 	}
 	b.last++
-	number, waits := b.last, make(chan resp, 1)
-	b.answers[number] = waits
+	number, waits := b.last, make(chan message, 1)
+	b.pending[number] = waits
 	b.mu.Unlock()
 	message := map[string]any{"id": number, "method": method}
 	if params != nil {
@@ -170,7 +170,7 @@ type tab struct {
 	session string
 	loaded  chan struct{} // capacity 1
 
-	wrong []string // under browser.mu: errors of scripts, violations of the policy, dialogs
+	wrong []string // script errors, policy violations and dialogs; guarded by browser.mu
 }
 
 // open opens a tab. Any errors that it has at the end of the test fail the test.
@@ -197,7 +197,7 @@ func (b *browser) open(t testing.TB) *tab {
 		for _, text := range p.takeErrors() {
 			t.Errorf("in the browser: %s", text)
 		}
-		_ = p.request("", "Target.closeTarget", map[string]any{"targetId": target.TargetID}, nil) // before the broker goes
+		_ = p.request("", "Target.closeTarget", map[string]any{"targetId": target.TargetID}, nil) // before the broker stops
 	})
 	return p
 }

@@ -20,7 +20,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// serveConsole serves the console of a broker at an address of this machine.
+// serveConsole serves a broker's console on loopback.
 func serveConsole(t testing.TB, b *troupetest.Broker) *httptest.Server {
 	t.Helper()
 	s := httptest.NewServer(New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler)}).Handler())
@@ -99,7 +99,7 @@ func request(t testing.TB, method, address, form string, header ...string) (stat
 			r.Host = header[i+1]
 		}
 	}
-	resp, err = http.DefaultTransport.RoundTrip(r) // redirects are answers, too
+	resp, err = http.DefaultTransport.RoundTrip(r) // does not follow redirects
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,8 +114,8 @@ func request(t testing.TB, method, address, form string, header ...string) (stat
 // links matches the URLs of a page's links and forms.
 var links = regexp.MustCompile(`(?:href|action)="(/[^"#]*)"`)
 
-// TestEveryPageIsSafe follows every link from the first page on, through a cluster full of hostile texts. It reads each page as a browser's
-// parser would find markup: outside of what the templates have drawn there is none.
+// TestEveryPageIsSafe follows every link from the home page, in a cluster full of hostile texts. It
+// looks for markup as a browser's parser would, and must find none beyond the templates' own.
 func TestEveryPageIsSafe(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithTopic("a.b_c-d", 2))
 	fill(t, b, "pets")
@@ -168,7 +168,7 @@ func TestEveryPageIsSafe(t *testing.T) {
 	}
 }
 
-// TestOthersMayNotAsk meets those whose pages a user's browser may have open beside the console.
+// TestOthersMayNotAsk sends the requests that other sites in the user's browser could send.
 func TestOthersMayNotAsk(t *testing.T) {
 	s := serveConsole(t, troupetest.Start(t, troupetest.WithTopic("pets", 1)))
 	for _, c := range []struct {
@@ -199,13 +199,13 @@ func TestOthersMayNotAsk(t *testing.T) {
 	}
 }
 
-// TestTopicLife makes a topic by forms, changes it and deletes it, and meets the refusals on the way.
+// TestTopicLife creates, alters and deletes a topic with the forms, and checks the errors.
 func TestTopicLife(t *testing.T) {
 	s := serveConsole(t, troupetest.Start(t))
 	for _, c := range []struct {
 		path, form string
 		status     int
-		want       string // where it leads, or a part of the page
+		want       string // the redirect target, or a part of the page
 	}{
 		{"/topics", "name=a+b&partitions=1", 400, "a b"},
 		{"/topics", "name=pets&partitions=many", 400, "must be a whole number"},
@@ -227,7 +227,7 @@ func TestTopicLife(t *testing.T) {
 	}
 }
 
-// TestOpening asks a broker that has its data not open yet.
+// TestOpening requests a page before the broker has opened its data.
 func TestOpening(t *testing.T) {
 	w := httptest.NewRecorder()
 	New(Options{Broker: func() exchange.Broker { return nil }, Local: true, Log: slog.New(slog.DiscardHandler)}).Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "http://127.0.0.1/topics", nil))
@@ -236,7 +236,7 @@ func TestOpening(t *testing.T) {
 	}
 }
 
-// TestGroupReset moves a group: first it is shown where to, and its name typed does it.
+// TestGroupReset resets a group: first as a preview, and then with its name typed as confirmation.
 func TestGroupReset(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
 	c := b.Client(t)
@@ -278,7 +278,8 @@ func TestGroupReset(t *testing.T) {
 	}
 }
 
-// TestMovesTellWhatMatters shows moves that have begun with how far they are, and those that wait with their reason.
+// TestMovesTellWhatMatters checks that running reassignments show their progress, and waiting ones
+// their reason.
 func TestMovesTellWhatMatters(t *testing.T) {
 	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason"}, Lacks: "12 records"}
 	for _, under := range []bool{true, false} {

@@ -35,7 +35,7 @@ func referenceLookup(raw json.RawMessage, path string) (json.RawMessage, bool) {
 	return referenceLookup(elements[at], rest)
 }
 
-// FuzzWithin finds the same fields of a text as encoding/json does.
+// FuzzWithin checks that followPath finds the same fields as encoding/json.
 func FuzzWithin(f *testing.F) {
 	for _, text := range []string{
 		`{"a":1,"b":{"c":[1,{"d":"x"}]},"a":2}`, `{"a.b":{"c":true},"a":{"b":{"d":1}}}`, ` [ 1 , "]}," , [ ] , { } , {"a" : "\"}" } ] `, `{"\u0061":{"":3}}`, `"a"`, `[[],[[1]]]`, `{}`,

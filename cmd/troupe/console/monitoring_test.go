@@ -27,7 +27,7 @@ func produceTo(t testing.TB, c *client.Client, topic string, partition int32, n 
 	must(t, c.Flush(t.Context()))
 }
 
-// sampleAt takes a sample for the charts, so many seconds after midnight.
+// sampleAt takes a sample for the charts, at the given number of seconds after midnight.
 func sampleAt(t testing.TB, s *sampler, seconds int64) {
 	s.sample(t.Context(), func() time.Time { return time.Unix(seconds, 0) })
 }
@@ -132,7 +132,7 @@ func TestBrokerPages(t *testing.T) {
 
 	awaitPage(t, own, nil, "12345678")
 	awaitPage(t, theirs, nil, "<dt>Disk used</dt>")
-	expectPage(t, theirs, nil, 200, "40 GiB") // of troupetest, whatever the machine has
+	expectPage(t, theirs, nil, 200, "40 GiB") // troupetest's fixed disk size
 	expectPage(t, s+"/", nil, 200, `href="`+brokerPath(other), "<dt>Under-replicated</dt>", "Disk used")
 	expectPage(t, own, nil, 200, "zone-a", "1 to 50 of 52 replicas", "!salaries", `rel="next"`)
 	expectPage(t, own+"?from=50", nil, 200, "51 to 52 of 52 replicas", "salaries", `!rel="next"`)
@@ -164,7 +164,7 @@ func TestPageLimit(t *testing.T) {
 	for range maxPages - 1 {
 		c.pages <- struct{}{}
 	}
-	// A live tail gives up its place once it has begun.
+	// A live tail frees its slot in Console.pages once it has started.
 	tail, err := http.Get(s + "/topics/pets/records?follow=1")
 	must(t, err)
 	defer tail.Body.Close()

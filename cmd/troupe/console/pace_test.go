@@ -12,9 +12,9 @@ import (
 func TestPace(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		written  uint64 // with each look
+		written  uint64 // writes between two checks
 		searches int
-		want     time.Duration // that they take
+		want     time.Duration // the expected duration
 	}{
 		{"nobody writes", 0, 1, (1 + idle.sleepRatio) * time.Second},
 		{"somebody writes", 1, 1, busy.share*time.Second - maxCredit},
@@ -22,7 +22,7 @@ func TestPace(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				count := uint64(1 << 40) // by others, before anybody looked
+				count := uint64(1 << 40) // writes from before the first check
 				p := newPace(func() uint64 { count += c.written; return count })
 				began, done := time.Now(), make(chan struct{})
 				for range c.searches {

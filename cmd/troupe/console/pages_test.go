@@ -37,7 +37,7 @@ func TestFirstRecordInABrowser(t *testing.T) {
 	p.until(`document.querySelector(".notice")?.textContent == "Topic created."`)
 	record := &client.Record{Topic: "pets", Key: []byte("a"), Value: []byte(`{"n":9007199254740993,"d":-0.10,"e":1e400}`)}
 	must(t, b.Client(t).ProduceSync(t.Context(), record))
-	p.until(`document.querySelector(".facts dd").textContent == "1"`) // it renews itself
+	p.until(`document.querySelector(".facts dd").textContent == "1"`) // the page refreshes itself
 	p.focus(`.act a`)
 	p.press("Enter")
 	p.load()
@@ -49,8 +49,8 @@ func TestFirstRecordInABrowser(t *testing.T) {
 	}
 }
 
-// TestHostileTextsInABrowser opens every kind of page over texts that would be more than text. Whatever runs, loads or asks fails the test:
-// see tab.open.
+// TestHostileTextsInABrowser opens every kind of page with hostile texts. Any script error, policy
+// violation or dialog fails the test; see browser.open.
 func TestHostileTextsInABrowser(t *testing.T) {
 	own := browse(t)
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
@@ -72,7 +72,7 @@ func TestHostileTextsInABrowser(t *testing.T) {
 			t.Errorf("%s has %s elements that no template has drawn", page, strange)
 		}
 		for _, text := range p.takeErrors() {
-			if !strings.Contains(text, "the server responded with a status of 4") { // of pages that tell what is wrong
+			if !strings.Contains(text, "the server responded with a status of 4") { // from error pages
 				t.Errorf("%s: %s", page, text)
 			}
 		}
@@ -81,7 +81,7 @@ func TestHostileTextsInABrowser(t *testing.T) {
 		p.visit(s.URL + page)
 		check(page)
 	}
-	for _, text := range []string{hostile[2], hostile[4]} { // what ends an attribute, and what ends everything else
+	for _, text := range []string{hostile[2], hostile[4]} { // texts that close an attribute, and all other contexts
 		for _, form := range [][2]string{{"/topics", "name"}, {"/topics/pets/settings", "value"}, {"/topics/pets/produce", "key"}, {"/group/reset?name=readers", "to"}, {"/users/rules", "about"}, {"/login", "user"}} {
 			p.eval(fmt.Sprintf(`(() => {
 				const form = document.createElement("form"), field = document.createElement("textarea");
@@ -96,7 +96,8 @@ func TestHostileTextsInABrowser(t *testing.T) {
 	}
 }
 
-// TestWithoutScript reads pages while scripts are off: they say what they say with them. It searches a topic, and follows it.
+// TestWithoutScript checks that pages have the same text with scripts off. It also searches and
+// tails a topic.
 func TestWithoutScript(t *testing.T) {
 	own := browse(t)
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 3))
@@ -129,7 +130,7 @@ func TestWithoutScript(t *testing.T) {
 	p.until(`document.querySelectorAll(".follow tbody tr").length == 1000`)
 }
 
-// TestLiveCluster kills a broker under an open page.
+// TestLiveCluster kills a broker while a page is open.
 func TestLiveCluster(t *testing.T) {
 	own := browse(t)
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("pets", 3))
@@ -144,7 +145,7 @@ func TestLiveCluster(t *testing.T) {
 	t.Logf("the page has shown it after %v", time.Since(began))
 }
 
-// TestLiveMove moves a replica to another broker under an open page.
+// TestLiveMove moves a replica to another broker while a page is open.
 func TestLiveMove(t *testing.T) {
 	own := browse(t)
 	c := troupetest.StartCluster(t, 4, troupetest.WithTopic("pets", 1))
@@ -171,7 +172,7 @@ func TestLiveMove(t *testing.T) {
 	p.until(fmt.Sprintf(has+" && !"+has, to, from))
 }
 
-// TestDeleteNeedsTheName deletes a group and a topic in a browser, whose names are typed.
+// TestDeleteNeedsTheName deletes a group and a topic in a browser, by typing their names.
 func TestDeleteNeedsTheName(t *testing.T) {
 	own := browse(t)
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
@@ -214,7 +215,8 @@ func TestLoginInABrowser(t *testing.T) {
 	p.until(`location.pathname == "/login"`)
 }
 
-// TestProgressOfASearch sends a search part by part: while it goes on, the page tells how far it is in one row, and once it has ended in none.
+// TestProgressOfASearch streams a search part by part. The page shows one progress row during the
+// search, and none after it.
 func TestProgressOfASearch(t *testing.T) {
 	own := browse(t)
 	parts := make(chan func(*visit) error)
@@ -254,7 +256,8 @@ func TestProgressOfASearch(t *testing.T) {
 	}
 }
 
-// TestFirstUserInABrowser makes the first user by keyboard, and logs in with the password that the page shows.
+// TestFirstUserInABrowser creates the first user by keyboard, and logs in with the password that
+// the page shows.
 func TestFirstUserInABrowser(t *testing.T) {
 	own := browse(t)
 	s := serveConsole(t, troupetest.Start(t))

@@ -22,7 +22,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// write produces n records across a topic's partitions. One in every has the key "rare".
+// write produces n records across a topic's partitions. Their key is "rare" at intervals of every.
 func write(t testing.TB, b *troupetest.Broker, topic string, n, every int, with ...client.Option) {
 	t.Helper()
 	c := b.Client(t, with...)
@@ -71,7 +71,8 @@ func readAll(t testing.TB, s *httptest.Server, address string) (pages [][]int) {
 	return pages
 }
 
-// TestSearchFindsEveryRecord searches in both directions, and reads without a condition: each record that fits is shown once.
+// TestSearchFindsEveryRecord searches in both directions, with and without a condition. Each
+// matching record must appear once.
 func TestSearchFindsEveryRecord(t *testing.T) {
 	const all, every = 30_000, 60
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 3))
@@ -108,7 +109,8 @@ func TestSearchFindsEveryRecord(t *testing.T) {
 	}
 }
 
-// TestClosedPageEndsSearch goes away in the middle of a search, and of a page that follows a topic: the places they held are free again.
+// TestClosedPageEndsSearch disconnects during a search and during a live tail, and checks that
+// their slots are freed.
 func TestClosedPageEndsSearch(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 3))
 	write(t, b, "numbers", 1000, 10)
@@ -157,7 +159,8 @@ func (b damagedBroker) Fetch(p id.Partition, r partitions.Fetch, done func(parti
 	return b.Broker.Fetch(p, r, done)
 }
 
-// TestSearchGoesAroundDamage finds everything that can be read, and tells what cannot.
+// TestSearchGoesAroundDamage checks that a search finds every readable record, and reports the
+// unreadable range.
 func TestSearchGoesAroundDamage(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 1))
 	c := b.Client(t)
@@ -179,13 +182,15 @@ func TestSearchGoesAroundDamage(t *testing.T) {
 				address = strings.ReplaceAll(next[1], "&amp;", "&")
 			}
 		}
-		if !strings.Contains(reported, "offsets 37 to ") || !strings.Contains(reported, " to 60 of partition 0 cannot be read") { // on two pages, perhaps
+		// possibly on two pages
+		if !strings.Contains(reported, "offsets 37 to ") || !strings.Contains(reported, " to 60 of partition 0 cannot be read") {
 			t.Errorf("%s: nothing tells what is missing", query)
 		}
 	}
 }
 
-// TestBurst writes more records at once than a page that follows their topic can show: with those left out, which it tells, it is all of them.
+// TestBurst writes more records at once than a live tail can show. The shown and the reported
+// omitted records must add up to all.
 func TestBurst(t *testing.T) {
 	const all = 30_000
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 2))

@@ -36,8 +36,8 @@ func logIn(t *testing.T, s *httptest.Server, name, password string) []string {
 	return []string{"Cookie", sent.Name + "=" + sent.Value}
 }
 
-// TestUserLife makes the first user of a cluster and logs in as it; makes another one, says what it may do, takes that back, and deletes it. The
-// audit log tells of every change.
+// TestUserLife creates a cluster's first user and logs in. It then creates another user, adds and
+// removes its ACLs, and deletes it. The audit log must record every change.
 func TestUserLife(t *testing.T) {
 	b := troupetest.Start(t)
 	var log bytes.Buffer
@@ -64,7 +64,7 @@ func TestUserLife(t *testing.T) {
 	for _, c := range []struct {
 		path, form string
 		status     int
-		want       string // where it leads, or a part of the page
+		want       string // the redirect target, or a part of the page
 	}{
 		{"/users", "name=ann", 400, "user ann already exists"},
 		{"/users", "name=*", 400, "matches every user"},
@@ -147,7 +147,8 @@ func TestUsersForReading(t *testing.T) {
 	}
 }
 
-// TestLoginsTakeTheirTurn: the form and HTTP's Basic begin a login where others of the address may fail, and tell how it has ended.
+// TestLoginsTakeTheirTurn checks that logins by form and by basic authentication go through the
+// rate limit, and report their outcome to it.
 func TestLoginsTakeTheirTurn(t *testing.T) {
 	b := troupetest.Start(t)
 	change(t, b, catalog.PutCredentials{User: "ann", Credentials: credentials("secret word")})

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/batch"
 )
 
-// TestDigits shows numbers that no float holds, as they were written and not otherwise.
+// TestDigits checks that numbers that a float cannot represent are shown exactly as written.
 func TestDigits(t *testing.T) {
 	for _, c := range []struct {
 		name, bytes string // hexadecimal where it begins with 0x
@@ -122,7 +122,7 @@ func TestShell(t *testing.T) {
 	}
 }
 
-// TestPossible holds what is seen in a text to what is found when it is taken apart.
+// TestPossible checks that mayMatch never rules out a record that parsing would match.
 func TestPossible(t *testing.T) {
 	var texts [][]byte
 	for _, n := range []string{"12", "12.0", "1.2e1", "120E-1", "0.12", "-12", "1200", `"12"`, `"\u0031\u0032"`, `"a\"b"`, `"ann"`, `"12e1"`, "true", "null", `{"b":12}`, "0", "-0.0"} {
@@ -144,7 +144,7 @@ func TestPossible(t *testing.T) {
 	}
 }
 
-// BenchmarkCondition looks for what is not in a record.
+// BenchmarkCondition tests a condition that the record does not match.
 func BenchmarkCondition(b *testing.B) {
 	r := &batch.Record{Value: []byte(`{"id":100000,"user":{"id":31337,"name":"user77"},"path":"/images/77.png","ms":123,"ok":true}`)}
 	for _, c := range []condition{{"value", "has", "nobody"}, {"value.user.name", "is", "nobody"}, {"value.user.id", "is", "54321"}, {"value.user.id", "more", "54321"}} {

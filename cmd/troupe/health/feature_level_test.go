@@ -15,7 +15,7 @@ func TestFeatureLevelIsShown(t *testing.T) {
 	older := []string{"broker 2 (10.0.0.7:9642), which runs an older Troupe"}
 	many := append(older[:1:1], "a", "b", "c", "d")
 	for want, cluster := range map[string]protocol.DescribeClusterResponse{
-		"\nfeature level 1\n":                                       {}, // a broker of the first release was asked
+		"\nfeature level 1\n":                                       {}, // the response of a broker of the first release
 		"\nfeature level 2\n":                                       {Level: 2},
 		"\nfeature level 1; upgrading to 2 shortly\n":               {Level: 1, NextLevel: 2},
 		"\nfeature level 1; upgrade to 2 is blocked by " + older[0]: {Level: 1, NextLevel: 2, Behind: older},

@@ -20,7 +20,7 @@ func TestOneDownIsToldOnce(t *testing.T) {
 	}
 }
 
-// TestRackThatIsNoText keeps the bytes of a rack's name that is no UTF-8.
+// TestRackThatIsNoText checks that a rack name that is not valid UTF-8 keeps its bytes.
 func TestRackThatIsNoText(t *testing.T) {
 	if one := nodeOf(protocol.ClusterNode{Rack: "z\xfc"}, false); one.RackBase64 != "evw=" {
 		t.Errorf("%+v", one)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestFreeAddressesDiffer takes so many that two of them would be the same if each were free again before the next is looked for.
+// TestFreeAddressesDiffer requests so many addresses that two would be equal if each port were
+// released before the next is chosen.
 func TestFreeAddressesDiffer(t *testing.T) {
 	const wanted = 500
 	free, err := FreeAddresses(wanted)
@@ -18,7 +19,7 @@ func TestFreeAddressesDiffer(t *testing.T) {
 	}
 }
 
-// TestLocalBrokersStartAgain tells how a broker of a local cluster is started by hand.
+// TestLocalBrokersStartAgain checks the command that restarts a local broker manually.
 func TestLocalBrokersStartAgain(t *testing.T) {
 	c, err := NewCluster(t.TempDir(), 2, 25300)
 	if err != nil {

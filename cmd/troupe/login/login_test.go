@@ -28,7 +28,7 @@ func write(t *testing.T, name, text string) string {
 	return path
 }
 
-// wide is a text in UTF-16, as PowerShell writes it for >.
+// wide encodes a text as UTF-16, as PowerShell does for >.
 func wide(text string) string {
 	b := []byte{0xff, 0xfe}
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -47,7 +47,7 @@ func home(t *testing.T) {
 }
 
 // load loads the login for the given flags.
-func load(t *testing.T, broker string, ask Prompt, arguments ...string) (*Login, error) {
+func load(t *testing.T, broker string, prompt Prompt, arguments ...string) (*Login, error) {
 	t.Helper()
 	var f Flags
 	flags := pflag.NewFlagSet("test", pflag.ContinueOnError)
@@ -55,7 +55,7 @@ func load(t *testing.T, broker string, ask Prompt, arguments ...string) (*Login,
 	if err := flags.Parse(arguments); err != nil {
 		t.Fatal(err)
 	}
-	return f.Load(t.Context(), broker, ask)
+	return f.Load(t.Context(), broker, prompt)
 }
 
 func TestPasswordFiles(t *testing.T) {
@@ -105,7 +105,8 @@ func TestAddBrokers(t *testing.T) {
 	}
 }
 
-// A login comes from the flags, then the environment, then the file. No password goes to another user than it is for.
+// A login comes from the flags, then the environment, then the file. A password is never used for
+// another user.
 func TestWhereALoginComesFrom(t *testing.T) {
 	home(t)
 	file := write(t, "login.yaml", "broker: 10.0.0.5:9642\nuser: ann\npassword: anns\n")
@@ -161,7 +162,7 @@ func TestLoginFilesThatAreRefused(t *testing.T) {
 	if err := os.Chmod(open, 0o640); err != nil {
 		t.Fatal(err)
 	}
-	for name, test := range map[string]struct{ file, says string }{
+	for name, test := range map[string]struct{ file, want string }{
 		"others can read it": {open, "chmod 600"},
 		"a key misspelt":     {write(t, "login.yaml", "user: ann\npasword: hush\n"), `:2: unknown key "pasword"`},
 		"no YAML":            {write(t, "login.yaml", "user: ann\n\tpassword: hush\n"), "indented with a tab"},
@@ -173,30 +174,30 @@ func TestLoginFilesThatAreRefused(t *testing.T) {
 		"not there":          {filepath.Join(t.TempDir(), "none"), "no such file"},
 	} {
 		_, err := load(t, "", nil, "--login", test.file)
-		if err == nil || !strings.Contains(err.Error(), test.says) || strings.Contains(err.Error(), "hush") {
+		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// The file that a flag names is the one to blame, even where the login file has a good one.
+// An error names the file in the flag, even if the login file has a valid equivalent.
 func TestFilesWithoutCertificates(t *testing.T) {
 	home(t)
 	empty := write(t, "nothing.pem", "")
 	damaged := write(t, "damaged.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
-	for _, test := range []struct{ flag, file, says string }{
+	for _, test := range []struct{ flag, file, want string }{
 		{"--authority", empty, "is empty; it must contain a CA certificate"},
 		{"--authority", damaged, "damaged"},
 		{"--certificate", empty, "is empty; it must contain a certificate"},
 	} {
 		_, err := load(t, "", nil, test.flag, test.file)
-		if !errors.As(err, new(*terminal.UsageError)) || !strings.Contains(err.Error(), test.flag+" "+test.file) || !strings.Contains(err.Error(), test.says) {
+		if !errors.As(err, new(*terminal.UsageError)) || !strings.Contains(err.Error(), test.flag+" "+test.file) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s %s: %v", test.flag, test.file, err)
 		}
 	}
 }
 
-// What is written can be read, by its owner alone, and is never written over.
+// A written login file can be read back, is private, and is never overwritten.
 func TestLoginFileIsWrittenForItsOwner(t *testing.T) {
 	home(t)
 	want := &Login{Broker: "a:1", User: "ann", Password: "'#: hush", Authority: []byte("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")}
@@ -237,7 +238,7 @@ func TestOperator(t *testing.T) {
 	}
 }
 
-// A login leaves this machine over TLS only.
+// A login is sent to other machines only over TLS.
 func TestLoginElsewhereIsEncrypted(t *testing.T) {
 	for addresses, here := range map[string]bool{"": true, "127.0.0.1:9642": true, "localhost:1, [::1]:2": true, "localhost:1,10.0.0.5:1": false, "broker:1": false} {
 		if got := onLoopback(addresses); got != here {

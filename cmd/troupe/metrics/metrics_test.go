@@ -106,7 +106,8 @@ func create(t *testing.T, node *actors.Node, name id.Topic, count int32) *catalo
 	return <-created
 }
 
-// TestFollowers tells those that are level from those that are behind or away, and what they lack; a learner is none of them.
+// TestFollowers counts in-sync, lagging and unreachable followers, and their lag. Learners are in
+// none of the three states.
 func TestFollowers(t *testing.T) {
 	got := followersIn([]partitions.Status{
 		{HighWatermark: 100, Peers: []partitions.PeerStatus{
@@ -120,7 +121,7 @@ func TestFollowers(t *testing.T) {
 	}
 }
 
-// TestCounts runs a broker and finds what it did in the metrics.
+// TestCounts runs a broker and checks that its activity appears in the metrics.
 func TestCounts(t *testing.T) {
 	m := New("test", 3)
 	if samples, _ := scrape(t, m); samples[`troupe_cmd_build_info{version="test"}`] != "1" || samples["troupe_actors_problems"] != "" {
@@ -152,7 +153,7 @@ func TestCounts(t *testing.T) {
 		`troupe_partitions_high_watermark_offset{partition="1",topic="orders"}`: "5",
 		`troupe_partitions_high_watermark_offset{partition="0",topic="orders"}`: "0",
 		`troupe_partitions_high_watermark_offset{partition="0",topic="more"}`:   "0",
-		`troupe_partitions_high_watermark_offset{partition="1",topic="more"}`:   "", // the fourth of three
+		`troupe_partitions_high_watermark_offset{partition="1",topic="more"}`:   "", // the fourth partition, with a limit of three
 		`troupe_cmd_omitted_partitions`:                                         "1",
 		`troupe_actors_silent_partitions`:                                       "0",
 		`troupe_actors_problems`:                                                "0",
@@ -214,7 +215,7 @@ func TestGatewayMeter(t *testing.T) {
 	}
 }
 
-// TestNames holds every name to the rule.
+// TestNames checks every name against the naming rule.
 func TestNames(t *testing.T) {
 	for _, row := range rows(t) {
 		parts := strings.Split(row.name, "_")
@@ -272,7 +273,7 @@ func rows(t *testing.T) []row {
 	return all
 }
 
-// TestPage holds METRICS.md to the registry: -update rewrites its table.
+// TestPage checks METRICS.md against the registry. -update rewrites its table.
 func TestPage(t *testing.T) {
 	var table []string
 	for _, r := range rows(t) {

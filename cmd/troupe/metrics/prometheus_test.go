@@ -31,8 +31,9 @@ func text(t *testing.T, name string) string {
 	return string(b)
 }
 
-// TestPrometheusFilesNameMetrics holds alerts and dashboard to the page: each name they use stands in its table, and each that the page
-// tells people to watch has an alert, which has a test.
+// TestPrometheusFilesNameMetrics checks the alerts and the dashboard against the page. Every metric
+// that they use is in its table, and every metric that it recommends watching has an alert with a
+// test.
 func TestPrometheusFilesNameMetrics(t *testing.T) {
 	about := text(t, page)
 	known := func(name string) bool { return strings.Contains(about, "| `"+name+"` |") }
@@ -68,7 +69,7 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 	}
 }
 
-// TestPromtool has Prometheus' own tool read every query, and run the tests of the alerts.
+// TestPromtool checks every query with promtool, and runs the tests of the alerts.
 func TestPromtool(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is missing; Debian's package prometheus has it")
@@ -95,7 +96,8 @@ func TestPromtool(t *testing.T) {
 	if len(rules) < 20 {
 		t.Fatalf("the dashboard has %d queries", len(rules))
 	}
-	file, err := json.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}}) // which is YAML, too
+	// JSON is valid YAML
+	file, err := json.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
 	if err != nil {
 		t.Fatal(err)
 	}

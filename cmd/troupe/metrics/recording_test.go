@@ -26,7 +26,7 @@ var record = flag.Bool("record", false, "torture brokers for seven minutes, and 
 // recording holds three brokers' values, second by second, of every metric that alerts.yml uses.
 type recording struct {
 	Phases []phase
-	Series map[string][]float64 // by name and labels, as Prometheus has them; absent where a broker did not answer
+	Series map[string][]float64 // by name and labels, in Prometheus's notation; absent if a broker did not respond
 }
 
 // phase lasts until the next begins.
@@ -42,14 +42,14 @@ const absent = -1
 // that time is, or 0 if there is none.
 const timestamp = "_timestamp_seconds"
 
-// TestRecord makes the recording, when it is told to.
+// TestRecord creates the recording, but only on request.
 func TestRecord(t *testing.T) {
 	if !*record {
 		t.Skip("-record writes " + recorded)
 	}
 	binary := filepath.Join(t.TempDir(), "troupe")
-	if said, err := exec.Command("go", "build", "-o", binary, "troupe/cmd/troupe").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, said)
+	if output, err := exec.Command("go", "build", "-o", binary, "troupe/cmd/troupe").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
 	}
 	r := &recorder{recording: recording{Series: map[string][]float64{}}, over: make(chan struct{}), wanted: map[string]bool{}}
 	for _, name := range seriesName.FindAllString(text(t, alerts), -1) {
@@ -86,7 +86,7 @@ type recorder struct {
 
 	mu sync.Mutex
 	recording
-	brokers map[string]string // where each tells what it counts
+	brokers map[string]string // the address of each broker's metrics
 	seconds int
 }
 

@@ -41,23 +41,26 @@ var unrecorded = []string{
 }
 
 const (
-	// A fault that lasts stays in this part of its record, in seconds since it began: it is felt by then, and not yet over.
+	// A lasting fault loops over this part of its recording, in seconds since it began. By then it
+	// has taken effect and has not ended.
 	heldFrom, heldTo = 13, 15
-	// calmest are the last seconds between two faults: brokers believe for some that one that was wiped is there.
+	// calmest is the number of quiet seconds at the end of the time between two faults. Before
+	// them, brokers may still count a wiped broker as present.
 	calmest = 2
-	// longest is how long such a fault lasts, in minutes: longer than any alert waits.
+	// longest is how long a lasting fault takes, in minutes: longer than any alert waits.
 	longest = 60
-	// rot is felt for days. So it happens once, at the end.
+	// The alert for rot lasts for days, so that fault happens once, at the end.
 	rot, rotAlert = "rot", "TroupeDamagedSegments"
-	// short is how many days the test takes unless all of it is wanted.
+	// short is the number of days in a run that is not the full one.
 	short = 2
-	// noticed is how many minutes after the end of a fault no alert may fire any more.
+	// noticed is the number of minutes after a fault by which its alerts must have cleared.
 	noticed = 3
 )
 
-// TestTwoWeeks lays two weeks of what brokers count out of the recording, in which each fault happens again and again, for seconds or for
-// longer than any alert waits, with calm hours in between. Prometheus' own tool holds the alerts to it: those that a fault is for fire,
-// and in the calm none does. It takes a minute; without `make check-packages`, which sets TROUPE_PACKAGES, it is two days.
+// TestTwoWeeks assembles two weeks of metrics from the recording. Each fault occurs repeatedly, for
+// seconds or for longer than any alert waits, with quiet hours in between. promtool checks that
+// each fault's alerts fire, and that none fires in the quiet hours. That takes a minute, so the
+// test covers only two days unless `make check-packages` has set TROUPE_PACKAGES.
 func TestTwoWeeks(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is missing; Debian's package prometheus has it")
@@ -83,7 +86,7 @@ func TestTwoWeeks(t *testing.T) {
 			t.Errorf("%s lacks %s: go test ./cmd/troupe/metrics -run TestRecord -record", recorded, name)
 		}
 	}
-	days := short // each fault happens
+	days := short // enough for each fault to occur
 	if os.Getenv("TROUPE_PACKAGES") != "" {
 		days = 14
 	}
@@ -93,7 +96,7 @@ func TestTwoWeeks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, err := json.Marshal(map[string]any{ // which is YAML, too
+	tests, err := json.Marshal(map[string]any{ // JSON is valid YAML
 		"rule_files": []string{path}, "evaluation_interval": "1m",
 		"tests": []any{map[string]any{"interval": "1m", "input_series": w.series(), "promql_expr_test": w.expected}},
 	})

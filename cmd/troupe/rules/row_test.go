@@ -8,7 +8,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestRows puts rules together that differ in the right alone, and takes them apart again.
+// TestRows groups ACLs that differ only in their operation, and expands them again.
 func TestRows(t *testing.T) {
 	all := []protocol.Rule{
 		{User: "ben", Host: "*", Operation: "read", Resource: "group", Name: "*"},
@@ -23,7 +23,7 @@ func TestRows(t *testing.T) {
 	}
 	want := []line{
 		{"ann", "allow", "topic:logs-*", "*", []string{"read", "write"}},
-		{"ann", "allow", "topic:logs-*", "*", []string{"write"}}, // a name that ends so
+		{"ann", "allow", "topic:logs-*", "*", []string{"write"}}, // a literal name that ends in *
 		{"ann", "deny", "cluster", "10.0.0.7", []string{"all"}},
 		{"ben", "allow", "group:*", "*", []string{"read"}},
 	}

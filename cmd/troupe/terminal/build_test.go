@@ -10,7 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestVersionNamesTheCommit: of a build in a repository, of one from an archive, and of an installed version.
+// TestVersionNamesTheCommit covers builds from a repository, from an archive, and of an installed
+// version.
 func TestVersionNamesTheCommit(t *testing.T) {
 	const commit, at = "e8a7c6d0123456789abcdef0123456789abcdef0", "2026-12-18T02:00:00Z"
 	stamped := func(changed string) []debug.BuildSetting {

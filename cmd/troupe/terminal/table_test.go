@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestLongListsAreSummedUp: a terminal is shown the beginning and how much is left out, everything else gets all.
+// TestLongListsAreSummedUp checks that a terminal gets the first rows and a count of the rest, and
+// that other outputs get all rows.
 func TestLongListsAreSummedUp(t *testing.T) {
 	rows := [][]string{{"a"}, {"b"}, {"c"}}
 	for limit, want := range map[int]string{1: "NAME\na\n... 2 topics not shown; use --all to list all\n",

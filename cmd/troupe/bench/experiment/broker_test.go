@@ -9,7 +9,8 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-// TestALossKeepsTheData has a broker hold fewer records than were acknowledged: the error names its data, which must still be there.
+// TestALossKeepsTheData checks that if acknowledged records are missing, the error names the data
+// directory and Remove keeps it.
 func TestALossKeepsTheData(t *testing.T) {
 	for missing := range int64(2) {
 		broker := troupetest.Start(t)

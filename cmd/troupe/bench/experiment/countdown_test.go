@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestCountdownLooksRarelyAndSeesTheEnd, also where nothing happens at first.
+// TestCountdownLooksRarelyAndSeesTheEnd also covers a count that does not fall at first.
 func TestCountdownLooksRarelyAndSeesTheEnd(t *testing.T) {
 	const partitions, delay = 8000, 100 * time.Millisecond
 	for _, each := range []time.Duration{100 * time.Microsecond, 3 * time.Millisecond} {
