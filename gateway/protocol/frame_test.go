@@ -119,7 +119,11 @@ func FuzzReadFrame(f *testing.F) {
 		for {
 			at, reserved := len(stream)-rest.Len(), 0
 			payload, err := ReadFrameWithin(rest, maxBytes, func(more int) error {
-				if have := len(stream) - rest.Len() - at - lengthBytes; more < 0 || reserved+more > max(initialAlloc, 2*have) {
+				have, limit := len(stream)-rest.Len()-at-lengthBytes, initialAlloc
+				if have >= initialAlloc {
+					limit = max(secondAlloc, 2*have)
+				}
+				if more < 0 || reserved+more > limit {
 					t.Fatalf("room for %d more after %d bytes", more, have)
 				}
 				reserved += more
