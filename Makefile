@@ -1,4 +1,4 @@
-# Troupe. `make` alone lists the targets: the text after ## is what it prints.
+# `make` alone lists the targets, each with the text after its ##.
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 AXE         := axe-core@4.14.1
@@ -14,7 +14,7 @@ DESTDIR  ?=
 BUILT    ?= bin/troupe
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
+.PHONY: help build install uninstall packages check-packages run demo test test-long check rest race lint released sim sim-briefly planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -23,12 +23,12 @@ build: ## build bin/troupe and bin/troupe-sim
 	@mkdir -p bin
 	go build -o bin/ ./cmd/troupe ./cmd/troupe-sim
 
-# Only what is newer than the binary has it built again, so that after make, sudo make install needs neither Go nor git.
+# The binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
 bin/troupe: go.mod go.sum $(shell find actors cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
 	go build -o $@ ./cmd/troupe
 	@touch $@
 
-# Where the binary goes, and where shells and man look below every prefix of the system's.
+# The standard locations of the binary, man pages and shell completions below a prefix.
 BINARY := $(DESTDIR)$(PREFIX)/bin/troupe
 MANUAL := $(DESTDIR)$(PREFIX)/share/man/man1
 BASH   := $(DESTDIR)$(PREFIX)/share/bash-completion/completions/troupe
@@ -49,8 +49,8 @@ uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and arm64 in bin/packages
 	go run ./cmd/packages -out bin/packages
 
-# The packages for this machine, read by Debian's, rpm's and systemd's own tools, started from an empty root, installed in a fresh Debian;
-# and Prometheus on a running cluster; the last release's, built from git, replaced by them under load. Tests whose tool is missing say so.
+# Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
+# the last release's packages to them under load. Also runs Prometheus on a cluster. A test skips if its tool is missing.
 check-packages:
 	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
 	TROUPE_PACKAGES=1 go test -count=1 ./cmd/troupe -run TestPrometheusAlerts
@@ -61,40 +61,47 @@ run: build ## run the demo and keep its brokers running until Ctrl-C
 demo: build ## produce and consume an access log on three brokers while one is killed; fails on loss or duplicates
 	@bin/troupe demo
 
-# The simulation only computes, in virtual time, while most other tests wait more than they work. It therefore runs
-# beside them at the lowest priority, where it uses idle CPU time and delays no test that depends on the clock.
+# Most tests wait more than they compute, while the simulation only computes. It therefore runs beside them at the
+# lowest priority, where it uses idle CPU time and delays no test that depends on the clock.
 # All packages run even if one fails, so that one run reports everything. make lint runs go vet.
-GO_TEST := MAKEFLAGS= go test -vet=off -timeout 30m
-LONG    := cmd/troupe simulation/real actors
-SPACE   := $(subst ,, )
+GO_TEST = MAKEFLAGS= go test -vet=off -timeout 30m $(TIER)
+# The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
+SLOW  := cmd/troupe gateway/troupetest actors wal
+SPACE := $(subst ,, )
+OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(SLOW))|simulation)$$')
 
-test: ## run the unit tests, CLI tests, the README's commands and a short simulation
-	@echo "This takes 7 to 8 minutes on 2 idle cores, mostly in the last packages: $(LONG) simulation."
-	go build ./...
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation
+test: ## run the short tests: units, in-process clusters, the README's commands, each scenario and five seeds
+	@echo "This takes under 3 minutes on 2 idle cores after make build."
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=-short
+
+test-long: ## run every test at full size, with real processes, a browser, planted bugs and earlier releases
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=
 
 .PHONY: test-packages test-simulation
-# The quick packages come first, because go test prints a package only after all that started before it. The long ones
-# run two at a time, which keeps the total under 2 GB.
 test-packages:
-	@failed=; \
-	  $(GO_TEST) -p 3 $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG))|simulation)$$') || failed=yes; \
-	  $(GO_TEST) -p 2 $(LONG:%=./%) || failed=yes; \
-	  test -z "$$failed"
+	@$(GO_TEST) -p $(if $(TIER),3,2) $(SLOW:%=./%) $(OTHER)
 
 test-simulation:
 	@nice -n 19 env $(GO_TEST) ./simulation
 
-check: test rest ## run all checks: tests, race detector, linters, fuzzing, compatibility, torture, upgrade and packages
+check: test rest ## run all checks: both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
-# What check does beyond test; .ci/run calls the two one after the other.
-rest: lint race fuzz-briefly released torture-briefly upgrade check-packages
+# The checks beyond make test. .ci/run calls the two in turn.
+rest: lint test-long race fuzz-briefly sim-briefly released torture-briefly upgrade check-packages
 
-# -short: the race detector is about ten times slower, and every interleaving it looks for occurs in the short forms. A simulation
-# runs on one goroutine, where it can find nothing. So of troupe-sim, only the tests of its worker processes run.
+# The race detector is about ten times slower, so it runs only on concurrent code, at the reduced sizes that
+# simulation/tier selects. Of the two commands, it runs the tests that cover most of a broker, the commands with
+# goroutines, and the simulator's worker processes.
+CONCURRENT := actors actors/remote membership wal gateway/... \
+  $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
+RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
+  BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector ReadmeCluster ProduceConsume ProduceInterrupted \
+  GroupLife Transactions QueueCommands QueueWorkSignals
+
 race:
-	go test -race -short -timeout 30m $$(go list ./... | grep -vE '/(simulation|troupe-sim)$$')
-	go test -race -short -run 'TestJobs|TestWorker' ./cmd/troupe-sim
+	go test -race -vet=off -timeout 30m $(CONCURRENT:%=./%)
+	go test -race -vet=off -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
+	go test -race -vet=off -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
 lint: tools
 	@unformatted=$$(gofmt -l actors cmd gateway membership partitions simulation wal); \
@@ -110,6 +117,11 @@ released: ## test compatibility with released versions, built from git; skipped 
 sim: build ## run SEEDS=500 simulator seeds, a fifth of them with compaction, and a tenth again with real files
 	bin/troupe-sim --seeds $(SEEDS)
 	bin/troupe-sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --disk real --compaction never
+
+# Only runs with real files have a commit journal.
+sim-briefly: build
+	bin/troupe-sim --seed 100 --seeds 80
+	bin/troupe-sim --seed 200 --seeds 20 --disk real
 
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 30m -run '^TestPlantedBugsAreFound$$' -v ./simulation
@@ -214,8 +226,8 @@ interop-briefly: build
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check
 
-# So many inputs, and no time: below Go 1.27 a fuzz test fails now and then, with nothing but "context deadline exceeded", when its time
-# is over (go.dev/issue/75804).
+# A number of inputs instead of a duration: before Go 1.27, a fuzz test sometimes fails with "context deadline exceeded"
+# when its time is up (go.dev/issue/75804).
 fuzz-briefly:
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x
 
@@ -230,8 +242,7 @@ fuzz: ## run each fuzz test for FUZZTIME=20s, or for MINUTES=n
 fmt: ## format the code
 	gofmt -w actors cmd gateway membership partitions simulation wal
 
-# The linter, and what looks for barriers in the console's pages, are installed by their exact versions into bin/, so that two machines never
-# disagree and the project does not carry them.
+# The linter and the console's accessibility checker are installed into bin/ at exact versions, so that all machines agree.
 tools:
 	@mkdir -p bin
 	@GOBIN=$(CURDIR)/bin go install $(STATICCHECK)

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // instantBroker completes everything at once and stores nothing, so that a benchmark measures only
@@ -83,8 +84,8 @@ func BenchmarkSessionFetch(b *testing.B) {
 
 // In batch form, neither Produce nor Fetch allocates per record.
 func TestSessionAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("under the race detector, which -short goes with, pools forget on purpose")
+	if tier.Race {
+		t.Skip("under the race detector, pools drop items at random")
 	}
 	broker := &instantBroker{fakeBroker: newFakeBroker(t, topic("a", 1))}
 	s := NewSession(broker, Limits{}, func(r Reply) { r.Frame(); r.Done() })

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 func TestThreeReplicasElectAndReplicate(t *testing.T) {
@@ -299,7 +300,7 @@ func TestStrangersAreDropped(t *testing.T) {
 // agree, and have every acknowledged record.
 func TestRandomTroubleLosesNothing(t *testing.T) {
 	seeds := uint64(300)
-	if testing.Short() {
+	if tier.Reduced() {
 		seeds = 50
 	}
 	for seed := range seeds {

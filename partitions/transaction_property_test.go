@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // modelProducer is a transactional producer together with its state in the coordinator.
@@ -50,7 +51,7 @@ type txnWorkload struct {
 
 func TestRandomTransactions(t *testing.T) {
 	seeds, commits := uint64(30), 0
-	if testing.Short() {
+	if tier.Reduced() {
 		seeds = 6
 	}
 	for seed := range seeds {

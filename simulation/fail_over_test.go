@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 // TestWritesResume is the short form of `troupe-sim --study failover`. Time is virtual, so the
@@ -13,7 +15,7 @@ func TestWritesResume(t *testing.T) {
 		return
 	}
 	seeds := uint64(24)
-	if testing.Short() {
+	if tier.Reduced() {
 		seeds = 4
 	}
 	for _, ending := range Endings() {

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
+	"troupe/simulation/tier"
 )
 
 const (
@@ -36,6 +37,7 @@ type footprint struct {
 }
 
 func TestStateLevelsOffWithinAMonth(t *testing.T) {
+	tier.Long(t)
 	if !apart(t) {
 		return
 	}

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // change replaces the text from with to in a source file. from must occur exactly once.
@@ -148,9 +150,7 @@ func (b bug) flags() []string {
 const everyPlanted = "TROUPE_PLANTED"
 
 func TestPlantedBugsAreFound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the simulator with bugs")
-	}
+	tier.Long(t)
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	cleanSeeds := "3"
 	if os.Getenv(everyPlanted) != "" {
@@ -224,6 +224,22 @@ const plantedBug = "TROUPE_PLANTED_BUG"
 // function that a bug changes begins with its buggy version, which runs only if that bug is selected.
 func plant(t *testing.T) string {
 	t.Helper()
+	if plantedBinary == "" {
+		directory, err := os.MkdirTemp("", "troupe-planted-")
+		must(t, err)
+		plantedBinary = filepath.Join(directory, "troupe-sim")
+	}
+	if _, err := os.Stat(plantedBinary); err != nil {
+		buildWithBugs(t, plantedBinary)
+	}
+	return plantedBinary
+}
+
+// plantedBinary is the path of plant's simulator, or "" before its first call. TestMain removes it.
+var plantedBinary string
+
+func buildWithBugs(t *testing.T, binary string) {
+	t.Helper()
 	root, err := filepath.Abs("..")
 	must(t, err)
 	directory := t.TempDir()
@@ -275,13 +291,11 @@ func plant(t *testing.T) string {
 	must(t, err)
 	list := filepath.Join(directory, "overlay.json")
 	must(t, os.WriteFile(list, b, 0o600))
-	binary := filepath.Join(directory, "troupe-sim")
 	build := exec.Command("go", "build", "-ldflags=-s", "-overlay", list, "-o", binary, "./cmd/troupe-sim")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with the bugs: %v\n%s", err, out)
 	}
-	return binary
 }
 
 // function describes a function body: its text, its offset in the file, and the statement that must

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,11 +14,12 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/simulation/leaks"
 	"troupe/simulation/oracle"
+	"troupe/simulation/tier"
 )
 
-// seeds is how many seeds the short simulation runs; `make sim` runs 500.
+// seeds returns how many seeds the tests run; `make sim` runs 500.
 func seeds() uint64 {
-	if testing.Short() {
+	if tier.Reduced() {
 		return 5
 	}
 	return 15
@@ -74,7 +76,11 @@ func TestMain(m *testing.M) {
 		fmt.Println(Run(Config{Seed: seed, Length: 5 * time.Second, RealDisk: os.Getenv(childDisk) != ""}).Hash)
 		os.Exit(0)
 	}
-	os.Exit(m.Run())
+	code := m.Run()
+	if plantedBinary != "" {
+		os.RemoveAll(filepath.Dir(plantedBinary))
+	}
+	os.Exit(code)
 }
 
 // childTest marks a test binary that apart has started to run a single test.
@@ -109,8 +115,15 @@ func TestSameSeedSameHash(t *testing.T) {
 }
 
 func sameSeedSameHash(t *testing.T, realDisk bool) {
+	seeds := 4
+	if tier.Reduced() {
+		if realDisk {
+			tier.Long(t)
+		}
+		seeds = 1
+	}
 	hashes := map[string]bool{}
-	for seed := range uint64(4) {
+	for seed := range uint64(seeds) {
 		c := Config{Seed: seed, Length: 5 * time.Second, RealDisk: realDisk}
 		first := Run(c).Hash
 		if again := Run(c).Hash; again != first {
@@ -130,8 +143,8 @@ func sameSeedSameHash(t *testing.T, realDisk bool) {
 		}
 		hashes[first] = true
 	}
-	if len(hashes) != 4 {
-		t.Errorf("4 seeds gave %d hashes", len(hashes))
+	if len(hashes) != seeds {
+		t.Errorf("%d seeds gave %d hashes", seeds, len(hashes))
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 func scenarioFiles(t testing.TB) []string {
@@ -31,7 +33,7 @@ func readScenario(t testing.TB, file string) *Scenario {
 }
 
 // TestScenarios runs each named regression twice with its own seed, which must give the same hash,
-// and once with another seed, which must pass too.
+// and once with another seed, which must pass too. The short tier runs each once.
 func TestScenarios(t *testing.T) {
 	files := scenarioFiles(t)
 	for _, file := range files {
@@ -44,15 +46,18 @@ func TestScenarios(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			s := readScenario(t, file)
 			first := s.Run(nil)
-			second := s.Run(nil)
-			s.Seed++
-			for _, r := range []*Report{first, s.Run(nil)} {
-				if r.Violation != nil {
-					t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
-				}
+			if first.Violation != nil {
+				t.Errorf("%v\nreplay: %s", first.Violation, first.Replay())
 			}
-			if first.Hash != second.Hash {
+			if tier.Reduced() {
+				return
+			}
+			if second := s.Run(nil); first.Hash != second.Hash {
 				t.Errorf("hash %s, then %s", first.Hash, second.Hash)
+			}
+			s.Seed++
+			if r := s.Run(nil); r.Violation != nil {
+				t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 	"troupe/simulation/oracle"
+	"troupe/simulation/tier"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -15,6 +16,7 @@ import (
 // TestShrinkKeepsWhatIsNeeded fakes all runs but the last. A run fails if the second crash, the
 // fourth lost frame and the seventh operation of a producer all happen.
 func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
+	tier.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -77,9 +79,7 @@ func (s Selection) within(other Selection) Selection {
 // TestShrinkFindsThePlantedBug checks that shrinking isolates the crash that loses an unsynced vote
 // from a seed's other faults.
 func TestShrinkFindsThePlantedBug(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the simulator with a bug")
-	}
+	tier.Long(t)
 	binary := plant(t)
 	t.Setenv(plantedBug, "a vote that is not synced")
 	out, _ := exec.Command(binary, "--seeds", "50", "--nodes", "3", "--fail-fast", "--json", "--shrink", "100").Output()

@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors"
 	"troupe/partitions"
+	"troupe/simulation/tier"
 	"troupe/wal"
 )
 
@@ -102,7 +103,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 		must(t, real.Close())
 		filled++
 	}
-	if (filled == 0 || forgotten == 0) && !testing.Short() {
+	if (filled == 0 || forgotten == 0) && !tier.Reduced() {
 		t.Fatalf("%d filled, %d forgotten", filled, forgotten)
 	}
 }

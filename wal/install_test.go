@@ -15,6 +15,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // installCase is a log, the snapshot that replaces it, and what is expected before and after.
@@ -408,6 +409,7 @@ func TestDamagedEndIsNoInstall(t *testing.T) {
 // TestInstallFails fails each operation of an installation in turn, and then reopens the log in
 // this process or the next. The operations that finish the installation are failed too.
 func TestInstallFails(t *testing.T) {
+	tier.Long(t)
 	for name, begin := range installCases {
 		for mode := range repetitions(8, 2) {
 			after, restart, twice := mode&1 != 0, mode&2 != 0, mode&4 != 0

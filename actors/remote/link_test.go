@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 const testCluster = 0xC1
@@ -53,7 +54,7 @@ func (w *directory) move(n id.Node, address string) {
 // open opens a broker on a free port of loopback, and makes its address known.
 func (w *directory) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
-	if racing {
+	if tier.Race {
 		t.Skip("two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
 	}
 	return w.openAlone(t, n, change...)

@@ -109,6 +109,7 @@ var layers = []layer{
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: testTiers},
 	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},
@@ -166,6 +167,9 @@ var layers = []layer{
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/architecture", banned: []string{"net"}},
 }
+
+// testTiers is the folder that every test may import.
+const testTiers = "simulation/tier"
 
 // testLibraries may be imported by every test.
 var testLibraries = []string{"github.com/google/go-cmp", "github.com/cockroachdb/datadriven"}

@@ -5,13 +5,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestProgram builds the released brokers and checks their versions.
 func TestProgram(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it may have to build the broker")
-	}
+	tier.Long(t)
 	for _, release := range []Release{Oldest, Last} {
 		program, err := release.Program(t.Context())
 		if errors.Is(err, ErrAbsent) {

@@ -17,6 +17,7 @@ import (
 
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/simulation/tier"
 )
 
 // place is where a record is in the topic "orders".
@@ -97,6 +98,7 @@ func (c securedCluster) killWhen(t *testing.T, what string, condition func() boo
 // TestClusterIsRestoredFromBackups backs up three brokers under load twice, deletes them, and
 // restores into a new cluster. One backup and the restore are killed midway and run again.
 func TestClusterIsRestoredFromBackups(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

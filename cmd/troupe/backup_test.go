@@ -5,9 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 func TestBackupAndRestoreWithUsers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	home, sourceDir, targetDir := t.TempDir(), t.TempDir(), t.TempDir()
 	source, target := brokerAt(t, sourceDir, "127.0.0.1:0"), brokerAt(t, targetDir, "127.0.0.1:0")

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/simulation/tier"
 )
 
 // TestBenchCompact compacts a small log. The broker is restarted and then gets no writes, so this
 // also checks that a pass does not depend on entries that are applied but not yet written.
 func TestBenchCompact(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

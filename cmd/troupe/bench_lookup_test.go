@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/simulation/tier"
 )
 
 // A broker stores the index of its segments, and uses it after a restart.
 func TestBenchLookup(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors/remote"
+	"troupe/simulation/tier"
 )
 
 // newCertificate returns a certificate signed by ca, or a new CA if ca is nil.
@@ -76,6 +77,7 @@ func kafkaMetadata(conn *tls.Conn) error {
 }
 
 func TestCertificateRevocation(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	directory, tomorrow := t.TempDir(), time.Now().Add(24*time.Hour)
 	ca := newCertificate(t, nil, "Example CA", 1, tomorrow)
@@ -219,6 +221,7 @@ func TestCertificateRevocation(t *testing.T) {
 }
 
 func TestCertRevokeRejectsBadInput(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	ca := newCertificate(t, nil, "Example CA", 1, time.Now())
 	good := certificatePEM(newCertificate(t, ca, "ann", 2, time.Now()))

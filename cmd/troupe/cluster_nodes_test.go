@@ -10,10 +10,12 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // TestTransfer transfers leadership manually.
 func TestTransfer(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -82,6 +84,7 @@ func TestRemains(t *testing.T) {
 
 // TestNodeOperations drains a broker, undoes the drain, and decommissions a broker, all under load.
 func TestNodeOperations(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -118,6 +121,7 @@ func TestNodeOperations(t *testing.T) {
 // TestLostBrokerIsNotMissed decommissions a broker that is permanently lost. Gossip lists it as
 // down for a long time, but the metrics must not.
 func TestLostBrokerIsNotMissed(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

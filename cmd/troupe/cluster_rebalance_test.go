@@ -13,6 +13,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // TestRebalanceAlone checks that a single broker reports that there is nothing to move.
@@ -64,6 +65,7 @@ func TestPlanIsShown(t *testing.T) {
 // TestMovesAreTakenBack interrupts the command while a target broker is frozen. The partition must
 // stay on its previous brokers.
 func TestMovesAreTakenBack(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

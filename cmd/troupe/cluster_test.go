@@ -10,6 +10,7 @@ import (
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // TestUnhealthy checks how a cluster's problems are reported to users and to scripts.
@@ -112,6 +113,7 @@ func TestExitWhenHealthy(t *testing.T) {
 // TestHealthyWithAllReplicas checks health when a leader has just noticed an unreachable replica,
 // and no broker reports a problem yet.
 func TestHealthyWithAllReplicas(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"troupe/cmd/troupe/local"
+	"troupe/simulation/tier"
 )
 
 // composeService is the part of a Compose service that determines how its broker runs.
@@ -30,6 +31,7 @@ type composeService struct {
 // TestComposeFile runs each service of the packaged Compose file in its own network namespace, on a
 // bridge, with its ports forwarded from loopback. Clients then use both sets of addresses.
 func TestComposeFile(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("ip"); err != nil {
 		t.Skip("the ip command is not installed")

@@ -17,6 +17,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/simulation/tier"
 	"troupe/wal"
 )
 
@@ -73,6 +74,7 @@ func restartTogether(t *testing.T, members ...*member) {
 // TestCopiedDirectory takes two snapshots of a running broker. One is started beside the original. The
 // other is started only after the original has acknowledged more and the whole cluster has stopped.
 func TestCopiedDirectory(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -150,11 +152,9 @@ func TestCopiedDirectory(t *testing.T) {
 // TestCopiesStartedTogether starts a broker and a copy of its data directory at the same time. One
 // of them exits with advice, and the other keeps running.
 func TestCopiesStartedTogether(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
-	}
-	if testing.Short() {
-		t.Skip("it starts broker processes")
 	}
 	members := cluster(t, 2)
 	if err := members[1].Drain(); err != nil {
@@ -198,11 +198,9 @@ func TestCopiesStartedTogether(t *testing.T) {
 // incarnation of it, and must reject it: together they would form a majority that lacks
 // acknowledged records.
 func TestOlderDirectoryInPlace(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
-	}
-	if testing.Short() {
-		t.Skip("it starts broker processes")
 	}
 	members := cluster(t, 3)
 	keeps, restored, behind := members[0], members[1], members[2]

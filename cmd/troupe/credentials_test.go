@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // authority is an operator's CA for broker certificates.
@@ -107,6 +108,7 @@ func TestClientsAuthorityMakesNoBrokers(t *testing.T) {
 // TestOwnCertificates links brokers with the operator's certificates. A broker signed by another CA
 // is linked only while that CA is trusted.
 func TestOwnCertificates(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

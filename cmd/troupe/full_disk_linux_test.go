@@ -12,6 +12,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
@@ -33,6 +34,7 @@ func smallDisk(t *testing.T) string {
 // advice, keeps serving reads, and accepts writes again without a restart once the advice is
 // followed.
 func TestDiskReallyFull(t *testing.T) {
+	tier.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "8MiB")
 	p := brokerAt(t, smallDisk(t), "127.0.0.1:0")
 	at := "--broker=" + p.Gateway
@@ -85,6 +87,7 @@ func fill(t *testing.T, disk string) {
 
 // TestTrimFreesAFullDisk trims a topic on a disk without any free space, also after a restart.
 func TestTrimFreesAFullDisk(t *testing.T) {
+	tier.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	disk := smallDisk(t)
 	p := brokerAt(t, disk, "127.0.0.1:0")
@@ -103,6 +106,7 @@ func TestTrimFreesAFullDisk(t *testing.T) {
 // TestTrimFreesAFullFollower trims a topic while one of three brokers has no space for new records,
 // or even for the entry that deletes the old ones.
 func TestTrimFreesAFullFollower(t *testing.T) {
+	tier.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	members := cluster(t, 2)
 	full := &member{directory: smallDisk(t)}

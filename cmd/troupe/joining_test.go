@@ -14,11 +14,13 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // TestBootstrapExpect starts brokers that list each other and have no cluster. Exactly one of them
 // creates it, and restarting all with the same flags creates no other.
 func TestBootstrapExpect(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -65,6 +67,7 @@ func TestBootstrapExpect(t *testing.T) {
 // The first must therefore be ready before there is a cluster. Meanwhile it rejects clients with
 // the reason.
 func TestOneAfterTheOther(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -138,6 +141,7 @@ func TestForeigners(t *testing.T) {
 // TestLonelyBrokerStops starts a broker without --join, so that it forms its own cluster on a
 // network, and then lets it meet another cluster with the same secret.
 func TestLonelyBrokerStops(t *testing.T) {
+	tier.Long(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(must(t, "", "secret", "new")), 0o600); err != nil {
 		t.Fatal(err)

@@ -11,12 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"troupe/simulation/tier"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Two brokers have three listeners each: the default one, a wildcard, and one behind a mapped port.
 func TestSeveralKafkaListeners(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if !ownNetwork(t) {
 		return

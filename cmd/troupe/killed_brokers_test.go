@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 // TestCrashes kills a broker with SIGKILL twenty times at random points while several producers
@@ -15,8 +17,9 @@ import (
 // The points are counts of acknowledgements, not times, so that records are in flight at every kill
 // however fast the machine is.
 func TestCrashes(t *testing.T) {
+	tier.Long(t)
 	rounds := 20
-	if testing.Short() {
+	if tier.Reduced() {
 		rounds = 4
 	}
 	seed := rand.Uint64()
@@ -48,6 +51,7 @@ func TestCrashes(t *testing.T) {
 // and catches up, and the next leader then stops gracefully. No acknowledged record may be missing,
 // duplicated or out of order.
 func TestThreeBrokers(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -86,8 +90,9 @@ const maxBetweenKills = 5000
 // whatever it leads and whether or not the previous one has caught up. No acknowledged record may
 // be missing, duplicated or out of order.
 func TestKillsUnderLoad(t *testing.T) {
+	tier.Long(t)
 	rounds := 8
-	if testing.Short() {
+	if tier.Reduced() {
 		rounds = 3
 	}
 	seed := rand.Uint64()
@@ -117,6 +122,7 @@ func TestKillsUnderLoad(t *testing.T) {
 // TestRestartOfAll kills every broker and restarts them without --join. They must use the saved
 // addresses.
 func TestRestartOfAll(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // TestLogCommandsOnCompactedTopic loses the manifest of a compacted partition, and then its records.
 func TestLogCommandsOnCompactedTopic(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	directory := t.TempDir()
 	data := filepath.Join(directory, "data")

@@ -18,6 +18,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 	"troupe/wal"
 )
 
@@ -132,6 +133,7 @@ func TestLogCommands(t *testing.T) {
 // TestLossAtTheEnd damages the end of a log in several ways. After the loss is accepted, the broker
 // takes records at unused offsets, and a consumer gets past a gap at the very end.
 func TestLossAtTheEnd(t *testing.T) {
+	tier.Long(t)
 	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
 	replica := filepath.Join(data, "replicas", "t16-p0-r2")
@@ -253,6 +255,7 @@ func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 // TestRepairIsLeftToPeers checks that nothing is discarded from a damaged log that has other
 // replicas, and that the error says that the broker will repair it.
 func TestRepairIsLeftToPeers(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

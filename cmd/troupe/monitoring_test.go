@@ -16,6 +16,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // laggingGroups is the number of groups that startLaggingCluster creates.
@@ -98,6 +99,7 @@ func awaitPatterns(t *testing.T, m *member, line string, patterns ...string) {
 // TestMonitoring reads the metrics and commands of a healthy cluster, after a coordinator is killed,
 // and after the majority is lost.
 func TestMonitoring(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"troupe/gateway/client"
+	"troupe/simulation/tier"
 )
 
 // TestServeNotifies starts a broker as systemd does, on data left by kill -9, and stops it.
@@ -76,6 +77,7 @@ func systemd(t *testing.T) (until func(line string) []string) {
 // TestServeNotifiesOfDamage starts a broker on a damaged log that the other replicas repair slowly.
 // Until they finish, its status says what it is waiting for.
 func TestServeNotifiesOfDamage(t *testing.T) {
+	tier.Long(t)
 	members := cluster(t, 3, "--set", "cluster.catch_up_bytes=128KiB")
 	at, damaged := members[0].Gateway, members[2]
 	must(t, "", "topic", "create", "hurt", "--replicas", "3", "--broker", at)

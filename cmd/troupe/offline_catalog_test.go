@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 	"troupe/wal"
 )
 
@@ -81,6 +82,7 @@ func recovered(t *testing.T, path string) *offlineCatalog {
 // TestSuccessionGoesOn interrupts a recovery after each of its steps. No broker can start then, and
 // running the command again produces the same catalog in every case.
 func TestSuccessionGoesOn(t *testing.T) {
+	tier.Long(t)
 	var heirs []*catalog.State
 	for interrupted, steps := range map[string]func(*wal.Directory, *offlineCatalog, id.Epoch) error{
 		"not at all": nil,

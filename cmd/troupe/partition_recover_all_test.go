@@ -9,11 +9,13 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/simulation/tier"
 	"troupe/wal"
 )
 
 // TestRecoverAllAfterLosingEveryJournal follows RECOVERY.md on three brokers.
 func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -9,11 +9,13 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // TestPartitionRecover treats two of a partition's three brokers as lost, and continues from the
 // third. Then the two return.
 func TestPartitionRecover(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/simulation/tier"
 )
 
 // assertReplicated fails unless the catalog and the topic pets have three voters in sync right now.
@@ -66,6 +67,7 @@ func growToThree(t *testing.T) []*member {
 }
 
 func TestReadyOnlyWithAllVoters(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -100,6 +102,7 @@ func TestReadyOnlyWithAllVoters(t *testing.T) {
 }
 
 func TestHealthyOnlyWithAllVoters(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -119,6 +122,7 @@ func TestHealthyOnlyWithAllVoters(t *testing.T) {
 // A pod that lost its volume has the flags of a founder. It must not be ready as one before it has
 // looked for the existing cluster.
 func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -10,16 +10,15 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // TestFirstBrokerWithoutItsDisk starts the first broker, which has no --join, on an empty directory
 // while the others are down, and writes to it. It is fenced when they return.
 func TestFirstBrokerWithoutItsDisk(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
-	}
-	if testing.Short() {
-		t.Skip("it starts broker processes")
 	}
 	members := cluster(t, 3)
 	awaitTopic(t, members[0].Gateway, "__catalog", "on all three", fullyInSync)

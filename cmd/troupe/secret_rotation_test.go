@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/terminal"
+	"troupe/simulation/tier"
 )
 
 // TestSecretRotates rotates the secret while the brokers serve. Every secret in use logs in as the
 // operator at any broker.
 func TestSecretRotates(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

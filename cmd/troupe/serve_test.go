@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestServeRefusals checks that each startup error names the remedy.
@@ -72,6 +74,7 @@ func TestTakenPortIsNamedAsItWasGiven(t *testing.T) {
 // TestDataDirectoryIsTakenAway checks that a broker whose directory is deleted or moved exits with
 // the reason, since further writes would be lost.
 func TestDataDirectoryIsTakenAway(t *testing.T) {
+	tier.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	if err := os.Rename(filepath.Join(directory, "data"), filepath.Join(directory, "elsewhere")); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"troupe/gateway/troupetest"
+	"troupe/simulation/tier"
 )
 
 // privateFile writes a private file and returns its path.
@@ -35,6 +36,7 @@ func expectOutput(t *testing.T, line string, ok bool, want ...string) result {
 }
 
 func TestDeletingAUserKeepsItsDenyACLs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTLS(), troupetest.WithUser("ann", "a long test password", "all"),
 		troupetest.WithUser("billing", "a long test password", "write topic:salaries"))

@@ -22,6 +22,7 @@ import (
 	"troupe/cmd/troupe/accesslog"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
+	"troupe/simulation/tier"
 )
 
 const (
@@ -60,6 +61,7 @@ func countTraffic(broker string) error {
 // The moments are numbers of minutes counted, not times, so that each falls while there is
 // something to count.
 func TestTrafficIsExact(t *testing.T) {
+	tier.Long(t)
 	broker := troupetest.Start(t, troupetest.WithTopic("requests", trafficPartitions), troupetest.WithTopic("traffic", trafficPartitions))
 	c := broker.Client(t)
 	want, ends := sendAccessLog(t, c)

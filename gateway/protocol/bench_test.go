@@ -3,6 +3,8 @@ package protocol
 import (
 	"fmt"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 func benchmarkProduce(size int) *ProduceRequest {
@@ -76,8 +78,8 @@ func BenchmarkEncodeFetched(b *testing.B) {
 
 // No allocation per record, and none that grows with a batch.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("under the race detector, which -short goes with, pools forget on purpose")
+	if tier.Race {
+		t.Skip("under the race detector, pools drop items at random")
 	}
 	count := func(f func()) float64 { return testing.AllocsPerRun(10, f) }
 	decode := func(m *ProduceRequest) func() {

@@ -15,6 +15,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
+	"troupe/simulation/tier"
 )
 
 // allocSlack allows for the background allocations of a broker and a client during a measurement.
@@ -203,6 +204,7 @@ func change(b []byte, f func([]byte)) []byte {
 // Inconsistent and oversized batches are rejected, and nothing is appended. A decompression bomb
 // uses at most the decompressor's budget.
 func TestBadBatches(t *testing.T) {
+	tier.Long(t)
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	h := connectWithHello(t, broker)
 	good := buildBatch(t, batch.None, []byte("value"), 0)

@@ -17,6 +17,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // createWith creates a topic of one partition with settings of the form name=value.
@@ -64,7 +65,7 @@ func errorText(p kmsg.ProduceResponseTopicPartition) string {
 
 // A record of 32 MiB is replicated, and read on both ports after its leader is killed.
 func TestLargeRecord(t *testing.T) {
-	if testing.Short() {
+	if tier.Reduced() {
 		t.Skip("it writes 32 MiB three times")
 	}
 	cluster := troupetest.StartCluster(t, 3)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/tier"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -43,14 +43,8 @@ func TestRun(t *testing.T) {
 // leaves nothing behind.
 func runAndCheck(t *testing.T, run func(context.Context, Config) (*Report, error), length time.Duration) (r *Report, printed string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it builds the broker and runs several of it")
-	}
-	binary := filepath.Join(t.TempDir(), "troupe")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, "troupe/cmd/troupe") // links faster without symbols
-	if output, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
+	tier.Long(t)
+	binary := brokerBinary(t)
 	var out bytes.Buffer
 	r, err := run(t.Context(), Config{Seed: 4, Length: length, Binary: binary, Loopback: true, Trace: &out})
 	if err != nil {

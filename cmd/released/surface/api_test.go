@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // counters matches array types with a counter for each value of an enumeration, which may grow.
@@ -16,6 +18,7 @@ var counters = regexp.MustCompile(` type \[\d+\]int$`)
 // import. Unlike TestNamesSurface, it leaves out the values of constants: those of brokers' packages,
 // such as the newest feature level, change with each release.
 func TestAPISurface(t *testing.T) {
+	tier.Long(t)
 	list := exec.Command("go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, module+"...")
 	output, err := list.Output()
 	if err != nil {

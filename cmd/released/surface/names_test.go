@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 const module = "troupe/"
@@ -24,6 +26,7 @@ var handedOut = []string{module + "partitions/id", module + "partitions/batch", 
 
 // TestNamesSurface lists the exported names of the client packages with their types.
 func TestNamesSurface(t *testing.T) {
+	tier.Long(t)
 	// The order matters: an import alone loads only the parts of a package that the importer
 	// mentions.
 	all := load(t, slices.Concat(handedOut, clientPackages))

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 // browser is a headless Chromium, controlled through two pipes with the DevTools protocol:
@@ -46,8 +48,9 @@ const testTimeout = 30 * time.Second
 // browse starts a browser that ends with the test. Without one on this machine the test is skipped.
 func browse(t *testing.T, extraFlags ...string) *browser {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("a browser takes long to start")
+	tier.Long(t)
+	if tier.Race {
+		t.Skip("under the race detector, pages can exceed the browser's time limits")
 	}
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {

@@ -20,6 +20,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // writeCompactable writes 3,000 records to each partition, and returns the numbers of those that
@@ -207,7 +208,8 @@ func (b skewedBroker) Fetch(_ id.Partition, r partitions.Fetch, done func(partit
 
 // TestNewestRecordsAcrossAWideGap checks that the first page does not read all records below a gap.
 func TestNewestRecordsAcrossAWideGap(t *testing.T) {
-	if testing.Short() {
+	tier.Long(t)
+	if tier.Race {
 		t.Skip("under the race detector, the search can exceed the page's time limit")
 	}
 	t.Parallel()

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // The configuration files for Prometheus and Grafana.
@@ -71,6 +73,7 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 
 // TestPromtool checks every query with promtool, and runs the tests of the alerts.
 func TestPromtool(t *testing.T) {
+	tier.Long(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is missing; Debian's package prometheus has it")
 	}

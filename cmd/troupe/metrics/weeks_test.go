@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // held lists the alerts that must fire while a fault persists. Faults that are not listed, such as
@@ -62,6 +64,7 @@ const (
 // each fault's alerts fire, and that none fires in the quiet hours. That takes a minute, so the
 // test covers only two days unless `make check-packages` has set TROUPE_PACKAGES.
 func TestTwoWeeks(t *testing.T) {
+	tier.Long(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is missing; Debian's package prometheus has it")
 	}

@@ -1,5 +1,0 @@
-//go:build race
-
-package remote
-
-const racing = true
