@@ -67,8 +67,10 @@ demo: build ## produce and consume an access log on three brokers while one is k
 GO_TEST = MAKEFLAGS= go test -vet=off -timeout 30m $(TIER)
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
+# The short tier leaves out tools and suites that take long to compile or run.
+LONG  := cmd/packages cmd/released.* cmd/troupe/bench.* cmd/troupe/metrics cmd/troupe-sim gateway/kafka/answers simulation/real
 SPACE := $(subst ,, )
-OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(SLOW))|simulation)$$')
+OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
 test: ## run the short tests: units, in-process clusters, the README's commands, each scenario and five seeds
 	@echo "This takes under 3 minutes on 2 idle cores after make build."

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // Salvage implements salvageDisk for logs whose entries are all readable.
@@ -70,6 +71,7 @@ func (c *testCluster) expectRecovered(p id.Partition, next id.Offset, records ..
 }
 
 func TestRecoverWithoutIntactReplica(t *testing.T) {
+	tier.Long(t)
 	c, p := recoverable(t)
 	behind := c.brokers[0]
 	behind.kill()

@@ -11,6 +11,7 @@ import (
 // TestWritesResume is the short form of `troupe-sim --study failover`. Time is virtual, so the
 // limits can be enforced.
 func TestWritesResume(t *testing.T) {
+	tier.Long(t)
 	if !apart(t) {
 		return
 	}

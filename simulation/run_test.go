@@ -52,6 +52,7 @@ func everyPromiseIsKept(t *testing.T, seeds uint64, realDisk bool) {
 // TestCompactionAfterABrokerIsLostDuringAnUpgrade replays a seed in which a broker loses its disk
 // before the feature level has risen. Its former node ID holds the level back until it is removed.
 func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
+	tier.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -149,6 +150,7 @@ func sameSeedSameHash(t *testing.T, realDisk bool) {
 }
 
 func TestTraceChangesNothing(t *testing.T) {
+	tier.Long(t)
 	var out strings.Builder
 	traced := Run(Config{Seed: 1, Length: 3 * time.Second, Trace: &out})
 	silent := Run(Config{Seed: 1, Length: 3 * time.Second})

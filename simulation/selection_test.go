@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/simulation/tier"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -94,6 +96,7 @@ func TestFaultSetIsReadAndWritten(t *testing.T) {
 
 // TestOnlyChosenFaultsHappen checks that whole runs inject only the enabled faults.
 func TestOnlyChosenFaultsHappen(t *testing.T) {
+	tier.Long(t)
 	if !apart(t) {
 		return
 	}

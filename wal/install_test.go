@@ -232,6 +232,7 @@ func TestInstallAmongWrites(t *testing.T) {
 
 // TestInstallInterrupted opens every state that a kill or a power loss between two steps can leave.
 func TestInstallInterrupted(t *testing.T) {
+	tier.Long(t)
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
 			sys := &faulty{}

@@ -177,6 +177,7 @@ func readRestored(t *testing.T, k *kgo.Client, want map[place]string, from int64
 }
 
 func TestBenchBackup(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var r backupResults
 	out := must(t, "", "bench", "backup", "--bytes", "1MB", "--rounds", "1", "--in", t.TempDir(), "--output", "json")

@@ -3,10 +3,13 @@ package main
 import (
 	"os"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // The cluster has seen the first readmitted copy of a snapshot, so a second one must start above it.
 func TestReadmitSameSnapshotTwice(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -3,11 +3,14 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestGroupLife consumes as a group member, then describes, resets and deletes the group, and
 // checks the errors.
 func TestGroupLife(t *testing.T) {
+	tier.Long(t)
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
 	must(t, "cat\ndog\nowl\n", "produce", "pets", at)

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"troupe/gateway/troupetest"
+	"troupe/simulation/tier"
 )
 
 func TestProduceNamesSuspiciousLines(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithCompactedTopic("state", 1), troupetest.WithTopic("plain", 1))
 	c := transactionTest{t, b.Addr()}

@@ -125,6 +125,7 @@ func awaitReady(t *testing.T, address string) string {
 
 // TestForeigners makes a broker of one cluster join another. Neither accepts the other.
 func TestForeigners(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}

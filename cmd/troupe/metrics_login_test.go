@@ -5,10 +5,13 @@ import (
 	"io"
 	"net/http"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestMetricsLogin also covers a password file with a trailing space.
 func TestMetricsLogin(t *testing.T) {
+	tier.Long(t)
 	ready, _ := serving(t, "--insecure", "--set", "http.metrics_login=true")
 	at := " --broker " + ready.Gateway
 	scrape := func(password string, status int, part string) {

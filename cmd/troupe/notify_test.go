@@ -17,6 +17,7 @@ import (
 
 // TestServeNotifies starts a broker as systemd does, on data left by kill -9, and stops it.
 func TestServeNotifies(t *testing.T) {
+	tier.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "", "topic", "create", "pets", "--broker", p.Gateway)

@@ -19,12 +19,14 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/queues"
+	"troupe/simulation/tier"
 )
 
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
 func TestQueuePage(t *testing.T) { runPage(t, "../../docs/QUEUES.md") }
 
 func TestQueueCommands(t *testing.T) {
+	tier.Long(t)
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("more", 1)).Addr()
 	must(t, "a\nb\nc\n", "produce", "jobs", at)
 	for _, c := range []struct {

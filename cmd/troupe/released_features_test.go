@@ -12,6 +12,7 @@ import (
 
 	"troupe/cmd/released/kafkaview"
 	"troupe/partitions/catalog"
+	"troupe/simulation/tier"
 )
 
 // TestReleasedFeatures starts brokers on what the last release left after kill -9: a journal, a
@@ -52,6 +53,7 @@ func TestReleasedFeatures(t *testing.T) {
 }
 
 func TestReleasedBackupRestores(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	directory := t.TempDir()
 	unpack(t, filepath.Join("..", "released", "directories", "features-one.tar.gz"), directory)

@@ -73,6 +73,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 }
 
 func TestRequireInitialized(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	m := &member{directory: t.TempDir()}
 	r := troupe(t, "", "serve", "--data", m.data(), "--require-initialized", "--gateway", "127.0.0.1:0",

@@ -11,6 +11,7 @@ import (
 
 // TestServeRefusals checks that each startup error names the remedy.
 func TestServeRefusals(t *testing.T) {
+	tier.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for _, c := range []struct {

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/accesslog"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 func decodeJSON[T any](t *testing.T, text string) (v T) {
@@ -23,6 +24,7 @@ func decodeJSON[T any](t *testing.T, text string) (v T) {
 }
 
 func TestCompactedTopics(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	at := " --broker=" + startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, string){

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"troupe/gateway/troupetest"
+	"troupe/simulation/tier"
 )
 
 func TestTopicListShowsSizes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("a-small", 1), troupetest.WithTopic("b-large", 2))
 	c := transactionTest{t, b.Addr()}

@@ -12,9 +12,11 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
+	"troupe/simulation/tier"
 )
 
 func TestTransactions(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	broker := startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, transactionTest){

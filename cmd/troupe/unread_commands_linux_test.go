@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/local"
+	"troupe/simulation/tier"
 )
 
 // TestUnread closes the output of long-running commands, as `| head -1` does. The topic gets no
 // more records, so they cannot detect it by a failed write.
 func TestUnread(t *testing.T) {
+	tier.Long(t)
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
 	must(t, "dog\n", "produce", "pets", at)

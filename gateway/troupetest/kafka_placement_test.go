@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/troupetest"
+	"troupe/simulation/tier"
 )
 
 func describeFirst(l *kafkaConn, topic string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
@@ -35,7 +36,8 @@ func reassign(t *testing.T, l *kafkaConn, topic string, replicas ...int32) {
 	}}
 	retryUntilLeader(t, func() int16 {
 		got := l.roundTrip(r).(*kmsg.AlterPartitionAssignmentsResponse)
-		if got.ErrorCode == 41 { // NOT_CONTROLLER: retry, as admin clients do
+		// NOT_CONTROLLER, or REQUEST_TIMED_OUT if the catalog's leader changes during the request.
+		if got.ErrorCode == 41 || got.ErrorCode == 7 || got.Topics[0].Partitions[0].ErrorCode == 7 {
 			return 6
 		}
 		return got.Topics[0].Partitions[0].ErrorCode
@@ -74,6 +76,7 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 // Two equal partitions move to broker 1, and only the one of "orders" is throttled. It is then sent
 // to broker 2 instead, which has no throttle.
 func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers())
 	l := dialKafka(t, c.Broker(0))
