@@ -64,11 +64,13 @@ demo: build ## produce and consume an access log on three brokers while one is k
 # Most tests wait more than they compute, while the simulation only computes. It therefore runs beside them at the
 # lowest priority, where it uses idle CPU time and delays no test that depends on the clock.
 # All packages run even if one fails, so that one run reports everything. make lint runs go vet.
-GO_TEST = MAKEFLAGS= go test -vet=off -timeout 30m $(TIER)
+# Compiling takes half of the short tier's time, so the compiler and linker, but not the tests, collect garbage less often.
+GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m $(TIER)
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
-LONG  := cmd/packages cmd/released.* cmd/troupe/bench.* cmd/troupe/metrics cmd/troupe-sim gateway/kafka/answers simulation/real
+LONG  := cmd/packages cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) cmd/troupe-sim \
+  gateway/kafka/answers simulation/real
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
