@@ -91,21 +91,40 @@ test-simulation:
 check: test rest ## run all checks: both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
 # The checks beyond make test. .ci/run calls the two in turn.
-rest: lint test-long race fuzz-briefly sim-briefly released torture-briefly upgrade check-packages
+rest: build tools test-long race
+	@$(MAKE) --no-print-directory --jobs 2 check-processes check-code
+
+# Real brokers leave about half of the CPU time idle, so the checks that only compute run beside them.
+.PHONY: check-processes check-code
+check-processes:
+	@MAKEFLAGS= make --no-print-directory released torture-briefly upgrade check-packages
+
+check-code:
+	@MAKEFLAGS= nice -n 10 make --no-print-directory lint sim-briefly fuzz-briefly
 
 # The race detector is about ten times slower, so it runs only on concurrent code, at the reduced sizes that
-# simulation/tier selects. Of the two commands, it runs the tests that cover most of a broker, the commands with
-# goroutines, and the simulator's worker processes.
-CONCURRENT := actors actors/remote membership wal gateway/... \
-  $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
+# simulation/tier selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
+# or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
+# simulator's worker processes.
+CONCURRENT := actors/remote membership $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
+RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' actors/*_test.go wal/*_test.go)
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector ReadmeCluster ProduceConsume ProduceInterrupted \
   GroupLife Transactions QueueCommands QueueWorkSignals
+GO_RACE := MAKEFLAGS= go test -race -vet=off -timeout 30m -p 1
 
 race:
-	go test -race -vet=off -timeout 30m $(CONCURRENT:%=./%)
-	go test -race -vet=off -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
-	go test -race -vet=off -run 'TestJobs|TestWorker' ./cmd/troupe-sim
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 race-gateway race-others
+
+.PHONY: race-gateway race-others
+race-gateway:
+	$(GO_RACE) ./gateway/...
+
+race-others:
+	$(GO_RACE) $(CONCURRENT:%=./%)
+	$(GO_RACE) -run "^($$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' $(RACE_FILES) | paste -sd '|' -))$$" ./actors ./wal
+	$(GO_RACE) -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
+	$(GO_RACE) -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
 lint: tools
 	@unformatted=$$(gofmt -l actors cmd gateway membership partitions simulation wal); \
