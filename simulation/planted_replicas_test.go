@@ -46,6 +46,7 @@ var plantedInReplicas = []bug{
 		name: "a producer that is not known is believed, and a checkpoint forgets them",
 		changes: []change{
 			{"partitions/apply.go", "	a.producers.restore(c.Producers)\n", ""},
+			{"partitions/apply.go", "	a.producers.restoreTimes(c)\n", ""},
 			{"partitions/producers.go", "	case s == nil && h.FirstSequence == 0:", "	case s == nil:"},
 		},
 		found: []string{"sequence-twice"},
