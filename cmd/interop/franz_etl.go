@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"time"
 )
 
 // etlSubtests is the number of subtests of TestTxnEtl: one for each kind of group.
@@ -29,7 +30,8 @@ func runFranzETL(ctx context.Context, t *trial) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := t.killUntilExit(ctx, test, 5*t.timeout); err != nil {
+	paused, err := killWithPause(ctx, t, test)
+	if err != nil {
 		return "", err
 	}
 	// The test also passes if it skips a subtest or a subtest's checks.
@@ -37,5 +39,24 @@ func runFranzETL(ctx context.Context, t *trial) (string, error) {
 	if passed != etlSubtests || strings.Contains(test.output(), "skipping validation") {
 		return "", fmt.Errorf("%d of %d subtests passed, or checks were skipped; see %s", passed, etlSubtests, test.outFile)
 	}
-	return fmt.Sprintf("%d subtests passed; %d kills", passed, t.kills), t.checkEachKilled()
+	return fmt.Sprintf("%d subtests passed; %d kills, paused for %.0f s", passed, t.kills, paused.Seconds()), t.checkEachKilled()
+}
+
+// etlPause exceeds the session timeout of 45 s, plus the time that a coordinator needs to start.
+const etlPause = time.Minute
+
+// killWithPause is killUntilExit with one pause, whose length it returns. A kill can interrupt the
+// test's removal of a static member, which then keeps its partitions until its session ends. Each
+// new coordinator restarts that session, so it cannot end while the kills continue.
+func killWithPause(ctx context.Context, t *trial, test *program) (paused time.Duration, err error) {
+	pause := time.Now().Add(t.timeout)
+	if err := t.killWhile(ctx, test, 2*t.timeout, func() bool { return time.Now().Before(pause) }); err != nil {
+		return 0, err
+	}
+	for ; test.Running() && paused < etlPause; paused += time.Second {
+		if err := sleep(ctx, time.Second); err != nil {
+			return paused, err
+		}
+	}
+	return paused, t.killUntilExit(ctx, test, 4*t.timeout)
 }
