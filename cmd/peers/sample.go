@@ -15,12 +15,13 @@ import (
 
 // probe measures the disk once per round of the workloads whose verdict depends on it.
 func (s *suite) probe(series *results.Series) error {
-	if !slices.Contains(s.systems, results.Kafka) || series.Kind != workload.Write && series.Kind != workload.Latency {
+	writes := series.Kind == workload.Write || series.Kind == workload.Long
+	if !slices.Contains(s.systems, results.Kafka) || !writes && series.Kind != workload.Latency {
 		return nil
 	}
 	s.settle()
 	var d time.Duration
-	if series.Kind == workload.Write {
+	if writes {
 		const maxBytesPerSecond = 2e9
 		d = s.duration / 4
 		if err := touchPages(s.directory, int64(maxBytesPerSecond*d.Seconds())); err != nil {
@@ -67,11 +68,14 @@ func (s *suite) sample(ctx context.Context, c *contender, series *results.Series
 		sample.PeakRSS = c.cluster.peakRSS()
 		return sample, err
 	case workload.Write:
+		if c.name == results.Ceiling {
+			break
+		}
 		var largest int64
 		for _, run := range slices.Concat(series.WarmUp[c.name], series.Rounds[c.name]) {
 			largest = max(largest, run.Bytes)
 		}
-		if err := touchPages(s.directory, largest*int64(s.size)*5/4); err != nil {
+		if err := touchPages(s.directory, min(largest*int64(s.size)*5/4, maxTopicBytes)); err != nil {
 			return results.Sample{}, err
 		}
 		return s.measureAndEvict(ctx, c, d)
@@ -98,6 +102,7 @@ func (s *suite) measure(ctx context.Context, c *contender, d time.Duration) (res
 	all, brokers, client := s.sum((*cluster).cpu), c.cluster.cpu(), ownCPU()
 	r, err := c.load.Run(ctx, d)
 	all, brokers, client = s.sum((*cluster).cpu)-all, c.cluster.cpu()-brokers, ownCPU()-client
+	c.written += r.Bytes
 	if err == nil && r.Records == 0 {
 		err = errors.New("the run completed no records")
 	}
@@ -107,6 +112,9 @@ func (s *suite) measure(ctx context.Context, c *contender, d time.Duration) (res
 		Steal: machine().Stolen,
 	}, err
 }
+
+// warmUpRun is the max duration of one run of the warm-up.
+const warmUpRun = time.Second
 
 // warm runs the load without counting it: once for Troupe, and for Kafka until it is warm or has
 // used up s.warmUpLeft.
@@ -126,7 +134,10 @@ func (s *suite) warm(ctx context.Context, c *contender, series *results.Series) 
 		measure = s.measureAndEvict
 	}
 	for {
-		sample, err := measure(ctx, c, s.duration)
+		sample, err := measure(ctx, c, min(s.duration, warmUpRun))
+		if err == nil {
+			err = s.limitTopic(ctx, c)
+		}
 		if err != nil {
 			return err
 		}

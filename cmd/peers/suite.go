@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/peers/ceiling"
 	"troupe/cmd/peers/results"
 	"troupe/cmd/peers/workload"
 )
@@ -16,16 +17,32 @@ import (
 // stepTime limits how long a load may take to open, to verify, or to finish a run.
 const stepTime = 3 * time.Minute
 
+// A run of workload.Long ends after longTime, or after longBytes over all replicas.
+const (
+	longTime  = time.Minute
+	longBytes = 20e9
+)
+
 // contender is a system under test. Kafka with and without fsync are different topics in the same
 // cluster, so they share the JVMs and their warm-up.
 type contender struct {
 	name    string
 	cluster *cluster
 	topic   workload.Topic // the zero value if it has none
-	load    workload.Load
+	load    workload.Load  // nil between workloads
+	// workload is what load runs. written is the size of the topic's produce requests so far.
+	workload workload.Workload
+	written  int64
 }
 
 func (c *contender) isKafka() bool { return c.name == results.Kafka || c.name == results.KafkaFsync }
+
+func (c *contender) closeLoad() {
+	if c.load != nil {
+		c.load.Close()
+		c.load = nil
+	}
+}
 
 // suite runs the workloads for one cluster size. All clusters run at once, and one at a time has load.
 type suite struct {
@@ -34,7 +51,9 @@ type suite struct {
 	progress   io.Writer
 	began      time.Time
 	clusters   []*cluster
+	ceiling    *ceiling.Server
 	contenders []*contender
+	topics     int           // how many have been created
 	warmUpLeft time.Duration // what Kafka may still spend on warm-ups
 
 	kafkaProperties string // more lines for server.properties
@@ -50,6 +69,9 @@ func (s *suite) run(ctx context.Context, save func(results.Series) error) (err e
 		for _, c := range s.clusters {
 			err = errors.Join(err, c.close())
 		}
+		if s.ceiling != nil {
+			err = errors.Join(err, s.ceiling.Close())
+		}
 	}()
 	if err := s.start(ctx); err != nil {
 		return err
@@ -57,7 +79,7 @@ func (s *suite) run(ctx context.Context, save func(results.Series) error) (err e
 	s.warmUpLeft = time.Duration(4*s.size) * s.warmUp // each JVM starts cold, on shared CPUs
 	for i, w := range s.workloads {
 		if i > 0 && w.Topic != s.workloads[i-1].Topic {
-			if err := s.deleteTopics(ctx); err != nil {
+			if err := s.deleteTopics(ctx, s.contenders...); err != nil {
 				return err
 			}
 		}
@@ -88,6 +110,10 @@ func (s *suite) start(ctx context.Context) (err error) {
 			err = c.cluster.startTroupe(ctx, s.troupe, s.size, s.profile > 0)
 		case results.Before:
 			err = c.cluster.startTroupe(ctx, s.before, s.size, s.profile > 0)
+		case results.Ceiling:
+			if s.ceiling, err = ceiling.Start(); err == nil {
+				c.cluster.seeds = []string{s.ceiling.Addr()}
+			}
 		default:
 			kafkaCluster, err = c.cluster, c.cluster.startKafka(ctx, s.cache, s.size, s.kafkaProperties)
 		}
@@ -100,23 +126,35 @@ func (s *suite) start(ctx context.Context) (err error) {
 
 // entrants returns the contenders that run a workload. Kafka's memory is set by its heap size, and
 // fsync has no part in reading. Kafka's followers visit every partition in each fetch, so a second
-// topic with many replicated partitions would slow Kafka without fsync.
+// topic with many replicated partitions would slow Kafka without fsync. The client's ceiling applies
+// only to throughput, and the long write has the same one as the short.
 func (s *suite) entrants(w workload.Workload) []*contender {
 	crowded := s.size > 1 && w.Partitions > fewPartitions && slices.Contains(s.systems, results.Kafka)
 	return slices.DeleteFunc(slices.Clone(s.contenders), func(c *contender) bool {
-		return w.Kind == workload.Memory && c.isKafka() || c.name == results.KafkaFsync && (w.Kind == workload.Read || crowded)
+		switch c.name {
+		case results.Kafka:
+			return w.Kind == workload.Memory
+		case results.KafkaFsync:
+			return w.Kind == workload.Memory || w.Kind == workload.Read || w.Kind == workload.Long || crowded
+		case results.Ceiling:
+			return w.Kind == workload.Memory || w.Kind == workload.Latency || w.Kind == workload.Long
+		}
+		return false
 	})
 }
 
 func (s *suite) runWorkload(ctx context.Context, w workload.Workload) (results.Series, error) {
 	series := results.Series{Workload: w.Name, Kind: w.Kind, Brokers: s.size,
 		Rounds: map[string][]results.Sample{}, WarmUp: map[string][]results.Sample{}}
+	if w.Kind == workload.Long {
+		w.MaxBytes = longBytes / int64(s.size)
+	}
 	entrants := s.entrants(w)
 	for _, c := range entrants {
 		if err := s.open(ctx, c, w); err != nil {
 			return series, fmt.Errorf("%s: %w", c.name, err)
 		}
-		defer c.load.Close()
+		defer c.closeLoad()
 	}
 	opened := time.Now()
 	for _, c := range entrants {
@@ -124,7 +162,7 @@ func (s *suite) runWorkload(ctx context.Context, w workload.Workload) (results.S
 			return series, fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
-	s.logf("%-11s x%d warmed up in %.0f s", w.Name, s.size, time.Since(opened).Seconds())
+	s.logf("%-16s x%d warmed up in %.0f s", w.Name, s.size, time.Since(opened).Seconds())
 	if err := s.runRounds(ctx, entrants, &series); err != nil {
 		return series, err
 	}
@@ -145,11 +183,16 @@ func (s *suite) runRounds(ctx context.Context, entrants []*contender, series *re
 		rounds = 1
 	case workload.Latency:
 		d *= 2
+	case workload.Long:
+		d = longTime
 	}
 	order := slices.Clone(entrants)
 	for range rounds {
 		for _, c := range order {
 			sample, err := s.sample(ctx, c, series, d)
+			if err == nil {
+				err = s.limitTopic(ctx, c)
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
@@ -163,28 +206,11 @@ func (s *suite) runRounds(ctx context.Context, entrants []*contender, series *re
 	return nil
 }
 
-// open creates the contender's topic unless the previous workload left it, and connects the clients.
-func (s *suite) open(ctx context.Context, c *contender, w workload.Workload) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, stepTime)
-	defer cancel()
-	if c.topic.Name == "" {
-		c.topic = workload.Topic{Name: w.Topic + "." + c.name, Partitions: w.Partitions, Replicas: s.size}
-		if c.name == results.KafkaFsync {
-			c.topic.Configs = map[string]string{"flush.messages": "1"}
-		}
-		if err := c.topic.Create(ctx, c.cluster.seeds); err != nil {
-			return err
-		}
-	}
-	c.load, err = w.Open(ctx, c.cluster.seeds, c.topic.Name)
-	return err
-}
-
 // finish saves the profiles, if requested, and verifies the topic.
 func (s *suite) finish(ctx context.Context, c *contender, w workload.Workload) error {
 	ctx, cancel := context.WithTimeout(ctx, s.profile+stepTime)
 	defer cancel()
-	if s.profile > 0 && !c.isKafka() {
+	if s.profile > 0 && len(c.cluster.http) > 0 {
 		prefix := filepath.Join(s.directory, fmt.Sprintf("%s-x%d-%s", w.Name, s.size, c.name))
 		if err := c.cluster.saveProfiles(ctx, prefix, s.profile, func() error {
 			_, err := c.load.Run(ctx, s.profile)
@@ -194,35 +220,4 @@ func (s *suite) finish(ctx context.Context, c *contender, w workload.Workload) e
 		}
 	}
 	return c.load.Verify(ctx)
-}
-
-// deleteTopics deletes all topics and waits until their files are gone, so that the deletion does
-// not slow a later run.
-func (s *suite) deleteTopics(ctx context.Context) error {
-	const deleteTime = 30 * time.Second
-	remaining := map[*cluster]int{}
-	for _, c := range s.clusters {
-		remaining[c] = c.directories()
-	}
-	for _, c := range s.contenders {
-		if c.topic.Name == "" {
-			continue
-		}
-		if err := c.topic.Delete(ctx, c.cluster.seeds); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
-		remaining[c.cluster] -= c.topic.Partitions * c.topic.Replicas
-		c.topic = workload.Topic{}
-	}
-	began := time.Now()
-	for _, c := range s.clusters {
-		for c.directories() > remaining[c] && ctx.Err() == nil {
-			if time.Since(began) > deleteTime {
-				s.logf("%s still has files of deleted topics after %v", c.directory, deleteTime)
-				break
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
-	}
-	return ctx.Err()
 }

@@ -36,13 +36,14 @@ func parseVersus(arguments []string) (p versusPlan, err error) {
 	flags.StringVar(&p.before, "before", "", "path to a second troupe binary to measure, as the system \"before\"")
 	flags.StringVar(&p.cache, "cache", "bin", "cache directory for Kafka jars")
 	flags.StringVar(&p.directory, "out", "", "directory for data, results and logs (default: a new temporary directory)")
-	systems := flags.String("systems", "troupe,kafka,kafka-fsync", "systems to measure")
+	systems := flags.String("systems", "troupe,kafka,kafka-fsync,ceiling",
+		"systems to measure; ceiling is a server that only acknowledges")
 	workloads := flags.String("workloads", "all",
-		"workloads to run: all; the kinds write, single, read and latency; or "+workload.Names())
+		"workloads to run: all; replayed; the kinds write, long, single, read and latency; or "+workload.Names())
 	brokers := flags.String("brokers", "1,3", "cluster sizes; the replication factor equals the size")
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
-	flags.DurationVar(&p.duration, "duration", 700*time.Millisecond, "duration of a run; latency runs take twice as long")
-	flags.DurationVar(&p.warmUp, "warm-up", 8*time.Second,
+	flags.DurationVar(&p.duration, "duration", 3*time.Second, "duration of a run; latency runs take twice as long")
+	flags.DurationVar(&p.warmUp, "warm-up", 15*time.Second,
 		"max Kafka warm-up time per workload; a new cluster gets an extra four times this value per broker, "+
 			"and unused time carries over")
 	flags.DurationVar(&p.profile, "profile", 0,
@@ -55,8 +56,9 @@ func parseVersus(arguments []string) (p versusPlan, err error) {
 			"-warm-up must not be negative, and -profile must be whole seconds")
 	}
 	for name := range strings.SplitSeq(*systems, ",") {
-		if !slices.Contains([]string{results.Troupe, results.Kafka, results.KafkaFsync}, name) || slices.Contains(p.systems, name) {
-			return p, fmt.Errorf("unknown or repeated system %q; choose from troupe, kafka and kafka-fsync", name)
+		if !slices.Contains([]string{results.Troupe, results.Kafka, results.KafkaFsync, results.Ceiling}, name) ||
+			slices.Contains(p.systems, name) {
+			return p, fmt.Errorf("unknown or repeated system %q; choose from troupe, kafka, kafka-fsync and ceiling", name)
 		}
 		p.systems = append(p.systems, name)
 	}

@@ -16,6 +16,7 @@ const (
 	Before     = "before" // another Troupe binary
 	Kafka      = "kafka"
 	KafkaFsync = "kafka-fsync"
+	Ceiling    = "ceiling" // a server that only acknowledges, which shows the client's limit
 )
 
 // Report is the content of a results file.
@@ -33,7 +34,7 @@ type Series struct {
 	// Rounds maps a system to its samples. Samples with the same index are from the same round.
 	Rounds map[string][]Sample `json:"rounds"`
 	WarmUp map[string][]Sample `json:"warm_up"`
-	// Cold reports that Kafka's warm-up ended at its time limit.
+	// Cold reports that Kafka's warm-up ended at its time limit. Its best round then counts.
 	Cold bool   `json:"cold,omitempty"`
 	Disk []Disk `json:"disk,omitempty"`
 }
@@ -116,7 +117,7 @@ func median[T any](all []T, figure func(T) float64) float64 {
 // Summary returns one line with a system's medians.
 func (s *Series) Summary(system string) string {
 	of := func(figure func(Sample) float64) float64 { return median(s.Rounds[system], figure) }
-	line := fmt.Sprintf("%-11s x%d %-11s %9.0f records/s  broker %7.3f µs/record  client %7.3f µs/record",
+	line := fmt.Sprintf("%-16s x%d %-11s %9.0f records/s  broker %7.3f µs/record  client %7.3f µs/record",
 		s.Workload, s.Brokers, system, of(Sample.Rate), of(Sample.Cost),
 		of(func(s Sample) float64 { return 1e6 * s.ClientCPU / float64(s.Records) }))
 	switch s.Kind {

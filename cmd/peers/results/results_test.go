@@ -23,26 +23,30 @@ func series(name string, brokers int, troupe, kafka []Sample) Series {
 func TestVerdicts(t *testing.T) {
 	latency := func(p50, p99 float64) []Sample { return []Sample{{Seconds: 1, P50: p50, P99: p99}} }
 	memory := func(mib int64) []Sample { return []Sample{{Seconds: 1, PeakRSS: mib << 20}} }
+	cold, limited := series("single-6", 1, writes(100, 600, 900), writes(50, 1000, 400)), series("read-100", 1, writes(950), writes(1000))
+	cold.Cold, limited.Rounds[Ceiling] = true, []Sample{{Records: 1000, Seconds: 1}}
 	for _, c := range []struct {
 		name   string
 		series Series
 		want   []string
 	}{
-		{"the median of ratios, not the ratio of medians", series("write-100", 1, writes(100, 200, 900), writes(50, 400, 600)),
-			[]string{"| write 100 B | 200 | 400 | 1.50 | goal |", "| write 100 B | 5,000 | 2,500 | 1.50 | met |"}},
+		{"the quotient of the medians", series("single-6", 1, writes(100, 600, 900), writes(50, 1000, 400)),
+			[]string{"| 600 | 400 | 1.50 | goal |", "| 1,670 | 2,500 | 1.50 | met |"}},
+		{"the best round of a cold Kafka", cold, []string{"| 600 | 1,000 † | 0.60 |", "| 1,670 | 1,000 † | 0.60 |"}},
+		{"the client is the limit", limited, []string{"| 950 | 1,000 | 0.95 | 1,000 | met (95 % of the client's ceiling) |"}},
 		{"one replica leaves the disk idle", series("write-100", 1, writes(1e6), writes(2e6)),
 			[]string{"| 1.00 M | 2.00 M | 0.50 | **missed** (33 % of disk) |", "| 1.00 | 0.500 | 0.50 | **missed** |"}},
 		{"three replicas fill it", series("write-100", 3, writes(1e6), writes(2e6)), []string{"| 0.50 | met (100 % of disk) |"}},
 		{"half the CPU", series("single-6", 1, writes(2000), writes(1000)), []string{"| 500 | 1,000 | 2.00 | goal |"}},
-		{"reads have no CPU target", series("read-100", 1, writes(1100), writes(1000)),
-			[]string{"| 1,100 | 1,000 | 1.10 | met |", "| 909 | 1,000 | 1.10 |  |"}},
+		{"reads have a CPU target too", series("read-100", 1, writes(1100), writes(1000)),
+			[]string{"| 1,100 | 1,000 | 1.10 | met |", "| 909 | 1,000 | 1.10 | met |"}},
 		{"each percentile has its own fsync", series("latency-6", 1, latency(1.3, 6.9), latency(1, 5)),
 			[]string{"p50 | 1.30 | 1.00 | 0.77 | **missed** |", "p99 | 6.90 | 5.00 | 0.72 | met |"}},
 		{"lower latency", series("latency-6", 1, latency(0.9, 7.1), latency(1, 5)),
 			[]string{"| 1.11 | goal |", "| 0.70 | **missed** |"}},
-		{"little memory", series("memory", 1, memory(512), nil), []string{"| 512 | goal |"}},
-		{"more memory", series("memory", 1, memory(1500), nil), []string{"| 1,500 | met |"}},
-		{"too much memory", series("memory", 1, memory(1536), nil), []string{"| 1,540 | **missed** |"}},
+		{"little memory", series("memory", 1, memory(384), nil), []string{"| 384 | goal |"}},
+		{"more memory", series("memory", 1, memory(767), nil), []string{"| 767 | met |"}},
+		{"too much memory", series("memory", 1, memory(768), nil), []string{"| 768 | **missed** |"}},
 		{"no verdict without Kafka", series("write-100", 1, writes(1000), nil), []string{"| write 100 B | 1,000 |  |"}},
 	} {
 		table := (&Report{Series: []Series{c.series}}).Table()

@@ -10,11 +10,12 @@ import (
 // The targets. A ratio is always oriented so that above 1 is better for Troupe.
 const (
 	goalThroughput = 1.5 // times Kafka's
-	diskShare      = 0.9 // of the synced bandwidth, at which the disk limits throughput
+	limitShare     = 0.9 // of the synced bandwidth or the client's ceiling, at which these limit throughput
+	requiredCost   = 0.9
 	goalCost       = 2.0 // half of Kafka's CPU
 	allowedFsyncs  = 2   // added to Kafka's latency
-	requiredMiB    = 1536
-	goalMiB        = 512
+	requiredMiB    = 768
+	goalMiB        = 384
 )
 
 // The verdicts, from best to worst.
@@ -37,17 +38,15 @@ type measure struct {
 	absolute bool
 }
 
-const (
-	costSection    = "Broker CPU per record, µs"
-	latencySection = "Latency at 2,000 records/s, ms"
-)
+const latencySection = "Latency at 2,000 records/s, ms"
+
+// saturating lists the kinds of workload that run as fast as they can.
+var saturating = []workload.Kind{workload.Write, workload.Long, workload.Single, workload.Read}
 
 var measures = []measure{
-	{section: "Throughput, records/s", kinds: []workload.Kind{workload.Write, workload.Single, workload.Read},
-		figure: Sample.Rate, higher: true, verdict: throughputVerdict},
-	{section: costSection, kinds: []workload.Kind{workload.Write, workload.Single}, figure: Sample.Cost,
-		verdict: func(c cell) string { return grade(c.ratio(Kafka) >= goalCost, c.ratio(Kafka) >= 1) }},
-	{section: costSection, kinds: []workload.Kind{workload.Read}, figure: Sample.Cost},
+	{section: "Throughput, records/s", kinds: saturating, figure: Sample.Rate, higher: true, verdict: throughputVerdict},
+	{section: "Broker CPU per record, µs", kinds: saturating, figure: Sample.Cost,
+		verdict: func(c cell) string { return grade(c.ratio(Kafka) >= goalCost, c.ratio(Kafka) >= requiredCost) }},
 	{section: latencySection, suffix: ", p50", kinds: []workload.Kind{workload.Latency}, figure: p50,
 		verdict: func(c cell) string { return latencyVerdict(c, fsyncP50) }},
 	{section: latencySection, suffix: ", p99", kinds: []workload.Kind{workload.Latency}, figure: p99,
@@ -74,20 +73,21 @@ func grade(reachedGoal, reachedRequired bool) string {
 // throughputVerdict counts the bytes of all replicas against the disk, because they share it.
 func throughputVerdict(c cell) string {
 	ratio, disk := c.ratio(Kafka), median(c.Disk, bandwidth)
+	if share := c.ratio(Ceiling); ratio < 1 && share >= limitShare {
+		return fmt.Sprintf("%s (%d %% of the client's ceiling)", met, int(100*share))
+	}
 	if ratio >= 1 || disk == 0 {
 		return grade(ratio >= goalThroughput, ratio >= 1)
 	}
 	share := median(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
 		float64(c.Brokers) / disk
-	return fmt.Sprintf("%s (%d %% of disk)", grade(false, share >= diskShare), int(100*share))
+	return fmt.Sprintf("%s (%d %% of disk)", grade(false, share >= limitShare), int(100*share))
 }
 
 func latencyVerdict(c cell, fsync func(Disk) float64) string {
-	excess := median(c.paired(Kafka, func(ours, theirs float64) float64 { return ours - theirs }), identity)
+	excess := c.value(Troupe) - c.value(Kafka)
 	return grade(excess < 0, excess <= allowedFsyncs*median(c.Disk, fsync))
 }
-
-func identity(v float64) float64 { return v }
 
 // A cell is one measure of one series. Its Series is empty if the workload was not run.
 type cell struct {
@@ -95,32 +95,50 @@ type cell struct {
 	*measure
 }
 
-func (c cell) value(system string) float64 { return median(c.Rounds[system], c.figure) }
+// value returns a system's median, or its best round if it was still warming up.
+func (c cell) value(system string) float64 {
+	rounds := c.Rounds[system]
+	if !c.cold(system) {
+		return median(rounds, c.figure)
+	}
+	best := c.figure(rounds[0])
+	for _, round := range rounds {
+		if c.quotient(c.figure(round), best) > 1 {
+			best = c.figure(round)
+		}
+	}
+	return best
+}
 
-// paired combines Troupe's figure with another system's, round by round, and sorts the results. It
-// skips rounds that were too short to measure a figure.
-func (c cell) paired(system string, combine func(ours, theirs float64) float64) (all []float64) {
+// cold reports whether a system has rounds, and had not finished warming up before them.
+func (c cell) cold(system string) bool {
+	return c.Cold && (system == Kafka || system == KafkaFsync) && len(c.Rounds[system]) > 0
+}
+
+// quotient returns how many times better our figure is than theirs, or 0 if either is missing.
+func (c cell) quotient(ours, theirs float64) float64 {
+	switch {
+	case ours == 0 || theirs == 0:
+		return 0
+	case c.higher:
+		return ours / theirs
+	}
+	return theirs / ours
+}
+
+// ratio returns how many times better Troupe's value is than the system's, or 0 if either is missing.
+func (c cell) ratio(system string) float64 { return c.quotient(c.value(Troupe), c.value(system)) }
+
+// ratios returns the ratio of each round, sorted. It skips rounds that were too short to measure.
+func (c cell) ratios(system string) (all []float64) {
 	for i := range min(len(c.Rounds[Troupe]), len(c.Rounds[system])) {
-		if ours, theirs := c.figure(c.Rounds[Troupe][i]), c.figure(c.Rounds[system][i]); ours > 0 && theirs > 0 {
-			all = append(all, combine(ours, theirs))
+		if ratio := c.quotient(c.figure(c.Rounds[Troupe][i]), c.figure(c.Rounds[system][i])); ratio > 0 {
+			all = append(all, ratio)
 		}
 	}
 	slices.Sort(all)
 	return all
 }
-
-// ratios returns how many times better Troupe was than the system in each round, sorted.
-func (c cell) ratios(system string) []float64 {
-	return c.paired(system, func(ours, theirs float64) float64 {
-		if c.higher {
-			return ours / theirs
-		}
-		return theirs / ours
-	})
-}
-
-// ratio returns the median of the rounds' ratios, or 0 if there are none.
-func (c cell) ratio(system string) float64 { return median(c.ratios(system), identity) }
 
 // judge returns the verdict, or "" if there is no target or nothing to compare.
 func (c cell) judge() string {

@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-var labels = map[string]string{Troupe: "Troupe", Before: "before", Kafka: "Kafka", KafkaFsync: "Kafka with fsync"}
+var labels = map[string]string{
+	Troupe: "Troupe", Before: "before", Kafka: "Kafka", KafkaFsync: "Kafka with fsync", Ceiling: "client's ceiling",
+}
 
 // A column appears once per cluster size.
 type column struct {
@@ -15,18 +17,30 @@ type column struct {
 	text    func(cell) string
 }
 
-// columns returns the figures of Troupe and of the first other system, the ratio to every other
-// system, and the verdict.
+// columns returns Troupe's figure, the figure of every other system with Troupe's ratio to it, the
+// client's ceiling and the verdict.
 func (r *Report) columns() []column {
-	others := slices.DeleteFunc([]string{Kafka, KafkaFsync, Before}, func(system string) bool { return !r.has(system) })
-	var columns []column
-	for _, system := range append([]string{Troupe}, others[:min(len(others), 1)]...) {
-		columns = append(columns, column{labels[system], func(c cell) string { return formatFigure(c.value(system)) }})
+	columns := []column{figureColumn(Troupe)}
+	for _, system := range []string{Kafka, KafkaFsync, Before} {
+		if r.has(system) {
+			columns = append(columns, figureColumn(system),
+				column{"vs " + labels[system], func(c cell) string { return formatRatio(c.ratio(system)) }})
+		}
 	}
-	for _, system := range others {
-		columns = append(columns, column{"vs " + labels[system], func(c cell) string { return formatRatio(c.ratio(system)) }})
+	if r.has(Ceiling) {
+		columns = append(columns, figureColumn(Ceiling))
 	}
 	return append(columns, column{"Verdict", cell.judge})
+}
+
+// figureColumn marks the figures of a system that was still warming up with a dagger.
+func figureColumn(system string) column {
+	return column{labels[system], func(c cell) string {
+		if c.cold(system) {
+			return formatFigure(c.value(system)) + " †"
+		}
+		return formatFigure(c.value(system))
+	}}
 }
 
 // Table returns the results as a Markdown table, followed by the conditions of the run.
@@ -102,7 +116,7 @@ func (r *Report) conditions(size int) string {
 		text += fmt.Sprintf("; synced disk bandwidth %.0f MB/s", median(disks, bandwidth)/1e6)
 	}
 	if len(cold) > 0 {
-		text += "; Kafka's warm-up reached its time limit in " + strings.Join(cold, ", ")
+		text += "; † Kafka was still warming up, so its best round counts, in " + strings.Join(cold, ", ")
 	}
 	return text
 }

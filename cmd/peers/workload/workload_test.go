@@ -8,13 +8,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"troupe/cmd/peers/ceiling"
 	"troupe/gateway/troupetest"
 )
 
 const shortRun = 10 * time.Millisecond
 
 // open connects a workload to a new topic, with few partitions and a small data set.
-func open(t *testing.T, seeds []string, name string) Load {
+func open(t *testing.T, seeds []string, name string, configs ...string) Load {
 	t.Helper()
 	selected, err := Select(name)
 	if err != nil {
@@ -22,7 +23,11 @@ func open(t *testing.T, seeds []string, name string) Load {
 	}
 	w := selected[0]
 	w.Partitions, w.records = min(w.Partitions, 7), min(w.records, 2*chunk)
-	if err := (Topic{Name: name, Partitions: w.Partitions, Replicas: 1}).Create(t.Context(), seeds); err != nil {
+	topic := Topic{Name: name, Partitions: w.Partitions, Replicas: 1, Configs: map[string]string{}}
+	for _, config := range configs {
+		topic.Configs[config] = "true"
+	}
+	if err := topic.Create(t.Context(), seeds); err != nil {
 		t.Fatal(err)
 	}
 	load, err := w.Open(t.Context(), seeds, name)
@@ -48,7 +53,7 @@ func intrude(t *testing.T, seeds []string, topic string, value []byte) {
 
 func TestWritesAreVerified(t *testing.T) {
 	seeds := []string{troupetest.Start(t).KafkaAddr()}
-	for _, name := range []string{"write-lz4", "write-500", "single-6", "latency-6", "memory"} {
+	for _, name := range []string{"write-lz4", "write-500", "single-6", "latency-6", "memory", "replay-write-500", "replay-write-one"} {
 		t.Run(name, func(t *testing.T) {
 			load := open(t, seeds, name)
 			for range 2 {
@@ -83,6 +88,59 @@ func TestReadsAreVerified(t *testing.T) {
 	load.values[3] = nil
 	if _, err := load.Run(t.Context(), time.Nanosecond); err == nil {
 		t.Error("Run accepted a record with a different length")
+	}
+}
+
+func TestReplayedReadsAreVerified(t *testing.T) {
+	load := open(t, []string{troupetest.Start(t).KafkaAddr()}, "replay-read-500").(*replayReader)
+	if r, err := load.Run(t.Context(), time.Nanosecond); err != nil || r.Records != 490 {
+		t.Fatalf("Run() = %+v, %v; want 7 batches of 10 records from each of 7 partitions", r, err)
+	}
+	if err := load.Verify(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	load.encoded[len(load.encoded)-2]++
+	if err := load.Verify(t.Context()); err == nil {
+		t.Error("Verify accepted a batch with a different byte")
+	}
+	load.encoded = load.encoded[1:]
+	if _, err := load.Run(t.Context(), time.Nanosecond); err == nil {
+		t.Error("Run accepted a batch with a different length")
+	}
+}
+
+func TestReplayedWriteEndsAtMaxBytes(t *testing.T) {
+	load := open(t, []string{troupetest.Start(t).KafkaAddr()}, "replay-long-1k").(*replayWriter)
+	load.MaxBytes = 3e6
+	// Each of the two connections may send one more request of under 1 MB.
+	if r, err := load.Run(t.Context(), time.Hour); err != nil || r.Bytes < 3e6 || r.Bytes > 5e6 {
+		t.Errorf("Run() = %+v, %v; want 3 to 5 MB", r, err)
+	}
+}
+
+func TestWorkloadsRunAgainstTheCeiling(t *testing.T) {
+	server, err := ceiling.Start()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	for _, w := range All {
+		if w.Kind != Write && w.Kind != Single && w.Kind != Read {
+			continue
+		}
+		t.Run(w.Name, func(t *testing.T) {
+			var configs []string
+			if w.Kind == Read {
+				configs = []string{ceiling.Keep}
+			}
+			load := open(t, []string{server.Addr()}, w.Name, configs...)
+			if _, err := load.Run(t.Context(), shortRun); err != nil {
+				t.Fatal(err)
+			}
+			if err := load.Verify(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
