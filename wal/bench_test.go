@@ -124,6 +124,23 @@ func BenchmarkColdRead(b *testing.B) {
 	}
 }
 
+// BenchmarkSmallBatchRead reads 1 MiB of 170-byte batches at a time, as a fetch does.
+func BenchmarkSmallBatchRead(b *testing.B) {
+	l, s := realBench(b)
+	for range 64 {
+		s.commit(b, l, s.batches(1024, 170)...)
+	}
+	b.ReportAllocs()
+	from, total := id.Offset(0), 0
+	for b.Loop() {
+		batches, lease, err := l.LeaseBatches(from, s.offset, 1<<20)
+		must(b, err)
+		from, total = (from+id.Offset(2*len(batches)))%s.offset, total+len(batches)
+		lease.Release()
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(total), "ns/batch")
+}
+
 // BenchmarkSurvey surveys a torn segment of 2 MiB.
 func BenchmarkSurvey(b *testing.B) {
 	s := newStory()

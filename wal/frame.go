@@ -109,12 +109,27 @@ func knownType(t partitions.EntryType) bool {
 	return t >= partitions.EntryEmpty && t <= partitions.EntryExpiry
 }
 
-// checksum returns the CRC-32C of owner's id followed by b. It feeds the id's eight bytes by hand,
-// because a slice of them would be allocated for every frame.
+// isBatchFrame reports whether parseFrame would return a batch entry with the given index. seed is
+// the checksumSeed of the log's owner.
+func isBatchFrame(b []byte, seed uint32, index id.Index) bool {
+	const kind = frameVersion | uint32(partitions.EntryBatch)<<8 // version, type and no flags
+	le := binary.LittleEndian
+	return len(b) >= FrameOverhead && [4]byte(b) == frameMagic && le.Uint32(b[8:]) == kind &&
+		id.Index(le.Uint64(b[20:])) == index && id.Index(le.Uint64(b[36:])) < index &&
+		le.Uint32(b[4:]) == crc32.Update(seed, castagnoli, b[8:])
+}
+
+// checksum returns the CRC-32C of owner's id followed by b.
 func checksum(owner id.Replica, b []byte) uint32 {
+	return crc32.Update(checksumSeed(owner), castagnoli, b)
+}
+
+// checksumSeed returns the CRC-32C of owner's id. It feeds the id's eight bytes by hand, because a
+// slice of them would be allocated for every frame.
+func checksumSeed(owner id.Replica) uint32 {
 	crc := ^uint32(0)
 	for shift := 0; shift < 64; shift += 8 {
 		crc = castagnoli[byte(crc)^byte(owner>>shift)] ^ crc>>8
 	}
-	return crc32.Update(^crc, castagnoli, b)
+	return ^crc
 }

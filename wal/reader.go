@@ -371,6 +371,7 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		} else if st.frame.Entry.Type == partitions.EntryQueue {
 			q.slack -= st.end - st.at
 		}
+		q.takeRun(c)
 	}
 	return nil
 }
