@@ -29,12 +29,28 @@ func (w *socketWriter) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// writeAll writes the buffers, with one system call if the socket has room.
+// writeAll writes the buffers, with few system calls. It overwrites the list, but not the bytes.
 func (w *socketWriter) writeAll(buffers net.Buffers) error {
 	if len(buffers) == 1 {
 		_, err := w.Write(buffers[0])
 		return err
 	}
+	if len(buffers) < manyParts {
+		return w.writeVector(buffers)
+	}
+	staging := stagingBuffers.Get().(*[stagingBytes]byte)
+	defer stagingBuffers.Put(staging)
+	for len(buffers) > 0 {
+		var joined net.Buffers
+		joined, buffers = joinSmallParts(buffers, staging[:0])
+		if err := w.writeVector(joined); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *socketWriter) writeVector(buffers net.Buffers) error {
 	return w.retry(func() (int64, error) { return buffers.WriteTo(w.conn) })
 }
 
