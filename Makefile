@@ -203,7 +203,7 @@ bench-protocols: build ## compare broker CPU per record for the Kafka and native
 bench-many: build ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
 	bin/troupe bench many $(if $(IN),--in $(IN))
 
-bench-peers: build ## compare with Apache Kafka, using one client for both (15 minutes); results go in RESULTS=dir, flags in ARGS=
+bench-peers: build ## compare with Apache Kafka, using one client for both (90 minutes); results go in RESULTS=dir, flags in ARGS=
 	cd cmd/peers && go vet -mod=mod ./... && go test -mod=mod ./... && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers kafka --out $(RESULTS) $(ARGS)
 
