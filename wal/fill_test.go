@@ -393,7 +393,7 @@ func TestFillRefuses(t *testing.T) {
 	}
 	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), ErrRange)
 	must(t, l.Close())
-	w.fillAll(t, "opened anew", 1)
+	w.fillAll(t, "reopened", 1)
 }
 
 // TestHolesAboveCommit: no peer is certain to have an entry above the known commit index.
