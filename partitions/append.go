@@ -34,13 +34,6 @@ type leading struct {
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.
 const maxSpareInFlight = 16
 
-// Scratch lends buffers for the duration of one call of a Replica.
-type Scratch interface {
-	// Get returns a buffer of any size and content. The caller may replace it with a larger one.
-	Get() *[]byte
-	Put(*[]byte)
-}
-
 // proposal is a batch that was proposed and is not applied yet.
 type proposal struct {
 	index      id.Index
@@ -194,15 +187,7 @@ func (r *Replica) anySequence(p *Produce, h *batch.Header) bool {
 // append proposes a batch, after an EntryBegin unless begin is nil.
 func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (err error) {
 	clock := r.entryTime(now)
-	var data []byte
-	if scratch := r.options.Scratch; scratch != nil {
-		buffer := scratch.Get()
-		defer scratch.Put(buffer) // raft copies a proposal
-		data = encodeEntry(*buffer, EntryBatch, clock, p.Batch)
-		*buffer = data
-	} else {
-		data = encodeEntry(nil, EntryBatch, clock, p.Batch)
-	}
+	data := encodeEntry(nil, EntryBatch, clock, p.Batch)
 	stored := data[entryHeaderSize:]
 	batch.Stamp(stored, r.leading.next, r.term)
 	if r.options.Settings.AppendTime && p.Restore.Next == 0 {
@@ -325,7 +310,11 @@ func (r *Replica) settle(index id.Index, result any) {
 	}
 	q := r.leading.proposals[0]
 	r.leading.proposals[0] = proposal{}
-	r.leading.proposals = r.leading.proposals[1:]
+	if len(r.leading.proposals) == 1 {
+		r.leading.proposals = r.leading.proposals[:0] // the next proposal reuses the slot
+	} else {
+		r.leading.proposals = r.leading.proposals[1:]
+	}
 	r.leading.bytes -= q.bytes
 	if q.begins {
 		r.transactions.beginApplied()

@@ -259,7 +259,7 @@ func (r *Replica) caughtUp() []id.Replica {
 func (r *Replica) reconfigure(how pb.ConfChangeTransition, changes ...*pb.ConfChangeSingle) {
 	proposal := &pb.ConfChangeV2{Transition: how.Enum(), Changes: changes, Context: r.reconfiguration.want.appendTo(nil)}
 	if r.node.ProposeConfChange(proposal) != nil {
-		return // a transfer is in progress, or too much is uncommitted; the next tick retries
+		return // a transfer is in progress; the next tick retries
 	}
 	r.reconfiguration.proposed = r.nextIndex()
 	r.drain()

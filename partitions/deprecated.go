@@ -19,3 +19,12 @@ func (r *Replica) Fold() StateMachine { return r.StateMachine() }
 //
 // Deprecated: Use RaftStatus.
 func (r *Replica) Standing() RaftStatus { return r.RaftStatus() }
+
+// Scratch lends buffers for the duration of one call of a Replica.
+//
+// Deprecated: A Replica encodes each proposal in the memory that it keeps.
+type Scratch interface {
+	// Get returns a buffer of any size and content. The caller may replace it with a larger one.
+	Get() *[]byte
+	Put(*[]byte)
+}

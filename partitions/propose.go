@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -35,10 +34,7 @@ func (r *Replica) proposeQueueEntry(at id.Timestamp, payload []byte) error {
 
 // proposeBegin proposes an EntryBegin and the batch entry in data. Raft accepts both or neither.
 func (r *Replica) proposeBegin(b *Begin, clock id.Timestamp, data []byte) error {
-	return r.node.Step(&pb.Message{
-		Type: pb.MsgProp.Enum(), From: new(uint64(r.options.Replica)),
-		Entries: []*pb.Entry{{Data: b.AppendTo(encodeEntry(nil, EntryBegin, clock, nil))}, {Data: data}},
-	})
+	return r.node.Propose(b.AppendTo(encodeEntry(nil, EntryBegin, clock, nil)), data)
 }
 
 // appendMarker proposes the control batch for m, and returns the producer's in-flight state, which the

@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -205,10 +206,13 @@ const entryHeaderSize = 9
 
 // encodeEntry returns the Raft entry data for a payload. It overwrites and reuses into.
 func encodeEntry(into []byte, t EntryType, at id.Timestamp, payload []byte) []byte {
-	data := slices.Grow(into[:0], entryHeaderSize+len(payload))
-	data = append(data, byte(t))
-	data = binary.LittleEndian.AppendUint64(data, uint64(at))
-	return append(data, payload...)
+	var header [entryHeaderSize]byte
+	header[0] = byte(t)
+	binary.LittleEndian.PutUint64(header[1:], uint64(at))
+	if cap(into) < entryHeaderSize+len(payload) {
+		return bytes.Join([][]byte{header[:], payload}, nil) // unlike make, it does not zero the memory first
+	}
+	return append(append(into[:0], header[:]...), payload...)
 }
 
 // fromRaft converts a Raft entry. The payload shares its memory.

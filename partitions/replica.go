@@ -30,7 +30,7 @@ type Options struct {
 	// Prove makes every election wait for a successful write. It is set after the log has failed,
 	// so that a replica that cannot write does not become the leader.
 	Prove bool
-	// Scratch provides the buffers in which proposals are encoded. nil: each one is allocated.
+	// Scratch is ignored.
 	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
 	Queues queues.Lookup
@@ -78,7 +78,7 @@ type Replica struct {
 	replicaState
 
 	clock  entryClock
-	node   *raft.RawNode
+	node   raftNode
 	role   Role
 	leader id.Replica
 
@@ -160,10 +160,10 @@ func New(o Options, now Moment) (*Replica, error) {
 	if err != nil {
 		return nil, fmt.Errorf("replica %d of %v: %w", o.Replica, o.Partition, err)
 	}
-	r.node = node
+	r.node = raftNode{raw: node, maxUncommitted: r.limits.UncommittedBytes}
 	r.drain()
 	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.votes(o.Replica) && len(c.Outgoing) == 0 {
-		r.step(node.Campaign) // it is the only voter
+		r.step(r.node.Campaign) // it is the only voter
 	}
 	if r.failure != nil {
 		return nil, fmt.Errorf("replica %d of %v: replay: %w", o.Replica, o.Partition, r.failure)
@@ -233,7 +233,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             maxAppendBytes,
 		MaxCommittedSizePerReady:  4 << 20,
-		MaxUncommittedEntriesSize: uint64(r.limits.UncommittedBytes),
+		MaxUncommittedEntriesSize: 0, // raftNode enforces the limit
 		MaxInflightMsgs:           64,
 		MaxInflightBytes:          16 << 20,
 		CheckQuorum:               true,
@@ -330,6 +330,7 @@ func (r *Replica) DropCache() {
 // active segment, so the deleted records in that segment can now be trimmed.
 func (r *Replica) Rest() {
 	r.DropCache()
+	r.node.release()
 	r.log.tail.recent = r.log.tail.first
 	r.trimming.start, r.trimming.saved = 0, 0
 	r.checkpointQueueEntries()

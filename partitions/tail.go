@@ -140,7 +140,7 @@ func (t *tail) dropApplied() {
 
 // raftEntries returns the entries from lo to below hi, at least one, as many as fit into maxSize.
 func (t *tail) raftEntries(lo, hi id.Index, maxSize uint64) []*pb.Entry {
-	var out []*pb.Entry
+	out := make([]*pb.Entry, 0, min(hi-lo, maxQueuedProposals))
 	var size uint64
 	for _, item := range t.items[lo-t.first : hi-t.first] {
 		size += uint64(len(item.raft.Data))

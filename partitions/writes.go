@@ -174,9 +174,8 @@ func (r *Replica) Persisted(through uint64) {
 		for _, m := range p.responses {
 			r.deliver(m)
 		}
-		r.writes.pending[done] = pendingWrite{}
 	}
-	r.writes.pending = r.writes.pending[done:]
+	r.writes.pending = slices.Delete(r.writes.pending, 0, done)
 	r.drain()
 }
 

@@ -35,7 +35,7 @@ var brokerPackages = []string{
 }
 
 var layers = []layer{
-	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues"}, libraries: []string{raft, "google.golang.org/protobuf/proto"},
+	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues"}, libraries: []string{raft, "google.golang.org/protobuf/proto", "google.golang.org/protobuf/runtime/protoiface"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/id", banned: []string{"os", "net", "sync", "crypto/rand"},
