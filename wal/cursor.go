@@ -34,7 +34,7 @@ func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 	if v.size == 0 {
 		return &cursor{walker: walk(l.owner, nil, from)}, nil // after a snapshot, the file may not exist yet
 	}
-	f, err := os.Open(filepath.Join(l.directory, segmentName(v.first)))
+	f, err := openForReading(filepath.Join(l.directory, segmentName(v.first)))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, l.damaged(v, 0, v.first)
 	}
