@@ -24,18 +24,25 @@ func (q *query) takeRun(c *cursor) {
 			return
 		}
 		payload := frame[FrameOverhead:]
-		h, err := batch.ParseHeader(payload)
-		if err != nil {
+		base, next, ok := batch.Offsets(payload)
+		if !ok {
 			return
 		}
 		if len(q.batches) == cap(q.batches) && len(q.batches) >= minRunToExtrapolate {
-			q.batches = slices.Grow(q.batches, min(len(rest), q.left)/len(payload))
+			q.batches = slices.Grow(q.batches, q.expectedBatches(c, len(payload)))
 		}
 		c.at, c.expect = c.at+end, c.expect+1
-		q.take(span{base: h.BaseOffset, next: h.NextOffset()}, payload)
+		q.take(span{base: base, next: next}, payload)
 	}
 }
 
-// minRunToExtrapolate is the number of batches after which takeRun expects the rest of its buffer
+// minRunToExtrapolate is the number of batches after which takeRun expects the rest of its query
 // to hold batches like the last, and allocates their list at once.
-const minRunToExtrapolate = 32
+const minRunToExtrapolate = 4
+
+// expectedBatches returns how many more batches of the given size the query can take from the
+// cursor's segment.
+func (q *query) expectedBatches(c *cursor, size int) int {
+	inSegment := (c.size - c.base - int64(c.at)) / int64(size+FrameOverhead)
+	return int(min(inSegment, int64(q.left/size))) + 1
+}

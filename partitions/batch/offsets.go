@@ -1,0 +1,25 @@
+package batch
+
+import (
+	"encoding/binary"
+
+	"troupe/partitions/id"
+)
+
+// Offsets returns the BaseOffset and NextOffset of the first batch in b. ok is false if ParseHeader
+// would fail. It is for loops over small batches, in which building a Header costs as much as the
+// checksum.
+func Offsets(b []byte) (base, next id.Offset, ok bool) {
+	if len(b) < HeaderSize || b[atMagic] != magic {
+		return 0, 0, false
+	}
+	be := binary.BigEndian
+	length := int64(int32(be.Uint32(b[atLength:])))
+	lastDelta := int64(int32(be.Uint32(b[atLastOffsetDelta:])))
+	records := int64(int32(be.Uint32(b[atRecords:])))
+	if length < HeaderSize-atTerm || length+atTerm > int64(len(b)) || lastDelta < 0 || records < 0 || records > lastDelta+1 {
+		return 0, 0, false
+	}
+	base = id.Offset(be.Uint64(b))
+	return base, base + id.Offset(lastDelta) + 1, true
+}
