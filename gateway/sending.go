@@ -165,7 +165,11 @@ func (c *connection) send(replies []Reply) (n int) {
 		frame, errors := replies[n].Encode()
 		c.meterReply(&replies[n], time.Now(), frame.Len(), errors)
 		size += frame.Len()
-		buffers = append(buffers, frame...)
+		if n == 0 && len(frame) >= manyParts {
+			buffers = net.Buffers(frame) // the list of a fetch's batches is costly to copy
+		} else {
+			buffers = append(buffers, frame...)
+		}
 	}
 	c.writeBuffers(buffers)
 	return n

@@ -8,9 +8,11 @@ import (
 // A fetch response has a part for every batch. For a small part, the kernel's work on its entry in
 // a writev costs more than copying it to join it with its neighbours.
 const (
-	smallPart    = 512
-	manyParts    = 64 // fewer are not worth joining
-	stagingBytes = 64 << 10
+	smallPart = 2 << 10
+	manyParts = 64 // fewer are not worth joining
+	// stagingBytes is large because each write also ends a packet, and may wake the client. A
+	// connection holds one staging buffer while it writes.
+	stagingBytes = 256 << 10
 )
 
 var stagingBuffers = sync.Pool{New: func() any { return new([stagingBytes]byte) }}

@@ -87,6 +87,7 @@ type Reply struct {
 	Trace *Trace
 	// Encode builds the frame, and returns the error codes in it. It may decompress batches, and
 	// allocates the whole response. An empty frame means that the request gets no response.
+	// The caller may overwrite the list of parts, but not their bytes.
 	Encode func() (protocol.Frame, []protocol.Code)
 }
 

@@ -147,6 +147,7 @@ func (a *fetchResponse) frame(c *call) protocol.Frame {
 		}
 		session = a.session.session.id
 	}
+	w.frame = make(protocol.Frame, 0, a.pieces())
 	w.int32(a.throttle)
 	if version >= 7 {
 		w.int16(code)
@@ -165,6 +166,17 @@ func (a *fetchResponse) frame(c *call) protocol.Frame {
 	w.cut()
 	binary.BigEndian.PutUint32(w.frame[0], uint32(w.frame.Len()-4))
 	return w.frame
+}
+
+// pieces returns how many slices the frame has at most.
+func (a *fetchResponse) pieces() int {
+	n := 1
+	for i := range a.parts {
+		if batches := len(a.parts[i].Batches); batches > 0 {
+			n += 1 + batches
+		}
+	}
+	return n
 }
 
 // requestedTopics encodes every partition of a request without a session.
