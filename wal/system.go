@@ -159,6 +159,26 @@ func beginFile(sys system, path string, b []byte) (*os.File, error) {
 	return f, nil
 }
 
+// writeVector writes the parts at f's position. It overwrites the list, but not the bytes.
+func writeVector(f *os.File, parts [][]byte) error {
+	for len(parts) > 0 {
+		n, err := unix.Writev(int(f.Fd()), parts)
+		if errors.Is(err, unix.EINTR) {
+			continue
+		}
+		if err != nil {
+			return &fs.PathError{Op: "write", Path: f.Name(), Err: err}
+		}
+		for ; len(parts) > 0 && n >= len(parts[0]); parts = parts[1:] {
+			n -= len(parts[0])
+		}
+		if len(parts) > 0 {
+			parts[0] = parts[0][n:]
+		}
+	}
+	return nil
+}
+
 // deviceOf returns the device of f's file system.
 func deviceOf(f *os.File) (uint64, error) {
 	var s unix.Stat_t

@@ -3,6 +3,7 @@
 package wal
 
 import (
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -24,7 +25,8 @@ import (
 // So this file, and no other, accesses the library's private fields. It lends the library a pooled
 // buffer for the duration of each write. The library still encodes the entries, writes them and
 // rolls the segments. It reads only the length of the buffer and the bytes that it has just
-// appended, so the content before them does not matter.
+// appended, so the content before them does not matter. Large entries skip even that buffer: they are
+// written to the library's file from where they were encoded, unless they end a segment.
 
 // These types mirror private types of tidwall/wal v1.2.1. segmentsOffset verifies them.
 type (
@@ -45,15 +47,31 @@ type (
 	}
 )
 
-// pathField is the position of the directory's path among the fields of a tidwall.Log.
-const pathField = 1
+// The positions of the directory's path, the last index and the last segment's file among the fields
+// of a tidwall.Log.
+const (
+	pathField      = 1
+	lastIndexField = 7
+	fileField      = 8
+)
+
+// hasField reports whether field i of a tidwall.Log has the given name and type.
+func hasField[T any](i int, name string) bool {
+	log := reflect.TypeFor[tidwall.Log]()
+	return i < log.NumField() && log.Field(i).Name == name && log.Field(i).Type == reflect.TypeFor[T]()
+}
+
+// fieldOf returns field i of a log. It is valid if segmentsOffset succeeds.
+func fieldOf[T any](log *tidwall.Log, i int) *T {
+	return (*T)(reflect.ValueOf(log).Elem().Field(i).Addr().UnsafePointer())
+}
 
 // segmentsOffset returns the offset of the list of segments in a tidwall.Log. It returns an error
 // if the program was built with a version of the library whose types differ from their mirrors.
 var segmentsOffset = sync.OnceValues(func() (uintptr, error) {
 	field, ok := reflect.TypeFor[tidwall.Log]().FieldByName("segments")
-	path := reflect.TypeFor[tidwall.Log]().FieldByIndex([]int{pathField})
-	if !ok || path.Name != "path" || path.Type != reflect.TypeFor[string]() ||
+	if !ok || !hasField[string](pathField, "path") || !hasField[uint64](lastIndexField, "lastIndex") ||
+		!hasField[*os.File](fileField, "sfile") ||
 		!sameLayout(field.Type, reflect.TypeFor[[]*tidwallSegment]()) ||
 		!sameLayout(reflect.TypeFor[tidwall.Batch](), reflect.TypeFor[tidwallBatch]()) {
 		return 0, errors.New("unsupported version of github.com/tidwall/wal: build with v1.2.1")
@@ -136,7 +154,7 @@ func openLastSegment(directory string, segmentBytes int, last id.Index) (*tidwal
 	if err != nil {
 		return nil, err
 	}
-	*(*string)(reflect.ValueOf(t.Log).Elem().Field(pathField).Addr().UnsafePointer()) = directory
+	*fieldOf[string](t.Log, pathField) = directory
 	return t, nil
 }
 
@@ -158,6 +176,8 @@ type loan struct {
 	bytes     []byte
 	positions []tidwallPosition
 	part      tidwall.Batch
+	prefixes  [maxVectorEntries][binary.MaxVarintLen64]byte
+	vector    [2 * maxVectorEntries][]byte
 }
 
 var loans = sync.Pool{New: func() any { return new(loan) }}
@@ -168,6 +188,10 @@ func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
 	l := loans.Get().(*loan)
 	defer loans.Put(l)
 	for rest := *batchFields(b); len(rest.entries) > 0; {
+		var err error
+		if rest, err = t.writeLarge(l, rest); err != nil || len(rest.entries) == 0 {
+			return err
+		}
 		entries, data, encoded := 0, 0, 0
 		for entries < len(rest.entries) && (entries == 0 || t.size+encoded < t.segmentBytes) {
 			size := rest.entries[entries].size
@@ -180,6 +204,34 @@ func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
 		rest = tidwallBatch{rest.entries[entries:], rest.datas[data:]}
 	}
 	return nil
+}
+
+const (
+	// largeEntryBytes is the size from which copying an entry costs more than two parts of a writev.
+	largeEntryBytes  = 4 << 10
+	maxVectorEntries = 64
+)
+
+// writeLarge appends the large entries at the start of b without copying them, and returns the
+// others. It leaves an entry that reaches the end of the segment to the library, which then rolls.
+func (t *tidwallTail) writeLarge(l *loan, b tidwallBatch) (rest tidwallBatch, err error) {
+	last := fieldOf[uint64](t.Log, lastIndexField)
+	n, size := 0, t.size
+	for ; n < min(len(b.entries), maxVectorEntries); n++ {
+		e := b.entries[n]
+		end := size + int(entryBytes(e.size))
+		if e.size < largeEntryBytes || end >= t.segmentBytes || e.index != *last+uint64(n)+1 {
+			break
+		}
+		l.vector[2*n], l.vector[2*n+1] = binary.AppendUvarint(l.prefixes[n][:0], uint64(e.size)), b.datas[:e.size]
+		b.datas, size = b.datas[e.size:], end
+	}
+	defer clear(l.vector[:2*n])
+	if err := writeVector(*fieldOf[*os.File](t.Log, fileField), l.vector[:2*n]); err != nil {
+		return b, err
+	}
+	*last, t.size, b.entries = *last+uint64(n), size, b.entries[n:]
+	return b, nil
 }
 
 // write appends l.part, which has the given number of entries and size on disk.

@@ -18,7 +18,8 @@ func TestTailWritesTheSameFiles(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		plainPath, lentPath, index := t.TempDir(), t.TempDir(), uint64(1)
 		for range 4 { // a smaller segment size finds the last segment above it
-			segmentBytes := 200 << r.IntN(5)
+			maxEntry := []int{600, 4 * largeEntryBytes}[seed%2]
+			segmentBytes := maxEntry / 3 << r.IntN(5)
 			plain, err := tidwall.Open(plainPath, &tidwall.Options{NoSync: true, AllowEmpty: true, SegmentSize: segmentBytes})
 			must(t, err)
 			lent, err := openTidwall(lentPath, segmentBytes)
@@ -26,7 +27,7 @@ func TestTailWritesTheSameFiles(t *testing.T) {
 			for range 4 {
 				var b tidwall.Batch
 				for range 1 + r.IntN(4) {
-					entry := nextEntryBuffer(&b, 600)[:1+r.IntN(600)]
+					entry := nextEntryBuffer(&b, maxEntry)[:1+r.IntN(maxEntry)]
 					for i := range entry {
 						entry[i] = byte(r.Uint32())
 					}
