@@ -15,10 +15,12 @@ import (
 // cursor reads the entries in part of a segment file, with read-ahead.
 type cursor struct {
 	walker
-	file *os.File
-	base int64 // position in the file of walker.bytes[0]
-	size int64 // where the segment ends
-	want int   // bytes to read at once; never negative
+	log     *Log
+	segment id.Index
+	file    *os.File
+	base    int64 // position in the file of walker.bytes[0]
+	size    int64 // where the segment ends
+	want    int   // bytes to read at once; never negative
 	// short is set if the file ends before size. The missing bytes are damage.
 	short error
 	// shared, if it is set, is the buffer that fill reuses. The caller must then not keep a frame
@@ -42,7 +44,7 @@ func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 		return nil, err
 	}
 	want = min(want, int(v.size)) + minEntryBytes + pointBytes
-	return &cursor{walker: walk(l.owner, nil, from), file: f, base: at, size: v.size, want: want}, nil
+	return &cursor{walker: walk(l.owner, nil, from), log: l, segment: v.first, file: f, base: at, size: v.size, want: want}, nil
 }
 
 func (c *cursor) close() { c.file.Close() }
@@ -93,7 +95,10 @@ func (c *cursor) need() int {
 func (c *cursor) fill(n int) error {
 	c.base += int64(c.at)
 	b := c.memory(int(min(int64(n), c.size-c.base)))
-	read, err := c.file.ReadAt(b, c.base)
+	read, err := c.file.ReadAt(b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
+	if err == nil {
+		read = len(b)
+	}
 	if err != nil && err != io.EOF {
 		return err
 	}

@@ -433,8 +433,8 @@ func (d *Directory) Held() map[id.Replica]id.Partition {
 func (d *Directory) Space() (partitions.Space, error) {
 	s, err := d.measure()
 	if err == nil {
-		d.spare.measured(s.Free)
 		d.journal.free.Store(s.Free)
+		d.spare.measured(s.Free, d.journal.spareBytes())
 	}
 	return s, err
 }

@@ -267,6 +267,26 @@
 // Everything above still holds for the log's own files. In particular, synced, the durable index in
 // a slot, and checkpoints never count what is durable only in the journal.
 //
+// # Deferred appends
+//
+// Log.TryCommit puts a small write into the journal and keeps its frames in memory (deferred.go).
+// They reach the segment later, many in one write. Until then the log's files look as they may after
+// a power loss, whatever ends the process, so replay covers this case too.
+//
+// Frames are deferred only if the journal has accepted a record with the same bytes. They stay within
+// the last segment, whose name is durable. They are written before any other append, truncation or
+// snapshot, and before every sync of the log. So no slot, and no release of a generation, makes a
+// record obsolete whose frames are only in memory. A log that is closed with deferred frames has
+// records that are not obsolete, and is replayed.
+//
+// Readers take deferred frames from memory, and verify them like any others.
+//
+// Deferring widens the stated limit, because a killed process leaves no second copy in the page
+// cache. Each TickJournal therefore writes all deferred frames (journal_behind.go). An append can
+// also fail after its commit was acknowledged, and the log then cannot reopen until a replay
+// succeeds. So nothing is deferred while the disk is nearly full, and the spare file reserves space
+// for the replay.
+//
 // # Replaying the journal
 //
 // Replay comes before repair. It rewrites the bytes of the records, syncs the segment, and then
@@ -316,8 +336,8 @@
 // catalog's. Each gets the file journal-lost before the journal is given up, and opens with
 // amnesia. Even a damaged journal is kept while any replay fails (journal_damaged.go).
 //
-// The stated limit applies here too. Damage to only the last groups, together with a power failure
-// before their logs were written back, reads as a torn write.
+// The stated limit applies here too. Damage to only the last groups reads as a torn write, if the
+// power failed before their logs were written back, or the process ended while they were deferred.
 //
 // # The journal, older versions and backups
 //
@@ -396,7 +416,7 @@
 //     ownership.
 //   - The commit journal: journal_format.go defines its format, journal_log.go decides what goes
 //     into it, journal.go forms the groups, journal_flush.go frees its space, and journal_replay.go
-//     and journal_recovery.go replay it.
+//     and journal_recovery.go replay it. deferred.go and journal_behind.go defer appends.
 //   - Offline tools: offline_inspect.go inspects a log that no broker has open, offline_loss.go
 //     computes what its damage costs, offline_repair.go repairs it, and offline_compacted*.go do
 //     all three for compacted segments.

@@ -81,10 +81,9 @@ func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 	s := SegmentBytes{First: v.first}
 	if v.size > 0 {
 		var err error
-		if s, err = readSegment(l.directory, v.first); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if s.Bytes, err = l.readStart(v, nil); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
-		s.Bytes = s.Bytes[:min(int64(len(s.Bytes)), v.size)]
 	}
 	return NewSegmentRepair(l.owner, s, v.want)
 }

@@ -157,3 +157,33 @@ func TestUnwrittenBytes(t *testing.T) {
 		t.Errorf("%d bytes", got)
 	}
 }
+
+// Another program fills the disk while frames are deferred. The log reopens whole, in the same
+// process and after kill -9.
+func TestDeferredFramesOnADiskThatFillsUp(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		path := smallDisk(t, "size=12m")
+		r := layOutRig(t, Options{JournalBytes: 1 << 20}, nil)
+		r.path, r.options.Steps = filepath.Join(path, "data"), nil
+		r.start()
+		p, replica := rigReplica(0)
+		must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
+		r.stories = []*story{newStory()}
+		r.openAll(1)
+		r.commit(0, 100)
+		for range 10 {
+			r.commitDeferred(0, 20_000)
+		}
+		wantErr(t, os.WriteFile(filepath.Join(path, "ballast"), make([]byte, 12<<20), 0o600), unix.ENOSPC)
+		if killed {
+			must(t, r.directory.lock.Close())
+			r.start()
+		} else {
+			r.tick()
+			wantErr(t, r.logs[0].Sync(), partitions.ErrPoisoned)
+			must(t, r.logs[0].Close())
+		}
+		r.stories[0].check(t, r.open(0))
+		must(t, r.directory.lock.Close())
+	}
+}

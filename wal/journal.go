@@ -45,6 +45,8 @@ type journal struct {
 	maxMembers  int // new members are refused from here on, so only groups in progress exceed it
 	age         time.Duration
 	free        atomic.Int64 // bytes on the disk, as last measured
+	// deferredBytes is the memory that the deferred frames of all logs hold.
+	deferredBytes atomic.Int64
 
 	// admin is held while the journal is created, replayed, released or removed.
 	admin sync.Mutex
@@ -67,6 +69,7 @@ type journal struct {
 	waiting, idle *journalGroup
 	committing    bool
 	flusher       journalFlusher
+	behind        writeBehind
 	stats         JournalStats
 }
 

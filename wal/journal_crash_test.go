@@ -62,8 +62,9 @@ func (m modelledLog) recovered(t testing.TB, l *Log) logModel {
 // journalWorkload applies random operations to the logs of a rig.
 type journalWorkload struct {
 	*journalRig
-	random *rand.Rand
-	models []modelledLog
+	random   *rand.Rand
+	models   []modelledLog
+	deferred int // commits that TryCommit took
 }
 
 func (w *journalWorkload) reopen(i int) {
@@ -99,12 +100,17 @@ func (w *journalWorkload) step() {
 	default:
 		write := w.nextWrite(m)
 		m.pending = true
-		l.Commit([]partitions.Write{write}, func(err error) {
+		writes, done := []partitions.Write{write}, func(err error) {
 			m.pending, m.failed = false, err != nil
 			if err == nil {
 				m.acknowledged = m.offered
 			}
-		})
+		}
+		if n%4 != 0 && l.TryCommit(writes, done) {
+			w.deferred++
+		} else {
+			l.Commit(writes, done)
+		}
 	}
 }
 
@@ -181,8 +187,8 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 			for range 300 {
 				w.step()
 			}
-			if stats := r.directory.JournalStats(); stats.Commits == 0 {
-				t.Errorf("the journal was not used: %+v", stats)
+			if stats := r.directory.JournalStats(); stats.Commits == 0 || w.deferred == 0 {
+				t.Errorf("the journal was not used: %+v, %d deferred commits", stats, w.deferred)
 			}
 		})
 	}

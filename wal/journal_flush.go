@@ -34,14 +34,16 @@ type journalFlusher struct {
 	now, rotatedAt, retryAt time.Duration
 }
 
-// TickJournal lets the commit journal flush logs whose records are old, and retry what has failed.
-// Call it about once a second, with a reading of a monotonic clock. It does not block.
+// TickJournal lets the commit journal write what Log.TryCommit has deferred, flush logs whose records
+// are old, and retry what has failed. Call it about twice a second, with a reading of a monotonic
+// clock. It does not block.
 func (d *Directory) TickJournal(now time.Duration) {
 	j := d.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f := &j.flusher
 	f.now = now
+	j.startWriteBehind()
 	if len(j.members) == 0 {
 		f.rotatedAt = now
 	}
@@ -56,7 +58,7 @@ func (j *journal) diskIsFull() bool { return j.free.Load() < 4*j.fileBytes }
 
 // mayCreate reports whether a journal that is off may be created. mu is held.
 func (j *journal) mayCreate() bool {
-	return j.flusher.now >= j.flusher.retryAt && j.free.Load() >= 8*j.fileBytes
+	return j.flusher.now >= j.flusher.retryAt && j.hasAmpleSpace()
 }
 
 // failed reports an error, and delays the next attempt. mu is held.
@@ -135,6 +137,7 @@ func (j *journal) create() error {
 		return fmt.Errorf("cannot create the commit journal: %w", err)
 	}
 	err = d.storeJournal(state) // after an error the file may have either state, so drain
+	d.spare.measured(j.free.Load(), j.maxDeferred())
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.mu.Lock()
@@ -242,6 +245,7 @@ func (j *journal) remove() error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.closeFiles()
+	j.dir.spare.releaseExtra()
 	damaged := lossMarked(j.dir.path, j.state)
 	j.mu.Lock()
 	j.state = JournalState{}

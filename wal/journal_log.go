@@ -34,7 +34,7 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 	switch {
 	case !small || l.needsDirSync:
 	case length > 0 || l.hasNewVote():
-		if l.submit(writes, length, done) {
+		if l.submitAppended(writes, length, done) {
 			return true, nil
 		}
 	case l.needsJournal():
@@ -56,25 +56,33 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 	next := l.last + 1
 	for i := range writes {
 		w := &writes[i]
-		if w.Snapshot != nil || len(w.Entries) > 0 && w.Entries[0].Index != next {
+		if w.Snapshot != nil {
 			return 0, false
 		}
 		for k := range w.Entries {
+			if w.Entries[k].Index != next {
+				return 0, false
+			}
 			length += int(entryBytes(FrameOverhead + len(w.Entries[k].Payload)))
+			next++
 		}
-		next += id.Index(len(w.Entries))
 	}
 	return length, length <= l.journal.recordBytes
 }
 
-// submit passes the writes that were just appended to the journal, and reports whether it took them.
-func (l *Log) submit(writes []partitions.Write, length int, done func(error)) bool {
+// record returns the journal record of a commit that adds no bytes to the log as it is now.
+func (l *Log) record() JournalRecord {
 	s := l.segments[len(l.segments)-1]
-	r := JournalRecord{
-		Replica: l.owner, Sequence: l.slots.latest.Sequence, HardState: l.state,
-		Last: l.last, Segment: s.first, At: s.size - int64(length),
+	return JournalRecord{
+		Replica: l.owner, Sequence: l.slots.latest.Sequence, HardState: l.state, Last: l.last, Segment: s.first, At: s.size,
 	}
-	submitted := r.Sequence != 0 && l.journal.submit(journalCommit{log: l, done: done}, &r, length, func(b []byte) []byte {
+}
+
+// submitAppended passes the writes that were just appended to the journal, and reports whether it took them.
+func (l *Log) submitAppended(writes []partitions.Write, length int, done func(error)) bool {
+	r := l.record()
+	r.At -= int64(length)
+	return l.submit(&r, length, done, func(b []byte) []byte {
 		for i := range writes {
 			for k := range writes[i].Entries {
 				b = AppendEntry(b, l.owner, writes[i].Entries[k], l.durable)
@@ -82,6 +90,12 @@ func (l *Log) submit(writes []partitions.Write, length int, done func(error)) bo
 		}
 		return b
 	})
+}
+
+// submit passes a record to the journal, and reports whether it took it. appendBytes must append the
+// record's length bytes.
+func (l *Log) submit(r *JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
+	submitted := r.Sequence != 0 && l.journal.submit(journalCommit{log: l, done: done}, r, length, appendBytes)
 	if submitted {
 		l.journaled = journaled{sequence: r.Sequence, last: r.Last, state: r.HardState}
 	}

@@ -90,7 +90,7 @@ func (v *journalRecovery) replay(all []*redo) {
 func (d *Directory) recoverJournal() error {
 	j := d.journal
 	v := &journalRecovery{
-		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether, measure: d.measure,
+		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether, measure: d.spaceForReplay,
 		clear: func() error { return d.storeJournal(JournalState{}) },
 	}
 	var err error

@@ -259,7 +259,7 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 	for _, r := range slices.Sorted(maps.Keys(abandoned)) {
 		m, err := abandoned[r], unreadable
 		if err == nil {
-			todo := newRedo(r, m.directory, c, j.dir.measure)
+			todo := newRedo(r, m.directory, c, j.dir.spaceForReplay)
 			todo.sequence = m.sequence
 			todo.run(j.sys)
 			err = todo.err

@@ -49,6 +49,10 @@ type Log struct {
 	// durable is the highest index known to be durable in the log's own files; never above last.
 	durable   id.Index
 	journaled journaled
+	// lastDeferred is the size of the deferred frames that were written last. listedBehind is set
+	// while the journal lists the log for a write of its deferred frames.
+	lastDeferred int
+	listedBehind bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
 	needsDirSync bool
 	phase        Phase
@@ -67,6 +71,8 @@ type Log struct {
 	front    id.Offset // the log's first offset: NextOffset of its base, or 0 if that does not verify
 	begin    id.Index  // the expected first entry; equals segments[0].first unless there is a hole
 	commit   id.Index  // highest index known committed
+	// deferred is nil unless the log is open for appending. It changes only with writing held, too.
+	deferred *deferredFrames
 	// requiredEnd is the compacted end that the base checkpoint relies on.
 	requiredEnd id.Offset
 	// staleTotals is set if segment.batchBytesBefore must be computed again, because the queue entries
@@ -124,6 +130,9 @@ func (l *Log) append(writes []partitions.Write) error {
 	}
 	if slices.ContainsFunc(writes, needsFiles) {
 		l.awake.enter(l)
+		if err := l.writeDeferred(); err != nil {
+			return err
+		}
 	}
 	defer l.index.store()
 	b := bufferPool.Get().(*buffers)
@@ -157,7 +166,8 @@ func (l *Log) append(writes []partitions.Write) error {
 				panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
 			}
 			next++
-			l.stage(b, e)
+			b.places = append(b.places, l.encode(&b.batch, e))
+			b.bytes += FrameOverhead + len(e.Payload)
 			if b.bytes >= flushBytes {
 				if err := l.flush(b); err != nil {
 					return err
@@ -192,14 +202,13 @@ func (l *Log) poisoned(what string, err error) error {
 	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, markDiskFull(err))
 }
 
-// stage encodes the frame of an entry into b.
-func (l *Log) stage(b *buffers, e *partitions.Entry) {
-	frame := AppendFrame(nextEntryBuffer(&b.batch, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
-	b.batch.Write(uint64(e.Index), frame)
-	b.bytes += len(frame)
+// encode adds the frame of an entry to b.
+func (l *Log) encode(b *tidwall.Batch, e *partitions.Entry) place {
+	frame := AppendFrame(nextEntryBuffer(b, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
+	b.Write(uint64(e.Index), frame)
 	p := place{index: e.Index, size: entryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
 	p.span, p.batch = spanOf(e)
-	b.places = append(b.places, p)
+	return p
 }
 
 // flush writes the staged entries and makes them visible to readers.
@@ -216,11 +225,17 @@ func (l *Log) flush(b *buffers) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.publish(b.places)
+	return nil
+}
+
+// publish makes entries visible to readers. The caller holds l.mu.
+func (l *Log) publish(places []place) {
 	if l.segments[len(l.segments)-1].size > int64(l.segmentBytes) {
 		l.roll()
 	}
-	for i := range b.places {
-		p := &b.places[i]
+	for i := range places {
+		p := &places[i]
 		s := l.segments[len(l.segments)-1]
 		if p.batch {
 			s.index.add(s.size, p.index, p.span)
@@ -233,7 +248,6 @@ func (l *Log) flush(b *buffers) error {
 			l.roll()
 		}
 	}
-	return nil
 }
 
 // roll records that tidwall has started a new segment. tidwall does so before a write to a segment
@@ -264,6 +278,9 @@ func (l *Log) voteChanged() bool {
 // durable indices are never ahead of them.
 func (l *Log) sync() error {
 	if err := l.writable(); err != nil {
+		return err
+	}
+	if err := l.writeDeferred(); err != nil {
 		return err
 	}
 	if l.durable != l.last || l.needsDirSync {
@@ -406,6 +423,7 @@ func (l *Log) closeFiles() (err error) {
 	l.closed = true
 	l.fileLock.Unlock()
 	l.compacted.close()
+	l.dropDeferred() // if there are any, leaveJournal has them replayed
 	if l.tail != nil {
 		// tidwall fsyncs again, and leaks its descriptor if that fails. It has no other way to
 		// close.

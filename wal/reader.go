@@ -111,7 +111,7 @@ func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 	buffer := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(buffer)
 	// A read-only log may end in bytes that were not accepted, so read only v.size bytes.
-	if *buffer, err = readStart(l.directory, v.first, v.size, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if *buffer, err = l.readStart(v, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return view{}, err
 	}
 	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {

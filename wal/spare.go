@@ -16,6 +16,9 @@ import (
 // spare, immediately and on the same goroutine, so that another writer is unlikely to take the
 // space.
 //
+// While the commit journal is in use, the file is larger by as much as logs may defer. A replay on a
+// full disk gets that space.
+//
 // The file is never read, and may be missing or have any size. Nothing depends on its state after a
 // crash.
 const (
@@ -37,16 +40,16 @@ type spare struct {
 	mu     sync.Mutex  // held while the file changes
 }
 
-// measured records the disk's free space and, if there is enough, restores the spare. It ignores
-// errors, since the next call retries.
-func (s *spare) measured(free int64) {
+// measured records the disk's free space and, if there is enough, restores the spare, with extra
+// more bytes than spareBytes. It ignores errors, since the next call retries.
+func (s *spare) measured(free, extra int64) {
 	s.scarce.Store(free < scarceBytes)
 	if free < scarceBytes {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if info, err := os.Stat(s.path); err == nil && info.Size() == spareBytes {
+	if info, err := os.Stat(s.path); err == nil && info.Size() >= spareBytes+extra {
 		return
 	}
 	f, err := os.OpenFile(s.path, os.O_CREATE|os.O_WRONLY, 0o640)
@@ -54,7 +57,7 @@ func (s *spare) measured(free int64) {
 		return
 	}
 	defer f.Close()
-	if err := errors.Join(keepOwner(s.path), allocate(f, 0, spareBytes, true)); err != nil {
+	if err := errors.Join(keepOwner(s.path), allocate(f, 0, spareBytes+extra, true)); err != nil {
 		_ = os.Remove(s.path) // the file system cannot preallocate
 	}
 }
@@ -79,6 +82,9 @@ func (s *spare) release(bytes, minSize int64) {
 		_ = f.Sync() // the file system's journal may hold the space until then
 	}
 }
+
+// releaseExtra returns what the spare has above spareBytes to the file system.
+func (s *spare) releaseExtra() { s.release(maxDeferredTotal, spareBytes) }
 
 // extend preallocates space after the end of a segment if the disk is nearly full. It ignores
 // errors, which the next write will report. Half of the spare is reserved for bases, because they
