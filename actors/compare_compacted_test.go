@@ -99,7 +99,7 @@ func TestCompareCompacted(t *testing.T) {
 	c.until("repaired", func() bool { return c.intact(b) })
 
 	c.disks[b].fail = func(s wal.Step) error {
-		if s.Kind == wal.StepRename && strings.Contains(s.Path, "manifest") {
+		if s.Kind == wal.StepWrite && strings.Contains(s.Path, "manifest") { // fails the pass, but not the log
 			return errors.New("injected error")
 		}
 		return nil

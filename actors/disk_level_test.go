@@ -8,9 +8,9 @@ import (
 )
 
 var (
-	_ LeveledDisk = (*wal.Directory)(nil)
-	_ JournalDisk = (*wal.Directory)(nil)
-	_ CommitLog   = (*wal.Log)(nil)
+	_ LeveledDisk  = (*wal.Directory)(nil)
+	_ JournalDisk  = (*wal.Directory)(nil)
+	_ DeferringLog = (*wal.Log)(nil)
 )
 
 func TestDiskFormatsUseTheCatalogsLevels(t *testing.T) {

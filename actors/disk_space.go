@@ -106,7 +106,6 @@ func (w *diskMonitor) Receive(c actor.Context) {
 		w.useJournal()
 		w.measure()
 	case watchWrites:
-		w.tickJournal()
 		w.watch = w.sendAfter(w.limits.SpaceEvery, w.self, watchWrites{})
 		if w.space.watchWrites(w.seams.Clock.Now().Elapsed) {
 			w.notifyPartitions()

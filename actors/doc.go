@@ -70,10 +70,12 @@
 //
 // In the leader's actor, the replica checks its leadership and the producer's sequence, and assigns
 // offsets (partitions/append.go). It returns an Outbox. Messages for the followers are sent at once
-// (peer_send.go). The storage child (storage.go) makes all queued entries durable in one group
-// commit (wal/journal_log.go). The followers do the same and respond. When a majority has the
-// batch, the high watermark advances (partitions/apply.go), and the client gets its response. The
-// followers learn of the commit with the next append or heartbeat (partitions/coalesce.go).
+// (peer_send.go). The partition's storage (storage.go) makes all queued entries durable in one
+// commit. It copies a small one to the commit journal within the same turn (wal/deferred.go), and
+// runs a job for any other (wal/journal_log.go). The followers do the same and respond. When a
+// majority has the batch, the high watermark advances (partitions/apply.go), and the client gets its
+// response. The followers learn of the commit with the next append or heartbeat
+// (partitions/coalesce.go).
 //
 // The messages of all partitions for one broker share frames, which refer to large entries instead
 // of copying them (frame_messages.go). A replica that only exchanges heartbeats takes one turn per

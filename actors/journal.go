@@ -24,6 +24,18 @@ type CommitLog interface {
 	Commit(writes []partitions.Write, done func(error))
 }
 
+// DeferringLog is implemented by a CommitLog that can take small writes without any I/O of its own.
+type DeferringLog interface {
+	CommitLog
+	// TryCommit is like Commit, but never blocks, and never calls done on the caller's goroutine. It
+	// reports whether it took the writes. If not, it has changed nothing.
+	TryCommit(writes []partitions.Write, done func(error)) bool
+}
+
+// journalTicks is the number of ticks between two calls of TickJournal. Half a second leaves the
+// journal as long again to write what was deferred within a second.
+const journalTicks = 500 / partitions.TickMillis
+
 // useJournal connects the disk's journal, if it has one, to the pool.
 func (s *shared) useJournal() {
 	if disk, ok := s.seams.Disk.(JournalDisk); ok {
@@ -40,23 +52,51 @@ func (s *shared) tickJournal() {
 	}
 }
 
-// commitJob returns the job that writes to a CommitLog. The job ends without waiting for the journal,
-// so the pool's limit on jobs does not limit how many partitions share an fsync. The storage actor
-// stays busy until the writes are durable.
-func (s *storage) commitJob(instance uint64, log CommitLog, writes []partitions.Write) func() {
-	self := s.self
-	return func() {
-		ends, began := s.space.writeBegins(s.seams.Clock.Now().Elapsed), s.elapsed()
-		finish := func(err error) {
-			ends()
-			if err != nil {
-				s.send(self, s.failure(instance, "write", err))
-				return
-			}
-			s.committed(writes, s.elapsed()-began)
-			s.send(self, persistedWrites(instance, writes))
-		}
-		defer s.recoverPanic("write", finish)
-		log.Commit(writes, finish)
+// pendingCommit is the commit that a partition's storage has in progress on a CommitLog.
+type pendingCommit struct {
+	instance uint64
+	began    time.Duration
+	ends     func()
+	finish   func(error) // storage.finishCommit, allocated once
+}
+
+// commitDone reports that the pendingCommit is durable. It is empty, so sending it allocates nothing.
+type commitDone struct{ unlogged }
+
+// startCommit commits s.batch. A small write goes straight to the journal. Any other needs a job,
+// which ends without waiting for the journal, so the pool's limit on jobs does not limit how many
+// partitions share an fsync.
+func (s *storage) startCommit(instance uint64, log CommitLog) {
+	c := &s.commit
+	if c.finish == nil {
+		c.finish = s.finishCommit
 	}
+	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock.Now().Elapsed)
+	defer s.recoverPanic("write", c.finish)
+	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {
+		return
+	}
+	s.seams.Pool.Run(WorkWrite, func() {
+		defer s.recoverPanic("write", c.finish)
+		log.Commit(s.batch, c.finish)
+	})
+}
+
+// finishCommit reports the result of the pendingCommit. It runs outside the actor, which leaves
+// s.commit and s.batch alone until the report arrives.
+func (s *storage) finishCommit(err error) {
+	s.commit.ends()
+	if err != nil {
+		s.send(s.self, s.failure(s.commit.instance, "write", err))
+		return
+	}
+	s.committed(s.batch, s.elapsed()-s.commit.began)
+	s.send(s.self, commitDone{})
+}
+
+// commitDone ends the pendingCommit, and returns its report.
+func (s *storage) commitDone() persisted {
+	report := persistedWrites(s.commit.instance, s.batch)
+	s.finish(done{})
+	return report
 }

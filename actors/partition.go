@@ -72,9 +72,8 @@ type partition struct {
 	observe    func(machine partitions.StateMachine) // called before responses whenever the state machine may have changed; may be nil
 
 	self     *actor.PID
-	context  actor.Context // of this actor
-	storage  *actor.PID    // nil until the first instance opens or closes
-	slots    *slots        // where this instance gets a slot to open in: openings or creations
+	storage  storage
+	slots    *slots // where this instance gets a slot to open in: openings or creations
 	phase    phase
 	instance uint64 // number of the newest instance
 	current  *replicaInstance
@@ -140,7 +139,7 @@ func (p *partition) Receive(c actor.Context) {
 	defer p.recoverPanic(p.name, p.fail)
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		p.self, p.context = c.Self(), c
+		p.self, p.storage = c.Self(), storage{shared: p.shared, spec: p.spec, self: c.Self()}
 		p.open()
 		p.takeRequests() // their wake was sent before the actor ran, and is lost
 	case *actor.Stopped:
@@ -182,12 +181,15 @@ func (p *partition) Receive(c actor.Context) {
 		}
 	case slotGranted:
 		p.slotGranted(m.by)
-	case opened:
-		p.opened(m)
-	case closed:
-		p.logClosed(m)
-	case removed:
-		p.removed(m)
+	case done:
+		p.storage.finish(m)
+		p.storageReported(m.report)
+	case commitDone:
+		p.persisted(p.storage.commitDone())
+	case idle:
+		p.storage.idle(m)
+	case retryStorage:
+		p.storage.submit(m.request)
 	default:
 		p.work(m)
 	}
@@ -219,19 +221,10 @@ func (p *partition) open() {
 	}
 }
 
-// startStorage starts the storage child if it is not running. It starts lazily, because thousands
-// of partitions may start at once and then open a few at a time.
-func (p *partition) startStorage() {
-	if p.storage == nil {
-		p.storage = p.spawn(p.context, &storage{shared: p.shared, spec: p.spec, name: "storage of " + p.name}, "storage")
-	}
-}
-
-// begin asks the storage child to open the log.
+// begin asks storage to open the log.
 func (p *partition) begin() {
 	p.phase = phaseOpening
-	p.startStorage()
-	p.send(p.storage, openRequest{instance: p.instance, damage: p.damage, afterFailure: p.tries > 0})
+	p.storage.submit(openRequest{instance: p.instance, damage: p.damage, afterFailure: p.tries > 0})
 }
 
 // slotGranted handles the grant of a slot. The partition may no longer need it.
@@ -240,7 +233,7 @@ func (p *partition) slotGranted(by *slots) {
 	case by == p.slots && p.phase == phaseQueued:
 		p.begin()
 	case by == p.removals && p.phase == phaseRemoving:
-		p.send(p.storage, removeRequest{})
+		p.storage.submit(removeRequest{})
 	default:
 		p.compaction.slotGranted(by)
 	}
@@ -386,12 +379,11 @@ func (p *partition) notServingError() error {
 	return fmt.Errorf("%w: the partition is restarting after an error: %v", partitions.ErrNotReady, p.failure)
 }
 
-// close asks the storage child to close the log, once the instance has no job left on the pool.
+// close asks storage to close the log, once the instance has no job left on the pool.
 func (p *partition) close() {
 	if p.phase == phaseEnding && p.jobs.running == 0 {
 		p.phase = phaseClosing
-		p.startStorage()
-		p.send(p.storage, closeRequest{instance: p.instance, discard: p.leaving() && p.removes})
+		p.storage.submit(closeRequest{instance: p.instance, discard: p.leaving() && p.removes})
 	}
 }
 

@@ -60,14 +60,14 @@ func (p *partition) pending(n partitions.Request) request { return p.waiting[n] 
 // track adds a request to those that are rejected if the instance ends.
 func (p *partition) track(q request) { p.waiting[q.number()] = q }
 
-// storeTrim sends a trim to the storage child, which reports trimmed.
+// storeTrim sends a trim to storage, which reports trimmed.
 func (p *partition) storeTrim(t *partitions.Trim) {
-	p.send(p.storage, trimRequest{instance: p.instance, trim: t})
+	p.storage.submit(trimRequest{instance: p.instance, trim: t})
 }
 
-// storeEntries sends entries that the log has lost to the storage child, which reports filled.
+// storeEntries sends entries that the log has lost to storage, which reports filled.
 func (p *partition) storeEntries(entries []partitions.Entry) {
-	p.send(p.storage, fillRequest{instance: p.instance, entries: entries})
+	p.storage.submit(fillRequest{instance: p.instance, entries: entries})
 }
 
 // reportLost asks the catalog to replace this replica.

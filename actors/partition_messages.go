@@ -7,57 +7,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
-)
-
-// Reports from the storage child to its partition. They carry the number of their instance.
-type (
-	opened struct {
-		unlogged
-		instance uint64
-		current  *replicaInstance // nil if err is set
-		err      error
-	}
-	persisted struct {
-		unlogged
-		instance uint64
-		through  uint64
-		entries  bool // it wrote entries, not only a vote or a commit index
-	}
-	saved struct {
-		unlogged
-		instance uint64
-		index    id.Index
-	}
-	trimmed struct {
-		unlogged
-		instance uint64
-		base     *partitions.Checkpoint // the former one if err is set
-		err      error
-	}
-	rested struct {
-		unlogged
-		instance uint64
-	}
-	// postponed returns a request that failed because the disk was full, and must be sent again.
-	postponed struct {
-		unlogged
-		instance uint64
-		request  any
-	}
-	failed struct {
-		unlogged
-		instance uint64
-		err      error
-	}
-	closed struct {
-		unlogged
-		instance uint64
-	}
-	removed struct {
-		unlogged
-		err error
-	}
 )
 
 // work handles a message for the current instance. Messages for earlier ones are dropped.
@@ -74,37 +23,6 @@ func (p *partition) work(message any) {
 			if m.problem != "" {
 				p.reportProblem(m.problem)
 			}
-		}
-	case persisted:
-		if m.instance == p.instance && p.running() {
-			p.current.replica.Persisted(m.through)
-			if m.entries {
-				p.written()
-			}
-		}
-	case saved:
-		if m.instance == p.instance && p.running() {
-			p.saving--
-			p.current.replica.CheckpointSaved(m.index)
-		}
-	case trimmed:
-		if m.instance == p.instance && p.running() {
-			if m.err != nil {
-				p.reportProblem("serving, but cannot remove its oldest records from disk: " + m.err.Error())
-			}
-			p.current.replica.Trimmed(m.base)
-		}
-	case rested:
-		if m.instance == p.instance && p.running() {
-			p.current.replica.Rest()
-		}
-	case postponed:
-		if m.instance == p.instance && p.running() {
-			p.sendAfter(p.limits.SpaceEvery, p.storage, m.request)
-		}
-	case failed:
-		if m.instance == p.instance {
-			p.fail(m.err)
 		}
 	case scrub:
 		p.scrub(m)
@@ -234,11 +152,11 @@ func (p *partition) carryOutReplica() {
 	p.publishBounds()
 	p.postMessages(out.Messages)
 	if len(out.Writes) > 0 {
-		p.send(p.storage, writeRequest{instance: p.instance, writes: out.Writes})
+		p.storage.submit(writeRequest{instance: p.instance, writes: out.Writes})
 	}
 	if out.Checkpoint != nil {
 		p.saving++
-		p.send(p.storage, saveRequest{instance: p.instance, checkpoint: out.Checkpoint})
+		p.storage.submit(saveRequest{instance: p.instance, checkpoint: out.Checkpoint})
 	}
 	if out.Trim != nil && out.Trim.Compacted() {
 		p.compaction.prepareTrim(out.Trim)

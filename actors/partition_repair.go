@@ -64,7 +64,7 @@ type (
 		entries  []partitions.Entry
 		err      error
 	}
-	// filled reports that the storage child has restored entries, or failed to.
+	// filled reports that storage has restored entries, or failed to.
 	filled struct {
 		unlogged
 		instance uint64

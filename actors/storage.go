@@ -11,10 +11,10 @@ import (
 	"troupe/partitions"
 )
 
-// storage is the child actor that owns the write side of a partition's log, across all instances.
-// It queues requests and runs one at a time on the pool, so that an fsync blocks no actor. All
-// writes that have queued by then become one Append and one Sync, so the busier the disk is, the
-// more each fsync covers.
+// storage is the write side of a partition's log, across all instances. It is part of the partition's
+// actor. It queues requests and runs one at a time, on the pool or in the commit journal, so that an
+// fsync blocks no actor. All writes that have queued by then become one commit, so the busier the
+// disk is, the more each fsync covers.
 //
 // Invariants:
 //   - Requests run in order of arrival.
@@ -22,10 +22,8 @@ import (
 //   - A log is closed only after every job on it has ended.
 type storage struct {
 	*shared
-	spec      *replicaSpec
-	name      string // for log messages
-	partition *actor.PID
-	self      *actor.PID
+	spec *replicaSpec
+	self *actor.PID // the partition's actor, which passes done and idle back
 
 	instance uint64         // of the newest openRequest
 	log      partitions.Log // nil while no log is open
@@ -33,11 +31,12 @@ type storage struct {
 	written  bool           // since the last idle check
 	watched  bool           // an idle check is scheduled
 	queue    []any          // requests that have not started
-	running  bool           // a job is on the pool
+	running  bool           // a request has started, and its done has not arrived
 	batch    []partitions.Write
+	commit   pendingCommit
 }
 
-// done is the message with which a job reports its end to the storage child.
+// done is the message with which a job reports its end.
 type done struct {
 	unlogged
 	report any // for the partition
@@ -48,7 +47,7 @@ type done struct {
 	broken bool
 }
 
-// Requests to a storage child, which runs them one at a time.
+// Requests to storage, which runs them one at a time.
 type (
 	openRequest struct {
 		unlogged
@@ -88,29 +87,16 @@ type (
 	removeRequest struct{ unlogged }
 )
 
-// idle makes a storage child check whether its log is still being written.
+// idle makes storage check whether its log is still being written.
 type idle struct {
 	unlogged
 	instance uint64
 }
 
-// Receive handles requests and the results of jobs.
-func (s *storage) Receive(c actor.Context) {
-	defer s.recoverPanic(s.name, func(err error) {
-		s.send(s.partition, failed{instance: s.instance, err: err})
-	})
-	switch m := c.Message().(type) {
-	case *actor.Started:
-		s.self, s.partition = c.Self(), c.Parent()
-	case openRequest, writeRequest, saveRequest, trimRequest, fillRequest, closeRequest, removeRequest:
-		s.queue = append(s.queue, m)
-		s.next()
-	case done:
-		s.finish(m)
-		s.next()
-	case idle:
-		s.idle(m)
-	}
+// submit queues a request. Its report always reaches the partition in a later message.
+func (s *storage) submit(request any) {
+	s.queue = append(s.queue, request)
+	s.next()
 }
 
 // next starts the next job, unless one runs.
@@ -141,18 +127,16 @@ func (s *storage) next() {
 // run starts a job on the pool that carries out the first n requests.
 func (s *storage) run(kind Work, n int, job func() done) {
 	self := s.self
-	s.start(kind, n, func() { s.send(self, job()) })
+	s.start(n)
+	s.seams.Pool.Run(kind, func() { s.send(self, job()) })
 }
 
-// start is like run, for a job that sends done itself.
-func (s *storage) start(kind Work, n int, job func()) {
-	rest := copy(s.queue, s.queue[n:])
-	clear(s.queue[rest:])
-	s.queue = s.queue[:rest]
-	s.running = true
-	s.seams.Pool.Run(kind, job)
+// start removes the first n requests from the queue. No other starts until finish.
+func (s *storage) start(n int) {
+	s.queue, s.running = slices.Delete(s.queue, 0, n), true
 }
 
+// finish ends the running request, and starts the next. The partition must then handle d.report.
 func (s *storage) finish(d done) {
 	s.running = false
 	clear(s.batch) // the entries belong to the tail cache from here on
@@ -167,9 +151,7 @@ func (s *storage) finish(d done) {
 	case d.broken:
 		s.broken = true
 	}
-	if d.report != nil {
-		s.send(s.partition, d.report)
-	}
+	s.next()
 }
 
 // write makes the writes at the head of the queue durable, as one group commit.
@@ -191,26 +173,27 @@ func (s *storage) write(instance uint64) {
 	s.watch()
 	log, writes := s.log, s.batch
 	if log, ok := log.(CommitLog); ok {
-		s.start(WorkWrite, n, s.commitJob(instance, log, writes))
+		s.start(n)
+		s.startCommit(instance, log)
 		return
 	}
 	s.run(WorkWrite, n, func() (d done) {
 		defer s.recoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
-		if err := s.commit(log, writes); err != nil {
+		if err := s.appendAndSync(log, writes); err != nil {
 			return s.failure(instance, "write", err)
 		}
-		return persistedWrites(instance, writes)
+		return done{report: persistedWrites(instance, writes)}
 	})
 }
 
-// persistedWrites returns the result of a job that has made writes durable.
-func persistedWrites(instance uint64, writes []partitions.Write) done {
+// persistedWrites returns the report for writes that have become durable.
+func persistedWrites(instance uint64, writes []partitions.Write) persisted {
 	entries := slices.ContainsFunc(writes, func(w partitions.Write) bool { return len(w.Entries) > 0 })
-	return done{report: persisted{instance: instance, through: writes[len(writes)-1].Sequence, entries: entries}}
+	return persisted{instance: instance, through: writes[len(writes)-1].Sequence, entries: entries}
 }
 
-// commit appends writes to the log and makes them durable. Every acknowledgement relies on the Sync.
-func (s *shared) commit(log partitions.Log, writes []partitions.Write) error {
+// appendAndSync appends writes to the log and makes them durable. Every acknowledgement relies on the Sync.
+func (s *shared) appendAndSync(log partitions.Log, writes []partitions.Write) error {
 	defer s.space.writeBegins(s.seams.Clock.Now().Elapsed)()
 	if err := log.Append(writes); err != nil {
 		return err
@@ -328,8 +311,7 @@ func (s *storage) idle(m idle) {
 		s.watch()
 		return
 	}
-	s.queue = append(s.queue, restRequest{instance: m.instance})
-	s.next()
+	s.submit(restRequest{instance: m.instance})
 }
 
 // rest releases a log's memory. The next write allocates it again.

@@ -28,6 +28,7 @@ type ticker struct {
 	sinceRetained int // ticks since the last retain
 	sinceTended   int // ticks since the last tendQueues
 	sinceLimits   int // ticks since the last summarizeLimits
+	sinceJournal  int // ticks since the last tickJournal
 }
 
 // nextTick is the ticker's own timer.
@@ -53,6 +54,10 @@ func (t *ticker) tick() {
 		t.meter.CaughtUp(read, withheld)
 	}
 	t.compactions.tick()
+	t.sinceJournal = (t.sinceJournal + 1) % journalTicks
+	if t.sinceJournal == 0 {
+		t.tickJournal()
+	}
 	if t.catchUp.hasWrites() {
 		t.openings.resize(t.limits.OpeningsBeside)
 		t.openings.pace(t.limits.OpeningsASecond)

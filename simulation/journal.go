@@ -33,9 +33,9 @@ func drawJournal(r *rand.Rand) JournalOptions {
 
 // The recorder hides the optional interfaces of the disk below it, so it forwards them.
 var (
-	_ actors.JournalDisk = (*logRecorder)(nil)
-	_ actors.LeveledDisk = (*logRecorder)(nil)
-	_ actors.CommitLog   = committingLog{}
+	_ actors.JournalDisk  = (*logRecorder)(nil)
+	_ actors.LeveledDisk  = (*logRecorder)(nil)
+	_ actors.DeferringLog = committingLog{}
 )
 
 // SetFeatureLevel implements actors.LeveledDisk.
@@ -86,6 +86,22 @@ func (l committingLog) Commit(writes []partitions.Write, done func(error)) {
 		pending = false
 		l.appended(writes)
 	}
+}
+
+// TryCommit implements actors.DeferringLog.
+func (l committingLog) TryCommit(writes []partitions.Write, done func(error)) bool {
+	log := l.Log.(*realLog)
+	taken := log.Log.(actors.DeferringLog).TryCommit(writes, func(err error) {
+		if log.noted(err) == nil {
+			l.madeDurable()
+		}
+		done(err)
+	})
+	if taken { // no job has run yet, so nothing has reached the disk
+		l.appending(writes)
+		l.appended(writes)
+	}
+	return taken
 }
 
 // Commit implements actors.CommitLog.

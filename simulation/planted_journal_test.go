@@ -58,6 +58,30 @@ var plantedInJournal = []bug{
 		nodes:   "1", disk: "real",
 	},
 	{
+		name:    "sync a log without its deferred frames",
+		changes: []change{{"wal/log.go", "if err := l.writeDeferred(); err != nil {\n\t\treturn err\n\t}\n\tif l.durable", "if l.durable"}},
+		found:   []string{"ack-before-durable", "false-damage", "entry-forgotten"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name:    "defer frames that the journal has refused",
+		changes: []change{{"wal/deferred.go", "added.appendTo) {\n\t\treturn false", "added.appendTo) {\nl.journal.run(func() { done(nil) })"}},
+		found:   []string{"ack-before-durable", "entry-forgotten"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name:    "journal a deferred commit with the previous hard state",
+		changes: []change{{"wal/deferred.go", "if !l.submit(&r, length,", "stale := r\nstale.HardState = l.state\nif !l.submit(&stale, length,"}},
+		found:   []string{"term-forgotten", "vote-forgotten"},
+		nodes:   "3", disk: "real",
+	},
+	{
+		name:    "read a segment without its deferred frames",
+		changes: []change{{"wal/deferred.go", "if d == nil || segment !=", "if true || segment !="}},
+		found:   []string{"false-damage"},
+		nodes:   "1", disk: "real",
+	},
+	{
 		name:     "cut a damaged journal silently",
 		changes:  []change{{"wal/journal_recovery.go", "v.damage = c.Damage", "v.damage = nil"}},
 		found:    []string{"entry-forgotten", "term-forgotten", "vote-forgotten"},

@@ -1,0 +1,102 @@
+package actors
+
+import (
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// Reports from storage to its partition. They carry the number of their instance.
+type (
+	opened struct {
+		instance uint64
+		current  *replicaInstance // nil if err is set
+		err      error
+	}
+	persisted struct {
+		instance uint64
+		through  uint64
+		entries  bool // it wrote entries, not only a vote or a commit index
+	}
+	saved struct {
+		instance uint64
+		index    id.Index
+	}
+	trimmed struct {
+		instance uint64
+		base     *partitions.Checkpoint // the former one if err is set
+		err      error
+	}
+	rested struct {
+		instance uint64
+	}
+	// postponed returns a request that failed because the disk was full, and must be submitted again.
+	postponed struct {
+		instance uint64
+		request  any
+	}
+	failed struct {
+		instance uint64
+		err      error
+	}
+	closed struct {
+		instance uint64
+	}
+	removed struct {
+		err error
+	}
+)
+
+// retryStorage carries a postponed request when it is due again.
+type retryStorage struct {
+	unlogged
+	request any
+}
+
+// storageReported handles the report of a storage request. Those of earlier instances are dropped.
+func (p *partition) storageReported(report any) {
+	switch m := report.(type) {
+	case opened:
+		p.opened(m)
+	case closed:
+		p.logClosed(m)
+	case removed:
+		p.removed(m)
+	case persisted:
+		p.persisted(m)
+	case saved:
+		if m.instance == p.instance && p.running() {
+			p.saving--
+			p.current.replica.CheckpointSaved(m.index)
+		}
+	case trimmed:
+		if m.instance == p.instance && p.running() {
+			if m.err != nil {
+				p.reportProblem("serving, but cannot remove its oldest records from disk: " + m.err.Error())
+			}
+			p.current.replica.Trimmed(m.base)
+		}
+	case rested:
+		if m.instance == p.instance && p.running() {
+			p.current.replica.Rest()
+		}
+	case postponed:
+		if m.instance == p.instance && p.running() {
+			p.sendAfter(p.limits.SpaceEvery, p.self, retryStorage{request: m.request})
+		}
+	case failed:
+		if m.instance == p.instance {
+			p.fail(m.err)
+		}
+	case filled:
+		p.repair.handle(m)
+	}
+}
+
+func (p *partition) persisted(m persisted) {
+	if m.instance == p.instance && p.running() {
+		p.current.replica.Persisted(m.through)
+		if m.entries {
+			p.written()
+		}
+	}
+}
