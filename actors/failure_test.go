@@ -189,10 +189,10 @@ func TestMessagesOfAnEarlierLifeAreDropped(t *testing.T) {
 	produced := w.send(at(topic, 0), "x")
 	w.run()
 	for _, m := range []any{
-		done{report: persisted{instance: 0, through: 99}}, done{report: saved{instance: 0, index: 99}}, done{report: failed{instance: 0, err: errDisk}},
-		done{report: closed{instance: 0}}, done{report: opened{instance: 0, err: errDisk}}, reopen{instance: 0},
+		persisted{instance: 0, through: 99}, saved{instance: 0, index: 99}, failed{instance: 0, err: errDisk},
+		closed{instance: 0}, opened{instance: 0, err: errDisk}, reopen{instance: 0},
 		jobEnded{instance: 0, done: func(error) { t.Error("a job of an earlier life was completed") }},
-		done{report: opened{instance: 1, err: errDisk}}, done{report: closed{instance: 1}}, reopen{instance: 1}, // for this instance, but in the wrong phase
+		opened{instance: 1, err: errDisk}, closed{instance: 1}, reopen{instance: 1}, // for this instance, but in the wrong phase
 	} {
 		w.node.shared.send(a.pid, m)
 		w.run()

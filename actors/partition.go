@@ -183,7 +183,7 @@ func (p *partition) Receive(c actor.Context) {
 		p.slotGranted(m.by)
 	case done:
 		p.storage.finish(m)
-		p.storageReported(m.report)
+		p.work(m.report)
 	case commitDone:
 		p.persisted(p.storage.commitDone())
 	case idle:

@@ -35,6 +35,7 @@ func (p *partition) work(message any) {
 			m.do()
 		}
 	default:
+		p.storageReported(message)
 		for _, f := range p.features() {
 			f.handle(message)
 		}

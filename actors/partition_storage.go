@@ -52,7 +52,8 @@ type retryStorage struct {
 	request any
 }
 
-// storageReported handles the report of a storage request. Those of earlier instances are dropped.
+// storageReported handles the report of a storage request. It ignores those of earlier
+// instances, and other messages.
 func (p *partition) storageReported(report any) {
 	switch m := report.(type) {
 	case opened:
@@ -87,8 +88,6 @@ func (p *partition) storageReported(report any) {
 		if m.instance == p.instance {
 			p.fail(m.err)
 		}
-	case filled:
-		p.repair.handle(m)
 	}
 }
 

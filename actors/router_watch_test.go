@@ -55,7 +55,7 @@ func TestWatchEndsWithTheLeadership(t *testing.T) {
 		"deleted":    func(w *testWorld, p id.Partition) { w.node.Router().DeleteTopic(p.Topic, func(error) {}) },
 		"superseded": func(w *testWorld, p id.Partition) { w.node.shared.leaders.learn(p, 99, 0) },
 		"failed": func(w *testWorld, p id.Partition) {
-			w.node.shared.send(w.node.Router().find(p).pid, done{report: failed{instance: 1, err: partitions.ErrClosed}})
+			w.node.shared.send(w.node.Router().find(p).pid, failed{instance: 1, err: partitions.ErrClosed})
 		},
 	} {
 		w := newWorld(t)
