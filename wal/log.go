@@ -109,9 +109,9 @@ type place struct {
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
-// flushBytes is how much is staged before it is written. It keeps the shared buffers small enough
-// for the CPU's cache.
-const flushBytes = 256 << 10
+// flushBytes is how much is staged before it is written. Larger writes cost the kernel less per byte,
+// but the shared buffers must stay small enough for the CPU's cache.
+const flushBytes = 1 << 20
 
 // Recovered returns what Open found.
 func (l *Log) Recovered() partitions.Recovered { return l.recovered }
