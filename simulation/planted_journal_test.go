@@ -70,10 +70,11 @@ var plantedInJournal = []bug{
 		nodes:   "1", disk: "real",
 	},
 	{
-		name:    "journal a deferred commit with the previous hard state",
-		changes: []change{{"wal/deferred.go", "if !l.submit(&r, length,", "stale := r\nstale.HardState = l.state\nif !l.submit(&stale, length,"}},
-		found:   []string{"term-forgotten", "vote-forgotten"},
-		nodes:   "3", disk: "real",
+		name: "close a log with deferred frames without a replay",
+		changes: []change{{"wal/log.go", "l.dropDeferred() //",
+			"if l.deferred != nil {\nl.journaled = journaled{}\nl.journal.leave(l.owner)\n}\nl.dropDeferred() //"}},
+		found: []string{"entry-forgotten"},
+		nodes: "1", disk: "real",
 	},
 	{
 		name:    "read a segment without its deferred frames",

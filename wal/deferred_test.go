@@ -65,14 +65,19 @@ func TestDeferredFramesAreReadAndReplayed(t *testing.T) {
 		return nil
 	}
 	for _, size := range []int{100, 70, 900, 5000, 100, 20_000} { // the buffer grows several times
+		r.stories[0].term++
 		r.commitDeferred(0, size)
 		r.stories[0].check(t, r.logs[0])
 	}
 	if holes, err := r.logs[0].Holes(); err != nil || len(holes) > 0 {
 		t.Errorf("holes %v, %v", holes, err)
 	}
-	r.killed(func(map[string][]byte) {}).verify()
-	r.powerLoss().verify()
+	for _, after := range []*journalRig{r.killed(func(map[string][]byte) {}), r.powerLoss()} {
+		after.verify()
+		if got, want := after.logs[0].Recovered().HardState, r.stories[0].state(bornAt); got != want {
+			t.Errorf("recovered %+v, want %+v", got, want)
+		}
+	}
 
 	r.cache.before = nil
 	r.tick()
