@@ -1,0 +1,30 @@
+package actors
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+// Actors that block, and were scheduled in one burst, leave the last worker to the others.
+func TestBlockedActorsDoNotStallTheCrew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const others = 1000
+		crew, gate := NewCrew(), make(chan struct{})
+		defer crew.Stop()
+		defer close(gate)
+		crew.mu.Lock()
+		for range crew.maxWorkers - 1 {
+			crew.queue = append(crew.queue, func() { <-gate })
+		}
+		var ran atomic.Int32
+		for range others {
+			crew.queue = append(crew.queue, func() { ran.Add(1) })
+		}
+		crew.wakeAndUnlock()
+		synctest.Wait()
+		if got := ran.Load(); got != others {
+			t.Errorf("%d actors ran, want %d", got, others)
+		}
+	})
+}
