@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -106,8 +107,11 @@ func (m *memoryReleaser) check(allocated uint64) (release bool) {
 }
 
 // manageMemory releases memory when the broker is idle and keeps a ballast while it is busy, until
-// ctx is done.
+// ctx is done. It also runs limitGarbage.
 func manageMemory(ctx context.Context) {
+	var limiting sync.WaitGroup
+	defer limiting.Wait()
+	limiting.Go(func() { limitGarbage(ctx) })
 	tick := time.NewTicker(memoryCheckInterval)
 	defer tick.Stop()
 	var m memoryReleaser
