@@ -130,17 +130,23 @@ func (c *peerSender) sendFrame(frame []byte) bool {
 	return true
 }
 
-// sendParts is like sendFrame for the frame of n bytes that is the concatenation of parts.
-func (c *peerSender) sendParts(parts [][]byte, n int) bool {
-	link, ok := c.seams.Peers.(ScatterPeers)
-	if !ok {
+// sendParts is like sendFrame for the frame of n bytes that is the concatenation of parts. Unless
+// release is nil, it may be called once nothing reads the parts.
+func (c *peerSender) sendParts(parts [][]byte, n int, release func()) (sent bool) {
+	if link, ok := c.seams.Peers.(LeasingPeers); ok && release != nil {
+		sent = link.SendLeased(c.peer.node, parts, release)
+	} else if link, ok := c.seams.Peers.(ScatterPeers); ok {
+		sent = link.SendParts(c.peer.node, parts)
+	} else {
+		if release != nil {
+			defer release()
+		}
 		return c.sendFrame(bytes.Join(parts, nil))
 	}
-	if !link.SendParts(c.peer.node, parts) {
-		return false
+	if sent {
+		c.countSent(n)
 	}
-	c.countSent(n)
-	return true
+	return sent
 }
 
 func (c *peerSender) countSent(n int) {
@@ -206,7 +212,7 @@ func (c *peerSender) sendMerged() {
 		return
 	}
 	c.urgent = false
-	if !c.sendParts(c.merged.take()) {
+	if parts, size := c.merged.take(); !c.sendParts(parts, size, c.merged.takeLeases()) {
 		c.unreachable(c.sources)
 	}
 	clear(c.sources)

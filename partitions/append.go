@@ -187,7 +187,7 @@ func (r *Replica) anySequence(p *Produce, h *batch.Header) bool {
 // append proposes a batch, after an EntryBegin unless begin is nil.
 func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (err error) {
 	clock := r.entryTime(now)
-	data := encodeEntry(nil, EntryBatch, clock, p.Batch)
+	data, buffer := r.buffers.encode(clock, p.Batch)
 	stored := data[entryHeaderSize:]
 	batch.Stamp(stored, r.leading.next, r.term)
 	if r.options.Settings.AppendTime && p.Restore.Next == 0 {
@@ -212,6 +212,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 		q.waiting = []waiter{{request: p.Request, acks: p.Acks}}
 	}
 	r.leading.proposals = append(r.leading.proposals, q)
+	r.buffers.hold(&q, buffer)
 	r.leading.next, r.leading.clock = q.next, clock
 	r.leading.bytes += q.bytes
 	if h.Idempotent() {
@@ -363,6 +364,7 @@ func (r *Replica) resign(err error) {
 	}
 	r.transactions.resign(err)
 	r.queues.resign(err)
+	r.buffers.abandon()
 	r.leading, r.ready, r.log.baseMissing = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()

@@ -18,6 +18,7 @@ type Message struct {
 
 	raft        *pb.Message
 	mergedBytes int // of entry data, once other appends were merged into this one
+	lease       Lease
 }
 
 // Kind is the type of a message.

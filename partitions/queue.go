@@ -62,7 +62,7 @@ type queueHost interface {
 	serving() error
 	entryTime(now Moment) id.Timestamp
 	proposeQueueEntry(at id.Timestamp, payload []byte) error
-	cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
+	keptBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
 }
 
 // Propose implements queues.Host.
@@ -79,7 +79,7 @@ func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted 
 	if s.compactor.unsettled(from) != nil {
 		return nil, false
 	}
-	return s.host.cachedBatches(f, until)
+	return s.host.keptBatches(f, until)
 }
 
 func (s *queueServer) bounds() queues.Bounds {

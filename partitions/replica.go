@@ -30,6 +30,9 @@ type Options struct {
 	// Prove makes every election wait for a successful write. It is set after the log has failed,
 	// so that a replica that cannot write does not become the leader.
 	Prove bool
+	// Buffers returns a Buffer of at least size bytes for a batch, or nil if it should be allocated.
+	// nil: all are.
+	Buffers func(size int) Buffer
 	// Scratch is ignored.
 	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
@@ -90,6 +93,7 @@ type Replica struct {
 	latest  []latest
 
 	aborted         AbortedRanges
+	buffers         entryBuffers
 	checkpoint      checkpointing
 	epochs          epochStarts
 	trimming        trimming
@@ -154,7 +158,7 @@ func New(o Options, now Moment) (*Replica, error) {
 		return nil, err
 	}
 	r.log = newRaftLog(o.Log, found, r.limits.TailBytes)
-	r.log.changed = changed
+	r.log.changed, r.buffers = changed, newEntryBuffers(o)
 	r.role = r.passiveRole()
 	node, err := raft.NewRawNode(r.raftConfig(found))
 	if err != nil {
@@ -354,6 +358,7 @@ func (r *Replica) Outbox() Outbox {
 		r.drain()
 	}
 	r.queues.collect()
+	r.leaseOutbox()
 	o := r.outbox
 	r.outbox = Outbox{}
 	return o

@@ -69,10 +69,11 @@ func (d *logRecorder) TickJournal(now time.Duration) {
 type committingLog struct{ *recordedLog }
 
 // Commit implements actors.CommitLog.
-func (l committingLog) Commit(writes []partitions.Write, done func(error)) {
+func (l committingLog) Commit(original []partitions.Write, done func(error)) {
+	writes := copyPayloads(original)
 	l.appending(writes)
 	pending := true // the writes are not recorded, and have not failed
-	l.Log.(*realLog).Commit(writes, func(err error) {
+	l.Log.(*realLog).Commit(original, func(err error) {
 		if pending && err == nil {
 			l.appended(writes)
 		}
@@ -98,8 +99,9 @@ func (l committingLog) TryCommit(writes []partitions.Write, done func(error)) bo
 		done(err)
 	})
 	if taken { // no job has run yet, so nothing has reached the disk
-		l.appending(writes)
-		l.appended(writes)
+		copies := copyPayloads(writes)
+		l.appending(copies)
+		l.appended(copies)
 	}
 	return taken
 }

@@ -174,6 +174,7 @@ func (l *recordedLog) term(i id.Index) id.Term {
 
 // Append implements partitions.Log.
 func (l *recordedLog) Append(writes []partitions.Write) error {
+	writes = copyPayloads(writes)
 	l.appending(writes)
 	if err := l.Log.Append(writes); err != nil {
 		return err

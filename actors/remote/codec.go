@@ -107,11 +107,7 @@ func (b *outgoingBatch) encode() mem.BufferSlice {
 			headers = appendFieldHeader(appendFieldHeader(headers, tagData, fieldSize(f.size)), tagValue, f.size)
 		}
 		out, headers = append(out, mem.SliceBuffer(headers)), headers[len(headers):]
-		for _, part := range f.parts {
-			if len(part) > 0 {
-				out = append(out, mem.SliceBuffer(part))
-			}
-		}
+		out = f.lease.appendParts(out, f.parts)
 	}
 	return out
 }

@@ -40,6 +40,7 @@ type dialedLink struct {
 type queuedFrame struct {
 	parts [][]byte
 	size  int
+	lease *frameLease // may be nil
 }
 
 // placeholder passes through the library in place of a frame; see codec.go.

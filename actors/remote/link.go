@@ -139,8 +139,15 @@ func (l *Link) Send(to id.Node, frame []byte) bool { return l.SendParts(to, [][]
 
 // SendParts is like Send for the frame that is the concatenation of parts. It does not copy them:
 // neither the slice nor the bytes may be changed afterwards.
-func (l *Link) SendParts(to id.Node, parts [][]byte) bool {
+func (l *Link) SendParts(to id.Node, parts [][]byte) bool { return l.SendLeased(to, parts, nil) }
+
+// SendLeased is like SendParts. Unless release is nil, the link calls it at most once, on any
+// goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost.
+func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
 	frame := queuedFrame{parts: parts}
+	if release != nil {
+		frame.lease = &frameLease{release: release}
+	}
 	for _, part := range parts {
 		frame.size += len(part)
 	}

@@ -59,13 +59,18 @@ func (l *links) Send(to id.Node, frame []byte) bool {
 var _ actors.ScatterPeers = (*links)(nil)
 
 // SendParts implements actors.ScatterPeers.
-func (l *links) SendParts(to id.Node, parts [][]byte) bool {
+func (l *links) SendParts(to id.Node, parts [][]byte) bool { return l.SendLeased(to, parts, nil) }
+
+var _ actors.LeasingPeers = (*links)(nil)
+
+// SendLeased implements actors.LeasingPeers.
+func (l *links) SendLeased(to id.Node, parts [][]byte, release func()) bool {
 	bytes := 0
 	for _, part := range parts {
 		bytes += len(part)
 	}
 	link := l.link.Load()
-	sent := link != nil && link.SendParts(to, parts)
+	sent := link != nil && link.SendLeased(to, parts, release)
 	l.meter.Sent(bytes, sent)
 	return sent
 }

@@ -1,0 +1,23 @@
+package actors
+
+import "testing"
+
+func TestPooledBuffersFitTheirEntries(t *testing.T) {
+	for size := 1<<minBufferBits + 1; size <= 1<<maxBufferBits; size += 511 {
+		b := pooledBuffer(size)
+		if got := len(b.Bytes()); got < size || got > size+size/8 {
+			t.Fatalf("a buffer for %d bytes has %d", size, got)
+		}
+		b.Release()
+	}
+}
+
+func TestBufferIsPoisonedByItsLastRelease(t *testing.T) {
+	b := poisoningBuffer(1)
+	b.Retain()
+	for _, want := range []byte{0, poison} {
+		if b.Release(); b.Bytes()[0] != want {
+			t.Fatalf("got %#x, want %#x", b.Bytes()[0], want)
+		}
+	}
+}
