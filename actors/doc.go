@@ -87,7 +87,8 @@
 // is nothing to read, it only registers to be woken when they change. Otherwise it sends the fetch
 // to the partition's leader. Below the log's start, the response is an error with both bounds.
 // Below the high watermark, batches come from the replica's tail cache (partitions/tail.go), or
-// from the segment files outside the actor (wal/reader.go), and every checksum is verified. A fetch
+// from the segment files outside the actor (wal/reader.go), and every checksum is verified. For a
+// consumer that is catching up, the next range is read before it asks (read_ahead.go). A fetch
 // that reaches the leader at the high watermark, such as one from another broker, is parked
 // (partitions/fetch.go) until a record commits or it times out.
 //

@@ -26,6 +26,14 @@ func (j *jobs) cancel() {
 	}
 }
 
+// cancelFlag returns canceled, which it creates if necessary.
+func (j *jobs) cancelFlag() *atomic.Bool {
+	if j.canceled == nil {
+		j.canceled = new(atomic.Bool)
+	}
+	return j.canceled
+}
+
 // job is what work on the pool may use. It must not touch the partition itself.
 type job struct {
 	log      partitions.Log
@@ -51,12 +59,9 @@ type jobEnded struct {
 // runJob calls work on the pool, and then done in the partition's actor, exactly once, while the log
 // is still open. done receives the error of work, its panic, or errJobCanceled if it never started.
 func (p *partition) runJob(kind Work, name string, work func(job) error, done func(error)) {
-	if p.jobs.canceled == nil {
-		p.jobs.canceled = new(atomic.Bool)
-	}
 	p.jobs.running++
 	s, self, instance := p.shared, p.self, p.instance
-	j := job{log: p.current.log, canceled: p.jobs.canceled}
+	j := job{log: p.current.log, canceled: p.jobs.cancelFlag()}
 	s.seams.Pool.Run(kind, func() {
 		m := jobEnded{instance: instance, done: done, err: j.err()}
 		defer func() { s.send(self, m) }()

@@ -11,19 +11,34 @@ import (
 // retain asks a partition to apply its topic's retention limits.
 type retain struct{ unlogged }
 
-// read runs a partitions.Read on the pool.
+// read runs a partitions.Read on the pool, unless its batches were read ahead.
 func (p *partition) read(r partitions.Read) {
+	var at readPosition // stays zero if no consumer waits for the read
 	if q, ok := p.waiting[r.Answer.Request].(*fetchRequest); ok {
 		q.reading = true
+		at = readPosition{instance: p.jobs.cancelFlag(), offset: r.From, isolation: q.Isolation}
 	}
-	s := p.shared
+	s, log := p.shared, p.current.log
+	predicted := s.ahead.take(at)
+	if predicted.suits(&r) && predicted.done.Load() && predicted.serve(&r) {
+		s.predictRead(&r, at, log, predicted)
+		p.completeFetch(r.Answer)
+		return
+	}
 	p.runJob(WorkRead, "read", func(j job) (err error) {
+		if predicted.suits(&r) {
+			if predicted.finish(); predicted.serve(&r) {
+				return nil
+			}
+		}
 		began := s.elapsed()
 		err = r.Run(j.log)
 		s.meter.Read(s.elapsed() - began)
 		return err
 	}, func(err error) {
-		if p.rebuildAborted(err) {
+		if err == nil {
+			s.predictRead(&r, at, log, predicted)
+		} else if p.rebuildAborted(err) {
 			err = p.notServingError()
 		}
 		a := r.Answer

@@ -36,6 +36,7 @@ type shared struct {
 	fence       fence
 	inflate     inflater
 	excerpts    excerpts
+	ahead       readAhead
 	diskMonitor *actor.PID
 	// These slots limit how many partitions open, create and delete their logs at once.
 	openings, creations, removals *slots

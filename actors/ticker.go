@@ -91,6 +91,7 @@ func (t *ticker) tick() {
 		t.expireProducers(all)
 	}
 	t.caches.shrink(all, cached)
+	t.ahead.tick()
 	t.indexNext(all)
 	t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks
 	if t.sinceLimits == 0 {
