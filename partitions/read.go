@@ -13,7 +13,8 @@ type Lease interface {
 
 // LeasingLog is an optional interface of a Log.
 type LeasingLog interface {
-	// LeaseBatches is ReadBatches into reusable memory. The Lease may be nil.
+	// LeaseBatches is ReadBatches into reusable memory. The Lease may be nil. A batch's capacity may
+	// extend over the batches after it, so nothing may be appended to it.
 	LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error)
 }
 

@@ -12,6 +12,7 @@ import (
 // frame. At any other entry it returns, and leaves that entry to batchesOfSegment.
 func (q *query) takeRun(c *cursor) {
 	seed := checksumSeed(c.owner)
+	var free []byte // the buffer from the end of the last small batch taken
 	for !q.done && q.slack >= 0 {
 		rest := c.bytes[c.at:]
 		size, n := binary.Uvarint(rest)
@@ -32,9 +33,24 @@ func (q *query) takeRun(c *cursor) {
 			q.batches = slices.Grow(q.batches, q.expectedBatches(c, len(payload)))
 		}
 		c.at, c.expect = c.at+end, c.expect+1
+		taken := len(q.batches)
 		q.take(span{base: base, next: next}, payload)
+		if len(q.batches) == taken || len(payload) > maxPackedBatch || q.buffers == nil {
+			free = nil
+			continue
+		}
+		if free == nil {
+			free = rest[n+FrameOverhead:]
+		}
+		// The copy ends at or before the cursor, which never moves back.
+		q.batches[taken], free = free[:copy(free, payload)], free[len(payload):]
 	}
 }
+
+// maxPackedBatch is the size up to which a leased read moves each verified batch to the end of the
+// one before it, over the frame header between them. A run can then be sent as one slice. The move is
+// cheap, because the checksum has just brought the batch into the CPU's cache.
+const maxPackedBatch = 2 << 10
 
 // minRunToExtrapolate is the number of batches after which takeRun expects the rest of its query
 // to hold batches like the last, and allocates their list at once.

@@ -63,3 +63,22 @@ func TestLeaseBatches(t *testing.T) {
 		held, wantHeld, heldLease = got, all[first:end], buffers
 	}
 }
+
+func TestLeasedSmallBatchesAdjoin(t *testing.T) {
+	l, s := newBench(t, Options{SegmentBytes: 1 << 20}).open(), newStory()
+	var all [][]byte
+	for i := range 40 {
+		e := s.batch(100 + i*40)
+		s.commit(t, l, e)
+		all = append(all, e.Payload)
+	}
+	const first = 3
+	got, _, err := l.LeaseBatches(2*first, s.offset, 1<<20)
+	must(t, err)
+	if !slices.EqualFunc(got, all[first:], slices.Equal) {
+		t.Fatal("the batches differ from those written")
+	}
+	if want := slices.Concat(all[first+1:]...); cap(got[1]) < len(want) || !slices.Equal(got[1][:len(want)], want) {
+		t.Error("the batches do not adjoin")
+	}
+}

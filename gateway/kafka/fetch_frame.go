@@ -118,13 +118,28 @@ func (w *writer) brokers(brokers []Broker) {
 	}
 }
 
-// put appends slices to the frame without copying them.
+// put appends slices to the frame without copying them. It merges those that adjoin.
 func (w *writer) put(parts [][]byte) {
 	if len(parts) == 0 {
 		return
 	}
 	w.cut()
-	w.frame = append(w.frame, parts...)
+	run := parts[0]
+	for _, part := range parts[1:] {
+		if adjoins(run, part) {
+			run = run[:len(run)+len(part)]
+		} else {
+			w.frame, run = append(w.frame, run), part
+		}
+	}
+	w.frame = append(w.frame, run)
+}
+
+// adjoins reports whether b directly follows a within a's capacity, as the small batches of a read
+// from disk do.
+func adjoins(a, b []byte) bool {
+	rest := a[len(a):cap(a)]
+	return len(b) > 0 && len(b) <= len(rest) && &rest[0] == &b[0]
 }
 
 // cut moves the current piece into the frame. Later appends do not overwrite it.
@@ -168,12 +183,19 @@ func (a *fetchResponse) frame(c *call) protocol.Frame {
 	return w.frame
 }
 
-// pieces returns how many slices the frame has at most.
+// pieces returns about how many slices the frame has.
 func (a *fetchResponse) pieces() int {
 	n := 1
 	for i := range a.parts {
-		if batches := len(a.parts[i].Batches); batches > 0 {
-			n += 1 + batches
+		var previous []byte
+		for _, b := range a.parts[i].Batches {
+			if !adjoins(previous, b) {
+				n++
+			}
+			previous = b
+		}
+		if previous != nil {
+			n++
 		}
 	}
 	return n

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -27,5 +28,14 @@ func TestFetchedBatchesAreNotCopied(t *testing.T) {
 		if found != len(batches) {
 			t.Errorf("version %d: %d of %d batches are sent from where they are", version, found, len(batches))
 		}
+	}
+}
+
+func TestPutMergesOnlyPartsThatAdjoin(t *testing.T) {
+	b := []byte("abcdefghij")
+	var w writer
+	w.put([][]byte{b[0:2], b[2:3], b[3:4], b[5:6:7], b[6:8], b[8:10], nil, b[0:1]})
+	if got, want := fmt.Sprintf("%s", w.frame[1:]), "[abcd f ghij  a]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
