@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"troupe/gateway/protocol"
@@ -111,4 +112,14 @@ func TestSessionAllocations(t *testing.T) {
 			t.Errorf("%v: fetching 2000 records takes %v allocations, 10 records %v", codec, b, a)
 		}
 	}
+}
+
+// BenchmarkSessionFetchSmallBatches answers a fetch with 5,000 batches of one record.
+func BenchmarkSessionFetchSmallBatches(b *testing.B) {
+	batches := make([][]byte, 5000)
+	for i := range batches {
+		batches[i] = batchOf(b, strings.Repeat("x", 100), 1, testStart)
+	}
+	broker := &instantBroker{fakeBroker: newFakeBroker(b, topic("a", 1)), batches: batches}
+	benchmarkSession(b, broker, fetchOf("a", 0, 0), len(batches)*len(batches[0]))
 }

@@ -62,6 +62,9 @@ func hideMarkers(batches [][]byte) [][]byte {
 
 // isHidden reports whether a batch is a marker or has no records.
 func isHidden(b []byte) bool {
+	if batch.HasData(b) {
+		return false
+	}
 	h, err := batch.ParseHeader(b)
 	return err == nil && (h.Control() || h.Records == 0)
 }

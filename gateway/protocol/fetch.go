@@ -151,6 +151,7 @@ func (r *reader) form() Form {
 }
 
 func (m *FetchResponse) encode(w *writer) {
+	w.buf.Grow(m.copiedBytes())
 	w.fields(1)
 	putListOf(w, "partitions", m.Partitions)
 }
@@ -158,6 +159,22 @@ func (m *FetchResponse) encode(w *writer) {
 func (m *FetchResponse) decode(r *reader) {
 	*m = FetchResponse{}
 	r.field("partitions", func() { m.Partitions = listOf[FetchedPartition](r, maxResponseItems) })
+}
+
+// copiedBytes estimates how much of the response goes into a writer's buffer, which would otherwise
+// double many times for small batches.
+func (m *FetchResponse) copiedBytes() (n int) {
+	const partitionBytes, maxBinHeader = 192, 5
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		n += partitionBytes + len(p.Topic) + maxBinHeader*len(p.Batches)
+		for _, b := range p.Batches {
+			if len(b) < spliceFrom {
+				n += len(b)
+			}
+		}
+	}
+	return n
 }
 
 func (p *FetchedPartition) encode(w *writer) {

@@ -23,3 +23,10 @@ func Offsets(b []byte) (base, next id.Offset, ok bool) {
 	base = id.Offset(be.Uint64(b))
 	return base, base + id.Offset(lastDelta) + 1, true
 }
+
+// HasData reports whether b begins with the header of a batch that has records and is not a control
+// batch. It does not validate the header.
+func HasData(b []byte) bool {
+	be := binary.BigEndian
+	return len(b) >= HeaderSize && be.Uint16(b[atAttributes:])&attributeControl == 0 && be.Uint32(b[atRecords:]) != 0
+}

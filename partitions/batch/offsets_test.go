@@ -13,6 +13,9 @@ func TestOffsetsAgreesWithParseHeader(t *testing.T) {
 		if ok != (err == nil) || ok && (base != h.BaseOffset || next != h.NextOffset()) {
 			t.Fatalf("Offsets(%x) = %d, %d, %v; ParseHeader returns %+v, %v", b, base, next, ok, h, err)
 		}
+		if has := HasData(b); err == nil && has != (!h.Control() && h.Records > 0) {
+			t.Fatalf("HasData(%x) = %v; ParseHeader returns %+v", b, has, h)
+		}
 	}
 	valid := append(Hole(1000, 1007), 0, 0, 0)
 	for at := range valid {
@@ -20,6 +23,8 @@ func TestOffsetsAgreesWithParseHeader(t *testing.T) {
 		for value := range 256 {
 			changed := bytes.Clone(valid)
 			changed[at] = byte(value)
+			check(changed)
+			changed[atRecords+3] = 1
 			check(changed)
 		}
 	}
