@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"sync/atomic"
 	"time"
 
 	"troupe/partitions"
@@ -40,7 +41,10 @@ const journalTicks = 500 / partitions.TickMillis
 func (s *shared) useJournal() {
 	if disk, ok := s.seams.Disk.(JournalDisk); ok {
 		disk.UseJournal(func(job func()) { s.seams.Pool.Run(WorkWrite, job) }, func(err error) {
-			s.log.Warn("commit journal error; writes stay durable, but may be slower until it is resolved", "error", err)
+			// The journal holds a lock that partitions need, and the log's writer may block.
+			s.seams.Pool.Run(WorkBackground, func() {
+				s.log.Warn("commit journal error; writes stay durable, but may be slower until it is resolved", "error", err)
+			})
 		})
 		s.tickJournal()
 	}
@@ -58,6 +62,8 @@ type pendingCommit struct {
 	began    time.Duration
 	ends     func()
 	finish   func(error) // storage.finishCommit, allocated once
+	// open is set until the result is reported. After a panic, the journal may report a second one.
+	open atomic.Bool
 }
 
 // commitDone reports that the pendingCommit is durable. It is empty, so sending it allocates nothing.
@@ -72,6 +78,7 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 		c.finish = s.finishCommit
 	}
 	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock.Now().Elapsed)
+	c.open.Store(true)
 	defer s.recoverPanic("write", c.finish)
 	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {
 		return
@@ -85,6 +92,9 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 // finishCommit reports the result of the pendingCommit. It runs outside the actor, which leaves
 // s.commit and s.batch alone until the report arrives.
 func (s *storage) finishCommit(err error) {
+	if !s.commit.open.Swap(false) {
+		return
+	}
 	s.commit.ends()
 	if err != nil {
 		s.send(s.self, s.failure(s.commit.instance, "write", err))

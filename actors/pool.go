@@ -26,7 +26,7 @@ func NewPool(n int) *RealPool { return &RealPool{queue: NewJobQueue(n)} }
 
 // Run queues a job, and starts it unless its lane is full. The queue needs no limit of its own:
 // each partition has one job for its storage and one per read, and the broker limits the requests
-// that it admits.
+// that it admits and how much it reads ahead.
 func (p *RealPool) Run(kind Work, job func()) {
 	p.mu.Lock()
 	p.queue.Add(kind, job)

@@ -11,6 +11,8 @@ import (
 // needs files evicts the least recently written log that is not in use. If all are in use, it waits
 // for the first to become idle.
 //
+// A deferred append counts as a write when it reaches the segment.
+//
 // This cannot deadlock: a log enters before it writes, and never waits while it is in the list. A
 // nil *awakeLogs has no limit.
 type awakeLogs struct {

@@ -36,14 +36,9 @@ func (j *journal) spareBytes() int64 {
 	return j.maxDeferred()
 }
 
-// spaceForReplay measures the disk. If a replay may lack space, it first frees what was reserved for
-// deferred frames.
+// spaceForReplay is spare.spaceForReplay for the directory's disk.
 func (d *Directory) spaceForReplay() (partitions.Space, error) {
-	if s, err := d.measure(); err != nil || s.Free >= d.journal.maxDeferred()+startBytes {
-		return s, err
-	}
-	d.spare.releaseExtra()
-	return d.measure()
+	return d.spare.spaceForReplay(d.measure)
 }
 
 // chargeDeferred charges n more bytes for the deferred frames of a log, and reports whether they

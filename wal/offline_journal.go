@@ -143,7 +143,10 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 // replayJournal does what a broker does when it starts. It returns the replicas that it failed for.
 func (o *Offline) replayJournal() (failed []*redo, err error) {
 	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
-	v.measure = func() (partitions.Space, error) { return measureDisk(o.Data) }
+	reserve := &spare{path: filepath.Join(o.Data, spareName)}
+	v.measure = func() (partitions.Space, error) {
+		return reserve.spaceForReplay(func() (partitions.Space, error) { return measureDisk(o.Data) })
+	}
 	v.clear = func() error {
 		next := o.Identity
 		next.Journal = JournalState{}

@@ -86,6 +86,16 @@ func (s *spare) release(bytes, minSize int64) {
 // releaseExtra returns what the spare has above spareBytes to the file system.
 func (s *spare) releaseExtra() { s.release(maxDeferredTotal, spareBytes) }
 
+// spaceForReplay measures the disk. If a replay may lack space, it first frees what was reserved for
+// deferred frames.
+func (s *spare) spaceForReplay(measure func() (partitions.Space, error)) (partitions.Space, error) {
+	if space, err := measure(); err != nil || space.Free >= maxDeferredTotal+startBytes {
+		return space, err
+	}
+	s.releaseExtra()
+	return measure()
+}
+
 // extend preallocates space after the end of a segment if the disk is nearly full. It ignores
 // errors, which the next write will report. Half of the spare is reserved for bases, because they
 // are what frees the disk.
