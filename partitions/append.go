@@ -25,7 +25,6 @@ type leading struct {
 	producers map[id.Producer]*inFlight
 	spare     []*inFlight // for reuse, at most maxSpareInFlight; nothing else refers to them
 	streams   streamTable
-	undrained bool // Raft has proposals that drain has not processed yet
 
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
@@ -224,7 +223,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	r.counts.Batches++
 	r.counts.Records += int64(h.Records)
 	r.counts.Bytes += int64(len(p.Batch))
-	r.leading.undrained = true
+	r.undrained = true
 	return nil
 }
 

@@ -214,6 +214,7 @@ type checkpointing struct {
 // SaveCheckpoint requests a checkpoint of the applied state, for example before a clean stop. It
 // does nothing if no entry was applied since the last one.
 func (r *Replica) SaveCheckpoint() {
+	r.drainPending() // a stop must write the held proposals, too
 	r.checkpoint.wanted = true
 	r.considerCheckpoint()
 }

@@ -28,6 +28,7 @@ type group struct {
 	limits         partitions.Limits
 	quota          partitions.CatchUpQuota
 	plain          bool             // replicas start without a state machine
+	serial         bool             // replicas start with SerialWrites
 	full           map[id.Node]bool // brokers whose disks are full
 	want           partitions.Assignment
 	cut            func(from, to id.Replica) bool // messages that are lost
@@ -110,7 +111,7 @@ func (g *group) start(r id.Replica) {
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
-		Fold: stateMachine, Congested: func(id.Node) bool { return g.congested },
+		Fold: stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		ExtendCheckpoints: func() bool { return g.extended },
 	}, moment(g.now))
 	if err != nil {

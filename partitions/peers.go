@@ -65,6 +65,12 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.counts.Strays++
 		return
 	}
+	routine := r.routine(m)
+	if !routine {
+		if r.drainPending(); r.failure != nil {
+			return
+		}
+	}
 	if err := checkCommit(m, r.term, r.log.last); err != nil {
 		r.fail(err)
 		return
@@ -84,12 +90,30 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if r.compactor.holdsSnapshot(from, m) {
 		return
 	}
+	if routine {
+		r.deliver(m.raft)
+		r.undrained = true
+		return
+	}
 	r.peers.probing = triggersProbe(m)
 	// The only possible error is for a response from a peer that was removed.
 	if err := r.step(func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }); err != nil && err != raft.ErrStepPeerNotFound {
 		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
 	}
 	r.peers.probing = false
+}
+
+// routine reports whether m is an append or acknowledgement of the established leadership. It changes
+// no role or term, so Raft's output can wait for the Outbox, and all such messages of a turn share
+// one Ready.
+func (r *Replica) routine(m Message) bool {
+	if m.Term() != r.term || m.raft.GetReject() {
+		return false
+	}
+	if r.ready {
+		return m.raft.GetType() == pb.MsgAppResp
+	}
+	return m.raft.GetType() == pb.MsgApp && r.role == RoleFollower && r.leader == m.From
 }
 
 // Unreachable reports that a message for a peer was definitely not sent. A pending snapshot for

@@ -27,7 +27,7 @@ func (r *Replica) proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id
 func (r *Replica) proposeQueueEntry(at id.Timestamp, payload []byte) error {
 	index, err := r.proposeEntry(EntryQueue, at, payload)
 	if err == nil {
-		r.leading.lastQueued, r.leading.undrained = index, true
+		r.leading.lastQueued, r.undrained = index, true
 	}
 	return err
 }
@@ -54,7 +54,7 @@ func (r *Replica) appendMarker(m Marker, w waiter, now Moment) (*inFlight, error
 		index: index, base: l.next, next: l.next + 1, time: now.Time, bytes: len(b), producer: m.Producer,
 		waiting: []waiter{w},
 	})
-	l.next, l.bytes, l.undrained = l.next+1, l.bytes+len(b), true
+	l.next, l.bytes, r.undrained = l.next+1, l.bytes+len(b), true
 	return r.addInFlight(m.Producer), nil
 }
 

@@ -33,6 +33,9 @@ type Options struct {
 	// Buffers returns a Buffer of at least size bytes for a batch, or nil if it should be allocated.
 	// nil: all are.
 	Buffers func(size int) Buffer
+	// SerialWrites says that the owner starts no write while another is pending. A sole replica
+	// then collects its proposals until Persisted.
+	SerialWrites bool
 	// Scratch is ignored.
 	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
@@ -84,6 +87,9 @@ type Replica struct {
 	node   raftNode
 	role   Role
 	leader id.Replica
+
+	// undrained is set if Raft has input whose output drain has not processed yet.
+	undrained bool
 
 	writes  writes         // submitted, not yet durable
 	leading leading        // zero unless the replica is a ready leader
@@ -353,9 +359,8 @@ func (r *Replica) Close() {
 
 // Outbox returns the work that has accumulated since the last call. The caller owns the result.
 func (r *Replica) Outbox() Outbox {
-	if r.leading.undrained {
-		r.leading.undrained = false
-		r.drain()
+	if !r.holdsProposals() {
+		r.drainPending()
 	}
 	r.queues.collect()
 	r.leaseOutbox()

@@ -74,6 +74,6 @@ func (r *Replica) appendGap(p Produce, now Moment) error {
 		index: r.nextIndex(), base: gap.First, next: gap.Next, time: now.Time, producer: batch.NoProducer,
 		waiting: []waiter{{request: p.Request, acks: p.Acks}},
 	})
-	r.leading.next, r.leading.clock, r.leading.undrained = gap.Next, clock, true
+	r.leading.next, r.leading.clock, r.undrained = gap.Next, clock, true
 	return nil
 }

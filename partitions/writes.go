@@ -201,6 +201,7 @@ func (r *Replica) drain() {
 		recover()
 		r.fail(r.log.damage)
 	}()
+	r.undrained = false
 	for r.node.HasReady() {
 		ready := r.node.Ready()
 		if !raft.IsEmptyHardState(ready.HardState) {
@@ -229,6 +230,20 @@ func (r *Replica) drain() {
 			r.confirm(state)
 		}
 	}
+}
+
+// drainPending drains Raft if a proposal or a message has left that for later.
+func (r *Replica) drainPending() {
+	if r.undrained && r.failure == nil {
+		r.drain()
+	}
+}
+
+// holdsProposals reports whether proposals can wait for Persisted at no cost in latency: no peer
+// needs them, and their write could not start earlier. One Ready then stores them all, and applies
+// the entries of the previous write.
+func (r *Replica) holdsProposals() bool {
+	return r.options.SerialWrites && len(r.writes.pending) > 0 && r.votesAlone()
 }
 
 // setTerm records Raft's current term.
