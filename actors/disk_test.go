@@ -42,7 +42,7 @@ type memory struct {
 
 	appends, syncs, checkpoints, open int
 	rests                             int
-	groups                            []int // entries in each Append
+	groups                            []int // batches in each Append
 	onAppend, onSync, onSave          func() error
 	onRead, onDrop, onRest, onScrub   func() error
 	scrubs                            []id.Index // the indexes passed to Scrub
@@ -222,7 +222,11 @@ func (l *memoryLog) Append(writes []partitions.Write) error {
 	l.appends++
 	l.groups = append(l.groups, 0)
 	for _, w := range writes {
-		l.groups[len(l.groups)-1] += len(w.Entries)
+		for _, e := range w.Entries {
+			if e.Type == partitions.EntryBatch {
+				l.groups[len(l.groups)-1]++
+			}
+		}
 		if w.Snapshot != nil { // durable at once, as a Log's is
 			l.entries, l.synced, l.base, l.checkpoint = nil, 0, w.Snapshot, w.Snapshot
 			l.durable = w.HardState

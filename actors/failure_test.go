@@ -41,7 +41,7 @@ func TestWritesThatQueueShareOneSync(t *testing.T) {
 		}
 	}
 	if d := cmp.Diff([]int{1, 9}, m.groups[:2]); d != "" || m.syncs > 3 { // a third may write the commit index
-		t.Fatalf("%d syncs; entries in each append (-want +got):\n%s", m.syncs, d)
+		t.Fatalf("%d syncs; batches in each append (-want +got):\n%s", m.syncs, d)
 	}
 }
 
