@@ -42,9 +42,17 @@ type view struct {
 	headerBytes    []byte // the encoded headers, already validated
 }
 
-// readRecord parses the first record in body and returns the rest. It is the only record parser. It
-// checks every length, including those of headers, and does not allocate.
+// readRecord parses the first record in body and returns the rest. It checks every length,
+// including those of headers, and does not allocate.
 func readRecord(body []byte, v *view) (rest []byte, ok bool) {
+	if end := readPlainRecord(body, v); end > 0 {
+		return body[end:], true
+	}
+	return readAnyRecord(body, v)
+}
+
+// readAnyRecord is readRecord for records of every form.
+func readAnyRecord(body []byte, v *view) (rest []byte, ok bool) {
 	length, at := varintAt(body, 0)
 	if length < smallestRecord-1 || length > int64(len(body)-at) {
 		return nil, false
