@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/gateway/client"
 	"troupe/wal"
 )
 
@@ -24,6 +25,7 @@ func TestLostJournal(t *testing.T) {
 		must(t, "old\n", "produce", "hurt", "--broker", p.Gateway)
 		want += fmt.Sprintf("%d old\n", n)
 	}
+	awaitDeferredWrites(t, p.Gateway, data)
 	p.Kill()
 	if err := os.Remove(filepath.Join(data, wal.JournalFiles()[1])); err != nil {
 		t.Fatal(err)
@@ -62,7 +64,31 @@ func TestLostJournal(t *testing.T) {
 	}
 }
 
-func hasJournal(t *testing.T, data string) bool {
+// awaitDeferredWrites waits until the segments have everything that the journal has. Until then,
+// kill -9 and the loss of the journal would lose records.
+func awaitDeferredWrites(t *testing.T, gateway, data string) {
+	t.Helper()
+	await(t, gateway, "the deferred writes", func(*client.Client) (bool, error) {
+		var files [2][]byte
+		for i, name := range wal.JournalFiles() {
+			files[i], _ = os.ReadFile(filepath.Join(data, name)) // the caller fails on a missing file
+		}
+		for replica, records := range wal.ParseJournal(journalState(t, data), files).Records {
+			last := records[len(records)-1]
+			paths, _ := filepath.Glob(filepath.Join(data, "replicas", fmt.Sprintf("*-r%d", replica), fmt.Sprintf("%020d", last.Segment)))
+			for _, path := range paths {
+				if info, err := os.Stat(path); err != nil || info.Size() < last.At+int64(len(last.Bytes)) {
+					return false, err
+				}
+			}
+		}
+		return true, nil
+	})
+}
+
+func hasJournal(t *testing.T, data string) bool { return journalState(t, data).ID != 0 }
+
+func journalState(t *testing.T, data string) wal.JournalState {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(data, "identity"))
 	if err != nil {
@@ -72,5 +98,5 @@ func hasJournal(t *testing.T, data string) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return identity.Journal.ID != 0
+	return identity.Journal
 }

@@ -38,6 +38,9 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	}
 	must(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", testTimeout.String(), "--broker", at)
 	for _, m := range members {
+		awaitDeferredWrites(t, m.Gateway, filepath.Join(m.directory, "data"))
+	}
+	for _, m := range members {
 		m.Kill()
 		if err := os.Remove(filepath.Join(m.directory, "data", wal.JournalFiles()[1])); err != nil {
 			t.Fatal(err)
