@@ -107,8 +107,8 @@ func (r *Replica) stepReconfiguration() {
 		s.transferDelay--
 	}
 	r.campaignIfNew()
-	// Raft records a change as pending even if it then drops it because too much is uncommitted. It
-	// replaces the next attempt with an empty entry, without an error, so that one must be retried.
+	// Raft replaces a change that it cannot accept yet with an empty entry, without an error, so
+	// that change must be retried.
 	if s.proposed <= r.applied.index {
 		s.proposed = 0
 	}

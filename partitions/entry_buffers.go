@@ -131,7 +131,8 @@ func (l *bufferLease) Release() {
 }
 
 // leaseOutbox gives the outbox's appends and fetch responses their references, and then releases
-// the buffers that the tail has evicted. Raft must be drained, so that it holds no unsent append.
+// the buffers that the tail has evicted. Raft must hold no unsent append: it is drained, or has no
+// peer.
 func (r *Replica) leaseOutbox() {
 	if len(r.buffers.held) == 0 {
 		return
