@@ -49,12 +49,12 @@ type readPosition struct {
 
 // nextRead is a predicted read.
 type nextRead struct {
-	shared   *shared
-	position readPosition
-	log      partitions.Log
-	asked    int  // MaxBytes of the read before it
-	expires  int  // in readAhead.ticks
-	begun    bool // changes under readAhead.mu, and only while it is in readAhead.next
+	shared    *shared
+	position  readPosition
+	log       partitions.Log
+	requested int  // MaxBytes of the read before it
+	expires   int  // in readAhead.ticks
+	begun     bool // changes under readAhead.mu, and only while it is in readAhead.next
 
 	once sync.Once
 	read partitions.Read // once writes its Answer, which has no batches after a failure
@@ -132,7 +132,7 @@ func (s *shared) predictRead(r *partitions.Read, at readPosition, log partitions
 		return
 	}
 	at.offset = end
-	n := &nextRead{shared: s, position: at, log: log, asked: r.MaxBytes, read: *r}
+	n := &nextRead{shared: s, position: at, log: log, requested: r.MaxBytes, read: *r}
 	n.read.From, n.read.MaxBytes, n.read.Answer = end, min(size, maxReadAhead), partitions.FetchAnswer{}
 	s.ahead.add(n)
 	if predicted != nil {
@@ -143,14 +143,14 @@ func (s *shared) predictRead(r *partitions.Read, at readPosition, log partitions
 // sizeAfter returns how much to read ahead after the fetch that n predicted, which asked for the
 // given size. A response may take several reads, and a range that is too large for the first would be
 // wasted. A tiny read only tops up a response. n may be nil.
-func (n *nextRead) sizeAfter(asked int) int {
+func (n *nextRead) sizeAfter(requested int) int {
 	switch {
-	case n == nil || n.asked < minReadAhead:
-		return asked
-	case asked < minReadAhead:
-		return n.asked
+	case n == nil || n.requested < minReadAhead:
+		return requested
+	case requested < minReadAhead:
+		return n.requested
 	}
-	return min(asked, n.asked)
+	return min(requested, n.requested)
 }
 
 // continuedLease starts the next read when a response has been sent. That read then competes with

@@ -170,6 +170,6 @@ func (r *Replica) keptBatches(f Fetch, until id.Offset) (batches [][]byte, ok bo
 	return batches, ok
 }
 
-// Lease holds the memory of the message's entries, or is nil. Whoever sends a message from an
+// Lease holds the memory of the message's entries, or is nil. The sender of a message from an
 // Outbox may release it when nothing reads the message any more.
 func (m Message) Lease() Lease { return m.lease }
