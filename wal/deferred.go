@@ -208,9 +208,10 @@ func (d *deferredFrames) after(staged *tidwall.Batch) tidwallBatch {
 
 // appendTo appends the frames as a segment stores them.
 func (f tidwallBatch) appendTo(b []byte) []byte {
+	rest := f.datas
 	for _, e := range f.entries {
-		b = append(binary.AppendUvarint(b, uint64(e.size)), f.datas[:e.size]...)
-		f.datas = f.datas[e.size:]
+		b = append(binary.AppendUvarint(b, uint64(e.size)), rest[:e.size]...)
+		rest = rest[e.size:]
 	}
 	return b
 }
