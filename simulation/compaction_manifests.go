@@ -121,7 +121,14 @@ func (l *recordedLog) firstCompacted(start id.Offset) (newest id.Timestamp, foun
 // opened checks that a replica has kept its manifest across a restart.
 func (c *compactionChecker) opened(l *recordedLog) {
 	h, m := c.histories[l.partition], l.manifest()
-	if h == nil || l.Recovered().Damage != nil {
+	if h == nil {
+		return
+	}
+	if l.Recovered().Damage != nil {
+		// It may serve reads by a manifest that was installed at the moment of a crash.
+		if !h.Unknown && h.committed(m) {
+			c.markRemoved(h, m)
+		}
 		return
 	}
 	if end := h.installed[l.replica]; m.Through < end && c.world.damageMap.byReplica[l.replica] == nil {
@@ -229,8 +236,7 @@ func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *co
 		w.violate(oracle.NewViolation(invariant, "the manifest of replica %d of %v (offsets %d to %d, purged below %d): %v",
 			l.replica, l.partition, m.Start, m.Through, m.Purged, err))
 	}
-	if !slices.ContainsFunc(h.points, func(p committedPoint) bool { return p.Through == m.Through }) ||
-		m.Purged > h.point().Purged || m.Start > h.start {
+	if !h.committed(m) {
 		fail("compacted-uncommitted", fmt.Errorf("it does not match the committed state: the log start offset "+
 			"is %d, and the newest compaction point is %+v",
 			h.start, h.point().CompactionPoint))
@@ -258,6 +264,12 @@ func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *co
 		fail("compacted-content", err)
 	}
 	l.compacted, h.verified[key] = check.headers, check.headers
+}
+
+// committed reports whether a manifest is the result of a committed compaction point.
+func (h *keyedHistory) committed(m *compaction.Manifest) bool {
+	return slices.ContainsFunc(h.points, func(p committedPoint) bool { return p.Through == m.Through }) &&
+		m.Purged <= h.point().Purged && m.Start <= h.start
 }
 
 func (c *compactionChecker) markRemoved(h *keyedHistory, m *compaction.Manifest) {
