@@ -168,6 +168,11 @@ func prepareIdleRepaired(ctx context.Context, l *idleLog) error {
 	if err != nil {
 		return err
 	}
+	// The broker promises that a write reaches its log within a second. Until then only the journal has it.
+	const deferredWriteTime = 3 * time.Second
+	if err := sleep(ctx, deferredWriteTime); err != nil {
+		return err
+	}
 	if err := errors.Join(l.cluster.stop(ctx, 0, syscall.SIGKILL), os.Remove(journal)); err != nil {
 		return err
 	}
