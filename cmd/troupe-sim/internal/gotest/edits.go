@@ -1,0 +1,108 @@
+package gotest
+
+// releases lists the Go releases whose runtime the edits are known to fit. To add one, compare the
+// edited functions with those of a listed release, and run `make sim-examples` with it.
+var releases = []string{"go1.26"}
+
+// An edit replaces text that occurs exactly once in a file of package runtime. In replacement, @
+// stands for that text.
+//
+// Edits add no lines, so stack traces still match the installed source. They also leave the export
+// data of package runtime as it is, so only its direct importers are compiled again.
+type edit struct{ file, find, replacement string }
+
+var edits = []edit{
+	// Hash keys, and everything else that is drawn at startup, are the same in every process.
+	{"rand.go", "globalRand.state.Init(*seed)", "simState.version = simVersion; clear(seed[:]); @"},
+	// The seed decides math/rand, map order, the choice among ready cases of a select, and the order
+	// of timers that expire together.
+	{"rand.go", "func rand() uint64 {", "@ if simSeeded() { return simDraw(simRandStream()) };"},
+	{"rand.go", "func maps_rand() uint64 {",
+		"@ if simSeeded() { return simMix(simState.seed ^ uint64(getg().bubble.now)) };"},
+	{"select.go", "cheaprandn(uint32(norder + 1))", "simPick(simSelect, uint32(norder+1))"},
+	{"time.go", "t.rand = cheaprand()", "t.rand = simPick(simTimers, 1<<31)"},
+	// A goroutine runs until it blocks, and goroutines outside the bubble do not reorder the run queue.
+	{"proc.go", "func retake(now int64) uint32 {", "@ if simState.on { return 0 };"},
+	{"proc.go", "pp.schedtick%61 == 0", "!simState.on && @"},
+	{"proc.go", "func runqput(pp *p, gp *g, next bool) {", "@ if simState.on && gp.bubble == nil { next = false };"},
+	// A mutex measures starvation in virtual time, and virtual time passes while it is awaited.
+	{"sema.go", "func internal_sync_nanotime() int64 {", "@ if simSeeded() { return getg().bubble.now };"},
+	{"synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\twasRunning",
+		"simState.on && gp.waitreason.isMutexWait() || @"},
+	{"synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\tisRunning",
+		"simState.on && gp.waitreason.isMutexWait() || @"},
+	{additionsFile, "package runtime", `@; import _ "unsafe"`},
+}
+
+// additionsFile is the last file of package runtime in the compiler's order.
+const additionsFile = "write_err.go"
+
+// additions is appended to additionsFile. That position and the linkname directives keep the
+// indexes of the runtime's symbols, which are part of its export data. simVersion and simState must
+// match simulation/internal/overlay/seed.go.
+const additions = `
+const simVersion = 1
+
+// The random streams.
+const (
+	simApplication = iota
+	simSimulator
+	simSelect
+	simTimers
+)
+
+//go:linkname simState
+var simState struct {
+	version uint64
+	on      bool
+	seed    uint64
+	now     int64
+	draws   [4]uint64
+}
+
+//go:linkname simSeeded
+//go:nosplit
+func simSeeded() bool { return simState.on && getg().bubble != nil }
+
+// The simulator runs on the goroutine that synctest.Test starts. It has its own stream, so that
+// tracing does not change the application's random numbers.
+//
+//go:linkname simRandStream
+//go:nosplit
+func simRandStream() int {
+	if gp := getg(); gp.bubble.main != nil && gp.parentGoid == gp.bubble.main.goid {
+		return simSimulator
+	}
+	return simApplication
+}
+
+//go:linkname simMix
+//go:nosplit
+func simMix(x uint64) uint64 {
+	for range 3 {
+		x = (x ^ x>>31 + 1) * 0x9e3779b97f4a7c15
+	}
+	return x ^ x>>32
+}
+
+// The streams restart at every virtual instant, so that one-time initialization does not shift them.
+//
+//go:linkname simDraw
+//go:nosplit
+func simDraw(stream int) uint64 {
+	if now := getg().bubble.now; now != simState.now {
+		simState.now, simState.draws = now, [4]uint64{}
+	}
+	simState.draws[stream&3]++
+	return simMix(simMix(simState.seed^uint64(simState.now)) + simState.draws[stream&3]<<2 + uint64(stream))
+}
+
+//go:linkname simPick
+//go:nosplit
+func simPick(stream int, n uint32) uint32 {
+	if !simSeeded() {
+		return cheaprandn(n)
+	}
+	return uint32(simDraw(stream) % uint64(n))
+}
+`
