@@ -23,11 +23,11 @@ func (n *Network) Trouble(repeat func(mean time.Duration, f func()), leaders lea
 	repeat(2*n.weather.ClogEvery, func() { n.clogLeader(leaders) })
 	repeat(n.weather.LoseEvery, func() {
 		i, j := n.pair()
-		if !n.plan.strike(FaultLostLink, letter(i)+" and "+letter(j)) {
+		if !n.plan.strike(FaultLostLink, brokerName(i)+" and "+brokerName(j)) {
 			return
 		}
 		n.trace.event("network", "link lost", "between %s and %s, %d frames in flight",
-			letter(i), letter(j), n.inFlight(i, j))
+			brokerName(i), brokerName(j), n.inFlight(i, j))
 		n.end(i, j)
 	})
 }
@@ -76,10 +76,10 @@ func (n *Network) clogLeader(leaders leadership) {
 	if both {
 		longer *= 3
 	}
-	if !n.plan.strike(FaultClogLeader, letter(slow)) {
+	if !n.plan.strike(FaultClogLeader, brokerName(slow)) {
 		return
 	}
-	n.trace.event("network", "stall", "the peer connections of leader %s", letter(slow))
+	n.trace.event("network", "stall", "the peer connections of leader %s", brokerName(slow))
 	release := hold(n.choose(func(l *link) bool { return l.from.number == slow || both && l.to.number == slow }))
 	own := n.scope
 	leaders.awaitSuccessor(slow, func() { n.scheduler.At(own, longer, release) })
@@ -139,15 +139,15 @@ func (n *Network) drawShape(leaders leadership) shape {
 			side[i] = true
 		}
 	case 1:
-		s = shape{kind: FaultCutAlone, what: letter(order[0]) + " isolated"}
+		s = shape{kind: FaultCutAlone, what: brokerName(order[0]) + " isolated"}
 		side[order[0]] = true
 	case 2:
 		l := leaders.leading()
-		s = shape{kind: FaultCutLeader, what: letter(l) + " (a leader) isolated"}
+		s = shape{kind: FaultCutLeader, what: brokerName(l) + " (a leader) isolated"}
 		side[l] = true
 	default:
 		bridge = order[0]
-		s = shape{kind: FaultCutBridge, what: letter(bridge) + " reaches both sides"}
+		s = shape{kind: FaultCutBridge, what: brokerName(bridge) + " reaches both sides"}
 		for _, i := range order[1 : 1+max(1, (size-1)/2)] {
 			side[i] = true
 		}
@@ -172,7 +172,7 @@ func (n *Network) cut(s shape) {
 	if !n.plan.strike(s.kind, fmt.Sprintf("%s, for %v", s.what, lasts.Round(time.Millisecond))) {
 		return
 	}
-	n.trace.event("network", "partition", "%s: %s, for %v", s.what, fmt.Sprint(s.pairs), lasts.Round(time.Millisecond))
+	n.trace.event("network", "partition", "%s, for %v: %v", s.what, lasts.Round(time.Millisecond), blockedPairs(s.pairs))
 	n.block(s.pairs)
 	n.scheduler.At(n.scope, lasts, func() {
 		n.trace.event("network", "healed", "%s", s.what)
@@ -181,6 +181,7 @@ func (n *Network) cut(s shape) {
 			l.blocked = max(0, l.blocked-1)
 			n.dial(p[0], p[1])
 		}
+		n.recordIsolation()
 	})
 }
 
@@ -195,4 +196,5 @@ func (n *Network) block(pairs [][2]int) {
 			}
 		})
 	}
+	n.recordIsolation()
 }

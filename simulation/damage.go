@@ -81,13 +81,13 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 		h.compacted = true
 		w.marks.count(MarkCompactedDamaged)
 	}
-	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
+	w.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
 	if forgotten {
 		w.replicas.forgetVote(v.owner)
 	}
 	if lost {
 		w.replicas.forget(v.partition)
-		w.trace.event("damage", "undetectable", "%v from offset %d: no evidence remains that the damaged data was "+
+		w.trace.storageEvent(b.name, "damage", "undetectable", "%v from offset %d: no evidence remains that the damaged data was "+
 			"ever fsynced",
 			v.partition, from)
 	}

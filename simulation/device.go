@@ -41,10 +41,10 @@ func (d *Device) step(what, name string, size int) error {
 		return errPower
 	case d.random.IntN(10_000) < d.crash() && d.plan.strike(FaultCrashInDisk, d.where(what, name)):
 		d.dead = true
-		d.trace.event("disk", "crash", "the broker crashes during %s of %s", what, name)
+		d.trace.storageEvent(d.broker, "disk", "crash", "the broker crashes during %s of %s", what, name)
 		return errPower
 	case d.random.IntN(10_000) < d.fail() && d.plan.strike(failing(what), d.where(what, name)):
-		d.trace.event("disk", "I/O error", "during %s of %s", what, name)
+		d.trace.storageEvent(d.broker, "disk", "I/O error", "during %s of %s", what, name)
 		return fmt.Errorf("%s %s: %w", what, name, errInputOutput)
 	}
 	return nil
@@ -68,7 +68,7 @@ func (d *Device) write(name string, at int64, b []byte) error {
 	err := d.step("write", name, len(b))
 	if err == nil && d.freeBytes() == 0 && at+int64(len(b)) > d.volume.Size(name) {
 		d.plan.count(FaultNoRoom)
-		d.trace.event("disk", "is full", "during a write to %s", name)
+		d.trace.storageEvent(d.broker, "disk", "is full", "during a write to %s", name)
 		err = fmt.Errorf("write %s: %w", name, partitions.ErrDiskFull)
 	} else if err == nil {
 		d.trace.mixBytes(b)

@@ -119,13 +119,13 @@ func (g *Gossip) injectFault() {
 	wrong := func() { f.update(about.member(false)) }
 	right := func() { f.update(about.member(!about.instance.over)) }
 	lasts := time.Duration(g.random.Int64N(int64(4 * time.Second)))
-	switch where := fmt.Sprintf("%s's view of %s, for %v", letter(i), letter(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
+	switch where := fmt.Sprintf("%s's view of %s, for %v", brokerName(i), brokerName(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
 	case 0:
 		if !w.plan.strike(FaultFalseDeath, where) {
 			return
 		}
 		w.trace.event("gossip", "presumed dead", "%s considers %s dead for %v",
-			letter(i), letter(j), lasts)
+			brokerName(i), brokerName(j), lasts)
 		wrong()
 		w.scheduler.At(g.scope, lasts, right)
 	case 1:
@@ -133,7 +133,7 @@ func (g *Gossip) injectFault() {
 		if !w.plan.strike(FaultFlap, where) {
 			return
 		}
-		w.trace.event("gossip", "flap", "%s sees %s repeatedly go down and come back", letter(i), letter(j))
+		w.trace.event("gossip", "flap", "%s sees %s repeatedly go down and come back", brokerName(i), brokerName(j))
 		for n := range times {
 			w.scheduler.At(g.scope, time.Duration(2*n)*lasts/10, wrong)
 			w.scheduler.At(g.scope, time.Duration(2*n+1)*lasts/10, right)
@@ -142,7 +142,7 @@ func (g *Gossip) injectFault() {
 		if !w.plan.strike(FaultStaleView, where) {
 			return
 		}
-		w.trace.event("gossip", "stale view", "on %s, for %v", letter(i), lasts)
+		w.trace.event("gossip", "stale view", "on %s, for %v", brokerName(i), lasts)
 		f.frozen = true
 		w.scheduler.At(g.scope, lasts, func() { f.frozen = false; f.publish() })
 	}

@@ -146,6 +146,7 @@ func (m *Member) rejoin() {
 	member := m.member
 	m.commit(func() {
 		if m.member == member {
+			m.recordRevoked(nil)
 			m.shares = nil
 			m.joinClassic()
 		}

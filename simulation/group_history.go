@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // ownerKey identifies a partition in one epoch of a group. It has at most one owner.
@@ -34,7 +35,8 @@ func (w *World) checkAssignment(m *Member, before, epoch int32, all []id.Partiti
 
 // tenure records that a member has been assigned a partition.
 func (w *World) tenure(m *Member, p id.Partition) *oracle.Tenure {
-	w.trace.event(m.client.name, "assigned", "%v in group %s, epoch %d", p, m.group, m.epoch)
+	w.trace.mixEvent(m.client.name, "assigned")
+	w.recordPartition(p, timeline.Event{Kind: timeline.KindAssign, Source: m.client.name, What: "assigned", Group: m.group})
 	t := &oracle.Tenure{Group: m.group, Member: m.member, Partition: p, From: w.scheduler.Now(), Until: w.scheduler.Now()}
 	w.history.Tenures = append(w.history.Tenures, t)
 	return t

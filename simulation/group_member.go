@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // Member is a simulated member of either kind of consumer group. It reads its assigned partitions
@@ -154,6 +155,7 @@ func (m *Member) disturb() {
 				m.comeBack(away / 4)
 			case draw < 75:
 				m.world.trace.event(m.client.name, "disappeared", "without leaving group %s", m.group)
+				m.recordRevoked(nil)
 				m.member = ""
 				m.comeBack(away)
 			default:
@@ -175,6 +177,7 @@ func (m *Member) pause(lasts time.Duration) {
 	w.scheduler.Pause(m.client.instance)
 	w.scheduler.Pause(m.reader.client.instance)
 	w.scheduler.At(w.cluster.scope, lasts, func() {
+		w.trace.record(timeline.Event{Kind: timeline.KindResume, Source: m.client.name, What: "resumed"})
 		w.scheduler.Resume(m.client.instance)
 		w.scheduler.Resume(m.reader.client.instance)
 	})
@@ -183,6 +186,7 @@ func (m *Member) pause(lasts time.Duration) {
 // leave leaves the group without waiting for the response.
 func (m *Member) leave() {
 	m.world.trace.event(m.client.name, "leaves", "group %s", m.group)
+	m.recordRevoked(nil)
 	request := &protocol.LeaveGroupRequest{Group: m.group, Members: []protocol.LeavingMember{{Member: m.member}}}
 	m.member = ""
 	m.client.Call(request, memberTimeout, func(protocol.Message, error) {})
@@ -250,6 +254,7 @@ func (m *Member) failed(err error) {
 // restart rejoins as a new member after the member was removed from the group.
 func (m *Member) restart(err error) {
 	m.world.trace.event(m.client.name, "removed", "from group %s: %v", m.group, err)
+	m.recordRevoked(nil)
 	m.world.marks.count(MarkMemberOut)
 	m.member = ""
 	m.later(m.world.options.Pace, m.join)
@@ -288,7 +293,9 @@ func (m *Member) follow(held []*share, assigned []id.Partition) {
 	member := m.member
 	m.commit(func() {
 		if m.member == member {
-			m.shares = slices.DeleteFunc(m.shares, func(s *share) bool { return !named[s.partition()] })
+			revoked := func(s *share) bool { return !named[s.partition()] }
+			m.recordRevoked(revoked)
+			m.shares = slices.DeleteFunc(m.shares, revoked)
 			begin()
 		}
 	})
@@ -369,6 +376,9 @@ func (m *Member) commit(then func()) {
 				if o.Err == nil {
 					noted[i].Completed = m.world.scheduler.Now()
 					due[i].committed = max(due[i].committed, noted[i].Offset)
+					m.world.recordPartition(noted[i].Partition, timeline.Event{
+						Kind: timeline.KindCommit, Source: m.client.name, Group: m.group, Offset: int64(noted[i].Offset),
+					})
 				}
 			}
 		}

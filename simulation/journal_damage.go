@@ -79,7 +79,7 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 		w.damageMap.markDamaged(v.partition, v.owner)
 	}
 	w.marks.count(MarkJournalDamaged)
-	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
+	w.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
 	return true
 }
 
@@ -130,10 +130,10 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 		for _, g := range journal.Groups[:len(journal.Groups)-1] {
 			b.volume.files[g.File].damage(what, int(g.At), 0)
 		}
-		w.trace.event("damage", what.String(), "all groups of the journal but the last")
+		w.trace.storageEvent(b.name, "damage", what.String(), "all groups of the journal but the last")
 	case 1:
 		b.volume.files[group.File].damage(what, at, 0)
-		w.trace.event("damage", what.String(), "%s: from byte %d", group.File, at)
+		w.trace.storageEvent(b.name, "damage", what.String(), "%s: from byte %d", group.File, at)
 	default:
 		b.removeJournalFile(group.File)
 	}
@@ -144,7 +144,7 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 func (b *Broker) removeJournalFile(name string) {
 	delete(b.mirror.top.names, name)
 	delete(b.mirror.top.durable, name)
-	b.world.trace.event("damage", "removed", "%s", name)
+	b.world.trace.storageEvent(b.name, "damage", "removed", "%s", name)
 }
 
 // lostJournal records the replicas that the loss of a journal has damaged.

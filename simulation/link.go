@@ -32,7 +32,7 @@ type connection struct {
 const maxQueued = 16 << 20
 
 // String names the link by its ends.
-func (l *link) String() string { return letter(l.from.number) + " to " + letter(l.to.number) }
+func (l *link) String() string { return brokerName(l.from.number) + " to " + brokerName(l.to.number) }
 
 // connected reports whether the link has a live connection.
 func (l *link) connected() bool { return l.connection != nil && !l.connection.instance.over }

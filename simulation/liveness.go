@@ -53,6 +53,7 @@ func (c *Cluster) dark() {
 				c.network.end(i, j)
 			}
 		}
+		c.network.recordIsolation()
 	}
 }
 

@@ -29,7 +29,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	var b strings.Builder
 	var reason any = r.Message
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key != "stack" || r.Message == "panic" && l.trace.out != nil {
+		if a.Key != "stack" || r.Message == "panic" && l.trace.on() {
 			if a.Key == "reason" {
 				reason = a.Value.Any()
 			}

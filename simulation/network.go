@@ -58,6 +58,8 @@ type station struct {
 	node     id.Node
 	instance *Life
 	peer     receiver // nil while it is down
+	// isolation describes the broker's blocked links as they were last recorded. It may be empty.
+	isolation string
 }
 
 // responsive reports whether the broker is running and not paused.
@@ -185,4 +187,5 @@ func (n *Network) heal() {
 			}
 		}
 	}
+	n.recordIsolation()
 }

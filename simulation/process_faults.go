@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/simulation/timeline"
 )
 
 // simulatedBytes is the size of a volume. Usage is not counted: a volume is full only while a fault
@@ -189,6 +190,7 @@ func (b *Broker) Heal() {
 	b.setClock(0)
 	b.drift = Drift{pace: 100}
 	if b.instance.paused {
+		b.world.trace.record(timeline.Event{Kind: timeline.KindResume, Source: b.name, What: "resumed"})
 		b.world.scheduler.Resume(b.instance)
 	}
 	if b.staysDown && b.instance.over && !b.absent {

@@ -124,7 +124,7 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 // full returns the operating system's error for a write to a full disk.
 func (d *realDevice) full(s wal.Step) error {
 	d.plan.count(FaultNoRoom)
-	d.trace.event("disk", "is full", "during a write to %s", s.Path)
+	d.trace.storageEvent(d.broker, "disk", "is full", "during a write to %s", s.Path)
 	return &fs.PathError{Op: "write", Path: s.Path, Err: syscall.ENOSPC}
 }
 

@@ -95,7 +95,7 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	d.world.opened(p, r, log.Recovered(), failed)
 	if torn := log.Recovered().Torn; torn > 0 {
 		d.world.marks.count(MarkTearCut)
-		d.world.trace.event("disk", "torn write", "replica %d of %v: truncated %d bytes after entry %d",
+		d.world.trace.storageEvent(d.device.broker, "disk", "torn write", "replica %d of %v: truncated %d bytes after entry %d",
 			r, p, torn, log.Recovered().Last)
 	}
 	for _, mark := range unfinished {

@@ -360,6 +360,7 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 			i, g.partition, r, e.header.BaseOffset, g.next))
 	}
 	g.next = e.header.NextOffset()
+	l.world.recordAppend(g, r, &e.header)
 	if e.header.Producer == batch.NoProducer {
 		return
 	}
@@ -396,7 +397,7 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 		}
 	}
 	g.leaders[term], g.leader, g.inheriting = r, r, false
-	l.world.trace.event("leader", "elected", "replica %d of %v in term %d, with entries up to %d", r, p, term, log.first+id.Index(len(log.terms))-1)
+	l.world.recordElection(p, r, term)
 	for later := range g.leaders { // any order: only existence matters
 		if later > term {
 			return // elected by late votes, so it may lack what later terms have committed

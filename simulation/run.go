@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // Config configures a run.
@@ -20,6 +21,8 @@ type Config struct {
 	Length time.Duration
 	// Trace, if set, receives a line for each notable event.
 	Trace io.Writer
+	// Recorder, if set, receives the events instead of Trace. It does not affect the run.
+	Recorder *timeline.Recorder
 	// Nodes is the number of brokers. If it is 0, the seed chooses.
 	Nodes int
 	// Choice selects the enabled faults and operations.
@@ -128,6 +131,11 @@ func newWorld(c Config) *World {
 		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
 		requested: map[string]requestedCompaction{}, keyed: map[oracle.Value]batch.Record{},
 	}
+	if c.Recorder != nil {
+		w.trace.recorder = c.Recorder
+	}
+	w.names = newNames(w)
+	w.trace.names = w.names
 	w.options.Nodes = drawNodes(streams.Named("nodes"))
 	if c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
@@ -336,6 +344,7 @@ func (w *World) settled() bool {
 }
 
 func (w *World) report(c Config) *Report {
+	_ = w.trace.recorder.Flush() // the recorder keeps the error for its owner
 	r := &Report{
 		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
 		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,

@@ -352,7 +352,7 @@ func (t *Twin) repair(segments []wal.SegmentBytes, v wal.Verdict, poisoned bool)
 	}
 	if v.Torn > 0 {
 		t.disk.world.marks.count(MarkTearCut)
-		t.disk.world.trace.event("disk", "torn write", "%s: truncated %d bytes after entry %d", t.directory, v.Torn, v.Last)
+		t.disk.world.trace.storageEvent(t.disk.device.broker, "disk", "torn write", "%s: truncated %d bytes after entry %d", t.directory, v.Torn, v.Last)
 	}
 	return t.rewrite(v)
 }

@@ -34,11 +34,14 @@ func (c *Cluster) replace(b *Broker, lost map[id.Partition]id.Replica) {
 	c.renew(b, "after losing its disk")
 }
 
+// nodesPerRenewal is the distance between the node IDs that one machine can have.
+const nodesPerRenewal = 100
+
 // renew powers a broker off, and gives its machine a new node ID and an empty disk.
 func (c *Cluster) renew(b *Broker, why string) {
 	b.losePower(why)
 	c.renewed++
-	b.identity = firstNode + id.Node(100*c.renewed+b.number)
+	b.identity = firstNode + id.Node(nodesPerRenewal*c.renewed+b.number)
 	b.newDisk()
 	b.logs, b.maxLevel = nil, catalog.NewestLevel // a new machine gets the current version
 }

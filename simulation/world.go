@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // World holds the complete state of one run.
@@ -19,6 +21,7 @@ type World struct {
 	realFiles    bool // otherwise the twin stores the logs
 	options      Options
 	trace        *Trace
+	names        *names
 	scheduler    *Scheduler
 	plan         *Plan
 	marks        Marks
@@ -208,8 +211,8 @@ func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replic
 	default:
 		w.topics = append(w.topics, t)
 	}
-	w.trace.event("catalog", "topic", "%s has ID %v, %d partitions and replication factor %d",
-		name, topic, partitions, replicas)
+	w.names.topics[topic] = name
+	w.trace.event("catalog", "topic", "%s has %d partitions and replication factor %d", name, partitions, replicas)
 	return t
 }
 
@@ -237,18 +240,31 @@ func (w *World) newProducerID(p id.Producer) {
 // violate records a violation, unless v is nil. Only the first counts. It ends the run after this
 // step.
 func (w *World) violate(v *oracle.Violation) {
-	if v != nil && w.broken == nil {
-		w.broken = v
-		w.trace.event("invariant", "BROKEN", "%v", v)
+	if v == nil || w.broken != nil {
+		return
 	}
+	named := *v
+	named.Evidence = shiftMoments(w.names.rewrite(v.Evidence), w.trace.origin)
+	w.broken = &named
+	w.trace.mixEvent("invariant", "BROKEN")
+	w.trace.record(timeline.Event{Kind: timeline.KindViolation, Source: "check", What: v.Invariant, Detail: named.Evidence})
 }
 
 // acknowledged records that a batch was acknowledged to its client.
 func (w *World) acknowledged(s *oracle.Send) {
 	w.trace.mix(uint64(s.Values[0]))
-	w.trace.event("producer-"+string(rune('a'+s.Client)), "acknowledged",
-		"%v at offset %d: %d records starting with value %d, after %d attempts",
-		s.Partition, s.Base, len(s.Values), s.Values[0], s.Tries)
+	w.trace.mixEvent("producer-"+letter(s.Client), "acknowledged")
+	if !w.trace.on() {
+		return
+	}
+	e := timeline.Event{
+		Kind: timeline.KindProduce, Source: clientName("producer-", s.Client), What: "acknowledged",
+		Detail: fmt.Sprintf("first value %d, attempt %d", s.Values[0], s.Tries),
+	}
+	if s.Base >= 0 {
+		e.Offset, e.Count = int64(s.Base), int64(len(s.Values))
+	}
+	w.recordPartition(s.Partition, e)
 }
 
 func (w *World) polled(p *oracle.Poll) {
@@ -259,8 +275,16 @@ func (w *World) polled(p *oracle.Poll) {
 	if p.Completed-p.Invoked > 50*time.Millisecond {
 		w.marks.count(MarkParked)
 	}
-	w.trace.event("consumer-"+string(rune('a'+p.Client)), "read", "%v from offset %d: %d records, high watermark %d",
-		p.Partition, p.Offset, len(p.Records), p.HighWatermark)
+	w.trace.mixEvent("consumer-"+letter(p.Client), "read")
+	if !w.trace.on() {
+		return
+	}
+	name, group := w.readerName(p.Client)
+	first, last := p.Records[0].Offset, p.Records[len(p.Records)-1].Offset
+	w.recordPartition(p.Partition, timeline.Event{
+		Kind: timeline.KindFetch, Source: name, What: "read", Group: group, Offset: int64(first), Count: int64(last-first) + 1,
+		Detail: fmt.Sprintf("high watermark %d", p.HighWatermark),
+	})
 }
 
 // checkError counts marks for a request's error, and checks that the error is justified.

@@ -104,12 +104,14 @@ var layers = []layer{
 	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram"},
 		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
 	{folder: "gateway/troupetest", imports: append([]string{"actors/remote"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
-	{folder: "simulation", imports: append([]string{"simulation/oracle"}, brokerPackages...),
+	{folder: "simulation", imports: append([]string{"simulation/oracle", "simulation/timeline"}, brokerPackages...),
 		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks"},
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: testTiers},
+	// It only formats events, and knows nothing of the simulator.
+	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},

@@ -1,0 +1,121 @@
+package timeline
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// The limits of a story.
+const (
+	maxStoryEvents = 12
+	maxStoryReads  = 3 // fetches of the record, and times that it was processed
+)
+
+// story holds what happened to the record that the first violation names. All its numbers are
+// indexes of events.
+type story struct {
+	Violation int    `json:"violation"` // -1 if there is none
+	Partition string `json:"partition"` // empty if the violation names none
+	Offset    int64  `json:"offset"`    // -1 if the violation names no record
+	Group     string `json:"group"`
+	Events    []int  `json:"events"` // in time order
+}
+
+// The ways in which a message can name a record.
+var (
+	partitionFirst = regexp.MustCompile(`([\w.-]+/\d+)(?:@|,? (?:at )?offset )(\d+)`)
+	offsetFirst    = regexp.MustCompile(`offsets? (\d+)(?: and \d+)? (?:of|in) (?:partition )?([\w.-]+/\d+)`)
+)
+
+// newStory finds the first violation and the events that concern its record.
+func newStory(events []Event) story {
+	s := story{Violation: slices.IndexFunc(events, func(e Event) bool { return e.Kind == KindViolation }), Offset: -1}
+	s.Events = []int{}
+	if s.Violation < 0 {
+		return s
+	}
+	v := &events[s.Violation]
+	s.Partition, s.Group = v.Partition, v.Group
+	if v.Partition != "" && v.Count > 0 {
+		s.Offset = v.Offset
+	} else if partition, offset, ok := namedRecord(v.Detail); ok {
+		s.Partition, s.Offset = partition, offset
+	}
+	if s.Offset >= 0 {
+		s.collect(events)
+	}
+	return s
+}
+
+// namedRecord returns the record that a message names.
+func namedRecord(message string) (partition string, offset int64, ok bool) {
+	var digits string
+	if m := partitionFirst.FindStringSubmatch(message); m != nil {
+		partition, digits = m[1], m[2]
+	} else if m := offsetFirst.FindStringSubmatch(message); m != nil {
+		partition, digits = m[2], m[1]
+	}
+	offset, err := strconv.ParseInt(digits, 10, 64)
+	return partition, offset, err == nil
+}
+
+// concerns reports whether an event is about the story's partition, and not about another group.
+func (s *story) concerns(e *Event) bool {
+	return e.Partition == s.Partition && (e.Group == "" || s.Group == "" || e.Group == s.Group)
+}
+
+// find returns the first events of a kind that include the record, or commit an offset beyond it.
+func (s *story) find(events []Event, kind Kind, limit int) (found []int) {
+	for i := 0; i < len(events) && len(found) < limit; i++ {
+		e := &events[i]
+		includes := e.Offset <= s.Offset && s.Offset < e.Offset+e.Count
+		if e.Kind == kind && s.concerns(e) && (includes || kind == KindCommit && e.Offset > s.Offset) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+func (s *story) collect(events []Event) {
+	produced := s.find(events, KindProduce, 1)
+	if produced == nil {
+		produced = s.find(events, KindAppend, 1)
+	}
+	fetched, processed := s.find(events, KindFetch, maxStoryReads), s.find(events, KindProcess, maxStoryReads)
+	committed := s.find(events, KindCommit, 1)
+	all := slices.Concat(produced, fetched, processed, committed)
+	for _, fetch := range fetched {
+		// The consumer is done with the record once it is both processed and committed.
+		done := max(firstAfter(processed, fetch, len(events)), firstAfter(committed, fetch, len(events)))
+		if i := s.interruption(events[:done], fetch); i >= 0 {
+			all = append(all, i)
+		}
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
+	s.Events = append(s.Events, all[:min(len(all), maxStoryEvents)]...)
+}
+
+// firstAfter returns the first of the sorted indexes that is above i, or otherwise.
+func firstAfter(indexes []int, i, otherwise int) int {
+	if at, _ := slices.BinarySearch(indexes, i+1); at < len(indexes) {
+		return indexes[at]
+	}
+	return otherwise
+}
+
+// interruption returns the first event after a fetch at which its consumer crashes, is paused or
+// isolated, or loses the partition. It returns -1 if there is none.
+func (s *story) interruption(events []Event, fetch int) int {
+	for i := fetch + 1; i < len(events); i++ {
+		e := &events[i]
+		if e.Source != events[fetch].Source {
+			continue
+		}
+		if e.Kind == KindDown || e.Kind == KindPause || e.Kind == KindIsolate || e.Kind == KindRevoke && s.concerns(e) {
+			return i
+		}
+	}
+	return -1
+}
