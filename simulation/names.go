@@ -102,7 +102,7 @@ var idForms = []struct {
 		}
 	}},
 	// A topic's ID in parentheses after its name, a replica's directory, or a topic's ID alone.
-	{regexp.MustCompile(`(\S+) \(t\d+\)|(^|[^\w.-])t(\d+)(?:-p(\d+)-r\d+|([\w-]*))`), (*names).replaceTopic},
+	{regexp.MustCompile(`(\S+) \(t\d+\)|(^|[^\w.-])t(\d+)(?:-p(\d+)-r\d+|((?:[\w-]|\.\w)*))`), (*names).replaceTopic},
 }
 
 func (n *names) replaceTopic(m []string) string {
@@ -111,8 +111,9 @@ func (n *names) replaceTopic(m []string) string {
 		return named
 	}
 	topic, err := strconv.ParseUint(digits, 10, 64)
-	if _, isName := n.world.requested["t"+digits]; err != nil || suffix != "" || isName && number == "" {
-		return "" // it is a user's name
+	_, isName := n.world.requested["t"+digits]
+	if err != nil || number == "" && (isName || suffix != "" || before == "/") {
+		return "" // it is a user's name for a topic or a file
 	}
 	if number != "" {
 		number = "/" + number

@@ -163,6 +163,8 @@ var layers = []layer{
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
 	{folder: "cmd/interop", imports: []string{"cmd/internal/launch"}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
 	{folder: "cmd/internal/launch"},
+	{folder: "cmd/internal/browsertest", imports: []string{testTiers}},
+	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, brokerPackages...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
