@@ -109,6 +109,10 @@ var layers = []layer{
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: "simulation/internal/appcheck", imports: append([]string{"simulation/timeline"}, brokerPackages...),
+		libraries: []string{"github.com/cespare/xxhash/v2", "github.com/twmb/franz-go/pkg/kmsg"},
+		tests:     []string{"simulation", "simulation/internal/hosting", "simulation/simtest"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: testTiers},
 	// It only formats events, and knows nothing of the simulator.
 	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},

@@ -1,0 +1,184 @@
+package appcheck
+
+import (
+	"troupe/gateway/exchange"
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+	"troupe/partitions/transactions"
+	"troupe/simulation/timeline"
+)
+
+// observer is the broker of one connection. It records each request before the broker gets it, and
+// each response before the session does.
+type observer struct {
+	exchange.FullBroker
+	process *Process
+}
+
+// Observe returns the broker for the session of a new connection of the process.
+func (p *Process) Observe(b exchange.FullBroker) exchange.FullBroker {
+	p.checker.learn(b.Catalog())
+	o := &observer{b, p}
+	if router := exchange.GuardedRouterOf(b); router != nil {
+		return guardedObserver{o, router}
+	}
+	return o
+}
+
+// checker returns the checker, with a catalog that has every topic that the session can name.
+func (o *observer) checker() *Checker {
+	o.process.checker.learn(o.Catalog())
+	return o.process.checker
+}
+
+// Produce implements exchange.Broker.
+func (o *observer) Produce(p id.Partition, q partitions.Produce, done func(partitions.ProduceAnswer)) {
+	o.FullBroker.Produce(p, q, o.produce(p, &q, done))
+}
+
+// produce records a request, and returns done with a call that records the response.
+func (o *observer) produce(p id.Partition, q *partitions.Produce,
+	done func(partitions.ProduceAnswer)) func(partitions.ProduceAnswer) {
+	c := o.checker()
+	log := c.log(p)
+	header, _ := batch.ParseHeader(q.Batch) // the session has validated it
+	var (
+		t *transaction
+		s *send
+	)
+	if header.Transactional() {
+		t = o.process.transaction(q.Transaction.ID)
+	} else {
+		s = log.sent(o, q.Batch, header.Idempotent())
+	}
+	return func(a partitions.ProduceAnswer) {
+		if s != nil {
+			s.answered(c.now(), &a)
+		}
+		if a.Err == nil && !a.Duplicate && t != nil {
+			t.wrote(log, a.Base)
+		}
+		if a.Err == nil && q.Acks != partitions.AcksNone {
+			c.record(o.process, log, timeline.Event{
+				Kind: timeline.KindProduce, Offset: int64(a.Base), Count: int64(header.Records),
+			})
+		}
+		done(a)
+	}
+}
+
+// Fetch implements exchange.Broker.
+func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
+	c := o.checker()
+	log := c.log(p)
+	// The position counts at once, because the fetch may wait for a long time.
+	if q.Offset <= log.end {
+		o.process.position(log).extend(run{q.Offset, q.Offset, c.now()})
+	}
+	return o.FullBroker.Fetch(p, q, func(a partitions.FetchAnswer) {
+		log.start = max(log.start, a.LogStart)
+		next := max(q.Offset, a.Skip)
+		if n := len(a.Batches); n > 0 {
+			last, _ := batch.ParseHeader(a.Batches[n-1])
+			next = max(next, last.NextOffset())
+			c.record(o.process, log, timeline.Event{
+				Kind: timeline.KindFetch, Offset: int64(q.Offset), Count: int64(next - q.Offset),
+			})
+		}
+		if a.Err == nil || a.Verified {
+			o.process.position(log).extend(run{q.Offset, next, c.now()})
+		}
+		done(a)
+	})
+}
+
+// ListOffsets implements exchange.Broker.
+func (o *observer) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	c := o.checker()
+	log := c.log(p)
+	o.FullBroker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {
+		if a.Err == nil || a.Verified {
+			log.start = max(log.start, a.LogStart)
+			s := o.process.position(log)
+			if s.listed = max(s.listed, a.Offset); !s.listedAt.happened() {
+				s.listedAt = c.now()
+			}
+		}
+		done(a)
+	})
+}
+
+// Coordinate implements exchange.Broker.
+func (o *observer) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+	return o.FullBroker.Coordinate(q, o.coordinate(q, done))
+}
+
+// coordinate is like produce.
+func (o *observer) coordinate(q groups.Request, done func(groups.Answer)) func(groups.Answer) {
+	answered := o.checker().groupRequest(o.process, q)
+	if answered == nil {
+		return done
+	}
+	return func(a groups.Answer) {
+		o.process.checker.learn(o.Catalog())
+		answered(a)
+		done(a)
+	}
+}
+
+// Transact implements exchange.Broker.
+func (o *observer) Transact(q transactions.Request, done func(transactions.Answer)) {
+	o.FullBroker.Transact(q, o.transact(q, done))
+}
+
+// transact is like produce.
+func (o *observer) transact(q transactions.Request, done func(transactions.Answer)) func(transactions.Answer) {
+	succeeded := o.checker().transactionRequest(o.process, q)
+	return func(a transactions.Answer) {
+		if succeeded != nil && a.Refused() == nil {
+			succeeded()
+		}
+		done(a)
+	}
+}
+
+// Queue implements exchange.QueueBroker.
+func (o *observer) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func()) {
+	answered := o.checker().queueRequest(o.process, p, &q)
+	if answered == nil {
+		return o.FullBroker.Queue(p, q, done)
+	}
+	return o.FullBroker.Queue(p, q, func(a queues.Answer) {
+		answered(&a)
+		done(a)
+	})
+}
+
+// guardedObserver also implements exchange.GuardedRouter. Without that, a session would forward the
+// requests that it redirects in production.
+type guardedObserver struct {
+	*observer
+	router exchange.GuardedRouter
+}
+
+// Self implements exchange.GuardedRouter.
+func (o guardedObserver) Self() id.Node { return o.router.Self() }
+
+// ProduceGuarded implements exchange.GuardedRouter.
+func (o guardedObserver) ProduceGuarded(p id.Partition, q partitions.Produce, g exchange.Guard,
+	done func(partitions.ProduceAnswer)) {
+	o.router.ProduceGuarded(p, q, g, o.produce(p, &q, done))
+}
+
+// CoordinateGuarded implements exchange.GuardedRouter.
+func (o guardedObserver) CoordinateGuarded(q groups.Request, g exchange.Guard, done func(groups.Answer)) (giveUp func()) {
+	return o.router.CoordinateGuarded(q, g, o.coordinate(q, done))
+}
+
+// TransactGuarded implements exchange.GuardedRouter.
+func (o guardedObserver) TransactGuarded(q transactions.Request, g exchange.Guard, done func(transactions.Answer)) {
+	o.router.TransactGuarded(q, g, o.transact(q, done))
+}
