@@ -112,18 +112,18 @@ func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 		return nil
 	}
 	name := string(t.Name)
-	if w.requestedCompaction(name).keys == 0 && !isTransactionTopic(name) && !isQueueTopic(name) {
+	if w.requestedCompaction(name).keys == 0 && !w.isTransactionTopic(name) && !w.isQueueTopic(name) {
 		return nil
 	}
 	h := &keyedHistory{
 		partition: p, requested: w.requestedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
-		deadLetters: name == deadLetterTopic,
+		deadLetters: w.isQueueTopic(name) && name == deadLetterTopic,
 	}
 	c.histories[p] = h
-	if isTransactionTopic(name) {
+	if w.isTransactionTopic(name) {
 		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
-	} else if !isQueueTopic(name) {
+	} else if !w.isQueueTopic(name) {
 		w.history.Logs[p] = &h.KeyedLog
 	}
 	return h

@@ -176,13 +176,18 @@ func (n *Network) cut(s shape) {
 	n.block(s.pairs)
 	n.scheduler.At(n.scope, lasts, func() {
 		n.trace.event("network", "healed", "%s", s.what)
-		for _, p := range s.pairs {
-			l := n.links[p[0]][p[1]]
-			l.blocked = max(0, l.blocked-1)
-			n.dial(p[0], p[1])
-		}
-		n.recordIsolation()
+		n.unblock(s.pairs)
 	})
+}
+
+// unblock undoes block.
+func (n *Network) unblock(pairs [][2]int) {
+	for _, p := range pairs {
+		l := n.links[p[0]][p[1]]
+		l.blocked = max(0, l.blocked-1)
+		n.dial(p[0], p[1])
+	}
+	n.recordIsolation()
 }
 
 // block blocks each pair of sender and receiver until the caller undoes it.

@@ -31,7 +31,8 @@
 //
 // Every fault and operation that a seed draws goes through a plan (plan.go), which numbers it and
 // can disable it. A failing run can therefore be shrunk automatically to the faults and operations
-// that it needs (shrink.go). A scenario (scenario.go) is a run with scripted faults and load;
+// that it needs (shrink.go). A scenario (scenario.go) is a run with scripted faults and load, which
+// shrinks to fewer steps (scenario_shrink.go) by the same search (search.go). The files
 // scenarios/*.txt are the named regression tests. planted_test.go removes the fsync, the repair,
 // the sequence check and more, to prove that runs detect such bugs.
 //

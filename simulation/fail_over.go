@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // Ending is the way in which the leader goes down in a failover study.
@@ -55,7 +56,12 @@ const (
 
 // StudyFailOver runs one seed of the study. As with Run, a process can run only one at a time.
 func StudyFailOver(seed uint64, nodes int, ending Ending) *FailOver {
-	w := newWorld(Config{Seed: seed, Nodes: max(nodes, 3), calm: true})
+	return RecordFailOver(seed, nodes, ending, nil)
+}
+
+// RecordFailOver is StudyFailOver with a recorder for the run's events, which may be nil.
+func RecordFailOver(seed uint64, nodes int, ending Ending, recorder *timeline.Recorder) *FailOver {
+	w := newWorld(Config{Seed: seed, Nodes: max(nodes, 3), Recorder: recorder, calm: true})
 	defer w.takeRandomness()()
 	s := &study{world: w, random: w.streams.Named("study"), result: &FailOver{Seed: seed, Ending: ending}}
 	s.run()

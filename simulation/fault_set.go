@@ -1,13 +1,12 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"troupe/partitions/catalog"
 )
 
 // FaultSet is a set of enabled fault kinds. The zero value enables all of them.
@@ -69,8 +68,17 @@ func parseFault(name string) (Fault, error) {
 		}
 		names = append(names, kind.String())
 	}
-	return 0, fmt.Errorf("%w %q (closest match: %s); use --faults list to see all faults",
-		ErrUnknownFault, name, catalog.Nearest(name, names))
+	hint := ""
+	if near := cmp.Or(relatedFaults[strings.ToLower(name)], closest(name, names)); near != "" {
+		hint = " (closest match: " + near + ")"
+	}
+	return 0, fmt.Errorf("%w %q%s; use --faults list to see all faults", ErrUnknownFault, name, hint)
+}
+
+// relatedFaults maps the actions of a scenario to the faults that have a similar effect.
+var relatedFaults = map[string]string{
+	"kill": "crash", "unplug": "crash", "restart": "stop", "partition": "cut-halves", "isolate": "cut-alone",
+	"fill": "disk-full", "corrupt": "bit-flip", "clock": "clock-jump",
 }
 
 // Has reports whether a kind is enabled.

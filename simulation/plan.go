@@ -38,7 +38,7 @@ func (c Choice) flags() string {
 		{"faults", c.Faults.String()}, {"only", c.Only.String()}, {"operations", c.Operations.String()},
 	} {
 		if f.value != selectAll {
-			text += " --" + f.name + " " + f.value
+			text += " --" + f.name + " " + ShellQuote(f.value)
 		}
 	}
 	return text

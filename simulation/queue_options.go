@@ -68,7 +68,10 @@ const (
 	deadLetterTopic = queueTopicPrefix + "dead"
 )
 
-func isQueueTopic(name string) bool { return strings.HasPrefix(name, queueTopicPrefix) }
+// isQueueTopic is like isTransactionTopic for the queues' clients.
+func (w *World) isQueueTopic(name string) bool {
+	return w.options.Queues.Workers > 0 && strings.HasPrefix(name, queueTopicPrefix)
+}
 
 // shareSessionTimeout is how long a member may be silent before it expires.
 const shareSessionTimeout = 6 * time.Second

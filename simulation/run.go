@@ -67,6 +67,10 @@ type Report struct {
 	Marks        Marks
 	Hash         string
 	Violation    *oracle.Violation `json:",omitempty"`
+	// Step is the scenario's step that failed, if one did. Mistake is set if that step was
+	// impossible, so that the violation is an error in the scenario and not in the cluster.
+	Step    *Step `json:",omitempty"`
+	Mistake bool  `json:",omitempty"`
 	// Choice is what was enabled. Struck and Done are the faults and operations that happened.
 	Choice Choice
 	Struck Selection
@@ -74,27 +78,6 @@ type Report struct {
 	Loaded time.Duration // when the load started; 0 if it never did
 
 	strikes []Strike
-}
-
-// Replay returns the command that repeats the run with a trace.
-func (r *Report) Replay() string {
-	if r.Scenario != "" {
-		return fmt.Sprintf("go run ./cmd/troupe-sim --scenario %s --seed %d --trace", r.Scenario, r.Seed)
-	}
-	disk := ""
-	if r.RealDisk {
-		disk = " --disk real"
-	}
-	if r.Compaction != CompactionAuto {
-		disk += " --compaction " + string(r.Compaction)
-	}
-	if r.Transactions != TransactionsAuto {
-		disk += " --transactions " + string(r.Transactions)
-	}
-	if r.Queues != QueuesAuto {
-		disk += " --queues " + string(r.Queues)
-	}
-	return fmt.Sprintf("go run ./cmd/troupe-sim --seed %d --nodes %d --length %v%s%s --trace", r.Seed, r.Options.Nodes, r.Length, disk, r.Choice.flags())
 }
 
 // Run runs one seed. It applies load and faults, lets the cluster settle, reads everything back and

@@ -1,15 +1,13 @@
 package simulation
 
 import (
-	"bufio"
 	"errors"
-	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // Scenario is a run whose faults and load are scripted instead of random, with one line for each,
@@ -24,10 +22,10 @@ import (
 //	2s   expect writes orders within 5s
 //	8s   start old
 //
-// Lines without a time come first and describe the cluster (scenario_settings.go). Times count from
-// the moment when that cluster is set up and stable. An expect line delays the following lines
-// until it holds. The verbs are in scenario_verbs.go, and the expectations in scenario_expect.go.
-// After the last line, all faults are healed and the usual invariants are checked.
+// Lines without a time describe the cluster (scenario_settings.go). Times count from the moment
+// when that cluster is set up and stable. An expect line delays the following lines until it holds.
+// The verbs are in scenario_verbs.go, and the expectations in scenario_expect.go. After the last
+// line, all faults are healed and the usual invariants are checked.
 //
 // Everything else still comes from a seed: the order of steps, delays, and which unsynced data
 // survives a power loss.
@@ -42,8 +40,14 @@ type Scenario struct {
 	scrub      int           // bytes of old segments that a broker verifies in a second
 	replace    time.Duration // how long a broker may be down before its replicas are replaced
 	trimDelay  time.Duration // see Options.TrimDelay
-	lines      []line
-	journal    bool // an action needs the commit journal, and so real files
+	realDisk   bool          // the file sets "disk real"
+	hosted     bool          // the clients are an application's processes, not the built-in ones
+	// random, if set, is a run with random faults and load. The scenario then has no lines.
+	random *Config
+	// settingLines has the text of each setting but the seed.
+	settingLines []string
+	lines        []line
+	journal      bool // an action needs the commit journal, and so real files
 }
 
 // layout describes a topic, whose replicas are placed on the first brokers.
@@ -55,90 +59,63 @@ type layout struct {
 
 // line is one timed event.
 type line struct {
-	number int
-	text   string
-	at     time.Duration
-	act    action
+	Step
+	text  string // with its time, as in the file
+	act   action
+	role  role
+	lasts time.Duration // of a fault that ends with "for DURATION"; otherwise 0
 }
 
-// action executes a line. It returns an error if it cannot, or if an expectation fails.
+// action executes a line. It returns an *unmetError if the cluster fails to do what the line
+// requires. Any other error is a mistake in the scenario.
 type action func(*script) error
 
-// ErrScenario is wrapped by the error for an invalid scenario, which names the line.
-var ErrScenario = errors.New("scenario")
+// unmetError is the error of an expectation that does not hold, or of an operation that times out.
+type unmetError struct{ reason string }
 
-// The limits of a scenario.
-const (
-	maxLines           = 1000
-	maxBrokers         = 7
-	maxTopics          = 8
-	maxTopicPartitions = 16 // partitions of a topic
-	maxTime            = 2 * time.Hour
-	maxLineBytes       = 1000
-	scenarioSeed       = 1
-)
+func (e *unmetError) Error() string { return e.reason }
 
-// ParseScenario parses a scenario. name appears in errors.
-func ParseScenario(name, text string) (*Scenario, error) {
-	s := &Scenario{Name: name, Seed: scenarioSeed, brokers: 1, machines: 1, segment: 1 << 16, checkpoint: 1 << 14, replace: maxTime, trimDelay: time.Second}
-	known := map[string]bool{} // the broker aliases defined so far
-	lines := bufio.NewScanner(strings.NewReader(text))
-	lines.Buffer(nil, maxLineBytes)
-	number := 0
-	for lines.Scan() {
-		number++
-		text, _, _ := strings.Cut(lines.Text(), "#")
-		w := &words{scenario: s, names: known, rest: strings.Fields(text)}
-		if len(w.rest) == 0 {
-			continue
-		}
-		if err := s.read(w, number, strings.TrimSpace(text)); err != nil {
-			return nil, fmt.Errorf("%w %s:%d: %w", ErrScenario, name, number, err)
-		}
-	}
-	switch err := lines.Err(); {
-	case err != nil:
-		return nil, fmt.Errorf("%w %s:%d: a line must be at most %d bytes: %w",
-			ErrScenario, name, number+1, maxLineBytes, err)
-	case len(s.lines) == 0:
-		return nil, fmt.Errorf("%w %s:%d: no events: at least one line must start with a time",
-			ErrScenario, name, number)
-	}
-	return s, nil
-}
+// isMistake reports whether an action failed because it was impossible, such as killing a broker
+// that is down.
+func isMistake(err error) bool { return err != nil && !errors.As(err, new(*unmetError)) }
 
-// read parses one line.
-func (s *Scenario) read(w *words, number int, text string) error {
-	first := w.rest[0]
-	if first[0] < '0' || first[0] > '9' {
-		return s.set(w)
-	}
-	at, err := w.duration("time", 0)
-	if err != nil {
-		return err
-	}
-	if n := len(s.lines); n > 0 && at < s.lines[n-1].at {
-		return fmt.Errorf("time %v is earlier than %v on line %d: lines must be in time order",
-			at, s.lines[n-1].at, s.lines[n-1].number)
-	}
-	if len(s.lines) == maxLines {
-		return fmt.Errorf("too many events: the limit is %d", maxLines)
-	}
-	act, err := w.action()
-	if err != nil {
-		return err
-	}
-	s.lines = append(s.lines, line{number, text, at, act})
-	return nil
+// stuck returns the error for an operation that the cluster did not complete in time.
+func (p *script) stuck(operation string) error {
+	return &unmetError{"cannot " + operation + " within " + scenarioTimeout.String() + "; " + p.world.describe()}
 }
 
 // fates are the faults that a scenario leaves to its seed: what happens to unsynced data.
 var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages, FaultTornPage, FaultZeroTail, FaultLostCreate, FaultLostRename}
 
 // Run runs the scenario. As with a seed, a process can run only one at a time.
-func (s *Scenario) Run(trace io.Writer) *Report {
-	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.journal, calm: true, Choice: Choice{Faults: only(fates)}}
-	c.Compaction = s.compaction()
+func (s *Scenario) Run(trace io.Writer) *Report { return s.run(s.config(trace)) }
+
+// Record runs the scenario as Run does, and passes its events to a recorder, which may be nil.
+func (s *Scenario) Record(recorder *timeline.Recorder) *Report {
+	c := s.config(nil)
+	c.Recorder = recorder
+	return s.run(c)
+}
+
+// config returns the configuration of the scenario's world.
+func (s *Scenario) config(trace io.Writer) Config {
+	if s.random != nil {
+		c := *s.random
+		c.Seed, c.Nodes, c.RealDisk, c.Trace = s.Seed, s.brokers, s.realDisk, trace
+		return c
+	}
+	return Config{
+		Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.realDisk || s.journal, Compaction: s.compaction(),
+		calm: true, Choice: Choice{Faults: only(fates)},
+	}
+}
+
+func (s *Scenario) run(c Config) *Report {
+	if s.random != nil {
+		r := Run(c)
+		r.Scenario = s.Name
+		return r
+	}
 	if c.realFiles() {
 		leave, err := enterRoot()
 		panicOnError(err)
@@ -146,6 +123,33 @@ func (s *Scenario) Run(trace io.Writer) *Report {
 	}
 	w := newWorld(c)
 	defer w.cluster.close()
+	defer w.takeRandomness()()
+	p := s.newScript(w)
+	p.run()
+	r := w.report(c)
+	r.Scenario, r.Choice, r.Length = s.Name, Choice{}, max(0, w.healed-w.loaded)
+	r.Step, r.Mistake = p.failed, p.mistake
+	return r
+}
+
+// script is a running scenario.
+type script struct {
+	*Scenario
+	world  *World
+	admin  *Admin
+	topics map[string]*Topic
+	names  map[string]*Broker // broker aliases
+	begun  time.Duration
+	ends   time.Duration // when the last fault with a duration ends
+	marks  Marks         // the counts when the script started
+	// processFault executes the process actions of a hosted scenario.
+	processFault func(ProcessFault) error
+	failed       *Step // the step that ended the run, if one did
+	mistake      bool  // that step was impossible
+}
+
+// newScript applies the scenario's settings to a world that has not started.
+func (s *Scenario) newScript(w *World) *script {
 	for _, t := range s.topics {
 		var settings requestedCompaction
 		if t.compacted {
@@ -161,27 +165,14 @@ func (s *Scenario) Run(trace io.Writer) *Report {
 		b.absent = true
 	}
 	w.options.Late = s.machines - s.brokers
-	defer w.takeRandomness()()
-	p := &script{Scenario: s, world: w, admin: newAdmin(w), topics: map[string]*Topic{}, names: map[string]*Broker{}}
-	p.run()
-	r := w.report(c)
-	r.Scenario, r.Choice, r.Length = s.Name, Choice{}, max(0, w.healed-w.loaded)
-	return r
+	return &script{Scenario: s, world: w, admin: newAdmin(w), topics: map[string]*Topic{}, names: map[string]*Broker{}}
 }
 
-// script is a running scenario.
-type script struct {
-	*Scenario
-	world  *World
-	admin  *Admin
-	topics map[string]*Topic
-	names  map[string]*Broker // broker aliases
-	begun  time.Duration
-	marks  Marks // the counts when the script started
-}
-
-func (p *script) run() {
+// setUp starts the cluster, creates the topics, and reports whether they became ready. The
+// scenario's time starts then.
+func (p *script) setUp() bool {
 	w := p.world
+	w.trace.awaitOrigin()
 	w.trace.event("run", "scenario", "%s", p.Name)
 	w.injecting = true // as in any run with faults, although none is drawn
 	w.cluster.Start()
@@ -189,22 +180,60 @@ func (p *script) run() {
 		p.admin.placeOn(t.name, func() [][]id.Node { return p.placements(t) }, func(made *Topic) { p.topics[t.name] = made })
 	}
 	if !w.reach("setup", p.ready) {
+		return false
+	}
+	w.trace.setOrigin()
+	w.load, w.loaded, p.begun, p.marks = true, w.scheduler.Now(), w.scheduler.Now(), w.marks
+	return true
+}
+
+func (p *script) run() {
+	w := p.world
+	if !p.setUp() {
 		return
 	}
-	w.load, w.loaded, p.begun, p.marks = true, w.scheduler.Now(), w.scheduler.Now(), w.marks
 	for _, l := range p.lines {
-		w.scheduler.Run(p.begun+l.at, w.over)
+		w.scheduler.Run(p.begun+l.At, w.over)
 		if w.over() {
 			return
 		}
-		w.trace.event("scenario", "step", "line %d: %s", l.number, l.text)
-		if err := l.act(p); err != nil {
-			w.violate(oracle.NewViolation("scenario", "%s:%d: %s: %v", p.Name, l.number, l.text, err))
+		w.trace.event("scenario", "step", "line %d: %s", l.Line, l.text)
+		err := l.act(p)
+		if w.over() {
+			return
+		}
+		if err != nil {
+			p.failed, p.mistake = &l.Step, isMistake(err)
+			w.violate(oracle.NewViolation("scenario", "%s:%d: %s: %v", p.Name, l.Line, l.text, err))
+			return
+		}
+	}
+	if p.ends > w.scheduler.Now() {
+		if w.scheduler.Run(p.ends, w.over); w.over() {
 			return
 		}
 	}
 	w.operator.undoDrains()
 	w.settle(p.admin)
+}
+
+// do parses and executes one action, such as "kill leader".
+func (p *script) do(text string) error {
+	known := newOutline(p.Scenario)
+	known.forget(true)
+	for alias := range p.names { // any order: into a map
+		known.aliases[alias] = alias
+	}
+	scenario := *p.Scenario // a join must not add a machine to a running cluster
+	w := &words{scenario: &scenario, outline: known, rest: splitWords(text)}
+	l, err := w.action()
+	if err != nil {
+		return err
+	}
+	if scenario.machines > p.machines || scenario.journal && !p.world.realFiles {
+		return errors.New("this action must be in the scenario from the start, because it changes the cluster's setup")
+	}
+	return l.act(p)
 }
 
 // ready reports whether all topics exist and every partition has a full and stable set of voters.

@@ -10,7 +10,7 @@ import (
 // starts it.
 func (b *Broker) kill(power bool) error {
 	if b.instance.over {
-		return fmt.Errorf("%s is down", b.name)
+		return stateErrorf("%s is down", b.name)
 	}
 	b.staysDown = true
 	b.world.plan.count(FaultCrash)
@@ -25,22 +25,25 @@ func (b *Broker) kill(power bool) error {
 
 // stop shuts a broker down gracefully, and waits until it has stopped.
 func (p *script) stop(b *Broker) error {
-	if !b.Up() {
-		return fmt.Errorf("%s is not running", b.name)
+	if b.instance.over || b.instance.paused {
+		return stateErrorf("%s is not running", b.name)
+	}
+	if !b.Up() && !p.wait(scenarioTimeout, b.Up) { // it has just been started
+		return p.stuck("start " + b.name)
 	}
 	instance := b.instance
 	b.staysDown = true
 	p.world.plan.count(FaultStop)
 	b.stop()
 	if !p.wait(scenarioTimeout, func() bool { return instance.over }) {
-		return fmt.Errorf("%s did not stop: %s", b.name, b.describe())
+		return p.stuck("stop " + b.name)
 	}
 	return nil
 }
 
 func (p *script) start(b *Broker) error {
 	if !b.instance.over {
-		return fmt.Errorf("%s is already running", b.name)
+		return stateErrorf("%s is already running", b.name)
 	}
 	if b.absent {
 		return fmt.Errorf("%s is not in the cluster: use join first", b.name)
@@ -48,6 +51,16 @@ func (p *script) start(b *Broker) error {
 	b.staysDown = false
 	b.Start()
 	return nil
+}
+
+// restart starts a broker, after stopping it if it is running.
+func (p *script) restart(b *Broker) error {
+	if !b.instance.over {
+		if err := p.stop(b); err != nil {
+			return err
+		}
+	}
+	return p.start(b)
 }
 
 // wipe destroys a broker's disk and node ID. It stays down until the scenario starts it as a new
@@ -65,7 +78,7 @@ func (p *script) wipe(b *Broker) error {
 
 func (p *script) pause(b *Broker) error {
 	if b.instance.over || b.instance.paused {
-		return fmt.Errorf("%s is not running", b.name)
+		return stateErrorf("%s is not running", b.name)
 	}
 	p.world.plan.count(FaultPause)
 	p.world.trace.event(b.name, "paused", "")
@@ -74,8 +87,8 @@ func (p *script) pause(b *Broker) error {
 }
 
 func (p *script) resume(b *Broker) error {
-	if !b.instance.paused {
-		return fmt.Errorf("%s is not paused", b.name)
+	if !b.instance.paused || b.instance.over {
+		return stateErrorf("%s is not paused", b.name)
 	}
 	b.resume()
 	return nil
@@ -88,12 +101,16 @@ func (w *words) filling() (action, error) {
 		p.world.plan.count(FaultDiskFull)
 		b.free = free
 		p.world.trace.event(b.name, "disk full", "filled by the scenario; %d bytes are free", free)
+		p.endAfter(w.lasts, p.world.cluster.scope, func() { _ = p.free(b) })
 		return nil
 	})(w)
+	if err != nil {
+		return nil, err
+	}
 	if w.word("partly") {
 		free = partitions.DefaultReserve(simulatedBytes) / 2
 	}
-	return act, err
+	return act, w.lasting()
 }
 
 func (p *script) free(b *Broker) error {

@@ -1,8 +1,8 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,19 +12,21 @@ import (
 
 func (w *words) producing() (action, error) {
 	to, err := w.partition()
-	if err != nil {
+	if err = cmp.Or(w.builtInClients(), err); err != nil {
 		return nil, err
 	}
+	w.outline.produced = append(w.outline.produced, to)
 	if !w.word("every") {
 		return nil, errors.New("missing \"every DURATION\"")
 	}
 	every, err := w.duration("interval", time.Millisecond)
 	lasts, through := maxTime, brokerSelector(nil)
-	if err == nil && w.word("for") {
-		lasts, err = w.duration("duration", 0)
-	}
-	if err == nil && w.word("through") {
-		through, err = w.broker()
+	for range 2 { // in either order
+		if err == nil && w.word("for") {
+			lasts, err = w.duration("duration", 0)
+		} else if err == nil && w.word("through") {
+			through, err = w.broker()
+		}
 	}
 	return func(p *script) error {
 		producer := newProducer(p.world, len(p.world.producers), producingIdempotent)
@@ -53,6 +55,8 @@ func (p *script) streams(producer *Producer, to partition) []*stream {
 
 func (w *words) consuming() (action, error) {
 	from, err := w.partition()
+	err = cmp.Or(w.builtInClients(), err)
+	w.outline.consumed = append(w.outline.consumed, from)
 	return func(p *script) error {
 		c := newConsumer(p.world, len(p.world.consumers))
 		p.world.consumers = append(p.world.consumers, c)
@@ -83,7 +87,7 @@ func (w *words) trimming() (action, error) {
 			}
 			send()
 			if !p.wait(scenarioTimeout, trimmed) {
-				return fmt.Errorf("cannot trim %v: %s", at, p.world.describe())
+				return p.stuck("trim " + p.called(at))
 			}
 		}
 		return nil

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,6 +39,8 @@ func (w *words) compactedTopic() (string, error) {
 // restoring parses a line that starts a client that repeatedly reads a topic into a table.
 func (w *words) restoring() (action, error) {
 	name, err := w.compactedTopic()
+	err = cmp.Or(w.builtInClients(), err)
+	w.outline.consumed = append(w.outline.consumed, partition{name, -1})
 	return func(p *script) error {
 		c := newConsumer(p.world, len(p.world.consumers))
 		p.world.consumers = append(p.world.consumers, c)
@@ -69,7 +72,7 @@ func (p *script) retry(what string, attempt func(done func(ok bool))) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("cannot %s: %s", what, p.world.describe())
+	return p.stuck(what)
 }
 
 // recovering parses a line that recovers a partition that has lost its majority, from the replica
@@ -123,6 +126,12 @@ func (w *words) compacted() (condition, error) {
 		return nil, err
 	}
 	where, err := w.one()
+	if err == nil {
+		_, err = (&words{scenario: w.scenario, rest: []string{where.topic}}).compactedTopic()
+	}
+	if err == nil && !w.scenario.hosted {
+		err = w.outline.needProducer(where)
+	}
 	return func(p *script) (func() string, error) {
 		found, err := selector(p)
 		if err != nil {
@@ -130,8 +139,8 @@ func (w *words) compacted() (condition, error) {
 		}
 		b, at := found[0], where.in(p)[0]
 		h := p.world.compaction.histories[at]
-		if h == nil {
-			return nil, fmt.Errorf("%s has no records with keys", p.called(at))
+		if h == nil || h.next == 0 {
+			return nil, fmt.Errorf("this expectation checks nothing: %s has no records with keys yet", p.called(at))
 		}
 		next := h.next
 		return func() string {

@@ -1,9 +1,9 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,43 +18,76 @@ import (
 // condition holds and otherwise the reason.
 type condition func(*script) (func() string, error)
 
-// conditions lists what an expect line can require.
-var conditions = map[string]struct {
-	usage string
-	read  func(*words) (condition, error)
-}{
-	"leader":    {"leader TOPIC[/PARTITION] [is [not] BROKER]", (*words).leading},
-	"writes":    {"writes TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(true) }},
-	"no-write":  {"no-write TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(false) }},
-	"consumed":  {"consumed TOPIC[/PARTITION]", (*words).consumed},
-	"holds":     {"holds BROKER TOPIC[/PARTITION]", (*words).holding},
-	"compacted": {"compacted BROKER TOPIC[/PARTITION]", (*words).compacted},
-	"replicas":  {"replicas TOPIC[/PARTITION] on BROKER[,BROKER]", (*words).placed},
-	"balanced":  {"balanced", (*words).balanced},
-	"empty":     {"empty BROKER[,BROKER]", (*words).emptied},
-	"gone":      {"gone BROKER[,BROKER]", (*words).departed},
-	"up":        {"up (BROKER[,BROKER]|all)", (*words).allUp},
-	"mark":      {"mark NAME", (*words).marked},
+// expectation defines the syntax of a condition.
+type expectation struct {
+	usage, meaning string
+	read           func(*words) (condition, error)
+	role           role
 }
 
-// expecting parses a condition that must hold immediately, within a timeout, or for a duration.
-func (w *words) expecting() (action, error) {
-	name := w.next()
-	c, ok := conditions[name]
-	if !ok {
-		return nil, fmt.Errorf("unknown condition %q (closest match: %s)",
-			name, catalog.Nearest(name, slices.Sorted(maps.Keys(conditions))))
-	}
-	cond, err := c.read(w)
-	if err != nil {
-		return nil, fmt.Errorf("%w (usage: expect %s)", err, c.usage)
-	}
-	var within, during time.Duration
-	if w.word("within") {
+// conditions lists what an expect line can require.
+var conditions = map[string]expectation{
+	"leader": {"leader TOPIC[/PARTITION] [is [not] BROKER]", "the partition (default 0) has a leader",
+		(*words).leading, roleCheck},
+	"writes": {"writes TOPIC[/PARTITION] within DURATION", "each partition acknowledges a new batch",
+		func(w *words) (condition, error) { return w.writing(true) }, roleCheck},
+	"no-write": {"no-write TOPIC[/PARTITION] for DURATION", "no partition acknowledges a new batch",
+		func(w *words) (condition, error) { return w.writing(false) }, roleEffect},
+	"consumed": {"consumed TOPIC[/PARTITION]", "a consumer has read all records acknowledged so far, and at least one",
+		(*words).consumed, roleCheck},
+	"holds": {"holds BROKER TOPIC[/PARTITION]", "the broker is a voter and has applied everything committed so far",
+		(*words).holding, roleCheck},
+	"compacted": {"compacted BROKER TOPIC[/PARTITION]", "the broker has compacted all records committed so far",
+		(*words).compacted, roleCheck},
+	"replicas": {"replicas TOPIC[/PARTITION] on BROKER[,BROKER]", "exactly these brokers have the replicas",
+		(*words).placed, roleEffect},
+	"balanced": {"balanced", "no reassignment is running or planned", (*words).balanced, roleCheck},
+	"empty":    {"empty BROKER[,BROKER]", "the broker has no replicas", (*words).emptied, roleEffect},
+	"gone":     {"gone BROKER[,BROKER]", "the broker has been decommissioned", (*words).departed, roleEffect},
+	"up":       {"up (BROKER[,BROKER]|all)", "the broker is running and ready", (*words).allUp, roleCheck},
+	"mark": {"mark NAME", "a recovery path has been reached since 0s; --verbose lists the names",
+		(*words).marked, roleEffect},
+}
+
+// minSilence is the shortest time for which no-write checks anything: a write takes a while even
+// in a healthy cluster.
+const minSilence = 100 * time.Millisecond
+
+// timing parses how long a condition may take to come true, or how long it must hold.
+func (w *words) timing(name string) (within, during time.Duration, err error) {
+	if w.word("within", "in") {
 		within, err = w.duration("timeout", 0)
 	} else if w.word("for") {
 		during, err = w.duration("duration", 0)
 	}
+	switch {
+	case err != nil || len(w.rest) > 0:
+	case name == "no-write" && during < minSilence:
+		err = fmt.Errorf("this expectation checks nothing without \"for DURATION\" of at least %v", minSilence)
+	case name == "writes" && within == 0:
+		err = errors.New("missing \"within DURATION\": a write takes time")
+	}
+	return within, during, err
+}
+
+// expecting parses a condition that must hold immediately, within a timeout, or for a duration.
+func (w *words) expecting() (action, error) {
+	name := canonical(w.keyword(), conditionSynonyms)
+	c, ok := conditions[name]
+	if !ok {
+		return nil, unknownWord("condition", name, conditions)
+	}
+	w.role = c.role
+	cond, err := c.read(w)
+	var within, during time.Duration
+	if err == nil {
+		within, during, err = w.timing(name)
+	}
+	usage := "expect " + c.usage
+	if !strings.HasSuffix(usage, "DURATION") {
+		usage += " [(within|for) DURATION]"
+	}
+	err = w.finish(usage, err)
 	return func(p *script) error {
 		missing, err := cond(p)
 		if err != nil {
@@ -66,7 +99,7 @@ func (w *words) expecting() (action, error) {
 			p.wait(within, func() bool { return missing() == "" })
 		}
 		if why := missing(); why != "" && !p.world.over() {
-			return errors.New(why)
+			return &unmetError{why}
 		}
 		return nil
 	}, err
@@ -81,6 +114,7 @@ func (w *words) leading() (condition, error) {
 	is := w.word("is")
 	not := is && w.word("not")
 	if is {
+		w.role = roleEffect
 		selector, err = w.broker()
 	}
 	return func(p *script) (func() string, error) {
@@ -108,6 +142,10 @@ func (w *words) leading() (condition, error) {
 // acknowledged.
 func (w *words) writing(wanted bool) (condition, error) {
 	where, err := w.partition()
+	err = cmp.Or(w.builtInClients(), err)
+	if wanted {
+		w.outline.produced = append(w.outline.produced, where)
+	}
 	return func(p *script) (func() string, error) {
 		prober := p.probing()
 		made := len(p.world.history.Sends)
@@ -126,7 +164,7 @@ func (w *words) writing(wanted bool) (condition, error) {
 				}
 			}
 			if wanted && acknowledged < all || !wanted && acknowledged > 0 {
-				return fmt.Sprintf("%d of %d new batches were acknowledged: %s",
+				return fmt.Sprintf("%d of %d new batches were acknowledged; %s",
 					acknowledged, all, p.world.describe())
 			}
 			return ""
@@ -142,9 +180,11 @@ func (p *script) probing() *Producer {
 	return prober
 }
 
-// consumed expects some consumer to have read everything that is acknowledged by now.
+// consumed expects some consumer to have read everything that is acknowledged by now, and at
+// least one record.
 func (w *words) consumed() (condition, error) {
 	where, err := w.partition()
+	err = cmp.Or(w.builtInClients(), err, w.outline.needProducer(where), w.outline.needConsumer(where))
 	return func(p *script) (func() string, error) {
 		ends := map[id.Partition]id.Offset{}
 		for _, b := range p.world.history.Sends {
@@ -153,12 +193,18 @@ func (w *words) consumed() (condition, error) {
 			}
 		}
 		return func() string {
+			why := "no record of " + where.topic + " has been consumed"
 			for _, at := range where.in(p) {
-				if next := p.read(at); next < ends[at] {
-					return fmt.Sprintf("%v is consumed up to offset %d, but writes are acknowledged up to offset %d", at, next, ends[at])
+				next := p.read(at)
+				if next < ends[at] {
+					return fmt.Sprintf("%s is consumed up to offset %d, but writes are acknowledged up to offset %d",
+						p.called(at), next, ends[at])
+				}
+				if next > 0 {
+					why = ""
 				}
 			}
-			return ""
+			return why
 		}, nil
 	}, err
 }
@@ -196,10 +242,10 @@ func (w *words) holding() (condition, error) {
 			for _, at := range where.in(p) {
 				votes := slices.ContainsFunc(p.world.cluster.voters(at), func(m partitions.Placed) bool { return m.Node == b.identity })
 				if !votes {
-					return fmt.Sprintf("%s is not a voter of %v", b.name, at)
+					return fmt.Sprintf("%s is not a voter of %s", b.name, p.called(at))
 				}
 				if l := b.logs.of(at); l == nil || l.raft.Applied < committed[at] {
-					return fmt.Sprintf("%s has not applied entry %d of %v", b.name, committed[at], at)
+					return fmt.Sprintf("%s has not applied entry %d of %s", b.name, committed[at], p.called(at))
 				}
 			}
 			return ""
@@ -235,12 +281,11 @@ func (w *words) eachIs(missing func(*script, *Broker) string) (condition, error)
 
 // marked expects a mark to have been reached since the scenario started.
 func (w *words) marked() (condition, error) {
-	name := w.next()
+	name := w.keyword()
 	i := slices.Index(markNames[:], name)
 	var err error
 	if i < 0 {
-		err = fmt.Errorf("unknown mark %q (closest match: %s): must be one of %s",
-			name, catalog.Nearest(name, markNames[:]), strings.Join(markNames[:], " "))
+		err = fmt.Errorf("unknown mark %q (closest match: %s)", name, catalog.Nearest(name, markNames[:]))
 	}
 	return func(p *script) (func() string, error) {
 		return func() string {

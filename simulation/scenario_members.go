@@ -13,11 +13,9 @@ import (
 
 // joining parses a join line. A letter beyond the initial brokers names an additional one.
 func (w *words) joining() (action, error) {
-	if len(w.rest) > 0 {
-		for name := range strings.SplitSeq(w.rest[0], ",") {
-			if number := strings.Index(letters, name); len(name) == 1 {
-				w.scenario.machines = max(w.scenario.machines, number+1)
-			}
+	for name := range strings.SplitSeq(w.peek(), ",") {
+		if w.outline.aliases[name] == "" {
+			w.scenario.machines = max(w.scenario.machines, brokerNumber(name)+1)
 		}
 	}
 	return each((*script).join)(w)
@@ -43,7 +41,9 @@ func (w *words) draining() (action, error) {
 		p.world.plan.count(FaultDrain)
 		return p.empty(b, oracle.Never)
 	})(w)
-	undo = w.word("undo")
+	if undo = w.word("undo"); undo {
+		w.role = roleRecovery
+	}
 	return act, err
 }
 
@@ -72,7 +72,7 @@ func (p *script) empty(b *Broker, until time.Duration) error {
 		return t.done || s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State != catalog.Active
 	}
 	if !p.wait(scenarioTimeout, known) {
-		return fmt.Errorf("cannot drain %s: %s", b.name, p.world.describe())
+		return p.stuck("drain " + b.name)
 	}
 	return t.rejection
 }
@@ -85,7 +85,7 @@ func (p *script) refill(b *Broker) error {
 	}
 	t.until = p.world.scheduler.Now()
 	if !p.wait(scenarioTimeout, func() bool { return t.done }) {
-		return fmt.Errorf("cannot undo the drain of %s: %s", b.name, p.world.describe())
+		return p.stuck("undo the drain of " + b.name)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 	}
 	send()
 	if !p.wait(scenarioTimeout, func() bool { return answered }) {
-		return fmt.Errorf("cannot reassign %s: %s", p.called(at), w.describe())
+		return p.stuck("reassign " + p.called(at))
 	}
 	return rejection
 }

@@ -1,110 +1,154 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
-	"maps"
+	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
+// setting defines the syntax of a line without a time.
+type setting struct {
+	usage, meaning string
+	set            func(*Scenario, *words) error
+}
+
 // settings lists the lines that describe the cluster.
-var settings = map[string]struct {
-	usage string
-	set   func(*Scenario, *words) error
-}{
-	"seed": {"seed NUMBER", func(s *Scenario, w *words) error {
-		n, err := w.number("seed", 0, 1<<62)
-		s.Seed = uint64(n)
+var settings = map[string]setting{
+	"seed":    {"seed NUMBER", "the seed of delays and of the order of events; default 1", (*Scenario).setSeed},
+	"brokers": {"brokers NUMBER", "the initial brokers, named a, b, c and so on; default 1", (*Scenario).setBrokers},
+	"topic": {"topic NAME [partitions NUMBER] [replicas NUMBER] [compacted]",
+		"create a topic; default 1 partition, with 3 replicas if there are 3 brokers", (*Scenario).topic},
+	"disk": {"disk (memory|real)", "store logs in an in-memory model (the default) or in real files", (*Scenario).setDisk},
+	"segment": {"segment BYTES", "the size of a log segment", func(s *Scenario, w *words) (err error) {
+		s.segment, err = w.number("bytes", 1<<10, 1<<24)
 		return err
 	}},
-	"brokers": {"brokers NUMBER", func(s *Scenario, w *words) (err error) {
-		s.brokers, err = w.number("broker count", 1, maxBrokers)
-		s.machines = s.brokers
-		return err
-	}},
-	"topic":   {"topic NAME [partitions NUMBER] [replicas NUMBER] [compacted]", (*Scenario).topic},
-	"segment": {"segment BYTES", func(s *Scenario, w *words) (err error) { s.segment, err = w.number("bytes", 1<<10, 1<<24); return err }},
-	"checkpoint": {"checkpoint BYTES", func(s *Scenario, w *words) (err error) {
+	"checkpoint": {"checkpoint BYTES", "the bytes between two checkpoints", func(s *Scenario, w *words) (err error) {
 		s.checkpoint, err = w.number("bytes", 1<<10, 1<<24)
 		return err
 	}},
-	"scrub": {"scrub BYTES", func(s *Scenario, w *words) (err error) { s.scrub, err = w.number("bytes", 0, 1<<24); return err }},
-	"trim-delay": {"trim-delay DURATION", func(s *Scenario, w *words) (err error) {
-		s.trimDelay, err = w.duration("duration", time.Second)
-		return err
-	}},
-	"replace": {"replace DURATION", func(s *Scenario, w *words) (err error) {
-		s.replace, err = w.duration("duration", time.Second)
-		return err
-	}},
-}
-
-// ScenarioUsage lists the syntax of a scenario: first the settings, then the verbs, then the
-// conditions.
-func ScenarioUsage() []string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		all = append(all, settings[name].usage)
-	}
-	for _, name := range slices.Sorted(maps.Keys(verbs)) {
-		all = append(all, "TIME "+verbs[name].usage)
-	}
-	for _, name := range slices.Sorted(maps.Keys(conditions)) {
-		all = append(all, "TIME expect "+conditions[name].usage)
-	}
-	return all
+	"scrub": {"scrub BYTES", "the bytes of old segments that a broker verifies per second",
+		func(s *Scenario, w *words) (err error) {
+			s.scrub, err = w.number("bytes", 0, 1<<24)
+			return err
+		}},
+	"trim-delay": {"trim-delay DURATION", "how long a leader keeps compacted entries for a lagging follower",
+		func(s *Scenario, w *words) (err error) {
+			s.trimDelay, err = w.duration("duration", time.Second)
+			return err
+		}},
+	"replace": {"replace DURATION", "how long a broker may be down before its replicas are replaced",
+		func(s *Scenario, w *words) (err error) {
+			s.replace, err = w.duration("duration", time.Second)
+			return err
+		}},
 }
 
 // set parses a line without a time.
 func (s *Scenario) set(w *words) error {
-	name := w.next()
-	setting, ok := settings[name]
-	if !ok {
-		return fmt.Errorf(
-			"unknown setting %q (closest match: %s); an event line must start with a time, such as 2s or 500ms",
-			name, catalog.Nearest(name, slices.Sorted(maps.Keys(settings))))
+	text, typed := strings.Join(w.rest, " "), w.keyword()
+	name := canonical(typed, settingSynonyms)
+	found, scripted := settings[name]
+	seeded, random := randomSettings[name]
+	_, isVerb := verbs[canonical(name, verbSynonyms)]
+	switch {
+	case !scripted && !random && (isVerb || processActions[name] != ""):
+		return fmt.Errorf("missing time: an action must start with a time, as in %q", "2s "+text)
+	case name == "partitions" || name == "replicas":
+		return fmt.Errorf("%q belongs on the line of a topic (usage: %s)", name, "topic NAME "+name+" NUMBER")
+	case !scripted && !random:
+		return fmt.Errorf("%w; an event line must start with a time, such as 2s or 500ms",
+			unknownWord("setting", name, settings))
+	case random && s.hosted:
+		return fmt.Errorf("setting %q needs the built-in clients, which run only with `troupe-sim --scenario`", name)
+	case random && s.random == nil && name != "random":
+		return fmt.Errorf("setting %q needs the setting \"random DURATION\"", name)
+	case random:
+		found = seeded
+	case s.random != nil && name != "seed" && name != "brokers" && name != "disk":
+		return fmt.Errorf("setting %q cannot be used with \"random\": the seed chooses it", name)
 	}
-	if len(s.lines) > 0 {
-		return fmt.Errorf("setting %q must come before the first event", name)
+	if name != "seed" {
+		s.settingLines = append(s.settingLines, text)
 	}
-	if len(s.topics) > 0 && name == "brokers" {
-		return fmt.Errorf("setting %q must come before the first topic", name)
-	}
-	return w.finish(setting.usage, setting.set(s, w))
+	return w.finish(found.usage, found.set(s, w))
 }
 
-// topic parses a topic line.
-func (s *Scenario) topic(w *words) (err error) {
-	t := layout{name: w.next(), partitions: 1, replicas: s.usualReplicas()}
-	if len(s.topics) == maxTopics {
-		return fmt.Errorf("too many topics: the limit is %d", maxTopics)
+func (s *Scenario) setSeed(w *words) (err error) {
+	text := w.next()
+	if s.Seed, err = strconv.ParseUint(strings.TrimPrefix(text, "+"), 10, 64); err != nil {
+		return fmt.Errorf("invalid value %q for seed: must be a number from 0 to %d", text, uint64(math.MaxUint64))
 	}
+	return nil
+}
+
+func (s *Scenario) setBrokers(w *words) (err error) {
+	limit := maxBrokers
+	if s.random != nil {
+		limit = MaxNodes
+	}
+	if s.brokers, err = w.number("broker count", 1, limit); err != nil {
+		s.brokers = maxBrokers // so that the error causes no others
+	}
+	s.machines = s.brokers
+	return err
+}
+
+func (s *Scenario) setDisk(w *words) error {
+	if s.realDisk = w.word("real"); !s.realDisk && !w.word("memory", "twin") {
+		return errors.New(`expected "memory" or "real"`)
+	}
+	return nil
+}
+
+// topic parses a topic line. It declares the topic even if the line is invalid, so that the error
+// causes no others.
+func (s *Scenario) topic(w *words) error {
+	t := layout{name: w.next(), partitions: 1, replicas: s.usualReplicas()}
 	if slices.ContainsFunc(s.topics, func(other layout) bool { return other.name == t.name }) {
 		return fmt.Errorf("topic %q already exists", t.name)
 	}
-	if !plain(t.name) {
-		return fmt.Errorf(
-			"invalid topic name %q: must start with a letter and contain only lower-case letters, digits and hyphens",
-			t.name)
+	err := s.topicOptions(w, &t)
+	if err != nil || len(w.rest) > 0 {
+		t.partitions, t.compacted = maxTopicPartitions, true
 	}
-	if w.word("partitions") {
-		if t.partitions, err = w.number("partition count", 1, maxTopicPartitions); err != nil {
-			return err
+	if s.topics = append(s.topics, t); len(s.topics) > maxTopics {
+		return fmt.Errorf("too many topics: the limit is %d", maxTopics)
+	}
+	if invalid := (catalog.CreateTopic{Name: id.Topic(t.name), Partitions: 1}).Validate(); invalid != nil {
+		return fmt.Errorf("invalid topic name: %s", strings.TrimSuffix(invalid.Error(), ": "+catalog.ErrInvalidName.Error()))
+	}
+	return err
+}
+
+// topicOptions parses the words after a topic's name, in any order.
+func (s *Scenario) topicOptions(w *words, t *layout) (err error) {
+	for err == nil {
+		switch {
+		case w.word("partitions", "partition"):
+			t.partitions, err = w.number("partition count", 1, maxTopicPartitions)
+		case w.word("replicas", "replica", "replication-factor"):
+			t.replicas, err = w.number("replication factor", 1, 5)
+			if err == nil && t.replicas%2 == 0 {
+				err = fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5", t.replicas)
+			} else if err == nil && t.replicas > s.brokers {
+				err = fmt.Errorf("replication factor %d needs at least %d brokers, but the setting \"brokers\" is %d",
+					t.replicas, t.replicas, s.brokers)
+			}
+		case w.word("compacted", "compact"):
+			t.compacted = true
+		default:
+			return nil
 		}
 	}
-	if w.word("replicas") {
-		if t.replicas, err = w.number("replication factor", 1, min(5, s.brokers)); err != nil {
-			return err
-		}
-		if t.replicas%2 == 0 {
-			return fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5", t.replicas)
-		}
-	}
-	t.compacted = w.word("compacted")
-	s.topics = append(s.topics, t)
-	return nil
+	return err
 }
 
 // usualReplicas returns the default replication factor. The catalog's is at least as high.

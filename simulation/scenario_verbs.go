@@ -8,88 +8,202 @@ import (
 	"strings"
 	"time"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
 // verb defines the syntax of an event line after its time.
 type verb struct {
-	usage string
-	read  func(*words) (action, error)
+	usage, meaning string
+	read           func(*words) (action, error)
+	role           role
+	change         transition
 }
+
+const (
+	someBrokers = " (BROKER[,BROKER]|all)"
+	forAWhile   = " [for DURATION]"
+)
 
 // verbs lists the events of a scenario.
 var verbs = map[string]verb{
-	"name":    {"name ALIAS BROKER", (*words).naming},
-	"produce": {"produce TOPIC[/PARTITION] every DURATION [for DURATION] [through BROKER]", (*words).producing},
-	"consume": {"consume TOPIC", (*words).consuming},
-	"trim":    {"trim TOPIC[/PARTITION]", (*words).trimming},
-	"restore": {"restore TOPIC", (*words).restoring},
-	"policy":  {"policy TOPIC (compact|delete)", (*words).switching},
+	"name": {usage: "name ALIAS BROKER", read: (*words).naming,
+		meaning: "give a name to a broker, such as the current leader"},
+	"produce": {usage: "produce TOPIC[/PARTITION] every DURATION [for DURATION] [through BROKER]", read: (*words).producing,
+		meaning: "start an idempotent producer that sends batches periodically"},
+	"consume": {usage: "consume TOPIC[/PARTITION]", read: (*words).consuming,
+		meaning: "start a consumer that reads from the beginning"},
+	"trim": {usage: "trim TOPIC[/PARTITION]", read: (*words).trimming,
+		meaning: "delete all current records"},
+	"restore": {usage: "restore TOPIC", read: (*words).restoring,
+		meaning: "start a consumer that repeatedly reads a compacted topic into a table"},
+	"policy": {usage: "policy TOPIC (compact|delete)", read: (*words).switching,
+		meaning: "turn the compaction of a compacted topic on or off"},
 
-	"kill":   {"kill (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.kill(false) })},
-	"unplug": {"unplug (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.kill(true) })},
-	"stop":   {"stop (BROKER[,BROKER]|all)", each((*script).stop)},
-	"start":  {"start (BROKER[,BROKER]|all)", each((*script).start)},
-	"wipe":   {"wipe BROKER[,BROKER]", each((*script).wipe)},
-	"pause":  {"pause (BROKER[,BROKER]|all)", each((*script).pause)},
-	"resume": {"resume (BROKER[,BROKER]|all)", each((*script).resume)},
+	"kill": {"kill" + someBrokers + forAWhile, "kill the process; the page cache survives (also: crash)",
+		lasting(func(_ *script, b *Broker) error { return b.kill(false) }, (*script).start),
+		roleFault, transition{statesAlive, stateDown}},
+	"unplug": {"unplug" + someBrokers + forAWhile, "cut the power; unsynced data may be lost",
+		lasting(func(_ *script, b *Broker) error { return b.kill(true) }, (*script).start),
+		roleFault, transition{statesAlive, stateDown}},
+	"stop": {"stop" + someBrokers + forAWhile, "shut down gracefully",
+		lasting((*script).stop, (*script).start), roleFault, transition{stateRunning, stateDown}},
+	"start": {"start" + someBrokers, "start a broker that is down",
+		each((*script).start), roleRecovery, transition{stateDown, stateRunning}},
+	"restart": {"restart" + someBrokers, "stop gracefully unless the broker is down, then start",
+		each((*script).restart), roleFault, transition{stateRunning | stateDown, stateRunning}},
+	"wipe": {"wipe BROKER[,BROKER]", "cut the power and erase the disk; start brings up a new broker",
+		each((*script).wipe), roleFault, transition{statesAny, stateDown | stateAbsent}},
+	"pause": {"pause" + someBrokers + forAWhile, "freeze the process",
+		lasting((*script).pause, (*script).resume), roleFault, transition{stateRunning, statePaused}},
+	"resume": {"resume" + someBrokers, "let a paused process continue",
+		each((*script).resume), roleRecovery, transition{statePaused, stateRunning}},
 
-	"join":         {"join BROKER[,BROKER]", (*words).joining},
-	"drain":        {"drain BROKER[,BROKER] [undo]", (*words).draining},
-	"decommission": {"decommission BROKER[,BROKER]", each((*script).decommission)},
-	"assign":       {"assign TOPIC[/PARTITION] BROKER[,BROKER]", (*words).assigning},
-	"recover":      {"recover TOPIC[/PARTITION] from BROKER", (*words).recovering},
+	"join": {"join BROKER[,BROKER]", "add a broker; a new one takes the next unused letter",
+		(*words).joining, roleOther, transition{stateAbsent, stateRunning}},
+	"drain": {"drain BROKER[,BROKER] [undo]", "move all replicas off a broker, or allow replicas again",
+		(*words).draining, roleFault, transition{from: statesPresent}},
+	"decommission": {"decommission BROKER[,BROKER]", "drain a broker and remove it from the cluster",
+		each((*script).decommission), roleFault, transition{from: statesPresent}},
+	"assign": {usage: "assign TOPIC[/PARTITION] BROKER[,BROKER]", read: (*words).assigning,
+		meaning: "move a partition's replicas; the first is the preferred leader"},
+	"recover": {usage: "recover TOPIC[/PARTITION] from BROKER", read: (*words).recovering,
+		meaning: "recover a partition that has lost its majority from one replica"},
 
-	"clock": {"clock BROKER (ahead|behind) DURATION", (*words).settingClock},
+	"clock": {usage: "clock BROKER (ahead|behind) DURATION", read: (*words).settingClock, role: roleFault,
+		meaning: "set the offset of a broker's clock; 0s corrects it"},
 
-	"partition": {"partition (BROKER[,BROKER]|rest) (from|to) (BROKER[,BROKER]|rest)", (*words).partitioning},
-	"heal":      {"heal", func(*words) (action, error) { return (*script).heal, nil }},
-	"fill":      {"fill (BROKER[,BROKER]|all) [partly]", (*words).filling},
-	"free":      {"free (BROKER[,BROKER]|all)", each((*script).free)},
-	"corrupt":   {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut) [compacted|manifest]", (*words).corrupting},
-	"expect":    {"expect CONDITION [(within|for) DURATION]", (*words).expecting},
+	"partition": {usage: "partition (BROKER[,BROKER]|rest) (from|to) (BROKER[,BROKER]|rest)" + forAWhile,
+		read: (*words).partitioning, role: roleFault,
+		meaning: "cut the network between brokers; \"to\" cuts only that direction"},
+	"isolate": {usage: "isolate BROKER[,BROKER]" + forAWhile, read: (*words).isolating, role: roleFault,
+		meaning: "the same as partition BROKER from rest"},
+	"heal": {usage: "heal", read: func(*words) (action, error) { return (*script).heal, nil }, role: roleRecovery,
+		meaning: "end all network partitions"},
+	"fill": {usage: "fill" + someBrokers + " [partly]" + forAWhile, read: (*words).filling, role: roleFault,
+		meaning: "fill the disk completely, or partly into its reserve"},
+	"free": {usage: "free" + someBrokers, read: each((*script).free), role: roleRecovery,
+		meaning: "free the space that fill took"},
+	"corrupt": {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut) [compacted|manifest]",
+		"damage the oldest segment, or another file, of a broker that is down",
+		(*words).corrupting, roleFault, transition{from: stateDown}},
+	"drop-journal": {"drop-journal BROKER", "delete the commit journal of a broker that is down",
+		(*words).droppingJournal, roleFault, transition{from: stateDown}},
 
-	"drop-journal": {"drop-journal BROKER", (*words).droppingJournal},
+	"expect": {usage: "expect CONDITION [(within|for) DURATION]", read: (*words).expecting, role: roleCheck,
+		meaning: "require a condition now, soon or for a while; later steps wait for it"},
 }
 
-// action parses the rest of a line after its time.
-func (w *words) action() (action, error) {
-	name := w.next()
-	v, ok := verbs[name]
-	if !ok {
-		return nil, fmt.Errorf("unknown action %q (closest match: %s)",
-			name, catalog.Nearest(name, slices.Sorted(maps.Keys(verbs))))
+// action parses the rest of a line after its time, and applies it to the outline.
+func (w *words) action() (l line, err error) {
+	l.Action = strings.Join(w.rest, " ")
+	name := w.keyword()
+	if w.targetsProcess(name) {
+		l.Process, err = w.processFault(name)
+		l.act, l.role, l.lasts = l.Process.action, roleFault, w.lasts
+		return l, err
 	}
-	act, err := v.read(w)
-	return act, w.finish(v.usage, err)
+	name = canonical(name, verbSynonyms)
+	v, ok := verbs[name]
+	switch {
+	case name == "":
+		return l, errors.New("missing action after the time")
+	case !ok && settings[canonical(name, settingSynonyms)].set != nil:
+		return l, fmt.Errorf("%q is a setting: remove the time", name)
+	case !ok && w.scenario.hosted && closest(name, slices.Sorted(maps.Keys(processActions))) != "":
+		return l, unknownWord("action", name, processActions)
+	case !ok:
+		return l, unknownWord("action", name, verbs, verbSynonyms, relatedVerbs)
+	}
+	w.role = v.role
+	l.act, err = v.read(w)
+	l.role, l.lasts = w.role, w.lasts
+	if err != nil && name == "expect" { // it has the usage of its condition
+		return l, err
+	}
+	if err := w.finish(v.usage, err); err != nil {
+		return l, err
+	}
+	return l, w.change(name, v.change)
 }
 
-// each returns a parser for a list of brokers, whose action applies do to each in turn.
+// change applies an action to the outline of each broker that was parsed.
+func (w *words) change(name string, t transition) error {
+	if t.from == 0 {
+		return nil
+	}
+	for _, key := range w.targets {
+		if err := w.outline.apply(name, key, t); err != nil {
+			return err
+		}
+		if w.lasts > 0 || name == "decommission" {
+			w.outline.unsettle(key)
+		}
+	}
+	return nil
+}
+
+// each returns a parser for a list of brokers, whose action applies do to each in turn. With "all",
+// it skips the brokers that are in the wrong state for it, unless all are.
 func each(do func(*script, *Broker) error) func(*words) (action, error) {
 	return func(w *words) (action, error) {
+		lenient := w.peek() == "all"
 		selector, err := w.brokerList()
 		return func(p *script) error {
 			all, err := selector(p)
+			skipped := 0
 			for _, b := range all {
-				err = errors.Join(err, do(p, b))
+				failure := do(p, b)
+				if lenient && errors.As(failure, new(*stateError)) && skipped < len(all)-1 {
+					skipped++
+				} else if err == nil {
+					err = failure
+				}
 			}
 			return err
 		}, err
 	}
 }
 
+// lasting is like each for a fault that may have a duration, after which undo is applied to each
+// broker that has not restarted meanwhile.
+func lasting(do, undo func(*script, *Broker) error) func(*words) (action, error) {
+	return func(w *words) (action, error) {
+		act, err := each(func(p *script, b *Broker) error {
+			if err := do(p, b); err != nil {
+				return err
+			}
+			instance := b.instance
+			p.endAfter(w.lasts, p.world.cluster.scope, func() {
+				if b.instance == instance {
+					_ = undo(p, b) // it fails if another line has ended the fault
+				}
+			})
+			return nil
+		})(w)
+		if err != nil {
+			return nil, err
+		}
+		return act, w.lasting()
+	}
+}
+
+// endAfter schedules the end of a fault, unless its duration is 0. The run lasts until then.
+func (p *script) endAfter(lasts time.Duration, scope *Life, end func()) {
+	if lasts > 0 {
+		p.ends = max(p.ends, p.world.scheduler.Now()+lasts)
+		p.world.scheduler.At(scope, lasts, end)
+	}
+}
+
 func (w *words) naming() (action, error) {
-	name := w.next()
-	if !plain(name) || len(name) == 1 || name == "leader" || name == "follower" || name == "catalog-leader" || name == "all" || name == "rest" {
-		return nil, fmt.Errorf(
-			"invalid broker name %q: must be two or more lower-case letters or digits, and must not be leader, follower, "+
-				"catalog-leader, all or rest",
-			name)
+	name := w.keyword()
+	if !plain(name) || len(name) == 1 || slices.Contains(brokerRoles, name) {
+		return nil, fmt.Errorf("invalid broker name %q: must be a letter followed by letters, digits or hyphens, and "+
+			"must not be one of %s", name, strings.Join(brokerRoles, ", "))
 	}
 	selector, err := w.broker()
-	w.names[name] = true
+	w.outline.name(name, append(w.targets, unknownBroker)[0])
 	return func(p *script) error {
 		found, err := selector(p)
 		if err == nil {
@@ -136,7 +250,25 @@ func (w *words) partitioning() (action, error) {
 		return nil, errors.New("expected \"from\" or \"to\"")
 	}
 	those, err := w.side()
-	if err == nil && these == nil && those == nil {
+	if err != nil {
+		return nil, err
+	}
+	return w.cutting(these, those, bothWays)
+}
+
+// isolating parses a network partition between some brokers and all others.
+func (w *words) isolating() (action, error) {
+	these, err := w.brokerList()
+	if err != nil {
+		return nil, err
+	}
+	return w.cutting(these, nil, true)
+}
+
+// cutting parses the rest of a network partition between two sides.
+func (w *words) cutting(these, those brokerSelector, bothWays bool) (action, error) {
+	err := w.lasting()
+	if these == nil && those == nil {
 		err = errors.New("only one side of the network partition can be \"rest\"")
 	}
 	return func(p *script) error {
@@ -153,7 +285,7 @@ func (w *words) partitioning() (action, error) {
 		case those == nil:
 			other = p.rest(one)
 		}
-		return p.part(one, other, bothWays)
+		return p.part(one, other, bothWays, w.lasts)
 	}, err
 }
 
@@ -177,7 +309,7 @@ func (p *script) rest(of []*Broker) []*Broker {
 	return slices.DeleteFunc(slices.Clone(p.world.cluster.brokers), func(b *Broker) bool { return slices.Contains(of, b) })
 }
 
-func (p *script) part(one, other []*Broker, bothWays bool) error {
+func (p *script) part(one, other []*Broker, bothWays bool, lasts time.Duration) error {
 	var pairs [][2]int
 	for _, a := range one {
 		for _, b := range other {
@@ -195,8 +327,13 @@ func (p *script) part(one, other []*Broker, bothWays bool) error {
 		kind = FaultCutHalves
 	}
 	p.world.plan.count(kind)
-	p.world.trace.event("network", "partition", "%v", pairs)
-	p.world.cluster.network.block(pairs)
+	p.world.trace.event("network", "partition", "%v", blockedPairs(pairs))
+	network := p.world.cluster.network
+	network.block(pairs)
+	p.endAfter(lasts, network.scope, func() {
+		p.world.trace.event("network", "healed", "%v", blockedPairs(pairs))
+		network.unblock(pairs)
+	})
 	return nil
 }
 
@@ -216,7 +353,7 @@ func (w *words) corrupting() (action, error) {
 	if err != nil {
 		return nil, err
 	}
-	how, ok := map[string]Fault{"flip": FaultBitFlip, "zero": FaultZeroPage, "cut": FaultCutFile}[w.next()]
+	how, ok := map[string]Fault{"flip": FaultBitFlip, "zero": FaultZeroPage, "cut": FaultCutFile}[w.keyword()]
 	if !ok {
 		err = errors.New("expected \"flip\", \"zero\" or \"cut\"")
 	}
@@ -267,7 +404,7 @@ func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) e
 		}
 		return nil
 	}
-	return fmt.Errorf("%s has no file of the requested kind for %v", b.name, at)
+	return fmt.Errorf("%s has no file of the requested kind for %s", b.name, p.called(at))
 }
 
 func (p *script) wait(timeout time.Duration, until func() bool) bool {

@@ -1,21 +1,42 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// words holds the unparsed words of a scenario line.
+// words holds the unparsed words of a scenario line. Keywords and broker names match in any case.
 type words struct {
 	scenario *Scenario
-	names    map[string]bool // the broker aliases defined by earlier lines
+	outline  *outline // what earlier lines have done; nil for a setting
 	rest     []string
+	// The following describe what has been parsed.
+	targets []string      // the brokers, as keys of the outline
+	lasts   time.Duration // the duration of a fault; 0: until a later line ends it
+	role    role
+}
+
+var (
+	// decoration removes quotation marks, and invisible characters that come with pasted text.
+	decoration = strings.NewReplacer("\ufeff", "", "\u200b", "", `"`, "", "'", "", "“", "", "”", "", "‘", "", "’", "")
+	// spacedComma matches a comma between words that are separated by single spaces.
+	spacedComma = regexp.MustCompile(` ?, ?`)
+)
+
+// splitWords splits a line at white space. A list such as "a, b" is one word.
+func splitWords(text string) []string {
+	text = strings.Join(strings.Fields(decoration.Replace(text)), " ")
+	return strings.Fields(spacedComma.ReplaceAllString(text, ","))
 }
 
 // next consumes a word, or returns "" at the end of the line.
@@ -28,11 +49,17 @@ func (w *words) next() string {
 	return first
 }
 
-// word consumes the next word if it equals wanted, and reports whether it did.
-func (w *words) word(wanted string) bool {
-	found := len(w.rest) > 0 && w.rest[0] == wanted
+// keyword consumes a word and returns it in lower case.
+func (w *words) keyword() string { return strings.ToLower(w.next()) }
+
+// peek returns the next word in lower case, without consuming it.
+func (w *words) peek() string { return (&words{rest: w.rest}).keyword() }
+
+// word consumes the next word if it is one of wanted, and reports whether it did.
+func (w *words) word(wanted ...string) bool {
+	found := slices.Contains(wanted, w.peek())
 	if found {
-		w.rest = w.rest[1:]
+		w.next()
 	}
 	return found
 }
@@ -57,17 +84,41 @@ func (w *words) number(what string, low, high int) (int, error) {
 	return n, nil
 }
 
+// units maps the spellings of a unit of time to Go's.
+var units = map[string]string{
+	"ms": "ms", "msec": "ms", "millisecond": "ms", "milliseconds": "ms",
+	"s": "s", "sec": "s", "secs": "s", "second": "s", "seconds": "s",
+	"m": "m", "min": "m", "mins": "m", "minute": "m", "minutes": "m",
+	"h": "h", "hour": "h", "hours": "h",
+}
+
+// duration parses a duration such as 1m30s, 500 ms or 2 seconds.
 func (w *words) duration(what string, low time.Duration) (time.Duration, error) {
 	text := w.next()
-	d, err := time.ParseDuration(text)
+	spelled := strings.ToLower(text)
+	amount := strings.TrimRightFunc(spelled, unicode.IsLetter)
+	unit := spelled[len(amount):]
+	if unit == "" && units[w.peek()] != "" {
+		unit = w.keyword()
+		text += " " + unit
+	}
+	d, err := time.ParseDuration(amount + canonical(unit, units))
 	if err != nil || d < low || d > maxTime {
-		return 0, fmt.Errorf("invalid value %q for %s: must be from %v to %v, such as 2s or 500ms",
+		return 0, fmt.Errorf("invalid value %q for %s: must be from %v to %v, with a unit, such as 2s or 500ms",
 			text, what, low, maxTime)
 	}
 	return d, nil
 }
 
-// plain reports whether a word is a valid topic name or broker alias.
+// lasting parses the optional "for DURATION" of a fault.
+func (w *words) lasting() (err error) {
+	if w.word("for") {
+		w.lasts, err = w.duration("duration", time.Millisecond)
+	}
+	return err
+}
+
+// plain reports whether a word is a valid broker alias.
 func plain(name string) bool {
 	return name != "" && len(name) <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
 		!strings.ContainsFunc(name, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' })
@@ -83,7 +134,7 @@ func (w *words) partition() (partition, error) {
 	name, number, one := strings.Cut(w.next(), "/")
 	i := slices.IndexFunc(w.scenario.topics, func(t layout) bool { return t.name == name })
 	if i < 0 {
-		return partition{}, fmt.Errorf("unknown topic %q", name)
+		return partition{}, w.scenario.unknownTopic(name)
 	}
 	if !one {
 		return partition{name, -1}, nil
@@ -93,6 +144,26 @@ func (w *words) partition() (partition, error) {
 		return partition{}, fmt.Errorf("topic %s has no partition %q: it has %d, numbered from 0", name, number, count)
 	}
 	return partition{name, n}, nil
+}
+
+// unknownTopic returns the error for a topic that no setting declares.
+func (s *Scenario) unknownTopic(name string) error {
+	if name == "" {
+		return errors.New("missing TOPIC")
+	}
+	var names []string
+	for _, t := range s.topics {
+		names = append(names, t.name)
+	}
+	if near := closest(name, names); near != "" {
+		return fmt.Errorf("unknown topic %q (closest match: %s)", name, near)
+	}
+	return fmt.Errorf("unknown topic %q: declare it with the setting %q", name, "topic "+name)
+}
+
+// overlaps reports whether two selections have a partition in common.
+func (p partition) overlaps(other partition) bool {
+	return p.topic == other.topic && (p.number < 0 || other.number < 0 || p.number == other.number)
 }
 
 // one parses a single partition. Without a number it is the topic's first.
@@ -118,26 +189,55 @@ func (p partition) in(s *script) []id.Partition {
 // brokerSelector resolves to brokers when a line's time has come.
 type brokerSelector func(*script) ([]*Broker, error)
 
+// brokerRoles are the words that select brokers without naming them.
+var brokerRoles = []string{"leader", "follower", "catalog-leader", "all", "rest"}
+
+// brokerNumber returns the number of the broker with a name such as b or broker-b, or -1.
+func brokerNumber(name string) int {
+	if name = strings.TrimPrefix(name, "broker-"); len(name) != 1 {
+		return -1
+	}
+	return strings.Index(letters, name)
+}
+
 // broker parses a broker: a letter, the leader or a follower of the first topic's first partition,
 // the catalog's leader, or an alias.
-func (w *words) broker() (brokerSelector, error) {
-	name := w.next()
-	switch number := strings.Index(letters[:w.scenario.machines], name); {
-	case len(name) == 1 && number >= 0:
+func (w *words) broker() (brokerSelector, error) { return w.brokerNamed(w.keyword()) }
+
+func (w *words) brokerNamed(name string) (brokerSelector, error) {
+	if key, ok := w.outline.aliases[name]; ok {
+		w.targets = append(w.targets, key)
+		return func(s *script) ([]*Broker, error) {
+			if s.names[name] == nil { // a hosted run skips steps that fail
+				return nil, fmt.Errorf("no broker was named %s", name)
+			}
+			return []*Broker{s.names[name]}, nil
+		}, nil
+	}
+	if number := brokerNumber(name); number >= 0 && number < w.scenario.machines {
+		w.targets = append(w.targets, brokerKey(number))
 		return func(s *script) ([]*Broker, error) { return s.world.cluster.brokers[number : number+1], nil }, nil
-	case name == "leader" || name == "follower":
+	}
+	switch name {
+	case "leader", "follower":
 		if len(w.scenario.topics) == 0 {
 			return nil, fmt.Errorf("cannot use %s: the scenario has no topic", name)
 		}
+		w.targets = append(w.targets, unknownBroker)
 		return func(s *script) ([]*Broker, error) { return s.role(name == "leader") }, nil
-	case name == "catalog-leader":
+	case "catalog-leader":
+		w.targets = append(w.targets, unknownBroker)
 		return func(s *script) ([]*Broker, error) { return s.leader(catalog.Partition()) }, nil
-	case w.names[name]:
-		return func(s *script) ([]*Broker, error) { return []*Broker{s.names[name]}, nil }, nil
+	}
+	hint := ""
+	if near := closest(name, slices.Concat(brokerRoles[:3], slices.Sorted(maps.Keys(w.outline.aliases)))); near != "" {
+		hint = " (closest match: " + near + ")"
+	} else if brokerNumber(name) >= 0 {
+		hint = fmt.Sprintf(" (the setting \"brokers\" is %d)", w.scenario.brokers)
 	}
 	return nil, fmt.Errorf(
-		"unknown broker %q: must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
-		name, strings.Join(strings.Split(letters[:w.scenario.machines], ""), " "))
+		"unknown broker %q%s: must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
+		name, hint, strings.Join(strings.Split(letters[:w.scenario.machines], ""), ", "))
 }
 
 const letters = "abcdefg"
@@ -145,15 +245,19 @@ const letters = "abcdefg"
 // brokerList parses a comma-separated list of brokers, or "all".
 func (w *words) brokerList() (brokerSelector, error) {
 	if w.word("all") {
+		w.targets = append(w.targets, everyBroker)
 		return func(s *script) ([]*Broker, error) { return s.world.cluster.present(), nil }, nil
 	}
 	var each []brokerSelector
-	for name := range strings.SplitSeq(w.next(), ",") {
-		one, err := (&words{scenario: w.scenario, names: w.names, rest: []string{name}}).broker()
+	for name := range strings.SplitSeq(w.keyword(), ",") {
+		one, err := w.brokerNamed(name)
 		if err != nil {
 			return nil, err
 		}
 		each = append(each, one)
+	}
+	if brokerNumber(w.peek()) >= 0 {
+		return nil, fmt.Errorf("unexpected %q: separate brokers with commas", w.next())
 	}
 	return func(s *script) ([]*Broker, error) {
 		var all []*Broker
@@ -186,7 +290,7 @@ func (p *script) role(leads bool) ([]*Broker, error) {
 func (p *script) leader(at id.Partition) ([]*Broker, error) {
 	leader, _ := p.world.cluster.leads(at)
 	if leader == nil {
-		return nil, fmt.Errorf("%s has no leader", p.called(at))
+		return nil, fmt.Errorf("%s has no leader at this time: wait for one with `expect leader`", p.called(at))
 	}
 	return []*Broker{leader}, nil
 }

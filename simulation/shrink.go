@@ -22,8 +22,8 @@ type Shrunk struct {
 // first, and keeps each reduction that still fails. It makes at most maxRuns runs, width at a time
 // by calling run, and repeats the final one in this process. The result does not depend on width.
 func Shrink(r *Report, maxRuns, width int, run func([]Config) ([]*Report, error)) (*Shrunk, error) {
-	s := &shrinking{smallest: r, maxRuns: maxRuns, width: width, run: run}
-	for changed := true; changed && s.runs < s.maxRuns; {
+	s := &shrinking{search{maxRuns: maxRuns, width: width}, r, run}
+	for changed := true; changed && !s.spent(); {
 		before := s.runs
 		changed = false
 		for _, step := range []func() (bool, error){
@@ -46,15 +46,13 @@ func Shrink(r *Report, maxRuns, width int, run func([]Config) ([]*Report, error)
 		return nil, fmt.Errorf("seed %d is not deterministic: one run had hash %s and the next had %s; replay: %s",
 			r.Seed, s.smallest.Hash, smallest.Hash, smallest.Replay())
 	}
-	return &Shrunk{Whole: r, Least: smallest, Runs: s.runs, Spent: s.runs >= s.maxRuns, Strikes: smallest.strikes}, nil
+	return &Shrunk{Whole: r, Least: smallest, Runs: s.runs, Spent: s.spent(), Strikes: smallest.strikes}, nil
 }
 
 // shrinking is the state of that search.
 type shrinking struct {
+	search
 	smallest *Report // the smallest failing run so far
-	runs     int     // never above maxRuns
-	maxRuns  int
-	width    int
 	run      func([]Config) ([]*Report, error)
 }
 
@@ -153,58 +151,33 @@ func (s *shrinking) shorten() (less bool, err error) {
 	}
 }
 
-// reduce disables units: each half, then each quarter, and so on down to single units. If whole is
-// set, it first tries all at once.
-func (s *shrinking) reduce(d division, whole bool) (less bool, err error) {
-	units := d.units(s.smallest)
-	size := (len(units) + 1) / 2
-	if whole {
-		size = len(units)
-	}
-	for ; len(units) > 0; size = (size + 1) / 2 {
-		for at := 0; at < len(units) && s.runs < s.maxRuns; {
-			var candidates []Config
-			for from := at; from < len(units) && len(candidates) < s.width; from += size {
-				candidates = append(candidates, d.without(s.smallest, units, from, from+size))
-			}
-			taken, err := s.first(candidates)
-			if err != nil {
-				return less, err
-			}
-			if taken < 0 {
-				at += len(candidates) * size
-				continue
-			}
-			less = true
-			units = d.units(s.smallest)
-			at += taken * size // the following units have moved here
+// reduce disables as many units as possible. If whole is set, it first tries all at once.
+func (s *shrinking) reduce(d division, whole bool) (bool, error) {
+	return s.minimize(func() int { return len(d.units(s.smallest)) }, whole, func(cuts []cut) (int, error) {
+		units := d.units(s.smallest)
+		var candidates []Config
+		for _, c := range cuts {
+			candidates = append(candidates, d.without(s.smallest, units, c.from, c.below))
 		}
-		if size <= 1 || s.runs >= s.maxRuns {
-			break
-		}
-	}
-	return less, nil
+		return s.first(candidates)
+	})
 }
 
 // first runs candidates, adopts the first that violates the same invariant, and returns its index,
-// or -1. Later candidates do not count as runs.
+// or -1.
 func (s *shrinking) first(candidates []Config) (int, error) {
-	candidates = candidates[:min(len(candidates), s.maxRuns-s.runs)]
-	if len(candidates) == 0 {
-		return -1, nil
-	}
-	reports, err := s.run(candidates)
-	if err != nil {
-		return -1, err
-	}
-	taken := slices.IndexFunc(reports, func(r *Report) bool {
-		return r.Violation != nil && r.Violation.Invariant == s.smallest.Violation.Invariant
+	var reports []*Report
+	taken, err := s.try(len(candidates), func(count int) (_ int, err error) {
+		if reports, err = s.run(candidates[:count]); err != nil {
+			return -1, err
+		}
+		return slices.IndexFunc(reports, func(r *Report) bool {
+			return r.Violation != nil && r.Violation.Invariant == s.smallest.Violation.Invariant
+		}), nil
 	})
 	if taken < 0 {
-		s.runs += len(candidates)
-		return -1, nil
+		return -1, err
 	}
-	s.runs += taken + 1
 	s.smallest = reports[taken]
 	// Selecting only what actually happened gives the same run.
 	s.smallest.Choice.Only, s.smallest.Choice.Operations = s.smallest.Struck, s.smallest.Done

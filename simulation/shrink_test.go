@@ -3,6 +3,7 @@ package simulation
 import (
 	"encoding/json"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -96,9 +97,25 @@ func TestShrinkFindsThePlantedBug(t *testing.T) {
 	if s.Whole.Struck.Len() < 10 || s.Least.Struck.Len() > limit || len(s.Strikes) != s.Least.Struck.Len() {
 		t.Errorf("%d faults are shrunk to %d, of which %d are told", s.Whole.Struck.Len(), s.Least.Struck.Len(), len(s.Strikes))
 	}
-	arguments := strings.Fields(strings.TrimPrefix(s.Least.Replay(), "go run ./cmd/troupe-sim "))
-	again, err := exec.Command(binary, append(arguments, "--shrink", "0")...).CombinedOutput()
+	arguments := strings.Fields(strings.TrimPrefix(s.Least.Replay(), "troupe-sim "))
+	again, err := exec.Command(binary, append(arguments, "--json")...).CombinedOutput()
 	if err == nil || !strings.Contains(string(again), s.Least.Violation.Error()) || !strings.Contains(string(again), s.Least.Hash) {
 		t.Errorf("%s\ndoes not break the same again (%v):\n%s", s.Least.Replay(), err, again[max(0, len(again)-2000):])
+	}
+}
+
+// TestShrunkSeedIsSaved checks that the file of a shrunk seed replays it exactly.
+func TestShrunkSeedIsSaved(t *testing.T) {
+	tier.Long(t)
+	binary, file := plant(t), filepath.Join(t.TempDir(), "seed.txt")
+	t.Setenv(plantedBug, "a vote that is not synced")
+	out, _ := exec.Command(binary, "--seeds", "50", "--nodes", "3", "--fail-fast", "--json", "--shrink", "10", "--save", file).Output()
+	var s Shrunk
+	for lines := json.NewDecoder(strings.NewReader(string(out))); s.Least == nil; {
+		must(t, lines.Decode(&s))
+	}
+	again, err := exec.Command(binary, "--scenario", file, "--shrink", "0").CombinedOutput()
+	if err == nil || !strings.Contains(string(again), "VIOLATED "+s.Least.Violation.Invariant) || !strings.Contains(string(again), s.Least.Hash) {
+		t.Errorf("the file does not replay the run with hash %s (%v):\n%s", s.Least.Hash, err, again)
 	}
 }

@@ -70,4 +70,8 @@ const (
 	outputTopic = transactionTopicPrefix + "output"
 )
 
-func isTransactionTopic(name string) bool { return strings.HasPrefix(name, transactionTopicPrefix) }
+// isTransactionTopic reports whether a topic belongs to the transactional clients. In a scenario,
+// which has none, a topic may have any name.
+func (w *World) isTransactionTopic(name string) bool {
+	return w.options.Transactions.Producers > 0 && strings.HasPrefix(name, transactionTopicPrefix)
+}

@@ -204,9 +204,9 @@ func (w *World) newValue() oracle.Value {
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
 	switch {
-	case isTransactionTopic(name):
+	case w.isTransactionTopic(name):
 		w.transactions.topics = append(w.transactions.topics, t)
-	case isQueueTopic(name):
+	case w.isQueueTopic(name):
 		w.queues.topics = append(w.queues.topics, t)
 	default:
 		w.topics = append(w.topics, t)

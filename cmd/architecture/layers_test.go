@@ -104,7 +104,7 @@ var layers = []layer{
 	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram"},
 		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
 	{folder: "gateway/troupetest", imports: append([]string{"actors/remote"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
-	{folder: "simulation", imports: append([]string{"simulation/oracle", "simulation/timeline"}, brokerPackages...),
+	{folder: "simulation", imports: append([]string{"simulation/oracle", "simulation/timeline", "cmd/troupe/charset"}, brokerPackages...),
 		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks"},
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
@@ -118,7 +118,7 @@ var layers = []layer{
 	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
-	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "simulation/timeline", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/troupe",
 		imports: []string{"cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/internal/position", "cmd/troupe/local", "cmd/troupe/login",
 			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
@@ -158,7 +158,9 @@ var layers = []layer{
 	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
 		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
-	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released"}, brokerPackages...), libraries: []string{"github.com/spf13/cobra"}},
+	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released",
+		"simulation/timeline", "cmd/internal/manual", "cmd/troupe/charset", "cmd/troupe/terminal",
+	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", imports: []string{"cmd/internal/launch", "cmd/troupe/bench", "simulation/real"}, tests: []string{"gateway/troupetest"},
@@ -167,6 +169,7 @@ var layers = []layer{
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
 	{folder: "cmd/interop", imports: []string{"cmd/internal/launch"}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
 	{folder: "cmd/internal/launch"},
+	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/internal/browsertest", imports: []string{testTiers}},
 	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, brokerPackages...), banned: []string{"net"}},

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"syscall"
 	"time"
+
+	"troupe/simulation/timeline"
 )
 
 // fault is a fault of one broker. strike injects it and undoes it. Meanwhile the other brokers are
@@ -62,6 +64,19 @@ var faultLabels = map[string]string{
 // label returns the fault's name for text output.
 func (f *fault) label() string { return cmp.Or(faultLabels[f.name], f.name) }
 
+// eventKinds returns how a timeline shows the start and the end of the fault.
+func (f *fault) eventKinds() (begins, ends timeline.Kind) {
+	switch {
+	case f.needs == "cut":
+		return timeline.KindIsolate, timeline.KindRejoin
+	case f.name == "pause":
+		return timeline.KindPause, timeline.KindResume
+	case f.name == "full disk" || f.damaging:
+		return timeline.KindFault, timeline.KindInfo
+	}
+	return timeline.KindDown, timeline.KindUp
+}
+
 // currentOnly is the prerequisite of faults that earlier releases do not withstand.
 const currentOnly = "readiness and identity checks"
 
@@ -114,7 +129,8 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 		}
 	}
 	led := r.led(ctx, b)
-	r.tracef(b.name, "%s; the broker leads %d partitions", f.label(), len(led))
+	begins, ends := f.eventKinds()
+	r.record(begins, b.name, "%s; the broker leads %d partitions", f.label(), len(led))
 	r.chronicle.startOutage(f.name, led)
 	r.notify(f.name, b.name)
 	if err := f.strike(r, ctx, b); err != nil {
@@ -125,7 +141,7 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 			return err
 		}
 	}
-	r.tracef(b.name, "%s ended", f.label())
+	r.record(ends, b.name, "%s ended", f.label())
 	return nil
 }
 

@@ -73,7 +73,7 @@ func (r *Report) Replay() string {
 	if r.replayFlags == "" {
 		return "rerun the test or command that started this run"
 	}
-	return fmt.Sprintf("bin/troupe-sim %s --seed %d --trace", r.replayFlags, r.Seed)
+	return fmt.Sprintf("troupe-sim %s --seed %d --trace", r.replayFlags, r.Seed)
 }
 
 // Print writes the report as text.

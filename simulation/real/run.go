@@ -18,6 +18,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/timeline"
 )
 
 // Config configures a run.
@@ -39,6 +40,8 @@ type Config struct {
 	Loopback bool
 	// Trace, if set, receives a line for each action.
 	Trace io.Writer
+	// Recorder, if set, also receives the actions, as events for a timeline.
+	Recorder *timeline.Recorder
 	// Observe, if set, is called at the start and end of each fault of Run. Each fault then happens
 	// once, regardless of Length. The fault and the quiet time after it last long enough to show in
 	// the brokers' metrics.
@@ -207,6 +210,14 @@ func running(pid int) bool { return syscall.Kill(pid, 0) != syscall.ESRCH }
 
 // tracef writes a line to the trace.
 func (r *run) tracef(source, format string, arguments ...any) {
+	r.record(timeline.KindInfo, source, format, arguments...)
+}
+
+// record writes a line to the trace, and passes it to the recorder as an event of the given kind.
+func (r *run) record(kind timeline.Kind, source, format string, arguments ...any) {
+	r.config.Recorder.Add(timeline.Event{
+		At: r.chronicle.now(), Kind: kind, Source: source, Detail: fmt.Sprintf(format, arguments...),
+	})
 	if r.config.Trace == nil {
 		return
 	}
