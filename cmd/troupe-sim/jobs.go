@@ -1,28 +1,26 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"time"
 
 	"troupe/simulation"
+	"troupe/simulation/timeline"
 )
 
-// do runs a job in this process.
-func (j job) do(trace io.Writer) (*result, error) {
+// do runs a job in this process. The recorder may be nil.
+func (j job) do(recorder *timeline.Recorder) (*result, error) {
 	switch {
 	case j.Study != "":
-		return &result{FailOver: simulation.StudyFailOver(j.Seed, j.Nodes, j.Ending)}, nil
+		return &result{FailOver: simulation.RecordFailOver(j.Seed, j.Nodes, j.Ending, recorder)}, nil
 	case j.Scenario != "":
 		s, err := simulation.ParseScenario(j.Scenario, j.Text)
 		if err != nil {
 			return nil, err
 		}
 		s.Seed = j.Seed
-		return &result{Report: s.Run(trace)}, nil
+		return &result{Report: s.Record(recorder)}, nil
 	}
-	return &result{Report: simulation.Run(j.config(trace))}, nil
+	return &result{Report: simulation.Run(j.config(recorder))}, nil
 }
 
 // outcome is the result of one of many jobs.
@@ -129,27 +127,4 @@ func runInWorker(w **worker, j job, over <-chan struct{}) (*result, error) {
 		*w = nil
 	}
 	return r, err
-}
-
-// many runs a range of seeds and prints the progress.
-func (f *flags) many(p printer) error {
-	var set simulation.Set
-	begun := time.Now()
-	jobs := make([]job, f.seeds)
-	for i := range jobs {
-		jobs[i] = f.job(f.seed + uint64(i))
-	}
-	err := f.each(jobs, func(r *result) bool {
-		set.Add(r.Report)
-		p.progress(r.Report, &set, time.Since(begun), set.Runs == f.seeds)
-		return !f.failFast || r.Report.Violation == nil
-	})
-	if err != nil {
-		return err
-	}
-	p.set(&set, time.Since(begun))
-	if len(set.Failed) > 0 {
-		return errors.Join(set.Err(), f.shrunk(p, set.Failed[0]))
-	}
-	return set.Err()
 }

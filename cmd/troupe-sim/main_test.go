@@ -3,8 +3,8 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,29 +15,43 @@ import (
 	"troupe/simulation/tier"
 )
 
-// TestMain lets the test binary act as the worker that the command starts.
+// TestMain lets the test binary act as the worker that the command starts, and as the program
+// that `make install` runs.
 func TestMain(m *testing.M) {
-	if slices.Contains(os.Args, "--"+workerFlag) {
+	if slices.Contains(os.Args, "--"+workerFlag) || !strings.HasSuffix(os.Args[0], ".test") {
 		main()
 		return
 	}
 	os.Exit(m.Run())
 }
 
+// exits runs a command line that must end with the given code, and returns what it printed.
+func exits(t *testing.T, code int, arguments ...string) (out, problems string) {
+	t.Helper()
+	var o, p bytes.Buffer
+	if got := run(arguments, &o, &p); got != code {
+		t.Fatalf("troupe-sim %v: exit code %d, want %d\n%s%s", arguments, got, code, &o, &p)
+	}
+	return o.String(), p.String()
+}
+
 func execute(t *testing.T, arguments ...string) string {
 	t.Helper()
-	var out bytes.Buffer
-	c := command()
-	c.SetOut(&out)
-	c.SetArgs(arguments)
-	if err := c.Execute(); err != nil {
-		t.Fatalf("troupe-sim %v: %v\n%s", arguments, err, out.String())
+	out, _ := exits(t, 0, arguments...)
+	return out
+}
+
+func contains(t *testing.T, text string, all ...string) {
+	t.Helper()
+	for _, want := range all {
+		if !strings.Contains(text, want) {
+			t.Errorf("the output lacks %q:\n%s", want, text[:min(len(text), 4000)])
+		}
 	}
-	return out.String()
 }
 
 func TestOneSeedSaysEverything(t *testing.T) {
-	out := execute(t, "--seed", "3", "--length", "2s", "--check-determinism")
+	out := execute(t, "--seed", "3", "--length", "2s", "--check-determinism", "--verbose")
 	for _, want := range []string{"seed       3", "options", "faults", "marks", "hash", "all invariants held"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the report does not say %q:\n%s", want, out)
@@ -82,7 +96,7 @@ func TestManySeedsAsJSON(t *testing.T) {
 }
 
 func TestTracePrintsEvents(t *testing.T) {
-	if out := execute(t, "--seed", "3", "--length", "1s", "--trace"); !strings.Contains(out, "broker-a     ready") {
+	if out := execute(t, "--seed", "3", "--length", "1s", "--trace"); !regexp.MustCompile(`broker-a +ready`).MatchString(out) {
 		t.Errorf("the trace does not show the broker getting ready:\n%s", out)
 	}
 }
@@ -117,8 +131,8 @@ func TestFaultsAreListed(t *testing.T) {
 }
 
 func TestCompactionCanBeForced(t *testing.T) {
-	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--compaction", "always", "--check-determinism")
-	if !strings.Contains(out, "Compaction:true") || strings.Contains(out, " compacted 0 ") {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--compaction", "always", "--check-determinism", "-v")
+	if !strings.Contains(out, "Compaction:true") || strings.Contains(out, " compacted 0,") {
 		t.Errorf("nothing was compacted:\n%s", out)
 	}
 	c := command()
@@ -130,7 +144,7 @@ func TestCompactionCanBeForced(t *testing.T) {
 
 func TestChoiceIsPartOfTheRun(t *testing.T) {
 	tier.Long(t)
-	out := execute(t, "--seed", "3", "--length", "1s", "--faults", "crash,pause", "--check-determinism")
+	out := execute(t, "--seed", "3", "--length", "1s", "--faults", "crash,pause", "--check-determinism", "-v")
 	if !strings.Contains(out, "Faults:crash,pause}") {
 		t.Errorf("the options do not say which faults may happen:\n%s", out)
 	}
@@ -160,19 +174,34 @@ func TestWrongUses(t *testing.T) {
 		"--only crash: NAME:NUMBER",
 		"--operations producer-a: NAME:NUMBER",
 		"--shrink -1: must be from 0",
-		"--nods 3: unknown flag",
+		"--nods 3: unknown flag: --nods; did you mean --nodes?",
+		"-nods 3: unknown flag: -nods; did you mean --nodes?",
+		"--brokers 3: did you mean --nodes?",
+		"--faults kill: closest match: crash",
+		"--seed x: must be a whole number",
+		"--seeds -1: must be from 1",
+		"--nodes 27: must be from 0 to 26",
+		"--length -1s: must not be negative",
+		"--study speed: must be",
+		"--real 0: must be above 0",
+		"--upgrade --from-level 2: no release",
+		"--upgrade --from-level 3 --from-last: cannot be used with",
+		"--html .: is a directory",
+		"--html main.go/run.html: not a directory",
+		"--scenario ../../simulation/scenarios/byte_flipped.txt --save ../../simulation/scenarios/byte_flipped.txt: is the scenario itself",
+		"main.go: use --scenario main.go",
+		"42: use --seed 42",
+		"verson: did you mean version?",
+		"version 2: unknown command",
+		"completion tcsh: unknown command",
 		"--study failover --faults crash: --faults cannot be used with --study",
 		"--scenario nowhere.txt: no such file",
 		"--scenario main.go: main.go:1: ",
 		"--scenario ../../simulation/scenarios/byte_flipped.txt --nodes 5: the scenario file defines the whole run",
 	} {
 		line, want, _ := strings.Cut(c, ": ")
-		command := command()
-		command.SetArgs(strings.Fields(line))
-		var usage *usageError
-		if err := command.Execute(); !errors.As(err, &usage) || !strings.Contains(err.Error(), want) {
-			t.Errorf("troupe-sim %s: %v", line, err)
-		}
+		_, problems := exits(t, exitUsage, strings.Fields(line)...)
+		contains(t, problems, want)
 	}
 }
 
@@ -209,15 +238,15 @@ func TestMemoryHasABound(t *testing.T) {
 
 func TestQueuesCanBeForced(t *testing.T) {
 	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "2s", "--queues", "always", "--compaction", "never",
-		"--transactions", "never", "--check-determinism")
-	if !strings.Contains(out, "queue-accepted ") || strings.Contains(out, "queue-accepted 0 ") {
+		"--transactions", "never", "--check-determinism", "-v")
+	if !strings.Contains(out, "queue-accepted ") || strings.Contains(out, "queue-accepted 0,") {
 		t.Errorf("no record was accepted:\n%s", out)
 	}
 }
 
 func TestTransactionsCanBeForced(t *testing.T) {
-	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--transactions", "always", "--check-determinism")
-	if !strings.Contains(out, "transaction-committed ") || strings.Contains(out, "transaction-committed 0 ") {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--transactions", "always", "--check-determinism", "-v")
+	if !strings.Contains(out, "transaction-committed ") || strings.Contains(out, "transaction-committed 0,") {
 		t.Errorf("no transaction was committed:\n%s", out)
 	}
 	c := command()

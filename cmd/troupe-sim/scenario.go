@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/charset"
 	"troupe/simulation"
 )
 
@@ -18,36 +19,44 @@ var scenarioConflicts = []string{"nodes", "length", "disk", "compaction", "trans
 
 // readScenario reads the scenario file, if there is one. The file's seed applies unless --seed is
 // set.
-func (f *flags) readScenario(c *cobra.Command) error {
+func (f *flags) readScenario(c *cobra.Command) (err error) {
 	if f.scenario == "" {
 		return nil
 	}
 	for _, name := range scenarioConflicts {
 		if c.Flags().Changed(name) {
-			return asUsageError(fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run",
-				name))
+			return fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run", name)
 		}
 	}
-	file, err := os.Open(f.scenario)
+	if f.text, err = readScenarioFile(f.scenario); err != nil {
+		return err
+	}
+	if f.parsed, err = simulation.ParseScenario(f.scenario, f.text); err != nil {
+		return err
+	}
+	if !c.Flags().Changed("seed") {
+		f.seed = f.parsed.Seed
+	}
+	return nil
+}
+
+// readScenarioFile returns the contents of a scenario file in UTF-8, or a usage error.
+func readScenarioFile(path string) (string, error) {
+	file, err := os.Open(path)
 	if err != nil {
-		return asUsageError(fmt.Errorf("--scenario: %w", err))
+		return "", asUsageError(fmt.Errorf("--scenario: %w", err))
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxScenarioBytes+1))
 	if err != nil {
-		return asUsageError(fmt.Errorf("--scenario: %w", err))
+		return "", asUsageError(fmt.Errorf("--scenario: %w", err))
 	}
 	if len(text) > maxScenarioBytes {
-		return asUsageError(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, maxScenarioBytes))
+		return "", asUsageError(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", path, maxScenarioBytes))
 	}
-	s, err := simulation.ParseScenario(f.scenario, string(text))
-	if err != nil {
-		return asUsageError(err)
+	// Jobs and timelines need UTF-8, although the parser would decode the file itself.
+	if text, err = charset.Decode(text); err != nil {
+		return "", asUsageError(fmt.Errorf("--scenario %s: %w", path, err))
 	}
-	f.text = string(text)
-	if !c.Flags().Changed("seed") {
-		f.seed = s.Seed
-	}
-	f.shrink = 0 // a scenario is already minimal
-	return nil
+	return string(text), nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,10 +15,11 @@ const studyFailOver = "failover"
 // runStudy runs a study over many seeds for each way in which a leader can go down, and checks the
 // results against their limits.
 func (f *flags) runStudy(p printer) error {
-	if f.study != studyFailOver {
-		return fmt.Errorf("invalid value %q for --study: must be %q", f.study, studyFailOver)
-	}
 	missed := 0
+	slowest := &simulation.FailOver{Delay: -1}
+	draw := func(r *simulation.FailOver) error {
+		return f.drawTimeline(p, job{Seed: r.Seed, Nodes: f.nodes, Study: f.study, Ending: r.Ending})
+	}
 	for _, ending := range simulation.Endings() {
 		jobs := make([]job, f.seeds)
 		for i := range jobs {
@@ -26,6 +28,9 @@ func (f *flags) runStudy(p printer) error {
 		var all []*simulation.FailOver
 		err := f.each(jobs, func(r *result) bool {
 			all = append(all, r.FailOver)
+			if r.FailOver.Delay > slowest.Delay {
+				slowest = r.FailOver
+			}
 			if p.json {
 				p.encode(r.FailOver)
 			}
@@ -35,11 +40,14 @@ func (f *flags) runStudy(p printer) error {
 			return err
 		}
 		if last := all[len(all)-1]; last.Violation != nil {
-			return fmt.Errorf("seed %d, leader failure mode %v: %w", last.Seed, ending, last.Violation)
+			return errors.Join(fmt.Errorf("seed %d, leader failure mode %v: %w", last.Seed, ending, last.Violation), draw(last))
 		}
 		if !p.distribution(ending, all) {
 			missed++
 		}
+	}
+	if err := draw(slowest); err != nil {
+		return err
 	}
 	if missed > 0 {
 		return fmt.Errorf("failover times exceed their limits for %d of %d leader failure modes",

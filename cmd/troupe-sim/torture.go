@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/signal"
@@ -15,6 +14,7 @@ import (
 	"troupe/cmd/released"
 	"troupe/partitions/id"
 	"troupe/simulation/real"
+	"troupe/simulation/timeline"
 )
 
 const lastReleaseLevel = 9
@@ -24,15 +24,12 @@ var releases = map[int]released.Release{1: released.Oldest, 3: released.Level3, 
 
 // torture runs real brokers under faults, and prints the report.
 func (f *flags) torture(p printer, seeded bool) error {
-	if f.real <= 0 || f.real > maxMinutes {
-		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, maxMinutes)
-	}
 	return f.processes(p, seeded, time.Duration(f.real*float64(time.Minute)), real.Run)
 }
 
 // processes runs one of the tests with real broker processes, and prints the report.
 func (f *flags) processes(p printer, seeded bool, length time.Duration, run func(context.Context, real.Config) (*real.Report, error)) error {
-	c := real.Config{Seed: f.seed, Length: length, Binary: f.program, Loopback: f.loopback, Trace: io.Discard}
+	c := real.Config{Seed: f.seed, Length: length, Binary: f.program, Loopback: f.loopback}
 	if !seeded {
 		c.Seed = uint64(rand.Uint32()) // short enough to be typed
 	}
@@ -44,11 +41,9 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		c.Binary = filepath.Join(filepath.Dir(self), "troupe")
 	}
 	if _, err := os.Stat(c.Binary); err != nil {
-		return fmt.Errorf("--troupe %s: %w; run `make build`", c.Binary, err)
+		return fmt.Errorf("--troupe %s: %w; name the broker's binary with --troupe", c.Binary, err)
 	}
-	if f.trace {
-		c.Trace = p.out
-	}
+	c.Recorder = f.recorder(p)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop) // a second signal kills the process, and its brokers with it
 	if f.upgrade || f.released {
@@ -56,10 +51,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		if f.fromLast {
 			level = lastReleaseLevel
 		}
-		release, ok := releases[level]
-		if !ok {
-			return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3 or 9", level)
-		}
+		release := releases[level]
 		c.FromLast, c.ReleasedLevel = release != released.Oldest, id.Level(level)
 		var err error
 		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
@@ -77,6 +69,16 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		p.encode(r)
 	} else {
 		r.Print(p.out)
+	}
+	page := timeline.Page{
+		Title: fmt.Sprintf("Real processes, seed %d", r.Seed), Replay: r.Replay(),
+		Note: "runs in real time, so a replay has other timing",
+	}
+	if r.Violation != nil {
+		page.Failure = r.Violation.Error()
+	}
+	if err := f.writeTimeline(p, c.Recorder, page); err != nil {
+		return err
 	}
 	if r.Violation != nil {
 		return fmt.Errorf("%w\nreplay: %s", r.Violation, r.Replay())

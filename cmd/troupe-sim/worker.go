@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"troupe/simulation"
+	"troupe/simulation/timeline"
 )
 
 // worker is a child process that runs one seed at a time, because raft's randomness is a global
@@ -58,9 +59,9 @@ func (r *result) hash() string {
 }
 
 // config returns the configuration of a job that is neither a study nor a scenario.
-func (j job) config(trace io.Writer) simulation.Config {
+func (j job) config(recorder *timeline.Recorder) simulation.Config {
 	return simulation.Config{
-		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Trace: trace, Choice: j.Choice,
+		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Recorder: recorder, Choice: j.Choice,
 		Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues,
 	}
 }
