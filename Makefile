@@ -23,28 +23,55 @@ build: ## build bin/troupe and bin/troupe-sim
 	@mkdir -p bin
 	go build -o bin/ ./cmd/troupe ./cmd/troupe-sim
 
-# The binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
+# The packages that the simulator and applications' tests import.
+LIBRARIES := actors gateway membership partitions simulation wal cmd/troupe/charset
+
+# A binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
 bin/troupe: go.mod go.sum $(shell find actors cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
 	go build -o $@ ./cmd/troupe
 	@touch $@
 
-# The standard locations of the binary, man pages and shell completions below a prefix.
-BINARY := $(DESTDIR)$(PREFIX)/bin/troupe
-MANUAL := $(DESTDIR)$(PREFIX)/share/man/man1
-BASH   := $(DESTDIR)$(PREFIX)/share/bash-completion/completions/troupe
-ZSH    := $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_troupe
-FISH   := $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/troupe.fish
+bin/troupe-sim: go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal/manual -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
+	go build -o $@ ./cmd/troupe-sim
+	@touch $@
 
-install: $(BUILT) ## install troupe, man pages and shell completions under PREFIX=/usr/local; DESTDIR=dir stages them
-	@mkdir -p $(dir $(BINARY) $(BASH) $(ZSH) $(FISH))
-	install -m 755 $(BUILT) $(BINARY)
-	@$(BUILT) completion bash > $(BASH)
-	@$(BUILT) completion zsh > $(ZSH)
-	@$(BUILT) completion fish > $(FISH)
-	@$(BUILT) man $(MANUAL)
+# The simulator is installed too, unless BUILT names a broker binary that has none beside it.
+BUILT_SIM := $(if $(filter bin/troupe,$(BUILT)),bin/troupe-sim,$(wildcard $(BUILT)-sim))
+
+# The standard locations of binaries, man pages and shell completions below a prefix.
+BINARY := $(DESTDIR)$(PREFIX)/bin
+MANUAL := $(DESTDIR)$(PREFIX)/share/man/man1
+BASH   := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+ZSH    := $(DESTDIR)$(PREFIX)/share/zsh/site-functions
+FISH   := $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
+# Applications' tests compile the simulator from this copy of its source.
+SOURCE := $(DESTDIR)$(PREFIX)/share/troupe/src
+
+# $(call install-program,BINARY,NAME)
+define install-program
+install -m 755 "$1" "$(BINARY)/$2"
+@"$1" completion bash > "$(BASH)/$2"
+@"$1" completion zsh > "$(ZSH)/_$2"
+@"$1" completion fish > "$(FISH)/$2.fish"
+@"$1" man "$(MANUAL)"
+endef
+
+install: $(BUILT) $(BUILT_SIM) ## install troupe, troupe-sim, man pages and shell completions under PREFIX=/usr/local; DESTDIR=dir stages them
+	@mkdir -p "$(BINARY)" "$(BASH)" "$(ZSH)" "$(FISH)"
+	$(call install-program,$(BUILT),troupe)
+ifneq ($(BUILT_SIM),)
+	$(call install-program,$(BUILT_SIM),troupe-sim)
+	@rm -rf "$(SOURCE)" && mkdir -p "$(SOURCE)"
+	@find go.mod go.sum $(LIBRARIES) -type f ! -path '*/.*' ! -path '*/__pycache__/*' \
+	  \( -path 'simulation/examples/*' -o ! -name '*_test.go' ! -path '*/testdata/*' \) | \
+	  tar -cf - -T - | tar -xof - -C "$(SOURCE)"
+	@chmod -R a+rX,go-w "$(SOURCE)"
+endif
 
 uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
-	rm -f $(BINARY) $(BASH) $(ZSH) $(FISH) $(MANUAL)/troupe.1 $(MANUAL)/troupe-*.1
+	rm -f $(foreach name,troupe troupe-sim,"$(BINARY)/$(name)" "$(BASH)/$(name)" "$(ZSH)/_$(name)" "$(FISH)/$(name).fish")
+	rm -f "$(MANUAL)/troupe.1" "$(MANUAL)"/troupe-*.1
+	rm -rf "$(SOURCE)"
 
 packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and arm64 in bin/packages
 	go run ./cmd/packages -out bin/packages

@@ -25,6 +25,7 @@ type file struct {
 
 const (
 	programPath   = "usr/bin/troupe"
+	simulatorPath = programPath + simulatorSuffix
 	unitPath      = "usr/lib/systemd/system/troupe.service"
 	settingsPath  = "etc/troupe/troupe.yaml"
 	documentation = "usr/share/doc/troupe/"
@@ -32,6 +33,9 @@ const (
 	shared        = "usr/share/troupe/"
 	home          = "var/lib/troupe" // the broker's data directory
 )
+
+// simulatorSuffix turns the path of the broker's binary into that of the simulator's.
+const simulatorSuffix = "-sim"
 
 // sources are the files that packages copy unchanged from the checkout.
 var sources = []struct{ path, from string }{
@@ -45,14 +49,17 @@ var sources = []struct{ path, from string }{
 	{shared + "dashboard.json", "cmd/troupe/metrics/dashboard.json"},
 }
 
-// contents lists the files of all packages, sorted by path. installed is the root that `make
-// install` wrote to.
-func contents(source, program, installed string, licences []byte) ([]file, error) {
-	binary, err := os.ReadFile(program)
-	if err != nil {
-		return nil, err
+// contents lists the files of all packages, sorted by path. programs are the built binaries by
+// their installed paths. installed is the root that `make install` wrote to.
+func contents(source string, programs map[string]string, installed string, licences []byte) ([]file, error) {
+	files := []file{{path: licencesPath, mode: 0o644, body: licences}}
+	for path, program := range programs { // any order: sorted below
+		binary, err := os.ReadFile(program)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file{path: path, mode: 0o755, body: binary})
 	}
-	files := []file{{path: programPath, mode: 0o755, body: binary}, {path: licencesPath, mode: 0o644, body: licences}}
 	for _, s := range sources {
 		body, err := os.ReadFile(filepath.Join(source, s.from))
 		if err != nil {
@@ -67,11 +74,11 @@ func contents(source, program, installed string, licences []byte) ([]file, error
 	files = append(files, pages...)
 	tree := os.DirFS(installed)
 	err = fs.WalkDir(tree, ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || path == programPath {
+		if err != nil || entry.IsDir() || programs[path] != "" {
 			return err
 		}
 		body, err := fs.ReadFile(tree, path)
-		if strings.Contains(path, "/man/") {
+		if strings.HasPrefix(path, "usr/share/man/") {
 			path, body = path+".gz", compressed(body)
 		}
 		files = append(files, file{path: path, mode: 0o644, body: body})

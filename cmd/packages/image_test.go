@@ -29,3 +29,18 @@ func TestImageName(t *testing.T) {
 		t.Errorf("the image is named %q", got)
 	}
 }
+
+func TestImageHasBothPrograms(t *testing.T) {
+	write := func(files ...file) []byte {
+		image, err := writeImage(release{version: "1.2.3", architecture: "amd64"}, files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return image
+	}
+	for path, want := range map[string]bool{programPath: true, simulatorPath: true, shared + "src/go.mod": false} {
+		if got := !bytes.Equal(write(), write(file{path: path, mode: 0o755, body: []byte("x")})); got != want {
+			t.Errorf("%s is in the image: %v, want %v", path, got, want)
+		}
+	}
+}

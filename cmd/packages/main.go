@@ -69,7 +69,8 @@ func makePackages(ctx context.Context, source, out string, architectures []strin
 		if err != nil {
 			return nil, err
 		}
-		files, err := contents(source, program, installed, licenceText)
+		files, err := contents(source, map[string]string{programPath: program, simulatorPath: program + simulatorSuffix},
+			installed, licenceText)
 		if err != nil {
 			return nil, err
 		}

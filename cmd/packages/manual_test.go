@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -21,7 +20,7 @@ var (
 // TestManualLinks checks that packages hold every page of the manual, and that every link and
 // anchor in those pages resolves among the installed files.
 func TestManualLinks(t *testing.T) {
-	files, err := contents(checkout, os.DevNull, t.TempDir(), nil)
+	files, err := contents(checkout, nil, t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

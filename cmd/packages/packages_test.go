@@ -201,3 +201,23 @@ func TestSettings(t *testing.T) {
 		t.Errorf("found %d addresses", addresses)
 	}
 }
+
+// TestSimulatorIsPackaged checks that each format has the simulator, and runs the deb's.
+func TestSimulatorIsPackaged(t *testing.T) {
+	root := t.TempDir()
+	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
+	if out := run(t, filepath.Join(root, simulatorPath), "--length", "1s"); !strings.Contains(out, "all invariants held") {
+		t.Errorf("the simulator printed:\n%s", out)
+	}
+	for _, list := range [][]string{{"dpkg-deb", "-c", one(t, ".deb")}, {"tar", "-tf", one(t, ".tar.gz")}, {"rpm", "-qlp", one(t, ".rpm")}} {
+		listed := run(t, list[0], list[1:]...)
+		for _, want := range []string{"bin/troupe-sim", "man1/troupe-sim.1.gz", "completions/troupe-sim", "_troupe-sim", "troupe-sim.fish", "src/go.mod"} {
+			if !strings.Contains(listed, want+"\n") {
+				t.Errorf("%s lacks %s", list[2], want)
+			}
+		}
+	}
+	if text, err := os.ReadFile(filepath.Join(root, licencesPath)); err != nil || !bytes.Contains(text, []byte("porcupine")) {
+		t.Errorf("the licences omit a module that only the simulator links: %v", err)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 )
@@ -53,31 +54,44 @@ func environment(more ...string) []string {
 	return append(kept, more...)
 }
 
-// build builds a static Linux binary, or one for this machine if architecture is empty.
+// build builds static Linux binaries, or ones for this machine if architecture is empty. The broker
+// goes to program, and the simulator beside it.
 func build(ctx context.Context, source, program, architecture string) error {
 	program, err := filepath.Abs(program)
 	if err != nil {
 		return err
 	}
-	command := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w", "-o", program, "./cmd/troupe")
-	command.Dir, command.Env = source, environment("CGO_ENABLED=0", "GOWORK=off")
-	if architecture != "" {
-		command.Env = append(command.Env, "GOOS=linux", "GOARCH="+architecture)
-	}
-	if output, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build for %s: %w\n%s", architecture, err, output)
+	for _, suffix := range []string{"", simulatorSuffix} {
+		command := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w",
+			"-o", program+suffix, "./cmd/troupe"+suffix)
+		command.Dir, command.Env = source, environment("CGO_ENABLED=0", "GOWORK=off")
+		if architecture != "" {
+			command.Env = append(command.Env, "GOOS=linux", "GOARCH="+architecture)
+		}
+		if output, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("go build of troupe%s for %s: %w\n%s", suffix, architecture, err, output)
+		}
 	}
 	return nil
 }
 
-// describe reads the build information of a binary of any architecture.
+// describe reads the build information of the binaries that build wrote, for any architecture.
 func describe(program, architecture string) (release, error) {
 	r := release{architecture: architecture, time: noCommit}
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
 		return r, err
 	}
+	simulator, err := buildinfo.ReadFile(program + simulatorSuffix)
+	if err != nil {
+		return r, err
+	}
 	r.version, r.modules = info.Main.Version, info.Deps
+	for _, m := range simulator.Deps {
+		if !slices.ContainsFunc(r.modules, func(other *debug.Module) bool { return other.Path == m.Path }) {
+			r.modules = append(r.modules, m)
+		}
+	}
 	if r.version == "" || r.version == "(devel)" {
 		r.version = "v0.0.0-development"
 	}
@@ -94,7 +108,7 @@ func describe(program, architecture string) (release, error) {
 	return r, nil
 }
 
-// install runs `make install` with a native binary, which generates the completions and man pages.
+// install runs `make install` with native binaries, which generate the completions and man pages.
 // It returns the staging root.
 func install(ctx context.Context, source, work string) (string, error) {
 	program, root := filepath.Join(work, "troupe"), filepath.Join(work, "installed")

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/google/rpmpack"
@@ -49,7 +51,7 @@ func writeRPM(r release, files []file) ([]byte, error) {
 			add(f, rpmpack.GenericFile)
 		}
 	}
-	for _, own := range []string{"etc/troupe", shared[:len(shared)-1], documentation[:len(documentation)-1]} {
+	for _, own := range ownDirectories(files) {
 		p.AddFile(rpmpack.RPMFile{Name: "/" + own, Mode: 0o40755, Owner: "root", Group: "root", MTime: uint32(r.time.Unix())})
 	}
 	p.AddPostin(string(script("rpm/post")))
@@ -58,4 +60,16 @@ func writeRPM(r release, files []file) ([]byte, error) {
 	var out bytes.Buffer
 	err = p.Write(&out)
 	return out.Bytes(), err
+}
+
+// ownDirectories returns the directories that rpm must remove with the package.
+func ownDirectories(files []file) []string {
+	all := []string{"etc/troupe", path.Clean(shared), path.Clean(documentation)}
+	for _, f := range files {
+		for directory := path.Dir(f.path); strings.HasPrefix(directory, shared); directory = path.Dir(directory) {
+			all = append(all, directory)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
