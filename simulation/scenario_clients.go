@@ -38,8 +38,8 @@ func (w *words) producing() (action, error) {
 			}
 			producer.client.home = at[0]
 		}
-		until := p.world.scheduler.Now() + lasts
-		producer.ready(func() { producer.produceEvery(p.streams(producer, to), every, until) })
+		// The duration starts once the producer has its ID. Otherwise an election could use it up.
+		producer.ready(func() { producer.produceEvery(p.streams(producer, to), every, p.world.scheduler.Now()+lasts) })
 		return nil
 	}, err
 }
