@@ -29,6 +29,9 @@ func (c *Cluster) checkDurable(to string, acks protocol.Acks, p id.Partition, ba
 	holders := 0
 	var why []string
 	for _, b := range c.brokers {
+		if holders >= quorum {
+			return // searching a disk is slow
+		}
 		if missing := b.disk.missing(p, base, sent); missing == "" {
 			holders++
 		} else {

@@ -195,9 +195,14 @@ func parseReplicaDirectory(name string) (p id.Partition, r id.Replica, ok bool) 
 	return p, r, err == nil && "replicas/"+name == replicaDirectory(p, r)
 }
 
-// reusesJournal reports whether a write puts the first group of a generation over an older one.
-func reusesJournal(name string, p *inode, at int64) bool {
+// isJournal reports whether a name in a data directory is one of the journal's files.
+func isJournal(name string) bool {
 	names := wal.JournalFiles()
-	return (name == names[0] || name == names[1]) && at == pageSize && len(p.file.synced) > pageSize &&
-		p.file.synced[pageSize] != 0
+	return name == names[0] || name == names[1]
+}
+
+// reusesJournal reports whether a write to a journal file puts the first group of a generation over
+// an older one.
+func reusesJournal(p *inode, at int64) bool {
+	return at == pageSize && len(p.file.synced) > pageSize && p.file.synced[pageSize] != 0
 }

@@ -30,11 +30,16 @@ type inode struct {
 	handle *handle
 	// changed is set if a file's bytes may differ from the synced ones, so that a syncfs must read it.
 	changed bool
+	// written covers all changes of a file since its last sync, or is empty if they are not known.
+	written extent
 	file    *file             // nil for a directory; data and dirty are as of the last scan
 	names   map[string]*inode // a directory's entries as of the last scan
 	// durable holds the entries as of the directory's last sync.
 	durable map[string]*inode
 }
+
+// extent is the range of bytes [from, to).
+type extent struct{ from, to int64 }
 
 func newMirror() *Mirror { return &Mirror{top: newDirectory()} }
 
@@ -56,7 +61,7 @@ func (m *Mirror) layOut(path string) {
 
 func (p *inode) layOut(path string) {
 	if p.file != nil {
-		p.handle, p.changed = createHandle(path, p.file.data), len(p.file.dirty) > 0
+		p.handle, p.changed, p.written = createHandle(path, p.file.data), len(p.file.dirty) > 0, extent{}
 		return
 	}
 	panicOnError(os.Mkdir(path, 0o750))
@@ -227,9 +232,27 @@ func (p *inode) size() int64 { return p.handle.size() }
 // read returns a file's contents from an offset on.
 func (p *inode) read(from int64) []byte { return p.handle.appendFrom(nil, from) }
 
+// change records that any bytes of a file may change.
+func (p *inode) change() { p.changed, p.written = true, extent{} }
+
+// overwrite records that a range of a file may change.
+func (p *inode) overwrite(e extent) {
+	switch {
+	case !p.changed:
+		p.changed, p.written = true, e
+	case p.written != extent{}:
+		p.written = extent{min(p.written.from, e.from), max(p.written.to, e.to)}
+	}
+}
+
 // sync records that all bytes of a file are durable. Those before from already were.
 func (p *inode) sync(from int64) {
-	p.file.synced, p.changed = p.handle.appendFrom(p.file.synced[:from], from), false
+	if e, size := p.written, int64(len(p.file.synced)); e != (extent{}) && e.to <= size && p.size() == size {
+		p.handle.readAt(p.file.synced[e.from:e.to], e.from)
+	} else {
+		p.file.synced = p.handle.appendFrom(p.file.synced[:from], from)
+	}
+	p.changed, p.written = false, extent{}
 }
 
 // syncNames records that a directory's entries are durable.

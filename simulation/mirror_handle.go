@@ -3,6 +3,7 @@ package simulation
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"syscall"
 	"unsafe"
 )
@@ -63,6 +64,15 @@ func (h *handle) appendFrom(b []byte, from int64) []byte {
 			return b
 		}
 	}
+}
+
+// readAt fills b with the file's bytes from a position on. The file must have that many.
+func (h *handle) readAt(b []byte, from int64) {
+	n, err := syscall.Pread(h.descriptor, b, from)
+	if err == nil && n < len(b) {
+		err = io.ErrUnexpectedEOF
+	}
+	panicOnError(err)
 }
 
 // entries lists a directory.

@@ -175,3 +175,31 @@ func TestMirrorForgetsWhatAFailedSyncDrops(t *testing.T) {
 	}
 	m.leave()
 }
+
+// TestMirrorSyncsWrittenRanges checks that reading back only what was written misses nothing.
+func TestMirrorSyncsWrittenRanges(t *testing.T) {
+	m := laidOut(t)
+	content := []byte("0123456789")
+	m.put(t, "a", content)
+	m.syncs("a")
+	p := m.top.names["a"]
+	write := func(at int, text string) {
+		content = append(content[:at:at], append([]byte(text), content[min(at+len(text), len(content)):]...)...)
+		m.put(t, "a", content)
+	}
+	overwrite := func(at int, text string) {
+		p.overwrite(extent{int64(at), int64(at + len(text))})
+		write(at, text)
+	}
+	for i, change := range []func(){
+		func() { overwrite(4, "a"); overwrite(1, "b"); overwrite(7, "c") },
+		func() { overwrite(9, "longer") },
+		func() { overwrite(2, "d"); p.change(); write(5, "e"); overwrite(3, "f") },
+		func() { overwrite(0, "g"); content = content[:4]; write(0, "g") },
+	} {
+		change()
+		if m.syncs("a"); !bytes.Equal(p.file.synced, content) {
+			t.Errorf("change %d: the synced bytes are %q, want %q", i, p.file.synced, content)
+		}
+	}
+}

@@ -100,9 +100,14 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	if p == nil {
 		return &fs.PathError{Op: "stat", Path: s.Path, Err: syscall.ENOENT}
 	}
-	p.changed = true
-	if reusesJournal(d.nameOf(s.Path), p, s.At) {
-		d.reused()
+	// The journal is large and synced often, so only what was written is read back.
+	if name := d.nameOf(s.Path); isJournal(name) {
+		p.overwrite(extent{s.At, s.At + int64(len(s.Bytes))})
+		if reusesJournal(p, s.At) {
+			d.reused()
+		}
+	} else {
+		p.change()
 	}
 	if err == nil && d.freeBytes() == 0 && s.At+int64(len(s.Bytes)) > p.size() {
 		err = d.full(s)
@@ -136,7 +141,7 @@ func (d *realDevice) append(s wal.Step, do func() error, err error) error {
 	}
 	tail := d.tails[s.Path]
 	before := tail.size()
-	tail.changed = true
+	tail.change()
 	if called := do(); called != nil {
 		return called
 	}
@@ -188,7 +193,7 @@ func (d *realDevice) synced(s wal.Step) {
 			p.syncNames(s.Path)
 		}
 	case wal.StepTruncate:
-		d.mirror.find(s.Path).changed = true
+		d.mirror.find(s.Path).change()
 	case wal.StepOpenTail:
 		d.tails[s.Path] = d.lastSegment(s.Path)
 	}
