@@ -132,6 +132,9 @@ func maxReplicas(brokers int) int { return brokers - 1 + brokers%2 }
 
 // settings draws a topic's timestamp type and adds its retention and compaction settings.
 func (a *Admin) settings(name string) map[string]string {
+	if h := a.world.host; h != nil {
+		return h.topicSettings(name)
+	}
 	settings := map[string]string{}
 	if chance(a.random, 30) {
 		settings["message.timestamp.type"] = "LogAppendTime"

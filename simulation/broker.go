@@ -156,7 +156,7 @@ func (b *Broker) rate(drawn int) int {
 
 func (b *Broker) begin() error {
 	w, instance := b.world, b.instance
-	node, err := actors.NewNode(actors.Options{
+	options := actors.Options{
 		Seams: actors.Seams{
 			Clock: Clock{w.scheduler, instance, w.scheduler.Now(), &b.drift}, Disk: b.logs,
 			Pool: &Pool{
@@ -167,7 +167,7 @@ func (b *Broker) begin() error {
 			Mailbox:    func() actor.Mailbox { return &Mailbox{trace: w.trace} },
 		},
 		Members: b.cluster.gossip.feeds[b.number],
-		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.name + ":1", Version: "simulated",
+		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.gateway(), Version: "simulated",
 		Level: b.cluster.initialLevel(), Knows: b.maxLevel, Kafka: b.listener(),
 		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.starts),
 		Limits: actors.Limits{
@@ -184,7 +184,11 @@ func (b *Broker) begin() error {
 			AbortedRanges: w.options.Transactions.AbortedRanges,
 			Compaction:    w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
 		},
-	})
+	}
+	if w.host != nil {
+		w.host.adapt(&options)
+	}
+	node, err := actors.NewNode(options)
 	if err != nil {
 		return err
 	}
@@ -276,6 +280,7 @@ func (b *Broker) losePower(why string) {
 		return
 	}
 	b.world.trace.event(b.name, "power loss", "%s", why)
+	b.instance.unpowered = true
 	b.cutPower()
 	b.end(true)
 }

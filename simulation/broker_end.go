@@ -25,8 +25,9 @@ func (e *brokerEnd) receive(payload []byte) {
 	e.world.trace.mixBytes(payload)
 	e.unanswered++
 	if _, err := e.session.Receive(payload); err != nil {
-		// An error that has a code is the rejection of a well-formed batch with acks=0.
-		if code, _ := exchange.CodeOf(err); code == protocol.CodeInternal {
+		// An error that has a code is the rejection of a well-formed batch with acks=0. Outside
+		// clients can also send malformed requests.
+		if code, _ := exchange.CodeOf(err); code == protocol.CodeInternal && e.world.host == nil {
 			e.world.violate(oracle.NewViolation("malformed-request",
 				"the session of %s failed with an internal error: %v", e.name, err))
 		}

@@ -38,7 +38,9 @@ var errInjected = errors.New("simulation: injected panic")
 const burstTimer = 60 * time.Millisecond
 
 // rightNow returns the true virtual time in milliseconds.
-func (s *Scheduler) rightNow() id.Timestamp { return epoch + id.Timestamp(s.now/time.Millisecond) }
+func (s *Scheduler) rightNow() id.Timestamp {
+	return epoch + id.Timestamp((s.shift+s.now)/time.Millisecond)
+}
 
 // Now returns the virtual time as the broker's clocks show it.
 func (c Clock) Now() partitions.Moment {

@@ -163,6 +163,9 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 	w, h := c.world, c.histories[l.partition]
 	w.trace.event("compaction", "installed", "replica %d of %v: offsets %d to %d, purged below %d, %d records in %d segments",
 		l.replica, l.partition, m.Start, m.Through, m.Purged, m.Records(), len(m.Segments))
+	if w.host != nil {
+		return // there is no history of the records of outside clients
+	}
 	if h == nil {
 		w.violate(oracle.NewViolation("compacted-unasked",
 			"%v has no records with keys, but a compaction manifest was installed for it", l.partition))

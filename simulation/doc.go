@@ -48,6 +48,13 @@
 //   - An operator adds and removes brokers and moves replicas under load (operator.go,
 //     drain_task.go).
 //
+// # Outside clients
+//
+// A hosted cluster (host.go) serves an application's own clients, for package simtest and
+// `troupe-sim serve`. It has fixed addresses and the production limits, and its connections behave
+// like TCP (host_conn.go). The scheduler lets the clients run whenever it is idle. The checks of the
+// replicas still apply, but not those that need to know what the clients sent.
+//
 // # Compaction
 //
 // Some seeds give records keys and compact their topics (compaction_options.go,

@@ -1,12 +1,26 @@
 package simulation
 
-import "troupe/partitions/catalog"
+import (
+	"troupe/partitions/catalog"
+	"troupe/simulation/internal/hosting"
+)
+
+// gateway returns the address of the broker's native listener.
+func (b *Broker) gateway() string {
+	if h := b.world.host; h != nil {
+		return h.config.Address(b.number, hosting.Native)
+	}
+	return b.name + ":1"
+}
 
 // listener returns the broker's advertised Kafka listener. Each instance has another port, as if it
 // had moved. The first release has no listener. In runs without an earlier release, every third
 // instance of the third broker has none either, as if it were misconfigured: clients must then
-// reach its partitions through the others.
+// reach its partitions through the others. A hosted cluster has fixed addresses instead.
 func (b *Broker) listener() catalog.Listener {
+	if h := b.world.host; h != nil {
+		return h.listeners[b.number]
+	}
 	othersListen := len(b.world.options.Earlier) == 0
 	if b.maxLevel == catalog.FirstLevel || othersListen && b.number == 2 && b.starts%3 == 2 {
 		return catalog.Listener{}

@@ -34,6 +34,9 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	if s.Applied > l.applied && s.First <= l.first && s.Applied < l.first+id.Index(len(l.terms)) {
 		l.applied = s.Applied
 		checker.applied(l, s.Applied)
+		if h := checker.world.host; h != nil {
+			h.feed.applied(checker.group(l.partition))
+		}
 	}
 	d.broker.world.compaction.leaderApplied(l, s)
 	d.broker.world.transactions.checkReplica(l, s.Applied)
@@ -188,6 +191,9 @@ func (l *recordedLog) appending(writes []partitions.Write) {
 	l.checker.world.compaction.appending(l, writes)
 	l.checker.appending(l.partition, writes)
 	l.checker.replacing(l, writes)
+	if h := l.checker.world.host; h != nil {
+		h.feed.appending(l.partition, writes)
+	}
 }
 
 // appended records writes that the log has accepted.

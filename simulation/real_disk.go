@@ -30,7 +30,8 @@ type RealDisk struct {
 }
 
 // openRealDisk writes out the files that the broker's earlier instances left, and opens them.
-func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealDisk, error) {
+func openRealDisk(w *World, device *Device, mirror *Mirror, name string) (*RealDisk, error) {
+	path := filepath.Join(w.root, name)
 	d := &RealDisk{world: w, mirror: mirror, logs: map[id.Replica]*realLog{}, failed: map[id.Replica]bool{}}
 	d.device = &realDevice{
 		Device: device, mirror: mirror, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
@@ -45,7 +46,7 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealD
 	replays, journal := mirror.markReplay(&w.marks), w.options.Journal
 	var err error
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
-		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + path), Steps: d.device, SyncAllFrom: 1,
+		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + name), Steps: d.device, SyncAllFrom: 1,
 		JournalBytes: journal.Bytes, JournalRecordBytes: journal.RecordBytes, JournalAge: journal.Age, Measure: device.space,
 	})
 	if replays && device.dead {

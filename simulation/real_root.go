@@ -16,36 +16,54 @@ const rootPattern = "troupe-sim-"
 // paths, and all messages that contain one, are the same in every run. leave changes back and
 // removes it.
 func enterRoot() (leave func(), err error) {
-	within := memoryDirectory
-	if info, err := os.Stat(memoryDirectory); err != nil || !info.IsDir() {
-		within = os.TempDir()
-	}
 	back, err := os.Getwd()
 	if err != nil {
 		return nil, err
 	}
-	removeAbandoned(within)
-	root, err := os.MkdirTemp(within, rootPattern)
+	root, remove, err := makeRoot()
 	if err != nil {
 		return nil, err
 	}
-	lock, _, err := takeRoot(root, os.O_CREATE)
-	if err == nil {
-		err = os.Chdir(root)
-	}
-	if err != nil {
+	if err := os.Chdir(root); err != nil {
+		remove()
 		return nil, err
 	}
 	return func() {
 		panicOnError(os.Chdir(back))
+		remove()
+	}, nil
+}
+
+// makeRoot creates and locks a directory for a run's files.
+func makeRoot() (root string, remove func(), err error) {
+	within := memoryDirectory
+	if info, err := os.Stat(memoryDirectory); err != nil || !info.IsDir() {
+		within = os.TempDir()
+	}
+	removeAbandoned(within)
+	if root, err = os.MkdirTemp(within, rootPattern); err != nil {
+		return "", nil, err
+	}
+	// The file gets its name once it is locked, so that no other process takes the root for abandoned.
+	lock, _, err := takeLock(filepath.Join(root, "unlocked"), os.O_CREATE)
+	if err == nil {
+		err = os.Rename(lock.Name(), filepath.Join(root, lockFile))
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	return root, func() {
 		panicOnError(os.RemoveAll(root))
 		lock.Close()
 	}, nil
 }
 
-// takeRoot locks a run's directory until the lock is closed or the process exits.
-func takeRoot(root string, flag int) (lock *os.File, taken bool, err error) {
-	if lock, err = os.OpenFile(filepath.Join(root, "lock"), os.O_RDWR|flag, 0o600); err != nil {
+// lockFile is locked for as long as a run uses its directory.
+const lockFile = "lock"
+
+// takeLock locks a file until it is closed or the process exits.
+func takeLock(path string, flag int) (lock *os.File, taken bool, err error) {
+	if lock, err = os.OpenFile(path, os.O_RDWR|flag, 0o600); err != nil {
 		return nil, false, err
 	}
 	if err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
@@ -59,7 +77,7 @@ func takeRoot(root string, flag int) (lock *os.File, taken bool, err error) {
 func removeAbandoned(within string) {
 	roots, _ := filepath.Glob(filepath.Join(within, rootPattern+"*")) // the pattern is well formed
 	for _, root := range roots {
-		if lock, taken, err := takeRoot(root, 0); err == nil && taken {
+		if lock, taken, err := takeLock(filepath.Join(root, lockFile), 0); err == nil && taken {
 			_ = os.RemoveAll(root) // fails for another user's directory
 			lock.Close()
 		}

@@ -54,7 +54,7 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 		return
 	}
 	kept, known := w.retentionOf(g.partition)
-	if !known {
+	if !known || w.host != nil { // outside clients set retention and delete records themselves
 		return // the oracle reports records that are missing
 	}
 	w.marks.count(MarkRetained)

@@ -20,6 +20,10 @@ type Scheduler struct {
 	trace  *Trace
 	// after runs after every step, to check the invariants that must always hold.
 	after func()
+	// outside, if set, runs before the clock leaps. See hosting.Config.Outside.
+	outside func(until time.Duration) (step func())
+	// shift is added to epoch, so that accurate clocks agree with those of clients outside.
+	shift time.Duration
 }
 
 // Life is the lifetime of something that owns steps and timers, such as a broker instance or a
@@ -28,6 +32,8 @@ type Life struct {
 	over bool
 	// panicked is set if a panic was injected into one of its actors.
 	panicked bool
+	// unpowered is set if it ended because its machine lost power.
+	unpowered bool
 	// paused holds its steps until it resumes, like those of a stopped process.
 	paused bool
 	held   []step
@@ -98,10 +104,24 @@ func (s *Scheduler) Run(end time.Duration, until func() bool) {
 	}
 }
 
-// leap advances the clock to the next timer. It returns false if there is none before end.
+// advance moves the clock forward to t, which must not be after the next timer.
+func (s *Scheduler) advance(t time.Duration) { s.now = max(s.now, t) }
+
+// leap advances the clock to the next timer, or to the next step from outside. It returns false if
+// there is none before end.
 func (s *Scheduler) leap(end time.Duration) bool {
 	for len(s.timers) > 0 && (s.timers[0].canceled || s.timers[0].step.instance.over) {
 		heap.Pop(&s.timers)
+	}
+	if s.outside != nil {
+		until := end
+		if len(s.timers) > 0 {
+			until = min(end, s.timers[0].at)
+		}
+		if run := s.outside(max(until, s.now)); run != nil {
+			s.Ready(&Life{}, run)
+			return true
+		}
 	}
 	if len(s.timers) == 0 || s.timers[0].at > end {
 		s.now = max(s.now, end)

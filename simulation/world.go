@@ -18,7 +18,9 @@ import (
 // World holds the complete state of one run.
 type World struct {
 	streams      Streams
-	realFiles    bool // otherwise the twin stores the logs
+	realFiles    bool   // otherwise the twin stores the logs
+	root         string // the directory of the real files; empty for the working directory
+	host         *host  // nil unless the clients run outside the scheduler
 	options      Options
 	trace        *Trace
 	names        *names

@@ -104,7 +104,7 @@ var layers = []layer{
 	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram"},
 		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
 	{folder: "gateway/troupetest", imports: append([]string{"actors/remote"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
-	{folder: "simulation", imports: append([]string{"simulation/oracle", "simulation/timeline", "cmd/troupe/charset"}, brokerPackages...),
+	{folder: "simulation", imports: append([]string{"simulation/internal/hosting", "simulation/oracle", "simulation/timeline", "cmd/troupe/charset"}, brokerPackages...),
 		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks"},
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
@@ -116,6 +116,15 @@ var layers = []layer{
 	{folder: testTiers},
 	// It only formats events, and knows nothing of the simulator.
 	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/internal/hosting", imports: []string{"gateway/exchange", "partitions/id", "simulation/oracle", "simulation/timeline"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	// These two run an application's goroutines and connections beside the sequential simulator.
+	{folder: "simulation/internal/stage",
+		imports: []string{"gateway/exchange", "simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/timeline"}},
+	{folder: "simulation/simtest",
+		imports: []string{"cmd/troupe/charset", "partitions/catalog", "simulation", "simulation/internal/appcheck", "simulation/internal/hosting",
+			"simulation/internal/overlay", "simulation/internal/stage", "simulation/timeline"},
+		tests: []string{"gateway/client", "partitions/batch", "github.com/twmb/franz-go/pkg/kmsg"}},
 	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "simulation/timeline", "actors/remote"}, brokerPackages...), libraries: []string{"github.com/twmb/franz-go"}},
