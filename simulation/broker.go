@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -112,8 +113,20 @@ func (b *Broker) describe() string {
 	if b.instance.over {
 		return b.name + " is down"
 	}
-	return fmt.Sprintf("%s: started %d times, ready %v, problems %q%s",
-		b.name, b.starts, b.ready, b.node.Problems(), b.logs.leaderless())
+	state := "running"
+	if b.instance.paused {
+		state = "paused"
+	} else if !b.ready {
+		state = "not ready"
+	}
+	s := b.name + " is " + state
+	if b.starts > 1 {
+		s += fmt.Sprintf(" (start number %d)", b.starts)
+	}
+	if problems := b.node.Problems(); len(problems) > 0 {
+		s += fmt.Sprintf(" and reports %s", strings.Trim(fmt.Sprintf("%q", problems), "[]"))
+	}
+	return s + b.logs.leaderless()
 }
 
 // Start starts a new instance of the broker.

@@ -56,8 +56,8 @@ func (d *logRecorder) leaderless() string {
 	s := ""
 	for _, r := range slices.Sorted(maps.Keys(d.logs)) {
 		if l := d.logs[r]; l.raft.Leader == 0 {
-			s += fmt.Sprintf(", replica %d of %v is %v in term %d with %d voters and has applied entry %d of %d",
-				r, l.partition, l.raft.Role, l.raft.Term, l.raft.Voters, l.raft.Applied, l.first+id.Index(len(l.terms))-1)
+			s += fmt.Sprintf("; %v has no leader on %s (%v in term %d, %d voters, applied %d of %d)", l.partition,
+				d.broker.name, l.raft.Role, l.raft.Term, l.raft.Voters, l.raft.Applied, l.first+id.Index(len(l.terms))-1)
 		}
 	}
 	return s

@@ -261,9 +261,10 @@ func (w *World) describe() string {
 	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe()
 	for _, p := range w.producers {
 		for _, st := range p.streams {
-			for _, b := range st.window {
-				s += fmt.Sprintf("; %s sent the batch with sequence %d to partition %v (%d attempts)",
-					p.client.name, b.Sequence, b.Partition, b.Tries)
+			if len(st.window) > 0 {
+				b := st.window[0]
+				s += fmt.Sprintf("; %s waits for %v (unacknowledged batches: %d, from sequence %d, attempt %d)",
+					p.client.name, b.Partition, len(st.window), b.Sequence, b.Tries)
 			}
 		}
 	}

@@ -166,7 +166,9 @@ func (p *scenarioParser) readSteps(all []sourceLine) {
 	var previous Step
 	for _, source := range all {
 		w := &words{scenario: s, outline: known, rest: source.words}
-		w.rest[0] = strings.TrimRight(w.rest[0], ":")
+		for i := range min(2, len(w.rest)) { // as in "2s: kill a" and "2 s: kill a"
+			w.rest[i] = cmp.Or(strings.TrimRight(w.rest[i], ":"), w.rest[i])
+		}
 		at, timeErr := w.duration("time", 0)
 		if timeErr == nil && at < previous.At {
 			timeErr = fmt.Errorf("time %v is earlier than %v on line %d: lines must be in time order",

@@ -172,3 +172,12 @@ func TestReplayFileRepeatsTheRun(t *testing.T) {
 		t.Errorf("got hash %s, want %s and not %s, from\n%s", got.Hash, want.Hash, whole.Hash, want.ReplayFile())
 	}
 }
+
+// A scenario injects few kinds of fault, however many seeds run it.
+func TestScenariosNeedNoCoverage(t *testing.T) {
+	var set Set
+	for range minCoverageRuns {
+		set.Add(&Report{Scenario: "x"})
+	}
+	must(t, set.Err())
+}

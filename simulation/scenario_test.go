@@ -144,7 +144,7 @@ func TestScenarioIsRefused(t *testing.T) {
 		{"random 1s\ntopic t", 2, "the seed chooses it"},
 		{"\x00\x01\x02binary\x00\x00\x00", 1, ""},
 		{"0s kill", 1, "usage: kill (BROKER[,BROKER]|all)"},
-		{"0s kill b", 1, `unknown broker "b": must be a,`},
+		{"0s kill b", 1, `unknown broker "b" (the setting "brokers" is 1): must be a,`},
 		{"0s kill leader", 1, "has no topic"},
 		{"brokers 3\n0s kill a,,b", 2, `unknown broker ""`},
 		{"0s name a a", 1, "invalid broker name"},

@@ -69,10 +69,10 @@ func (w *words) finish(usage string, err error) error {
 	if err == nil && len(w.rest) > 0 {
 		err = fmt.Errorf("unexpected %q", strings.Join(w.rest, " "))
 	}
-	if err != nil {
+	if err != nil && !strings.Contains(err.Error(), "(closest match: ") { // the syntax is not the problem then
 		return fmt.Errorf("%w (usage: %s)", err, usage)
 	}
-	return nil
+	return err
 }
 
 func (w *words) number(what string, low, high int) (int, error) {

@@ -23,7 +23,7 @@ type Set struct {
 	Transactional int  // runs that had transactions
 	Queued        int  // runs that had queues
 	Journaled     int  // runs that had real files, and so a journal
-	Chosen        bool // some run had faults or operations disabled
+	Chosen        bool // some run had faults or operations disabled, or was a scenario
 }
 
 // minCoverageRuns is the number of runs after which a fault or mark that never happened counts as a
@@ -36,7 +36,7 @@ func (s *Set) Add(r *Report) {
 	if r.Violation != nil {
 		s.Failed = append(s.Failed, r)
 	}
-	s.Chosen = s.Chosen || r.Choice.flags() != ""
+	s.Chosen = s.Chosen || r.Choice.flags() != "" || r.Scenario != ""
 	s.Several = s.Several || r.Options.Nodes > 1
 	s.Single = s.Single || r.Options.Nodes <= 1
 	if r.Options.Compaction {

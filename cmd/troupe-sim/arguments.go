@@ -89,14 +89,17 @@ func flagError(c *cobra.Command, err error) error {
 		name, _, _ = strings.Cut(letters, "=")
 		err = fmt.Errorf("unknown flag: -%s", name)
 	}
-	names := cobra.Command{SuggestionsMinimumDistance: min(2, max(1, len(name)/2))}
+	var names cobra.Command
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		names.AddCommand(&cobra.Command{
 			Use: f.Name, Hidden: f.Hidden, SuggestFor: relatedFlags[f.Name], Run: func(*cobra.Command, []string) {},
 		})
 	})
-	if near := slices.Compact(names.SuggestionsFor(name)); len(near) > 0 && len(name) > 1 {
-		return asUsageError(fmt.Errorf("%w; did you mean --%s?", err, strings.Join(near, " or --")))
+	for distance := 1; distance <= min(2, len(name)/2); distance++ { // the closest ones first
+		names.SuggestionsMinimumDistance = distance
+		if near := slices.Compact(names.SuggestionsFor(name)); len(near) > 0 {
+			return asUsageError(fmt.Errorf("%w; did you mean --%s?", err, strings.Join(near, " or --")))
+		}
 	}
 	return asUsageError(fmt.Errorf("%w; see `%s --help`", err, c.CommandPath()))
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // maxEvidenceLines is the number of lines of a failure's evidence that are printed by default.
-const maxEvidenceLines = 8
+const maxEvidenceLines = 11
 
 // failure prints what a run violated, and the evidence.
 func (p printer) failure(label string, r *simulation.Report) {
@@ -20,20 +20,25 @@ func (p printer) failure(label string, r *simulation.Report) {
 		evidence = strings.TrimPrefix(evidence, fmt.Sprintf("%s:%d: ", r.Scenario, r.Step.Line))
 		evidence = strings.Replace(evidence, ": ", "\n", 1) // after the step's text
 	}
-	lines := evidenceLines(evidence)
-	if more := len(lines) - maxEvidenceLines; more > 1 && !p.verbose {
-		lines = append(lines[:maxEvidenceLines], fmt.Sprintf("(--verbose prints %d more lines)", more))
+	// The evidence consists of the cause, and of observations about brokers and clients.
+	parts := strings.Split(evidence, "; ")
+	lines := wrap(parts[0])
+	for i, part := range parts[1:] {
+		more, left := bulleted(part), len(parts)-1-i
+		if len(lines)+len(more)+min(1, left-1) > maxEvidenceLines && !p.verbose {
+			lines = append(lines, "(--verbose prints "+plural(left, "more observation")+")")
+			break
+		}
+		lines = append(lines, more...)
 	}
 	p.lines("", lines)
 }
 
-// evidenceLines wraps the evidence of a violation. It consists of the cause and of observations
-// about brokers and clients, separated by semicolons. Each observation starts a line.
-func evidenceLines(evidence string) []string {
-	parts := strings.Split(evidence, "; ")
-	lines := wrap(parts[0])
-	for _, part := range parts[1:] {
-		lines = append(lines, wrap("- "+part)...)
+// bulleted wraps text as an item of a list.
+func bulleted(text string) (lines []string) {
+	bullet := "- "
+	for _, line := range fill(strings.Fields(text), textWidth-len(bullet)) {
+		lines, bullet = append(lines, bullet+line), "  "
 	}
 	return lines
 }

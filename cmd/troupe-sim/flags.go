@@ -217,7 +217,7 @@ func (f *flags) checkOutput(c *cobra.Command) (err error) {
 	if (f.json || f.trace) && !c.Flags().Changed("shrink") && f.save == "" {
 		f.shrink = 0
 	}
-	if f.html != "" && filepath.Clean(f.html) == filepath.Clean(f.save) {
+	if f.html != "" && f.save != "" && filepath.Clean(f.html) == filepath.Clean(f.save) {
 		return errors.New("--html and --save must name different files")
 	}
 	for _, output := range [][2]string{{"html", f.html}, {"save", f.save}} {

@@ -11,13 +11,13 @@ const (
 	textWidth  = 80 - labelWidth - 1
 )
 
-// fill arranges items in lines of at most textWidth characters, with a space between two items. A
+// fill arranges items in lines of at most width characters, with a space between two items. A
 // longer item gets a line of its own.
-func fill(items []string) []string {
+func fill(items []string, width int) []string {
 	var lines []string
 	for _, item := range items {
 		last := len(lines) - 1
-		if last >= 0 && utf8.RuneCountInString(lines[last]+" "+item) <= textWidth {
+		if last >= 0 && utf8.RuneCountInString(lines[last]+" "+item) <= width {
 			lines[last] += " " + item
 		} else {
 			lines = append(lines, item)
@@ -30,7 +30,7 @@ func fill(items []string) []string {
 func wrap(text string) []string {
 	var lines []string
 	for paragraph := range strings.SplitSeq(text, "\n") {
-		lines = append(lines, fill(strings.Fields(paragraph))...)
+		lines = append(lines, fill(strings.Fields(paragraph), textWidth)...)
 	}
 	return lines
 }
@@ -43,7 +43,7 @@ func listed(items []string) []string {
 			separated[i] += ","
 		}
 	}
-	return fill(separated)
+	return fill(separated, textWidth)
 }
 
 // abridged returns text as one line of at most width characters.
