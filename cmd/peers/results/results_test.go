@@ -25,6 +25,8 @@ func TestVerdicts(t *testing.T) {
 	memory := func(mib int64) []Sample { return []Sample{{Seconds: 1, PeakRSS: mib << 20}} }
 	cold, limited := series("single-6", 1, writes(100, 600, 900), writes(50, 1000, 400)), series("read-100", 1, writes(950), writes(1000))
 	cold.Cold, limited.Rounds[Ceiling] = true, []Sample{{Records: 1000, Seconds: 1}}
+	exceeded := series("read-100", 1, writes(950), writes(1000))
+	exceeded.Rounds[Ceiling] = []Sample{{Records: 800, Seconds: 1}}
 	for _, c := range []struct {
 		name   string
 		series Series
@@ -34,6 +36,7 @@ func TestVerdicts(t *testing.T) {
 			[]string{"| 600 | 400 | 1.50 | goal |", "| 1,670 | 2,500 | 1.50 | met |"}},
 		{"the best round of a cold Kafka", cold, []string{"| 600 | 1,000 † | 0.60 |", "| 1,670 | 1,000 † | 0.60 |"}},
 		{"the client is the limit", limited, []string{"| 950 | 1,000 | 0.95 | 1,000 | met (95 % of the client's ceiling) |"}},
+		{"Kafka exceeds the ceiling", exceeded, []string{"| 950 | 1,000 | 0.95 | 800 | **missed**"}},
 		{"one replica leaves the disk idle", series("write-100", 1, writes(1e6), writes(2e6)),
 			[]string{"| 1.00 M | 2.00 M | 0.50 | **missed** (33 % of disk) |", "| 1.00 | 0.500 | 0.50 | **missed** |"}},
 		{"three replicas fill it", series("write-100", 3, writes(1e6), writes(2e6)), []string{"| 0.50 | met (100 % of disk) |"}},

@@ -71,15 +71,18 @@ func grade(reachedGoal, reachedRequired bool) string {
 }
 
 // throughputVerdict counts the bytes of all replicas against the disk, because they share it.
+// The server that only acknowledges copies its responses, so in reads Kafka can be faster. If it is
+// much faster, that server's figure is not the client's ceiling.
 func throughputVerdict(c cell) string {
 	ratio, disk := c.ratio(Kafka), median(c.Disk, bandwidth)
-	if share := c.ratio(Ceiling); ratio < 1 && share >= limitShare {
+	share := min(c.ratio(Ceiling), ratio)
+	if ratio < 1 && share >= limitShare && c.value(Ceiling) >= limitShare*c.value(Kafka) {
 		return fmt.Sprintf("%s (%d %% of the client's ceiling)", met, int(100*share))
 	}
 	if ratio >= 1 || disk == 0 {
 		return grade(ratio >= goalThroughput, ratio >= 1)
 	}
-	share := median(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
+	share = median(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
 		float64(c.Brokers) / disk
 	return fmt.Sprintf("%s (%d %% of disk)", grade(false, share >= limitShare), int(100*share))
 }
