@@ -8,9 +8,16 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"troupe/cmd/internal/launch"
 )
+
+// Each cluster takes its ports from a range of its own, because a broker that accepts clients may not
+// have bound all its ports yet. The ranges are below the ephemeral ports, which connections take.
+const firstPort, portsPerCluster = 27100, 50
+
+var clustersStarted atomic.Int32
 
 // cluster is a set of broker processes on loopback, each with a subdirectory.
 type cluster struct {
@@ -26,7 +33,7 @@ type cluster struct {
 // The caller must call close, even after an error.
 func (c *cluster) start(ctx context.Context, sys launch.System, n int) error {
 	const addressesPerBroker = 5
-	free, err := launch.FreeAddresses(n*addressesPerBroker, 0)
+	free, err := launch.FreeAddresses(n*addressesPerBroker, firstPort+portsPerCluster*int(clustersStarted.Add(1)))
 	if err != nil {
 		return err
 	}
