@@ -77,22 +77,33 @@ func (s *suite) run(ctx context.Context, save func(results.Series) error) (err e
 		return err
 	}
 	s.warmUpLeft = time.Duration(4*s.size) * s.warmUp // each JVM starts cold, on shared CPUs
-	for i, w := range s.workloads {
-		if i > 0 && w.Topic != s.workloads[i-1].Topic {
+	return s.runAll(ctx, s.runWorkload, save)
+}
+
+// runAll runs every workload, and returns all failures. A failed workload has no results, but does
+// not cost those after it: on saturated CPUs, a leader change is enough to fail a replayed one.
+func (s *suite) runAll(ctx context.Context, run func(context.Context, workload.Workload) (results.Series, error),
+	save func(results.Series) error) (failures error) {
+	reusable := "" // the Topic of the previous workload, if that succeeded
+	for _, w := range s.workloads {
+		if w.Topic != reusable {
 			if err := s.deleteTopics(ctx, s.contenders...); err != nil {
-				return err
+				return errors.Join(failures, err)
 			}
 		}
 		s.warmUpLeft += s.warmUp
-		series, err := s.runWorkload(ctx, w)
+		series, err := run(ctx, w)
 		if err != nil {
-			return fmt.Errorf("%s: %w", w.Name, err)
+			s.logf("%-16s x%d failed: %v", w.Name, s.size, err)
+			failures, reusable = errors.Join(failures, fmt.Errorf("%s: %w", w.Name, err)), ""
+			continue
 		}
+		reusable = w.Topic
 		if err := save(series); err != nil {
-			return err
+			return errors.Join(failures, err)
 		}
 	}
-	return nil
+	return failures
 }
 
 func (s *suite) start(ctx context.Context) (err error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -84,5 +85,23 @@ func TestRoundsAlternate(t *testing.T) {
 	}
 	if got := strings.Join(order, ""); got != "abccba" || series.Rounds["a"][1].Records != 6 {
 		t.Errorf("order %s, rounds %+v", got, series.Rounds)
+	}
+}
+
+func TestSuiteContinuesAfterFailure(t *testing.T) {
+	s := &suite{versusPlan: versusPlan{workloads: workload.All[:3]}, progress: io.Discard}
+	failure := errors.New("not the leader")
+	var saved []string
+	err := s.runAll(t.Context(), func(_ context.Context, w workload.Workload) (results.Series, error) {
+		if w.Name == "latency-6" {
+			return results.Series{}, failure
+		}
+		return results.Series{Workload: w.Name}, nil
+	}, func(series results.Series) error {
+		saved = append(saved, series.Workload)
+		return nil
+	})
+	if got := strings.Join(saved, " "); got != "single-6 write-100" || !errors.Is(err, failure) {
+		t.Errorf("saved %q, error %v", got, err)
 	}
 }
