@@ -68,22 +68,33 @@ func TestLostJournal(t *testing.T) {
 // kill -9 and the loss of the journal would lose records.
 func awaitDeferredWrites(t *testing.T, gateway, data string) {
 	t.Helper()
-	await(t, gateway, "the deferred writes", func(*client.Client) (bool, error) {
-		var files [2][]byte
-		for i, name := range wal.JournalFiles() {
-			files[i], _ = os.ReadFile(filepath.Join(data, name)) // the caller fails on a missing file
-		}
-		for replica, records := range wal.ParseJournal(journalState(t, data), files).Records {
-			last := records[len(records)-1]
-			paths, _ := filepath.Glob(filepath.Join(data, "replicas", fmt.Sprintf("*-r%d", replica), fmt.Sprintf("%020d", last.Segment)))
+	await(t, gateway, "the deferred writes", func(*client.Client) (bool, error) { return deferredRecords(t, data) == 0, nil })
+}
+
+// deferredRecords counts the journal's records whose bytes are not in their segments.
+func deferredRecords(t *testing.T, data string) (n int) {
+	t.Helper()
+	for replica, records := range readJournal(t, data).Records {
+		directory := filepath.Join(data, "replicas", fmt.Sprintf("*-r%d", replica))
+		for _, r := range records {
+			paths, _ := filepath.Glob(filepath.Join(directory, fmt.Sprintf("%020d", r.Segment)))
 			for _, path := range paths {
-				if info, err := os.Stat(path); err != nil || info.Size() < last.At+int64(len(last.Bytes)) {
-					return false, err
+				if info, err := os.Stat(path); err != nil || info.Size() < r.At+int64(len(r.Bytes)) {
+					n++
 				}
 			}
 		}
-		return true, nil
-	})
+	}
+	return n
+}
+
+func readJournal(t *testing.T, data string) *wal.JournalContents {
+	t.Helper()
+	var files [2][]byte
+	for i, name := range wal.JournalFiles() {
+		files[i], _ = os.ReadFile(filepath.Join(data, name)) // the caller fails on a missing file
+	}
+	return wal.ParseJournal(journalState(t, data), files)
 }
 
 func hasJournal(t *testing.T, data string) bool { return journalState(t, data).ID != 0 }
