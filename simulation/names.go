@@ -78,9 +78,9 @@ var idForms = []struct {
 	pattern *regexp.Regexp
 	replace func(n *names, m []string) string
 }{
-	{regexp.MustCompile(`\b[0-9a-f]{16}\b`), func(n *names, m []string) string {
-		node, err := id.ParseNode(m[0])
-		if err != nil {
+	{regexp.MustCompile(`\b(?:broker |node )?([0-9a-f]{16})\b`), func(n *names, m []string) string {
+		node, err := id.ParseNode(m[1])
+		if err != nil || n.node(node) == m[1] {
 			return ""
 		}
 		return n.node(node)
@@ -101,8 +101,8 @@ var idForms = []struct {
 			return broker + "'s replica"
 		}
 	}},
-	// A topic's ID in parentheses after its name, a replica's directory, or a topic's ID alone.
-	{regexp.MustCompile(`(\S+) \(t\d+\)|(^|[^\w.-])t(\d+)(?:-p(\d+)-r\d+|((?:[\w-]|\.\w)*))`), (*names).replaceTopic},
+	// A topic's ID after its name, a replica's directory, or a topic's ID alone.
+	{regexp.MustCompile(`(\S+)(?: \(t\d+\)|  id=t\d+\b)|(^|[^\w.-])t(\d+)(?:-p(\d+)-r\d+|((?:[\w-]|\.\w)*))`), (*names).replaceTopic},
 }
 
 func (n *names) replaceTopic(m []string) string {

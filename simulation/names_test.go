@@ -22,15 +22,16 @@ func TestNamesReplaceIDs(t *testing.T) {
 	w.replicas.created(orders, 5, firstNode+2)
 	w.cluster.renewed = 1
 	for text, want := range map[string]string{
-		"offset 7 of t16/2, then t16/0,t1/0":        "offset 7 of orders/2, then orders/0,__catalog/0",
-		"orders (t16) is lost; topic=t16":           "orders is lost; topic=orders",
-		"replica 4 of t16/2 voted for replica 5":    "broker-b's replica of orders/2 voted for broker-c's replica",
-		"replicas 4 and 5 lead; replica=4":          "broker-b's and broker-c's replicas lead; replica=broker-b",
-		"replicas/t16-p2-r4/hardstate":              "replicas/orders/2/hardstate",
-		fmt.Sprint(firstNode, firstNode+102):        "broker-a broker-c",
-		"t2/0 my-t16 t16x t99/0 replica 6 part16/2": "t2/0 my-t16 t16x t99/0 replica 6 part16/2",
-		"t1.txt tests/t1":                           "t1.txt tests/t1",
-		(firstNode + 3).String():                    (firstNode + 3).String(),
+		"offset 7 of t16/2, then t16/0,t1/0":                             "offset 7 of orders/2, then orders/0,__catalog/0",
+		"orders (t16) is lost; topic=t16":                                "orders is lost; topic=orders",
+		"replica 4 of t16/2 voted for replica 5":                         "broker-b's replica of orders/2 voted for broker-c's replica",
+		"replicas 4 and 5 lead; replica=4":                               "broker-b's and broker-c's replicas lead; replica=broker-b",
+		"replicas/t16-p2-r4/hardstate":                                   "replicas/orders/2/hardstate",
+		fmt.Sprint(firstNode, firstNode+102):                             "broker-a broker-c",
+		"t2/0 my-t16 t16x t99/0 replica 6 part16/2":                      "t2/0 my-t16 t16x t99/0 replica 6 part16/2",
+		"created  topic=orders  id=t16  on broker " + firstNode.String(): "created  topic=orders  on broker-a",
+		"t1.txt tests/t1":                                                "t1.txt tests/t1",
+		(firstNode + 3).String():                                         (firstNode + 3).String(),
 	} {
 		if got := w.names.rewrite(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
@@ -45,7 +46,7 @@ func TestNamesReplaceIDs(t *testing.T) {
 
 func TestRecordedEvents(t *testing.T) {
 	var text strings.Builder
-	c := Config{Seed: 7, Nodes: 3, Length: 4 * time.Second, Compaction: CompactionNever}
+	c := Config{Seed: 5, Nodes: 3, Length: 4 * time.Second, Compaction: CompactionNever}
 	silent := Run(c)
 	c.Recorder = timeline.NewRecorder(timeline.Options{Text: &text, Keep: true})
 	if recorded := Run(c); recorded.Hash != silent.Hash {

@@ -23,6 +23,7 @@ var (
 		"wiped": timeline.KindFault, "dead": timeline.KindFault, "cut off": timeline.KindFault,
 		"leaves": timeline.KindRebalance, "disappeared": timeline.KindRebalance, "removed": timeline.KindRebalance,
 		"begins": timeline.KindTransaction, "marker": timeline.KindTransaction,
+		"committed": timeline.KindTransaction, "aborted": timeline.KindTransaction,
 		"setup": timeline.KindInfo, "name": timeline.KindInfo, "healed": timeline.KindInfo,
 	}
 	kindsBySource = map[string]timeline.Kind{
@@ -32,7 +33,7 @@ var (
 )
 
 func kindOf(source, what string) timeline.Kind {
-	if kind, known := kindsByLabel[what]; known {
+	if kind, known := kindsByLabel[what]; known && source != "queues" {
 		return kind
 	}
 	if kind, known := kindsBySource[source]; known {

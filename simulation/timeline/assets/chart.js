@@ -136,7 +136,7 @@ class Chart {
     for (const event of story) {
       const row = this.#rowOf(this.#anchorLane(event));
       if (!row || !scale.shows(event.at)) continue;
-      let y = row.top + 13, x = scale.x(event.at);
+      let y = row.top + 11, x = scale.x(event.at);
       if (row.lane === recordLane) {
         const axis = offsetAxis(scale, row, this.group);
         y = clamp(axis.y(event.offset) || axis.top, axis.top, axis.bottom);

@@ -4,7 +4,7 @@ const headingHeight = 20, stripHeight = 14;
 
 function laneHeight(lane) {
   if (lane.type === "run") return 26;
-  if (lane.type !== "partition") return 34;
+  if (lane.type !== "partition") return 38;
   if (!lane.end.length && !lane.groups.size) return 22;
   return lane === recordLane ? 140 : 78;
 }
@@ -14,7 +14,7 @@ const tintOf = name => `owner-${getOrAdd(tints, name, () => tints.size % 6)}`;
 sorted(sourceLanes.values()).forEach(lane => tintOf(lane.name));
 
 function drawMarks(parent, scale, row) {
-  const drawnAt = new Map(), y = row.top + (row.lane === runLane ? 13 : 8);
+  const drawnAt = new Map(), y = row.top + (row.lane === runLane ? 13 : 28);
   const visible = between(row.lane.marks, scale.from, scale.to);
   visible.forEach((e, i) => {
     const shape = markOfKind.get(e.kind), x = scale.x(e.at);
@@ -24,33 +24,36 @@ function drawMarks(parent, scale, row) {
     if (row.lane === runLane) {
       const room = (visible[i + 1] ? scale.x(visible[i + 1].at) : scale.right) - x - 20;
       const text = e.source === "scenario" ? e.detail : e.kind === "violation" ? e.what : `${e.what} ${e.detail}`;
-      if (room > 50) label(parent, "small halo", x + 11, y + 4, fit(text.trim(), room));
+      if (room > 50) label(parent, "small halo", x + 11, y + 4, fit(text.trim(), room, "10.5px", false));
     }
   });
 }
 
 function drawSourceLane(parent, scale, row) {
   const {lane, top, height} = row;
-  drawFlow(parent, scale, lane.flow, top + height - 1, height - 12);
+  drawFlow(parent, scale, lane.flow, top + height - 1, height - 20);
   for (const [bar, spans] of Object.entries(lane.bars)) {
     eachSpan(spans, scale, (span, left, width) => {
-      rect(parent, `bar ${bar}`, left, top + 4, width, 17, 3);
+      rect(parent, `bar ${bar}`, left, top + 2, width, 16, 3);
+      const indent = width > 120 ? 14 : 4; // a badge may cover the start
       const full = [span.label, span.detail].filter(Boolean).join(" ");
-      const text = [full, span.label].find(candidate => fit(candidate, width - 20, "650 11px") === candidate);
-      label(parent, `bar-label ${bar}`, left + 14, top + 16.5, text);
+      const text = [full, span.label, bar].find(candidate => fit(candidate, width - indent - 3, "650 11px") === candidate);
+      label(parent, `bar-label ${bar}`, left + indent, top + 14, text);
     });
   }
   drawMarks(parent, scale, row);
   const peak = lane.flow.peak ? `peak ${lane.flow.peak} per 100 ms` : "";
-  label(parent, "name", 12, top + (peak ? 15 : height / 2 + 4), fit(lane.name, scale.left - 20, "600 12.5px"));
-  label(parent, "small", 12, top + 28, fit(peak, scale.left - 16, "10.5px"));
+  label(parent, "name", 12, top + (peak ? 17 : height / 2 + 4), fit(lane.name, scale.left - 20, "600 12.5px"));
+  label(parent, "small", 12, top + 30, fit(peak, scale.left - 16, "10.5px"));
 }
 
 function drawStrip(parent, scale, spans, top, title) {
   label(parent, "small right", scale.left - 6, top + 10.5, title);
   eachSpan(spans, scale, (span, left, width) => {
     rect(parent, tintOf(span.label), left, top, Math.max(1, width - 1), stripHeight - 1, 2);
-    label(parent, "strip-label", left + 4, top + 10.5, fit(span.label, width - 8, "10.5px"));
+    const last = span.label.split("-").at(-1); // "a" for broker-a
+    const text = fit(span.label, width - 6, "10.5px") || fit(last, width - 6, "10.5px");
+    label(parent, "strip-label", left + 4, top + 10.5, text);
   });
 }
 
@@ -66,7 +69,7 @@ function offsetAxis(scale, row, group) {
       high = Math.max(high, value);
     }
   }
-  const top = row.top + 2 * stripHeight + 12, bottom = row.top + row.height - 7;
+  const top = row.top + (progress ? 2 : 1) * stripHeight + 12, bottom = row.top + row.height - 7;
   const y = value => Math.round(10 * (bottom - (bottom - top) * (value - low) / Math.max(1, high - low))) / 10;
   return {series, low, high, top, bottom, y};
 }

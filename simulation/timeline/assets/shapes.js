@@ -25,14 +25,14 @@ const shorten = (text, length) => text.length > length ? text.slice(0, length - 
 const ruler = document.createElement("canvas").getContext("2d");
 const fontFamily = getComputedStyle(document.body).fontFamily;
 
-// fit shortens text to a width in pixels. It keeps both ends, because names often differ only in
-// the last characters. It returns "" if too little would remain.
-function fit(text, width, font = "11px") {
+// fit shortens text to a width in pixels, or returns "" if too little would remain. It keeps the last
+// characters of a name, because names often differ only in those.
+function fit(text, width, font = "11px", isName = true) {
   ruler.font = `${font} ${fontFamily}`;
   const fits = candidate => ruler.measureText(candidate).width <= width;
-  if (width < 20) return "";
+  if (width < 5) return "";
   if (text.length < 300 && fits(text)) return text;
-  const head = [...text.slice(0, 200)], tail = [...text.slice(-4)].join("");
+  const head = [...text.slice(0, 200)], tail = isName ? text.slice(-4).toWellFormed() : "";
   for (let n = Math.min(head.length - 5, Math.floor(width / 4)); n >= 3; n -= 1 + (n >> 3)) {
     const candidate = head.slice(0, n).join("") + "…" + tail;
     if (fits(candidate)) return candidate;
@@ -75,17 +75,17 @@ class Scale {
   }
 }
 
-// drawFlow draws a bar for each bucket. Where buckets share two pixels, it draws the highest.
+// drawFlow draws a bar for each bucket. Where buckets share a pixel, it draws the highest.
 function drawFlow(parent, scale, flow, bottom, height) {
   const columns = new Map(), gap = scale.pixelsPerSecond * bucketSeconds > 4 ? 1 : 0;
   for (const bucket of between(flow.items, scale.from - bucketSeconds, scale.to)) {
-    const left = gap ? scale.clampedX(bucket.at) : Math.floor(scale.clampedX(bucket.at) / 2) * 2;
-    const width = gap ? scale.clampedX(bucket.at + bucketSeconds) - left - gap : 2;
+    const left = Math.floor(scale.clampedX(bucket.at)), right = Math.floor(scale.clampedX(bucket.at + bucketSeconds));
+    const width = gap ? right - left - gap : Math.max(1, right - left);
     if (width > 0 && bucket.value > (columns.get(left)?.value ?? 0)) columns.set(left, {width, value: bucket.value});
   }
   let d = "";
   for (const [left, {width, value}] of columns) {
-    d += `M${left} ${bottom}h${width.toFixed(1)}v${-Math.max(1, height * value / flow.peak).toFixed(1)}H${left}z`;
+    d += `M${left} ${bottom}h${width}v${-Math.max(1, height * value / flow.peak).toFixed(1)}H${left}z`;
   }
   if (d) svg(parent, "path", "flow", {d});
 }
