@@ -29,7 +29,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	var b strings.Builder
 	var reason any = r.Message
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key != "stack" || r.Message == "panic" && l.trace.on() {
+		if a.Key != "stack" || r.Message == "panic" && l.trace.on() && !injected(reason) {
 			if a.Key == "reason" {
 				reason = a.Value.Any()
 			}
@@ -38,7 +38,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	l.trace.event(l.broker, "log "+strings.ToLower(r.Level.String()), "%s%s", r.Message, b.String())
-	if err, ok := reason.(error); ok && errors.Is(err, errInjected) {
+	if injected(reason) {
 		return nil
 	}
 	if err, ok := reason.(error); ok && errors.Is(err, partitions.ErrNewer) {
@@ -57,6 +57,12 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		l.trace.raised = raised(reason)
 	}
 	return nil
+}
+
+// injected reports whether the reason of a logged failure is an injected panic.
+func injected(reason any) bool {
+	err, ok := reason.(error)
+	return ok && errors.Is(err, errInjected)
 }
 
 // WithAttrs ignores attributes that are common to all records.

@@ -101,8 +101,8 @@ var idForms = []struct {
 			return broker + "'s replica"
 		}
 	}},
-	// A topic's ID after its name, a replica's directory, or a topic's ID alone.
-	{regexp.MustCompile(`(\S+)(?: \(t\d+\)|  id=t\d+\b)|(^|[^\w.-])t(\d+)(?:-p(\d+)-r\d+|((?:[\w-]|\.\w)*))`), (*names).replaceTopic},
+	// A topic's ID after its name, a replica's directory or actor, or a topic's ID alone.
+	{regexp.MustCompile(`(\S+)(?: \(t\d+\)|  id=t\d+\b)|(^|[^\w.-])t(\d+)(?:(?:-p|/)(\d+)-r\d+|((?:[\w-]|\.\w)*))`), (*names).replaceTopic},
 }
 
 func (n *names) replaceTopic(m []string) string {

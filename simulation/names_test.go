@@ -30,6 +30,7 @@ func TestNamesReplaceIDs(t *testing.T) {
 		fmt.Sprint(firstNode, firstNode+102):                             "broker-a broker-c",
 		"t2/0 my-t16 t16x t99/0 replica 6 part16/2":                      "t2/0 my-t16 t16x t99/0 replica 6 part16/2",
 		"created  topic=orders  id=t16  on broker " + firstNode.String(): "created  topic=orders  on broker-a",
+		"actor=partition/t1/0-r27":                                       "actor=partition/__catalog/0",
 		"t1.txt tests/t1":                                                "t1.txt tests/t1",
 		(firstNode + 3).String():                                         (firstNode + 3).String(),
 	} {
