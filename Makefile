@@ -173,6 +173,21 @@ sim-briefly: build
 	bin/troupe-sim --seed 100 --seeds 80
 	bin/troupe-sim --seed 200 --seeds 20 --disk real
 
+# The examples are a separate module, so that the broker does not depend on their clients. The prefix is the same in every
+# run, because Go's build cache is keyed by directory.
+.PHONY: sim-examples sim-examples-install sim-examples-lint
+ACCEPTANCE = ACCEPTANCE_BIN="$(CURDIR)/bin/sim-examples/bin" ACCEPTANCE_SEEDS=$(SEEDS) \
+  go -C simulation/examples test -count=1 -timeout 3h -v ./acceptance
+
+sim-examples: sim-examples-install ## use troupe-sim test as an application does: the tutorial, planted bugs, SEEDS=500 of their fixes, replay and speed
+	$(ACCEPTANCE) -bench . -benchtime $$(( ($(SEEDS) + 9) / 10 ))x
+
+sim-examples-install:
+	@$(MAKE) --no-print-directory install DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
+
+sim-examples-lint: tools
+	cd simulation/examples && go mod tidy -diff && go vet -tags planted ./... && ../../bin/staticcheck -tags planted ./...
+
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 30m -run '^TestPlantedBugsAreFound$$' -v ./simulation
 

@@ -114,6 +114,10 @@ var layers = []layer{
 		tests:     []string{"simulation", "simulation/internal/hosting", "simulation/simtest"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: testTiers},
+	{folder: "simulation/internal/overlay", banned: []string{"net"}, clockless: true, sequential: true},
+	// A separate module, which sees Troupe as an application does.
+	{folder: "simulation/examples", imports: []string{"gateway/client", "simulation/simtest"},
+		libraries: []string{"example.com/shop", "github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/rcrowley/go-metrics", "github.com/segmentio/kafka-go"}},
 	// It only formats events, and knows nothing of the simulator.
 	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/internal/hosting", imports: []string{"gateway/exchange", "partitions/id", "simulation/oracle", "simulation/timeline"},

@@ -28,6 +28,9 @@ var sourcePath = regexp.MustCompile("`((?:actors|cmd|docs|gateway|membership|par
 // anyFile lists names that stand for a kind of file.
 var anyFile = []string{"doc.go", "_test.go"}
 
+// usersFiles lists files that the manual places in the module of its reader.
+var usersFiles = []string{"billing.go", "billing_test.go", "testdata/sim/TestBilling-2.txt", "testdata/sim/TEST-SEED.txt"}
+
 // TestReferences checks that every file that a comment or a document names exists.
 func TestReferences(t *testing.T) {
 	checkAll(t, deadReferences)
@@ -97,7 +100,10 @@ func deadLinks(name, text string) []string {
 }
 
 func found(folder, name string) bool {
-	return slices.Contains(anyFile, name) || slices.ContainsFunc([]string{path.Join(folder, name), name, path.Join("docs", name)}, func(at string) bool {
+	if slices.Contains(anyFile, name) || slices.Contains(usersFiles, name) {
+		return true
+	}
+	return slices.ContainsFunc([]string{path.Join(folder, name), name, path.Join("docs", name)}, func(at string) bool {
 		_, err := os.Stat(filepath.Join(root, filepath.FromSlash(at)))
 		return err == nil
 	})

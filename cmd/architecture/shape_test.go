@@ -151,6 +151,9 @@ func sleeps(f *file) []string {
 	}
 	var problems []string
 	names := importNames(f)
+	if slices.Contains(slices.Collect(maps.Values(names)), module+"/simulation/simtest") {
+		return nil // its time is virtual
+	}
 	ofTime := func(n ast.Node, name string) bool {
 		s, ok := n.(*ast.SelectorExpr)
 		if !ok || s.Sel.Name != name {
