@@ -113,6 +113,8 @@ var layers = []layer{
 		libraries: []string{"github.com/cespare/xxhash/v2", "github.com/twmb/franz-go/pkg/kmsg"},
 		tests:     []string{"simulation", "simulation/internal/hosting", "simulation/simtest"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/serve", tests: []string{"github.com/twmb/franz-go"},
+		imports: []string{"simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/internal/stage", "simulation/timeline"}},
 	{folder: testTiers},
 	{folder: "simulation/internal/overlay", banned: []string{"net"}, clockless: true, sequential: true},
 	// A separate module, which sees Troupe as an application does.
@@ -171,7 +173,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
 		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
-	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released",
+	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/serve", "simulation/oracle", "simulation/real", "cmd/released",
 		"simulation/timeline", "cmd/internal/manual", "cmd/troupe/charset", "cmd/troupe/terminal",
 	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
