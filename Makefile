@@ -288,6 +288,17 @@ interop-briefly: build
 	bin/interop/interop -scenarios moves,idle-compacted,idle-aborted,idle-restored,idle-repaired -clients java4,librdkafka,kafka-python,kafkajs,kafka-go
 	bin/interop/interop -scenarios share-franz-single,share-kills
 
+PYTHON_BIN = $(CURDIR)/bin/interop/python/bin
+PYTHON_CONFIG = $(CURDIR)/cmd/interop/clients/python/pyproject.toml
+
+.PHONY: serve-example
+serve-example: build ## lint the Python example, and check that troupe-sim serve catches its bug and passes its fix
+	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
+	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' simulation/examples/python
+	'$(PYTHON_BIN)/ruff' format --no-cache --config '$(PYTHON_CONFIG)' --check simulation/examples/python
+	'$(PYTHON_BIN)/mypy' --strict --cache-dir bin/interop/python/mypy-cache simulation/examples/python
+	simulation/examples/python/check.sh '$(CURDIR)/bin/troupe-sim' '$(PYTHON_BIN)/python'
+
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check
 
