@@ -113,6 +113,7 @@ func (s *Scenario) sets(name string) bool {
 // adapt gives a broker the production limits. The small limits that stress the broker in other runs
 // would distort an application's behavior.
 func (h *host) adapt(o *actors.Options) {
+	o.Check = false // it scans a replica's whole cache after every turn
 	o.Limits = actors.Limits{
 		ReplaceAfter: o.Limits.ReplaceAfter, ScrubBytes: o.Limits.ScrubBytes, ScrubEvery: o.Limits.ScrubEvery,
 	}

@@ -135,17 +135,15 @@ func (s *Scenario) run(c Config) *Report {
 // script is a running scenario.
 type script struct {
 	*Scenario
-	world  *World
-	admin  *Admin
-	topics map[string]*Topic
-	names  map[string]*Broker // broker aliases
-	begun  time.Duration
-	ends   time.Duration // when the last fault with a duration ends
-	marks  Marks         // the counts when the script started
-	// processFault executes the process actions of a hosted scenario.
-	processFault func(ProcessFault) error
-	failed       *Step // the step that ended the run, if one did
-	mistake      bool  // that step was impossible
+	world   *World
+	admin   *Admin
+	topics  map[string]*Topic
+	names   map[string]*Broker // broker aliases
+	begun   time.Duration
+	ends    time.Duration // when the last fault with a duration ends
+	marks   Marks         // the counts when the script started
+	failed  *Step         // the step that ended the run, if one did
+	mistake bool          // that step was impossible
 }
 
 // newScript applies the scenario's settings to a world that has not started.

@@ -68,13 +68,8 @@ func (w *words) processFault(kind string) (*ProcessFault, error) {
 	return &ProcessFault{kind, name, w.lasts}, w.finish(kind+" PROCESS for DURATION", err)
 }
 
-// action returns the action that injects the fault.
-func (f *ProcessFault) action(p *script) error {
-	if p.processFault == nil {
-		return fmt.Errorf("there is no process %q", f.Process)
-	}
-	return p.processFault(*f)
-}
+// action rejects the fault, because a script has no processes. Package stage injects these faults.
+func (f *ProcessFault) action(*script) error { return fmt.Errorf("there is no process %q", f.Process) }
 
 // builtInClients returns an error if the scenario cannot use the simulator's own clients.
 func (w *words) builtInClients() error {

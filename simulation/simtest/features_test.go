@@ -243,6 +243,8 @@ func TestFailuresAreNamed(t *testing.T) {
 	}{
 		{"brokerz 3", faults, "invalid", "brokerz"},
 		{"0s crash ap for 1s", faults, "invalid", "the processes are: app"},
+		{"topic t\n0s kill leader\n0s kill leader", faults, "", ""},
+		{"topic t\n0s kill leader\n0s expect holds leader t", faults, "scenario", "no leader"},
 		{"2s crash app for 1s", faults, "invalid", "never ran"},
 		{"", func(s *Sim) error { s.Go("app", idle); s.Go("app", idle); panic("unreachable") }, "invalid", "two processes"},
 		{"", func(s *Sim) error { s.Go("my app", idle); return nil }, "invalid", "one word"},
@@ -300,5 +302,25 @@ func TestObservingDoesNotChangeTheHistory(t *testing.T) {
 	replayed := Once(t, Config{Scenario: quiet.Scenario}, await(3*time.Second, func(*Process) error { time.Sleep(time.Second); return nil }))
 	if replayed.Hash != quiet.Hash {
 		t.Errorf("the written scenario has hash %s, want %s", replayed.Hash, quiet.Hash)
+	}
+}
+
+func TestOperationsOnTheClusterAreNotMistakenForBugs(t *testing.T) {
+	tier.Long(t)
+	for _, steps := range []string{
+		"1s unplug all for 2s",
+		"1s stop all\n3s start all",
+		"1s fill all for 3s",
+		"1s fill a\n2s kill a",
+		"1s clock leader ahead 1h\n2s clock b behind 10m",
+		"1s join d\n2s decommission a",
+		"1s restart c\n3s trim orders",
+		"6s wipe b\n7s start b",
+		"1s pause leader\n4s expect leader orders within 5s",
+	} {
+		r := Once(t, Config{Scenario: shopSettings + steps}, billing(false, 8*time.Second))
+		if r.Err != nil || strings.Contains(fmt.Sprint(r.Notes), "skipped") {
+			t.Errorf("%q: %v; notes: %q", steps, r.Err, r.Notes)
+		}
 	}
 }

@@ -75,10 +75,11 @@ func runChild(r request, stall time.Duration) *outcome {
 func readReplies(pipe *os.File, stall time.Duration) (o *outcome, begun, stalled bool) {
 	o = &outcome{}
 	for lines := bufio.NewReader(pipe); ; begun = true {
-		if begun && stall > 0 {
-			_ = pipe.SetReadDeadline(time.Now().Add(stall)) // pipes support deadlines
+		limit := stall
+		if !begun {
+			limit = 0
 		}
-		line, err := lines.ReadBytes('\n')
+		line, err := readLine(pipe, lines, limit)
 		if err != nil {
 			return o, begun, os.IsTimeout(err)
 		}
@@ -91,6 +92,23 @@ func readReplies(pipe *os.File, stall time.Duration) (o *outcome, begun, stalled
 		}
 		o.Scenario = r.Scenario
 	}
+}
+
+// readLine reads a line from the pipe's reader, within limit unless that is 0. It waits in several
+// rounds, so that a suspended test or machine uses up only one.
+func readLine(pipe *os.File, lines *bufio.Reader, limit time.Duration) (line []byte, err error) {
+	const rounds = 4
+	for range rounds {
+		if limit > 0 {
+			_ = pipe.SetReadDeadline(time.Now().Add(limit / rounds)) // pipes support deadlines
+		}
+		var part []byte
+		part, err = lines.ReadBytes('\n')
+		if line = append(line, part...); !os.IsTimeout(err) {
+			break
+		}
+	}
+	return line, err
 }
 
 // crashLine matches the start of the runtime's report of a crash.

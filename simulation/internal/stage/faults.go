@@ -80,7 +80,8 @@ func (s *Stage) execute(step simulation.Step) {
 		s.Fail(&Failure{Check: CheckInvalid, Message: fmt.Sprintf(
 			"the scenario line %q names an unknown process; the processes are: %s", line, s.processNames())})
 	}
-	if errors.Is(err, hosting.ErrImpossible) {
+	// A fault may be impossible with one seed only, but an expectation must never be skipped.
+	if errors.Is(err, hosting.ErrImpossible) && !strings.HasPrefix(strings.ToLower(step.Action), "expect") {
 		s.record(timeline.Event{Kind: timeline.KindInfo, Source: "scenario", What: "skipped", Detail: err.Error()})
 		s.warn("skipped the scenario line %q: %v", line, err)
 	} else if err != nil {
