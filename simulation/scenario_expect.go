@@ -138,8 +138,8 @@ func (w *words) leading() (condition, error) {
 	}, err
 }
 
-// writing sends a batch to each partition, and expects all of them (if wanted) or none to be
-// acknowledged.
+// writing sends a batch to each partition. It expects all of them to be acknowledged if wanted is
+// set, and otherwise no new batch of any producer, since its own may never get a producer ID.
 func (w *words) writing(wanted bool) (condition, error) {
 	where, err := w.partition()
 	err = cmp.Or(w.builtInClients(), err)
@@ -147,25 +147,25 @@ func (w *words) writing(wanted bool) (condition, error) {
 		w.outline.produced = append(w.outline.produced, where)
 	}
 	return func(p *script) (func() string, error) {
-		prober := p.probing()
-		made := len(p.world.history.Sends)
-		sent := false
+		prober, made, all := p.probing(), len(p.world.history.Sends), where.in(p)
 		prober.ready(func() {
-			made, sent = len(p.world.history.Sends), true
 			for _, s := range p.streams(prober, where) {
 				s.send()
 			}
 		})
 		return func() string {
-			acknowledged, all := 0, len(where.in(p))
+			acknowledged := 0
 			for _, b := range p.world.history.Sends[made:] {
-				if sent && b.Client == prober.number && b.Outcome == oracle.OutcomeAcknowledged {
+				counts := b.Client == prober.number || !wanted && slices.Contains(all, b.Partition)
+				if counts && b.Outcome == oracle.OutcomeAcknowledged {
 					acknowledged++
 				}
 			}
-			if wanted && acknowledged < all || !wanted && acknowledged > 0 {
-				return fmt.Sprintf("%d of %d new batches were acknowledged; %s",
-					acknowledged, all, p.world.describe())
+			switch {
+			case wanted && acknowledged < len(all):
+				return fmt.Sprintf("%d of %d new batches were acknowledged; %s", acknowledged, len(all), p.world.describe())
+			case !wanted && acknowledged > 0:
+				return "a new batch was acknowledged; " + p.world.describe()
 			}
 			return ""
 		}, nil

@@ -45,9 +45,9 @@ func TestScenarioEncodings(t *testing.T) {
 
 // TestScenarioSpellings checks that other spellings give the very same run.
 func TestScenarioSpellings(t *testing.T) {
-	want := parsed(t, "brokers 3\ntopic t partitions 2 replicas 1\n0s name old leader\n100ms kill old,c\n1s start old,c").Run(nil)
+	want := parsed(t, "brokers 3\ntopic t partitions 2 replicas 1\n0s name old a\n100ms kill old,c\n1s start old,c").Run(nil)
 	got := parsed(t, `TOPIC "t" Replication-Factor=1 PARTITIONS 2
-0S NAME Old LEADER
+0S NAME Old A
 at 100 ms: CRASH OLD , Broker-C
 1 second start all
 Nodes: 3`).Run(nil)
@@ -114,6 +114,8 @@ func TestScenarioMistakeIsNoFailure(t *testing.T) {
 	}{
 		{"0s kill leader\n0s kill a", true},
 		{"0s kill a\n0s expect up a within 1s", false},
+		// The catalog has lost its quorum, so only the running producer can write.
+		{"brokers 3\ntopic u replicas 1\n0s produce u every 100ms through a\n1s kill b,c\n2s expect no-write u for 1s", false},
 		// Nothing has been acknowledged yet, so nothing is missing either.
 		{"0s consume t\n0s produce t every 1s\n0s expect consumed t", false},
 	} {

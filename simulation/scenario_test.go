@@ -70,7 +70,7 @@ func TestScenarioTellsWhatIsNotSo(t *testing.T) {
 	for _, c := range []struct{ lines, want string }{
 		{"0s expect leader orders is not leader", "x:3: 0s expect leader orders is not leader: broker-"},
 		{"1s unplug all\n1s expect writes orders within 2s", "x:4: 1s expect writes orders within 2s: 0 of 1 new batches were acknowledged"},
-		{"0s expect no-write orders for 5s", "1 of 1 new batches were acknowledged"},
+		{"0s expect no-write orders for 5s", "a new batch was acknowledged"},
 		{"0s expect mark hole-filled within 1s", "the simulation did not reach the marked code path"},
 		{"0s kill a,b\n1s wipe c", "would lose its quorum"},
 		{"0s kill b\n0s expect up all within 3s", "broker-b is down"},

@@ -195,6 +195,11 @@ func (f *flags) checkRanges(c *cobra.Command) error {
 			return fmt.Errorf("invalid value %d for --%s: must be from %d to %d", r.value, r.flag, r.low, r.high)
 		}
 	}
+	for _, name := range []string{"scenario", "html", "save"} {
+		if flag := c.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
+			return fmt.Errorf("--%s needs a file name", name)
+		}
+	}
 	switch {
 	case f.length < 0:
 		return fmt.Errorf("invalid value %v for --length: must not be negative", f.length)
@@ -281,9 +286,9 @@ func (f *flags) choose(*cobra.Command) error {
 	return nil
 }
 
-// The limits of --shrink, --seeds and --jobs. So many runs take more than a day.
+// The limits of --shrink, --seeds and --jobs.
 const (
 	maxShrinkRuns = 1_000_000
-	maxSeeds      = 10_000_000
+	maxSeeds      = 1_000_000_000
 	maxJobs       = 4096
 )

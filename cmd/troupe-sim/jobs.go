@@ -30,21 +30,22 @@ type outcome struct {
 	err    error
 }
 
-// each runs jobs in several processes, and passes their results to take in job order until it
-// returns false. With --check-determinism, every job runs twice, in two processes.
-func (f *flags) each(jobs []job, take func(*result) (more bool)) error {
+// each runs a job with count seeds, starting with its own, in several processes. It passes the
+// results to take in that order, until take returns false. With --check-determinism, every seed runs
+// twice, in two processes.
+func (f *flags) each(first job, count int, take func(*result) (more bool)) error {
 	todo, done, over := make(chan int), make(chan outcome), make(chan struct{})
-	lanes := max(1, min(f.jobs, len(jobs)))
+	lanes := max(1, min(f.jobs, count))
 	ended := make(chan struct{})
 	for range lanes {
 		go func() {
 			defer func() { ended <- struct{}{} }()
-			f.lane(jobs, todo, done, over)
+			f.lane(first, todo, done, over)
 		}()
 	}
 	go func() {
 		defer close(todo)
-		for n := range jobs {
+		for n := range count {
 			select {
 			case todo <- n:
 			case <-over:
@@ -52,7 +53,7 @@ func (f *flags) each(jobs []job, take func(*result) (more bool)) error {
 			}
 		}
 	}()
-	err := inOrder(len(jobs), done, take)
+	err := inOrder(count, done, take)
 	close(over)
 	for range lanes {
 		<-ended
@@ -82,16 +83,18 @@ func inOrder(count int, done <-chan outcome, take func(*result) bool) error {
 }
 
 // lane runs jobs one at a time in its own worker process, or in two to check determinism.
-func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-chan struct{}) {
+func (f *flags) lane(first job, todo <-chan int, done chan<- outcome, over <-chan struct{}) {
 	workers := make([]*worker, 2)
 	defer stopWorkers(workers)
 	for n := range todo {
-		r, err := runInWorker(&workers[0], jobs[n], over)
+		j := first
+		j.Seed += uint64(n)
+		r, err := runInWorker(&workers[0], j, over)
 		if err == nil && f.checkDeterminism {
 			var again *result
-			if again, err = runInWorker(&workers[1], jobs[n], over); err == nil && again.hash() != r.hash() {
+			if again, err = runInWorker(&workers[1], j, over); err == nil && again.hash() != r.hash() {
 				err = fmt.Errorf("seed %d is not deterministic: its hash was %s in one process and %s in another",
-					jobs[n].Seed, r.hash(), again.hash())
+					j.Seed, r.hash(), again.hash())
 			}
 		}
 		select {

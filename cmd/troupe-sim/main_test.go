@@ -186,6 +186,7 @@ func TestWrongUses(t *testing.T) {
 		"--real 0: must be above 0",
 		"--upgrade --from-level 2: no release",
 		"--upgrade --from-level 3 --from-last: cannot be used with",
+		"--scenario=: needs a file name",
 		"--html .: is a directory",
 		"--html main.go/run.html: not a directory",
 		"--scenario ../../simulation/scenarios/byte_flipped.txt --save ../../simulation/scenarios/byte_flipped.txt: is the scenario itself",

@@ -45,7 +45,7 @@ func (f *flags) one(p printer) error {
 	}
 	if f.checkDeterminism {
 		var hash string
-		switch err := f.each([]job{j}, func(other *result) bool { hash = other.hash(); return true }); {
+		switch err := f.each(j, 1, func(other *result) bool { hash = other.hash(); return true }); {
 		case err != nil:
 			return err
 		case hash != r.Hash:
@@ -67,11 +67,7 @@ func (f *flags) many(p printer) error {
 	var set simulation.Set
 	var mistakes []*simulation.Report // which the set does not count
 	begun := time.Now()
-	jobs := make([]job, f.seeds)
-	for i := range jobs {
-		jobs[i] = f.job(f.seed + uint64(i))
-	}
-	err := f.each(jobs, func(done *result) bool {
+	err := f.each(f.job(f.seed), f.seeds, func(done *result) bool {
 		r := done.Report
 		if r.Mistake {
 			mistakes = append(mistakes, r)
@@ -91,7 +87,7 @@ func (f *flags) many(p printer) error {
 	if len(mistakes) > 0 {
 		return errors.Join(mistakeError(mistakes[0]), f.drawTimeline(p, f.job(mistakes[0].Seed)))
 	}
-	return errors.Join(set.Err(), f.drawTimeline(p, jobs[0]))
+	return errors.Join(set.Err(), f.drawTimeline(p, f.job(f.seed)))
 }
 
 // manyFailed prints and shrinks the first failure of a set.

@@ -21,12 +21,9 @@ func (f *flags) runStudy(p printer) error {
 		return f.drawTimeline(p, job{Seed: r.Seed, Nodes: f.nodes, Study: f.study, Ending: r.Ending})
 	}
 	for _, ending := range simulation.Endings() {
-		jobs := make([]job, f.seeds)
-		for i := range jobs {
-			jobs[i] = job{Seed: f.seed + uint64(i), Nodes: f.nodes, Study: f.study, Ending: ending}
-		}
+		first := job{Seed: f.seed, Nodes: f.nodes, Study: f.study, Ending: ending}
 		var all []*simulation.FailOver
-		err := f.each(jobs, func(r *result) bool {
+		err := f.each(first, f.seeds, func(r *result) bool {
 			all = append(all, r.FailOver)
 			if r.FailOver.Delay > slowest.Delay {
 				slowest = r.FailOver
