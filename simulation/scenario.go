@@ -60,10 +60,9 @@ type layout struct {
 // line is one timed event.
 type line struct {
 	Step
-	text  string // with its time, as in the file
-	act   action
-	role  role
-	lasts time.Duration // of a fault that ends with "for DURATION"; otherwise 0
+	text string // with its time, as in the file
+	act  action
+	role role
 }
 
 // action executes a line. It returns an *unmetError if the cluster fails to do what the line

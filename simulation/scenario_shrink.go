@@ -158,7 +158,7 @@ func (k *scenarioShrinking) shorten() (less bool, err error) {
 
 // withShorterFault returns the steps with the duration of one halved, or nil if it is short enough.
 func withShorterFault(s *Scenario, i int) []Step {
-	lasts := s.lines[i].lasts
+	lasts := s.lines[i].For
 	if halved(lasts) == lasts {
 		return nil
 	}

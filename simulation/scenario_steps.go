@@ -10,9 +10,11 @@ import (
 
 // Step is a line of a scenario that starts with a time.
 type Step struct {
-	Line    int // its number in the file
-	At      time.Duration
-	Action  string        // the text after the time
+	Line   int // its number in the file
+	At     time.Duration
+	Action string // the text after the time
+	// For is the duration of a fault that ends by itself, and otherwise 0.
+	For     time.Duration `json:",omitempty"`
 	Process *ProcessFault `json:",omitempty"` // nil for an action on the cluster
 }
 

@@ -100,7 +100,7 @@ func (w *words) action() (l line, err error) {
 	name := w.keyword()
 	if w.targetsProcess(name) {
 		l.Process, err = w.processFault(name)
-		l.act, l.role, l.lasts = l.Process.action, roleFault, w.lasts
+		l.act, l.role, l.For = l.Process.action, roleFault, w.lasts
 		return l, err
 	}
 	name = canonical(name, verbSynonyms)
@@ -117,7 +117,7 @@ func (w *words) action() (l line, err error) {
 	}
 	w.role = v.role
 	l.act, err = v.read(w)
-	l.role, l.lasts = w.role, w.lasts
+	l.role, l.For = w.role, w.lasts
 	if err != nil && name == "expect" { // it has the usage of its condition
 		return l, err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // withTwoDashes rewrites flags such as -seed, as Go's tools spell them, to --seed. It leaves the
-// values of flags and everything after -- as they are.
+// values of flags, everything after --, and the arguments of a user's program as they are.
 func withTwoDashes(root *cobra.Command, arguments []string) []string {
 	c := root
 	if len(arguments) > 0 {
@@ -25,7 +25,14 @@ func withTwoDashes(root *cobra.Command, arguments []string) []string {
 		return all
 	}
 	c.InitDefaultHelpFlag()
-	for i := 0; i < len(all) && all[i] != "--"; i++ {
+	first := 0
+	if c != root {
+		first = 1
+	}
+	for i := first; i < len(all) && all[i] != "--"; i++ {
+		if !strings.HasPrefix(all[i], "-") && !interspersed(c) {
+			break
+		}
 		name, _, hasValue := strings.Cut(strings.TrimLeft(all[i], "-"), "=")
 		flag := c.Flags().Lookup(name)
 		if flag == nil || !strings.HasPrefix(all[i], "-") {
@@ -39,6 +46,13 @@ func withTwoDashes(root *cobra.Command, arguments []string) []string {
 		}
 	}
 	return all
+}
+
+// interspersed reports whether a command accepts flags after its first argument. pflag has no
+// getter for that, so it parses an example.
+func interspersed(c *cobra.Command) bool {
+	probe := *c.Flags()
+	return probe.Parse([]string{"argument", "--"}) == nil && probe.NArg() == 1
 }
 
 // markUsageErrors makes every command's error for invalid arguments a usage error.

@@ -226,7 +226,7 @@ func (f *flags) checkOutput(c *cobra.Command) (err error) {
 		return errors.New("--html and --save must name different files")
 	}
 	for _, output := range [][2]string{{"html", f.html}, {"save", f.save}} {
-		if err := f.checkWritable(output[1]); err != nil {
+		if err := checkWritable(output[1], f.scenario); err != nil {
 			return fmt.Errorf("--%s: %w", output[0], err)
 		}
 	}
@@ -235,7 +235,7 @@ func (f *flags) checkOutput(c *cobra.Command) (err error) {
 
 // checkWritable returns an error unless path is empty, or can be written without replacing the
 // scenario. It creates missing directories.
-func (f *flags) checkWritable(path string) error {
+func checkWritable(path, scenario string) error {
 	if path == "" {
 		return nil
 	}
@@ -250,7 +250,7 @@ func (f *flags) checkWritable(path string) error {
 		}
 		return errors.Join(file.Close(), os.Remove(path))
 	}
-	if source, err := os.Stat(f.scenario); err == nil && os.SameFile(info, source) {
+	if source, err := os.Stat(scenario); err == nil && os.SameFile(info, source) {
 		return fmt.Errorf("%s is the scenario itself; choose another file", path)
 	}
 	if info.IsDir() {

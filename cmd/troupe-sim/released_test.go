@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"troupe/cmd/released"
 	"troupe/simulation"
 )
@@ -93,6 +95,24 @@ func TestReleasedScenarios(t *testing.T) {
 			if err != nil {
 				t.Errorf("release %s: %v", release, err)
 			}
+		}
+	}
+}
+
+func TestOneDashStopsAtAProgram(t *testing.T) {
+	for line, want := range map[string]string{
+		"both ./... -seed 3 -- -seed": "both ./... --seed 3 -- -seed",
+		"front -seed 3 java -seed 4":  "front --seed 3 java -seed 4",
+	} {
+		root := &cobra.Command{Use: "root"}
+		for _, name := range []string{"both", "front"} {
+			c := &cobra.Command{Use: name}
+			c.Flags().Int("seed", 0, "")
+			c.Flags().SetInterspersed(name == "both")
+			root.AddCommand(c)
+		}
+		if got := strings.Join(withTwoDashes(root, strings.Fields(line)), " "); got != want {
+			t.Errorf("%s became %s, want %s", line, got, want)
 		}
 	}
 }
