@@ -70,7 +70,10 @@ func (s *story) find(events []Event, kind Kind, limit int) (found []int) {
 	for i := 0; i < len(events) && len(found) < limit; i++ {
 		e := &events[i]
 		includes := e.Offset <= s.Offset && s.Offset < e.Offset+e.Count
-		if e.Kind == kind && s.concerns(e) && (includes || kind == KindCommit && e.Offset > s.Offset) {
+		if kind == KindCommit {
+			includes = e.Offset > s.Offset
+		}
+		if e.Kind == kind && s.concerns(e) && includes {
 			found = append(found, i)
 		}
 	}

@@ -42,7 +42,7 @@ function drawSourceLane(parent, scale, row) {
     });
   }
   drawMarks(parent, scale, row);
-  const peak = lane.flow.peak ? `peak ${lane.flow.peak} per 100 ms` : "";
+  const peak = lane.flow.peak ? `peak ${lane.flow.peak}${scale.left > 120 ? " per 100 ms" : ""}` : "";
   label(parent, "name", 12, top + (peak ? 17 : height / 2 + 4), fit(lane.name, scale.left - 20, "600 12.5px"));
   label(parent, "small", 12, top + 30, fit(peak, scale.left - 16, "10.5px"));
 }

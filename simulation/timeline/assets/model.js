@@ -75,7 +75,7 @@ class Flow {
   peak = 0;
 
   add(e) {
-    const at = Math.floor(e.at / bucketSeconds) * bucketSeconds;
+    const at = Math.floor(e.at / bucketSeconds + 1e-7) * bucketSeconds;
     if (this.items.at(-1)?.at !== at) this.items.push({at, value: 0});
     this.peak = Math.max(this.peak, this.items.at(-1).value += e.count);
   }

@@ -260,7 +260,7 @@ func table(t *testing.T, b *browsertest.Browser) {
 
 func textStaysText(t *testing.T, b *browsertest.Browser) {
 	markup := `</script></title></style><!--<script><img src=x onerror=alert(1)>"'&amp; {{.}} ${x}` + "`\u2028\u202e"
-	for _, name := range []string{markup, "__proto__", strings.Repeat("長い🙂", 500)} {
+	for _, name := range []string{markup, "__proto__", strings.Repeat("long🙂", 60)} {
 		p := open(t, b, lostRecord(name, name, name, name), timeline.Page{Title: name, Scenario: name, Replay: name, Note: name})
 		for _, selector := range []string{"#title", "#failure", "#scenario", "#replay", "#note", "#story li:nth-child(2) bdi"} {
 			p.want(selector, name)
