@@ -25,6 +25,8 @@ type Page struct {
 	Note     string // such as "replays exactly"
 	// Failure is shown if the run failed without an event of KindViolation.
 	Failure string
+	// Notice is a warning that is shown above the lanes.
+	Notice string
 }
 
 //go:embed assets
@@ -47,7 +49,6 @@ type view struct {
 	Page
 	Failed    bool
 	Check     string // the name of the violated check
-	Notice    string
 	Policy    string
 	Style     template.CSS
 	Script    template.JS
@@ -72,10 +73,10 @@ func (r *Recorder) WriteHTML(w io.Writer, p Page) error {
 	}
 	style := asset("page.css")
 	v := view{
-		Page: p, Failed: s.Violation >= 0 || p.Failure != "", Notice: notice, Policy: policy(script, style),
+		Page: p, Failed: s.Violation >= 0 || p.Failure != "", Policy: policy(script, style),
 		Style: template.CSS(style), Script: template.JS(script), EventJSON: template.JS(data),
 	}
-	v.Title = cmp.Or(p.Title, "Simulated run")
+	v.Title, v.Notice = cmp.Or(p.Title, "Simulated run"), strings.TrimSpace(p.Notice+" "+notice)
 	if s.Violation >= 0 {
 		violation := &events[s.Violation]
 		v.Check, v.Failure = violation.label(), cmp.Or(violation.description(), p.Failure)

@@ -116,6 +116,17 @@ func (r *Recorder) Events() []Event {
 	return events
 }
 
+// Notice says which events were dropped at a limit, or is empty if none were. A page has its own
+// recorder's notice. If events are copied to another recorder, pass it on as Page.Notice.
+func (r *Recorder) Notice() string {
+	if r == nil || r.store == nil {
+		return ""
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.store.notice(r.origin)
+}
+
 // snapshot returns the events kept, and the notice about dropped ones if there are any.
 func (r *Recorder) snapshot() (events []Event, notice string) {
 	if r == nil || r.store == nil {

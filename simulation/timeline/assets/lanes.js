@@ -6,7 +6,7 @@ function laneHeight(lane) {
   if (lane.type === "run") return 26;
   if (lane.type !== "partition") return 38;
   if (!lane.end.length && !lane.groups.size) return 22;
-  return lane === recordLane ? 140 : 78;
+  return lane === recordLane ? 132 : 78;
 }
 
 const tints = new Map();
@@ -23,7 +23,7 @@ function drawMarks(parent, scale, row) {
     mark(parent, shape, x, y);
     if (row.lane === runLane) {
       const room = (visible[i + 1] ? scale.x(visible[i + 1].at) : scale.right) - x - 20;
-      const text = e.source === "scenario" ? e.detail : e.kind === "violation" ? e.what : `${e.what} ${e.detail}`;
+      const text = e.source === "scenario" || e.what === "scenario" ? e.detail : e.kind === "violation" ? e.what : `${e.what} ${e.detail}`;
       if (room > 50) label(parent, "small halo", x + 11, y + 4, fit(text.trim(), room, "10.5px", false));
     }
   });
@@ -74,6 +74,23 @@ function offsetAxis(scale, row, group) {
   return {series, low, high, top, bottom, y};
 }
 
+// offsetText describes a series' value, which is a next offset. "processed 10" would suggest that
+// record 10 was processed.
+const offsetText = (series, value) => series === "processed" ? `processed through ${value - 1}` : `${series} ${value}`;
+
+// labelSeries names each series at its right end. Series that end together share a label.
+function labelSeries(parent, scale, axis) {
+  const ends = axis.series.filter(([, points]) => points.length)
+    .map(([name, points]) => ({text: offsetText(name, points.at(-1).value), y: axis.y(points.at(-1).value)}))
+    .sort((a, b) => a.y - b.y);
+  for (let i = 0; i < ends.length;) {
+    const near = ends.slice(i).filter(end => end.y < ends[i].y + 14);
+    const y = Math.min(near.at(-1).y + 13, axis.bottom + 4);
+    label(parent, "small right halo", scale.right - 4, y, near.map(end => end.text).join(", "));
+    i += near.length;
+  }
+}
+
 function drawPartitionLane(parent, scale, row, group) {
   const {lane, top, height} = row, hasOffsets = height > 2 * stripHeight, roomy = scale.left > 120;
   const name = fit(lane.name, scale.left - (roomy ? 56 : 16), "600 12.5px");
@@ -87,10 +104,11 @@ function drawPartitionLane(parent, scale, row, group) {
   label(parent, "small right", scale.left - 6, axis.bottom + 3, `offset ${axis.low}`);
   if (axis.high > axis.low) label(parent, "small right", scale.left - 6, axis.top + 5, String(axis.high));
   for (const [series, points] of axis.series) drawSteps(parent, series, scale, points, axis.y);
+  if (lane === recordLane) labelSeries(parent, scale, axis);
   if (lane === recordLane && offset >= axis.low && offset < axis.high) {
     const y = axis.y(offset + 0.5); // a series is above this line once it includes the record
     line(parent, "record-line", scale.left, y, scale.right, y);
-    label(parent, "record-label halo", scale.left + 6, y - 4, `offset ${offset}`);
+    label(parent, "record-label halo", scale.left + 6, y - 4, `record ${offset}`);
   }
 }
 
@@ -111,6 +129,6 @@ function stateAt(lane, at, group) {
     .map(([name, points]) => [name, latest(points ?? [], at)]).filter(([, point]) => point);
   return [
     holders.map(([role, spans]) => `${role} ${spans.covering(at)?.label ?? "none"}`).join(", "),
-    offsets.map(([name, point]) => `${name} ${point.value}`).join(", "),
+    offsets.map(([name, point]) => offsetText(name, point.value)).join(", "),
   ].filter(Boolean);
 }

@@ -175,7 +175,7 @@ for (const e of events) {
 
 const collator = new Intl.Collator("en", {numeric: true});
 const isInternal = lane => lane.name.startsWith("__");
-const sorted = lanes => [...lanes].sort((a, b) => isInternal(a) - isInternal(b) || collator.compare(a.name, b.name));
+const sorted = lanes => [...lanes].sort((a, b) => collator.compare(a.name, b.name));
 const recordLane = partitionLanes.get(input.story.partition);
 
 // With more lanes than this, those that the story touches come first, so that one screen shows it.
@@ -184,6 +184,7 @@ const maxLanesInOrder = 14;
 // sections returns the headings and lanes in the order in which they are drawn.
 function sections() {
   const sources = sorted(sourceLanes.values()), partitions = sorted(partitionLanes.values());
+  partitions.sort((a, b) => (b === recordLane) - (a === recordLane));
   const crowded = sources.length + partitions.filter(lane => !isInternal(lane)).length > maxLanesInOrder;
   const involved = new Set(crowded && recordLane ? [...story.map(laneOf), recordLane] : []);
   const rest = lanes => lanes.filter(lane => !involved.has(lane));
@@ -192,7 +193,8 @@ function sections() {
     ["INVOLVED IN THE VIOLATION", [...involved].filter(lane => lane !== runLane)],
     ["BROKERS", rest(sources.filter(lane => lane.type === "broker"))],
     ["PROCESSES", rest(sources.filter(lane => lane.type === "process"))],
-    ["PARTITIONS", rest(partitions.sort((a, b) => (b === recordLane) - (a === recordLane)))],
+    ["PARTITIONS", rest(partitions.filter(lane => !isInternal(lane)))],
+    ["THE CLUSTER’S OWN PARTITIONS", rest(partitions.filter(isInternal))],
   ];
 }
 

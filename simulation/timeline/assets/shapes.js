@@ -132,9 +132,9 @@ function drawLegend(list) {
   for (const [shape, text] of [["election", "election"], ["rebalance", "rebalance"], ["fault", "other fault"], ["step", "step"]]) {
     item(text, 15, s => mark(s, shape, 7, 8));
   }
-  item("records per 100 ms", 17, s => svg(s, "path", "flow", {d: "M0 15h5v-7h-5zM6 15h5v-13h-5zM12 15h5v-10h-5z"}));
+  item("throughput", 17, s => svg(s, "path", "flow", {d: "M0 15h5v-7h-5zM6 15h5v-13h-5zM12 15h5v-10h-5z"}));
   for (const series of ["end", "committed", "processed"]) {
-    item(`${series} offset`, 24, s => line(s, `series ${series}`, 0, 8, 24, 8));
+    item(series === "processed" ? "processed offset" : series, 24, s => line(s, `series ${series}`, 0, 8, 24, 8));
   }
   if (violation) item("violation", 16, s => mark(s, "violation", 8, 8));
 }

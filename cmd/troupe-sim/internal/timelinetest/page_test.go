@@ -165,7 +165,7 @@ func opensAtTheViolation(t *testing.T, b *browsertest.Browser) {
 	p.want("#lanes .badge-label", "1|2|3|4")
 	p.want("#lanes .name", "run|broker-a|broker-b|broker-c|billing|shop|orders/0")
 	p.want("#lanes .strip-label", "broker-a|billing") // the crash ends the ownership
-	p.want("#lanes .record-label", "offset 40")
+	p.want("#lanes .record-label", "record 40")
 	p.click("#whole")
 	p.want("#lanes .bar-label", "isolated|paused|crash")
 	p.want("#lanes .strip-label", "broker-a|broker-c|billing|billing")
@@ -222,7 +222,7 @@ func pointer(t *testing.T, b *browsertest.Browser) {
 	}
 	x, y := p.center("#lanes .record-line")
 	p.mouse("mouseMoved", "none", x+50, y)
-	if got, want := p.texts("#tip"), "leader broker-a, owner none\nend 41, committed 41, processed 40"; !strings.Contains(got, want) {
+	if got, want := p.texts("#tip"), "leader broker-a, owner none\nend 41, committed 41, processed through 39"; !strings.Contains(got, want) {
 		t.Errorf("the tooltip is %q, want %q", got, want)
 	}
 	before, _ := p.visible()
