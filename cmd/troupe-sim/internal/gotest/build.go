@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -86,12 +87,14 @@ func (s *session) build(ctx context.Context, p testPackage) (string, error) {
 	return binary, nil
 }
 
+// missingSource matches the go command's messages for a module that does not require Troupe, or
+// replaces it with a directory that does not exist.
+var missingSource = regexp.MustCompile(simtestPath + ` is not in std|malformed module path "troupe"|` +
+	`module troupe provides package .* not required|troupe@\S+:? (replacement directory|\(replaced by)`)
+
 // withRemedy extends an error of the go command that means that Troupe's source is missing.
 func withRemedy(err error) error {
-	text := err.Error()
-	if strings.Contains(text, simtestPath+" is not in std") || strings.Contains(text, `malformed module path "troupe"`) ||
-		strings.Contains(text, "troupe") && strings.Contains(text, "replacement directory") ||
-		strings.Contains(text, "troupe@") && strings.Contains(text, "(replaced by") {
+	if missingSource.MatchString(err.Error()) {
 		return fmt.Errorf("%w\nThis module cannot find Troupe's source. Run `troupe-sim init` to add it to go.mod", err)
 	}
 	return err

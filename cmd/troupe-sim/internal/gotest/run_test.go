@@ -145,6 +145,13 @@ func TestInitAndList(t *testing.T) {
 	_, err = s.list(t.Context())
 	wantError(t, err, "no test in ./ordinary imports "+simtestPath)
 
+	// If no test imported simtest yet, go mod tidy has removed the requirement again.
+	tidy := read(t, "go.mod")
+	write(t, "go.mod", strings.Replace(tidy, "require troupe v0.0.0", "", 1))
+	_, err = s.build(t.Context(), testPackage{ImportPath: "./direct"})
+	wantError(t, err, "troupe-sim init")
+	write(t, "go.mod", tidy)
+
 	// A go.mod from another machine names a directory that does not exist here.
 	if err := os.Rename(source, source+"-moved"); err != nil {
 		t.Fatal(err)
