@@ -77,7 +77,7 @@ func Run(ctx context.Context, o Options) error {
 	if s.overlay.created {
 		fmt.Fprintln(s.Progress, "building with the deterministic runtime; the first build can take a few minutes")
 	}
-	if s.temp, err = os.MkdirTemp("", "troupe-sim-test-"); err != nil {
+	if s.temp, err = os.MkdirTemp("", "troupe-tests-"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(s.temp)
