@@ -54,6 +54,7 @@ type flags struct {
 	html             string
 	save             string
 	filter           string
+	traceJSON        bool
 	events           timeline.Filter   // parsed from filter
 	choice           simulation.Choice // parsed from faults, only and operations
 	program          string
@@ -126,6 +127,7 @@ func completeFaults(_ *cobra.Command, _ []string, typed string) ([]string, cobra
 // declareOutput defines the flags that select what is printed.
 func (f *flags) declareOutput(c *cobra.Command) {
 	c.Flags().BoolVar(&f.trace, "trace", false, "print the events of a single run")
+	c.Flags().BoolVar(&f.traceJSON, "trace-json", false, "like --trace, with each event as one line of JSON")
 	c.Flags().StringVar(&f.filter, "filter", "",
 		timeline.FilterHelp+"; implies --trace")
 	c.Flags().StringVar(&f.html, "html", "",
@@ -218,7 +220,7 @@ func (f *flags) checkOutput(c *cobra.Command) (err error) {
 	if f.events, err = timeline.ParseFilter(f.filter); err != nil {
 		return fmt.Errorf("--filter: %w", err)
 	}
-	f.trace = f.trace || f.filter != ""
+	f.trace = f.trace || f.traceJSON || f.filter != ""
 	if (f.json || f.trace) && !c.Flags().Changed("shrink") && f.save == "" {
 		f.shrink = 0
 	}

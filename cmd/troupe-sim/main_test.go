@@ -101,6 +101,17 @@ func TestTracePrintsEvents(t *testing.T) {
 	}
 }
 
+func TestTraceAsJSON(t *testing.T) {
+	out := execute(t, "--seed", "3", "--nodes", "1", "--length", "1s", "--trace-json", "--filter", "election", "--json")
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	for _, line := range lines[:max(1, len(lines)-1)] { // the last one is the report
+		var e struct{ Kind, Source string }
+		if err := json.Unmarshal([]byte(line), &e); err != nil || e.Kind != "election" || e.Source != "broker-a" {
+			t.Errorf("%s is not an election of broker-a: %v", line, err)
+		}
+	}
+}
+
 // TestJobsChangeNothing checks that several processes print the same as one, in the same order.
 func TestJobsChangeNothing(t *testing.T) {
 	tier.Long(t)

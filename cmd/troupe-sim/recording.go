@@ -13,7 +13,9 @@ func (f *flags) recorder(p printer) *timeline.Recorder {
 		return nil
 	}
 	o := timeline.Options{Filter: f.events, Keep: f.html != ""}
-	if f.trace {
+	if f.traceJSON {
+		o.JSON = p.out
+	} else if f.trace {
 		o.Text = p.out // also with --json, whose readers take every JSON line for a report
 	}
 	return timeline.NewRecorder(o)

@@ -78,6 +78,7 @@ type outcome struct {
 	Scenario  string
 	Simulated time.Duration
 	Events    []timeline.Event `json:",omitempty"`
+	Dropped   string           `json:",omitempty"` // the recorder's notice, if Events is incomplete
 
 	// These are set for a run in a child process.
 	cpu    time.Duration

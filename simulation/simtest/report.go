@@ -157,6 +157,7 @@ func (c *campaign) writePage(path string, t trial, o *outcome, note string) erro
 		recorder.Add(e)
 	}
 	page := timeline.Page{Title: c.t.Name() + ", " + c.title(t), Scenario: o.Scenario, Replay: c.replayCommand(t), Note: note}
+	page.Notice = o.Dropped
 	if o.Failure != nil {
 		page.Failure = o.Failure.Error()
 	}

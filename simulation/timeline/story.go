@@ -88,6 +88,11 @@ func (s *story) collect(events []Event) {
 	fetched, processed := s.find(events, KindFetch, maxStoryReads), s.find(events, KindProcess, maxStoryReads)
 	committed := s.find(events, KindCommit, 1)
 	all := slices.Concat(produced, fetched, processed, committed)
+	for _, produce := range produced {
+		if i := s.producerFault(events, produce); i >= 0 && events[produce].Kind == KindProduce {
+			all = append(all, i)
+		}
+	}
 	for _, fetch := range fetched {
 		// The consumer is done with the record once it is both processed and committed.
 		done := max(firstAfter(processed, fetch, len(events)), firstAfter(committed, fetch, len(events)))
@@ -98,6 +103,24 @@ func (s *story) collect(events []Event) {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	s.Events = append(s.Events, all[:min(len(all), maxStoryEvents)]...)
+}
+
+// producerFault returns the event that isolated a record's producer, if the record was produced
+// during that fault or first after it. Such a fault makes a producer retry. Otherwise it returns -1.
+func (s *story) producerFault(events []Event, produce int) int {
+	first := true
+	for i := produce - 1; i >= 0; i-- {
+		switch e := &events[i]; {
+		case e.Source != events[produce].Source:
+		case e.Kind == KindIsolate:
+			return i
+		case e.Kind == KindProduce && s.concerns(e):
+			first = false
+		case e.Kind == KindRejoin && !first:
+			return -1
+		}
+	}
+	return -1
 }
 
 // firstAfter returns the first of the sorted indexes that is above i, or otherwise.

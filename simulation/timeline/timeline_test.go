@@ -154,6 +154,10 @@ func TestLimits(t *testing.T) {
 	if len(events) > 100 || events[1].Kind != KindDown || !strings.Contains(notice, fmt.Sprintf(" %d events up to", 1002-len(events))) {
 		t.Errorf("over the limit: %d events, the second of kind %s, notice %q", len(events), events[1].Kind, notice)
 	}
+	var page strings.Builder
+	if err := NewRecorder(Options{Keep: true}).WriteHTML(&page, Page{Notice: notice}); err != nil || !strings.Contains(page.String(), "limit of 100 events") {
+		t.Errorf("the page lacks a notice that was passed on: %v", err)
+	}
 	if events, notice := fill(100, 1000, Event{Kind: KindElection}); len(events) > 100 || !strings.Contains(notice, "include faults") {
 		t.Errorf("too many elections: %d events, notice %q", len(events), notice)
 	}
@@ -201,6 +205,21 @@ func TestStory(t *testing.T) {
 		c.violation.Kind, c.violation.Group = KindViolation, "billing"
 		if got := newStory(append(slices.Clone(run), c.violation)); !slices.Equal(got.Events, c.want) || got.Violation != len(run) {
 			t.Errorf("%v: the story is %+v, want events %v", c.violation, got, c.want)
+		}
+	}
+}
+
+func TestStoryOfARetry(t *testing.T) {
+	produce := func(offset int64) Event {
+		return Event{Kind: KindProduce, Source: "shop", Partition: "orders/0", Offset: offset, Count: 1}
+	}
+	run := []Event{
+		produce(0), {Kind: KindIsolate, Source: "shop"}, produce(1), {Kind: KindRejoin, Source: "shop"}, produce(2), produce(3),
+	}
+	for offset, want := range [][]int{{0}, {1, 2}, {1, 4}, {5}} {
+		violation := Event{Kind: KindViolation, Partition: "orders/0", Offset: int64(offset), Count: 1}
+		if got := newStory(append(slices.Clone(run), violation)).Events; !slices.Equal(got, want) {
+			t.Errorf("the story of offset %d has events %v, want %v", offset, got, want)
 		}
 	}
 }
