@@ -109,15 +109,54 @@ func TestWorkAfterRevocation(t *testing.T) {
 	}
 }
 
+// revocations returns the number of times that a member has released a partition.
+func (w *world) revocations() (n int) {
+	for _, e := range w.events {
+		if e.Kind == timeline.KindRevoke && e.What == "" {
+			n++
+		}
+	}
+	return n
+}
+
 func TestHeartbeatReleasesOnlyWithdrawnPartitions(t *testing.T) {
+	w := newWorldWith(t, "topic orders partitions 2")
+	c, other := w.consumer(), w.start("other")
+	both := c.heartbeat() // it has not begun to read them
+	other.member, other.epoch = "other", 0
+	other.heartbeat()
+	kept := both
+	for ; len(kept) == 2; w.sleep(time.Second) {
+		kept = c.heartbeat(both...)
+	}
+	if c.heartbeat(both...); w.revocations() != 0 {
+		t.Fatal("a partition counts as released while the member still reads it")
+	}
+	if c.heartbeat(kept...); w.revocations() != 1 {
+		t.Errorf("got %d revocations, want 1", w.revocations())
+	}
+}
+
+func TestClassicJoinReleasesUnlessCooperative(t *testing.T) {
+	for assignor, want := range map[string]int{"range": 1, "cooperative-sticky": 0} {
+		t.Run(assignor, func(t *testing.T) {
+			w := newWorld(t)
+			c := w.start("worker")
+			c.joinWith(assignor)
+			if c.joinWith(assignor); w.revocations() != want {
+				t.Errorf("got %d revocations, want %d", w.revocations(), want)
+			}
+		})
+	}
+}
+
+func TestWorkOutlivesItsTopic(t *testing.T) {
 	w := newWorld(t)
 	c := w.consumer()
-	revoked := func() bool {
-		return slices.ContainsFunc(w.events, func(e timeline.Event) bool { return e.Kind == timeline.KindRevoke })
-	}
-	if c.heartbeat(); revoked() {
-		t.Fatal("a partition that the member has not confirmed yet was released")
-	}
+	w.must(await(w, func(done func(error)) { c.broker.DeleteTopic(c.partition("orders").Topic, done) }))
+	c.connect()
+	c.process(0)
+	w.expect(exactlyOnce)
 }
 
 func TestStaleCommitIsHarmless(t *testing.T) {

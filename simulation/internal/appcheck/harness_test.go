@@ -211,12 +211,18 @@ func (c *client) heartbeat(owned ...id.Partition) []id.Partition {
 	return a.Partitions
 }
 
-// joinClassic joins a classic group as its only member, and assigns itself the partition.
-func (c *client) joinClassic() {
-	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"orders"}}
+func (c *client) joinClassic() { c.joinWith("range") }
+
+// joinWith joins a classic group as its only member, and assigns itself the partition. With every
+// assignor it claims to own the partition already.
+func (c *client) joinWith(assignor string) {
+	subscription := kmsg.ConsumerMemberMetadata{
+		Version: 1, Topics: []string{"orders"},
+		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "orders", Partitions: []int32{0}}},
+	}
 	joined := c.coordinate(&groups.ClassicJoin{
 		Group: c.group, Member: c.member, Session: 60_000, Rebalance: 60_000, Type: "consumer",
-		Protocols: []groups.Protocol{{Name: "range", Metadata: subscription.AppendTo(nil)}},
+		Protocols: []groups.Protocol{{Name: assignor, Metadata: subscription.AppendTo(nil)}},
 	}).(*groups.ClassicJoined)
 	c.member, c.epoch = joined.Member, joined.Epoch
 	assignment := kmsg.ConsumerMemberAssignment{

@@ -28,7 +28,9 @@ const (
 type partitionLog struct {
 	checker *Checker
 	id      id.Partition
-	topic   id.Topic // empty until a catalog has it
+	// topic and label, such as "orders/0", are empty until a catalog has the topic.
+	topic id.Topic
+	label string
 	// compacted is set if the topic has ever been seen with compaction.
 	compacted bool
 
@@ -77,10 +79,14 @@ func (l *partitionLog) refresh() bool {
 		return false
 	}
 	t := l.checker.catalog.Topics.At(l.id.Topic)
-	if t != nil {
-		l.topic, l.compacted = t.Name, l.compacted || t.Compacted()
+	if t == nil {
+		return false
 	}
-	return t != nil
+	if l.topic == "" {
+		l.topic, l.label = t.Name, timeline.PartitionName(string(t.Name), l.id.Number)
+	}
+	l.compacted = l.compacted || t.Compacted()
+	return true
 }
 
 // Appended records a committed batch. The caller passes every batch of every partition, once and in
@@ -181,7 +187,7 @@ func (l *partitionLog) name() string {
 	if l.topic == "" && !l.refresh() {
 		return l.id.String()
 	}
-	return timeline.PartitionName(string(l.topic), l.id.Number)
+	return l.label
 }
 
 // describe names a record, such as `orders/0 offset 17 (key "a")`.

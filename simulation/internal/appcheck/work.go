@@ -25,24 +25,44 @@ type work struct {
 // the process reads the partition for several groups. It returns an error if the process cannot have
 // received such a record.
 func (p *Process) Processed(group, topic string, partition int32, offset int64) error {
+	log, err := p.source(topic, partition, id.Offset(offset))
+	if err != nil {
+		if p.fetchedFromDeleted(topic, partition, id.Offset(offset)) {
+			return nil
+		}
+		return err
+	}
 	c := p.checker
-	if c.catalog == nil || c.catalog.Topic(id.Topic(topic)) == nil {
-		return fmt.Errorf("%s reported a processed record of the unknown topic %q", p.name, topic)
-	}
-	t := c.catalog.Topic(id.Topic(topic))
-	if partition < 0 || int(partition) >= len(t.Partitions) {
-		return fmt.Errorf("%s reported a processed record of %s, but the topic's partitions are 0 to %d",
-			p.name, timeline.PartitionName(topic, partition), len(t.Partitions)-1)
-	}
-	log := c.log(id.Partition{Topic: t.ID, Number: partition})
-	if end := max(log.end, p.position(log).reach()); offset < 0 || id.Offset(offset) >= end {
-		return fmt.Errorf("%s reported that it processed %s offset %d, but the partition ends before offset %d",
-			p.name, log.name(), offset, end)
-	}
 	w := &work{process: p, group: group, log: log, offset: id.Offset(offset), done: c.now()}
 	c.works, p.recent = append(c.works, w), append(p.recent, w)
 	c.record(p, log, timeline.Event{Kind: timeline.KindProcess, Group: group, Offset: offset, Count: 1})
 	return nil
+}
+
+// source returns the log that has a reported record.
+func (p *Process) source(topic string, partition int32, offset id.Offset) (*partitionLog, error) {
+	c := p.checker
+	if c.catalog == nil || c.catalog.Topic(id.Topic(topic)) == nil {
+		return nil, fmt.Errorf("%s reported a processed record of the unknown topic %q", p.name, topic)
+	}
+	t := c.catalog.Topic(id.Topic(topic))
+	if partition < 0 || int(partition) >= len(t.Partitions) {
+		return nil, fmt.Errorf("%s reported a processed record of %s, but the topic's partitions are 0 to %d",
+			p.name, timeline.PartitionName(topic, partition), len(t.Partitions)-1)
+	}
+	log := c.log(id.Partition{Topic: t.ID, Number: partition})
+	if end := max(log.end, p.position(log).reach()); offset < 0 || offset >= end {
+		return nil, fmt.Errorf("%s reported that it processed %s offset %d, but the partition ends before offset %d",
+			p.name, log.name(), offset, end)
+	}
+	return log, nil
+}
+
+// fetchedFromDeleted reports whether the process fetched a record before its topic was deleted.
+func (p *Process) fetchedFromDeleted(topic string, partition int32, offset id.Offset) bool {
+	return slices.ContainsFunc(p.checker.logs, func(l *partitionLog) bool {
+		return l.topic == id.Topic(topic) && l.id.Number == partition && !l.refresh() && p.position(l).fetched(offset)
+	})
 }
 
 // latestWork returns the last report of each record. Earlier ones may belong to a transaction that
