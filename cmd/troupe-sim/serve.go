@@ -75,7 +75,7 @@ func serveCommand() *cobra.Command {
 	set.SetInterspersed(false) // the flags after COMMAND are its own
 	set.Uint64Var(&f.seed, "seed", 1, "the seed of the faults; overrides the scenario's")
 	set.DurationVar(&f.config.Faults, "faults", time.Minute, "how long to inject faults; a scenario with timed lines sets its own default")
-	set.StringVar(&f.scenario, "scenario", "", "a `FILE` with the brokers and topics, and optionally with the faults")
+	set.StringVar(&f.scenario, "scenario", "", "a `FILE` with the brokers and topics, and optionally with the faults; \"list\" prints the syntax")
 	set.StringArrayVar(&f.topics, "topic", nil, "create the topic `NAME[:PARTITIONS]` on three brokers; repeatable")
 	set.IntVar(&f.instances, "instances", 1, "run COMMAND as this many processes, named app-1, app-2 and so on")
 	set.StringArrayVar(&f.services, "service", nil, "also run `NAME=SCRIPT` in sh, with crashes and restarts; repeatable")
@@ -94,6 +94,10 @@ func serveCommand() *cobra.Command {
 }
 
 func (f *serveFlags) run(c *cobra.Command, arguments []string) error {
+	if f.scenario == list {
+		printer{out: c.OutOrStdout()}.scenario()
+		return nil
+	}
 	if err := cmp.Or(f.readScenario(c), f.readCommands(c, arguments), f.checkHTML()); err != nil {
 		return asUsageError(err)
 	}
@@ -146,6 +150,12 @@ func (f *serveFlags) readScenario(c *cobra.Command) (err error) {
 			return fmt.Errorf("invalid value %q for --topic: must be NAME or NAME:PARTITIONS, such as orders:3", topic)
 		}
 		text += fmt.Sprintf("topic %s partitions %d\n", topicName, max(n, 1))
+		if _, err := simulation.ParseHostedScenario(name, text); err != nil {
+			// The position and the syntax of a scenario line mean nothing here.
+			_, reason, _ := strings.Cut(err.Error(), ": ")
+			reason, _, _ = strings.Cut(reason, " (usage: ")
+			return fmt.Errorf("invalid value %q for --topic: %s", topic, reason)
+		}
 	}
 	if f.scenario != "" {
 		if len(f.topics) > 0 {
@@ -221,10 +231,10 @@ func (f *serveFlags) checkHTML() error {
 }
 
 func (f *serveFlags) printVerdict(p printer, r *serve.Result) {
-	p.line("faults", "seed %d, %d scenario lines", r.Scenario.Seed, len(r.Scenario.Steps()))
+	p.line("seed", "%d", r.Scenario.Seed)
 	switch {
 	case r.Reports > 0:
-		p.line("reports", "%d records processed", r.Reports)
+		p.line("reports", "%d", r.Reports)
 	case r.Check != serve.CheckCommand:
 		p.line("reports", "none, so lost and duplicated work was not checked; "+
 			"a command reports with \"processed TOPIC PARTITION OFFSET\" on standard output")

@@ -18,6 +18,7 @@ func TestServeRejectsInvalidCommandLines(t *testing.T) {
 		"not found in $PATH":           {"--", "no-such-program"},
 		"must be NAME=SCRIPT":          {"--job", "python3 shop.py --rate=5"},
 		"must be NAME or NAME:PART":    {"--topic", "orders:many"},
+		`--topic: topic "a" already`:   {"--topic", "a", "--topic", "a:2"},
 		"cannot be used with":          {"--topic", "orders", "--scenario", scenario},
 		"processes are: app-1, app-2":  {"--scenario", scenario, "--instances", "2", "true"},
 		"other than the scenario":      {"--scenario", scenario, "--html", scenario},

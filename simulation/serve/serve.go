@@ -103,7 +103,7 @@ func (s *server) start() error {
 
 func (s *server) run() {
 	c := &s.config
-	connected := func() bool { return s.find(func(p *supervisor) bool { return p.connected.Load() }) != nil }
+	connected := func() bool { return s.find((*supervisor).connected) != nil }
 	if len(c.Commands) == 0 {
 		s.announce("waiting for the first client")
 		for !s.await(c.Timeout, connected) {
@@ -121,6 +121,8 @@ func (s *server) run() {
 	if job := unfinished(); job != nil && !s.stage.Over() {
 		s.fail(fmt.Sprintf("the job %s did not finish within %v after the last fault", job.Name, c.Timeout))
 	}
+	// After short faults, a consumer that has not started would have nothing to catch up with.
+	s.await(min(c.Timeout, 2*joinTime), func() bool { return s.find((*supervisor).starting) == nil })
 	if !s.stage.Over() {
 		s.announce("waiting for the groups to catch up")
 		s.stage.Settle(c.Timeout)
@@ -160,7 +162,7 @@ func (s *server) fail(message string) {
 func (s *server) stopIfFinished() {
 	switch {
 	case s.find(func(p *supervisor) bool { return !p.finished.Load() }) != nil:
-	case s.find(func(p *supervisor) bool { return p.connected.Load() }) == nil:
+	case s.find((*supervisor).connected) == nil:
 		s.fail("every command exited without connecting; the brokers' addresses are in $" + BootstrapVariable)
 	default:
 		s.stage.Stop()

@@ -147,6 +147,12 @@ func TestCommandThatKeepsFailing(t *testing.T) {
 	expect(t, t.Context(), c, CheckCommand, "app failed 3 times after the last fault")
 }
 
+func TestRunWithoutFaultsWaitsForItsCommands(t *testing.T) {
+	c := config(t, "", role("app", "careless"))
+	c.Scenario, c.Faults = c.Scenario.WithSteps(nil), 0
+	expect(t, t.Context(), c, "lost", "offset 2")
+}
+
 func TestInterruptWithoutCommands(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	c, address := config(t, ""), ""

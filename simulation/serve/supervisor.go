@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"troupe/simulation/internal/stage"
 )
@@ -14,6 +15,8 @@ import (
 const (
 	// maxLateFailures is the number of failed exits after the last fault at which a command fails the run.
 	maxLateFailures = 3
+	// joinTime is how long a command has from its first connection to join its groups.
+	joinTime = 5 * time.Second
 	// maxLogBytes is the length at which the timeline truncates a line of output.
 	maxLogBytes = 500
 )
@@ -25,9 +28,10 @@ type supervisor struct {
 	server *server
 	ports  ports
 
-	connected atomic.Bool // any instance has connected
-	finished  atomic.Bool // it will not run again
-	reports   atomic.Int64
+	// firstConnection is when any instance first connected, or nil.
+	firstConnection atomic.Pointer[time.Time]
+	finished        atomic.Bool // it will not run again
+	reports         atomic.Int64
 	// malformed is the first line that resembles a report but is none.
 	malformed              atomic.Pointer[string]
 	failures, lateFailures atomic.Int64
@@ -53,13 +57,20 @@ func (s *supervisor) program() stage.Program {
 // handle serves a connection. A line that the command wrote before a request reaches the checks
 // before that request does.
 func (s *supervisor) handle(c *net.TCPConn, broker int) {
-	s.connected.Store(true)
+	s.firstConnection.CompareAndSwap(nil, new(time.Now()))
 	p := s.server.stage.Current(s.Name)
 	relay(c, p, broker, func() {
 		if child := s.childOf(p); child != nil {
 			child.stdout.drain()
 		}
 	})
+}
+
+func (s *supervisor) connected() bool { return s.firstConnection.Load() != nil }
+
+// starting reports whether the command may not have joined its groups yet.
+func (s *supervisor) starting() bool {
+	return !s.finished.Load() && (!s.connected() || time.Since(*s.firstConnection.Load()) < joinTime)
 }
 
 func (s *supervisor) childOf(p *stage.Process) *child {
@@ -113,7 +124,7 @@ func (s *supervisor) exited(p *stage.Process, state *os.ProcessState) {
 	}
 	s.failures.Add(1)
 	switch {
-	case !s.connected.Load():
+	case !s.connected():
 		s.server.fail(fmt.Sprintf("%s failed before it connected to a broker: %v", s.Name, state))
 	case s.Job:
 		s.server.fail(fmt.Sprintf("%s failed: %v", s.Name, state))
@@ -185,7 +196,10 @@ func (s *supervisor) notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s printed %q, which is not a report: the form is "+
 			"\"processed TOPIC PARTITION OFFSET [GROUP]\"", s.Name, truncate(*line)))
 	}
-	if n := s.failures.Load(); n > 0 && !s.Job && s.connected.Load() {
+	if !s.connected() && len(s.server.supervisors) > 1 {
+		notes = append(notes, s.Name+" never connected to a broker")
+	}
+	if n := s.failures.Load(); n > 0 && !s.Job && s.connected() {
 		notes = append(notes, fmt.Sprintf("%s exited with an error and was restarted (count: %d)", s.Name, n))
 	}
 	return notes

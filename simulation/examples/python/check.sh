@@ -17,11 +17,11 @@ expect() {
 	shift 2
 	output=$(serve "$@")
 	if [ $? -ne "$status" ] || ! printf '%s\n' "$output" | grep -Eq "^verdict +$pattern" ||
-		! printf '%s\n' "$output" | grep -Eq '^reports +[0-9]+ records'; then
+		! printf '%s\n' "$output" | grep -Eq '^reports +[0-9]'; then
 		printf '%s\nbilling.py %s: expected exit status %s and the verdict "%s"\n' "$output" "$*" "$status" "$pattern"
 		return 1
 	fi
-	printf 'billing.py %s\n%s\n' "$*" "$(printf '%s\n' "$output" | sed -n '/^faults/,$p')"
+	printf 'billing.py %s\n%s\n' "$*" "$(printf '%s\n' "$output" | sed -n '/^seed/,$p')"
 }
 
 # Whether the crash falls inside a batch depends on timing. The early commit is caught either way.
