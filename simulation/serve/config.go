@@ -175,7 +175,7 @@ func (c *Config) rules() (appcheck.Rules, error) {
 			return appcheck.Rules{}, fmt.Errorf("the check %s is both forbidden and allowed", kind)
 		}
 	}
-	// Somebody may kill a client that runs elsewhere, and that cannot be seen here.
+	// The crash of a client that runs elsewhere cannot be seen here.
 	if len(c.Commands) == 0 && !slices.Contains(forbid, appcheck.TransactionLeftOpen) {
 		allow = append(allow, appcheck.TransactionLeftOpen)
 	}

@@ -134,7 +134,7 @@ func (c *Checker) checkLag(r *report, l *ledger) {
 	}
 }
 
-// status describes who should be consuming a partition.
+// status describes the consumer that is responsible for a partition.
 func (p *progress) status() string {
 	owner := p.owner()
 	switch {

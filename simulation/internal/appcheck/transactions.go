@@ -8,7 +8,7 @@ import (
 	"troupe/simulation/timeline"
 )
 
-// A transaction lasts from a producer's first write until somebody asks to end it. That the broker
+// A transaction lasts from a producer's first write until a request ends it. That the broker
 // aborts it after its timeout does not end it here, because the application has still abandoned it.
 type transaction struct {
 	process *Process
