@@ -117,8 +117,13 @@ func TestReportsAreChecked(t *testing.T) {
 }
 
 func TestCrashKillsAndRestarts(t *testing.T) {
-	// The first instance never exits, so the run ends only if it is killed and a second one starts.
-	app := shell("app", `test -e "$0" && exit; touch "$0"; "$1" role idle; exec sleep 600`)
+	// The first instance never exits. The second fails the run with an invalid report if the first is alive.
+	app := shell("app", `
+		if test -e "$0"; then
+			kill -0 "$(cat "$0")" 2>/dev/null && echo processed first-instance-alive 0 0
+			exit 0
+		fi
+		echo $$ >"$0"; "$1" role idle; exec sleep 600`)
 	app.Args = append(app.Args, t.TempDir()+"/started", os.Args[0])
 	expect(t, t.Context(), config(t, "0s crash app for 10ms", app), "", "")
 }
