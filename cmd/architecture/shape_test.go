@@ -151,7 +151,8 @@ func sleeps(f *file) []string {
 	}
 	var problems []string
 	names := importNames(f)
-	if slices.Contains(slices.Collect(maps.Values(names)), module+"/simulation/simtest") {
+	const simtest = "simulation/simtest"
+	if f.folder() == simtest || slices.Contains(slices.Collect(maps.Values(names)), module+"/"+simtest) {
 		return nil // its time is virtual
 	}
 	ofTime := func(n ast.Node, name string) bool {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -62,6 +63,7 @@ func serveParent(t *testing.T, call int, test func(*Sim) error) {
 	if r.Test != t.Name() || r.Call != call {
 		return
 	}
+	runtime.GOMAXPROCS(1) // a run has little to do in parallel, and waking other threads is slow
 	pipe := os.NewFile(replyDescriptor, "replies")
 	send := func(line []byte) {
 		if _, err := pipe.Write(append(line, '\n')); err != nil {

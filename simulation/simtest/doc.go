@@ -34,7 +34,7 @@
 //	TROUPE_SIM_SCENARIO    run only this scenario file
 //	TROUPE_SIM_TRACE       1: print every event
 //	TROUPE_SIM_HTML        write the timeline of the failed run, or else of the last, to this file
-//	TROUPE_SIM_JOBS        the number of simultaneous runs; default GOMAXPROCS
+//	TROUPE_SIM_JOBS        the number of simultaneous runs of all tests together; default GOMAXPROCS
 //	TROUPE_SIM_SHRINK      the maximum number of runs for shrinking; default 200; 0: do not shrink
 //	TROUPE_SIM_STALL       the real time after which a clock counts as stopped; default 10s
 //	TROUPE_SIM_IN_PROCESS  1: run in the test's own process and without a watchdog, for a debugger

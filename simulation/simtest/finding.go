@@ -69,8 +69,7 @@ func (f *finding) minimize() {
 		return
 	}
 	failures, late := map[string]*outcome{whole.String(): f.outcome}, false
-	// ShrinkScenario fails only if its function does.
-	least, _ := simulation.ShrinkScenario(whole, f.shrink, f.jobs, func(candidates []*simulation.Scenario) ([]bool, error) {
+	try := func(candidates []*simulation.Scenario) ([]bool, error) {
 		fails := make([]bool, 0, len(candidates))
 		var trials []trial
 		for _, s := range candidates {
@@ -85,24 +84,24 @@ func (f *finding) minimize() {
 			}
 		}
 		return fails, nil
-	})
+	}
+	shrunk, _ := simulation.ShrinkScenario(whole, f.shrink, f.jobs, try) // it fails only if try does
 	f.shrinking = fmt.Sprintf("shrunk from %s to %d in %s",
-		count(len(whole.Steps()), "fault"), len(least.Scenario.Steps()), count(least.Runs, "run"))
+		count(len(whole.Steps()), "fault"), len(shrunk.Scenario.Steps()), count(shrunk.Runs, "run"))
 	if late {
 		f.shrinking += "; stopped before the test's timeout"
-	} else if least.Spent {
+	} else if shrunk.Spent {
 		f.shrinking += "; stopped at the limit on runs"
 	}
-	smallest := failures[least.Scenario.String()]
-	path, err := saveScenario(f.resolve(savedDir), f.stem, least.Scenario, smallest.Failure.Error())
+	smallest := failures[shrunk.Scenario.String()]
+	path, err := saveScenario(f.resolve(savedDir), f.stem, shrunk.Scenario, smallest.Failure.Error())
 	if err != nil {
-		f.problems = append(f.problems, fmt.Sprintf(
-			"cannot save the scenario, so the replay command runs all faults of the seed: %v", err))
+		// Without the file, only the seed's own run can be replayed, so the report stays with that.
+		f.problems = append(f.problems, fmt.Sprintf("cannot save the shrunk scenario: %v\n%v", err, shrunk.Scenario))
+		f.shrinking = ""
+		return
 	}
-	f.trial, f.outcome, f.saved, f.shrunk = trial{least.Scenario, true, path}, smallest, path, true
-	if err != nil {
-		f.trial.file, f.saved = "", ""
-	}
+	f.trial, f.outcome, f.saved, f.shrunk = trial{shrunk.Scenario, true, path}, smallest, path, true
 }
 
 // repeat runs the trial again, and compares the histories.

@@ -155,12 +155,16 @@ func prepareRuntime(seed uint64) (restore func()) {
 	if !overlay.Active() {
 		return func() { rand.Reader = random }
 	}
-	percent := debug.SetGCPercent(-1)
+	// The stage collects garbage at reproducible points. The limit applies if that is too seldom, for
+	// example in a loop that never blocks.
+	percent, limit := debug.SetGCPercent(-1), debug.SetMemoryLimit(-1)
+	debug.SetMemoryLimit(min(limit, simulation.MaxRunBytes))
 	runtime.GC()
 	unseed := overlay.Seed(seed)
 	return func() {
 		unseed()
 		debug.SetGCPercent(percent)
+		debug.SetMemoryLimit(limit)
 		rand.Reader = random
 	}
 }

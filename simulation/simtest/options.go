@@ -79,7 +79,8 @@ const variablePrefix = "TROUPE_SIM_"
 func (e *environment) text(name string) string { return os.Getenv(variablePrefix + name) }
 
 func (e *environment) reject(name, must string) {
-	e.err = errors.Join(e.err, fmt.Errorf("invalid value %q for %s%s: must be %s", e.text(name), variablePrefix, name, must))
+	e.err = errors.Join(e.err,
+		fmt.Errorf("invalid value %q for %s%s: must be %s", e.text(name), variablePrefix, name, must))
 }
 
 func (e *environment) flag(name string) bool {

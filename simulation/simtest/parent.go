@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -28,6 +29,20 @@ const (
 	// exitDelay is how long a child may take to exit after a signal, or to close its output.
 	exitDelay = 5 * time.Second
 )
+
+// children limits the child processes of all tests together, because tests can be parallel. The
+// first call of Run sets the limit.
+var children struct {
+	once  sync.Once
+	slots chan struct{}
+}
+
+// reserveChild waits until fewer than limit children are running.
+func reserveChild(limit int) (release func()) {
+	children.once.Do(func() { children.slots = make(chan struct{}, limit) })
+	children.slots <- struct{}{}
+	return func() { <-children.slots }
+}
 
 // runChild executes a request in a new process. If its clock stops for longer than stall, unless that
 // is 0, the child is made to print its stacks and exit.
@@ -135,8 +150,8 @@ func (o *outcome) explainExit(begun, stalled bool, err error) {
 	case o.Hash != "":
 		o.Failure = stage.Failed(stage.CheckTest, fmt.Sprintf("the run passed, but its process then failed: %v", err))
 	default:
-		o.Failure = stage.Failed(stage.CheckPanic, fmt.Sprintf("the process ended during the run, as with os.Exit or log.Fatal (%v)",
-			cmp.Or(err, errNoStatus)))
+		o.Failure = stage.Failed(stage.CheckPanic, fmt.Sprintf(
+			"the process ended during the run, as with os.Exit or log.Fatal (%v)", cmp.Or(err, errNoStatus)))
 	}
 }
 
@@ -150,7 +165,9 @@ func childArguments(test string) []string {
 	if last := len(flags) - 1; last >= 0 && flags[last] == "--" {
 		flags = flags[:last]
 	}
-	overrides := []string{"-test.run=" + runPattern(test), "-test.count=1", "-test.v=true", "-test.timeout=0", "-test.shuffle=off"}
+	overrides := []string{
+		"-test.run=" + runPattern(test), "-test.count=1", "-test.v=true", "-test.timeout=0", "-test.shuffle=off",
+	}
 	for _, name := range []string{
 		"skip", "bench", "fuzz", "cpu", "testlogfile", "coverprofile", "cpuprofile", "memprofile", "blockprofile",
 		"mutexprofile", "trace",
@@ -170,7 +187,8 @@ func runPattern(test string) string {
 }
 
 // testLine matches what the testing package prints about a child's own test.
-var testLine = regexp.MustCompile(`(?m)^ *(=== (RUN|PAUSE|CONT|NAME) .*|--- (SKIP|PASS|FAIL): .*|PASS|FAIL|coverage: .*)\n`)
+var testLine = regexp.MustCompile(
+	`(?m)^ *(=== (RUN|PAUSE|CONT|NAME) .*|--- (SKIP|PASS|FAIL): .*|PASS|FAIL|coverage: .*)\n`)
 
 func withoutTestLines(output string) string { return testLine.ReplaceAllString(output, "") }
 

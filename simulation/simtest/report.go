@@ -93,7 +93,8 @@ func (c *campaign) replayCommand(t trial) string {
 	if t.file != "" {
 		file = "TROUPE_SIM_SCENARIO=" + quote(c.display(t.file)) + " "
 	}
-	return fmt.Sprintf("%sTROUPE_SIM_SEED=%d TROUPE_SIM_TRACE=1 go test%s -v -run %s", file, seed, buildArguments(), pattern)
+	return fmt.Sprintf("%sTROUPE_SIM_SEED=%d TROUPE_SIM_TRACE=1 go test%s -v -run %s",
+		file, seed, buildArguments(), pattern)
 }
 
 // buildArguments returns the build tags and the package of this test binary, as arguments of go test.
@@ -156,8 +157,10 @@ func (c *campaign) writePage(path string, t trial, o *outcome, note string) erro
 	for _, e := range o.Events {
 		recorder.Add(e)
 	}
-	page := timeline.Page{Title: c.t.Name() + ", " + c.title(t), Scenario: o.Scenario, Replay: c.replayCommand(t), Note: note}
-	page.Notice = o.Dropped
+	page := timeline.Page{
+		Title: c.t.Name() + ", " + c.title(t), Scenario: o.Scenario, Replay: c.replayCommand(t), Note: note,
+		Notice: o.Dropped,
+	}
 	if o.Failure != nil {
 		page.Failure = o.Failure.Error()
 	}

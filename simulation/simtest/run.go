@@ -204,7 +204,11 @@ func (c *campaign) execute(trials iter.Seq[trial], r request) iter.Seq2[trial, *
 			if c.inProcess {
 				s.done <- r.execute(c.t, c.test, stage.Config{})
 			} else {
-				running.Go(func() { s.done <- runChild(r, c.stall) })
+				release := reserveChild(c.jobs)
+				running.Go(func() {
+					defer release()
+					s.done <- runChild(r, c.stall)
+				})
 			}
 			if window = append(window, s); len(window) == c.jobs && !next() {
 				return
@@ -232,7 +236,9 @@ type resultLine struct {
 }
 
 func newResultLine(c *campaign, t trial, o *outcome) resultLine {
-	line := resultLine{Test: c.t.Name(), Seed: t.scenario.Seed, File: t.file, Hash: o.Hash, Simulated: o.Simulated, CPU: o.cpu}
+	line := resultLine{
+		Test: c.t.Name(), Seed: t.scenario.Seed, File: t.file, Hash: o.Hash, Simulated: o.Simulated, CPU: o.cpu,
+	}
 	if c.call > 1 {
 		line.Test += fmt.Sprintf(" (call %d)", c.call)
 	}

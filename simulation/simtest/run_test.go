@@ -85,6 +85,16 @@ func TestRunShrinksSavesAndReplays(t *testing.T) {
 	}
 }
 
+func TestRunReplaysTheSeedIfItCannotSave(t *testing.T) {
+	o := testOptions(t)
+	o.shrink = 1
+	if err := os.Symlink("missing/directory", filepath.Join(o.packageDir, "testdata")); err != nil {
+		t.Fatal(err)
+	}
+	report, _ := explore(t, o, "", func(*Sim) error { return errors.New("wrong") })
+	wantReport(t, report, "cannot save the shrunk scenario", "replay     TROUPE_SIM_SEED=1 ", "replays exactly")
+}
+
 func TestRunFindsAndShrinksALostRecord(t *testing.T) {
 	tier.Long(t)
 	o := testOptions(t)

@@ -50,8 +50,8 @@ func fileStem(test string, call int) string {
 	return stem
 }
 
-// savedFiles lists a test's scenario files in dir: STEM.txt, STEM-ANYTHING.txt, and those that are not
-// named after any test.
+// savedFiles lists a test's scenario files in dir: those whose name up to the first hyphen is stem,
+// and those that are not named after any test.
 func savedFiles(dir, stem string) (paths []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -98,7 +98,8 @@ func readScenario(path, name string, test *simulation.Scenario) (*simulation.Sce
 
 // settingKey returns what a line sets, such as "brokers" or "topic orders".
 func settingKey(line string) string {
-	words := append(strings.FieldsFunc(line, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`:="'`, r) }), "", "")
+	separator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`:="'`, r) }
+	words := append(strings.FieldsFunc(line, separator), "", "")
 	key := strings.ToLower(words[0])
 	if key == "topic" {
 		key += " " + words[1]

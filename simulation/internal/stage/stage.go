@@ -156,7 +156,8 @@ func (s *Stage) warn(format string, arguments ...any) {
 // Warnings returns the likely mistakes of the application or the scenario.
 func (s *Stage) Warnings() []string {
 	all := slices.Clone(s.warnings)
-	if len(all) == 0 && len(s.programs) > 0 && !slices.ContainsFunc(s.programs, func(p *program) bool { return p.dialed }) {
+	dialed := slices.ContainsFunc(s.programs, func(p *program) bool { return p.dialed })
+	if len(all) == 0 && len(s.programs) > 0 && !dialed {
 		all = append(all, "no process connected to a simulated broker")
 	}
 	if topics := s.cluster.Uncompacted(); len(topics) > 0 {
