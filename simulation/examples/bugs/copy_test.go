@@ -1,6 +1,8 @@
 package bugs
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +28,7 @@ func testCopy(t *testing.T, worker func(*simtest.Process)) {
 // written again.
 func copyAndCommit(p *simtest.Process) {
 	c := fixture.Must(kgo.NewClient(fixture.MemberOptions(p, kgo.DisableAutoCommit())...))
-	defer c.Close()
+	defer closeOnCrash(p, c.Close)()
 	for ctx := p.Context(); ctx.Err() == nil; {
 		orders := c.PollRecords(ctx, 10).Records()
 		if c.ProduceSync(ctx, invoices(p, orders)...).FirstErr() != nil {
@@ -43,7 +45,7 @@ func copyAndCommit(p *simtest.Process) {
 func copyInTransaction(p *simtest.Process) {
 	session := fixture.Must(kgo.NewGroupTransactSession(fixture.MemberOptions(p, kgo.TransactionalID(p.Name()),
 		kgo.TransactionTimeout(fixture.Session), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...))
-	defer session.Close()
+	defer closeOnCrash(p, session.Close)()
 	for ctx := p.Context(); ctx.Err() == nil; {
 		orders := session.PollRecords(ctx, 10).Records()
 		if session.Begin() != nil {
@@ -63,4 +65,13 @@ func invoices(p *simtest.Process, orders []*kgo.Record) (all []*kgo.Record) {
 		p.Processed(order.Topic, order.Partition, order.Offset)
 	}
 	return all
+}
+
+// closeOnCrash closes a client when its process crashes, and returns a function that closes it
+// earlier. franz-go's ProduceSync ignores its context once an idempotent batch may have been sent,
+// so only Close ends that call.
+func closeOnCrash(p *simtest.Process, closeClient func()) func() {
+	once := sync.OnceFunc(closeClient)
+	context.AfterFunc(p.Context(), once)
+	return once
 }
