@@ -309,6 +309,9 @@ func largeRun(t *testing.T, b *browsertest.Browser) {
 	if n := p.count("*"); n > 3000 {
 		t.Errorf("the page has %d elements", n)
 	}
+	if n := p.count("#lanes .lane"); n == 0 || n > 30 {
+		t.Errorf("%d lanes are drawn, want only those near the screen", n)
+	}
 	p.Eval(`document.getElementById("viewport").scrollTop = 1e6`)
 	p.Until(`document.getElementById("lanes").textContent.includes("orders/99")`)
 	p.fill("#lane-filter", "orders/42")
