@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"troupe/cmd/internal/manual"
 	"troupe/cmd/troupe/backup"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
@@ -170,7 +171,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	s.login.Register(root.PersistentFlags())
 	root.PersistentFlags().StringVar(&s.Output, "output", "table", "output format: table or json")
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
-		demoCommand(s), benchCommand(s), versionCommand(s), manCommand(), exitCodesTopic())
+		demoCommand(s), benchCommand(s), versionCommand(s), manual.Command("troupe"), exitCodesTopic())
 	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s),
 		transactionCommand(s), queueCommand(s))
 	return root
