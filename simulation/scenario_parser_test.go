@@ -115,7 +115,7 @@ func TestScenarioMistakeIsNoFailure(t *testing.T) {
 		{"0s kill leader\n0s kill a", true},
 		{"0s kill a\n0s expect up a within 1s", false},
 		// The catalog has lost its quorum, so only the running producer can write.
-		{"brokers 3\ntopic u replicas 1\n0s produce u every 100ms through a\n5s kill b,c\n6s expect no-write u for 3s", false},
+		{"brokers 3\ntopic u replicas 1 compacted\n0s produce u every 100ms through a\n5s kill b,c\n6s expect no-write u for 3s", false},
 		// Nothing has been acknowledged yet, so nothing is missing either.
 		{"0s consume t\n0s produce t every 1s\n0s expect consumed t", false},
 	} {
