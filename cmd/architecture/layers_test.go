@@ -158,7 +158,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/console",
 		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/position", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/id", "partitions/transactions"},
-		tests: []string{"gateway/troupetest"}, banned: []string{"os"}},
+		tests: []string{"gateway/troupetest", "cmd/internal/browsertest"}, banned: []string{"os"}},
 	{folder: "cmd/troupe/health", imports: []string{"cmd/troupe/terminal", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "cmd/troupe/internal/position", imports: []string{"gateway/client", "gateway/protocol", "partitions/id"},

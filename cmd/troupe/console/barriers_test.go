@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/internal/browsertest"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
@@ -67,20 +68,21 @@ const (
 
 // tour moves through a page with the Tab key, and returns the controls that it did not reach or
 // that showed no focus outline.
-func (p *tab) tour() (missed string) {
-	p.t.Helper()
-	stops, err := strconv.Atoi(p.eval(tourBegins))
-	must(p.t, err)
+func (i *inspector) tour() (missed string) {
+	i.t.Helper()
+	stops, err := strconv.Atoi(i.Eval(tourBegins))
+	must(i.t, err)
 	key := map[string]any{"type": "rawKeyDown", "key": "Tab", "code": "Tab", "windowsVirtualKeyCode": 9}
 	for range stops + 20 { // scrollable tables are tab stops too, and so is the end of the page, where the focus wraps around
-		p.do("Input.dispatchKeyEvent", key, nil)
+		i.Do("Input.dispatchKeyEvent", key, nil)
 	}
-	return p.eval(tourEnds)
+	return i.Eval(tourEnds)
 }
 
 // inspector checks pages for accessibility problems, and records which routes it has covered.
 type inspector struct {
-	*tab
+	*browsertest.Tab
+	t            *testing.T
 	address, axe string
 	toured       map[string]bool // pages
 
@@ -89,9 +91,9 @@ type inspector struct {
 }
 
 // inspect returns an inspector with a new tab and a console for the broker.
-func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen map[string]bool) *inspector {
+func inspect(t *testing.T, own *browsertest.Browser, b *troupetest.Broker, axe string, seen map[string]bool) *inspector {
 	t.Helper()
-	i := &inspector{axe: axe, toured: map[string]bool{}, seen: seen}
+	i := &inspector{t: t, axe: axe, toured: map[string]bool{}, seen: seen}
 	c := New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler), Settings: []Setting{
 		{Name: "cluster.rack", Value: "zone-a", Source: "flag --rack"}, {Name: "log.level", Value: "info", Source: "default"},
 	}})
@@ -109,20 +111,20 @@ func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen 
 		s.CloseClientConnections()
 		s.Close()
 	})
-	i.address, i.tab = s.URL, own.open(t)
+	i.address, i.Tab = s.URL, own.Open(t)
 	return i
 }
 
 // look inspects the page that is open.
 func (i *inspector) look(name string) {
 	i.t.Helper()
-	i.eval(i.axe + "; 0")
+	i.Eval(i.axe + "; 0")
 	for _, in := range []struct{ scheme, rules string }{{"light", "null"}, {"dark", `["color-contrast", "link-in-text-block"]`}} {
-		i.scheme(in.scheme)
-		if found := i.eval(fmt.Sprintf(barriers, in.rules)); found != "" {
+		i.Scheme(in.scheme)
+		if found := i.Eval(fmt.Sprintf(barriers, in.rules)); found != "" {
 			i.t.Errorf("%s in %s: %s", name, in.scheme, found)
 		}
-		if found := i.eval(unreadable); found != "" {
+		if found := i.Eval(unreadable); found != "" {
 			i.t.Errorf("%s in %s stands out too little: %s", name, in.scheme, found)
 		}
 	}
@@ -132,7 +134,7 @@ func (i *inspector) look(name string) {
 			i.t.Errorf("%s: the Tab key does not reach, or not visibly:\n%s", name, missed)
 		}
 	}
-	for _, text := range i.takeErrors() {
+	for _, text := range i.TakeErrors() {
 		if !strings.Contains(text, "the server responded with a status of 4") { // from error pages
 			i.t.Errorf("%s: %s", name, text)
 		}
@@ -142,7 +144,7 @@ func (i *inspector) look(name string) {
 func (i *inspector) pages(pages ...string) {
 	i.t.Helper()
 	for _, page := range pages {
-		i.visit(i.address + page)
+		i.Visit(i.address + page)
 		i.look(page)
 	}
 }
@@ -151,10 +153,10 @@ func (i *inspector) pages(pages ...string) {
 func (i *inspector) submit(action string, fields ...string) {
 	i.t.Helper()
 	for n := 0; n < len(fields); n += 2 {
-		i.eval(fmt.Sprintf(`document.querySelector("form[action^='%s'] [name=%s]").value = %q`, action, fields[n], fields[n+1]))
+		i.Eval(fmt.Sprintf(`document.querySelector("form[action^='%s'] [name=%s]").value = %q`, action, fields[n], fields[n+1]))
 	}
-	i.eval(fmt.Sprintf(`document.querySelector("form[action^='%s']").submit()`, action))
-	i.load()
+	i.Eval(fmt.Sprintf(`document.querySelector("form[action^='%s']").submit()`, action))
+	i.Load()
 	i.look("after " + action)
 }
 
@@ -164,7 +166,7 @@ func TestNoBarriers(t *testing.T) {
 	if err != nil {
 		t.Skip("axe-core is not there; make tools installs it")
 	}
-	own, axe := browse(t), string(file)
+	own, axe := browsertest.Start(t), string(file)
 	seen := map[string]bool{}
 	t.Run("busy, then in trouble", func(t *testing.T) {
 		c := troupetest.StartCluster(t, 3, troupetest.WithTopic("pets", 3), troupetest.WithTopic("numbers", 1))
@@ -185,15 +187,15 @@ func TestNoBarriers(t *testing.T) {
 			i.pages("/transactions")
 			return err
 		}))
-		i.visit(i.address + "/topics")
+		i.Visit(i.address + "/topics")
 		i.submit("/topics", "name", "a b")
-		i.visit(i.address + "/group?name=idle")
+		i.Visit(i.address + "/group?name=idle")
 		i.submit("/group/reset", "to", "start")
 		i.pages("/queues", "/topics/numbers", "/queue?name=mail")
 		i.submit("/queue/reset", "to", "start")
 		c.Kill(t, 2)
-		i.visit(i.address + "/")
-		i.until(`document.querySelector(".health .bad")`)
+		i.Visit(i.address + "/")
+		i.Until(`document.querySelector(".health .bad")`)
 		i.pages("/", "/moves", "/topics", "/topics/pets", "/topics/pets/records", "/groups", "/group?name=readers")
 	})
 	t.Run("empty, then with its first user", func(t *testing.T) {

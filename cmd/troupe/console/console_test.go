@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"troupe/gateway/client"
 	"troupe/gateway/exchange"
@@ -19,6 +20,16 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+// testTimeout bounds every wait: a test that takes longer is stuck.
+const testTimeout = 30 * time.Second
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // serveConsole serves a broker's console on loopback.
 func serveConsole(t testing.TB, b *troupetest.Broker) *httptest.Server {

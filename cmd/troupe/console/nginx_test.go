@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/internal/browsertest"
 	"troupe/gateway/troupetest"
 )
 
@@ -75,52 +76,52 @@ func startNginx(t *testing.T, upstream string) (addresses [2]string) {
 // The host name is not localhost, because browsers send Sec-Fetch-Site there even without TLS.
 func TestBehindNginx(t *testing.T) {
 	t.Parallel()
-	own := browse(t, "--host-resolver-rules=MAP console.example 127.0.0.1", "--no-proxy-server", "--ignore-certificate-errors")
+	own := browsertest.Start(t, "--host-resolver-rules=MAP console.example 127.0.0.1", "--no-proxy-server", "--ignore-certificate-errors")
 	b := troupetest.Start(t, troupetest.WithTopic("http", 1), troupetest.WithTopic("https", 1))
 	addUser(t, b, "ann", "all")
 	addresses := startNginx(t, serveConsole(t, b).URL)
 	for i, scheme := range []string{"http", "https"} {
 		t.Run(scheme, func(t *testing.T) {
 			site := scheme + "://" + strings.Replace(addresses[i], "127.0.0.1", "console.example", 1)
-			p, topic := own.open(t), site+"/topics/"+scheme
-			p.visit(topic + "/produce")
-			p.focus(`input[name=user]`)
-			p.press("ann")
-			p.focus(`input[name=password]`)
-			p.press("secret word")
-			p.press("Enter")
-			p.load()
+			p, topic := own.Open(t), site+"/topics/"+scheme
+			p.Visit(topic + "/produce")
+			p.Focus(`input[name=user]`)
+			p.Press("ann")
+			p.Focus(`input[name=password]`)
+			p.Press("secret word")
+			p.Press("Enter")
+			p.Load()
 			var jar struct {
 				Cookies []struct {
 					Name   string
 					Secure bool
 				}
 			}
-			p.do("Network.getCookies", nil, &jar)
+			p.Do("Network.getCookies", nil, &jar)
 			for _, c := range jar.Cookies {
 				if !strings.HasSuffix(c.Name, "-form") && c.Secure != (scheme == "https") {
 					t.Errorf("cookie %s has Secure %t", c.Name, c.Secure)
 				}
 			}
-			p.focus(`[name=key]`)
-			p.press("a")
-			p.press("Enter")
-			p.load()
-			p.until(`document.querySelector(".notice")?.textContent.includes("at offset 0")`)
+			p.Focus(`[name=key]`)
+			p.Press("a")
+			p.Press("Enter")
+			p.Load()
+			p.Until(`document.querySelector(".notice")?.textContent.includes("at offset 0")`)
 
-			p.visit(topic)
+			p.Visit(topic)
 			write(t, b, scheme, 1, 1)
-			p.until(`document.querySelector(".facts dd").textContent == "2"`)
-			p.do("Page.navigate", map[string]any{"url": topic + "/records?follow=1"}, nil)
-			p.until(`document.querySelector(".follow table")`)
+			p.Until(`document.querySelector(".facts dd").textContent == "2"`)
+			p.Do("Page.navigate", map[string]any{"url": topic + "/records?follow=1"}, nil)
+			p.Until(`document.querySelector(".follow table")`)
 			write(t, b, scheme, 1, 1)
-			p.until(`document.querySelector(".follow td.offset")?.textContent == "2"`)
+			p.Until(`document.querySelector(".follow td.offset")?.textContent == "2"`)
 
-			p.focus(`.user button`)
-			p.press("Enter")
-			p.load()
-			p.until(`location.pathname == "/login"`)
-			for _, text := range p.takeErrors() {
+			p.Focus(`.user button`)
+			p.Press("Enter")
+			p.Load()
+			p.Until(`location.pathname == "/login"`)
+			for _, text := range p.TakeErrors() {
 				if !strings.Contains(text, "Cross-Origin-Opener-Policy header has been ignored") { // without TLS
 					t.Error(text)
 				}
