@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -69,8 +70,11 @@ func play(role string) error {
 		Topic: "orders", TopicID: metadata.Topics[slices.IndexFunc(metadata.Topics, isOrders)].TopicID,
 		Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 3, LeaderEpoch: -1}},
 	}}
-	_, err = commit.RequestWith(ctx, c)
-	return err
+	committed, err := commit.RequestWith(ctx, c)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode)
 }
 
 func isOrders(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "orders" }

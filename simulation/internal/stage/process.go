@@ -160,8 +160,12 @@ func (p *Process) exit(failure *Failure) {
 	s.cluster.After(restartDelay, func() { s.start(p.program) })
 }
 
-// Retire keeps a supervised program from restarting when this instance's Main returns.
-func (p *Process) Retire() { p.retired.Store(true) }
+// Retire declares that the program has finished for good, and that Main is about to return. The checks
+// learn of it even if the stage is stopped before that.
+func (p *Process) Retire() {
+	p.retired.Store(true)
+	p.observe(p.observer.Exit)
+}
 
 // crash cuts the process off for good, so that its shutdown code cannot commit or leave a group.
 func (p *Process) crash() {
