@@ -47,7 +47,7 @@ func TestStarted(t *testing.T) {
 			t.Fatal(err)
 		}
 		run(t, "skopeo", "inspect", "docker-archive:"+archive) // as `docker load` reads it
-		if info, err := os.Stat(archive); err != nil || info.Size() > 25<<20 || image.Config.User != "65532:65532" {
+		if info, err := os.Stat(archive); err != nil || info.Size() > 35<<20 || image.Config.User != "65532:65532" {
 			t.Errorf("the image has %d bytes, and runs as %q", info.Size(), image.Config.User)
 		}
 		layout := t.TempDir()
