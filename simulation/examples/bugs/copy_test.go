@@ -53,7 +53,9 @@ func copyInTransaction(p *simtest.Process) {
 		}
 		sent := session.ProduceSync(ctx, invoices(p, orders)...).FirstErr() == nil
 		time.Sleep(50 * time.Millisecond)
-		if _, err := session.End(ctx, kgo.TransactionEndTry(sent)); err != nil {
+		// An abort rewinds the client to the offsets that it knew when End began. Another member may have
+		// committed later ones since, so the process restarts instead.
+		if committed, err := session.End(ctx, kgo.TransactionEndTry(sent)); err != nil || !committed {
 			return
 		}
 	}
