@@ -3,6 +3,7 @@ package gateway
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -44,6 +45,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 	} else {
 		resp.SettingsHidden = true
 	}
+	tiered := topic.Effective().Tiering.Used
 	all := exchange.NewGather(len(selected), func() { c.reply(resp) })
 	for i, a := range selected {
 		at, p := id.Partition{Topic: topic.ID, Number: int32(first + i)}, &resp.Partitions[i]
@@ -62,6 +64,9 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 			}
 			if c.version >= gapsVersion {
 				p.Gaps = st.Gaps
+			}
+			if c.version >= tierVersion {
+				p.Tier = tierState(st, tiered)
 			}
 			if r.Replicas && p.Compaction != nil {
 				s.describeReplicas(at, p, resp.Compacted, all.Done)
@@ -84,6 +89,28 @@ func selectedPartitions(t *catalog.Topic, r *protocol.DescribeTopicRequest) (int
 
 // gapsVersion is the first version of DescribeTopic with gaps.
 const gapsVersion = 9
+
+// tierVersion is the first version of DescribeTopic with the state of tiered storage.
+const tierVersion = 11
+
+// tierBytes is an upper bound on the size of an encoded protocol.TierState.
+const tierBytes = 128 + maxTierProblem
+
+// maxTierProblem limits the text of a problem. An outage gives every partition one, and a page of
+// partitions must still fit in a frame.
+const maxTierProblem = 512
+
+// tierState returns a replica's state of tiered storage, or nil if there is nothing to report.
+func tierState(st partitions.Status, tiered bool) *protocol.TierState {
+	t := st.Tier
+	if st.Replica == 0 || !tiered && t == (partitions.TierStatus{}) {
+		return nil
+	}
+	if len(t.Problem) > maxTierProblem {
+		t.Problem = strings.ToValidUTF8(t.Problem[:maxTierProblem-3], "") + "..."
+	}
+	return &protocol.TierState{End: t.End, Bytes: t.Bytes, Segments: t.Segments, Backlog: t.Backlog, Problem: t.Problem}
+}
 
 // inheritedVersion is the first version of DescribeTopic with inherited settings.
 const inheritedVersion = 5
@@ -112,6 +139,9 @@ func describedBytes(t *catalog.Topic, r *protocol.DescribeTopicRequest) int {
 	n, perMember := partBytes*len(selected), memberBytes
 	if r.Replicas {
 		perMember += compactionBytes
+	}
+	if t.Effective().Tiering.Used {
+		n += tierBytes * len(selected)
 	}
 	for name, value := range t.Settings {
 		n += len(name) + len(value)

@@ -67,6 +67,7 @@ type (
 	GroupPartitions       = protocol.GroupPartitions
 	OpenTransaction       = protocol.OpenTransaction
 	PartitionTransactions = protocol.PartitionTransactions
+	TierState             = protocol.TierState
 	Transaction           = protocol.Transaction
 )
 

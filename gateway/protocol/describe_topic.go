@@ -62,6 +62,9 @@ type DescribedPartition struct {
 	Transactions *PartitionTransactions
 	// Gaps lists the largest ranges of offsets that repairs, recoveries and restores have skipped.
 	Gaps id.Gaps
+	// Tier describes the records in the object store, which Bytes and Segments do not include. It is
+	// nil if no replica responded, or if the topic is not tiered and never was.
+	Tier *TierState
 }
 
 // DescribedReplica describes a replica that is assigned to a partition or is still a member of its
@@ -127,6 +130,7 @@ func (p *DescribedPartition) layout() []field {
 		optionalField("compaction", &p.Compaction),
 		optionalField("transactions", &p.Transactions),
 		gapsField("gaps", &p.Gaps),
+		optionalField("tier", &p.Tier),
 		intField("partition", &p.Partition, 0),
 		nodeField("leader", &p.Leader),
 		textField("role", &p.Role),
