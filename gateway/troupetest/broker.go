@@ -70,6 +70,9 @@ type options struct {
 	advertised bool
 	racks      []string
 	level      id.Level // 0: catalog.NewestLevel
+	store      *Store
+	// segmentBytes is the size of log segments and tiered segments, or 0 for the defaults.
+	segmentBytes int
 }
 
 type topic struct {
@@ -236,7 +239,7 @@ func (b *Broker) start() (err error) {
 		o.Members, links = c, peers{c, identity.Node}
 	}
 	o.Seams, release = actors.RealSeams(directory, syncs, links)
-	node, err := actors.NewNode(o)
+	node, err := actors.NewNode(b.options.withTiering(o))
 	if err != nil {
 		return errors.Join(err, directory.Close())
 	}
@@ -277,7 +280,7 @@ func (b *Broker) logOptions() wal.Options {
 	space := partitions.Space{Directory: b.data, Free: 60 << 30, Total: 100 << 30}
 	return wal.Options{
 		Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		Measure: func() partitions.Space { return space },
+		Measure: func() partitions.Space { return space }, SegmentBytes: b.options.segmentBytes,
 	}
 }
 

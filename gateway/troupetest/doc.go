@@ -29,6 +29,11 @@
 // Transactions need no option: call [client.Client.Transact] or [client.Group.Transact], or use a
 // transactional Kafka producer.
 //
+// # Tiered storage
+//
+// [WithStore] gives the brokers an in-memory object store, which a test can make fail, hang or return
+// wrong bytes. With [WithSegmentBytes], a few records are enough to fill a segment.
+//
 // # Clusters and failover
 //
 // [StartCluster] starts a replicated cluster. Use [Cluster.Kill] and [Cluster.Start] to test how a
