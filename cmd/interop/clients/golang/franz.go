@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -107,11 +108,19 @@ func (f franz) copy(output string) error {
 			return err
 		}
 		committed, err := session.End(ctx, kgo.TransactionEndTry(prepared()))
-		if err != nil {
+		if isRefusedOffsetCommit(err) {
+			log.Print(err)
+		} else if err != nil {
 			return err
 		}
 		reportOutcome(committed)
 	}
+}
+
+// isRefusedOffsetCommit reports whether the client asked only a broker that is down for the group's
+// coordinator. The session has then aborted the transaction and rewound, as after a rebalance.
+func isRefusedOffsetCommit(err error) bool {
+	return errors.Is(err, syscall.ECONNREFUSED) && strings.HasPrefix(err.Error(), "unable to commit transaction offsets")
 }
 
 // isRefusedJoin reports whether the client tried to join its group at a broker that is down. The
