@@ -17,6 +17,7 @@ import (
 	"troupe/actors"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/console"
+	"troupe/cmd/troupe/internal/tierstore"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
 	"troupe/gateway/registry"
@@ -50,6 +51,7 @@ type service struct {
 	cluster       *membership.Cluster
 	founders      []membership.Member // the founding brokers, if this one has just bootstrapped the cluster
 	releaseSeams  func()              // see actors.RealSeams; nil before start
+	store         *tierstore.Store    // nil before start
 	node          *actors.Node
 	links         *links
 	members       *knownMembers
@@ -119,7 +121,8 @@ func (b *service) start(ctx context.Context) error {
 	b.links = newLinks(b.http.metrics.Peers)
 	founding := b.bootstraps(cluster)
 	seams, release := actors.RealSeams(b.directory, b.config.Data.Syncs, b.links)
-	b.releaseSeams = release
+	b.releaseSeams, b.store = release, b.newStore()
+	seams.Store = b.store
 	kafka, kafkaSetup := b.kafkaAdvertised()
 	node, err := actors.NewNode(actors.Options{
 		Seams:       seams,
@@ -262,6 +265,9 @@ func (b *service) close(twin bool) error {
 	}
 	if b.node != nil && b.server != nil && withTimeout(actors.HandOverTime, b.node.HandOver) != nil {
 		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
+	}
+	if b.store != nil {
+		b.store.Close() // first, because client requests may be waiting for a hung store
 	}
 	if b.server != nil && withTimeout(b.config.Serve.DrainTime, b.drainClients) != nil {
 		problems = append(problems, fmt.Errorf("some client requests did not finish within %v, so their connections "+

@@ -12,6 +12,7 @@ import (
 // Config is a broker's configuration.
 type Config struct {
 	Data     Data
+	Tiering  Tiering
 	Gateway  Gateway
 	Kafka    Kafka
 	Registry Registry
@@ -38,6 +39,21 @@ type Data struct {
 	CompactionBytes int
 	// RequireInitialized rejects an empty directory instead of initializing it for a new broker.
 	RequireInitialized bool
+}
+
+// Tiering configures the connection to the bucket of tiered storage, which is a cluster setting. What
+// it leaves empty comes from the AWS CLI's variables and files.
+type Tiering struct {
+	Endpoint, Region, Profile string
+	CloudRole                 bool
+}
+
+// validate rejects two sources of credentials.
+func (t Tiering) validate() error {
+	if t.CloudRole && t.Profile != "" {
+		return errors.New("tiering.s3_cloud_role (--s3-cloud-role) and tiering.s3_profile (--s3-profile) cannot be combined")
+	}
+	return nil
 }
 
 // Gateway configures the native listener, and the security and resource limits for all clients.

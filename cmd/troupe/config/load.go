@@ -97,6 +97,9 @@ func Load(sources Sources) (*Effective, error) {
 	if err := e.Gateway.validate(); err != nil {
 		return nil, errorAt("section gateway", "%v", err)
 	}
+	if err := e.Tiering.validate(); err != nil {
+		return nil, errorAt("section tiering", "%v", err)
+	}
 	if err := e.Kafka.validate(); err != nil {
 		return nil, errorAt("section kafka", "%v", err)
 	}

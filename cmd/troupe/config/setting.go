@@ -42,6 +42,19 @@ var table = []Setting{
 			"throttle to at least 8 times the produce throughput",
 		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
 
+	{"tiering.s3_endpoint", "s3-endpoint", OptionalURL,
+		"URL of the server that has the bucket in the cluster setting remote.storage.url; if empty, AWS_ENDPOINT_URL " +
+			"or Amazon S3 is used",
+		"", func(c *Config) any { return &c.Tiering.Endpoint }},
+	{"tiering.s3_region", "s3-region", Name, "region of the bucket; if empty, AWS_REGION or us-east-1 is used", "",
+		func(c *Config) any { return &c.Tiering.Region }},
+	{"tiering.s3_profile", "s3-profile", Name,
+		"profile in ~/.aws to use instead of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+		"", func(c *Config) any { return &c.Tiering.Profile }},
+	{"tiering.s3_cloud_role", "s3-cloud-role", Switch,
+		"get the bucket's credentials from the role of this instance or pod, or from a web identity token",
+		"false", func(c *Config) any { return &c.Tiering.CloudRole }},
+
 	{"gateway.address", "gateway", Address,
 		"listen address for the native protocol (troupe commands and the Go client); port 0 picks a free port",
 		"127.0.0.1:9642", func(c *Config) any { return &c.Gateway.Address }},

@@ -38,6 +38,8 @@ type Metrics struct {
 	quotas        quotaCollector
 
 	oidc atomic.Pointer[func() (int, uint64, uint64)] // see WatchOIDC
+
+	store atomic.Pointer[func() StoreCounts] // see WatchStore
 }
 
 // New returns metrics that start at 0. Partitions are not queried until Watch is called. series is
@@ -71,6 +73,7 @@ func New(version string, series int) *Metrics {
 	m.registry.MustRegister(&m.quotas)
 	m.registry.MustRegister(m.SchemaRegistry.collectors()...)
 	m.registry.MustRegister(m.oidcCollectors()...)
+	m.registry.MustRegister(m.storeCollectors()...)
 	m.registry.MustRegister(m.Peers.collectors()...)
 	return m
 }

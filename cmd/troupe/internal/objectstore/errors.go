@@ -32,13 +32,18 @@ func (e *Error) Error() string { return e.message }
 func (e *Error) Unwrap() error { return e.matches }
 
 // operation is a kind of request, with the permission that it needs.
-type operation struct{ verb, permission string }
+type operation struct {
+	verb, permission string
+	conditional      bool
+}
 
 var (
-	opRead   = operation{"read", "s3:GetObject and s3:ListBucket"} // without the latter, absent keys are denied
-	opWrite  = operation{"write", "s3:PutObject"}
-	opList   = operation{"list", "s3:ListBucket"}
-	opDelete = operation{"delete", "s3:DeleteObject"}
+	// Without s3:ListBucket, a read of an absent key is denied.
+	opRead   = operation{verb: "read", permission: "s3:GetObject and s3:ListBucket"}
+	opWrite  = operation{verb: "write", permission: "s3:PutObject"}
+	opCreate = operation{verb: "write", permission: "s3:PutObject", conditional: true}
+	opList   = operation{verb: "list", permission: "s3:ListBucket"}
+	opDelete = operation{verb: "delete", permission: "s3:DeleteObject"}
 )
 
 // Permanent failures that this package detects itself.
@@ -46,7 +51,7 @@ var (
 	errUnconditional = errors.New("the server does not support conditional writes (If-None-Match), so two writers " +
 		"could overwrite each other's objects; upgrade it, or back up to a directory and copy that to the bucket")
 	errRangeIgnored = errors.New("the server ignored the requested byte range; check the proxies in front of it")
-	errReplaced     = errors.New("the object was replaced during the download; run the command again")
+	errReplaced     = errors.New("the object was replaced during the download; try again")
 	errNotS3        = errors.New("does not respond like an S3 server")
 )
 
@@ -78,7 +83,7 @@ func (b *bucket) explain(op operation, key string, err error) error {
 	switch resp := response(err); {
 	case resp.Code == minio.NoSuchKey && op == opRead:
 		e.matches, cause = fs.ErrNotExist, "there is no such object"
-	case err == fs.ErrExist, resp.StatusCode == http.StatusPreconditionFailed && op == opWrite:
+	case err == fs.ErrExist, resp.StatusCode == http.StatusPreconditionFailed && op == opCreate:
 		e.matches, cause = fs.ErrExist, "the object already exists"
 	case err == errUnconditional, err == errRangeIgnored, err == errReplaced:
 		cause = err.Error()
@@ -121,8 +126,8 @@ func (b *bucket) explainResponse(op operation, resp minio.ErrorResponse) string 
 		return fmt.Sprintf("access denied (%s); allow %s for the credentials from %s, and check the bucket's name",
 			b.quote(resp.Message), op.permission, origin)
 	case code == "InvalidObjectState":
-		return "the object is in an archive storage class; restore it there, and exempt backups from lifecycle rules"
-	case resp.StatusCode == http.StatusNotImplemented && op == opWrite:
+		return "the object is in an archive storage class; restore it there, and exempt the prefix from lifecycle rules"
+	case resp.StatusCode == http.StatusNotImplemented && op == opCreate:
 		return errUnconditional.Error()
 	case transient(resp):
 		return fmt.Sprintf("%s failed %d times, last with status %d (%s); check the server, and try again", endpoint,

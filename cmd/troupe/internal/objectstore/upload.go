@@ -70,20 +70,20 @@ func (b *bucket) Create(ctx context.Context, key string, body io.ReaderAt, size 
 	// Some servers ignore If-None-Match. Until this one has shown otherwise, look before writing,
 	// and then check that a second upload of the same bytes is rejected.
 	if _, err := b.uploadID(ctx, key); err == nil {
-		return b.explain(opWrite, key, fs.ErrExist)
+		return b.explain(opCreate, key, fs.ErrExist)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := b.create(ctx, u); err != nil {
 		return err
 	}
-	switch err := b.retry(ctx, opWrite, key, func() error { return b.send(ctx, u, true) }); {
+	switch err := b.retry(ctx, opCreate, key, func() error { return b.send(ctx, u, true) }); {
 	case errors.Is(err, fs.ErrExist):
 		b.conditional.Store(true)
 		return nil
 	case err == nil:
 		_ = b.Delete(ctx, key) // the error below matters more than a leftover object
-		return b.explain(opWrite, key, errUnconditional)
+		return b.explain(opCreate, key, errUnconditional)
 	default:
 		return err
 	}
@@ -91,7 +91,7 @@ func (b *bucket) Create(ctx context.Context, key string, body io.ReaderAt, size 
 
 func (b *bucket) create(ctx context.Context, u *upload) error {
 	attempts := 0
-	err := b.retry(ctx, opWrite, u.key, func() error {
+	err := b.retry(ctx, opCreate, u.key, func() error {
 		attempts++
 		return b.send(ctx, u, true)
 	})

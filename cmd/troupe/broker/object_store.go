@@ -1,0 +1,17 @@
+package broker
+
+import (
+	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/cmd/troupe/internal/tierstore"
+	"troupe/cmd/troupe/metrics"
+)
+
+// newStore returns the client for tiered storage, and adds its counters to the metrics.
+func (b *service) newStore() *tierstore.Store {
+	c := b.config.Tiering
+	store := tierstore.New(objectstore.Options{
+		Endpoint: c.Endpoint, Region: c.Region, Profile: c.Profile, CloudRole: c.CloudRole,
+	})
+	b.http.metrics.WatchStore(func() metrics.StoreCounts { return metrics.StoreCounts(store.Stats()) })
+	return store
+}
