@@ -63,7 +63,8 @@ type catalogActor struct {
 	reserving                 bool
 	nextProducer, endProducer id.Producer
 
-	moves replicaMoves
+	moves  replicaMoves
+	purger purger
 
 	kafka       catalog.Listener   // Options.Kafka
 	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
@@ -160,6 +161,8 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.planSoon()
 	case planAgain:
 		c.planAgain()
+	case purgeEvent:
+		m.run()
 	case halt:
 		c.halt(m.done)
 	}

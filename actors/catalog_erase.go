@@ -65,6 +65,12 @@ func (c *catalogActor) replicaErased(replica id.Replica, err error) {
 		c.sendAfter(c.limits.RestartDelayMost, c.self, retry{})
 		return
 	}
+	if c.tiers.puts.has(replica) {
+		c.unerased = append(c.unerased, replica)
+		c.sendAfter(c.limits.RoundsEvery, c.self, retry{})
+		c.forgetErased() // the others may have waited for this one
+		return
+	}
 	c.erased = append(c.erased, replica)
 	c.forgetErased()
 }

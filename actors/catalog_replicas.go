@@ -56,6 +56,7 @@ func (c *catalogActor) reconcile() {
 		return p.Topic < s.NextTopic && p.Topic != catalog.TopicID && s.Topics.At(p.Topic) == nil
 	})
 	c.eraseDoomed()
+	c.schedulePurges()
 }
 
 // hostTopic starts and configures the replicas of a topic that belong here, and returns those that

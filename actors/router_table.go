@@ -23,6 +23,8 @@ type routingTable struct {
 	problem atomic.Pointer[string]
 	// strays lists the replicas on this disk that the catalog does not know, or is nil.
 	strays atomic.Pointer[string]
+	// purge says why the objects of a deleted topic are not being removed, or is nil.
+	purge atomic.Pointer[string]
 	// disk receives the feature level of every newer state. It may be nil.
 	disk LeveledDisk
 }
@@ -155,6 +157,9 @@ func (b *routingTable) problems() []string {
 	}
 	if p := v.tierProblem(); p != "" {
 		all = append(all, p)
+	}
+	if p := b.purge.Load(); p != nil {
+		all = append(all, *p)
 	}
 	return append(all, v.deadLetterProblems()...)
 }

@@ -36,6 +36,7 @@ type tierServices struct {
 	store    Store
 	cache    *downloads.Cache
 	uploads  *slots
+	puts     runningPuts
 	uploaded atomic.Int64 // bytes of committed segments
 }
 

@@ -198,10 +198,10 @@ func (t *tierTask) putSegment(u *partitions.TierUpload) {
 func (t *tierTask) put(key string, data []byte, next func()) {
 	t.written = append([]string{key}, t.written...) // a manifest is deleted before its segment
 	t.putSince = max(1, t.r.seams.Clock.Now().Elapsed)
-	t.r.tiers.store.Put(t.at.Bucket, key, data, t.then(func() {
+	t.r.tiers.store.Put(t.at.Bucket, key, data, t.r.tiers.puts.track(t.r.replica, t.then(func() {
 		t.putSince = 0
 		next()
-	}))
+	})))
 }
 
 func (t *tierTask) putManifest() {

@@ -60,7 +60,7 @@ type State struct {
 	Doomed []Doomed
 	// Purging lists the deleted topics that may still have objects in the bucket, in ascending order.
 	// The catalog's leader removes the objects and then reports that with Purged.
-	Purging []id.TopicID
+	Purging []Purge
 	// NextTopic, NextReplica and NextProducer are the next IDs to allocate. IDs are never reused.
 	NextTopic    id.TopicID
 	NextReplica  id.Replica

@@ -241,7 +241,7 @@ func (c DeleteTopic) apply(next *State) (Result, error) {
 	}
 	next.remove(t)
 	if t.Tiered {
-		next.startPurge(t.ID)
+		next.startPurge(t)
 	}
 	for n, a := range t.Partitions {
 		for _, p := range a.All() {

@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"troupe/partitions/id"
@@ -11,6 +13,12 @@ import (
 // topic is never refused, so the list stays below maxPurging + MaxTopics.
 const maxPurging = 10_000
 
+// Purge is a deleted topic that may still have objects in the bucket.
+type Purge struct {
+	Topic      id.TopicID
+	Partitions int32
+}
+
 // Purged is the command that reports that the bucket has no more objects of some deleted topics. It
 // ignores IDs that are not in State.Purging.
 type Purged struct {
@@ -18,8 +26,8 @@ type Purged struct {
 }
 
 func (c Purged) apply(next *State) (Result, error) {
-	next.Purging = slices.DeleteFunc(slices.Clone(next.Purging), func(t id.TopicID) bool {
-		_, found := slices.BinarySearch(c.Topics, t)
+	next.Purging = slices.DeleteFunc(slices.Clone(next.Purging), func(p Purge) bool {
+		_, found := slices.BinarySearch(c.Topics, p.Topic)
 		return found
 	})
 	if len(next.Purging) == 0 {
@@ -32,9 +40,9 @@ func (Purged) kind() commandKind        { return kindPurged }
 func (c Purged) encode(b []byte) []byte { return appendTopicIDs(b, c.Topics) }
 
 // startPurge lists a deleted topic in Purging.
-func (s *State) startPurge(t id.TopicID) {
-	at, _ := slices.BinarySearch(s.Purging, t)
-	s.Purging = slices.Insert(slices.Clone(s.Purging), at, t)
+func (s *State) startPurge(t *Topic) {
+	at, _ := slices.BinarySearchFunc(s.Purging, t.ID, func(p Purge, t id.TopicID) int { return cmp.Compare(p.Topic, t) })
+	s.Purging = slices.Insert(slices.Clone(s.Purging), at, Purge{Topic: t.ID, Partitions: int32(len(t.Partitions))})
 }
 
 // usesBucket reports whether the bucket may hold objects of this cluster.
@@ -42,13 +50,20 @@ func (s *State) usesBucket() bool { return s.totals.tiered > 0 || len(s.Purging)
 
 // encodeTiering appends the topics that are Tiered, and Purging, to a snapshot.
 func (s *State) encodeTiering(b []byte) []byte {
-	var tiered []id.TopicID
+	var tiered, purging []id.TopicID
 	for t := range s.Topics.Values() {
 		if t.Tiered {
 			tiered = append(tiered, t.ID)
 		}
 	}
-	return appendTopicIDs(appendTopicIDs(b, tiered), s.Purging)
+	for _, p := range s.Purging {
+		purging = append(purging, p.Topic)
+	}
+	b = appendTopicIDs(appendTopicIDs(b, tiered), purging)
+	for _, p := range s.Purging {
+		b = binary.AppendUvarint(b, uint64(p.Partitions))
+	}
+	return b
 }
 
 // decodeTiering reads what encodeTiering wrote. The state must have its topics already.
@@ -63,8 +78,9 @@ func (s *State) decodeTiering(r *reader) {
 		t.Tiered = true
 		s.add(&t)
 	}
-	s.Purging = r.topicIDs()
-	for _, topic := range s.Purging {
+	for _, topic := range r.topicIDs() {
+		partitions := r.within(int64(r.uvarint()), math.MaxInt32)
+		s.Purging = append(s.Purging, Purge{Topic: topic, Partitions: int32(partitions)})
 		if topic >= s.NextTopic || s.Topics.At(topic) != nil { // a purge would delete a live topic's records
 			r.fail()
 		}

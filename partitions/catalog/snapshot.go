@@ -36,8 +36,9 @@ import (
 //	queue topic topic uvarint | id uvarint | opened varint | partitions varint | earliest bool, topics ascending
 //	dead letter users  uvarint n, n × (group string | principal), groups ascending; after queues, from format 11 on
 //	quotas      uvarint n, n × quota, entities ascending; after dead letter users, from format 13 on
-//	tiering     tiered topics | purging topics, each uvarint n, n × uvarint topic, ascending; after quotas,
+//	tiering     tiered: topic ids | purging: topic ids | for each of those, partitions uvarint; after quotas,
 //	            from format 14 on
+//	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
