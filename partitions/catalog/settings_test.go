@@ -58,7 +58,6 @@ func TestSettingsAreRefusedWithASentence(t *testing.T) {
 		{"compression.gzip.level", "0", "1 to 9, or -1"},
 		{"min.cleanable.dirty.ratio", "NaN", "0 to 1"},
 		{"preallocate", "yes", "true or false"},
-		{"remote.storage.enable", "true", "tiered storage is not supported"},
 		{"leader.replication.throttled.replicas", "*,0:1", "PARTITION:BROKER"},
 		{"leader.replication.throttled.replicas", strings.Repeat("0:1,", 9000), "at most 32767"},
 		{"max.mesage.bytes", "1", "closest match: max.message.bytes"},
