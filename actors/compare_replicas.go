@@ -115,6 +115,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	}
 	c.compared = nil
 	var statuses []partitions.Status
+	tiered := false
 	for i, s := range all {
 		switch {
 		case s.Role == partitions.RoleStopped && !c.router.shared.linked(c.placed[i].Node):
@@ -126,6 +127,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		default:
 			c.compared, statuses = append(c.compared, i), append(statuses, s)
 			c.result.CompactedEnd = max(c.result.CompactedEnd, s.Compaction.End)
+			tiered = tiered || s.Tier.End > 0
 		}
 	}
 	a := &c.result
@@ -148,8 +150,8 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		}
 		compacted.probe()
 		return
-	case a.CompactedEnd > 0 && a.From > a.End && a.End <= applied:
-		c.end(make([]bool, len(c.compared))) // compaction has removed these entries from a log
+	case (a.CompactedEnd > 0 || tiered) && a.From > a.End && a.End <= applied:
+		c.end(make([]bool, len(c.compared))) // compaction or tiering has removed these entries from a log
 		return
 	case first > applied:
 		c.excludeAll(fmt.Sprintf("the replicas have no entry in common: one log starts at entry %d, and another ends "+

@@ -65,12 +65,16 @@ func (p *partition) rebuildAborted(err error) bool {
 // survey searches on the pool for the first record that retention keeps.
 func (p *partition) survey(q *partitions.Survey) {
 	before := *q
-	p.tier.read(&tierRead{kind: WorkBackground, name: "survey", search: true, work: func(log partitions.Log) error {
+	work := func(log partitions.Log) error {
 		*q = before
-		return q.Step(log)
-	}, done: func(err error) {
-		if q.Miss != nil {
-			p.tiers.cache.Fetch(q.Miss)
+		if err := q.Step(log); err != nil || q.Miss == nil {
+			return err
+		}
+		return q.Miss
+	}
+	done := func(err error) {
+		if errors.Is(err, partitions.ErrObjectStore) {
+			err = nil // the result keeps the tiered segments
 		}
 		if errors.Is(err, partitions.ErrIndexing) {
 			if p.running() {
@@ -85,7 +89,8 @@ func (p *partition) survey(q *partitions.Survey) {
 		if p.running() {
 			p.current.replica.Surveyed(q, p.seams.Clock.Now())
 		}
-	}})
+	}
+	p.tier.read(&tierRead{kind: WorkBackground, name: "survey", wait: tierQueueWait, search: true, work: work, done: done})
 }
 
 // retain makes the replica check retention, compaction and tiering.

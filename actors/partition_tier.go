@@ -125,7 +125,8 @@ func (r *tierRunner) startTask() {
 		r.task = t
 		t.loadManifest(t.sweep)
 	case upload || state.HasExpired(logStart):
-		r.task = t
+		// A bucket that is at its quota rejects segments until the expired ones are deleted.
+		r.task, t.upload = t, upload && (r.failures == 0 || !state.HasExpired(logStart))
 		t.loadManifest(t.update)
 	case r.failures > 0 && !r.sweeps.deleting:
 		r.failures, r.problems.task = 0, nil // the work that failed is no longer needed

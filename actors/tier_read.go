@@ -14,7 +14,7 @@ const (
 	// tierFetchWait is how long a fetch waits for a download before it returns without records, like
 	// Kafka's remote.fetch.max.wait.ms. It may be delaying the other partitions of its request.
 	tierFetchWait = 500 * time.Millisecond
-	// tierQueueWait is how long the read of a queue waits for downloads.
+	// tierQueueWait is how long queues and retention wait for downloads.
 	tierQueueWait = 5 * time.Second
 	// maxPinned limits tierRead.pinned. A read needs a manifest, an index and a chunk at a time.
 	maxPinned = 8

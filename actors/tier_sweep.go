@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"slices"
 	"time"
 
 	"troupe/partitions/tier"
@@ -47,6 +48,13 @@ func (t *tierTask) list(next func([]tier.Object)) {
 // sweep lists the partition's objects, and starts to delete those that the manifest does not need.
 func (t *tierTask) sweep() {
 	t.list(func(listed []tier.Object) {
+		key := t.at.ManifestKey(t.state.Name)
+		if t.state.Segments > 0 && !slices.ContainsFunc(listed, func(o tier.Object) bool { return o.Key == key }) {
+			// The manifest came from the cache. What looks like garbage may be its only successor.
+			t.r.scheduleSweep()
+			t.replaceManifest(listed)
+			return
+		}
 		var garbage []string
 		t.r.host.runJob(WorkBackground, "find garbage", func(job) error {
 			garbage = t.at.Garbage(listed, t.manifest, t.term)
@@ -55,10 +63,16 @@ func (t *tierTask) sweep() {
 	})
 }
 
-func (t *tierTask) swept(garbage []string) {
-	r, s := t.r, &t.r.sweeps
+// scheduleSweep sets the time of the next listing.
+func (r *tierRunner) scheduleSweep() {
+	s := &r.sweeps
 	s.interval = min(max(4*s.interval, r.limits.TierSweepAfter), maxSweepInterval)
 	s.at = r.seams.Clock.Now().Elapsed + s.interval
+}
+
+func (t *tierTask) swept(garbage []string) {
+	r, s := t.r, &t.r.sweeps
+	r.scheduleSweep()
 	if len(garbage) == 0 {
 		s.failures, r.problems.delete = 0, nil
 	}

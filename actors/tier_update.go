@@ -85,7 +85,7 @@ func (t *tierTask) loadManifest(next func()) {
 		next()
 		return
 	}
-	loaded, missing := t.then(next), t.then(t.findSuccessor)
+	loaded, missing := t.then(next), t.then(func() { t.list(t.replaceManifest) })
 	t.r.tiers.cache.Wait(miss, func(p *tier.Part, err error) {
 		if errors.Is(err, fs.ErrNotExist) {
 			missing(nil)
@@ -99,17 +99,12 @@ func (t *tierTask) loadManifest(next func()) {
 	})
 }
 
-// findSuccessor replaces a manifest that is not in the bucket. After a lossy recovery, the lost
-// replicas may have committed a later one and deleted it.
-func (t *tierTask) findSuccessor() {
-	t.list(func(listed []tier.Object) {
-		o, found := t.at.Successor(listed, t.state.Name, t.term)
-		if !found {
-			t.fail(fmt.Errorf("%s does not exist; check this broker's endpoint, and restore the object if it was "+
-				"deleted; to give up the tiered records, delete those below offset %d",
-				t.at.URL(t.at.ManifestKey(t.state.Name)), t.state.End))
-			return
-		}
+// replaceManifest replaces a committed manifest that is not in the bucket. After a lossy recovery, the
+// lost replicas may have committed a later one and deleted it. Otherwise a cached copy is uploaded.
+func (t *tierTask) replaceManifest(listed []tier.Object) {
+	t.upload = false
+	switch o, found := t.at.Successor(listed, t.state.Name, t.term); {
+	case found:
 		data, loaded := make([]byte, o.Size), t.then(t.update)
 		t.r.tiers.store.Get(t.at.Bucket, o.Key, 0, [][]byte{data}, func(err error) {
 			if err == nil {
@@ -117,7 +112,13 @@ func (t *tierTask) findSuccessor() {
 			}
 			loaded(err)
 		})
-	})
+	case t.manifest != nil:
+		t.update()
+	default:
+		t.fail(fmt.Errorf("%s does not exist; check this broker's endpoint, and restore the object if it was "+
+			"deleted; to give up the tiered records, delete those below offset %d",
+			t.at.URL(t.at.ManifestKey(t.state.Name)), t.state.End))
+	}
 }
 
 // adopt takes the segments below the tier end from a later manifest.
@@ -129,7 +130,7 @@ func (t *tierTask) adopt(key string, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("the store returned wrong bytes for %s: %w", t.at.URL(key), err)
 	}
-	t.manifest, t.upload = m.Through(t.state.End), false
+	t.manifest = m.Through(t.state.End)
 	return nil
 }
 

@@ -157,7 +157,7 @@ func (c *compactor) currentPoint() CompactionPoint {
 // behindSettled reports whether the replica still has records below Settled that the others have
 // removed. It must not serve them: their tombstones may be purged before a reader gets there.
 func (c *compactor) behindSettled() bool {
-	return c.manifest.Through < c.applied.compaction.Settled
+	return max(c.manifest.Through, c.applied.logStart) < c.applied.compaction.Settled
 }
 
 // unsettled returns an error if a read from an offset must wait for this replica's compaction.
@@ -177,7 +177,7 @@ func (c *compactor) followerBehindSettled(replica id.Replica) bool {
 			end = f.end
 		}
 	}
-	return end < c.applied.compaction.Settled
+	return max(end, c.applied.logStart) < c.applied.compaction.Settled
 }
 
 // pollFollowers asks the voters for their compacted ends where that may change a decision. It

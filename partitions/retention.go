@@ -72,7 +72,7 @@ type Survey struct {
 	keep id.Offset    // result: records below it may be deleted
 	due  id.Timestamp // result: when the first kept record expires
 	// Miss is set if the search needed the manifest of tiered segments, and so has kept them. The
-	// owner should download it for the next Survey.
+	// owner should download it, and repeat the search.
 	Miss *tier.Miss
 }
 

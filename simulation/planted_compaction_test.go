@@ -44,7 +44,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name: "a leader ignores Settled",
-		changes: []change{{"partitions/compaction_leader.go", "return c.manifest.Through < c.applied.compaction.Settled",
+		changes: []change{{"partitions/compaction_leader.go", "return max(c.manifest.Through, c.applied.logStart) < c.applied.compaction.Settled",
 			"return false"}},
 		found: []string{"superseded-read"}, scenario: "compacted_leader_behind",
 	},

@@ -172,8 +172,8 @@ func (c *Cache) join(m *tier.Miss, w *waiter) (*tier.Part, *download, error) {
 	}
 }
 
-// Fetch downloads a part that no request waits for.
-func (c *Cache) Fetch(misses ...*tier.Miss) {
+// fetch downloads parts that no request waits for.
+func (c *Cache) fetch(misses []*tier.Miss) {
 	c.mu.Lock()
 	for _, m := range misses {
 		if c.space(m.ID).byID[m.ID] == nil {
@@ -193,7 +193,7 @@ func (c *Cache) ReadAhead(v *tier.View, from id.Offset) {
 	}
 	c.mu.Unlock()
 	if ahead > 0 {
-		c.Fetch(v.Ahead(from, ahead)...)
+		c.fetch(v.Ahead(from, ahead))
 	}
 }
 
