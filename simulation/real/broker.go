@@ -30,6 +30,7 @@ type broker struct {
 	programs              []program // used in rotation, one per start
 	starts                int
 	arguments             []string // of every start
+	environment           []string // additional variables
 
 	mu      sync.Mutex
 	process *exec.Cmd
@@ -63,7 +64,7 @@ func (b *broker) spawn(more ...string) error {
 	defer log.Close() // the process has its own descriptor
 	command := exec.Command(line[0], line[1:]...)
 	command.Stderr = log
-	command.Env = append(os.Environ(), "TROUPE_CONFIG=")
+	command.Env = slices.Concat(os.Environ(), []string{"TROUPE_CONFIG="}, b.environment)
 	command.SysProcAttr = childAttributes()
 	if err := command.Start(); err != nil {
 		return err

@@ -30,6 +30,9 @@
 // queue_kafka.go their franz-go workers, queue_history.go records what these see, and queues.go has
 // the final checks.
 //
+// If SeaweedFS is installed, it also has a tiered topic, with the same kinds of client as the main one:
+// store.go runs the object store and injects its faults, and tiering.go has the final checks.
+//
 // Start reading at run.go (the phases of a run), then faults.go (the faults), growth.go (adding and
 // removing brokers), workload.go (the clients) and ending.go (the final checks).
 package real

@@ -33,11 +33,13 @@ func (r *run) end(ctx context.Context) {
 		do   func() error
 	}{
 		{"healing", func() error { return r.awaitHealthy(ctx) }},
-		{"writing", func() error { return r.writable(ctx) }},
-		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
+		{"writing", func() error { return r.load.writable(ctx) }},
+		{"writing to the tiered topic", func() error { return r.tieredWritable(ctx) }},
+		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx, r.load); return err }},
 		{"checking transactions", func() error { return r.checkTransactions(ctx) }},
 		{"checking the compacted topic", func() error { return r.checkCompacted(ctx) }},
 		{"checking the queues", func() error { return r.checkQueues(ctx) }},
+		{"checking the tiered topic", func() error { return r.checkTiered(ctx) }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
 		{"checking the logs for secrets", r.checkSecrets},
@@ -49,11 +51,9 @@ func (r *run) end(ctx context.Context) {
 			r.fail(ctx, step.name, err)
 		}
 	}
-	r.load.stopProducing()
-	r.load.producing.Wait()
-	r.load.stop()
-	r.load.reading.Wait()
+	r.load.finish()
 	r.finishCompacted(ctx)
+	r.finishTiered()
 	r.countTransactions()
 	r.countQueues()
 	if r.verifiable != nil {
@@ -75,32 +75,32 @@ func (r *run) broken() *oracle.Violation {
 }
 
 // writable waits until every partition acknowledges a new write, and then stops the producers.
-func (r *run) writable(ctx context.Context) error {
-	since := r.chronicle.now()
+func (w *workload) writable(ctx context.Context) error {
+	since := w.chronicle.now()
 	deadline := time.Now().Add(settleTimeout)
 	for {
-		silent := r.silent(since)
+		silent := w.silent(since)
 		if len(silent) == 0 {
 			break
 		}
-		if time.Now().After(deadline) {
+		if time.Now().After(deadline) || ctx.Err() != nil {
 			return fmt.Errorf("partitions %v did not acknowledge any write within %v of the last fault",
 				silent, settleTimeout)
 		}
 		sleep(ctx, 50*time.Millisecond)
 	}
-	r.load.stopProducing()
-	r.load.producing.Wait()
+	w.stopProducing()
+	w.producing.Wait()
 	return nil
 }
 
 // silent lists the partitions that have acknowledged nothing that was sent since the given time.
-func (r *run) silent(since time.Duration) (all []int32) {
-	r.chronicle.mu.Lock()
-	defer r.chronicle.mu.Unlock()
-	acknowledged := make([]bool, r.shape.partitions)
-	for i := len(r.chronicle.history.Sends) - 1; i >= 0; i-- {
-		s := r.chronicle.history.Sends[i]
+func (w *workload) silent(since time.Duration) (all []int32) {
+	w.chronicle.mu.Lock()
+	defer w.chronicle.mu.Unlock()
+	acknowledged := make([]bool, w.shape.partitions)
+	for i := len(w.chronicle.history.Sends) - 1; i >= 0; i-- {
+		s := w.chronicle.history.Sends[i]
 		if s.Invoked < since {
 			break
 		}
@@ -115,15 +115,15 @@ func (r *run) silent(since time.Duration) (all []int32) {
 }
 
 // readAll reads every partition from its start to its current end, and returns the ends.
-func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
-	r.load.stop()
-	r.load.reading.Wait()
+func (r *run) readAll(ctx context.Context, w *workload) (map[int32]id.Offset, error) {
+	w.stop()
+	w.reading.Wait()
 	c, err := client.New(client.WithBroker(r.brokers[r.random.IntN(len(r.brokers))].gateway))
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	listed, err := c.ListOffsets(ctx, topicName, client.FromEnd())
+	listed, err := c.ListOffsets(ctx, w.topic, client.FromEnd())
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
 	for _, l := range listed {
 		ends[l.Partition] = l.Offset
 	}
-	last := newReader(r.chronicle, c, producers+consumers+listers+1, r.shape.partitions)
+	last := w.newReader(c, producers+consumers+listers+1)
 	for deadline := time.Now().Add(settleTimeout); ; {
 		left := 0
 		for number, end := range ends {

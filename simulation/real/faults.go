@@ -170,6 +170,10 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "missing-copy"
 	case errors.Is(err, errNotDrained):
 		invariant = "queue-unfinished"
+	case errors.Is(err, errNotTiered):
+		invariant = "not-tiered"
+	case errors.Is(err, errOrphans):
+		invariant = "orphan-object"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

@@ -30,6 +30,9 @@ func (r *run) topics() []string {
 	if r.report.Queues != nil {
 		topics = append(topics, jobsTopic, deadTopic)
 	}
+	if r.report.Tiering != nil {
+		topics = append(topics, tieredName)
+	}
 	return topics
 }
 

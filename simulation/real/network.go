@@ -67,7 +67,7 @@ func sweepNetworks() {
 func (w *network) build(n int) error {
 	bridge := w.prefix + "b"
 	lines := []string{
-		"link add " + bridge + " type bridge", "addr add " + w.subnet + ".254/24 dev " + bridge, "link set " + bridge + " up",
+		"link add " + bridge + " type bridge", "addr add " + w.bridgeAddress() + "/24 dev " + bridge, "link set " + bridge + " up",
 	}
 	for i := range n {
 		s := w.namespace(i)
@@ -102,6 +102,9 @@ func ip(line string) error {
 	}
 	return nil
 }
+
+// bridgeAddress returns the address at which brokers in namespaces reach this process.
+func (w *network) bridgeAddress() string { return w.subnet + ".254" }
 
 func (w *network) namespace(i int) string { return fmt.Sprintf("%s-%d", w.prefix, i) }
 

@@ -34,6 +34,9 @@ func TestRun(t *testing.T) {
 		report.Queues.Confirmed == 0 || report.Queues.DeadLetters == 0 {
 		t.Errorf("too little happened: %+v", report)
 	}
+	if _, skipped := report.Skipped[needsStore]; !skipped && (report.Tiering.Segments == 0 || report.Tiering.Read == 0) {
+		t.Errorf("too little was tiered: %+v", report.Tiering)
+	}
 	if !strings.Contains(printed, "skipped    network faults: no network namespaces: disabled") {
 		t.Error("what could not be done is not named")
 	}

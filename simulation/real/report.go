@@ -39,6 +39,7 @@ type Report struct {
 	Compaction   *Compaction       `json:",omitempty"` // nil without a compacted topic
 	Transactions *Transactions     `json:",omitempty"` // nil without transactional clients
 	Queues       *Queues           `json:",omitempty"` // nil without queues
+	Tiering      *Tiering          `json:",omitempty"` // nil without a tiered topic
 	Violation    *oracle.Violation `json:",omitempty"`
 	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
 }
@@ -107,6 +108,9 @@ func (r *Report) Print(out io.Writer) {
 	}
 	if r.Queues != nil {
 		r.Queues.print(line)
+	}
+	if r.Tiering != nil {
+		r.Tiering.print(line)
 	}
 	if v := r.Verifiable; v != nil {
 		line("verifiable",

@@ -77,7 +77,7 @@ func (b *broker) identify(ctx context.Context) error {
 func (r *run) awaitQuorums(ctx context.Context, stopped *broker) error {
 	since := r.chronicle.now()
 	return r.until(ctx, settleTimeout, errMajorityLost, func(ctx context.Context, c *client.Client) string {
-		if silent := r.silent(since); len(silent) > 0 {
+		if silent := r.load.silent(since); len(silent) > 0 {
 			return fmt.Sprintf("partitions %v do not acknowledge any writes", silent)
 		}
 		topic, err := c.DescribeTopic(ctx, string(catalog.Name))

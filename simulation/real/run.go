@@ -72,6 +72,7 @@ type shape struct {
 	compacted     bool      // there is also a compacted topic with its own clients
 	transactional bool      // there are also transactional clients; needs kafka
 	queues        bool      // there are also queues with their workers; needs transactional
+	tiered        bool      // there is also a tiered topic with its own clients, and an object store
 	kafka         bool      // brokers serve Kafka's clients
 	gateways      []string  // of an existing cluster; empty if the run starts its own
 }
@@ -88,9 +89,10 @@ type run struct {
 	mounted   []string
 	report    *Report
 	load      *workload
-	keyed     *keyedLoad // nil without a compacted topic
-	txns      *txnLoad   // nil without transactional clients
-	queues    *queueLoad // nil without queues
+	keyed     *keyedLoad   // nil without a compacted topic
+	txns      *txnLoad     // nil without transactional clients
+	queues    *queueLoad   // nil without queues
+	tiered    *tieredTopic // nil without an object store
 	// verifiable is nil unless VerifiableProducer also writes.
 	verifiable *verifiable
 	traceMu    sync.Mutex // guards the trace
@@ -110,6 +112,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 		rate: min(maxRate, maxRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
 	if s.compacted {
 		s = c.withKafkaClients(s)
+		s.tiered = true
 	}
 	action := (*run).injectFaults
 	if c.Observe != nil {
@@ -246,9 +249,13 @@ func (r *run) begin(ctx context.Context) error {
 	if r.config.Released != "" && !r.shape.queues {
 		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
 		r.report.Skipped["transactions"] = "some brokers run an earlier release"
+		r.report.Skipped[needsStore] = "some brokers run an earlier release"
 		r.report.Skipped["queues"] = "some brokers run an earlier release"
 	}
 	if err := r.secure(); err != nil {
+		return err
+	}
+	if err := r.startStore(ctx); err != nil {
 		return err
 	}
 	for i := range brokers {
@@ -275,6 +282,9 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	b := &broker{
 		name: name, site: r.network.site(place), directory: filepath.Join(r.directory, name), log: filepath.Join(r.directory, name+".log"),
 		programs: r.shape.programs, starts: place, arguments: r.arguments,
+	}
+	if r.tiered != nil {
+		b.environment = r.tiered.environment
 	}
 	if len(b.programs) == 0 {
 		b.programs = []program{r.config.current()}
@@ -375,6 +385,9 @@ func (r *run) create(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.createTiered(ctx, c); err != nil {
+		return err
+	}
 	return r.awaitHealthy(ctx)
 }
 
@@ -386,7 +399,7 @@ func (r *run) client() (*client.Client, error) {
 // underLoad starts the workloads and runs action.
 func (r *run) underLoad(ctx context.Context, action func(*run, context.Context)) {
 	r.load = &workload{
-		shape: r.shape, chronicle: r.chronicle, gateways: r.gateways(), seed: r.config.Seed,
+		topic: topicName, shape: r.shape, chronicle: r.chronicle, gateways: r.gateways(), seed: r.config.Seed,
 	}
 	r.load.start(context.WithoutCancel(ctx))
 	if r.shape.compacted {
@@ -401,6 +414,10 @@ func (r *run) underLoad(ctx context.Context, action func(*run, context.Context))
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { r.watch(watching) })
+	if r.tiered != nil {
+		r.tiered.load.start(context.WithoutCancel(ctx))
+		watch.Go(func() { r.injectStoreFaults(ctx) })
+	}
 	action(r, ctx)
 	stop()
 	watch.Wait()
@@ -423,63 +440,6 @@ func (r *run) watch(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// clean ends all processes, and removes the mounts and the network.
-func (r *run) clean() {
-	if r.load != nil {
-		r.load.stop()
-		r.load.producing.Wait()
-		r.load.reading.Wait()
-	}
-	if r.keyed != nil {
-		r.keyed.stop()
-	}
-	if r.txns != nil {
-		r.txns.stop()
-	}
-	if r.queues != nil {
-		r.queues.stop()
-	}
-	for _, b := range slices.Concat(r.brokers, r.retired) {
-		b.kill()
-	}
-	for _, path := range r.mounted {
-		_ = unmountMemory(path)
-	}
-	r.network.close(r.shape.places)
-	if r.report.Kept == "" {
-		_ = os.RemoveAll(r.directory)
-	}
-}
-
-// keep saves the history and data of a failed run, and records where they are.
-func (r *run) keep() error {
-	if r.report.Violation == nil {
-		return nil
-	}
-	r.report.Kept = r.directory
-	for _, path := range r.mounted { // the tmpfs will be unmounted
-		if err := os.CopyFS(path+"-data", os.DirFS(path)); err != nil {
-			return err
-		}
-	}
-	if r.keyed != nil {
-		if err := r.keyed.history.save(filepath.Join(r.directory, keyedHistoryName)); err != nil {
-			return err
-		}
-	}
-	if r.txns != nil {
-		if err := r.txns.history.save(filepath.Join(r.directory, txnHistoryName)); err != nil {
-			return err
-		}
-	}
-	if r.queues != nil {
-		if err := r.queues.history.save(filepath.Join(r.directory, queueHistoryName)); err != nil {
-			return err
-		}
-	}
-	return writeHistory(filepath.Join(r.directory, historyName), &r.chronicle.history)
 }
 
 // nodes returns the brokers' node IDs, sorted.

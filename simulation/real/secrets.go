@@ -10,6 +10,7 @@ import (
 
 	"troupe/actors/remote"
 	"troupe/simulation/leaks"
+	"troupe/simulation/seaweed"
 )
 
 // checkSecrets checks that no broker has logged the cluster's secret, its own, or a password
@@ -33,6 +34,9 @@ func (r *run) checkSecrets() error {
 			secrets.Add("the operator password derived from "+name, []byte(parsed[0].OperatorPassword()))); err != nil {
 			return err
 		}
+	}
+	if err := secrets.Add("the object store's secret key", []byte(seaweed.SecretKey)); err != nil {
+		return err
 	}
 	for _, b := range all {
 		text, err := os.ReadFile(b.log)

@@ -28,8 +28,9 @@ const (
 // deliveryTimeouts has a timeout for each producer. The shortest expires during a leader election.
 var deliveryTimeouts = [producers]time.Duration{2 * time.Minute, 30 * time.Second, 2 * time.Second}
 
-// workload is all clients of a run.
+// workload is the clients of a topic whose history the oracle checks.
 type workload struct {
+	topic     string
 	shape     shape
 	chronicle *chronicle
 	gateways  []string
@@ -54,6 +55,14 @@ func (w *workload) start(ctx context.Context) {
 	for n := range listers {
 		w.reading.Go(func() { w.listEnds(ctx, producers+consumers+n) })
 	}
+}
+
+// finish lets the producers flush, and then stops all clients.
+func (w *workload) finish() {
+	w.stopProducing()
+	w.producing.Wait()
+	w.stop()
+	w.reading.Wait()
 }
 
 // client connects client n through a random broker.
@@ -96,7 +105,7 @@ func (w *workload) produce(ctx, producing context.Context, n int) {
 			partition := random.Int32N(w.shape.partitions)
 			send := w.chronicle.send(n+1, partition, sequences[partition])
 			sequences[partition]++
-			record := &client.Record{Topic: topicName, Value: send.Values[0].Encode(random.IntN(w.shape.filling))}
+			record := &client.Record{Topic: w.topic, Value: send.Values[0].Encode(random.IntN(w.shape.filling))}
 			err := c.Produce(ctx, record.ToPartition(partition), func(r *client.Record, err error) {
 				w.chronicle.settle(send, r.Offset, err)
 				<-slots
@@ -119,7 +128,7 @@ const pollTimeout = 300 * time.Millisecond
 func (w *workload) consume(ctx context.Context, n int) {
 	c, random := w.client(n)
 	defer c.Close()
-	r := newReader(w.chronicle, c, n+1, w.shape.partitions)
+	r := w.newReader(c, n+1)
 	for ctx.Err() == nil {
 		if number := random.Int32N(w.shape.partitions); random.IntN(100) == 0 && r.next[number] > 0 {
 			r.seek(ctx, number, r.next[number]-id.Offset(random.Int64N(min(int64(r.next[number]), maxSeekBack))+1))
@@ -130,6 +139,7 @@ func (w *workload) consume(ctx context.Context, n int) {
 
 // reader reads every partition from its own position.
 type reader struct {
+	topic     string
 	chronicle *chronicle
 	client    *client.Client
 	number    int
@@ -137,8 +147,9 @@ type reader struct {
 	lost      []bool // the partition must be resumed from next
 }
 
-func newReader(c *chronicle, from *client.Client, number int, partitions int32) *reader {
-	r := &reader{chronicle: c, client: from, number: number, next: make([]id.Offset, partitions), lost: make([]bool, partitions)}
+func (w *workload) newReader(from *client.Client, number int) *reader {
+	r := &reader{topic: w.topic, chronicle: w.chronicle, client: from, number: number,
+		next: make([]id.Offset, w.shape.partitions), lost: make([]bool, w.shape.partitions)}
 	for p := range r.lost {
 		r.lost[p] = true
 	}
@@ -147,7 +158,7 @@ func newReader(c *chronicle, from *client.Client, number int, partitions int32) 
 
 // seek continues from an offset. If that fails, the position is unchanged.
 func (r *reader) seek(ctx context.Context, number int32, to id.Offset) {
-	if r.client.Consume(ctx, topicName, client.FromOffset(to), number) == nil {
+	if r.client.Consume(ctx, r.topic, client.FromOffset(to), number) == nil {
 		r.next[number], r.lost[number] = to, false
 	}
 }
@@ -192,7 +203,7 @@ func (w *workload) listEnds(ctx context.Context, n int) {
 			return
 		}
 		invoked := w.chronicle.now()
-		listed, err := clients[i%len(clients)].ListOffsets(ctx, topicName, client.FromEnd())
+		listed, err := clients[i%len(clients)].ListOffsets(ctx, w.topic, client.FromEnd())
 		if err != nil {
 			continue
 		}

@@ -1,0 +1,72 @@
+package real
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// clean ends all processes, and removes the mounts and the network.
+func (r *run) clean() {
+	if r.load != nil {
+		r.load.stop()
+		r.load.producing.Wait()
+		r.load.reading.Wait()
+	}
+	if r.keyed != nil {
+		r.keyed.stop()
+	}
+	if r.txns != nil {
+		r.txns.stop()
+	}
+	if r.queues != nil {
+		r.queues.stop()
+	}
+	if r.tiered != nil {
+		r.tiered.stop()
+	}
+	for _, b := range slices.Concat(r.brokers, r.retired) {
+		b.kill()
+	}
+	for _, path := range r.mounted {
+		_ = unmountMemory(path)
+	}
+	r.network.close(r.shape.places)
+	if r.report.Kept == "" {
+		_ = os.RemoveAll(r.directory)
+	}
+}
+
+// keep saves the history and data of a failed run, and records where they are.
+func (r *run) keep() error {
+	if r.report.Violation == nil {
+		return nil
+	}
+	r.report.Kept = r.directory
+	for _, path := range r.mounted { // the tmpfs will be unmounted
+		if err := os.CopyFS(path+"-data", os.DirFS(path)); err != nil {
+			return err
+		}
+	}
+	if r.keyed != nil {
+		if err := r.keyed.history.save(filepath.Join(r.directory, keyedHistoryName)); err != nil {
+			return err
+		}
+	}
+	if r.txns != nil {
+		if err := r.txns.history.save(filepath.Join(r.directory, txnHistoryName)); err != nil {
+			return err
+		}
+	}
+	if r.tiered != nil && r.tiered.load != nil {
+		if err := writeHistory(filepath.Join(r.directory, tieredHistoryName), &r.tiered.load.chronicle.history); err != nil {
+			return err
+		}
+	}
+	if r.queues != nil {
+		if err := r.queues.history.save(filepath.Join(r.directory, queueHistoryName)); err != nil {
+			return err
+		}
+	}
+	return writeHistory(filepath.Join(r.directory, historyName), &r.chronicle.history)
+}
