@@ -349,13 +349,13 @@ func (b *Broker) close() error {
 	return err
 }
 
-// provision creates the topics and users in the options.
+// provision sets the bucket, and creates the topics and users in the options.
 func (b *Broker) provision() error {
-	if len(b.options.topics)+len(b.options.users) == 0 {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), startStopTimeout)
 	defer cancel()
+	if err := b.setBucket(ctx); err != nil || len(b.options.topics)+len(b.options.users) == 0 {
+		return err
+	}
 	c, err := client.New(b.clientOptions()...)
 	if err != nil {
 		return err
