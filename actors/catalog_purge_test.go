@@ -23,7 +23,7 @@ type purgeBucket struct {
 	putting      int
 
 	lists, longestList    int
-	deleting, mostDeletes int
+	deleting, peakDeletes int
 }
 
 // purgeStore is one broker's client of a purgeBucket.
@@ -78,7 +78,7 @@ func (s purgeStore) List(_, prefix string, done func([]tier.Object, error)) {
 
 func (s purgeStore) Delete(_, key string, done func(error)) {
 	s.deleting++
-	s.mostDeletes = max(s.mostDeletes, s.deleting)
+	s.peakDeletes = max(s.peakDeletes, s.deleting)
 	s.call(0, func() error {
 		if s.denied {
 			return errors.New("access denied")
@@ -212,8 +212,8 @@ func TestPurgeEmptiesOnlyTheTopicsPrefix(t *testing.T) {
 	if got := r.bucket.keys(""); !slices.Equal(got, want) {
 		t.Errorf("the bucket has %q, want %q", got, want)
 	}
-	if b := r.bucket; b.longestList > purgeObjects+2 || b.mostDeletes != maxPurgeDeletes {
-		t.Errorf("a listing had %d objects, and %d deletes ran at once", b.longestList, b.mostDeletes)
+	if b := r.bucket; b.longestList > purgeObjects+2 || b.peakDeletes != maxPurgeDeletes {
+		t.Errorf("a listing had %d objects, and %d deletes ran at once", b.longestList, b.peakDeletes)
 	}
 }
 

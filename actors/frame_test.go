@@ -381,14 +381,14 @@ func TestErrorsTravel(t *testing.T) {
 		}
 		return got
 	}
-	for n, sentinel := range sentinels {
+	for _, sentinel := range sentinels {
 		if sentinel == nil {
 			continue
 		}
 		got := roundTrip(fmt.Errorf("as it was: %w", sentinel))
-		for m, other := range sentinels {
-			if other != nil && errors.Is(got, other) != (n == m) {
-				t.Errorf("%v comes as %v: is it %v? %v", sentinel, got, other, n != m)
+		for _, other := range sentinels {
+			if want := errors.Is(sentinel, other); other != nil && errors.Is(got, other) != want {
+				t.Errorf("%v comes as %v: is it %v? %v", sentinel, got, other, !want)
 			}
 		}
 		if !strings.HasPrefix(got.Error(), "as it was: ") {

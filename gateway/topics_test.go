@@ -120,7 +120,7 @@ func TestTopicsAreRefused(t *testing.T) {
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 0}, protocol.CodeInvalidPartitions},
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: -5}, protocol.CodeInvalidPartitions},
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 1 << 30}, protocol.CodeInvalidPartitions},
-		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 1, Settings: map[string]string{"remote.storage.enable": "true"}}, protocol.CodeInvalidSetting},
+		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 1, Settings: map[string]string{"remote.storage.enable": "yes"}}, protocol.CodeInvalidSetting},
 		{&protocol.DeleteTopicRequest{Topic: "__catalog"}, protocol.CodeInvalidTopicName},
 	} {
 		if got := c.roundTrip(w.m).err; codeOf(got) != w.code {

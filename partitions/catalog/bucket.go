@@ -22,8 +22,8 @@ var bucketSetting = Setting{
 // TierBucket returns the URL of the bucket for tiered storage, or "" if there is none.
 func (s *State) TierBucket() string { return s.ClusterSettings[RemoteStorageURL] }
 
-// IsOperatorSetting reports whether only the operator may change a cluster setting: those that decide
-// who can log in, and the one that decides where records go.
+// IsOperatorSetting reports whether only the operator may change a cluster setting: those that control
+// logins, and the one that decides where records go.
 func IsOperatorSetting(name string) bool { return isOIDCSetting(name) || name == RemoteStorageURL }
 
 var (
