@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -17,7 +18,8 @@ import (
 //	| incarnation | number | partition | kind | body                                         |   u64, u64, -, u8
 //	+-------------+--------+-----------+------+----------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
-//	2 fetch     offset u64 | max bytes u32 | wait u32: milliseconds | isolation (frame_isolation.go)
+//	2 fetch     offset u64 | max bytes u32 | wait u32: milliseconds | isolation (frame_isolation.go);
+//	            from feature level 15, a last byte 2 for a fetch of cached records only
 //	3 offsets   offsets_request.go
 //	4 delete    delete_request.go
 //	5 describe
@@ -169,23 +171,31 @@ var fetchKind = requestKind{
 }
 
 func (q *fetchRequest) kindNumber() byte     { return reqFetch }
-func (q *fetchRequest) size() int            { return 8 + 4 + 4 + 1 }
+func (q *fetchRequest) size() int            { return 8 + 4 + 4 + 2 }
 func (q *fetchRequest) until() time.Duration { return q.Until }
 
 // maxFetchBytes limits the batches in a response to another broker. One batch always fits.
 const maxFetchBytes = 4 << 20
 
+// fetchCachedOnly is the last byte of a fetch with partitions.Fetch.CachedOnly.
+const fetchCachedOnly = 2
+
 func (q *fetchRequest) appendTo(b []byte, now time.Duration) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(q.Offset))
 	b = binary.LittleEndian.AppendUint32(b, uint32(min(max(q.MaxBytes, 0), maxFetchBytes)))
 	wait := (max(q.Until-now, 0) + time.Millisecond - 1) / time.Millisecond
-	return appendIsolation(binary.LittleEndian.AppendUint32(b, uint32(min(wait, math.MaxUint32))), q.Isolation)
+	b = appendIsolation(binary.LittleEndian.AppendUint32(b, uint32(min(wait, math.MaxUint32))), q.Isolation)
+	if q.CachedOnly {
+		b = append(b, fetchCachedOnly)
+	}
+	return b
 }
 
 // fetch decodes a fetch. The frame has a duration instead of a deadline, because brokers' clocks
 // differ.
 func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 	q := partitions.Fetch{Offset: id.Offset(r.u64()), MaxBytes: int(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond}
+	r.rest, q.CachedOnly = bytes.CutSuffix(r.rest, []byte{fetchCachedOnly})
 	q.Isolation = r.optionalIsolation()
 	if q.MaxBytes > maxFetchBytes {
 		return q, fmt.Errorf("fetch size of %d bytes is too large: %w", q.MaxBytes, partitions.ErrMalformed)

@@ -14,8 +14,9 @@ type retain struct{ unlogged }
 // read runs a partitions.Read on the pool, unless its batches were read ahead.
 func (p *partition) read(r partitions.Read) {
 	var at readPosition // stays zero if no consumer waits for the read
+	cachedOnly := false
 	if q, ok := p.waiting[r.Answer.Request].(*fetchRequest); ok {
-		q.reading = true
+		q.reading, cachedOnly = true, q.CachedOnly
 		at = readPosition{instance: p.jobs.cancelFlag(), offset: r.From, isolation: q.Isolation}
 	}
 	s, log := p.shared, p.current.log
@@ -25,7 +26,7 @@ func (p *partition) read(r partitions.Read) {
 		p.completeFetch(r.Answer)
 		return
 	}
-	p.tier.read(&tierRead{kind: WorkRead, name: "read", wait: tierFetchWait, work: func(log partitions.Log) (err error) {
+	work := func(log partitions.Log) (err error) {
 		if predicted.suits(&r) {
 			if predicted.finish(); predicted.serve(&r) {
 				return nil
@@ -35,7 +36,8 @@ func (p *partition) read(r partitions.Read) {
 		err = r.Run(log)
 		s.meter.Read(s.elapsed() - began)
 		return err
-	}, done: func(err error) {
+	}
+	done := func(err error) {
 		switch {
 		case err == nil:
 			s.predictRead(&r, at, log, predicted)
@@ -49,7 +51,8 @@ func (p *partition) read(r partitions.Read) {
 		a.Err, a.Verified = joinErrors(a.Err, err), a.Verified && err == nil
 		a.Err = p.clientReadError(a.Err)
 		p.completeFetch(p.withCurrentBounds(a))
-	}})
+	}
+	p.tier.read(&tierRead{kind: WorkRead, name: "read", wait: tierFetchWait, cachedOnly: cachedOnly, work: work, done: done})
 }
 
 // rebuildAborted restarts the replica if err says that a file of aborted ranges is unusable, because

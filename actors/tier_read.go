@@ -12,7 +12,7 @@ import (
 
 const (
 	// tierFetchWait is how long a fetch waits for a download before it returns without records, like
-	// Kafka's remote.fetch.max.wait.ms. It may be delaying the other partitions of its request.
+	// Kafka's remote.fetch.max.wait.ms.
 	tierFetchWait = 500 * time.Millisecond
 	// tierQueueWait is how long queues and retention wait for downloads.
 	tierQueueWait = 5 * time.Second
@@ -31,7 +31,9 @@ type tierRead struct {
 	name   string
 	wait   time.Duration // for all downloads together
 	search bool
-	work   func(partitions.Log) error
+	// cachedOnly ends the read with errDownloading at its first miss, and starts no download.
+	cachedOnly bool
+	work       func(partitions.Log) error
 	// done is called once, in the actor, unless the instance ends during a download.
 	done func(error)
 
@@ -89,6 +91,8 @@ func (r *tierRunner) read(q *tierRead) {
 			q.done(errJobCanceled) // the instance has rejected its requests
 		case r.state().End != end && (q.search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
 			r.read(q)
+		case missed && q.cachedOnly:
+			q.done(errDownloading)
 		case missed:
 			r.download(q, miss, name)
 		default:

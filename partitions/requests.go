@@ -76,10 +76,13 @@ type Fetch struct {
 	Isolation Isolation
 	// Follower lets a follower serve the fetch. It is never sent between brokers.
 	Follower bool
+	// CachedOnly makes a fetch of tiered records return nothing at once if they would have to be
+	// downloaded, and starts no download. It needs feature level 15.
+	CachedOnly bool
 }
 
 // FetchAnswer is the response to a Fetch. It has batches or an error. It has neither if the wait
-// timed out, and both only if Verified is set.
+// timed out or tiered records are not downloaded yet, and both only if Verified is set.
 type FetchAnswer struct {
 	Request Request
 	Err     error

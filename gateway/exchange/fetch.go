@@ -307,7 +307,7 @@ func (f *Fetch) window() []partRead {
 		p := &f.Parts[i]
 		p.calls++
 		request := partitions.Fetch{Offset: p.Next, MaxBytes: min(share, max(p.MostBytes-p.bytes, 1)), Isolation: f.Isolation}
-		request.Follower = f.Follower
+		request.Follower, request.CachedOnly = f.Follower, f.cachedOnly(p)
 		if f.stage == fetchWaiting {
 			request.Until = f.Until
 		}
@@ -393,6 +393,7 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 			p.Entry.wake() // a later fetch may rest on the poll that this response has stopped
 		}
 	}
+	f.noteCold(p, &a)
 	if !f.reserveFor(a) {
 		a.Batches = nil // the client's next fetch reads them
 		f.endWaits()
@@ -405,7 +406,7 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 		f.responseBytes = max(added, f.responseBytes/2)
 	}
 	if f.stage == fetchWaiting {
-		if p.dry || f.enough() {
+		if p.dry && !p.cold || f.enough() {
 			f.endWaits()
 		} else {
 			f.consider(part)

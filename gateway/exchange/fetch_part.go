@@ -32,6 +32,7 @@ type FetchPart struct {
 
 	bytes   int    // of batches so far
 	dry     bool   // the last response had no batch, so asking again without a wait is useless
+	cold    bool   // the last response had no batch, because it is not downloaded yet
 	skipped bool   // a response has moved Next past a gap
 	pending bool   // it is queued, or was asked and has not responded
 	resting bool   // its entry is at rest at Next

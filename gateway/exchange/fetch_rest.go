@@ -95,7 +95,7 @@ func (f *Fetch) partOf(e *FetchEntry) int {
 // consider queues a part to be asked, unless it can rest.
 func (f *Fetch) consider(part int) {
 	p := &f.Parts[part]
-	if p.Err != nil || p.pending || f.divert(p) {
+	if p.Err != nil || p.pending || f.divert(p) || f.awaitDownload(p) {
 		return
 	}
 	p.resting = f.rest(p)

@@ -35,6 +35,7 @@ type FetchSet struct {
 	entries   []*FetchEntry
 	due       []*FetchEntry // in the order in which to serve them; some may have been removed
 	polls     int           // entries that have a long poll
+	downloads int           // entries that have a running download
 	fetch     *Fetch        // the current fetch, or nil
 	round     uint64        // number of fetches started
 	isolation partitions.Isolation
@@ -64,6 +65,8 @@ type FetchEntry struct {
 	local   bool              // this broker serves the partition from its own replica
 	bounds  partitions.Bounds // if not local, those of the leader's last empty response
 	remoteState
+
+	download *download // the latest, or nil
 }
 
 // NewFetchSet returns an empty set. The caller must close it.
@@ -140,6 +143,7 @@ func (e *FetchEntry) remove() {
 	s := e.set
 	e.stopWatching()
 	e.stopPoll()
+	e.forgetDownload()
 	last := len(s.entries) - 1
 	s.entries[e.index], s.entries[last].index = s.entries[last], e.index
 	s.entries[last] = nil

@@ -111,6 +111,9 @@ func (s *redriveStep) findOriginals(src *source, from int, done func()) {
 	read := partitions.Fetch{Offset: src.letters[from].Offset, MaxBytes: redriveReadBytes / redriveWindow}
 	s.queues.broker.Fetch(src.partition, read, func(a partitions.FetchAnswer) {
 		s.Run(func() {
+			if src.topic.Tiered && isCold(&a, read.Offset, read.Isolation) {
+				a.Err = ErrDownloading
+			}
 			present, through, err := s.originalsIn(&a, src.letters[from:])
 			for ; from < len(src.letters) && src.letters[from].Offset < through; from++ {
 				if l := src.letters[from]; !present[l] {

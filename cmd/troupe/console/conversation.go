@@ -68,6 +68,25 @@ func (c *conversation) request(ctx context.Context, req, resp protocol.Message) 
 	}
 }
 
+// maxFetchTries limits the attempts to fetch from a partition that is not ready. One that has to
+// download tiered records takes half a second for each.
+const maxFetchTries = 20
+
+// fetch reads from one partition, without waiting for new records.
+func (c *conversation) fetch(ctx context.Context, wanted protocol.FetchPartition, maxBytes int32,
+	form protocol.Form) (*protocol.FetchedPartition, error) {
+	req := &protocol.FetchRequest{MaxBytes: maxBytes, Form: form, Partitions: []protocol.FetchPartition{wanted}}
+	for try := 1; ; try++ {
+		resp := new(protocol.FetchResponse)
+		if err := c.request(ctx, req, resp); err != nil {
+			return nil, err
+		}
+		if p := &resp.Partitions[0]; p.Err == nil || p.Err.Code != protocol.CodeNotReady || try == maxFetchTries {
+			return p, nil
+		}
+	}
+}
+
 // close ends the session and discards any pending reply. It may be called repeatedly.
 func (c *conversation) close() {
 	c.session.Close()

@@ -94,12 +94,10 @@ func (v *visit) fetchRecord(topic, ref string) (int32, *batch.Record, error) {
 		return 0, nil, errNoRecord
 	}
 	wanted := protocol.FetchPartition{Topic: topic, Partition: number, Offset: at}
-	resp := new(protocol.FetchResponse)
-	err := v.request(v.r.Context(), &protocol.FetchRequest{MaxBytes: 1, Form: protocol.FormRecords, Partitions: []protocol.FetchPartition{wanted}}, resp)
+	p, err := v.fetch(v.r.Context(), wanted, 1, protocol.FormRecords)
 	if err != nil {
 		return 0, nil, err
 	}
-	p := &resp.Partitions[0]
 	for r := range p.Records.All() {
 		if r.Offset != wanted.Offset {
 			break

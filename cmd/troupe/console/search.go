@@ -138,12 +138,11 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 	}
 	defer s.pace.end(ctx)
 	s.decoder.beginFetch()
-	resp := new(protocol.FetchResponse)
-	err = c.request(ctx, &protocol.FetchRequest{MaxBytes: s.pace.now.bytes, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: from}}}, resp)
+	wanted := protocol.FetchPartition{Topic: s.topic, Partition: number, Offset: from}
+	p, err := c.fetch(ctx, wanted, s.pace.now.bytes, protocol.FormBatch)
 	if err != nil {
 		return from, false, err
 	}
-	p := &resp.Partitions[0]
 	if p.Err != nil && errors.Is(p.Err, protocol.CodeOffsetOutOfRange) && p.Err.Details.LogStart > from {
 		return p.Err.Details.LogStart, false, nil // deleted meanwhile
 	}
@@ -172,9 +171,8 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 // by bisection.
 func (s *search) skipDamage(ctx context.Context, c *conversation, number int32, from, until id.Offset) (id.Offset, error) {
 	readable := func(at id.Offset) (bool, error) {
-		resp := new(protocol.FetchResponse)
-		err := c.request(ctx, &protocol.FetchRequest{MaxBytes: 1, Partitions: []protocol.FetchPartition{{Topic: s.topic, Partition: number, Offset: at}}}, resp)
-		return err == nil && len(resp.Partitions[0].Batches) > 0, err
+		p, err := c.fetch(ctx, protocol.FetchPartition{Topic: s.topic, Partition: number, Offset: at}, 1, protocol.FormBatch)
+		return err == nil && len(p.Batches) > 0, err
 	}
 	bad, good := from, until
 	for step := id.Offset(1); bad+step < good; step *= 2 {
