@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/quota"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/batch"
 )
 
@@ -175,6 +176,9 @@ func (c *call) readCode(err error) int16 {
 	}
 	if epoch := (*epochError)(nil); errors.As(err, &epoch) {
 		return epoch.code()
+	}
+	if errors.Is(err, partitions.ErrObjectStore) {
+		return codeStorageError
 	}
 	code, _ := exchange.CodeOf(err)
 	switch code {

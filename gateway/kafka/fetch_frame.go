@@ -91,6 +91,9 @@ func (w *writer) leader(number, epoch int32) {
 	w.piece = append(w.piece, 0) // no tagged fields in there
 }
 
+// storageErrorFrom is the first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
+const storageErrorFrom = 6
+
 // endpointsFrom is the first version of Fetch whose response has the addresses of hinted leaders.
 const endpointsFrom = 16
 
@@ -260,6 +263,9 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	}
 	if len(batches) == 0 && !redirected {
 		code = c.readCode(p.Err)
+	}
+	if code == codeStorageError && version < storageErrorFrom {
+		code = codeNotLeader
 	}
 	w.int32(number)
 	w.int16(code)

@@ -18,10 +18,10 @@ const (
 	latestTime   = -1
 	earliestTime = -2
 	newestTime   = -3 // the record with the largest timestamp; from version 7 on
-	localTime    = -4 // the earliest local offset, which is the earliest; from version 8 on
-	// There is no tiered storage, so these two find nothing, as on a Kafka topic without it.
-	lastTieredTime    = -5 // from version 9 on
-	pendingUploadTime = -6 // from version 11 on
+	localTime    = -4 // the first offset that is not read from the bucket; from version 8 on
+	// These two find nothing in a topic without tiered storage.
+	lastTieredTime    = -5 // the last offset in the bucket; from version 9 on
+	pendingUploadTime = -6 // the first offset that is not uploaded; from version 11 on
 )
 
 var listOffsetsAPI = api{
@@ -65,8 +65,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 	result.Partition, result.Timestamp, result.Offset, result.LeaderEpoch = req.Partition, -1, -1, -1
 	query, known := offsetQuery(req.Timestamp, c.version)
 	query.Isolation = isolationOf(c.request.(*kmsg.ListOffsetsRequest).IsolationLevel)
-	tiered := req.Timestamp == lastTieredTime && c.version >= 9 || req.Timestamp == pendingUploadTime && c.version >= 11
-	if !known && !tiered {
+	if !known {
 		result.ErrorCode = codeUnsupportedVersion
 		done()
 		return
@@ -77,10 +76,14 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		p = id.Partition{Topic: topic.ID, Number: req.Partition}
 		err = s.fenced(p, req.CurrentLeaderEpoch)
 	}
-	if err != nil || tiered {
+	needsTiering := req.Timestamp == lastTieredTime || req.Timestamp == pendingUploadTime
+	if err != nil || needsTiering && topic.Settings[catalog.RemoteStorageEnable] != "true" {
 		result.ErrorCode = c.readCode(err)
 		done()
 		return
+	}
+	if query.At == partitions.OffsetLocalStart && !topic.Tiered {
+		query.At = partitions.OffsetEarliest // the same, and known at every feature level
 	}
 	send := s.cfg.Broker.ListOffsets
 	if req.Timestamp == newestTime {
@@ -93,7 +96,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		}
 		// The records that a damaged log still holds are valid, but its end may not be the
 		// partition's, and Kafka's response cannot say so.
-		if a.Err != nil && !(a.Verified && (query.At == partitions.OffsetEarliest || a.Found())) {
+		start := query.At == partitions.OffsetEarliest || query.At == partitions.OffsetLocalStart
+		if a.Err != nil && !(a.Verified && (start || a.Found())) {
 			result.ErrorCode = c.readCode(a.Err)
 			if result.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
 				result.ErrorCode = codeLeaderNotAvailable
@@ -103,12 +107,19 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		if query.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that recent
 		}
+		if req.Timestamp == lastTieredTime {
+			if a.Offset > a.LogStart {
+				result.Offset = int64(a.Offset - 1) // its epoch is unknown
+			}
+			return
+		}
 		if query.At == partitions.OffsetLatest && query.Isolation == partitions.ReadCommitted {
 			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}
 		result.Offset, result.Timestamp, result.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
 		if a.Epoch == 0 && seen.Level >= catalog.Compaction {
-			// The record is compacted. Clients order positions by epoch, so a guess must not be too high.
+			// The record is compacted or tiered. Clients order positions by epoch, so a guess must not
+			// be too high.
 			result.LeaderEpoch = -1
 		}
 	})
@@ -149,8 +160,11 @@ func offsetQuery(time int64, version int16) (query partitions.ListOffsets, known
 		return partitions.ListOffsets{At: partitions.OffsetLatest}, true
 	case time == newestTime && version >= 7:
 		return partitions.ListOffsets{At: partitions.OffsetAtTime}, true
-	case time == earliestTime, time == localTime && version >= 8:
+	case time == earliestTime:
 		return partitions.ListOffsets{At: partitions.OffsetEarliest}, true
+	case time == localTime && version >= 8, time == lastTieredTime && version >= 9,
+		time == pendingUploadTime && version >= 11:
+		return partitions.ListOffsets{At: partitions.OffsetLocalStart}, true
 	case time >= 0:
 		return partitions.ListOffsets{At: partitions.OffsetAtTime, Time: id.Timestamp(time)}, true
 	}
