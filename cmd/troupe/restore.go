@@ -87,6 +87,8 @@ func restoreCommand(s *session) *cobra.Command {
 		"restore all users, ACLs, revocations and quotas, even if --topic is set or the cluster is already in use")
 	flags.BoolVar(&o.NoSchemas, "no-schemas", false, "leave out the schema registry")
 	flags.BoolVar(&o.NoQuotas, "no-quotas", false, "leave out the client quotas")
+	flags.BoolVar(&o.NoTiering, "no-tiering", false,
+		"turn off tiered storage for the restored topics, and keep all their records on the brokers' disks")
 	flags.BoolVar(&o.SchemasOnly, "schemas-only", false, "restore only the schema registry")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check the cluster, but change nothing")
 	bucket.register(flags)

@@ -91,7 +91,8 @@ func (t *Topic) checkTiering() error {
 		return nil
 	}
 	err := t.checkNotCompacted()
-	if t.isSet(RemoteStorageEnable) {
+	// A copy takes any limits that its original had. A change of a cluster's defaults can cause those.
+	if t.isSet(RemoteStorageEnable) && t.Restore.Phase != RestoreLoading {
 		err = cmp.Or(err, t.checkLocalLimit(localRetentionBytes, RetentionBytes, copyLagBytes),
 			t.checkLocalLimit(localRetentionMillis, RetentionMillis, copyLagMillis))
 	}

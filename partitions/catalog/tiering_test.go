@@ -154,6 +154,9 @@ func TestTieringNeedsABucket(t *testing.T) {
 	s := booted(t)
 	s.want(Raise{Level: Tiering}, nil)
 	s.refuse(tieredTopic("a", ""), "--set remote.storage.url=")
+	if _, err := tieredTopic("a", "").Preview(s.machine.State(), 1); !errors.Is(err, ErrInvalidSetting) {
+		t.Errorf("Preview returned %v", err)
+	}
 	a := s.want(topic("a", 1), nil).Topic.ID
 	s.refuse(AlterTopic{Topic: a, Set: pairs("remote.storage.enable=true")}, "--set remote.storage.url=")
 }
@@ -254,8 +257,9 @@ func TestTooManyPurgesStopNewTieredTopics(t *testing.T) {
 
 func TestARestoreTiersBeforeRetentionStarts(t *testing.T) {
 	for _, mirror := range []bool{false, true} {
-		create := tieredTopic("a", "retention.ms=9 local.retention.ms=5")
-		create.Origin = &Origin{Backup: 7, Mirror: mirror}
+		create := tieredTopic("a", "retention.ms=9 local.retention.ms=5 retention.bytes=1")
+		// The default conflicts with retention.bytes, but the original topic had it.
+		create.Origin = &Origin{Backup: 7, Mirror: mirror, Inherited: pairs("local.retention.bytes=2")}
 		e := withBucket(t).want(create, nil).Topic.Effective()
 		if e.Retention.ByAge || !e.Tiering.Upload || e.Tiering.Local != (partitions.Retention{ByAge: true, Millis: 5}) {
 			t.Errorf("mirror %v: %+v", mirror, e)

@@ -26,9 +26,11 @@ type RestoreOptions struct {
 	NoSchemas, SchemasOnly bool
 	// NoQuotas leaves out the client quotas.
 	NoQuotas bool
+	// NoTiering restores tiered topics as ordinary ones, with all their records on the brokers' disks.
+	NoTiering bool
 	// Authenticated reports whether the client has logged in. The first user locks out other clients.
 	Authenticated bool
-	Operator      bool     // the client has the cluster secret, which the oidc settings need
+	Operator      bool     // the client has the cluster secret, which the oidc settings and the bucket need
 	Replicas      int      // replaces the topics' replication factor, unless it is 0
 	Rate          int64    // max bytes per second; 0 is no limit
 	DryRun        bool     // only verify the backup and check that the cluster can take it
@@ -205,6 +207,7 @@ func (r *restoration) clusterSettings() map[string]string {
 		return nil
 	}
 	r.filterOIDC(settings)
+	r.filterBucket(settings)
 	return settings
 }
 
@@ -249,6 +252,9 @@ func (r *restoration) exported(t *Topic) protocol.ExportedTopic {
 	settings := r.portable(t.Settings)
 	if r.Replicas != 0 {
 		settings["replicas"] = strconv.Itoa(r.Replicas)
+	}
+	if r.NoTiering {
+		delete(settings, tieringSetting)
 	}
 	return protocol.ExportedTopic{
 		Topic: t.Name, Partitions: int32(len(t.Partitions)), Settings: settings, Inherited: r.portable(t.Inherited),

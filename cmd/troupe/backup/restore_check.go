@@ -19,7 +19,10 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 	if err := r.checkLevel(ctx); err != nil {
 		return err
 	}
-	err := r.checkReaders(ctx)
+	err := r.checkTiering()
+	if err == nil {
+		err = r.checkReaders(ctx)
+	}
 	if err == nil {
 		err = r.checkCatalog(ctx, r.checkRequest(users, acls))
 	}

@@ -11,14 +11,15 @@ import (
 	"troupe/partitions/batch"
 )
 
-// The feature levels that a cluster needs to restore any backup, compacted batches, queues, schemas
-// and client quotas.
+// The feature levels that a cluster needs to restore any backup, compacted batches, queues, schemas,
+// client quotas and tiered topics.
 const (
 	restoreLevel    = 5
 	compactionLevel = 6
 	queueLevel      = 9
 	schemaLevel     = 12
 	quotaLevel      = 14
+	tieringLevel    = 15
 )
 
 // checkLevel sets r.level, and fails if it is too low for the topics.
