@@ -54,7 +54,7 @@ func (m *Migration) exportTopics(ctx context.Context, topics []Topic) (map[strin
 			}
 		}
 	}
-	return all, nil
+	return all, m.fitTiering(ctx, all)
 }
 
 func settingsError(topic string, err error) error {
@@ -122,8 +122,6 @@ func translateSetting(setting *catalog.Setting, value string, own bool) (canonic
 		} else if !own {
 			return "", false, ""
 		}
-	case setting.Name == "remote.storage.enable" && value == "true":
-		return "", false, "Troupe has no tiered storage, so all records are copied to the brokers' disks"
 	}
 	canonical, err := setting.Canonical(value)
 	if err != nil {
@@ -161,6 +159,10 @@ func effectiveSettings(t client.ExportedTopic) map[string]string {
 func (m *Migration) syncSettings(ctx context.Context, want topicExport, have client.ExportedTopic) error {
 	changed, current := maps.Clone(want.effective), effectiveSettings(have)
 	maps.DeleteFunc(changed, func(name, value string) bool { return current[name] == value })
+	// Turning tiered storage off would delete records that the source may still have.
+	if current[catalog.RemoteStorageEnable] == "true" && !want.tiered() {
+		maps.DeleteFunc(changed, isTieringSetting)
+	}
 	if len(changed) == 0 {
 		return want.Err
 	}

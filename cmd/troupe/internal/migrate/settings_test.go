@@ -18,7 +18,7 @@ func TestTranslateSettings(t *testing.T) {
 		}
 	}
 	add(kmsg.ConfigSourceDynamicTopicConfig, "cleanup.policy=compact, delete", "vendor.placement=eu", "segment.bytes=100",
-		"leader.replication.throttled.replicas=0:1", "remote.storage.enable=true", "message.timestamp.difference.max.ms=5")
+		"leader.replication.throttled.replicas=0:1", "message.timestamp.difference.max.ms=5")
 	add(kmsg.ConfigSourceStaticBrokerConfig, "retention.ms=-1", "min.insync.replicas=3")
 	add(kmsg.ConfigSourceDefaultConfig, "message.format.version=3.0-IV1", "follower.replication.throttled.replicas=",
 		"message.timestamp.before.max.ms=7")
@@ -34,8 +34,7 @@ func TestTranslateSettings(t *testing.T) {
 		dropped = append(dropped, d[:strings.IndexByte(d, '=')])
 	}
 	want := []string{
-		"leader.replication.throttled.replicas", "min.insync.replicas", "remote.storage.enable", "segment.bytes",
-		"vendor.placement",
+		"leader.replication.throttled.replicas", "min.insync.replicas", "segment.bytes", "vendor.placement",
 	}
 	if !slices.Equal(dropped, want) {
 		t.Errorf("dropped %q", e.Dropped)

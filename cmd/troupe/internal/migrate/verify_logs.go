@@ -45,10 +45,14 @@ func (s *verifiedSource) read(ctx context.Context, offset id.Offset) (compare.Ch
 		switch {
 		case err == nil && (max(chunk.Next, chunk.Start) > offset || chunk.End == offset):
 			return chunk, nil
-		case err == nil && chunk.End > offset && try >= emptyTries:
+		// A tiered topic returns nothing while the source downloads its records.
+		case err == nil && chunk.End > offset && try >= emptyTries && !s.source.isTiered(ctx, s.topic.Name):
 			chunk.Next = chunk.End // compaction has removed the last batches
 			return chunk, nil
 		case isCode && !code.Retriable, errors.Is(err, errUndecodable), time.Now().After(deadline):
+			if err == nil && chunk.End > offset {
+				err = errNoResult
+			}
 			return chunk, sourceError("read "+TopicPartition{s.topic.Name, s.partition}.String(), err)
 		}
 		if err := sleep(ctx, min(time.Duration(try)*50*time.Millisecond, time.Second)); err != nil {
