@@ -217,7 +217,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/local", imports: []string{"cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
 	{folder: "cmd/troupe/metrics",
 		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
-		libraries: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"partitions/batch", "simulation/real", "wal"}},
+		libraries: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"gateway/troupetest", "partitions/batch", "simulation/real", "wal"}},
 	{folder: "cmd/troupe/login", imports: []string{"actors/remote", "cmd/troupe/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
 		exempt: []string{"cmd/troupe/login/token.go"}},

@@ -152,6 +152,15 @@ groups:
           summary: "Broker {{ $labels.instance }} cannot compact {{ $value }} partitions, so they keep growing"
           next: "Run `troupe cluster status` for the reason. If a pass waits for disk space, free some or enlarge the disk."
 
+      # A failed download is reported only briefly, so the rule looks back for 5 minutes.
+      - alert: TroupeTieringFailing
+        expr: max_over_time(troupe_partitions_tier_failing_partitions[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot use the object store for {{ $value }} partitions, so its disk may fill and old records may be unreadable"
+          next: "Run `troupe cluster status` for the store's error, and `troupe tier check` on that broker. Uploads and reads resume by themselves."
+
       # Kafka's default limit for transaction timeouts is 15 minutes, so few applications expect more.
       - alert: TroupeTransactionOpen
         expr: troupe_partitions_held_by_transaction_seconds > 15 * 60

@@ -231,6 +231,22 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: an object store that is down or keeps failing, but not a short outage
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_tier_failing_partitions{job="troupe", instance="down"}', values: '0 2x20'}
+      - {series: 'troupe_partitions_tier_failing_partitions{job="troupe", instance="failing"}', values: '0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0'}
+      - {series: 'troupe_partitions_tier_failing_partitions{job="troupe", instance="good"}', values: '0 1x5 0x14'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeTieringFailing", alertstate="firing", job="troupe", instance="down", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeTieringFailing", alertstate="firing", job="troupe", instance="failing", severity="warning"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", instance="good"}[20m])
+        eval_time: 20m
+        exp_samples: []
+
   - name: dead letters that stay stuck across a change of leaders, but not a short outage
     interval: 1m
     input_series:

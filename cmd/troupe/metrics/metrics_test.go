@@ -66,12 +66,18 @@ func running(t *testing.T, m *Metrics) *actors.Node {
 // runningOn is running with a wrapper around the disk.
 func runningOn(t *testing.T, m *Metrics, wrap func(*wal.Directory) actors.Disk) *actors.Node {
 	t.Helper()
+	return runningWith(t, m, wrap, nil)
+}
+
+// runningWith is runningOn with an object store.
+func runningWith(t *testing.T, m *Metrics, wrap func(*wal.Directory) actors.Disk, store actors.Store) *actors.Node {
+	t.Helper()
 	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	node, err := actors.NewNode(actors.Options{
-		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: wrap(directory), Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch()},
+		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: wrap(directory), Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch(), Store: store},
 		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true, Meter: m.Actors, Level: catalog.NewestLevel,
 		Limits: actors.Limits{SpaceEvery: 20 * time.Millisecond},
 	})
@@ -253,6 +259,7 @@ func rows(t *testing.T) []row {
 	orders := id.Partition{Topic: create(t, node, "orders", 1).ID}
 	commit(t, node, "billing", orders, 0)
 	startQueue(t, node, "mail", orders)
+	produceTiered(t, node)
 	families, err := m.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -84,7 +84,7 @@ func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
 		to <- d
 	}
-	for _, d := range slices.Concat(compactionDescs, transactionDescs, queueDescs) {
+	for _, d := range slices.Concat(compactionDescs, tieringDescs, transactionDescs, queueDescs) {
 		to <- d
 	}
 }
@@ -135,6 +135,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(reserveDesc, float64(reserve))
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
+	collectTiering(to, seen.Partitions, node.TierUsage())
 	collectTransactions(seen.Partitions, node.Router().Catalog(), time.Now(), send)
 	if collector := c.queues.Load(); collector != nil {
 		oldest := exchange.NewQueues(node.Router(), queues.StartDefault).Oldest
@@ -189,6 +190,9 @@ func (c *partitionsCollector) collectPerPartition(all []partitions.Status, state
 		send(watermarkDesc, offset(s.HighWatermark), name, number)
 		send(logStartDesc, offset(s.LogStart), name, number)
 		send(sizeDesc, float64(s.Log.Bytes), name, number)
+		if topic.Tiered && s.Role == partitions.RoleLeader {
+			collectTieredPartition(s.Tier, send, name, number)
+		}
 	}
 	return omitted
 }
