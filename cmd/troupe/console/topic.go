@@ -28,6 +28,7 @@ type topicPage struct {
 	Readers                  groupTable
 	Queues                   *topicQueues
 	Compaction               *compactionSection
+	Tiering                  *tieringSection
 	Held                     *heldSection
 	Subjects                 *topicSubjects
 	MirrorStatus             *mirror.Status
@@ -82,7 +83,7 @@ func (v *visit) topic() error {
 	}
 	p.MirrorStatus, p.May.Write = v.mirrorStatus(t), p.May.Write && t.Mirror != protocol.RestoreLoading
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
-	p.Subjects = v.subjectsSection(t.Topic)
+	p.Tiering, p.Subjects = tieringOf(t), v.subjectsSection(t.Topic)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}
@@ -128,11 +129,18 @@ func (v *visit) topic() error {
 		}
 	}
 	for _, s := range settingsOf(t) {
-		if !t.SettingsHidden && (s.Common || s.Chosen || s.Inherited || t.Compacted && slices.Contains(compactionSettings, s.Name)) {
+		if p.shows(s) {
 			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
 		}
 	}
 	return v.show("topic", &pageData{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
+}
+
+// shows reports whether the page lists a setting.
+func (p *topicPage) shows(s catalog.Value) bool {
+	return !p.SettingsHidden && (s.Common || s.Chosen || s.Inherited ||
+		p.Compacted && slices.Contains(compactionSettings, s.Name) ||
+		p.Tiering != nil && slices.Contains(tieringSettings, s.Name))
 }
 
 // hasReplicaOn reports whether any partition of a topic has a replica on a broker.
