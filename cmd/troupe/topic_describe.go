@@ -27,6 +27,15 @@ For a compacted topic, another table shows the state of compaction on each parti
   LAST PASS          end time and duration of the last compaction pass since the replica was opened
   COMPACTION         idle, pending, running, waiting or off; followers in a different state are also listed
 
+For a tiered topic, SIZE is the size on the leader's disk, and another table shows both tiers:
+
+  TIER END     offset below which records are read from the object store
+  LOCAL SIZE   size on the leader's disk
+  TIERED SIZE  size in the object store, which all replicas share
+  SEGMENTS     number of segments in the object store
+  BACKLOG      estimated size of the records that have left local retention and are not uploaded yet
+  TIERING      ok, offline, or the reason why the leader cannot use the object store
+
 If transactions are open, another table shows the partitions where they block read_committed consumers:
 
   LAST STABLE OFFSET  offset at which read_committed consumers wait
@@ -80,8 +89,9 @@ func settingsHiddenText(topic string) string {
 // describeTopic prints a topic as text.
 func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d downBrokers) error {
 	j := jsonTopicOf(topic)
-	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
-		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))
+	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk%s\n\n", topic.Topic, topic.TopicID, j.Created,
+		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes),
+		tieredSizeText(&j))
 	if topic.SettingsHidden {
 		fmt.Fprintln(s.Out, settingsHiddenText(topic.Topic))
 	} else if err := s.settingsTable(settingsOf(topic).Values(), "set for this topic"); err != nil {
@@ -109,6 +119,9 @@ func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d downBro
 		fmt.Fprintln(s.Out, line)
 	}
 	if err := s.describeOpenTransactions(j.Partitions); err != nil {
+		return err
+	}
+	if err := s.describeTiering(&j); err != nil {
 		return err
 	}
 	return s.describeCompaction(topic)

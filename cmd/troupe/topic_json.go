@@ -19,6 +19,8 @@ type jsonTopic struct {
 	// SettingsHidden reports that the user may not read the settings. Settings is then empty.
 	SettingsHidden bool `json:"settings_hidden"`
 	Compacted      bool `json:"compacted"`
+	// TieredBytes is the size in the object store, which Bytes does not include.
+	TieredBytes int64 `json:"tiered_bytes"`
 }
 
 type jsonSetting struct {
@@ -54,6 +56,7 @@ type jsonPartition struct {
 	Members       []jsonMember    `json:"members"`
 	Recoveries    []jsonRecovery  `json:"recoveries,omitempty"`
 	Compaction    *jsonCompaction `json:"compaction,omitempty"`
+	Tier          *jsonTier       `json:"tier,omitempty"`
 	jsonPartitionTransactions
 }
 
@@ -83,7 +86,7 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 		Partition: p.Partition, Leader: terminal.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
 		LogStart: int64(p.LogStart), HighWatermark: int64(p.HighWatermark), Bytes: p.Bytes, Problem: p.Problem,
 		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []jsonMember{}, Compaction: jsonCompactionOf(p.Compaction),
-		jsonPartitionTransactions: jsonPartitionTransactionsOf(p),
+		Tier: jsonTierOf(p.Tier), jsonPartitionTransactions: jsonPartitionTransactionsOf(p),
 	}
 	for _, r := range p.Replicas {
 		j.Replicas = append(j.Replicas, r.String())
@@ -113,6 +116,9 @@ func jsonTopicOf(topic *protocol.DescribeTopicResponse) jsonTopic {
 		j.Partitions = append(j.Partitions, jsonPartitionOf(p))
 		j.Records += p.Records()
 		j.Bytes += p.Bytes
+		if p.Tier != nil {
+			j.TieredBytes += p.Tier.Bytes
+		}
 	}
 	return j
 }
