@@ -88,6 +88,6 @@ func (v *routingView) tierProblem() string {
 	if count > 1 {
 		first += fmt.Sprintf(" (and %d more)", count-1)
 	}
-	return fmt.Sprintf("%s: tiered storage failed and will be retried, with %d MiB waiting for upload: %s",
-		first, backlog>>20, reason)
+	return fmt.Sprintf("%s: tiered storage failed and will be retried, with %d MiB waiting for upload: %s; "+
+		"`troupe tier check` tests the store", first, (backlog+1<<20-1)>>20, reason)
 }

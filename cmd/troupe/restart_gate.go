@@ -33,7 +33,7 @@ const staleTime = (partitions.ElectionTicks + 5) * partitions.TickMillis * time.
 // stopped.
 func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) error {
 	return g.session.with(ctx, func(broker *client.Client) error {
-		cluster, err := broker.DescribeCluster(ctx)
+		cluster, err := describeForRestart(ctx, broker)
 		if err != nil {
 			return err
 		}
@@ -60,11 +60,20 @@ func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) erro
 			problems = append(problems, terminal.Plural(int64(n), "partition")+" under-replicated or being reassigned; "+
 				"run `troupe cluster partitions --unsettled` for details")
 		}
-		if cluster, err = broker.DescribeCluster(ctx); err != nil {
+		if cluster, err = describeForRestart(ctx, broker); err != nil {
 			return err
 		}
 		return g.session.clusterStatus(out, cluster, wanted, problems...)
 	})
+}
+
+// describeForRestart describes the cluster with only the problems that a restart must wait for.
+func describeForRestart(ctx context.Context, broker *client.Client) (*protocol.DescribeClusterResponse, error) {
+	cluster, err := broker.DescribeCluster(ctx)
+	if err == nil {
+		health.ExcuseObjectStore(cluster)
+	}
+	return cluster, err
 }
 
 // countUnsettled counts the partitions that are out of sync, are being reassigned, or are about to

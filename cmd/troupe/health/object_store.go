@@ -1,0 +1,30 @@
+package health
+
+import (
+	"strings"
+
+	"troupe/gateway/protocol"
+)
+
+// ExcuseObjectStore turns the problems of tiered storage into notices. They do not make it less safe
+// to stop a broker, and new credentials for the store may need a rolling restart.
+func ExcuseObjectStore(cluster *protocol.DescribeClusterResponse) {
+	for i := range cluster.Nodes {
+		n := &cluster.Nodes[i]
+		var others []string
+		for _, p := range n.Problems {
+			if isAboutObjectStore(p) {
+				cluster.Notices = append(cluster.Notices, "broker "+n.Node.String()+": "+p)
+			} else {
+				others = append(others, p)
+			}
+		}
+		n.Problems = others
+	}
+}
+
+// isAboutObjectStore recognizes the problems of partitions, and of the removal of a deleted topic.
+func isAboutObjectStore(problem string) bool {
+	subject, rest, _ := strings.Cut(problem, ": ")
+	return subject == "tiered storage" || strings.HasPrefix(rest, "tiered storage failed")
+}
