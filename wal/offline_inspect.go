@@ -80,6 +80,9 @@ type Inspection struct {
 	// Compacted is nil if the replica has no compacted segments and needs none. The counts above do
 	// not include them.
 	Compacted *CompactedFound
+	// Tier is the newest state of tiered storage that is known to be committed. The bucket has the
+	// records from LogStart to Tier.End, so the log need not.
+	Tier tier.State
 	// Journaled counts the commits that the next start replays from the commit journal. Everything
 	// above includes them, except Slots.
 	Journaled int
@@ -158,6 +161,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	if i.slot.Phase == PhaseInstalling {
 		i.inspectInstalling()
 	}
+	i.Tier = i.savedTier()
 	if err := i.inspectCompacted(names); err != nil {
 		return nil, err
 	}
@@ -359,6 +363,9 @@ func (i *Inspection) inspectFrame(w *surveyor, st step, file string) {
 	}
 	if e.Type == partitions.EntryConfiguration {
 		i.lastConfChange = st.index
+	}
+	if e.Type == partitions.EntryTier {
+		i.inspectTierEntry(e)
 	}
 	if err := checkPayload(e); err != nil {
 		i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,

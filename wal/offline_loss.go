@@ -35,6 +35,8 @@ type Loss struct {
 	Folded bool
 	// Compacted is nil if the replica has no compacted segments.
 	Compacted *CompactedLoss
+	// TierEnd is the offset below which a hole costs no records, because they are in the bucket.
+	TierEnd id.Offset
 
 	base  *partitions.Checkpoint // what the log continues from; nil if that does not verify, though the log starts right after it
 	first id.Index
@@ -74,7 +76,7 @@ func (i *Inspection) Loss() (*Loss, error) {
 
 // planLoss is Loss for a log that is not beyond repair, whether or not it has peers.
 func (i *Inspection) planLoss() (*Loss, error) {
-	l := &Loss{}
+	l := &Loss{TierEnd: i.Tier.End}
 	l.findBase(i)
 	if l.base == nil && i.headless || !l.hasValidBase(i) {
 		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
@@ -169,7 +171,7 @@ func (l *Loss) hasValidBase(i *Inspection) bool {
 	switch b := l.base; {
 	case b != nil && i.dropped() != 0 && b.Index > i.dropped():
 		return false // the log would not start where the name of its corrupt base file says
-	case b == nil, b.Index == i.dropped(), b.NextOffset <= max(i.newest.LogStart, i.Compacted.End()):
+	case b == nil, b.Index == i.dropped(), b.NextOffset <= max(i.newest.LogStart, i.Compacted.End(), i.savedTier().End):
 		return true
 	default:
 		return len(i.segmentFiles) > 0 && i.segmentFiles[0].first == b.Index+1
@@ -234,7 +236,7 @@ func (l *Loss) assignOffsets(i *Inspection, forgotten bool) error {
 			if forgotten && n == len(l.Holes)-1 {
 				entries += i.maxForgotten()
 			}
-			used := max(at, l.CompactedEnd())
+			used := max(at, l.CompactedEnd(), l.TierEnd)
 			if at < 0 || entries > (math.MaxInt64-int64(used))/maxEntryOffsets {
 				return fmt.Errorf("%s: %w: cannot assign offsets after the lost entries %d to %d",
 					i.Stored, ErrBeyondRepair, h.From, h.To)
@@ -245,6 +247,9 @@ func (l *Loss) assignOffsets(i *Inspection, forgotten bool) error {
 			at = next               // before all known offsets, where no client reads
 			if l.Compacted != nil { // except for the next pass, which needs an entry for every offset
 				at = min(next, max(l.Compacted.End, i.LogStart))
+			}
+			if end := i.savedTier().End; end > 0 { // clients read the log from there on
+				at = min(at, max(end, i.LogStart))
 			}
 		}
 		if next < at {

@@ -62,6 +62,9 @@ func (b *rebuilder) build(i *Inspection, l *Loss) error {
 	if err := b.recordGaps(i, l); err != nil {
 		return err
 	}
+	if err := b.keepTierState(i); err != nil {
+		return err
+	}
 	sequence := max(i.slot.Sequence, i.overlay.sequence) + 1 // no record of the journal applies to the new log
 	slot := Slot{Sequence: sequence, Replica: b.owner, HardState: l.state, Durable: l.state.Commit}
 	if err := writeNewFile(b.sys, filepath.Join(b.to, hardStateName), NewSlots(slot)); err != nil {

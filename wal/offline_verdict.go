@@ -85,7 +85,7 @@ func (i *Inspection) decideFront() {
 			return
 		}
 	}
-	end := i.Compacted.End()
+	end := max(i.Compacted.End(), i.savedTier().End)
 	present := end > 0 && i.newest.NextOffset <= end
 	for n := range i.accepted {
 		c := &i.contents[n]

@@ -259,7 +259,7 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 }
 
 // headless returns a Damage if records are missing before the first segment: the preceding entry
-// has no checkpoint, and the first batch is above both the log start and the compacted end.
+// has no checkpoint, and the first batch is above the log start, the compacted end and the tier end.
 func (o *opening) headless() (*partitions.Damage, error) {
 	first := o.firsts[0]
 	if o.newest == nil || o.checkpoints.listed(first-1) {
@@ -268,16 +268,24 @@ func (o *opening) headless() (*partitions.Damage, error) {
 	if end := o.manifest.Through; end > 0 && (o.newest.NextOffset <= end || o.requiredEnd > 0 && o.requiredEnd <= end) {
 		return nil, nil
 	}
-	s, err := readSegment(o.directory, first)
-	if err != nil {
-		return nil, err
-	}
-	x, err := scan(o.owner, s, 0)
-	if err != nil {
-		return nil, fmt.Errorf("segment %s: %w", segmentName(first), err)
-	}
-	if len(x.points) > 0 && x.points[0].base <= max(o.newest.LogStart, o.manifest.Through) {
+	if end := o.newest.Tier.End; end > 0 && o.newest.NextOffset <= end {
 		return nil, nil
+	}
+	for _, segment := range o.firsts {
+		s, err := readSegment(o.directory, segment)
+		if err != nil {
+			return nil, err
+		}
+		x, err := scan(o.owner, s, 0)
+		if err != nil {
+			return nil, fmt.Errorf("segment %s: %w", segmentName(segment), err)
+		}
+		if len(x.points) > 0 && x.points[0].base <= max(o.newest.LogStart, o.manifest.Through, o.newest.Tier.End) {
+			return nil, nil
+		}
+		if len(x.points) > 0 || o.newest.Tier.IsZero() { // a tiered log may start with a segment without batches
+			break
+		}
 	}
 	return &partitions.Damage{
 		Kind: partitions.DamageHole, File: segmentName(first), Index: first - 1,

@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/tier"
 	"troupe/wal"
 )
 
@@ -41,6 +42,7 @@ checkpoints and one row per log entry. Corrupt ranges are marked where they occu
 log it also shows the metadata commands, with user credentials hidden. A transaction appears as a
 begin entry, its batches, and a commit or abort marker; --output json adds their producer IDs.
 An entry that updates a queue shows the queue's ID and the new state of each affected offset.
+A tier entry commits an upload to the bucket, and shows the new tier end and manifest.
 
 For a compacted partition it also shows the manifest, the compacted segments and one row per
 compacted batch, unless --from is set. With --records, it shows one row per compacted record, with
@@ -87,6 +89,7 @@ type dumpedFrame struct {
 
 	Transaction *dumpedTransaction `json:"transaction,omitempty"`
 	Queue       *dumpedQueue       `json:"queue,omitempty"`
+	Tier        *tierSummary       `json:"tier,omitempty"`
 }
 
 // dumpedQueue is the content of a queue entry.
@@ -166,6 +169,11 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 		if p, err := partitions.ParseCompactionPoint(e.Payload); err == nil {
 			d.Compaction = new(dumpedPoint(p))
 		}
+	case partitions.EntryTier:
+		d.Type = "tier"
+		if state, err := tier.ParseState(e.Payload); err == nil {
+			d.Tier = tierSummaryOf(state)
+		}
 	default:
 		d.Type = fmt.Sprintf("type %d", e.Type)
 	}
@@ -189,6 +197,8 @@ func (d dumpedFrame) row() []string {
 		span = fmt.Sprintf("from %d", *d.First)
 	case d.Compaction != nil:
 		span = d.Compaction.String()
+	case d.Tier != nil:
+		span = d.Tier.String()
 	case d.Queue != nil:
 		span = d.Queue.Change
 		if len(span) > maxDumpedChange {
@@ -294,6 +304,9 @@ func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 		fmt.Fprintf(s.Out, "the entries include %s from the commit journal, which the SLOT table does not reflect\n",
 			terminal.Plural(int64(i.Journaled), "commit"))
 	}
+	if t := tierSummaryOf(i.Tier); t != nil {
+		fmt.Fprintf(s.Out, "tiered storage: %v\n", t)
+	}
 	var rows [][]string
 	for place, slot := range i.Slots {
 		if slot.Err != nil {
@@ -318,9 +331,12 @@ func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 			rows = append(rows, []string{c.Name, "", "", "", "", "", strconv.FormatInt(c.Bytes, 10), oneLine(c.Err)})
 			continue
 		}
-		p := c.Checkpoint
+		p, note := c.Checkpoint, ""
+		if t := tierSummaryOf(p.Tier); t != nil {
+			note = t.String()
+		}
 		rows = append(rows, []string{c.Name, strconv.FormatUint(uint64(p.Term), 10), strconv.FormatInt(int64(p.LogStart), 10),
-			strconv.FormatInt(int64(p.NextOffset), 10), strconv.Itoa(len(p.Producers)), fmt.Sprint(p.Configuration.Voters), strconv.FormatInt(c.Bytes, 10), ""})
+			strconv.FormatInt(int64(p.NextOffset), 10), strconv.Itoa(len(p.Producers)), fmt.Sprint(p.Configuration.Voters), strconv.FormatInt(c.Bytes, 10), note})
 	}
 	fmt.Fprintln(s.Out)
 	return s.Table([]string{"CHECKPOINT", "TERM", "LOG START", "NEXT OFFSET", "PRODUCERS", "VOTERS", "BYTES", ""}, rows)

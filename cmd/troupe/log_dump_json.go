@@ -42,6 +42,7 @@ type dumpedCheckpoint struct {
 
 	Compaction  *dumpedPoint `json:"compaction,omitempty"`
 	RequiredEnd id.Offset    `json:"required_end,omitempty"`
+	Tier        *tierSummary `json:"tier,omitempty"`
 }
 
 // dumpJSON prints one document per log. It streams one line per frame, because there may be
@@ -101,6 +102,7 @@ func dumpedOf(l *logs, i *wal.Inspection) dumpedLog {
 			out.Index, out.Term, out.LogStart, out.Next = p.Index, p.Term, p.LogStart, p.NextOffset
 			out.Producers, out.Voters = len(p.Producers), p.Configuration.Voters
 			out.Compaction, out.RequiredEnd = dumpedPointOf(p.Compaction.CompactionPoint), p.RequiredEnd
+			out.Tier = tierSummaryOf(p.Tier)
 		}
 		d.Checkpoints = append(d.Checkpoints, out)
 	}

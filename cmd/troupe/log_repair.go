@@ -50,6 +50,8 @@ In a compacted partition, --accept-loss also discards the corrupt blocks of comp
 rebuilds a missing or corrupt manifest from the segments. If records are lost, keys may be missing
 or show older values afterwards.
 
+In a tiered partition, discarded entries cost no records that are already in the bucket.
+
 Discarding records can break the atomicity of transactions. A transaction that was open at a gap in
 the offsets is aborted in this partition, even if it committed in other partitions.
 
@@ -95,7 +97,9 @@ type repairedLog struct {
 	Refusal   string      `json:"refusal,omitempty"`
 
 	Compacted *repairedCompacted `json:"compacted,omitempty"`
-	Warning   string             `json:"warning,omitempty"`
+	// TierEnd is the offset below which Lost costs no records, because they are in the bucket.
+	TierEnd id.Offset `json:"tier_end,omitempty"`
+	Warning string    `json:"warning,omitempty"`
 	// Replayed is set if the commit journal was replayed just before this log's repair.
 	Replayed bool `json:"replayed_journal,omitempty"`
 
@@ -184,6 +188,8 @@ func (l *logs) repair(i *wal.Inspection, r repairFlags) (repairedLog, error) {
 		accepted = loss
 		if report.losesRecords() {
 			report.Warning = l.lossWarning(i, loss)
+		} else if report.TierEnd > 0 && len(report.Lost) > 0 {
+			report.Warning = l.transactionWarning(i) // one may continue beyond the tier end
 		}
 	}
 	if r.dryRun {
@@ -233,24 +239,24 @@ func (l *logs) hasPeersError(s wal.Stored, why string) error {
 }
 
 func (p *repairedLog) setLoss(loss *wal.Loss) {
-	p.Compacted = repairedCompactedOf(loss.Compacted)
+	p.Compacted, p.TierEnd = repairedCompactedOf(loss.Compacted), loss.TierEnd
 	for _, h := range loss.Holes {
 		p.Lost = append(p.Lost, lostRange{h.From, h.To, h.Offsets.First, h.Offsets.Next, h.Exact})
 	}
 }
 
-// compactedEnd returns the offset below which lost entries cost no records.
-func (p *repairedLog) compactedEnd() id.Offset {
+// segmentsEnd returns the offset below which lost entries cost no records.
+func (p *repairedLog) segmentsEnd() id.Offset {
 	if p.Compacted == nil {
-		return 0
+		return p.TierEnd
 	}
-	return p.Compacted.End
+	return max(p.Compacted.End, p.TierEnd)
 }
 
 // losesRecords reports whether the repair discards offsets that may have had records.
 func (p *repairedLog) losesRecords() bool {
 	return p.Compacted != nil && len(p.Compacted.Lost) > 0 ||
-		slices.ContainsFunc(p.Lost, func(h lostRange) bool { return max(h.From, p.compactedEnd()) < h.Next })
+		slices.ContainsFunc(p.Lost, func(h lostRange) bool { return max(h.From, p.segmentsEnd()) < h.Next })
 }
 
 // loss describes what is discarded.
@@ -262,10 +268,12 @@ func (p *repairedLog) loss() string {
 			entries = fmt.Sprintf("entries %d to %d", h.First, h.Last)
 		}
 		empty := h.From == h.Next
-		h.From = max(h.From, p.compactedEnd())
+		h.From = max(h.From, p.segmentsEnd())
 		switch {
 		case empty:
 			entries += " (no records)"
+		case h.Next <= p.TierEnd:
+			entries += " (already in the bucket)"
 		case h.From >= h.Next:
 			entries += " (already compacted)"
 		case h.Exact:

@@ -27,6 +27,9 @@ For a compacted partition it also verifies the manifest and every compacted segm
 there is no gap between those segments and the start of the log. Compacted segments are listed in a
 second table and are not counted in the first.
 
+For a tiered partition, another table shows which offsets are in the bucket. The log need not have
+those, and the bucket is not contacted.
+
 After a crash, the last writes may be only in the broker's commit journal. The command counts
 these writes as part of the log, as the broker will at its next start. It cannot do so if DIR is a
 replica directory outside its data directory.
@@ -86,6 +89,7 @@ type verifiedLog struct {
 	Findings   []finding  `json:"findings"`
 
 	Compacted *compactedSummary `json:"compacted,omitempty"`
+	Tier      *tierSummary      `json:"tier,omitempty"`
 	// Journaled counts the commits that are included from the commit journal.
 	Journaled int `json:"journal_commits,omitempty"`
 }
@@ -105,7 +109,7 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: terminal.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
 		Health: i.Health().String(), First: i.First, Last: i.Last, Entries: i.Frames, Batches: i.Batches, Records: i.Records,
 		LogStart: i.LogStart, Next: i.Next, Durable: i.Durable, Segments: i.Segments, Bytes: i.Bytes, Torn: i.Torn, Findings: []finding{},
-		Compacted: compactedSummaryOf(i.Compacted), Journaled: i.Journaled,
+		Compacted: compactedSummaryOf(i.Compacted), Tier: tierSummaryOf(i.Tier), Journaled: i.Journaled,
 	}
 	for _, f := range i.Findings {
 		v.Findings = append(v.Findings, finding{f.Health.String(), f.File, f.At, f.Index, f.Text})
@@ -170,6 +174,9 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 		return err
 	}
 	if err := s.printCompactedSummaries(all); err != nil {
+		return err
+	}
+	if err := s.printTierSummaries(all); err != nil {
 		return err
 	}
 	if journaled > 0 {
