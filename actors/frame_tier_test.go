@@ -9,12 +9,15 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/tier"
 )
 
 func TestStatusFrameWithTier(t *testing.T) {
 	for _, gaps := range []id.Gaps{nil, {{First: 1, Next: 2}}} {
 		status := partitions.Status{
-			Gaps: gaps, Tier: partitions.TierStatus{End: 1, Bytes: 2, Segments: 3, Backlog: 4, Problem: "x"},
+			Gaps: gaps, Tier: partitions.TierStatus{
+				End: 1, Bytes: 2, Segments: 3, Backlog: 4, Manifest: tier.Name{Term: 5, Attempt: 6}, Problem: "x",
+			},
 		}
 		q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.Tiering - 1}
 		if !bytes.Equal(q.described(status), q.described(partitions.Status{Gaps: gaps})) {
@@ -22,7 +25,8 @@ func TestStatusFrameWithTier(t *testing.T) {
 		}
 		q.level = catalog.Tiering
 		frame := q.described(status)
-		const want = "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" + "0100000078"
+		const want = "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" +
+			"0500000000000000" + "0600000000000000" + "0100000078"
 		if got := hex.EncodeToString(frame); !strings.HasSuffix(got, want) {
 			t.Errorf("got %s, want the suffix %s", got, want)
 		}

@@ -62,7 +62,9 @@ func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topi
 		case err == nil:
 			plan.State, plan.Node, plan.Fuller = protocol.RecoveryPossible, survivor.Node, found.Fuller
 			plan.LastIndex, plan.LastTerm = int64(survivor.Last), int64(survivor.LastTerm)
-			plan.HighWatermark, plan.Compacted = survivor.HighWatermark, topic.Compacted()
+			// After a snapshot, the tier end may be ahead of the log.
+			plan.HighWatermark, plan.TierEnd = max(survivor.HighWatermark, survivor.Tier.End), survivor.Tier.End
+			plan.Compacted = topic.Compacted()
 			if survivor.Role == partitions.RoleQuarantined {
 				plan.Damage = strings.TrimPrefix(survivor.Problem, "quarantined, read-only: ")
 			}

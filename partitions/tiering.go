@@ -39,6 +39,8 @@ type TierStatus struct {
 	End id.Offset
 	// Bytes and Segments describe the uploaded segments.
 	Bytes, Segments int64
+	// Manifest names the manifest that lists them.
+	Manifest tier.Name
 	// Backlog estimates the bytes that have left local retention and are not uploaded yet. Only a
 	// leader knows it.
 	Backlog int64
@@ -86,7 +88,7 @@ func (t *Tiering) Status() TierStatus {
 }
 
 func tierStatus(s tier.State) TierStatus {
-	return TierStatus{End: s.End, Bytes: s.Bytes, Segments: s.Segments}
+	return TierStatus{End: s.End, Bytes: s.Bytes, Segments: s.Segments, Manifest: s.Name}
 }
 
 // NextName returns a name for an upload that no replica has used or will use. ok is false if the

@@ -60,6 +60,10 @@ func printLosses(out io.Writer, plans []*plannedRecovery) error {
 		}
 		fmt.Fprintf(&b, "%s: continues from the %s replica on broker %v (last entry %d, term %d); records from "+
 			"offset %d on may be lost\n", p.name(), state, p.Node, p.LastIndex, p.LastTerm, p.HighWatermark)
+		if p.TierEnd > 0 {
+			fmt.Fprintf(&b, "%s: keeps its tiered records below offset %d; later uploads of the lost replicas are "+
+				"deleted from the bucket\n", p.name(), p.TierEnd)
+		}
 		if len(p.Unreachable) > 0 {
 			fmt.Fprintf(&b, "%s: warning: its replicas on unreachable brokers are abandoned, and may have more "+
 				"records: %s\n", p.name(), nodeList(p.Unreachable))
@@ -112,12 +116,13 @@ type jsonRecoveryPlan struct {
 	HighWatermark int64    `json:"high_watermark"`
 	Fuller        string   `json:"fuller,omitempty"`
 	Unreachable   []string `json:"unreachable"`
+	TierEnd       int64    `json:"tier_end,omitempty"`
 }
 
 func (p *plannedRecovery) json() *jsonRecoveryPlan {
 	j := &jsonRecoveryPlan{
 		Node: p.Node.String(), Damage: p.Damage, LastIndex: p.LastIndex, LastTerm: p.LastTerm,
-		HighWatermark: int64(p.HighWatermark), Unreachable: nodeNames(p.Unreachable),
+		HighWatermark: int64(p.HighWatermark), Unreachable: nodeNames(p.Unreachable), TierEnd: int64(p.TierEnd),
 	}
 	if p.Fuller != 0 {
 		j.Fuller = p.Fuller.String()

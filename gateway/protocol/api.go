@@ -106,7 +106,7 @@ var apis = []struct {
 	{APIDescribeTopic, "DescribeTopic", 11, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
-	{APIRecoverPartition, "RecoverPartition", 2, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
+	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
 	{APICompareReplicas, "CompareReplicas", 1, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},
 	{APIAddPartitions, "AddPartitions", 1, func() Message { return new(AddPartitionsRequest) }, func() Message { return new(AddPartitionsResponse) }},
 	{APIInitProducer, "InitProducer", 1, func() Message { return new(InitProducerRequest) }, func() Message { return new(InitProducerResponse) }},

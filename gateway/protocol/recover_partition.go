@@ -50,6 +50,8 @@ type RecoveryPlan struct {
 	HighWatermark id.Offset
 	Compacted     bool
 	Fuller        id.Node // another broker whose replica has more entries, or 0
+	// TierEnd is the offset below which the replica knows its records to be in the object store.
+	TierEnd id.Offset
 }
 
 func (p *RecoveryPlan) layout() []field {
@@ -64,6 +66,7 @@ func (p *RecoveryPlan) layout() []field {
 		intField("high_watermark", &p.HighWatermark, 0),
 		boolField("compacted", &p.Compacted),
 		nodeField("fuller", &p.Fuller),
+		intField("tier_end", &p.TierEnd, 0),
 	}
 }
 

@@ -119,7 +119,7 @@ func samples() []sample {
 			Partitions: []DescribedPartition{{Partition: 1, Leader: node, Role: "leader", Ready: true, Term: 3, LogStart: 4, HighWatermark: 500,
 				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Gaps: id.Gaps{{First: 6, Next: 8}},
 				Transactions: samplePartitionTransactions(), Compaction: sampleCompaction(),
-				Tier:     &TierState{End: 300, Bytes: 70000, Segments: 3, Backlog: 800, Problem: "the store is down"},
+				Tier:     &TierState{End: 300, Bytes: 70000, Segments: 3, ManifestTerm: 2, ManifestAttempt: 5, Backlog: 800, Problem: "the store is down"},
 				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423, Compaction: sampleCompaction()}}, Recoveries: []Recovery{recovery}}}}},
 		{"CompareReplicasRequest", &CompareReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, From: 5, End: 900, Scope: CompareScopeCompacted, FromOffset: 40}},
 		{"CompareReplicasResponse", &CompareReplicasResponse{TopicID: 17, From: 5, Through: 80, End: 900, LogStart: 4, HighWatermark: 890, Offset: 70, Bytes: 4096,
@@ -162,7 +162,7 @@ func samples() []sample {
 		{"RecoverPartitionRequest", &RecoverPartitionRequest{Topic: "orders", TopicID: 17, Partition: 3, From: node, AcceptLoss: true, DryRun: true}},
 		{"RecoverPartitionResponse", &RecoverPartitionResponse{TopicID: 17, Recovery: recovery, Plan: &RecoveryPlan{
 			State: RecoveryPossible, Reason: "none", Unreachable: []id.Node{node}, Node: node, Damage: "entry 7 is corrupt",
-			LastIndex: 9, LastTerm: 2, HighWatermark: 5, Compacted: true, Fuller: node,
+			LastIndex: 9, LastTerm: 2, HighWatermark: 5, Compacted: true, TierEnd: 3, Fuller: node,
 		}}},
 		{"GroupHeartbeatRequest", &GroupHeartbeatRequest{Group: "billing", Member: "m1", Instance: "host-7", Epoch: 4, SessionMillis: 45_000, RebalanceMillis: 60_000,
 			Topics: []string{"orders"}, Pattern: "eu-.*", Assignor: "range", Reads: sampleGroupPartitions(), WaitMillis: 3000}},

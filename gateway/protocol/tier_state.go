@@ -9,6 +9,8 @@ type TierState struct {
 	End id.Offset
 	// Bytes and Segments describe the tiered segments, which all replicas share.
 	Bytes, Segments int64
+	// ManifestTerm and ManifestAttempt are the numbers in the key of the committed manifest, or 0.
+	ManifestTerm, ManifestAttempt int64
 	// Backlog estimates the bytes that have left local retention and are not uploaded yet. It is 0
 	// unless the leader responded.
 	Backlog int64
@@ -22,6 +24,8 @@ func (s *TierState) layout() []field {
 		intField("end", &s.End, 0),
 		intField("bytes", &s.Bytes, 0),
 		intField("segments", &s.Segments, 0),
+		intField("manifest_term", &s.ManifestTerm, 0),
+		intField("manifest_attempt", &s.ManifestAttempt, 0),
 		intField("backlog", &s.Backlog, 0),
 		textField("problem", &s.Problem),
 	}
