@@ -61,12 +61,12 @@ type securedCluster struct {
 	secret  string
 }
 
-func newSecuredCluster(t *testing.T) securedCluster {
+func newSecuredCluster(t *testing.T, more ...string) securedCluster {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(must(t, "", "secret", "new")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := securedCluster{cluster(t, 3, "--secret-file", secret, "--kafka", "127.0.0.1:0"), secret}
+	c := securedCluster{cluster(t, 3, append(more, "--secret-file", secret, "--kafka", "127.0.0.1:0")...), secret}
 	must(t, "", c.line("cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "50ms")...)
 	return c
 }

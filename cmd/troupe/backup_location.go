@@ -32,6 +32,15 @@ func (f *bucketFlags) register(flags *pflag.FlagSet) {
 		"get the bucket's credentials from the role of this instance or pod, or from a web identity token")
 }
 
+// rejectEmpty rejects a flag that is set to nothing. An unset shell variable would otherwise select
+// Amazon S3.
+func rejectEmpty(flag *pflag.Flag) error {
+	if flag.Changed && flag.Value.String() == "" {
+		return terminal.Usagef("--%s is empty; omit the flag to use the default", flag.Name)
+	}
+	return nil
+}
+
 // location is a directory or a bucket with backups.
 type location struct {
 	name  string            // the absolute path or the URL, for output
@@ -43,13 +52,13 @@ type location struct {
 func (f *bucketFlags) locate(c *cobra.Command, argument string) (l location, err error) {
 	isBucket := objectstore.IsURL(argument)
 	for _, name := range bucketFlagNames {
-		switch flag := c.Flags().Lookup(name); {
-		case !flag.Changed:
-		case !isBucket:
+		flag := c.Flags().Lookup(name)
+		if flag.Changed && !isBucket {
 			return l, terminal.Usagef("--%s is for a bucket, but %s is a directory; write s3://BUCKET/PREFIX",
 				name, argument)
-		case flag.Value.String() == "": // an unset shell variable would otherwise select Amazon S3
-			return l, terminal.Usagef("--%s is empty; omit the flag to use the default", name)
+		}
+		if err := rejectEmpty(flag); err != nil {
+			return l, err
 		}
 	}
 	if !isBucket {

@@ -174,7 +174,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
 		demoCommand(s), benchCommand(s), versionCommand(s), manual.Command("troupe"), exitCodesTopic())
 	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s),
-		transactionCommand(s), queueCommand(s), migrateCommand(s), schemaCommand(s), quotaCommand(s))
+		transactionCommand(s), queueCommand(s), migrateCommand(s), schemaCommand(s), quotaCommand(s), tierCommand(s))
 	return root
 }
 
@@ -214,6 +214,7 @@ func exitCodesTopic() *cobra.Command {
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
       A file of a backup is missing or corrupt (backup verify, backup list, backup prune, restore).
+      An object of a tiered topic is missing or corrupt (tier verify).
   11  The backup is incomplete: it can be restored, but it lacks acknowledged records (backup, backup verify).
       The target of a migration lacks records of the source, or has other ones (migrate).
 

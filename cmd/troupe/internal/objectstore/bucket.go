@@ -32,7 +32,10 @@ type bucket struct {
 
 // Open returns the store at s3://BUCKET/PREFIX. It does not use the network, so an error means that
 // the URL or the configuration is invalid.
-func Open(url string, o Options) (Store, error) {
+func Open(url string, o Options) (Store, error) { return OpenProber(url, o) }
+
+// OpenProber is Open for a test of the bucket.
+func OpenProber(url string, o Options) (Prober, error) {
 	b := &bucket{options: o.withDefaults()}
 	var err error
 	if b.name, b.prefix, err = parseURL(url); err != nil {

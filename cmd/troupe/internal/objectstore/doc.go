@@ -9,4 +9,5 @@
 //   - Every request fails when it makes no progress (transport.go), and is retried a bounded
 //     number of times (bucket.go). A download resumes where it broke (download.go).
 //   - Errors name the cause and the remedy, and contain no credentials (errors.go).
+//   - A Prober also tests the bucket's checksums, and reads its configuration (probe.go).
 package objectstore

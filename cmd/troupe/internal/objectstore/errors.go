@@ -44,6 +44,9 @@ var (
 	opCreate = operation{verb: "write", permission: "s3:PutObject", conditional: true}
 	opList   = operation{verb: "list", permission: "s3:ListBucket"}
 	opDelete = operation{verb: "delete", permission: "s3:DeleteObject"}
+
+	opVersioning = operation{verb: "read the versioning of", permission: "s3:GetBucketVersioning"}
+	opLifecycle  = operation{verb: "read the lifecycle rules of", permission: "s3:GetLifecycleConfiguration"}
 )
 
 // Permanent failures that this package detects itself.

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+)
+
+func tierCommand(s *session) *cobra.Command {
+	return noun("tier", "Test the bucket of tiered storage, and verify its objects",
+		tierCheckCommand(s), tierVerifyCommand(s))
+}
+
+// clusterBucket returns the URL of the cluster's bucket for tiered storage.
+func clusterBucket(ctx context.Context, broker *client.Client) (string, error) {
+	settings, err := broker.ClusterSettings(ctx, nil, nil)
+	if err == nil && settings[catalog.RemoteStorageURL] == "" {
+		err = errors.New("this cluster has no bucket for tiered storage; test one with `troupe tier check " +
+			"s3://BUCKET/PREFIX`, and then run `troupe cluster settings --set " + catalog.RemoteStorageURL +
+			"=s3://BUCKET/PREFIX`")
+	}
+	return settings[catalog.RemoteStorageURL], err
+}
+
+// openProber returns the bucket at a URL, without contacting it.
+func (f *bucketFlags) openProber(c *cobra.Command, url string) (objectstore.Prober, error) {
+	for _, name := range bucketFlagNames {
+		if err := rejectEmpty(c.Flags().Lookup(name)); err != nil {
+			return nil, err
+		}
+	}
+	store, err := objectstore.OpenProber(url, f.options)
+	if err != nil {
+		return nil, terminal.Usagef("%v", err)
+	}
+	return store, nil
+}
+
+// atMostOneBucket accepts no argument, or the URL of a bucket.
+func atMostOneBucket(c *cobra.Command, arguments []string) error {
+	if len(arguments) > 1 {
+		return fmt.Errorf("expected at most one bucket, got %d arguments; usage: %s", len(arguments), c.UseLine())
+	}
+	return nil
+}
