@@ -105,6 +105,19 @@ monitoring:
     enabled: false
     labels: {grafana_dashboard: "1"}
 
+# The brokers' connection to the bucket of tiered storage. The bucket itself is the cluster setting
+# remote.storage.url.
+tiering:
+  # The server's URL, if it is not Amazon S3.
+  endpoint: ""
+  region: ""
+  # A Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN.
+  secretName: ""
+  # Instead of that Secret, use the role of the brokers' ServiceAccount, or of the node.
+  cloudRole: false
+  # A Secret with the CA certificate of the server, if that is not a public CA.
+  authority: {secretName: "", key: ca.crt}
+
 # A CronJob that backs up the cluster, verifies the backup, and deletes old ones.
 backup:
   enabled: false

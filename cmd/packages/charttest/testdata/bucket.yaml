@@ -12,3 +12,8 @@ backup:
     region: eu-west-1
     secretName: bucket-keys
     authority: {secretName: company-ca}
+tiering:
+  endpoint: https://tier.example.test
+  region: eu-west-2
+  secretName: tier-keys
+  authority: {secretName: company-ca}

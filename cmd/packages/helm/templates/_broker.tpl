@@ -1,6 +1,9 @@
 {{/* The pod template of the brokers. It must not depend on replicas or the chart's version, or those would restart them. */}}
 {{- define "troupe.brokerPod" -}}
 {{- $name := include "troupe.name" . -}}
+{{- /* After `helm upgrade --reuse-values` from an earlier chart, there are no tiering values. */}}
+{{- $tiering := .Values.tiering | default dict }}
+{{- $bucketAuthority := dig "authority" "secretName" "" $tiering -}}
 metadata:
   labels: {{- merge (include "troupe.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 4 }}
   annotations: {{- merge (dict "kubectl.kubernetes.io/default-container" "troupe") (.Values.podAnnotations | default dict) | toYaml | nindent 4 }}
@@ -44,6 +47,16 @@ spec:
         - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
         - {name: BROKERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-brokers, key: join}}}
         - {name: BOOTSTRAP_EXPECT, valueFrom: {configMapKeyRef: {name: {{ $name }}-brokers, key: bootstrap-expect}}}
+        {{- with $tiering.secretName }}
+        {{- range $key := list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
+        - name: {{ $key }}
+          valueFrom:
+            secretKeyRef: {name: {{ quote $tiering.secretName }}, key: {{ $key }}, optional: {{ eq $key "AWS_SESSION_TOKEN" }}}
+        {{- end }}
+        {{- end }}
+        {{- if $bucketAuthority }}
+        - {name: AWS_CA_BUNDLE, value: /etc/troupe/bucket/ca.crt}
+        {{- end }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       ports:
         - {name: native, containerPort: 9642}
@@ -67,6 +80,9 @@ spec:
         {{- if .Values.zones.rack }}
         - {name: rack, mountPath: /run/troupe, readOnly: true}
         {{- end }}
+        {{- if $bucketAuthority }}
+        - {name: bucket-authority, mountPath: /etc/troupe/bucket, readOnly: true}
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     {{- include "troupe.secretVolume" . | nindent 4 }}
@@ -87,6 +103,12 @@ spec:
         sources:
           - serviceAccountToken: {path: token, expirationSeconds: 600}
           - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+    {{- end }}
+    {{- with $bucketAuthority }}
+    - name: bucket-authority
+      secret:
+        secretName: {{ quote . }}
+        items: [{key: {{ quote $tiering.authority.key }}, path: ca.crt}]
     {{- end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

@@ -7,6 +7,11 @@
 {{- if .Values.backup.enabled }}
   {{- include "troupe.checkBackup" .Values.backup }}
 {{- end }}
+{{- with .Values.tiering }}
+  {{- if and .secretName .cloudRole }}
+    {{- fail "tiering.secretName and tiering.cloudRole cannot be combined: choose one source of credentials" }}
+  {{- end }}
+{{- end }}
 {{- range $label, $_ := include "troupe.selector" . | fromYaml }}
   {{- if hasKey ($.Values.podLabels | default dict) $label }}
     {{- fail (printf "podLabels cannot set %s, by which the chart selects its pods" $label) }}
@@ -53,6 +58,9 @@
   "kafka.advertise_listeners" "use externalListeners" }}
 {{- range list "gateway" "kafka" "registry" "peer" "gossip" "http" }}
   {{- $_ := set $owned (print . ".address") "the ports are fixed" }}
+{{- end }}
+{{- range $value, $setting := dict "endpoint" "s3_endpoint" "region" "s3_region" "cloudRole" "s3_cloud_role" }}
+  {{- $_ := set $owned (print "tiering." $setting) (print "use tiering." $value) }}
 {{- end }}
 {{- if .Values.zones.rack }}
   {{- $_ := set $owned "cluster.rack" "set zones.rack=false to choose the rack yourself" }}

@@ -47,6 +47,17 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 {{- if .Values.zones.rack }}
 - --config=/run/troupe/rack.yaml
 {{- end }}
+{{- with .Values.tiering }}
+{{- with .endpoint }}
+- {{ print "--s3-endpoint=" . | quote }}
+{{- end }}
+{{- with .region }}
+- --s3-region={{ . }}
+{{- end }}
+{{- if .cloudRole }}
+- --s3-cloud-role
+{{- end }}
+{{- end }}
 {{- $settings := dict }}
 {{- include "troupe.flatten" (dict "into" $settings "prefix" "" "from" .Values.settings) }}
 {{- range $setting, $value := $settings }}
