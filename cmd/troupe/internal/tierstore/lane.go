@@ -12,15 +12,15 @@ const laneWidth = 8
 // lane limits concurrent calls.
 //
 // While the store hangs, a queue of thousands of partitions would take hours to time out. So a call
-// that has waited for longer than patience takes the error of the previous call, if that failed.
+// that has waited for longer than maxWait takes the error of the previous call, if that failed.
 type lane struct {
-	slots    chan struct{}
-	patience time.Duration
-	failure  atomic.Pointer[error] // of the call that ended last; nil if it succeeded
+	slots   chan struct{}
+	maxWait time.Duration
+	failure atomic.Pointer[error] // of the call that ended last; nil if it succeeded
 }
 
-func newLane(patience time.Duration) *lane {
-	return &lane{slots: make(chan struct{}, laneWidth), patience: patience}
+func newLane(maxWait time.Duration) *lane {
+	return &lane{slots: make(chan struct{}, laneWidth), maxWait: maxWait}
 }
 
 func (l *lane) run(ctx context.Context, call func() error) error {
@@ -31,7 +31,7 @@ func (l *lane) run(ctx context.Context, call func() error) error {
 		return ctx.Err()
 	}
 	defer func() { <-l.slots }()
-	if failure := l.failure.Load(); failure != nil && time.Since(queued) > l.patience {
+	if failure := l.failure.Load(); failure != nil && time.Since(queued) > l.maxWait {
 		return *failure
 	}
 	err := call()
