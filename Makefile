@@ -321,6 +321,11 @@ interop-quotas: build ## set quotas with kafka-configs, and check that Java and 
 	@$(MAKE) --no-print-directory -C cmd/interop clients tools
 	bin/interop/interop -scenarios quotas
 
+.PHONY: interop-tiered
+interop-tiered: build ## test that real clients read a tiered topic through an outage of the object store; needs SeaweedFS
+	@$(MAKE) --no-print-directory -C cmd/interop clients tools
+	bin/interop/interop -scenarios tiered
+
 .PHONY: interop-schemas
 interop-schemas: build ## test Confluent's Python, JavaScript and Go serializers while each broker is killed in turn
 	@$(MAKE) --no-print-directory -C cmd/interop programs serdes

@@ -27,7 +27,8 @@ type application struct {
 	racks bool
 	// troupeOnly is set if the scenario needs features that Kafka lacks.
 	troupeOnly bool
-	// prepare, if set, returns the brokers to run in place of the default ones.
+	// prepare, if set, returns the brokers to run in place of the default ones. If the result is an
+	// io.Closer, it is closed after the scenario.
 	prepare func(options) (system, error)
 }
 
@@ -54,6 +55,7 @@ var applications = []application{
 	{name: "schemas", run: runSerializers, troupeOnly: true},
 	{name: "racks", run: readInRack, proxied: true, racks: true, troupeOnly: true},
 	{name: "oidc", run: runOIDC, prepare: prepareOIDC, troupeOnly: true},
+	{name: "tiered", run: readTiered, prepare: prepareTiered, troupeOnly: true},
 	{name: "queue-held", run: holdOneRecord, troupeOnly: true},
 }
 
@@ -72,6 +74,9 @@ func (a application) check(ctx context.Context, o options, sys system) error {
 		var err error
 		if sys, err = a.prepare(o); err != nil {
 			return fmt.Errorf("scenario %s: %w", a.name, err)
+		}
+		if closer, ok := sys.(io.Closer); ok {
+			defer closer.Close()
 		}
 	}
 	var summary string

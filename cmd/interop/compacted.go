@@ -17,8 +17,8 @@ var codecs = []kgo.CompressionCodec{
 	kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
 }
 
-// compactedTopic is the access log, keyed by client address, after compaction.
-type compactedTopic struct {
+// knownTopic is a topic whose records are known, and where its consumers start.
+type knownTopic struct {
 	name string
 	log  keyedLog // It is derived from the writes, not read from the brokers.
 	ends []int64
@@ -32,8 +32,8 @@ const groupMember = "group"
 // readCompacted has each client read the compacted access log in three ways at once: from the start,
 // from removed offsets, and in a group. Then the client sends a record without a key.
 func readCompacted(ctx context.Context, t *trial) ([]outcome, error) {
-	byGzipOnly := map[bool]*compactedTopic{}
-	topics, readings := map[*session]*compactedTopic{}, map[*session]*reading{}
+	byGzipOnly := map[bool]*knownTopic{}
+	topics, readings := map[*session]*knownTopic{}, map[*session]*reading{}
 	for _, c := range t.clients {
 		topic := byGzipOnly[c.gzipOnly]
 		if topic == nil {
@@ -45,18 +45,8 @@ func readCompacted(ctx context.Context, t *trial) ([]outcome, error) {
 		}
 		s, r := newSession(c), newReading()
 		s.onEvent, topics[s], readings[s] = r.apply, topic, r
-		if err := t.cluster.commit(ctx, c.name, topic.name, topic.starts[groupMember], -1); err != nil {
+		if err := t.startReaders(ctx, s, topic); err != nil {
 			return nil, err
-		}
-		if err := t.startSession(ctx, s, topic.name, 0); err != nil {
-			return nil, err
-		}
-		for member, offsets := range topic.starts {
-			if member == groupMember {
-				s.command("join " + member)
-			} else {
-				s.command("read " + member + " " + strings.Trim(fmt.Sprint(offsets), "[]"))
-			}
 		}
 	}
 	t.step("reading to the end", func(s *session) { t.checkReads(ctx, s, topics[s], readings[s]) })
@@ -74,10 +64,28 @@ func readCompacted(ctx context.Context, t *trial) ([]outcome, error) {
 	return outcomes, nil
 }
 
+// startReaders starts a client's program, and a consumer for each of the topic's starts.
+func (t *trial) startReaders(ctx context.Context, s *session, topic *knownTopic) error {
+	if err := t.cluster.commit(ctx, s.name, topic.name, topic.starts[groupMember], -1); err != nil {
+		return err
+	}
+	if err := t.startSession(ctx, s, topic.name, 0); err != nil {
+		return err
+	}
+	for member, offsets := range topic.starts {
+		if member == groupMember {
+			s.command("join " + member)
+		} else {
+			s.command("read " + member + " " + strings.Trim(fmt.Sprint(offsets), "[]"))
+		}
+	}
+	return nil
+}
+
 // prepareCompacted writes the access log to a new topic and waits for compaction. There is one
 // partition per codec, and one more in which the codecs alternate.
-func (t *trial) prepareCompacted(ctx context.Context, gzipOnly bool) (*compactedTopic, error) {
-	topic, codecs := &compactedTopic{name: "access-log"}, codecs
+func (t *trial) prepareCompacted(ctx context.Context, gzipOnly bool) (*knownTopic, error) {
+	topic, codecs := &knownTopic{name: "access-log"}, codecs
 	if gzipOnly {
 		topic.name, codecs = "access-log-gzip", codecs[:2]
 	}
@@ -142,7 +150,7 @@ func removedOffsets(log keyedLog) ([]int64, error) {
 
 // checkReads waits until all consumers of a client are at the end and its group has committed that,
 // and checks what they received.
-func (t *trial) checkReads(ctx context.Context, s *session, topic *compactedTopic, r *reading) {
+func (t *trial) checkReads(ctx context.Context, s *session, topic *knownTopic, r *reading) {
 	for member, from := range topic.starts {
 		s.await(ctx, t.timeout, "reading", func() error { return r.checkReached(member, topic.ends) })
 		if o := r.compare(member, topic.log, from); o != nil {
