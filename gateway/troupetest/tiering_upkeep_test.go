@@ -1,0 +1,82 @@
+package troupetest_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/gateway/troupetest"
+	"troupe/partitions/tier"
+)
+
+// A bucket at its quota may still accept a manifest, which then frees the expired segments.
+func TestRetentionDoesNotWaitForAFailingUpload(t *testing.T) {
+	o := startTiered(t, 1)
+	o.tier(16)
+	o.tier(32)
+	o.store.Fail(troupetest.StorePut, errOutage)
+	o.write(16, 2*time.Hour)
+	o.awaitProblem(".segment")
+	o.deleteRecords(16)
+	o.awaitProblem(".manifest")
+	o.store.Fail(0, nil)
+	o.awaitTierEnd(64)
+	o.awaitNoOrphans()
+	o.wantRecords(16)
+}
+
+// After a lossy recovery, the leader may have cached a manifest that the lost replicas have replaced.
+func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
+	o := startTiered(t, 1)
+	o.tier(16)
+	o.tier(32)
+	o.awaitNoOrphans()
+	o.store.Hold(troupetest.StoreList)
+	o.store.Fail(troupetest.StorePut, errOutage) // a listing follows the failure
+	o.write(16, 2*time.Hour)
+	o.until("the leader lists its objects", func() bool { return o.store.Held() > 0 })
+	o.store.Fail(0, nil)
+
+	state := o.Broker(0).Inside().Catalog()
+	at := tier.Location{Bucket: state.TierBucket(), Cluster: state.Cluster, Partition: o.partition()}
+	objects := o.store.Objects()
+	url := objects[slices.IndexFunc(objects, func(url string) bool { return strings.HasSuffix(url, ".manifest") })]
+	key, done := strings.TrimPrefix(url, at.URL("")), make(chan error)
+	report := func(err error) { done <- err }
+	data := make([]byte, 56+92*o.describe().Tier.Segments)
+	o.store.Get(at.Bucket, key, 0, [][]byte{data}, report)
+	<-done
+	old, _, err := tier.ParseManifest(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	successor := old.Next(tier.Name{Term: old.Name.Term, Attempt: 1000}, 16, nil)
+	data, _ = successor.Encode()
+	o.store.Put(at.Bucket, at.ManifestKey(successor.Name), data, report)
+	<-done
+	o.store.Delete(at.Bucket, key, report)
+	<-done
+	o.store.Release()
+
+	o.awaitLogStart(16)
+	o.awaitTierEnd(64)
+	o.awaitNoOrphans()
+	o.wantRecords(16)
+}
+
+func TestCompareReplicasWithoutLocalRecords(t *testing.T) {
+	o := startTiered(t, 3)
+	o.tier(4) // one batch, so that the tier entry is in the same file
+	p := o.partition()
+	o.until("a log is empty", func() bool { s := o.status(0, p); return s.First > s.Applied })
+	compared, err := o.c.CompareReplicas(t.Context(), "orders", 0, 0, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range compared.Replicas {
+		if r.Verdict != "equal" {
+			t.Errorf("got %+v", r)
+		}
+	}
+}
