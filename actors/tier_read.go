@@ -146,5 +146,5 @@ func (r *tierRunner) readAhead(read *partitions.Read) {
 	}
 	view := r.view()
 	_, next, _ := batch.Offsets(batches[len(batches)-1])
-	r.tiers.cache.ReadAhead(&view, next)
+	r.tiers.cache.ReadAhead(&view, read.From, next)
 }

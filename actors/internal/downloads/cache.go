@@ -24,8 +24,6 @@ const (
 	slowTime = 10 * time.Second
 	// idleTime is how long an unused chunk stays in the cache.
 	idleTime = time.Minute
-	// readerTime is about how long a segment counts as having a reader.
-	readerTime = 2 * time.Second
 )
 
 var errBusy = fmt.Errorf("%d downloads are already waiting", maxQueued)
@@ -47,10 +45,7 @@ type Cache struct {
 	queue   []*download
 	failed  []*download // oldest first
 	active  int
-	// readers has the segments that were read since rotated, and previous counts those before.
-	readers  map[tier.PartID]struct{}
-	previous int
-	rotated  time.Duration
+	readers readers
 }
 
 // download fetches consecutive parts of one object.
@@ -70,7 +65,7 @@ type waiter struct {
 func New(get Getter, bytes int64, chunkBytes int) *Cache {
 	return &Cache{
 		get: get, chunkBytes: chunkBytes, manifests: lru{limit: bytes / 4}, data: lru{limit: bytes},
-		pending: map[tier.PartID]*download{}, readers: map[tier.PartID]struct{}{},
+		pending: map[tier.PartID]*download{},
 	}
 }
 
@@ -90,9 +85,6 @@ func (c *Cache) space(id tier.PartID) *lru {
 func (c *Cache) Get(id tier.PartID) *tier.Part {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !id.IsManifest() {
-		c.readers[tier.PartID{Partition: id.Partition, Name: id.Name}] = struct{}{}
-	}
 	return c.space(id).get(id, c.now)
 }
 
@@ -121,10 +113,7 @@ func (c *Cache) Tick(now time.Duration) {
 		c.forget(c.failed[0])
 		c.failed = slices.Delete(c.failed, 0, 1)
 	}
-	if now-c.rotated >= readerTime {
-		c.previous, c.rotated = len(c.readers), now
-		clear(c.readers)
-	}
+	c.readers.tick(now)
 }
 
 func (c *Cache) forget(d *download) {
@@ -184,23 +173,26 @@ func (c *Cache) fetch(misses []*tier.Miss) {
 	c.start()
 }
 
-// ReadAhead downloads what a consumer at an offset will need next, unless downloads are queued.
-func (c *Cache) ReadAhead(v *tier.View, from id.Offset) {
+// ReadAhead downloads what a consumer will need after it has read the offsets from first up to next,
+// unless downloads are queued.
+func (c *Cache) ReadAhead(v *tier.View, first, next id.Offset) {
 	c.mu.Lock()
+	c.readers.advance(v.Location.Partition, first, next)
 	ahead := min(c.share()-c.span(), maxAhead)
 	if len(c.queue) > 0 {
 		ahead = 0
 	}
 	c.mu.Unlock()
 	if ahead > 0 {
-		c.fetch(v.Ahead(from, ahead))
+		c.fetch(v.Ahead(next, ahead))
 	}
 }
 
 // share returns how many unread chunks each reader may have. Half of the cache is left for the chunks
-// that were read, because those are the more recently used.
+// that were read, because those are the more recently used. Readers that have not read anything yet
+// show in the queue.
 func (c *Cache) share() int {
-	return int(c.data.limit / int64(2*c.chunkBytes*max(1, c.previous, len(c.readers))))
+	return int(c.data.limit / int64(2*c.chunkBytes*max(1, c.readers.count(), len(c.queue))))
 }
 
 func (c *Cache) span() int { return min(max(c.share()/3, 1), maxSpan) }

@@ -23,13 +23,15 @@ func TestScanStaysWithinTheLimit(t *testing.T) {
 		if err != nil || next == from || c.Bytes() > limit+limit/4 {
 			t.Fatalf("offset %d: read up to %d with %d cached bytes: %v", from, next, c.Bytes(), err)
 		}
-		from = next
-		c.Tick(time.Duration(from) * 100 * time.Millisecond)
-		c.ReadAhead(&view, from)
+		c.ReadAhead(&view, from, next)
 		b.serve()
+		from = next
 	}
 	if stalls != 1 {
 		t.Errorf("%d reads waited for a download, want only the first", stalls)
+	}
+	if want := testSegments * 12; b.gets > want { // a segment has 34 chunks
+		t.Errorf("the scan took %d requests, want at most %d", b.gets, want)
 	}
 	c.Tick(time.Hour)
 	if got, want := c.Bytes(), int64(b.state.ManifestSize); got != want {
