@@ -44,11 +44,15 @@ type probe struct {
 }
 
 // Bucket tests a bucket with an object of its own, which it deletes again. It stops if it cannot
-// write that object.
+// list the bucket or write that object.
 func Bucket(ctx context.Context, store objectstore.Prober) []Check {
 	p := &probe{store: store, prefix: "check-" + rand.Text() + "/", content: make([]byte, probeBytes)}
 	p.key = p.prefix + "object"
 	_, _ = rand.Read(p.content) // it never fails
+	// Some stores create a missing bucket on the first write, which would hide a wrong name.
+	if _, err := store.List(ctx, p.prefix); err != nil {
+		return []Check{outcome("list", err)}
+	}
 	defer func() {
 		if ctx.Err() != nil {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)

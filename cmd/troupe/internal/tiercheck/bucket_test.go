@@ -107,3 +107,18 @@ func TestBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingBucketIsNotWritten(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			t.Errorf("the check sent %s", r.Method)
+		}
+		http.Error(w, "<Error><Code>NoSuchBucket</Code></Error>", http.StatusNotFound)
+	}))
+	defer server.Close()
+	store, err := objectstore.OpenProber("s3://bucket", s3test.Options(s3test.Environment(server.URL)))
+	must(t, err)
+	if c := Bucket(t.Context(), store); len(c) != 1 || c[0].Result != Failed || !strings.Contains(c[0].Detail, "no bucket") {
+		t.Errorf("%+v", c)
+	}
+}
