@@ -210,7 +210,7 @@ func TestErrorResponses(t *testing.T) {
 		{400, "ExpiredToken", "", 1, "session token from the environment is expired"},
 		{400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>", 1, "pass --s3-region eu-west-1"},
 		{301, "PermanentRedirect", "", 1, "not in region us-east-1"},
-		{501, "NotImplemented", "", 1, "conditional writes"},
+		{501, "NotImplemented", "", 1, "responded with status 501"},
 		{400, "Odd", "<Message>key " + s3test.SecretKey + "\nof " + s3test.AccessKey + "</Message>", 1, "(Odd: key [redacted] of [redacted])"},
 		{503, "SlowDown", "", 5, "failed 5 times, last with status 503"},
 		{409, "ConditionalRequestConflict", "", 5, "failed 5 times"},
@@ -229,6 +229,18 @@ func TestErrorResponses(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCreateIsNotImplemented(t *testing.T) {
+	t.Parallel()
+	s := openMock(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			reject(w, http.StatusNotImplemented, "NotImplemented", "")
+		} else {
+			reject(w, http.StatusNotFound, "NoSuchKey", "")
+		}
+	})
+	wantError(t, create(t.Context(), s, "lock", "x"), "does not support conditional writes")
 }
 
 func TestWrongEndpoint(t *testing.T) {
