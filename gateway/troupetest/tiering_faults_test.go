@@ -122,7 +122,7 @@ func (o *tieredTopic) wantUnavailable(text string) {
 	l := dialKafka(o.t, o.Broker(0))
 	var code int16
 	o.until("a Kafka fetch fails", func() bool { code = kafkaFetch(l, 0).ErrorCode; return code != 0 })
-	if err := kerr.ErrorForCode(code); !kerr.IsRetriable(err) {
+	if err := kerr.ErrorForCode(code); err != kerr.KafkaStorageError {
 		o.t.Errorf("a Kafka fetch returned %v", err)
 	}
 	p := o.await("the failed download is reported", func(p protocol.DescribedPartition) bool {
