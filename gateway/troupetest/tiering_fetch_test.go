@@ -227,3 +227,26 @@ func TestKafkaOffsetsAndSizesOfATieredTopic(t *testing.T) {
 	o.deleteRecords(204)
 	check("orders", "[204 204 -1 204]")
 }
+
+func TestColdPartitionDoesNotBlockAQueue(t *testing.T) {
+	o := startTiered(t, 1)
+	o.tier(4)
+	if _, err := o.c.AddPartitions(t.Context(), "orders", 2); err != nil {
+		t.Fatal(err)
+	}
+	o.store.Hold(troupetest.StoreGet)
+	q := queueAt(t, o.Broker(0), "mail")
+	q.create("orders", map[string]string{"share.auto.offset.reset": "earliest"})
+	for range 3 {
+		if err := o.c.ProduceSync(t.Context(), (&client.Record{Topic: "orders", Value: []byte("new")}).ToPartition(1)); err != nil {
+			t.Fatal(err)
+		}
+		wantJobs(t, q.take(1), "new")
+	}
+	o.store.Release()
+	for i, j := range q.take(4) {
+		if j.Partition != 0 || j.value != o.written[i].Value || j.deliveries != 1 {
+			t.Errorf("job %d has partition %d, %d deliveries, or a wrong value", i, j.Partition, j.deliveries)
+		}
+	}
+}

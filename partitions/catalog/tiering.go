@@ -153,7 +153,7 @@ func (s *State) admitTiered(t *Topic) error {
 		return fmt.Errorf("internal topic %q cannot use tiered storage: %w", t.Name, ErrInvalidSetting)
 	case s.TierBucket() == "":
 		return fmt.Errorf("tiered storage is disabled in this cluster: to use %s=true, the operator must first run "+
-			"`troupe cluster settings --set %s=s3://BUCKET/PREFIX`: %w",
+			"`troupe --secret-file FILE cluster settings --set %s=s3://BUCKET/PREFIX`: %w",
 			RemoteStorageEnable, RemoteStorageURL, ErrInvalidSetting)
 	case len(s.Purging) >= maxPurging:
 		return fmt.Errorf("no further topic can use tiered storage until the objects of %d deleted topics have been "+
