@@ -256,6 +256,11 @@ bench-migrate: build ## compare copying 10 GB from Kafka with MirrorMaker 2, and
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers migrate --out $(or $(IN),$(RESULTS)) $(ARGS)
 
+.PHONY: bench-tiered
+bench-tiered: build ## check tiered storage with 10 GB under faults, and measure cold reads and latency; needs SeaweedFS; data goes in IN=dir, flags in ARGS=
+	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+	bin/peers tiered --out $(or $(IN),$(RESULTS)) $(ARGS)
+
 bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
 	bin/troupe bench idle $(if $(IN),--in $(IN))
 

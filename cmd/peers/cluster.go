@@ -54,11 +54,16 @@ func (c *cluster) start(ctx context.Context, sys launch.System, n int) error {
 
 // restart stops the brokers and starts them again on their data.
 func (c *cluster) restart(ctx context.Context) error {
-	return c.each(func(i int) (err error) {
+	return c.each(func(i int) error {
 		c.brokers[i].Stop()
-		c.brokers[i], err = startServer(ctx, filepath.Dir(c.data(i)), c.seeds[i], c.system.Command(c.layout, i))
-		return err
+		return c.startAgain(ctx, i)
 	})
+}
+
+// startAgain starts a broker that has exited.
+func (c *cluster) startAgain(ctx context.Context, i int) (err error) {
+	c.brokers[i], err = startServer(ctx, filepath.Dir(c.data(i)), c.seeds[i], c.system.Command(c.layout, i))
+	return err
 }
 
 func (c *cluster) each(do func(i int) error) error {

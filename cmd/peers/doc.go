@@ -10,6 +10,7 @@
 //	peers transactions   transactions per second against Kafka, and memory (transactions.go)
 //	peers queues         share group throughput against Kafka, and memory by backlog (queues.go)
 //	peers migrate        `troupe migrate run` against MirrorMaker 2, and its lag (migrate.go)
+//	peers tiered         tiered storage under faults, its cold reads, and its effect on latency (tiered.go)
 //	peers verify         Kafka's VerifiableProducer while brokers are killed (verify.go)
 //	peers logins         every authentication mechanism with Kafka's clients (logins.go)
 //	peers rehearse       a migration from Kafka under load, judged by Kafka's tools (rehearsal.go)

@@ -37,6 +37,8 @@ func main() {
 			command, arguments = queues, arguments[1:]
 		case "migrate":
 			command, arguments = migrate, arguments[1:]
+		case "tiered":
+			command, arguments = tiered, arguments[1:]
 		case "kafka":
 			command, arguments = versus, arguments[1:]
 		case "report":

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -70,14 +71,23 @@ func (r *replayReader) read(ctx context.Context, d time.Duration, compare bool) 
 
 // pass reads a connection's partitions from the start to the end.
 func (r *replayReader) pass(c *connection, compare bool) error {
-	next := make([]int64, r.Partitions)
+	walk := func(batches []byte, next int64) (int64, error) { return r.walk(batches, next, compare) }
+	return c.fetchAll(r.topic, slices.Repeat([]int64{r.end}, r.Partitions), walk)
+}
+
+// walker checks a partition's batches from offset next on, and returns the offset after the last.
+type walker func(batches []byte, next int64) (int64, error)
+
+// fetchAll reads the connection's partitions from offset 0 until they have reached their ends.
+func (c *connection) fetchAll(name string, ends []int64, walk walker) error {
+	next := make([]int64, len(ends))
 	request, response := kmsg.NewPtrFetchRequest(), &kmsg.FetchResponse{Version: fetchVersion}
 	request.Version, request.MaxBytes, request.MinBytes, request.MaxWaitMillis = fetchVersion, fetchBytes, 1, 500
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic}}
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: name}}
 	for topic := &request.Topics[0]; ; {
 		topic.Partitions = topic.Partitions[:0]
 		for _, number := range c.partitions {
-			if next[number] < r.end {
+			if next[number] < ends[number] {
 				p := kmsg.NewFetchRequestTopicPartition()
 				p.Partition, p.FetchOffset, p.PartitionMaxBytes = number, next[number], partitionFetchBytes
 				topic.Partitions = append(topic.Partitions, p)
@@ -92,20 +102,20 @@ func (r *replayReader) pass(c *connection, compare bool) error {
 		if err := c.receive(response); err != nil {
 			return err
 		}
-		if err := r.advance(next, response, compare); err != nil {
+		if err := advance(next, response, walk); err != nil {
 			return err
 		}
 	}
 }
 
 // advance moves the offsets in next past the batches of a response.
-func (r *replayReader) advance(next []int64, response *kmsg.FetchResponse, compare bool) error {
+func advance(next []int64, response *kmsg.FetchResponse, walk walker) error {
 	err := kerr.ErrorForCode(response.ErrorCode)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			failure := kerr.ErrorForCode(p.ErrorCode)
 			if failure == nil {
-				next[p.Partition], failure = r.walk(p.RecordBatches, next[p.Partition], compare)
+				next[p.Partition], failure = walk(p.RecordBatches, next[p.Partition])
 			}
 			if failure != nil {
 				err = errors.Join(err, fmt.Errorf("partition %d: %w", p.Partition, failure))

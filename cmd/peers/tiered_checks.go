@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"troupe/cmd/peers/workload"
+	"troupe/gateway/client"
+	"troupe/simulation/real"
+	"troupe/simulation/seaweed"
+)
+
+//go:embed tiered_reader.java
+var tieredReaderSource []byte
+
+func objectBytes(objects ...[]seaweed.Object) (bytes int64) {
+	for _, list := range objects {
+		for _, o := range list {
+			bytes += o.Size
+		}
+	}
+	return bytes
+}
+
+// awaitUploads waits until no partition of a topic has a full segment to upload.
+func (b *tieredBench) awaitUploads(ctx context.Context, topic string, segmentBytes int64) error {
+	return b.await(ctx, "waiting for uploads", func() error {
+		described, err := b.admin.DescribeTopic(ctx, topic)
+		if err != nil {
+			return err
+		}
+		for _, p := range described.Partitions {
+			if !p.Ready || p.Tier == nil || p.Tier.Backlog >= segmentBytes {
+				return fmt.Errorf("partition %d (ready: %t) has the tier %+v", p.Partition, p.Ready, p.Tier)
+			}
+		}
+		return nil
+	})
+}
+
+// awaitRest waits until the logs are trimmed and the bucket has no orphan. It returns the segments.
+func (b *tieredBench) awaitRest(ctx context.Context) (segments [][]seaweed.Object, err error) {
+	if err := errors.Join(b.awaitHealthy(ctx), b.awaitUploads(ctx, b.topic.Name, b.segmentBytes)); err != nil {
+		return nil, err
+	}
+	err = b.await(ctx, "waiting for trims and deletes", func() (err error) {
+		if bytes := b.largestDisk(); bytes > b.restBound() {
+			return fmt.Errorf("a data directory has %d MiB, and the bound is %d MiB", bytes>>20, b.restBound()>>20)
+		}
+		segments, err = real.CheckBucket(ctx, b.admin, b.store, b.topic.Name)
+		return err
+	})
+	return segments, err
+}
+
+// checkRest reports the state after the load.
+func (b *tieredBench) checkRest(ctx context.Context) error {
+	began := time.Now()
+	segments, err := b.awaitRest(ctx)
+	if err != nil {
+		return err
+	}
+	local, bucket := b.largestDisk(), objectBytes(segments...)
+	b.raw["rest"] = map[string]any{"seconds": time.Since(began).Seconds(), "local_bytes": local, "bucket_bytes": bucket}
+	b.judge(true, "at rest after %.0f s: no orphan, %d MiB in the bucket, and %d MiB in the largest data directory "+
+		"(bound %d MiB)", time.Since(began).Seconds(), bucket>>20, local>>20, b.restBound()>>20)
+	return nil
+}
+
+// replaceBroker gives the last broker an empty disk, and decommissions its former self.
+func (b *tieredBench) replaceBroker(ctx context.Context) error {
+	const i = tieredBrokers - 1
+	c, err := client.New(client.WithBroker(b.cluster.layout[i].Native))
+	if err != nil {
+		return err
+	}
+	old, err := c.DescribeCluster(ctx)
+	if c.Close(); err != nil {
+		return err
+	}
+	b.cluster.brokers[i].Kill()
+	if err := os.RemoveAll(b.cluster.data(i)); err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := b.cluster.startAgain(ctx, i); err != nil {
+		return err
+	}
+	if err := b.await(ctx, "replacing a broker", func() error { // the new broker must register first
+		return b.operate(ctx, "cluster", "decommission", old.Self.String())
+	}); err != nil {
+		return err
+	}
+	if err := b.awaitHealthy(ctx); err != nil {
+		return err
+	}
+	seconds := time.Since(began).Seconds()
+	copied, err := b.counter(ctx, replicatedBytes, b.cluster.layout[i])
+	downloaded, downloadedErr := b.counter(ctx, downloadedBytes, b.cluster.layout[i])
+	if err := errors.Join(err, downloadedErr); err != nil {
+		return err
+	}
+	b.raw["replace"] = map[string]any{"seconds": seconds, "copied_bytes": copied, "downloaded_bytes": downloaded}
+	// The new broker needs the local records of every partition, but only manifests from the bucket.
+	bound := b.restBound() - journalBytes
+	b.judge(copied >= tieredPartitions*b.localBytes && copied <= bound && downloaded < 1<<20,
+		"a broker was replaced in %.0f s: it received %d MiB from the other brokers (bound %d MiB), and %d bytes from "+
+			"the bucket", seconds, copied>>20, bound>>20, downloaded)
+	return nil
+}
+
+// readWithJava has Kafka's own consumer read and check every record.
+func (b *tieredBench) readWithJava(ctx context.Context) error {
+	source := filepath.Join(b.directory, "TieredReader.java")
+	jars, err := (&kafka{cache: b.cache}).fetch(ctx)
+	if err := errors.Join(err, os.WriteFile(source, tieredReaderSource, 0o644)); err != nil {
+		return err
+	}
+	arguments := []string{"-Xmx512m", "-XX:+UseSerialGC", "-cp", jars, source, strings.Join(b.cluster.seeds, ","), b.topic.Name}
+	var records int64
+	for _, end := range b.ends {
+		arguments, records = append(arguments, fmt.Sprint(end)), records+end
+	}
+	began := time.Now()
+	printed, _, err := run(ctx, filepath.Join(b.directory, "tiered-reader.log"), "java", arguments...)
+	if err != nil {
+		return err
+	}
+	seconds := time.Since(began).Seconds()
+	b.raw["java_seconds"] = seconds
+	b.judge(lastLine(printed) == fmt.Sprint(records), "Kafka's consumer read %s of %d acknowledged records from offset 0 "+
+		"in %.0f s, at %.0f MB/s", lastLine(printed), records, seconds, float64(records*workload.BulkValueBytes)/1e6/seconds)
+	return nil
+}
+
+// deleteTopic deletes the last tiered topic, and waits until the bucket is empty.
+func (b *tieredBench) deleteTopic(ctx context.Context) error {
+	before, err := b.store.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := b.topic.Delete(ctx, b.cluster.seeds); err != nil {
+		return err
+	}
+	err = b.await(ctx, "emptying the bucket", func() error {
+		left, err := b.store.List(ctx, "")
+		if len(left) > 0 {
+			return fmt.Errorf("%d objects remain, such as %s", len(left), left[0].Key)
+		}
+		return err
+	})
+	if err == nil {
+		b.raw["delete_seconds"] = time.Since(began).Seconds()
+		b.judge(len(before) > 0, "deleting the topic removed all %d objects in %.0f s", len(before), time.Since(began).Seconds())
+	}
+	return err
+}

@@ -1,0 +1,214 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"troupe/simulation/seaweed"
+)
+
+const (
+	// coldBytes limits what one round reads. It is many times the brokers' caches.
+	coldBytes = 3 << 30
+	// The targets: the rate of cold reads relative to direct downloads, and a broker's extra memory.
+	minColdRatio  = 0.5
+	maxColdMemory = 256 << 20
+)
+
+// coldRound is three ways to read the same segments.
+type coldRound struct {
+	// Direct downloads the objects, and Fetch their batches from the brokers. Both discard the bytes.
+	Direct coldRead `json:"direct"`
+	Fetch  coldRead `json:"fetch"`
+	// Consume also decodes the records, with franz-go.
+	Consume coldRead `json:"consume"`
+}
+
+// coldRead is one measurement. CPU time is in seconds per GB.
+type coldRead struct {
+	Rate float64 `json:"bytes_per_second"`
+	// Downloaded is what the brokers downloaded, relative to what was read.
+	Downloaded float64 `json:"downloaded"`
+	StoreCPU   float64 `json:"store_cpu"`
+	BrokerCPU  float64 `json:"broker_cpu"`
+	ClientCPU  float64 `json:"client_cpu"`
+}
+
+// String returns the rate and the CPU times.
+func (r coldRead) String() string {
+	return fmt.Sprintf("%4.0f MB/s; CPU seconds per GB: store %.2f, brokers %.2f, client %.2f",
+		r.Rate/1e6, r.StoreCPU, r.BrokerCPU, r.ClientCPU)
+}
+
+// coldSet returns each partition's first segments, and the offset at which they end. That is an
+// estimate from their size, because all records are equally large.
+func (b *tieredBench) coldSet(ctx context.Context) (segments [][]seaweed.Object, ends []int64, err error) {
+	if segments, err = b.awaitRest(ctx); err != nil {
+		return nil, nil, err
+	}
+	described, err := b.admin.DescribeTopic(ctx, b.topic.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, p := range described.Partitions {
+		if p.Tier == nil || p.Tier.Bytes == 0 {
+			return nil, nil, fmt.Errorf("partition %d reports no tiered records", i)
+		}
+		segments[i] = segments[i][:min(len(segments[i]), int(coldBytes/tieredPartitions/b.segmentBytes))]
+		ends = append(ends, int64(float64(p.Tier.End)*float64(objectBytes(segments[i]))/float64(p.Tier.Bytes)))
+	}
+	return segments, ends, nil
+}
+
+// measureColdReads alternates between downloading segments and consuming their records. It first
+// restarts the brokers, so that memory which the load has left does not hide what the reads need.
+func (b *tieredBench) measureColdReads(ctx context.Context) error {
+	if err := b.cluster.restart(ctx); err != nil {
+		return err
+	}
+	segments, ends, err := b.coldSet(ctx)
+	if err != nil {
+		return err
+	}
+	b.cluster.resetPeakRSS()
+	idle := b.peaks()
+	var rounds []coldRound
+	var ratios []float64
+	for n := range b.rounds + 1 {
+		r, err := b.coldRound(ctx, segments, ends)
+		if err != nil {
+			return err
+		}
+		if n == 0 {
+			continue // it warms up the store's page cache and the brokers' heaps
+		}
+		rounds, ratios = append(rounds, r), append(ratios, r.Fetch.Rate/r.Direct.Rate)
+		b.logf("round %d, %d MiB:", n, objectBytes(segments...)>>20)
+		b.logf("  direct  %v", r.Direct)
+		b.logf("  fetch   %v", r.Fetch)
+		b.logf("  consume %v", r.Consume)
+		if min(r.Fetch.Downloaded, r.Consume.Downloaded) < 0.9 {
+			return errors.New("the read was not cold, because the brokers' caches hold too much of the topic; raise -mb")
+		}
+	}
+	var extra int64
+	for i, peak := range b.peaks() {
+		extra = max(extra, peak-idle[i])
+	}
+	b.raw["cold"] = map[string]any{"rounds": rounds, "extra_memory_bytes": extra}
+	b.judge(middle(ratios) >= minColdRatio, "cold fetches reach %.2f of the direct rate (median; target %.2f)",
+		middle(ratios), minColdRatio)
+	b.judge(extra <= maxColdMemory, "a broker's resident memory rises by at most %d MiB, from at most %d MiB (bound %d MiB)",
+		extra>>20, slices.Max(idle)>>20, maxColdMemory>>20)
+	return nil
+}
+
+// profileColdReads saves the brokers' profiles while they serve cold fetches.
+func (b *tieredBench) profileColdReads(ctx context.Context) error {
+	_, ends, err := b.coldSet(ctx)
+	if err != nil {
+		return err
+	}
+	return b.cluster.saveProfiles(ctx, filepath.Join(b.directory, "cold"), b.profileTime, func() (err error) {
+		for began := time.Now(); time.Since(began) < b.profileTime && err == nil; {
+			_, err = b.topic.Skim(ctx, b.cluster.seeds, ends)
+		}
+		return err
+	})
+}
+
+// peaks returns each broker's peak resident memory.
+func (b *tieredBench) peaks() (all []int64) {
+	for _, broker := range b.cluster.brokers {
+		all = append(all, (&cluster{brokers: []*server{broker}}).peakRSS())
+	}
+	return all
+}
+
+func (b *tieredBench) coldRound(ctx context.Context, segments [][]seaweed.Object, ends []int64) (r coldRound, err error) {
+	ctx, cancel := context.WithTimeout(ctx, tieredTimeout)
+	defer cancel()
+	for _, m := range []struct {
+		into *coldRead
+		read func() (int64, error)
+	}{
+		{&r.Direct, func() (int64, error) { return objectBytes(segments...), b.downloadDirectly(ctx, segments) }},
+		{&r.Fetch, func() (int64, error) { return b.topic.Skim(ctx, b.cluster.seeds, ends) }},
+		{&r.Consume, func() (int64, error) { return b.topic.ReadPaced(ctx, b.cluster.seeds, ends, 0) }},
+	} {
+		*m.into, err = b.measureRead(ctx, m.read)
+		for errors.Is(err, kerr.NotLeaderForPartition) && pause(ctx, time.Second) { // leaders move after a restart
+			*m.into, err = b.measureRead(ctx, m.read)
+		}
+		if err != nil {
+			break
+		}
+	}
+	return r, err
+}
+
+func (b *tieredBench) measureRead(ctx context.Context, read func() (int64, error)) (r coldRead, err error) {
+	storeCPU := func() float64 {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.store.PID()))
+		return cpuSeconds(stat)
+	}
+	var bytes int64
+	downloaded, err := b.growth(ctx, downloadedBytes, func() (err error) {
+		began, store, brokers, client := time.Now(), storeCPU(), b.cluster.cpu(), ownCPU()
+		bytes, err = read()
+		gigabytes := float64(bytes) / 1e9
+		r = coldRead{Rate: float64(bytes) / time.Since(began).Seconds(), StoreCPU: (storeCPU() - store) / gigabytes,
+			BrokerCPU: (b.cluster.cpu() - brokers) / gigabytes, ClientCPU: (ownCPU() - client) / gigabytes}
+		return err
+	})
+	r.Downloaded = float64(downloaded) / float64(bytes)
+	return r, err
+}
+
+// downloadDirectly downloads whole segments with the brokers' S3 library, and discards them. Like the
+// consumer, it reads all partitions at once.
+func (b *tieredBench) downloadDirectly(ctx context.Context, segments [][]seaweed.Object) error {
+	transport := &http.Transport{MaxIdleConnsPerHost: len(segments), DisableCompression: true}
+	defer transport.CloseIdleConnections()
+	s3, err := minio.NewCore(b.store.Address(), &minio.Options{Region: seaweed.Region, Transport: transport,
+		Creds: credentials.NewStaticV4(seaweed.AccessKey, seaweed.SecretKey, "")})
+	if err != nil {
+		return err
+	}
+	get := func(o seaweed.Object, buffer []byte) error {
+		body, _, _, err := s3.GetObject(ctx, seaweed.Bucket, o.Key, minio.GetObjectOptions{})
+		if err != nil {
+			return fmt.Errorf("download %s: %w", o.Key, err)
+		}
+		defer body.Close()
+		// The wrapper hides the small buffer of io.Discard's ReadFrom, which would slow the download.
+		if n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, body, buffer); err != nil || n != o.Size {
+			return errors.Join(fmt.Errorf("download %s: got %d of %d bytes", o.Key, n, o.Size), err)
+		}
+		return nil
+	}
+	errs := make([]error, len(segments))
+	var running sync.WaitGroup
+	for i, list := range segments {
+		running.Go(func() {
+			buffer := make([]byte, 1<<20)
+			for n := 0; n < len(list) && errs[i] == nil; n++ {
+				errs[i] = get(list[n], buffer)
+			}
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
