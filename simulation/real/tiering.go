@@ -35,7 +35,7 @@ var (
 	// errNotTiered means that records stay on the brokers' disks although the store is up.
 	errNotTiered = errors.New("not done with its uploads")
 	// errOrphans means that the bucket does not hold exactly the objects that the partitions need.
-	errOrphans = errors.New("at odds with its bucket")
+	errOrphans = errors.New("inconsistent with its bucket")
 )
 
 // Tiering is the part of a report that covers the tiered topic.
