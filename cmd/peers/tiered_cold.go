@@ -108,7 +108,7 @@ func (b *tieredBench) measureColdReads(ctx context.Context) error {
 		extra = max(extra, peak-idle[i])
 	}
 	b.raw["cold"] = map[string]any{"rounds": rounds, "extra_memory_bytes": extra}
-	b.judge(middle(ratios) >= minColdRatio, "cold fetches reach %.2f of the direct rate (median; target %.2f)",
+	b.judge(middle(ratios) >= minColdRatio, "cold fetches reach %.3f of the direct rate (median; target %.2f)",
 		middle(ratios), minColdRatio)
 	b.judge(extra <= maxColdMemory, "a broker's resident memory rises by at most %d MiB, from at most %d MiB (bound %d MiB)",
 		extra>>20, slices.Max(idle)>>20, maxColdMemory>>20)
