@@ -48,7 +48,9 @@ func (f *Fetch) cachedOnly(p *FetchPart) bool {
 		e.download = nil
 		return false
 	}
-	return e != nil && len(f.set.entries) > 1 && f.isTiered(p)
+	// A part that has records must not wait for more: with many small segments or a slow store, the
+	// downloads of all passes together would outlast the client's timeout, again and again.
+	return (p.Next > p.Offset || e != nil && len(f.set.entries) > 1) && f.isTiered(p)
 }
 
 // noteCold records whether the response to a part's read was cold, and starts the download if so.
