@@ -142,6 +142,7 @@ func (a *Admin) settings(name string) map[string]string {
 	if !a.world.requestedRetention(name).viaKafka {
 		maps.Copy(settings, a.world.requestedSettings(name))
 	}
+	a.world.tiering.addSettings(name, settings)
 	return settings
 }
 

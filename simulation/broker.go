@@ -177,6 +177,7 @@ func (b *Broker) begin() error {
 				scheduler: w.scheduler, instance: instance, random: b.pool, queue: actors.NewJobQueue(2), slowest: w.options.SlowDisk, plan: w.plan, broker: b.name,
 			},
 			Peers:      b.cluster.network.Port(b.number),
+			Store:      storeClient{w.store, instance, b.name},
 			Dispatcher: Dispatcher{w.scheduler, instance},
 			Mailbox:    func() actor.Mailbox { return &Mailbox{trace: w.trace} },
 		},
@@ -193,11 +194,13 @@ func (b *Broker) begin() error {
 			Transactions:    transactions.Limits{FirstEpoch: w.options.Transactions.FirstEpoch},
 			Schemas:         schemas.Limits{LogBytes: w.options.Schemas.LogBytes},
 			CompactionBytes: w.options.CompactionBytes, PullChunkBytes: 2 * int64(w.options.CompactionLimits.BlockBytes),
+			TierCacheBytes: w.options.Tiering.CacheBytes, TierChunkBytes: w.options.Tiering.ChunkBytes,
+			TierSweepAfter: w.options.Tiering.SweepAfter,
 		},
 		Replicas: partitions.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,
-			AbortedRanges: w.options.Transactions.AbortedRanges,
-			Compaction:    w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
+			AbortedRanges: w.options.Transactions.AbortedRanges, TierSegmentBytes: w.options.Tiering.SegmentBytes,
+			Compaction: w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
 		},
 	}
 	if w.host != nil {

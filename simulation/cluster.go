@@ -98,6 +98,7 @@ func (c *Cluster) afterStep() {
 	for _, b := range c.brokers {
 		b.afterStep()
 	}
+	c.world.tiering.afterStep()
 }
 
 // Trouble schedules recurring faults until the world stops injecting them.
@@ -120,6 +121,7 @@ func (c *Cluster) Trouble() {
 	c.repeat(o.PauseEvery, func() { c.any().pause() })
 	c.repeat(o.ClockEvery, func() { c.any().missetClock() })
 	c.repeat(o.PanicEvery, func() { c.any().panicSoon() })
+	c.world.store.trouble()
 	if len(o.Earlier) > 0 {
 		c.repeat(o.UpgradeEvery, func() { c.upgrade(true) })
 	}
@@ -188,6 +190,7 @@ const successorTimeout = 4 * time.Second
 func (c *Cluster) Heal() {
 	c.network.heal()
 	c.gossip.heal()
+	c.world.store.heal()
 	for _, b := range c.brokers {
 		if !b.dark {
 			b.Heal()

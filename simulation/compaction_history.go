@@ -17,8 +17,9 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// compactionChecker keeps the committed history of every partition with keys, transactions or
-// queues, and checks compaction points, manifests and reads against it. It shares no code with package compaction.
+// compactionChecker keeps the committed history of every partition with keys, transactions,
+// queues or tiering, and checks compaction points, manifests and reads against it. It shares no code
+// with package compaction.
 type compactionChecker struct {
 	world     *World
 	histories map[id.Partition]*keyedHistory
@@ -38,6 +39,7 @@ func newCompactionChecker(w *World) *compactionChecker {
 type keyedHistory struct {
 	oracle.KeyedLog
 	partition id.Partition
+	topic     string
 	requested requestedCompaction
 	// pending holds the appended entries above index.
 	pending map[entryKey]*proposal
@@ -48,6 +50,7 @@ type keyedHistory struct {
 	transactions *transactionLog
 	// deadLetters is set for the dead-letter topic, whose records go to the queues' histories instead.
 	deadLetters bool
+	tier        tierHistory
 
 	origins []origin       // one for each of Records
 	newest  map[string]int // the index in Records of each key's newest record
@@ -87,6 +90,7 @@ type origin struct {
 	// successor is the offset of the next record with the same key, or math.MaxInt64.
 	successor id.Offset
 	size      int
+	sum       uint32 // see recordSum; only in runs with tiering
 }
 
 // committedPoint is the compaction point in effect after an entry.
@@ -99,10 +103,10 @@ type committedPoint struct {
 // enabled reports whether any partition of the run has a history.
 func (c *compactionChecker) enabled() bool {
 	o := &c.world.options
-	return o.Compaction || o.Transactions.Producers > 0 || o.Queues.Workers > 0
+	return o.Compaction || o.Transactions.Producers > 0 || o.Queues.Workers > 0 || o.Tiering.enabled()
 }
 
-// history returns the history of a partition, or nil if it has no keys, transactions or queues.
+// history returns the history of a partition, or nil if it has no keys, transactions, queues or tiering.
 func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 	w := c.world
 	if h := c.histories[p]; h != nil || !c.enabled() || p.Topic < catalog.FirstUserTopic {
@@ -113,18 +117,18 @@ func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 		return nil
 	}
 	name := string(t.Name)
-	if w.requestedCompaction(name).keys == 0 && !w.isTransactionTopic(name) && !w.isQueueTopic(name) {
+	if w.requestedCompaction(name).keys == 0 && !w.isTransactionTopic(name) && !w.isQueueTopic(name) && !w.mayBeTiered(name) {
 		return nil
 	}
 	h := &keyedHistory{
-		partition: p, requested: w.requestedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
+		partition: p, topic: name, requested: w.requestedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
 		deadLetters: w.isQueueTopic(name) && name == deadLetterTopic,
 	}
 	c.histories[p] = h
 	if w.isTransactionTopic(name) {
 		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
-	} else if !w.isQueueTopic(name) {
+	} else if !w.isQueueTopic(name) && !w.isMirrorTopic(name) {
 		w.history.Logs[p] = &h.KeyedLog
 	}
 	return h
@@ -267,6 +271,8 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 		h.Gaps, h.next = append(h.Gaps, oracle.OffsetRange{First: gap.First, Next: gap.Next}), gap.Next
 	case partitions.EntryCompaction:
 		c.applyPoint(h, e)
+	case partitions.EntryTier:
+		c.world.tiering.apply(h, e)
 	case partitions.EntryQueue:
 		update, err := queues.ParseUpdate(e.Payload)
 		panicOnError(err)
@@ -287,7 +293,7 @@ func (c *compactionChecker) applyBatch(h *keyedHistory, e *proposal, payload []b
 	for i := range records {
 		r := &records[i]
 		v, ok := c.world.identify(r)
-		if !ok {
+		if !ok && !c.world.isMirrorTopic(h.topic) { // migration_history.go checks those
 			c.world.violate(oracle.NewViolation("invented",
 				"offset %d of %v holds a record that was never produced: %+v", r.Offset, h.partition, r))
 		}
@@ -304,6 +310,9 @@ func (c *compactionChecker) applyBatch(h *keyedHistory, e *proposal, payload []b
 		h.origins = append(h.origins, origin{
 			entry: e, header: &header, timestamp: r.Timestamp, successor: math.MaxInt64, size: len(r.Key) + len(r.Value),
 		})
+		if c.world.options.Tiering.enabled() {
+			h.origins[len(h.origins)-1].sum = recordSum(r)
+		}
 	}
 	h.next = header.NextOffset()
 }

@@ -146,7 +146,7 @@ func (c *compactionChecker) opened(l *recordedLog) {
 // checkBase checks that the records before a log's base were deleted or are in compacted segments.
 func (c *compactionChecker) checkBase(l *recordedLog, base *partitions.Checkpoint) {
 	h := c.histories[l.partition]
-	if h == nil || h.Unknown || base.Index > h.index {
+	if h == nil || h.Unknown || base.Index > h.index || c.world.mayBeTiered(h.topic) {
 		return
 	}
 	if end := l.manifest().Through; len(h.Range(max(h.start, end), base.NextOffset)) > 0 {
@@ -387,7 +387,7 @@ func (c *compactionChecker) checkJump(p id.Partition, from, to id.Offset) *oracl
 // an offset and were not compacted away. remains is false if there is none.
 func (c *compactionChecker) newestRemaining(p id.Partition, b *batch.Header, below id.Offset) (newest id.Timestamp, remains bool) {
 	h := c.histories[p]
-	if h == nil || b.BaseOffset >= h.point().Through {
+	if h == nil || b.BaseOffset >= max(h.point().Through, h.tiered().End) {
 		return b.MaxTimestamp, true
 	}
 	for i, end := h.below(b.BaseOffset), h.below(min(below, b.NextOffset())); i < end; i++ {

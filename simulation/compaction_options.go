@@ -102,6 +102,7 @@ func (w *World) drawCompaction(topic string, r *rand.Rand) requestedCompaction {
 	switch {
 	case topic == "steady-1" && w.cluster.initialLevel() == catalog.Access:
 		a.legacy = true
+	case topic == "steady-1" && w.options.Tiering.enabled(): // it is tiered instead
 	case topic != "steady-0" && chance(r, 30), upgrades && !steady:
 	default:
 		a.policy = []string{policyCompact, policyCompact, policyCompactDelete}[r.IntN(3)]

@@ -22,6 +22,8 @@ type Consumer struct {
 	positions    []*position
 	timeout      time.Duration // for list offsets requests
 	decompressor batch.Decompressor
+	// seeks is the percentage of polls before which it seeks back.
+	seeks int
 	// once makes it read every partition from its start to a fixed end, and then stop.
 	once bool
 	// early counts the empty responses that came before their wait expired, in the one-second
@@ -48,7 +50,9 @@ type position struct {
 
 func newConsumer(w *World, number int) *Consumer {
 	name := clientName("consumer-", number)
-	return &Consumer{world: w, number: number, client: w.newClient(name), random: w.streams.Named(name), timeout: w.options.Patience}
+	return &Consumer{
+		world: w, number: number, client: w.newClient(name), random: w.streams.Named(name), timeout: w.options.Patience, seeks: 2,
+	}
 }
 
 // Start reads until the load ends.
@@ -75,7 +79,7 @@ func (c *Consumer) poll() {
 		var positions []*position
 		for n := range t.Partitions {
 			p := c.position(t, n)
-			if chance(c.random, 2) {
+			if chance(c.random, c.seeks) {
 				p.next = id.Offset(c.random.Int64N(int64(p.next) + 1))
 			}
 			positions = append(positions, p)

@@ -8,9 +8,9 @@
 // runs one simulation at a time, because raft takes its randomness from a global variable that the
 // run replaces.
 //
-// Only the clock, the order of steps, the worker pool, the sockets and the disk are replaced. A run
-// never reads a real clock, opens a socket or starts a goroutine, and it touches files only with
-// Config.RealDisk or compaction.
+// Only the clock, the order of steps, the worker pool, the sockets, the disk and the object store are
+// replaced. A run never reads a real clock, opens a socket or starts a goroutine, and it touches files
+// only with Config.RealDisk or compaction.
 //
 // # Disks
 //
@@ -90,6 +90,13 @@
 // Some seeds use the schema registry (schema_workload.go). Clients register, import, delete and look up
 // schemas through any broker's router (schema_clients.go). Every change that they see needs a write that
 // explains it, and no ID may stand for two schemas (schema_history.go).
+//
+// # Tiered storage
+//
+// Some seeds tier their uncompacted topics (tiering_options.go, tiering_clients.go) to a simulated
+// object store with its own faults (store.go). Every committed manifest, trim and delete is checked
+// against the partition's committed history (tiering_history.go). After the faults, the logs must
+// shrink and the bucket must hold only what is listed (tiering_rest.go).
 //
 // # Several brokers
 //

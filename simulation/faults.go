@@ -48,6 +48,14 @@ const (
 	FaultZombieProducer
 	FaultResumedCommit
 
+	FaultStoreError
+	FaultStoreDown
+	FaultStoreHang
+	FaultStoreLostResponse
+	FaultStoreLate
+	FaultStoreDenies
+	FaultStoreBitFlip
+
 	FaultSlowFrame
 	FaultLostFrame
 	FaultDoubledFrame
@@ -120,14 +128,23 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultProducerStalls:   {"producer-stalls", "a producer pauses mid-transaction, sometimes past the timeout"},
 	FaultZombieProducer:   {"zombie-producer", "a producer keeps running after another has taken its transactional id"},
 	FaultResumedCommit:    {"resumed-commit", "a restarted producer commits with its saved producer id and epoch"},
-	FaultSlowFrame:        {"slow-frame", "a frame between two brokers is delayed"},
-	FaultLostFrame:        {"lost-frame", "a frame is lost while its peer connection stays open"},
-	FaultDoubledFrame:     {"doubled-frame", "a frame arrives twice"},
-	FaultOvertakingFrame:  {"overtaking-frame", "a frame arrives before one that was sent earlier"},
-	FaultCutFrame:         {"cut-frame", "a frame arrives truncated"},
-	FaultForeignFrame:     {"foreign-frame", "a frame is replaced in transit by one of an unknown format or type"},
-	FaultOversizeFrame:    {"oversize-frame", "a frame exceeds the size limit"},
-	FaultClog:             {"clog", "peer connections stall and deliver their frames later"},
+
+	FaultStoreError:        {"store-error", "a request to the object store fails"},
+	FaultStoreDown:         {"store-down", "all requests to the object store fail for a while"},
+	FaultStoreHang:         {"store-hang", "a request to the object store hangs, and then succeeds or times out"},
+	FaultStoreLostResponse: {"store-lost-response", "the object store writes or deletes, but its response is lost"},
+	FaultStoreLate:         {"store-late", "the object store writes or deletes long after the request has timed out"},
+	FaultStoreDenies:       {"store-denies", "the object store denies deletes for a while"},
+	FaultStoreBitFlip:      {"store-bit-flip", "a bit flips in a download from the object store"},
+
+	FaultSlowFrame:       {"slow-frame", "a frame between two brokers is delayed"},
+	FaultLostFrame:       {"lost-frame", "a frame is lost while its peer connection stays open"},
+	FaultDoubledFrame:    {"doubled-frame", "a frame arrives twice"},
+	FaultOvertakingFrame: {"overtaking-frame", "a frame arrives before one that was sent earlier"},
+	FaultCutFrame:        {"cut-frame", "a frame arrives truncated"},
+	FaultForeignFrame:    {"foreign-frame", "a frame is replaced in transit by one of an unknown format or type"},
+	FaultOversizeFrame:   {"oversize-frame", "a frame exceeds the size limit"},
+	FaultClog:            {"clog", "peer connections stall and deliver their frames later"},
 	FaultClogLeader: {"clog-leader",
 		"a leader's peer connections stall, either for a long time or until a new leader is elected"},
 	FaultLostLink:  {"lost-link", "the connections between two brokers close and lose the frames in flight"},
@@ -173,6 +190,9 @@ func (f Fault) Several() bool { return f >= firstOfSeveral }
 
 // transactional reports whether the fault needs transactional clients.
 func (f Fault) transactional() bool { return f >= FaultLateRequest && f <= FaultResumedCommit }
+
+// ofStore reports whether the fault needs tiered topics.
+func (f Fault) ofStore() bool { return f >= FaultStoreError && f <= FaultStoreBitFlip }
 
 // Faults counts the faults of each kind that happened.
 type Faults [faultKinds]int

@@ -157,7 +157,7 @@ func (w *World) lostJournal(lost map[id.Replica]id.Partition) {
 
 // droppingJournal parses the scenario action that removes the journal of a broker that is down.
 func (w *words) droppingJournal() (action, error) {
-	w.scenario.journal = true
+	w.scenario.needsFiles = true
 	return each(func(p *script, b *Broker) error {
 		if !b.instance.over {
 			return fmt.Errorf("%s is running: kill or unplug it first", b.name)

@@ -84,6 +84,7 @@ func (d *logRecorder) settle(l *recordedLog, r *partitions.Replica) {
 // Create implements actors.Disk.
 func (d *logRecorder) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
 	d.broker.world.replicas.created(p, r, d.broker.identity)
+	d.broker.world.tiering.inherited(p, initial)
 	return d.brokerDisk.Create(p, r, initial, state)
 }
 
@@ -208,6 +209,7 @@ func (l *recordedLog) appended(writes []partitions.Write) {
 		if s := w.Snapshot; s != nil {
 			l.checker.saved(l, s)
 			l.checker.world.compaction.checkBase(l, s)
+			l.checker.world.tiering.checkBase(l, s, MarkTierInstalled)
 			l.terms, l.first, l.before = nil, s.Index+1, s.Term
 			l.checker.applied(l, s.Index)
 			l.checker.world.schemas.countSnapshot(MarkSchemaInstalled, l.partition, s)

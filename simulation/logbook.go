@@ -53,6 +53,9 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	if strings.Contains(b.String(), partitions.ErrLostEntries.Error()) {
 		l.trace.raised = oracle.NewViolation("entries-lost", "%s:%s", l.broker, b.String())
 	}
+	if text := b.String(); strings.Contains(text, simulatedBucket) && strings.Contains(text, partitions.ErrDamaged.Error()) {
+		l.trace.raised = oracle.NewViolation("false-damage", "%s took a fault of the store for damage:%s", l.broker, text)
+	}
 	if r.Message == "panic" || strings.HasPrefix(r.Message, "an actor failed") {
 		l.trace.raised = raised(reason)
 	}

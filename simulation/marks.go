@@ -88,6 +88,18 @@ const (
 	MarkSchemaPurged     // a version was deleted permanently
 	MarkSchemaRestored   // a replica of the registry was opened with a checkpoint that has schemas
 
+	// The marks of runs with tiered topics.
+	MarkTierUploaded    // a segment was uploaded and committed
+	MarkTierTrimmed     // a log dropped records that are now only in the bucket
+	MarkTierRead        // a fetch returned tiered records
+	MarkTierSearched    // a lookup by time found a tiered record
+	MarkTierUnavailable // a fetch failed because of the store
+	MarkTierExpired     // a segment below the log start was deleted
+	MarkTierSwept       // an object that was never committed was deleted
+	MarkTierPurged      // an object of a deleted topic was deleted
+	MarkTierAltered     // a topic's settings for tiered storage were changed under load
+	MarkTierDiscarded   // tiered records were deleted, because tiering was turned off
+
 	// The marks of runs with real files.
 	MarkJournalCommit   // a write became durable through the journal
 	MarkJournalFull     // a small write needed its own fsync, because the journal was full
@@ -119,6 +131,9 @@ const (
 
 	// The marks of runs with the schema registry and several brokers.
 	MarkSchemaInstalled // a snapshot with schemas replaced a log
+
+	// The marks of runs with tiered topics and several brokers.
+	MarkTierInstalled // a snapshot that refers to tiered records replaced a log
 
 	// The marks of runs with real files and several brokers.
 	MarkJournalLost     // a journal was damaged beyond use, or removed
@@ -161,12 +176,15 @@ var markNames = [markKinds]string{
 	"mirror-read", "mirror-written", "mirror-copy-rejected",
 	"schema-registered", "schema-stale", "schema-imported", "schema-conflict", "schema-referenced", "schema-purged",
 	"schema-restored",
+	"tier-uploaded", "tier-trimmed", "tier-read", "tier-searched", "tier-unavailable", "tier-expired", "tier-swept",
+	"tier-purged", "tier-altered", "tier-discarded",
 	"journal-commit", "journal-full", "journal-reused", "journal-replayed", "journal-obsolete", "journal-crash",
 	"journal-damaged",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
 	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded", "redirected", "follower-read",
 	"queue-lock-inherited", "queue-installed", "queue-upgraded",
 	"schema-installed",
+	"tier-installed",
 	"journal-lost", "journal-upgraded",
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
 	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "queue-compacted",
@@ -189,6 +207,9 @@ func (m Mark) mirrored() bool { return strings.HasPrefix(m.String(), "mirror-") 
 
 // ofSchemas reports whether the mark needs the schema registry.
 func (m Mark) ofSchemas() bool { return strings.HasPrefix(m.String(), "schema-") }
+
+// tiered reports whether the mark needs tiered topics.
+func (m Mark) tiered() bool { return strings.HasPrefix(m.String(), "tier-") }
 
 // journaled reports whether the mark needs the journal, which only wal has.
 func (m Mark) journaled() bool {

@@ -36,7 +36,10 @@ func (c Config) hasMirrors() bool {
 	return chance(Streams{c.Seed}.Named("mirrors"), mirrorPercent)
 }
 
-const mirrorTopicPrefix = "mirror-"
+const (
+	mirrorTopicPrefix     = "mirror-"
+	mirrorRetentionMillis = 100
+)
 
 // isMirrorTopic reports whether a topic belongs to the migration workload. Other clients do not use it.
 func (w *World) isMirrorTopic(name string) bool {
@@ -125,7 +128,7 @@ func (x *migrationWorkload) create() {
 	}
 	req := &protocol.RestoreTopicRequest{ExportedTopic: protocol.ExportedTopic{
 		Topic: name, Partitions: int32(1 + number%2), Backup: uint64(number), Mirror: true,
-		Settings: map[string]string{"retention.ms": "100", "replicas": strconv.Itoa(replicas)},
+		Settings: map[string]string{"retention.ms": strconv.Itoa(mirrorRetentionMillis), "replicas": strconv.Itoa(replicas)},
 	}}
 	x.admin.Call(req, x.timeout()+time.Second, func(resp protocol.Message, err error) {
 		if err != nil {

@@ -43,8 +43,10 @@ type bug struct {
 	mirrors bool
 	// schemas is set if the bug needs the schema registry. Otherwise no seed uses it.
 	schemas bool
-	// seed is where the search starts if transactions, queues, mirrors or schemas is set. There is then
-	// only one search.
+	// tiering is set if the bug needs tiered topics. Otherwise no seed has any.
+	tiering bool
+	// seed is where the search starts if transactions, queues, mirrors, schemas or tiering is set. There
+	// is then only one search.
 	seed int
 	// scenario, if set, is run with different seeds instead of random faults and load.
 	scenario string
@@ -169,10 +171,14 @@ func (b bug) flags() []string {
 	if b.schemas {
 		schemas = SchemasAlways
 	}
+	tiering := TieringNever
+	if b.tiering {
+		tiering = TieringAlways
+	}
 	return []string{
 		"--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"),
 		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode), "--transactions", string(transactions),
-		"--queues", string(queues), "--mirrors", string(mirrors), "--schemas", string(schemas),
+		"--queues", string(queues), "--mirrors", string(mirrors), "--schemas", string(schemas), "--tiering", string(tiering),
 	}
 }
 
@@ -186,7 +192,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	cleanSeeds := "3"
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas, plantedInTiering), []string{"0", "1000", "2000"}
 		cleanSeeds = "10"
 	}
 	binary := plant(t)
@@ -197,7 +203,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			if bug.transactions || bug.queues || bug.mirrors || bug.schemas {
+			if bug.transactions || bug.queues || bug.mirrors || bug.schemas || bug.tiering {
 				find(t, binary, strconv.Itoa(bug.seed), bug)
 				return
 			}
@@ -276,7 +282,7 @@ func buildWithBugs(t *testing.T, binary string) {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's index
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas, plantedInTiering) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

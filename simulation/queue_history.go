@@ -207,7 +207,8 @@ func (x *queueWorkload) records(log *queueLog, h *keyedHistory) (all []oracle.Qu
 	for _, b := range w.transactions.sent {
 		if b.partition == log.partition && b.loggedAt >= 0 && len(h.Range(b.loggedAt, b.loggedAt+1)) == 0 {
 			for i, v := range b.values {
-				add(b.loggedAt+id.Offset(i), v, b.loggedAt < h.point().Through, log.queue.requested.readCommitted)
+				removed := b.loggedAt < max(h.point().Through, h.tiered().End)
+				add(b.loggedAt+id.Offset(i), v, removed, log.queue.requested.readCommitted)
 			}
 		}
 	}

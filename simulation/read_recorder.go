@@ -20,6 +20,7 @@ func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partit
 	check, invoked := w.compaction.fetching(p, f.Offset), w.scheduler.Now()
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
 		check(&a)
+		w.tiering.checkFetch(p, f.Offset, &a)
 		w.checkFollowerRead(r.broker, p, f, &a, invoked)
 		r.checkTerm(p, a.Term, a.Err)
 		done(a)
@@ -29,6 +30,7 @@ func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partit
 // ListOffsets implements gateway.Broker.
 func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	r.Router.ListOffsets(p, l, func(a partitions.OffsetAnswer) {
+		r.broker.world.tiering.searched(p, &a)
 		r.checkTerm(p, a.Term, a.Err)
 		done(a)
 	})

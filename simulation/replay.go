@@ -41,6 +41,9 @@ func (r *Report) modes() [][2]string {
 	if r.Schemas != SchemasAuto {
 		all = append(all, [2]string{"schemas", string(r.Schemas)})
 	}
+	if r.Tiering != TieringAuto {
+		all = append(all, [2]string{"tiering", string(r.Tiering)})
+	}
 	return all
 }
 

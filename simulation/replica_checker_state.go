@@ -98,6 +98,7 @@ func (l *recordedLog) SaveCheckpoint(c *partitions.Checkpoint) error {
 func (l *recordedLog) DropFront(base *partitions.Checkpoint) error {
 	l.checker.saved(l, base)
 	l.checker.world.compaction.checkBase(l, base)
+	l.checker.world.tiering.checkBase(l, base, MarkTierTrimmed)
 	if err := l.Log.DropFront(base); err != nil {
 		return err
 	}

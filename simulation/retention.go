@@ -3,7 +3,6 @@ package simulation
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 	"time"
 
 	"troupe/partitions"
@@ -58,7 +57,9 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 		return // the oracle reports records that are missing
 	}
 	w.marks.count(MarkRetained)
-	switch left := g.bytesFrom(before, e); {
+	switch left := w.tiering.bytesFrom(g, before, e); {
+	case w.tiering.mayDiscard(g.partition, before):
+		w.marks.count(MarkTierDiscarded)
 	case kept.bySize() && left >= kept.bytes:
 	case kept.byAge():
 		c.checkAges(g, kept, gone, before)
@@ -126,7 +127,7 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 // The age is not checked after a large clock jump, because a leader trusts such a jump, or its
 // correction, only minutes later.
 func (w *World) withinRetention() bool {
-	jumped := slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
+	jumped := w.clocksJumped()
 	for _, p := range w.livePartitions() {
 		kept, known := w.retentionOf(p)
 		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.unhealthy(p) > 0 {
@@ -145,6 +146,12 @@ func (w *World) withinRetention() bool {
 		first, found := w.replicas.group(p).first(s.LogStart)
 		if s.LogStart < s.Compaction.End {
 			first, found = newest.firstCompacted(s.LogStart)
+		}
+		if tiered := w.tiering.history(p).tiered(); s.LogStart < s.Tier.End {
+			first, found = tiered.firstSegment(s.LogStart)
+			if kept.bySize() && tiered.bytesAfterFirst(s.LogStart) > kept.bytes {
+				return false
+			}
 		}
 		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+retentionSlackMillis {
 			return false

@@ -40,6 +40,8 @@ type Config struct {
 	Mirrors MirrorMode
 	// Schemas says whether the run uses the schema registry.
 	Schemas SchemaMode
+	// Tiering says whether the run has tiered topics.
+	Tiering TieringMode
 	// calm is set for runs without random faults.
 	calm bool
 }
@@ -60,6 +62,7 @@ type Report struct {
 	Queues       QueueMode       `json:",omitempty"`
 	Mirrors      MirrorMode      `json:",omitempty"`
 	Schemas      SchemaMode      `json:",omitempty"`
+	Tiering      TieringMode     `json:",omitempty"`
 	Options      Options
 	Length       time.Duration
 	Simulated    time.Duration // the total virtual time
@@ -156,6 +159,9 @@ func newWorld(c Config) *World {
 	if c.hasSchemas() {
 		w.options.enableSchemas(streams.Named("schema options"))
 	}
+	if c.hasTiering() {
+		w.options.enableTiering(streams.Named("tiering options"))
+	}
 	if w.realFiles {
 		w.options.Journal = drawJournal(streams.Named("journal"))
 	}
@@ -166,6 +172,7 @@ func newWorld(c Config) *World {
 	w.cluster, w.compaction = newCluster(w), newCompactionChecker(w)
 	w.transactions, w.queues = newTransactionWorkload(w), newQueueWorkload(w)
 	w.migration, w.schemas = newMigrationWorkload(w), newSchemaWorkload(w)
+	w.store, w.tiering = newObjectStore(w), newTieringChecker(w)
 	w.scheduler.after = w.cluster.afterStep
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
@@ -227,7 +234,7 @@ func (w *World) settle(admin *Admin) {
 	if !w.transactions.finish() || !w.queues.finish() || !w.finishCompaction() || !w.transactions.readAll() {
 		return
 	}
-	if !w.migration.finish() || !w.schemas.finish() {
+	if !w.migration.finish() || !w.schemas.finish() || !w.finishTiering() {
 		return
 	}
 	w.trace.event("run", "read", "all partitions, from the start")
@@ -274,7 +281,7 @@ func (w *World) reach(phase string, settled func() bool) bool {
 
 // describe returns the state of the brokers and of waiting clients for a violation report.
 func (w *World) describe() string {
-	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe()
+	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe() + w.tiering.describe()
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			if len(st.window) > 0 {
@@ -297,6 +304,7 @@ func (w *World) describeInjection() string {
 
 func (w *World) setUp() *Admin {
 	admin := newAdmin(w)
+	w.tiering.setBucket()
 	draw := w.streams.Named("topics")
 	for i := range w.options.Topics {
 		admin.create("steady-"+strconv.Itoa(i), int32(between(draw, 1, w.options.Partitions)), func(*Topic) {})
@@ -327,6 +335,7 @@ func (w *World) startClients(admin *Admin) {
 		w.members[i].Start()
 	}
 	w.startCompactionClients()
+	w.startTieringClients()
 	w.transactions.start()
 	w.queues.start()
 	w.migration.start()
@@ -351,7 +360,7 @@ func (w *World) report(c Config) *Report {
 	r := &Report{
 		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
 		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,
-		Transactions: c.Transactions, Queues: c.Queues, Mirrors: c.Mirrors, Schemas: c.Schemas,
+		Transactions: c.Transactions, Queues: c.Queues, Mirrors: c.Mirrors, Schemas: c.Schemas, Tiering: c.Tiering,
 		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
 		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,
 	}

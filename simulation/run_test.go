@@ -56,7 +56,7 @@ func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	if r := Run(Config{Seed: 37200853, Nodes: 4, Mirrors: MirrorsNever}); r.Violation != nil {
+	if r := Run(Config{Seed: 37200853, Nodes: 4, Mirrors: MirrorsNever, Tiering: TieringNever}); r.Violation != nil {
 		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
 	}
 }

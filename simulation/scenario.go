@@ -47,14 +47,14 @@ type Scenario struct {
 	// settingLines has the text of each setting but the seed.
 	settingLines []string
 	lines        []line
-	journal      bool // an action needs the commit journal, and so real files
+	needsFiles   bool // an action needs real files, such as those of the commit journal
 }
 
 // layout describes a topic, whose replicas are placed on the first brokers.
 type layout struct {
 	name                 string
 	partitions, replicas int
-	compacted            bool
+	compacted, tiered    bool
 }
 
 // line is one timed event.
@@ -104,8 +104,8 @@ func (s *Scenario) config(trace io.Writer) Config {
 		return c
 	}
 	return Config{
-		Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.realDisk || s.journal, Compaction: s.compaction(),
-		calm: true, Choice: Choice{Faults: only(fates)},
+		Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.realDisk || s.needsFiles, Compaction: s.compaction(),
+		Tiering: s.tiering(), calm: true, Choice: Choice{Faults: only(fates)},
 	}
 }
 
@@ -173,6 +173,9 @@ func (p *script) setUp() bool {
 	w.trace.event("run", "scenario", "%s", p.Name)
 	w.injecting = true // as in any run with faults, although none is drawn
 	w.cluster.Start()
+	if !p.setBucket() {
+		return false
+	}
 	for _, t := range p.Scenario.topics {
 		p.admin.placeOn(t.name, func() [][]id.Node { return p.placements(t) }, func(made *Topic) { p.topics[t.name] = made })
 	}
@@ -227,7 +230,7 @@ func (p *script) do(text string) error {
 	if err != nil {
 		return err
 	}
-	if scenario.machines > p.machines || scenario.journal && !p.world.realFiles {
+	if scenario.machines > p.machines || scenario.needsFiles && !p.world.realFiles {
 		return errors.New("this action must be in the scenario from the start, because it changes the cluster's setup")
 	}
 	return l.act(p)

@@ -76,7 +76,7 @@ func (p *script) retry(what string, attempt func(done func(ok bool))) error {
 }
 
 // recovering parses a line that recovers a partition that has lost its majority, from the replica
-// on one broker. That replica must have every committed entry, so that all invariants still apply.
+// on one broker. Unless the line says "lossy", that replica must have every committed entry.
 func (w *words) recovering() (action, error) {
 	where, err := w.one()
 	if err != nil {
@@ -86,6 +86,10 @@ func (w *words) recovering() (action, error) {
 		return nil, errors.New(`missing "from BROKER"`)
 	}
 	selector, err := w.broker()
+	if err != nil {
+		return nil, err
+	}
+	lossy, err := w.lossy(where.topic)
 	return func(p *script) error {
 		found, err := selector(p)
 		if err != nil {
@@ -94,6 +98,9 @@ func (w *words) recovering() (action, error) {
 		b, at := found[0], where.in(p)[0]
 		if !b.Up() || b.logs.of(at) == nil {
 			return fmt.Errorf("%s is not running a replica of %s", b.name, p.called(at))
+		}
+		if lossy {
+			p.world.loseTail(b.logs.of(at))
 		}
 		if !p.world.replicas.recovering(b.logs.of(at)) {
 			return fmt.Errorf("%s does not have all committed entries of %s", b.name, p.called(at))
@@ -112,9 +119,9 @@ func (l *ReplicaChecker) recovering(survivor *recordedLog) bool {
 		return false
 	}
 	g.inheriting = true
-	// The new replica replaces configuration entries with empty ones.
+	// The new replica replaces configuration and tier entries with empty ones.
 	maps.DeleteFunc(g.entries, func(key entryKey, e entrySum) bool {
-		return key.index > last || e.kind == partitions.EntryConfiguration
+		return key.index > last || e.kind == partitions.EntryConfiguration || e.kind == partitions.EntryTier
 	})
 	return true
 }

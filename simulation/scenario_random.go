@@ -44,6 +44,10 @@ var randomSettings = map[string]setting{
 		s.random.Schemas, err = ParseSchemaMode(w.keyword())
 		return err
 	}},
+	"tiering": {"tiering (auto|always|never)", "like --tiering", func(s *Scenario, w *words) (err error) {
+		s.random.Tiering, err = ParseTieringMode(w.keyword())
+		return err
+	}},
 }
 
 func (s *Scenario) setRandom(w *words) (err error) {

@@ -23,7 +23,7 @@ type setting struct {
 var settings = map[string]setting{
 	"seed":    {"seed NUMBER", "the seed of delays and of the order of events; default 1", (*Scenario).setSeed},
 	"brokers": {"brokers NUMBER", "the initial brokers, named a, b, c and so on; default 1", (*Scenario).setBrokers},
-	"topic": {"topic NAME [partitions NUMBER] [replicas NUMBER] [compacted]",
+	"topic": {"topic NAME [partitions NUMBER] [replicas NUMBER] [compacted|tiered]",
 		"create a topic; default 1 partition, with 3 replicas if there are 3 brokers", (*Scenario).topic},
 	"disk": {"disk (memory|real)", "store logs in an in-memory model (the default) or in real files", (*Scenario).setDisk},
 	"segment": {"segment BYTES", "the size of a log segment", func(s *Scenario, w *words) (err error) {
@@ -144,8 +144,10 @@ func (s *Scenario) topicOptions(w *words, t *layout) (err error) {
 			}
 		case w.word("compacted", "compact"):
 			t.compacted = true
+		case w.word("tiered"):
+			t.tiered = true
 		default:
-			return nil
+			return s.checkTiered(t)
 		}
 	}
 	return err

@@ -35,7 +35,7 @@ func (s *Scenario) Steps() []Step {
 // a running broker. The steps' line numbers are those in the result's String.
 func (s *Scenario) WithSteps(steps []Step) *Scenario {
 	c := *s
-	c.machines, c.journal, c.lines = s.brokers, false, nil
+	c.machines, c.needsFiles, c.lines = s.brokers, false, nil
 	if s.random != nil {
 		return &c
 	}

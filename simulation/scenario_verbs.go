@@ -67,7 +67,7 @@ var verbs = map[string]verb{
 		each((*script).decommission), roleFault, transition{from: statesPresent}},
 	"assign": {usage: "assign TOPIC[/PARTITION] BROKER[,BROKER]", read: (*words).assigning,
 		meaning: "move a partition's replicas; the first is the preferred leader"},
-	"recover": {usage: "recover TOPIC[/PARTITION] from BROKER", read: (*words).recovering,
+	"recover": {usage: "recover TOPIC[/PARTITION] from BROKER [lossy]", read: (*words).recovering,
 		meaning: "recover a partition that has lost its majority from one replica"},
 
 	"clock": {usage: "clock BROKER (ahead|behind) DURATION", read: (*words).settingClock, role: roleFault,

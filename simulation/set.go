@@ -24,6 +24,7 @@ type Set struct {
 	Queued        int  // runs that had queues
 	Mirrored      int  // runs that had mirrored topics
 	WithSchemas   int  // runs that used the schema registry
+	Tiered        int  // runs that had tiered topics
 	Journaled     int  // runs that had real files, and so a journal
 	Chosen        bool // some run had faults or operations disabled, or was a scenario
 }
@@ -55,6 +56,9 @@ func (s *Set) Add(r *Report) {
 	}
 	if r.Options.Schemas.Clients > 0 {
 		s.WithSchemas++
+	}
+	if r.Options.Tiering.enabled() {
+		s.Tiered++
 	}
 	if r.Options.Journal.Bytes > 0 {
 		s.Journaled++
@@ -91,6 +95,9 @@ func (s *Set) Err() error {
 	}
 	if s.WithSchemas == 0 {
 		marks = slices.DeleteFunc(marks, Mark.ofSchemas)
+	}
+	if s.Tiered == 0 {
+		faults, marks = slices.DeleteFunc(faults, Fault.ofStore), slices.DeleteFunc(marks, Mark.tiered)
 	}
 	if s.Journaled < minCoverageRuns {
 		marks = slices.DeleteFunc(marks, Mark.journaled)

@@ -34,6 +34,8 @@ type World struct {
 	queues        *queueWorkload
 	migration     *migrationWorkload
 	schemas       *schemaWorkload
+	store         *objectStore
+	tiering       *tieringChecker
 	damageMap     *DamageMap
 	history       oracle.History
 	topics        []*Topic
@@ -135,6 +137,7 @@ type Options struct {
 	Queues           QueueOptions
 	Mirrors          bool // topics are migrated from another cluster
 	Schemas          SchemaOptions
+	Tiering          TieringOptions
 	Journal          JournalOptions
 	Faults           FaultSet // the enabled kinds
 }

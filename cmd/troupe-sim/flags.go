@@ -33,6 +33,8 @@ type flags struct {
 	mirrorMode       simulation.MirrorMode
 	schemas          string
 	schemaMode       simulation.SchemaMode
+	tiering          string
+	tieringMode      simulation.TieringMode
 	trace            bool
 	checkDeterminism bool
 	failFast         bool
@@ -95,6 +97,7 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().StringVar(&f.mirrors, "mirrors", "auto", "when to use mirrored topics: auto (1 seed in 5), always or never")
 	c.Flags().StringVar(&f.schemas, "schemas", "auto",
 		"when to use the schema registry: auto (1 seed in 5), always or never")
+	c.Flags().StringVar(&f.tiering, "tiering", "auto", "when to use tiered topics: auto (1 seed in 4), always or never")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
@@ -108,13 +111,14 @@ func (f *flags) declare(c *cobra.Command) {
 	for name, values := range map[string][]string{ // any order: the flags are independent
 		"disk": {diskTwin, diskReal}, "study": {studyFailOver}, "from-level": {"1", "3", "9"},
 		"compaction": modes, "transactions": modes, "queues": modes, "mirrors": modes, "schemas": modes,
+		"tiering": modes,
 	} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	_ = c.RegisterFlagCompletionFunc("faults", completeFaults) // these fail only for an unknown flag
 }
 
-// modes are the values of --compaction, --transactions, --queues, --mirrors and --schemas.
+// modes are the values of --compaction, --transactions, --queues, --mirrors, --schemas and --tiering.
 var modes = []string{"auto", "always", "never"}
 
 // completeFaults completes the last name in a list of fault kinds.
@@ -179,7 +183,7 @@ func (f *flags) check(c *cobra.Command) error {
 // checkCombination rejects flags that contradict each other.
 func (f *flags) checkCombination(c *cobra.Command) error {
 	for _, choice := range []string{
-		"faults", "only", "operations", "compaction", "transactions", "queues", "mirrors", "schemas", "save",
+		"faults", "only", "operations", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "save",
 	} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
@@ -299,6 +303,9 @@ func (f *flags) choose(*cobra.Command) error {
 	}
 	if f.schemaMode, err = simulation.ParseSchemaMode(f.schemas); err != nil {
 		return fmt.Errorf("--schemas: %w", err)
+	}
+	if f.tieringMode, err = simulation.ParseTieringMode(f.tiering); err != nil {
+		return fmt.Errorf("--tiering: %w", err)
 	}
 	return nil
 }

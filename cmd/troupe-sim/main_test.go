@@ -275,3 +275,9 @@ func TestSchemasCanBeForced(t *testing.T) {
 		t.Errorf("no version was deleted permanently:\n%s", out)
 	}
 }
+
+func TestTieringIsReportedAndDeterministic(t *testing.T) {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "3s", "--tiering", "always", "--compaction", "never",
+		"--faults", "store-error,store-late", "--check-determinism")
+	contains(t, out, "tiered topics", "uploads", "cold reads", "all invariants held")
+}

@@ -15,7 +15,7 @@ func (f *flags) job(seed uint64) job {
 	return job{
 		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,
 		Compaction: f.compactionMode, Transactions: f.transactionMode, Queues: f.queueMode, Mirrors: f.mirrorMode,
-		Schemas: f.schemaMode,
+		Schemas: f.schemaMode, Tiering: f.tieringMode,
 	}
 }
 

@@ -16,7 +16,7 @@ const maxScenarioBytes = 1 << 20
 
 // scenarioConflicts lists the flags that cannot be combined with --scenario.
 var scenarioConflicts = []string{
-	"nodes", "length", "disk", "compaction", "transactions", "queues", "mirrors", "schemas",
+	"nodes", "length", "disk", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering",
 	"faults", "only", "operations", "study", "real", "growth", "upgrade",
 }
 

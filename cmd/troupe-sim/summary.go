@@ -92,6 +92,9 @@ func workloadOf(o simulation.Options) []string {
 	if o.Schemas.Clients > 0 {
 		items = append(items, "schemas")
 	}
+	if o.Tiering.SegmentBytes > 0 {
+		items = append(items, "tiered topics")
+	}
 	if o.Compaction {
 		items = append(items, "compacted topics")
 	}
@@ -124,6 +127,18 @@ func (p printer) counters(faults simulation.Faults, marks simulation.Marks) {
 		p.lines("marks", listed(items))
 	} else {
 		p.line("marks", "%s reached; --verbose prints all counters", plural(reached, "recovery path"))
+	}
+	p.tiering(marks)
+}
+
+// tiering prints how much tiered storage was used, if at all.
+func (p printer) tiering(marks simulation.Marks) {
+	items := counted(nil, marks[simulation.MarkTierUploaded], "upload")
+	items = counted(items, marks[simulation.MarkTierRead], "cold read")
+	items = counted(items, marks[simulation.MarkTierTrimmed], "trim")
+	items = counted(items, marks[simulation.MarkTierSwept], "swept orphan")
+	if len(items) > 0 {
+		p.lines("tiering", listed(items))
 	}
 }
 
@@ -161,8 +176,8 @@ func (p printer) set(s *simulation.Set, mistakes int, took time.Duration) {
 	p.counters(s.Faults, s.Marks)
 	p.traffic(s.Sends, s.Acked, 0, s.Records)
 	var features []string
-	for i, name := range []string{"compaction", "transactions", "queues", "mirrors", "schemas", "real files"} {
-		if n := []int{s.Compacted, s.Transactional, s.Queued, s.Mirrored, s.WithSchemas, s.Journaled}[i]; n > 0 {
+	for i, name := range []string{"compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "real files"} {
+		if n := []int{s.Compacted, s.Transactional, s.Queued, s.Mirrored, s.WithSchemas, s.Tiered, s.Journaled}[i]; n > 0 {
 			features = append(features, name+" in "+plural(n, "seed"))
 		}
 	}

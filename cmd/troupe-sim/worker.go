@@ -40,6 +40,7 @@ type job struct {
 	Queues       simulation.QueueMode       `json:",omitempty"`
 	Mirrors      simulation.MirrorMode      `json:",omitempty"`
 	Schemas      simulation.SchemaMode      `json:",omitempty"`
+	Tiering      simulation.TieringMode     `json:",omitempty"`
 	// Study, if set, is the study to run instead, with the given Ending.
 	Study  string
 	Ending simulation.Ending
@@ -65,6 +66,7 @@ func (j job) config(recorder *timeline.Recorder) simulation.Config {
 	return simulation.Config{
 		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Recorder: recorder, Choice: j.Choice,
 		Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Mirrors: j.Mirrors, Schemas: j.Schemas,
+		Tiering: j.Tiering,
 	}
 }
 
@@ -77,7 +79,7 @@ func (j job) outOfMemory() *result {
 	return &result{Last: true, Report: &simulation.Report{
 		Scenario: j.Scenario, Seed: j.Seed, RealDisk: j.RealDisk, Options: simulation.Options{Nodes: j.Nodes}, Length: time.Duration(j.Length),
 		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Violation: v,
-		Mirrors: j.Mirrors, Schemas: j.Schemas,
+		Mirrors: j.Mirrors, Schemas: j.Schemas, Tiering: j.Tiering,
 	}}
 }
 

@@ -1,0 +1,63 @@
+package simulation
+
+// Bugs in tiered storage. `make planted` looks for them.
+var plantedInTiering = []bug{
+	{
+		name: "a leader trims records before their upload is committed",
+		changes: []change{{"partitions/trim.go", "trim.End = max(trim.required, trim.tier.End)",
+			"trim.End = max(trim.required, trim.tier.End, r.tiering.leader.last.until)"}},
+		found: []string{"trimmed-untiered"}, tiering: true,
+	},
+	{
+		name:    "a base checkpoint lacks the tier state that allowed the trim",
+		changes: []change{{"partitions/trim.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
+		found:   []string{"tier-forgotten"}, tiering: true,
+	},
+	{
+		name: "a key lacks the term",
+		changes: []change{
+			{"partitions/tier/name.go", "fmt.Sprintf(nameFormat, n.Term, n.Attempt)", "fmt.Sprintf(nameFormat, 0, n.Attempt)"},
+			// Otherwise the first sweep deletes everything, before two terms can collide.
+			{"partitions/tier/garbage.go", "case !ok || name.Term > term:", "case !ok || name.Term == 0:"},
+		},
+		found: []string{"key-reused"}, tiering: true,
+	},
+	{
+		name: "a failed upload's key is used again",
+		changes: []change{{"partitions/tiering.go", "	t.leader.attempts++\n",
+			"	t.leader.attempts = t.applied.tier.Name.Attempt + 1\n"}},
+		found: []string{"key-reused"}, tiering: true,
+	},
+	{
+		name:    "a failed upload is committed",
+		changes: []change{{"actors/tier_update.go", "	case err != nil:\n		t.fail(err)", "	case err != nil && t.putSince == 0:\n		t.fail(err)"}},
+		found:   []string{"tiered-missing"}, tiering: true,
+	},
+	{
+		name:    "a deposed leader sweeps its successor's objects",
+		changes: []change{{"partitions/tier/garbage.go", "case !ok || name.Term > term:", "case !ok:"}},
+		found:   []string{"tiered-deleted", "tiered-missing"}, tiering: true, nodes: "3",
+	},
+	{
+		name:    "a sweep misses segments",
+		changes: []change{{"partitions/tier/garbage.go", "return append(manifests, segments...)", "return manifests"}},
+		found:   []string{"not-live"}, tiering: true, nodes: "1",
+	},
+	{
+		name:    "aborted records are uploaded",
+		changes: []change{{"partitions/tier_upload.go", "MaxBytes: u.stepBytes, aborted: u.aborted}", "MaxBytes: u.stepBytes}"}},
+		found:   []string{"tiered-content"}, tiering: true, transactions: true, nodes: "1",
+	},
+	{
+		name: "a failed download counts as damage",
+		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
+			`fmt.Errorf("%w: %v", partitions.ErrDamaged, err)`}},
+		found: []string{"false-damage"}, tiering: true,
+	},
+	{
+		name: "a failed download resets the consumer's offset",
+		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
+			`fmt.Errorf("%w: %v", partitions.ErrOffsetOutOfRange, err)`}},
+		found: []string{"tiered-out-of-range"}, tiering: true,
+	},
+}

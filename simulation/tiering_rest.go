@@ -1,0 +1,168 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/simulation/oracle"
+)
+
+// finishTiering runs after the last write. It requires every tiered partition to upload what has left
+// its local retention, every replica to free its disk, and the bucket to hold only what is listed.
+func (w *World) finishTiering() bool {
+	c := w.tiering
+	if !w.options.Tiering.enabled() {
+		return true
+	}
+	w.trace.event("run", "tier", "all tiered partitions")
+	var check func()
+	check = func() {
+		if c.unfinished = c.whyUnfinished(); c.unfinished != "" {
+			w.scheduler.At(w.store.scope, restCheckEvery, check)
+		}
+	}
+	check()
+	return w.reach("tiering", func() bool { return c.unfinished == "" })
+}
+
+// describe says why tiered storage is not at rest, for a violation report.
+func (c *tieringChecker) describe() string {
+	if c.unfinished == "" {
+		return ""
+	}
+	return "; tiered storage is not at rest: " + c.unfinished
+}
+
+// whyUnfinished returns why tiered storage is not at rest, or "".
+func (c *tieringChecker) whyUnfinished() string {
+	w := c.world
+	if w.store.unsettled > 0 {
+		return "an upload is in progress"
+	}
+	orphans := w.store.keys("")
+	for t := range c.catalog.Topics.Values() {
+		for n := 0; t.Tiered && n < len(t.Partitions); n++ {
+			p := id.Partition{Topic: t.ID, Number: int32(n)}
+			h := c.history(p)
+			if h == nil || w.damageMap.sole(p) != nil {
+				orphans = slices.DeleteFunc(orphans, func(key string) bool { return strings.HasPrefix(key, tierLocation(p).Prefix()) })
+				continue
+			}
+			if why := c.unfinishedPartition(h, t); why != "" {
+				return fmt.Sprintf("%v %s (log start %d, %+v, settings %v)", p, why, h.start, h.tiered().State, t.Settings)
+			}
+			listed := h.tiered().keys(p)
+			orphans = slices.DeleteFunc(orphans, func(key string) bool { return slices.Contains(listed, key) })
+		}
+	}
+	if len(orphans) > 0 {
+		return fmt.Sprintf("no manifest lists %s (orphans: %d)", orphans[0], len(orphans))
+	}
+	for _, purge := range c.catalog.Purging {
+		if !c.awaitsLostBroker(purge.Topic) {
+			return fmt.Sprintf("the catalog still lists the deleted topic %v", purge.Topic)
+		}
+	}
+	return ""
+}
+
+// awaitsLostBroker reports whether a deleted topic has a replica on a broker that never returns. The
+// purge of its objects cannot end then, because that replica might still upload.
+func (c *tieringChecker) awaitsLostBroker(topic id.TopicID) bool {
+	for _, d := range c.catalog.Doomed {
+		holds := func(b *Broker) bool { return b.identity == d.Node && !b.dark }
+		if d.Partition.Topic == topic && !slices.ContainsFunc(c.world.cluster.present(), holds) {
+			return true
+		}
+	}
+	return false
+}
+
+// unfinishedPartition returns why a partition of a tiered topic is not at rest, or "".
+func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) string {
+	w, state := c.world, h.tiered()
+	local := max(h.start, state.End)
+	limit := func(name string) (int64, bool) {
+		n, err := strconv.ParseInt(t.Settings[name], 10, 64)
+		return n, err == nil && n >= 0 && uploads(t)
+	}
+	segment := int64(w.options.SegmentBytes) + maxAppendBytes
+	_, byAge := limit(localMillis)
+	maxBytes, bySize := limit(localBytes)
+	switch {
+	case state.HasExpired(h.start):
+		return "still lists a deleted segment"
+	case discards(t) && state.End > h.start:
+		return "still has tiered records"
+	case byAge && !w.clocksJumped() && !w.isMirrorTopic(h.topic) && len(h.Range(local, h.next)) > 0:
+		return fmt.Sprintf("has not uploaded the records below offset %d", h.next)
+	}
+	voters := w.cluster.voters(h.partition)
+	if voters == nil {
+		return "has no stable leader"
+	}
+	for _, b := range w.cluster.brokers {
+		i := slices.IndexFunc(voters, func(v partitions.Placed) bool { return v.Node == b.identity })
+		if i < 0 || b.dark || w.damageMap.unhealthy(h.partition) > 0 {
+			continue
+		}
+		l := b.logs.logs[voters[i].Replica]
+		if !b.Up() || l == nil {
+			return "is not open on " + b.name
+		}
+		switch obsolete, kept := l.batchBytes(h, local); {
+		case obsolete > segment:
+			return fmt.Sprintf("still has %d bytes below offset %d on %s", obsolete, local, b.name)
+		case bySize && kept > maxBytes+segment:
+			return fmt.Sprintf("still has %d bytes that are not uploaded on %s", kept, b.name)
+		}
+	}
+	return ""
+}
+
+// batchBytes returns the size of a log's batches below an offset, and that of the committed records'
+// batches from there on.
+func (l *recordedLog) batchBytes(h *keyedHistory, offset id.Offset) (below, above int64) {
+	entries := l.checker.group(l.partition).entries
+	for i, term := range l.terms {
+		switch e := entries[entryKey{l.first + id.Index(i), term}]; {
+		case !e.batch:
+		case e.header.NextOffset() <= offset:
+			below += int64(e.size)
+		case !h.hidden(e.header.BaseOffset):
+			above += int64(e.size)
+		}
+	}
+	return below, above
+}
+
+// clocksJumped reports whether a clock has jumped so far that a leader trusts the jump, or its
+// correction, only minutes later.
+func (w *World) clocksJumped() bool {
+	return slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
+}
+
+// firstSegment returns the time by which the tiered segment that holds an offset expires.
+func (c tierCommit) firstSegment(start id.Offset) (newest id.Timestamp, found bool) {
+	for _, s := range c.segments {
+		if s.Next > start {
+			return s.Newest, true
+		}
+	}
+	return 0, false
+}
+
+// bytesAfterFirst returns the size of the segments after the one that holds an offset.
+func (c tierCommit) bytesAfterFirst(start id.Offset) (bytes int64) {
+	for _, s := range c.segments {
+		if s.First > start {
+			bytes += s.Size
+		}
+	}
+	return bytes
+}
