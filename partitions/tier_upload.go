@@ -43,7 +43,8 @@ func (t *Tiering) StartUpload(now Moment) *TierUpload {
 // Skip records that an upload has found no record, so that it is not repeated.
 func (t *Tiering) Skip(u *TierUpload) {
 	if t.ready {
-		t.leader.barren, t.leader.waiting = u.until, false
+		// A plan may have found more meanwhile, and is not repeated.
+		t.leader.barren, t.leader.waiting = u.until, t.leader.last.until > u.until
 	}
 }
 

@@ -172,3 +172,20 @@ func TestHeirIgnoresTierEntries(t *testing.T) {
 		t.Errorf("the heir starts with %+v, want %+v", base.Tier, committed)
 	}
 }
+
+// An upload finds no record if it covers only markers. Records may become due while it runs.
+func TestSkippedUploadKeepsLaterRecordsDue(t *testing.T) {
+	g := newTieredGroup(t)
+	leader := g.write(5)
+	g.tick(1100 / partitions.TickMillis)
+	g.pack(leader)
+	tiering := g.members[leader].replica.Tiering()
+	skipped := tiering.StartUpload(moment(g.now))
+	g.write(3)
+	g.tick(1100 / partitions.TickMillis)
+	g.pack(leader)
+	tiering.Skip(skipped)
+	if m := g.pack(leader); m == nil || m.End != 8 {
+		t.Errorf("the next upload is %+v, want one that ends at 8", m)
+	}
+}
