@@ -23,14 +23,14 @@ const (
 // listings repeat at growing intervals.
 type tierSweeps struct {
 	at       time.Duration // monotonic time of the next listing
-	interval time.Duration // since the previous one
+	since    time.Duration // monotonic time of the last restart
 	garbage  []string
 	deleting bool
 	failures int // of consecutive deletes
 }
 
 // restart schedules a listing now, and starts the intervals again.
-func (s *tierSweeps) restart(now time.Duration) { s.at, s.interval = now, 0 }
+func (s *tierSweeps) restart(now time.Duration) { s.at, s.since = now, now }
 
 // soon schedules a listing now.
 func (s *tierSweeps) soon(now time.Duration) { s.at = min(s.at, now) }
@@ -63,11 +63,11 @@ func (t *tierTask) sweep() {
 	})
 }
 
-// scheduleSweep sets the time of the next listing.
+// scheduleSweep sets the time of the next listing. The interval grows with time and not with each
+// listing, because retention causes many.
 func (r *tierRunner) scheduleSweep() {
-	s := &r.sweeps
-	s.interval = min(max(4*s.interval, r.limits.TierSweepAfter), maxSweepInterval)
-	s.at = r.seams.Clock.Now().Elapsed + s.interval
+	s, now := &r.sweeps, r.seams.Clock.Now().Elapsed
+	s.at = now + min(max(3*(now-s.since), r.limits.TierSweepAfter), maxSweepInterval)
 }
 
 func (t *tierTask) swept(garbage []string) {
