@@ -28,7 +28,7 @@ const (
 //
 // A replica may upload until it learns of the deletion, and a failed upload may take effect late. So
 // a topic is done only when its doomed replicas are gone, and two listings after that, TierSweepAfter
-// apart, were empty.
+// apart, were empty. A purgeRecheck finds what arrives even later.
 //
 // The bucket is the only record of progress: a new leader starts again. Topic IDs are never reused, so
 // the deletes of a deposed leader are harmless.
@@ -57,6 +57,8 @@ type topicPurge struct {
 	dueAt   time.Duration
 	denials int   // consecutive passes with a failed delete
 	err     error // of the latest pass
+
+	rechecked bool // a purgeRecheck has its prefix
 }
 
 func (t *topicPurge) done() bool { return t.empties >= 2 }
@@ -232,10 +234,18 @@ func (p *purgePass) succeed(now time.Duration) {
 // reportPurged tells the catalog which topics are done.
 func (c *catalogActor) reportPurged() {
 	var done []id.TopicID
+	recheck := &purgeRecheck{c: c, bucket: c.state.TierBucket()}
 	for _, t := range c.purger.topics {
 		if t.done() && len(done) < maxPurgedBatch {
 			done = append(done, t.Topic)
+			if !t.rechecked {
+				t.rechecked = true
+				recheck.prefixes = append(recheck.prefixes, tier.TopicPrefix(t.at.Cluster, t.Topic))
+			}
 		}
+	}
+	if len(recheck.prefixes) > 0 {
+		recheck.schedule(c.limits.TierSweepAfter)
 	}
 	if len(done) > 0 && !c.purger.reporting {
 		c.purger.reporting = true
