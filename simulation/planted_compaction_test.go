@@ -9,7 +9,7 @@ package simulation
 var plantedInCompaction = []bug{
 	{
 		name:    "the log is trimmed to the compaction point",
-		changes: []change{{"partitions/trim.go", "End: r.compactor.manifest.Through", "End: r.applied.compaction.Through"}},
+		changes: []change{{"partitions/trim.go", "required: r.compactor.manifest.Through", "required: r.applied.compaction.Through"}},
 		found:   []string{"trimmed-uncompacted"}, compaction: true, nodes: "1", length: "4s", faults: "none",
 	},
 	{
@@ -50,7 +50,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "the tail cache is read below the compacted end",
-		changes: []change{{"partitions/fetch.go", "if f.Offset < r.compactor.manifest.Through {", "if false {"}},
+		changes: []change{{"partitions/fetch.go", "if f.Offset < r.segmentsEnd() {", "if false {"}},
 		found:   []string{"superseded-read"}, compaction: true, nodes: "1", length: "6s", faults: "none",
 	},
 	{

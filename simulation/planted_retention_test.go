@@ -18,7 +18,7 @@ var plantedInRetention = []bug{
 	},
 	{
 		name:    "retention.bytes is a maximum",
-		changes: []change{{"partitions/retention.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
+		changes: []change{{"partitions/tier_log.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
 		found:   []string{"deleted-too-much", "deleted-young"},
 	},
 	{

@@ -40,6 +40,10 @@ type objectStore struct {
 	scope  *Life // never ends
 	// written has the bytes of every Put, whether or not it took effect. objects has those that exist.
 	written, objects map[string][]byte
+	// listers has the broker instances that have listed each prefix, and listedAt when it was first empty.
+	listers  map[string][]*Life
+	listedAt map[string]time.Duration
+	created  map[string]time.Duration // when each Put took effect
 	// unsettled counts the Puts that may still take effect.
 	unsettled int
 	// Requests fail until downUntil, and deletes until deniedUntil.
@@ -50,6 +54,7 @@ func newObjectStore(w *World) *objectStore {
 	return &objectStore{
 		world: w, random: w.streams.Named("object store"), scope: &Life{},
 		written: map[string][]byte{}, objects: map[string][]byte{},
+		listers: map[string][]*Life{}, listedAt: map[string]time.Duration{}, created: map[string]time.Duration{},
 	}
 }
 
@@ -166,7 +171,7 @@ func (c storeClient) Put(bucket, key string, data []byte, done func(error)) {
 	c.written[key] = data
 	c.world.trace.mixBytes(data)
 	put := func() error {
-		c.objects[key] = data
+		c.objects[key], c.created[key] = data, c.world.scheduler.Now()
 		c.unsettled--
 		return nil
 	}
@@ -204,6 +209,10 @@ func (c storeClient) List(bucket, prefix string, done func([]tier.Object, error)
 	c.send(bucket, "list "+prefix, false, func() error {
 		for _, key := range c.keys(prefix) {
 			listed = append(listed, tier.Object{Key: key, Size: int64(len(c.objects[key]))})
+		}
+		c.listers[prefix] = append(c.listers[prefix], c.instance)
+		if _, known := c.listedAt[prefix]; !known && len(listed) == 0 {
+			c.listedAt[prefix] = c.world.scheduler.Now()
 		}
 		return nil
 	}, func(err error) { done(listed, err) })

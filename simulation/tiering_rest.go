@@ -44,7 +44,7 @@ func (c *tieringChecker) whyUnfinished() string {
 	if w.store.unsettled > 0 {
 		return "an upload is in progress"
 	}
-	orphans := w.store.keys("")
+	orphans := slices.DeleteFunc(w.store.keys(""), c.outlivedPurge)
 	for t := range c.catalog.Topics.Values() {
 		for n := 0; t.Tiered && n < len(t.Partitions); n++ {
 			p := id.Partition{Topic: t.ID, Number: int32(n)}
@@ -69,6 +69,14 @@ func (c *tieringChecker) whyUnfinished() string {
 		}
 	}
 	return ""
+}
+
+// outlivedPurge reports whether an object appeared after its deleted topic's prefix was empty, and the
+// broker that would have listed it again has stopped. Such an object stays.
+func (c *tieringChecker) outlivedPurge(key string) bool {
+	s, prefix := c.world.store, strings.Join(strings.SplitAfter(key, "/")[:2], "")
+	empty, was := s.listedAt[prefix]
+	return was && s.created[key] > empty && slices.ContainsFunc(s.listers[prefix], func(l *Life) bool { return l.over })
 }
 
 // awaitsLostBroker reports whether a deleted topic has a replica on a broker that never returns. The
