@@ -56,11 +56,15 @@ func keep(kind string) *os.File {
 	return f
 }
 
-// learn records a secret. what names it.
+// learn records a secret. what names it. The file gets its name last, because the process may be killed.
 func learn(what string, secret []byte) {
-	f := keep(keptSecret)
+	f := keep("partial-")
 	defer f.Close()
 	fmt.Fprintf(f, "%s\n%s", what, secret)
+	directory, name := filepath.Split(f.Name())
+	if err := os.Rename(f.Name(), directory+keptSecret+name); err != nil {
+		panic(err)
+	}
 }
 
 // showing matches the commands whose purpose is to print a secret, and shown the secret in their
