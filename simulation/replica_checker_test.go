@@ -20,6 +20,7 @@ type checkerFixture struct {
 func newCheckerFixture() *checkerFixture {
 	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
 	w.operator, w.compaction = &Operator{world: w}, newCompactionChecker(w)
+	w.tiering = newTieringChecker(w)
 	s := &checkerFixture{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
 	for r := id.Replica(1); r <= 3; r++ {
 		s.created(somewhere, r, id.Node(r))

@@ -302,9 +302,9 @@ func (c *tieringChecker) mayDiscard(p id.Partition, before id.Offset) bool {
 // bytesFrom is like group.bytesFrom, but counts tiered records by the size of their segments, which
 // have footers. It returns the largest size under the states that a leader may have just used.
 func (c *tieringChecker) bytesFrom(g *group, start id.Offset, e *partitions.Entry) int64 {
-	most, h := g.bytesFrom(start, e), c.world.compaction.histories[g.partition]
-	if h == nil || most == math.MaxInt64 {
-		return most
+	largest, h := g.bytesFrom(start, e), c.world.compaction.histories[g.partition]
+	if h == nil || largest == math.MaxInt64 {
+		return largest
 	}
 	if h.Unknown && c.world.mayBeTiered(h.topic) {
 		return math.MaxInt64
@@ -316,7 +316,7 @@ func (c *tieringChecker) bytesFrom(g *group, start id.Offset, e *partitions.Entr
 				size += s.Size
 			}
 		}
-		most = max(most, size)
+		largest = max(largest, size)
 	}
-	return most
+	return largest
 }
