@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,7 +27,8 @@ type tierSweeps struct {
 	since    time.Duration // monotonic time of the last restart
 	garbage  []string
 	deleting bool
-	failures int // of consecutive deletes
+	// failingSince is the monotonic time of the first of consecutive failed deletes, or 0.
+	failingSince time.Duration
 }
 
 // restart schedules a listing now, and starts the intervals again.
@@ -74,7 +76,7 @@ func (t *tierTask) swept(garbage []string) {
 	r, s := t.r, &t.r.sweeps
 	r.scheduleSweep()
 	if len(garbage) == 0 {
-		s.failures, r.problems.delete = 0, nil
+		s.failingSince, r.problems.delete = 0, nil
 	}
 	r.deleteLater(t.at, garbage)
 	r.endTask(nil)
@@ -103,11 +105,12 @@ func (r *tierRunner) deleteNext(at tier.Location) {
 		resume(func() {
 			r.problems.delete = err
 			if err == nil {
-				s.garbage, s.failures = s.garbage[1:], 0
+				s.garbage, s.failingSince = s.garbage[1:], 0
 			} else {
 				// The rest must wait: a segment may be deleted only after the manifests that list it.
-				s.garbage, s.failures = nil, min(s.failures+1, 16)
-				s.at = r.seams.Clock.Now().Elapsed + min(r.limits.RestartDelay<<s.failures, maxDeleteRetry)
+				now := r.seams.Clock.Now().Elapsed
+				s.garbage, s.failingSince = nil, cmp.Or(s.failingSince, now)
+				s.at = now + min(max(now-s.failingSince, 2*r.limits.RestartDelay), maxDeleteRetry)
 			}
 			r.deleteNext(at)
 		})
