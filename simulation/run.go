@@ -269,7 +269,13 @@ func (w *World) over() bool { return w.broken != nil }
 // without faults, and also with those of RoughBirth, which leave enough time to bootstrap the
 // cluster.
 func (w *World) reach(phase string, settled func() bool) bool {
-	w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || settled() })
+	for rounds := 1; ; rounds++ {
+		polls := len(w.history.Polls)
+		w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || settled() })
+		if rounds == maxColdRounds || !w.readsSteadily(w.history.Polls[polls:]) {
+			break
+		}
+	}
 	if !w.over() && !settled() {
 		// An earlier violation may be the cause.
 		w.violate(w.checkHistory(false))

@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/simulation/oracle"
 )
 
 // firstColdReader is the number of the first of two consumers that only runs with tiering have.
@@ -110,4 +111,17 @@ func uploads(t *catalog.Topic) bool {
 // discards reports whether a topic's stored settings ask to delete its tiered records.
 func discards(t *catalog.Topic) bool {
 	return t.Settings[catalog.RemoteStorageEnable] != "true" && t.Settings[deleteOnDisable] == "true"
+}
+
+// maxColdRounds limits how many times settleTimeout a phase may take while it readsSteadily.
+const maxColdRounds = 5
+
+// readsSteadily reports whether the polls of one settleTimeout, in a run with tiering, returned records
+// at least once a second. Tiny chunks, a tiny cache and slow jobs can make such reads take minutes.
+func (w *World) readsSteadily(polls []*oracle.Poll) bool {
+	reads := 0
+	for _, p := range polls {
+		reads += min(len(p.Records), 1)
+	}
+	return w.options.Tiering.enabled() && reads >= int(settleTimeout/time.Second)
 }
