@@ -23,6 +23,10 @@ const (
 // errDownloading is the result of a read whose download has not finished in time.
 var errDownloading = fmt.Errorf("%w: the records are still being downloaded", partitions.ErrObjectStore)
 
+// errBucketUnknown is the result of a read on a broker whose catalog is older than its replica. That
+// catalog may name no bucket, or an earlier one.
+var errBucketUnknown = fmt.Errorf("%w: this broker does not know yet that the topic is tiered", partitions.ErrObjectStore)
+
 // tierRead is a job that reads records from either tier. If it misses the cache, it waits for the
 // download without a worker or an open log, and runs again. It also runs again if it has lost a race
 // with a trim. So work must be repeatable after an error, and for a search also after a success.
@@ -79,6 +83,7 @@ func (r *tierRunner) view() tier.View {
 
 // read runs a tierRead.
 func (r *tierRunner) read(q *tierRead) {
+	topic := r.router.Catalog().Topics.At(r.partition.Topic) // before the view, which names the bucket
 	view := r.view()
 	if len(q.pinned) > 0 {
 		view.Cache = pinnedParts{view.Cache, q.pinned}
@@ -91,6 +96,8 @@ func (r *tierRunner) read(q *tierRead) {
 			q.done(errJobCanceled) // the instance has rejected its requests
 		case r.state().End != end && (q.search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
 			r.read(q)
+		case missed && (topic == nil || !topic.Tiered):
+			q.done(errBucketUnknown)
 		case missed && q.cachedOnly:
 			q.done(errDownloading)
 		case missed:
