@@ -25,7 +25,7 @@ import (
 // TestRun injects faults into real brokers for some seconds. It uses loopback, so that it needs no
 // privileges. `make torture` is the long form.
 func TestRun(t *testing.T) {
-	report, printed := runAndCheck(t, Run, 5*time.Second)
+	report, printed := runAndCheck(t, Run, 8*time.Second)
 	happened := 0
 	for _, n := range report.Faults {
 		happened += n
