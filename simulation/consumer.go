@@ -109,7 +109,7 @@ func (c *Consumer) fetch(positions []*position, wait int32, done func()) {
 		})
 	}
 	invoked := c.world.scheduler.Now()
-	timeout := c.world.options.Patience + time.Duration(wait)*time.Millisecond
+	timeout := c.world.options.Patience + time.Duration(wait)*time.Millisecond + c.world.coldReadTime()
 	c.client.Call(request, timeout, func(m protocol.Message, err error) {
 		if err != nil {
 			c.world.checkError(positions[0].topic, err)

@@ -125,3 +125,13 @@ func (w *World) readsSteadily(polls []*oracle.Poll) bool {
 	}
 	return w.options.Tiering.enabled() && reads >= int(settleTimeout/time.Second)
 }
+
+// coldReadTime is what consumers add to their timeouts once the load has ended. A read of tiered records
+// runs up to four jobs, and waits for downloads between them. With a cache of a few chunks, a consumer
+// that always gives up earlier would never advance.
+func (w *World) coldReadTime() time.Duration {
+	if w.load || !w.options.Tiering.enabled() {
+		return 0
+	}
+	return 500*time.Millisecond + 4*w.options.SlowDisk
+}
