@@ -149,7 +149,7 @@ func (b *tieredBench) coldRound(ctx context.Context, segments [][]seaweed.Object
 		{&r.Consume, func() (int64, error) { return b.topic.ReadPaced(ctx, b.cluster.seeds, ends, 0) }},
 	} {
 		*m.into, err = b.measureRead(ctx, m.read)
-		for errors.Is(err, kerr.NotLeaderForPartition) && pause(ctx, time.Second) { // leaders move after a restart
+		for kerr.IsRetriable(err) && pause(ctx, time.Second) { // leaders move after a restart
 			*m.into, err = b.measureRead(ctx, m.read)
 		}
 		if err != nil {
