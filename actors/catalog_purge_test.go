@@ -1,8 +1,10 @@
 package actors
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"slices"
@@ -51,16 +53,13 @@ func (s purgeStore) Put(_, key string, data []byte, done func(error)) {
 	}, done)
 }
 
-func (s purgeStore) Get(_, key string, offset int64, into [][]byte, done func(error)) {
+func (s purgeStore) Get(_, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
 	s.call(0, func() error {
 		data, found := s.objects[key]
 		if !found {
 			return fs.ErrNotExist
 		}
-		for _, b := range into {
-			offset += int64(copy(b, data[offset:]))
-		}
-		return nil
+		return read(bytes.NewReader(data[offset : offset+length]))
 	}, done)
 }
 

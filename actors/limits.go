@@ -99,7 +99,7 @@ type Limits struct {
 	PullChunkBytes int64 // default 256 KiB
 	// TierCacheBytes is the memory for downloaded parts of tiered segments, which have about
 	// TierChunkBytes each. Manifests may take another quarter of it.
-	TierCacheBytes int64 // default 64 MiB
+	TierCacheBytes int64 // default 80 MiB
 	TierChunkBytes int   // default 1 MiB
 	// TierSweepAfter is the first interval at which a leader lists its objects again to find garbage.
 	TierSweepAfter time.Duration // default 15 s
@@ -169,7 +169,7 @@ var DefaultLimits = Limits{
 	CompactionBytes:  64 << 20,
 	CompactionRetry:  10 * time.Minute,
 	PullChunkBytes:   256 << 10,
-	TierCacheBytes:   64 << 20,
+	TierCacheBytes:   80 << 20,
 	TierChunkBytes:   1 << 20,
 	TierSweepAfter:   15 * time.Second,
 	LeadersEvery:     60,

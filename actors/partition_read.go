@@ -40,8 +40,9 @@ func (p *partition) read(r partitions.Read) {
 	done := func(err error) {
 		switch {
 		case err == nil:
-			s.predictRead(&r, at, log, predicted)
-			p.tier.readAhead(&r)
+			if !p.tier.readAhead(&r) {
+				s.predictRead(&r, at, log, predicted)
+			}
 		case err == errDownloading && r.Answer.Err == nil:
 			err = nil // like a fetch whose wait has ended
 		case p.rebuildAborted(err):

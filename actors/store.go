@@ -2,6 +2,7 @@ package actors
 
 import (
 	"errors"
+	"io"
 	"sync/atomic"
 
 	"troupe/actors/internal/downloads"
@@ -19,9 +20,10 @@ type Store interface {
 	// Put stores an object. Success means that the store has durably stored exactly these bytes. data
 	// is not used after done.
 	Put(bucket, key string, data []byte, done func(error))
-	// Get fills the buffers with consecutive bytes of an object, from offset on. It fails if the object
-	// is too short. If there is no such object, the error matches fs.ErrNotExist.
-	Get(bucket, key string, offset int64, into [][]byte, done func(error))
+	// Get calls read with a stream of length bytes of an object, from offset on, and then done with the
+	// result. read is called at most once, on any goroutine, and may block only on the stream. The stream
+	// ends early if the object is too short. If there is no such object, the error matches fs.ErrNotExist.
+	Get(bucket, key string, offset, length int64, read func(io.Reader) error, done func(error))
 	// List returns the objects whose keys start with prefix, sorted by key.
 	List(bucket, prefix string, done func([]tier.Object, error))
 	// Delete removes an object. It is not an error if there is none.
@@ -46,7 +48,8 @@ func newTierServices(s *shared) *tierServices {
 		store = noStore{s.seams.Pool}
 	}
 	return &tierServices{
-		store: store, cache: downloads.New(store.Get, s.limits.TierCacheBytes, s.limits.TierChunkBytes),
+		store:   store,
+		cache:   downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes),
 		uploads: newSlots(maxUploads, s.seams.Clock, s.send),
 	}
 }
@@ -75,9 +78,11 @@ var errNoStore = errors.New("this broker has no client for object storage")
 
 func (s noStore) fail(done func(error)) { s.pool.Run(WorkBackground, func() { done(errNoStore) }) }
 
-func (s noStore) Put(_, _ string, _ []byte, done func(error))            { s.fail(done) }
-func (s noStore) Get(_, _ string, _ int64, _ [][]byte, done func(error)) { s.fail(done) }
-func (s noStore) Delete(_, _ string, done func(error))                   { s.fail(done) }
+func (s noStore) Put(_, _ string, _ []byte, done func(error)) { s.fail(done) }
+func (s noStore) Delete(_, _ string, done func(error))        { s.fail(done) }
+func (s noStore) Get(_, _ string, _, _ int64, _ func(io.Reader) error, done func(error)) {
+	s.fail(done)
+}
 func (s noStore) List(_, _ string, done func([]tier.Object, error)) {
 	s.fail(func(err error) { done(nil, err) })
 }

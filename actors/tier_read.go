@@ -42,8 +42,18 @@ type tierRead struct {
 	done func(error)
 
 	deadline time.Duration // monotonic; 0 before the first miss
-	// pinned has the parts that were downloaded for this read, which a busy cache may evict at once.
+	// pinned has references to the parts that were downloaded for this read, which a busy cache may
+	// evict at once.
 	pinned []*tier.Part
+}
+
+// end releases the pinned parts and calls done. work must not be running.
+func (q *tierRead) end(err error) {
+	for _, part := range q.pinned {
+		part.Release()
+	}
+	q.pinned = nil
+	q.done(err)
 }
 
 // pinnedParts is a cache with some additional parts.
@@ -58,6 +68,7 @@ func (p pinnedParts) Get(id tier.PartID) *tier.Part {
 	}
 	for _, part := range p.parts {
 		if part.ID == id {
+			part.Retain()
 			return part
 		}
 	}
@@ -93,17 +104,17 @@ func (r *tierRunner) read(q *tierRead) {
 		miss, missed := errors.AsType[*tier.Miss](err)
 		switch {
 		case !r.host.logOpen():
-			q.done(errJobCanceled) // the instance has rejected its requests
+			q.end(errJobCanceled) // the instance has rejected its requests
 		case r.state().End != end && (q.search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
 			r.read(q)
 		case missed && (topic == nil || !topic.Tiered):
-			q.done(errBucketUnknown)
+			q.end(errBucketUnknown)
 		case missed && q.cachedOnly:
-			q.done(errDownloading)
+			q.end(errDownloading)
 		case missed:
 			r.download(q, miss, name)
 		default:
-			q.done(err)
+			q.end(err)
 		}
 	})
 }
@@ -127,7 +138,7 @@ func (r *tierRunner) download(q *tierRead, miss *tier.Miss, manifest tier.Name) 
 		if !ended {
 			ended = true
 			cancel()
-			q.done(errDownloading)
+			q.end(errDownloading)
 		}
 	})
 }
@@ -135,23 +146,30 @@ func (r *tierRunner) download(q *tierRead, miss *tier.Miss, manifest tier.Name) 
 func (r *tierRunner) downloaded(q *tierRead, part *tier.Part, err error, manifest tier.Name) {
 	switch {
 	case err == nil:
-		q.pinned = append(q.pinned[max(0, len(q.pinned)+1-maxPinned):], part)
+		if len(q.pinned) == maxPinned {
+			q.pinned[0].Release()
+			q.pinned = q.pinned[1:]
+		}
+		q.pinned = append(q.pinned, part)
 		r.read(q)
 	case r.state().Name != manifest: // the object may have been replaced or have expired meanwhile
 		r.read(q)
 	default:
 		r.problems.read, r.problems.readAt = err, r.seams.Clock.Now().Elapsed
-		q.done(fmt.Errorf("%w: %v", partitions.ErrObjectStore, err))
+		q.end(fmt.Errorf("%w: %v", partitions.ErrObjectStore, err))
 	}
 }
 
-// readAhead starts the downloads that the consumer of a successful read will need next.
-func (r *tierRunner) readAhead(read *partitions.Read) {
-	batches := read.Answer.Batches
-	if len(batches) == 0 || read.From >= r.state().End {
-		return
+// readAhead starts the downloads that the consumer of a successful read will need next. It reports
+// whether the read began in the tier.
+func (r *tierRunner) readAhead(read *partitions.Read) bool {
+	if read.From >= r.state().End {
+		return false
 	}
-	view := r.view()
-	_, next, _ := batch.Offsets(batches[len(batches)-1])
-	r.tiers.cache.ReadAhead(&view, read.From, next)
+	if batches := read.Answer.Batches; len(batches) > 0 {
+		view := r.view()
+		_, next, _ := batch.Offsets(batches[len(batches)-1])
+		r.tiers.cache.ReadAhead(&view, read.From, next)
+	}
+	return true
 }

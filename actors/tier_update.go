@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"time"
 
@@ -105,13 +106,13 @@ func (t *tierTask) replaceManifest(listed []tier.Object) {
 	t.upload = false
 	switch o, found := t.at.Successor(listed, t.state.Name, t.term); {
 	case found:
-		data, loaded := make([]byte, o.Size), t.then(t.update)
-		t.r.tiers.store.Get(t.at.Bucket, o.Key, 0, [][]byte{data}, func(err error) {
-			if err == nil {
-				err = t.adopt(o.Key, data)
+		t.r.tiers.store.Get(t.at.Bucket, o.Key, 0, o.Size, func(body io.Reader) error {
+			data := make([]byte, o.Size)
+			if _, err := io.ReadFull(body, data); err != nil {
+				return err
 			}
-			loaded(err)
-		})
+			return t.adopt(o.Key, data)
+		}, t.then(t.update))
 	case t.manifest != nil:
 		t.update()
 	default:

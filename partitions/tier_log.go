@@ -29,24 +29,25 @@ func WithTier(log Log, view tier.View) Log {
 func (l *tieredLog) Aborted() AbortedStore { return AbortedStoreOf(l.Log) }
 
 // readTier reads below the tier end. If it returns no batches, the read continues in the log at next.
-func (l *tieredLog) readTier(from id.Offset, maxBytes int) (batches [][]byte, next id.Offset, err error) {
+func (l *tieredLog) readTier(from id.Offset, maxBytes int) (batches [][]byte, _ Lease, next id.Offset, err error) {
 	switch s := &l.view.State; {
 	case from >= s.End:
-		return nil, from, nil
+		return nil, nil, from, nil
 	case from < s.Start:
-		return nil, 0, fmt.Errorf("offset %d was deleted; the tiered records start at %d: %w",
+		return nil, nil, 0, fmt.Errorf("offset %d was deleted; the tiered records start at %d: %w",
 			from, s.Start, ErrOffsetOutOfRange)
 	}
-	batches, miss := l.view.ReadBatches(from, maxBytes)
+	batches, lease, miss := l.view.ReadBatches(from, maxBytes)
 	if miss != nil {
-		return nil, 0, miss
+		return nil, nil, 0, miss
 	}
-	return batches, l.view.State.End, nil
+	return batches, &lease, l.view.State.End, nil
 }
 
-// ReadBatches implements Log. Tiered batches are committed, so they may end after until.
+// ReadBatches implements Log. Tiered batches are committed, so they may end after until. The caller may
+// keep them for any time, so their memory is never reused.
 func (l *tieredLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error) {
-	batches, next, err := l.readTier(from, maxBytes)
+	batches, _, next, err := l.readTier(from, maxBytes)
 	if len(batches) > 0 || err != nil || next >= until {
 		return batches, err
 	}
@@ -58,7 +59,11 @@ func (l *tieredLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte,
 	if leasing, ok := l.Log.(LeasingLog); ok && from >= l.view.State.End {
 		return leasing.LeaseBatches(from, until, maxBytes)
 	}
-	batches, err := l.ReadBatches(from, until, maxBytes)
+	batches, lease, next, err := l.readTier(from, maxBytes)
+	if len(batches) > 0 || err != nil || next >= until {
+		return batches, lease, err
+	}
+	batches, err = l.Log.ReadBatches(next, until, maxBytes)
 	return batches, nil, err
 }
 

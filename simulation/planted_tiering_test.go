@@ -60,4 +60,9 @@ var plantedInTiering = []bug{
 			`fmt.Errorf("%w: %v", partitions.ErrOffsetOutOfRange, err)`}},
 		found: []string{"tiered-out-of-range"}, tiering: true,
 	},
+	{
+		name:    "a read has no reference to the chunk that it waited for",
+		changes: []change{{"actors/tier_read.go", "part.Retain()", ""}},
+		found:   []string{"panic"}, tiering: true,
+	},
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing/iotest"
 	"time"
 
 	"troupe/partitions/tier"
@@ -181,26 +183,30 @@ func (c storeClient) Put(bucket, key string, data []byte, done func(error)) {
 }
 
 // Get implements actors.Store.
-func (c storeClient) Get(bucket, key string, offset int64, into [][]byte, done func(error)) {
+func (c storeClient) Get(bucket, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
 	what := fmt.Sprintf("get %s from byte %d", key, offset)
+	var body io.Reader
 	c.send(bucket, what, false, func() error {
 		data, found := c.objects[key]
 		if !found {
 			return fmt.Errorf("simulated store: %s: %w", key, fs.ErrNotExist)
 		}
-		data = data[min(offset, int64(len(data))):]
-		for _, b := range into {
-			if len(data) < len(b) {
-				return fmt.Errorf("simulated store: %s: %w", key, io.ErrUnexpectedEOF)
-			}
-			data = data[copy(b, data):]
-		}
-		if c.strikes(FaultStoreBitFlip, c.broker+": "+what) {
-			b := into[c.random.IntN(len(into))]
-			b[c.random.IntN(len(b))] ^= 1 << c.random.IntN(8)
+		size := int64(len(data))
+		data = slices.Clone(data[min(offset, size):min(offset+length, size)])
+		switch body = bytes.NewReader(data); {
+		case len(data) == 0:
+		case c.strikes(FaultStoreBitFlip, c.broker+": "+what):
+			data[c.random.IntN(len(data))] ^= 1 << c.random.IntN(8)
+		case c.strikes(FaultStoreError, c.broker+": the response to "+what):
+			body = io.MultiReader(bytes.NewReader(data[:c.random.IntN(len(data))]), iotest.ErrReader(errStoreFailed))
 		}
 		return nil
-	}, done)
+	}, func(err error) {
+		if err == nil {
+			err = read(body)
+		}
+		done(err)
+	})
 }
 
 // List implements actors.Store.

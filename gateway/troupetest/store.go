@@ -120,22 +120,23 @@ func (s *Store) Put(bucket, key string, data []byte, done func(error)) {
 	}, done})
 }
 
-// Get fills the buffers with consecutive bytes of an object.
-func (s *Store) Get(bucket, key string, offset int64, into [][]byte, done func(error)) {
+// Get calls read with a range of an object.
+func (s *Store) Get(bucket, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
 	url := objectURL(bucket, key)
-	s.start(storeCall{StoreGet, url, func() error {
-		data, ok := s.objects[url]
+	var data []byte
+	s.start(storeCall{StoreGet, url, func() (err error) {
+		object, ok := s.objects[url]
 		if !ok {
 			return fs.ErrNotExist
 		}
-		for _, buffer := range into {
-			if offset+int64(len(buffer)) > int64(len(data)) {
-				return io.ErrUnexpectedEOF
-			}
-			offset += int64(copy(buffer, data[offset:]))
+		data, err = io.ReadAll(io.NewSectionReader(bytes.NewReader(object), offset, length))
+		return err
+	}, func(err error) {
+		if err == nil {
+			err = read(bytes.NewReader(data))
 		}
-		return nil
-	}, done})
+		done(err)
+	}})
 }
 
 // List returns the objects whose keys start with prefix, sorted by key.

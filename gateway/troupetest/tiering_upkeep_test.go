@@ -1,6 +1,7 @@
 package troupetest_test
 
 import (
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -44,8 +45,11 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	url := objects[slices.IndexFunc(objects, func(url string) bool { return strings.HasSuffix(url, ".manifest") })]
 	key, done := strings.TrimPrefix(url, at.URL("")), make(chan error)
 	report := func(err error) { done <- err }
-	data := make([]byte, 56+92*o.describe().Tier.Segments)
-	o.store.Get(at.Bucket, key, 0, [][]byte{data}, report)
+	var data []byte
+	o.store.Get(at.Bucket, key, 0, 1<<20, func(body io.Reader) (err error) {
+		data, err = io.ReadAll(body)
+		return err
+	}, report)
 	<-done
 	old, _, err := tier.ParseManifest(data)
 	if err != nil {

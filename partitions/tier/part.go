@@ -31,6 +31,29 @@ type Part struct {
 	index    *compaction.Index
 	chunks   []chunkStart // with index: those of all chunks, and then the footer's
 	batches  [][]byte
+	buffer   Buffer // of batches; nil if it is left to the garbage collector
+}
+
+// Buffer is reusable memory that counts references, like partitions.Buffer.
+type Buffer interface {
+	Bytes() []byte
+	Retain()
+	Release()
+}
+
+// Retain adds a reference to the part's memory. The caller must hold one.
+func (p *Part) Retain() {
+	if p.buffer != nil {
+		p.buffer.Retain()
+	}
+}
+
+// Release drops a reference to the part's memory, which is reused after the last one. It is optional:
+// the garbage collector frees a part that is never released.
+func (p *Part) Release() {
+	if p.buffer != nil {
+		p.buffer.Release()
+	}
 }
 
 type chunkStart struct {
@@ -46,6 +69,9 @@ func ManifestPart(m *Manifest) *Part {
 
 // IsManifest reports whether the part is a manifest.
 func (p PartID) IsManifest() bool { return p.Number == manifestPart }
+
+// IsChunk reports whether the part holds batches.
+func (p PartID) IsChunk() bool { return p.Number >= 0 }
 
 // chunkOf returns the chunk that holds a block of an index part.
 func (p *Part) chunkOf(block int) int {
@@ -98,12 +124,14 @@ func (m *Miss) Following() *Miss {
 }
 
 // Decode verifies the bytes of Range, and returns the part, which keeps them. The error names the
-// object, and unwraps to ErrCorrupt.
-func (m *Miss) Decode(b []byte) (*Part, error) {
+// object, and unwraps to ErrCorrupt. If buffer is not nil, it holds b, and the part takes over the
+// caller's reference.
+func (m *Miss) Decode(b []byte, buffer Buffer) (*Part, error) {
 	p, err := m.decode(b)
 	if err != nil {
 		return nil, fmt.Errorf("the store returned wrong bytes for %s (%v): %w", m.Location.URL(m.Key()), err, ErrCorrupt)
 	}
+	p.buffer = buffer
 	return p, nil
 }
 
@@ -128,7 +156,7 @@ func (m *Miss) decode(b []byte) (*Part, error) {
 	default:
 		const sliceSize = 24
 		batches, err := m.index.index.Parse(m.index.chunks[n].block, m.index.chunks[n+1].block, b)
-		return &Part{ID: m.ID, Size: len(b) + sliceSize*cap(batches), batches: batches}, err
+		return &Part{ID: m.ID, Size: cap(b) + sliceSize*cap(batches), batches: batches}, err
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 // Cache holds downloaded parts.
 type Cache interface {
-	// Get returns a part, or nil.
+	// Get returns a part with a reference for the caller, or nil.
 	Get(PartID) *Part
 }
 
@@ -51,14 +51,15 @@ func (v *View) index(s *Segment) (*Part, *Miss) {
 	return v.get(Miss{ID: PartID{Name: s.Upload, Number: indexPart}, segment: s})
 }
 
-func (v *View) chunk(s *Segment, index *Part, number int) (*Part, *Miss) {
-	return v.get(Miss{ID: PartID{Name: s.Upload, Number: number}, segment: s, index: index})
+// chunk returns the description of a chunk, for get.
+func chunk(s *Segment, index *Part, number int) Miss {
+	return Miss{ID: PartID{Name: s.Upload, Number: number}, segment: s, index: index}
 }
 
-// chunks yields the chunks from the one that holds an offset on, each as a part or as a miss. It
-// ends after the miss of a manifest or an index.
-func (v *View) chunks(from id.Offset) iter.Seq2[*Part, *Miss] {
-	return func(yield func(*Part, *Miss) bool) {
+// chunks yields the descriptions of the chunks from the one that holds an offset on. If it lacks a
+// manifest or an index, it ends with that miss.
+func (v *View) chunks(from id.Offset) iter.Seq2[Miss, *Miss] {
+	return func(yield func(Miss, *Miss) bool) {
 		m, miss := v.Manifest()
 		for i := 0; miss == nil && m.find(from)+i < len(m.Segments); i++ {
 			s := &m.Segments[m.find(from)+i]
@@ -67,37 +68,53 @@ func (v *View) chunks(from id.Offset) iter.Seq2[*Part, *Miss] {
 				break
 			}
 			for n := x.chunkOf(x.index.Find(from)); n+1 < len(x.chunks); n++ {
-				if !yield(v.chunk(s, x, n)) {
+				if !yield(chunk(s, x, n), nil) {
 					return
 				}
 			}
 		}
 		if miss != nil {
-			yield(nil, miss)
+			yield(Miss{}, miss)
 		}
 	}
 }
 
+// Lease holds references to the chunks of some batches.
+type Lease struct{ chunks []*Part }
+
+// Release drops the references. The batches must not be used afterwards. A second call does nothing.
+func (l *Lease) Release() {
+	for _, p := range l.chunks {
+		p.Release()
+	}
+	l.chunks = nil
+}
+
 // ReadBatches returns the first batch that ends after offset from, and as many following ones as are
 // in the cache and fit into maxBytes. It returns none if only a gap is left. from must not be below
-// State.Start. The batches share memory with the cache.
-func (v *View) ReadBatches(from id.Offset, maxBytes int) (batches [][]byte, miss *Miss) {
+// State.Start. The batches share memory with the cache, and stay valid until the lease is released.
+func (v *View) ReadBatches(from id.Offset, maxBytes int) (batches [][]byte, lease Lease, miss *Miss) {
 	size := 0
-	for chunk, miss := range v.chunks(from) {
+	for c, miss := range v.chunks(from) {
+		var p *Part
+		if miss == nil {
+			p, miss = v.get(c)
+		}
 		switch {
 		case miss != nil && len(batches) == 0:
-			return nil, miss
+			return nil, Lease{}, miss
 		case miss != nil:
-			return batches, nil
+			return batches, lease, nil
 		}
-		for _, b := range endingAfter(chunk.batches, from) {
+		lease.chunks = append(lease.chunks, p)
+		for _, b := range endingAfter(p.batches, from) {
 			if size += len(b); size > maxBytes && len(batches) > 0 {
-				return batches, nil
+				return batches, lease, nil
 			}
 			batches = append(batches, b)
 		}
 	}
-	return batches, nil
+	return batches, lease, nil
 }
 
 func endingAfter(batches [][]byte, offset id.Offset) [][]byte {
@@ -109,15 +126,36 @@ func endingAfter(batches [][]byte, offset id.Offset) [][]byte {
 
 // Ahead returns the parts that a reader at an offset would miss within the next count chunks.
 func (v *View) Ahead(from id.Offset, count int) (misses []*Miss) {
-	for _, miss := range v.chunks(from) {
+	for c, miss := range v.chunks(from) {
 		if count--; count < 0 {
 			break
 		}
+		var p *Part
+		if miss == nil {
+			p, miss = v.get(c)
+		}
 		if miss != nil {
 			misses = append(misses, miss)
+		} else {
+			p.Release()
 		}
 	}
 	return misses
+}
+
+// Passed returns the chunks and indexes that a reader leaves behind when it moves from one offset to
+// another. It ends at the first index that is not cached.
+func (v *View) Passed(from, to id.Offset) (passed []PartID) {
+	for c, miss := range v.chunks(from) {
+		if miss != nil || c.index.index.Blocks[c.index.chunks[c.ID.Number+1].block-1].Next > to {
+			break
+		}
+		c.ID.Partition = v.Location.Partition
+		if passed = append(passed, c.ID); c.Following() == nil {
+			passed = append(passed, c.index.ID)
+		}
+	}
+	return passed
 }
 
 // FindSegment returns the first segment that ends after offset from and has a record of time t or
@@ -166,11 +204,11 @@ func (v *View) findInSegment(
 		if block.Newest < t {
 			continue
 		}
-		chunk, miss := v.chunk(s, x, x.chunkOf(i))
+		p, miss := v.get(chunk(s, x, x.chunkOf(i))) // lookups are rare, so it is not released
 		if miss != nil {
 			return 0, 0, false, miss
 		}
-		for _, b := range endingAfter(chunk.batches, max(from, block.First)) {
+		for _, b := range endingAfter(p.batches, max(from, block.First)) {
 			h, _ := batch.ParseHeader(b)
 			if h.BaseOffset >= block.Next {
 				break

@@ -2,9 +2,11 @@ package downloads
 
 import (
 	"bytes"
+	"io"
 	"io/fs"
 	"testing"
 
+	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
@@ -26,6 +28,8 @@ type bucket struct {
 	objects  map[string][]byte
 	requests []func()
 	gets     int
+	bytes    int64 // requested
+	buffers  buffers
 	err      error
 }
 
@@ -56,7 +60,7 @@ func newBucket(t *testing.T) *bucket {
 
 func pack(t *testing.T, p id.Partition, from id.Offset) (compaction.Segment, []byte) {
 	file := new(object)
-	c := compaction.NewCopy(p, from, file, 256)
+	c := compaction.NewCopy(p, from, file, testChunkBytes)
 	for offset := from; offset < from+segmentRecords; offset++ {
 		builder := batch.NewBuilder(batch.None)
 		builder.Append(1000+10*id.Timestamp(offset), nil, make([]byte, 200), nil)
@@ -79,8 +83,13 @@ func pack(t *testing.T, p id.Partition, from id.Offset) (compaction.Segment, []b
 	return segment, file.data
 }
 
-func (b *bucket) get(_, key string, offset int64, into [][]byte, done func(error)) {
-	b.gets++
+// newCache returns a cache for this bucket with space for some chunks.
+func (b *bucket) newCache(chunks int64) *Cache {
+	return New(b.get, b.buffers.get, chunks*testChunkBytes, testChunkBytes)
+}
+
+func (b *bucket) get(_, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
+	b.gets, b.bytes = b.gets+1, b.bytes+length
 	b.requests = append(b.requests, func() {
 		data, ok := b.objects[key]
 		switch {
@@ -89,12 +98,45 @@ func (b *bucket) get(_, key string, offset int64, into [][]byte, done func(error
 		case !ok:
 			done(fs.ErrNotExist)
 		default:
-			for _, buffer := range into {
-				offset += int64(copy(buffer, data[offset:]))
-			}
-			done(nil)
+			done(read(io.NewSectionReader(bytes.NewReader(data), offset, length)))
 		}
 	})
+}
+
+// size returns the size of all objects.
+func (b *bucket) size() (bytes int64) {
+	for _, data := range b.objects {
+		bytes += int64(len(data))
+	}
+	return bytes
+}
+
+// buffers counts the buffers that have references, and overwrites each after its last release.
+type buffers struct{ held int }
+
+type buffer struct {
+	from       *buffers
+	data       []byte
+	references int
+}
+
+func (s *buffers) get(size int) partitions.Buffer {
+	s.held++
+	return &buffer{s, make([]byte, size), 1}
+}
+
+func (b *buffer) Bytes() []byte { return b.data }
+func (b *buffer) Retain()       { b.add(1) }
+func (b *buffer) Release()      { b.add(-1) }
+
+func (b *buffer) add(n int) {
+	if b.references == 0 {
+		panic("a buffer was used after its last release")
+	}
+	if b.references += n; b.references == 0 {
+		b.from.held--
+		clear(b.data)
+	}
 }
 
 // serve completes all requests, including those that start meanwhile.
@@ -110,7 +152,11 @@ func (b *bucket) serve() {
 func (b *bucket) retry(c *Cache, read func(*tier.View) *tier.Miss) (err error) {
 	view := c.View(b.at, b.state)
 	for miss := read(&view); miss != nil && err == nil; miss = read(&view) {
-		c.Wait(miss, func(_ *tier.Part, failed error) { err = failed })
+		c.Wait(miss, func(p *tier.Part, failed error) {
+			if err = failed; err == nil {
+				p.Release()
+			}
+		})
 		b.serve()
 	}
 	return err
@@ -120,8 +166,10 @@ func (b *bucket) retry(c *Cache, read func(*tier.View) *tier.Miss) (err error) {
 func (b *bucket) read(t *testing.T, c *Cache, from id.Offset) (next id.Offset, err error) {
 	t.Helper()
 	var batches [][]byte
+	var lease tier.Lease
+	defer lease.Release()
 	err = b.retry(c, func(v *tier.View) (miss *tier.Miss) {
-		batches, miss = v.ReadBatches(from, 700)
+		batches, lease, miss = v.ReadBatches(from, 700)
 		return miss
 	})
 	for _, data := range batches {

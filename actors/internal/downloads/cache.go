@@ -1,26 +1,20 @@
 package downloads
 
 import (
-	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"time"
 
-	"troupe/partitions/id"
+	"troupe/partitions"
 	"troupe/partitions/tier"
 )
 
 const (
-	maxActive = 8    // downloads that run at once
-	maxQueued = 1024 // downloads that wait for their turn
-	// maxSpan is how many chunks one download fetches, and maxAhead how many are read ahead. Both
-	// shrink when there are many readers, so that chunks stay in the cache until they are read.
-	maxSpan  = 4
-	maxAhead = 12
 	// failureTime is how long the error of a download is returned without another attempt.
 	failureTime = time.Second
-	// slowTime is the age of a download from which readers get an error instead of waiting.
+	// slowTime is how long a download may deliver no part before readers get an error instead of waiting.
 	slowTime = 10 * time.Second
 	// idleTime is how long an unused chunk stays in the cache.
 	idleTime = time.Minute
@@ -29,18 +23,19 @@ const (
 var errBusy = fmt.Errorf("%d downloads are already waiting", maxQueued)
 
 // Getter is actors.Store.Get.
-type Getter func(bucket, key string, offset int64, into [][]byte, done func(error))
+type Getter func(bucket, key string, offset, length int64, read func(io.Reader) error, done func(error))
 
 // Cache is the broker's tier.Cache. It is safe for concurrent use.
 type Cache struct {
 	get        Getter
+	buffers    func(size int) partitions.Buffer // may return nil
 	chunkBytes int
 
 	mu  sync.Mutex
 	now time.Duration // monotonic, as of the last Tick
 	// Manifests have their own space, so that reads do not evict those that uploads and retention need.
 	manifests, data lru
-	// pending has the download of each part that is queued, running, or has failed recently.
+	// pending has the download of each part that is queued, has not arrived yet, or has failed recently.
 	pending map[tier.PartID]*download
 	queue   []*download
 	failed  []*download // oldest first
@@ -48,23 +43,11 @@ type Cache struct {
 	readers readers
 }
 
-// download fetches consecutive parts of one object.
-type download struct {
-	parts   []*tier.Miss
-	since   time.Duration // when it was created, or failed
-	waiters []*waiter
-	err     error
-}
-
-type waiter struct {
-	id   tier.PartID
-	done func(*tier.Part, error)
-}
-
 // New returns a cache with space for the given bytes of segments, and a quarter of that for manifests.
-func New(get Getter, bytes int64, chunkBytes int) *Cache {
+// Chunks are downloaded into the memory that buffers returns.
+func New(get Getter, buffers func(size int) partitions.Buffer, bytes int64, chunkBytes int) *Cache {
 	return &Cache{
-		get: get, chunkBytes: chunkBytes, manifests: lru{limit: bytes / 4}, data: lru{limit: bytes},
+		get: get, buffers: buffers, chunkBytes: chunkBytes, manifests: lru{limit: bytes / 4}, data: lru{limit: bytes},
 		pending: map[tier.PartID]*download{},
 	}
 }
@@ -124,8 +107,9 @@ func (c *Cache) forget(d *download) {
 	}
 }
 
-// Wait downloads a part, and calls done with it on any goroutine, possibly before it returns. The
-// part may already be evicted by then. cancel makes the call of done unlikely; the download continues.
+// Wait downloads a part, and calls done with it on any goroutine, possibly before it returns. done gets
+// its own reference, because the part may already be evicted by then. cancel makes the call of done
+// unlikely; the download continues.
 func (c *Cache) Wait(m *tier.Miss, done func(*tier.Part, error)) (cancel func()) {
 	w := &waiter{m.ID, done}
 	part, d, err := c.join(m, w)
@@ -148,124 +132,15 @@ func (c *Cache) join(m *tier.Miss, w *waiter) (*tier.Part, *download, error) {
 	if p := c.space(m.ID).get(m.ID, c.now); p != nil {
 		return p, nil, nil
 	}
-	switch d := c.request(m); {
+	switch d := c.request(m, c.span(minWindow)); {
 	case d == nil:
 		return nil, nil, errBusy
 	case d.err != nil:
 		return nil, nil, d.err
 	case c.now-d.since >= slowTime:
-		return nil, nil, fmt.Errorf("the download of %s has not finished after %v", m.Location.URL(m.Key()), slowTime)
+		return nil, nil, fmt.Errorf("the download of %s has made no progress for %v", m.Location.URL(m.Key()), slowTime)
 	default:
 		d.waiters = append(d.waiters, w)
 		return nil, d, nil
 	}
-}
-
-// fetch downloads parts that no request waits for.
-func (c *Cache) fetch(misses []*tier.Miss) {
-	c.mu.Lock()
-	for _, m := range misses {
-		if c.space(m.ID).byID[m.ID] == nil {
-			c.request(m)
-		}
-	}
-	c.mu.Unlock()
-	c.start()
-}
-
-// ReadAhead downloads what a consumer will need after it has read the offsets from first up to next,
-// unless downloads are queued.
-func (c *Cache) ReadAhead(v *tier.View, first, next id.Offset) {
-	c.mu.Lock()
-	c.readers.advance(v.Location.Partition, first, next)
-	ahead := min(c.share()-c.span(), maxAhead)
-	if len(c.queue) > 0 {
-		ahead = 0
-	}
-	c.mu.Unlock()
-	if ahead > 0 {
-		c.fetch(v.Ahead(next, ahead))
-	}
-}
-
-// share returns how many unread chunks each reader may have. Half of the cache is left for the chunks
-// that were read, because those are the more recently used. Readers that have not read anything yet
-// show in the queue.
-func (c *Cache) share() int {
-	return int(c.data.limit / int64(2*c.chunkBytes*max(1, c.readers.count(), len(c.queue))))
-}
-
-func (c *Cache) span() int { return min(max(c.share()/3, 1), maxSpan) }
-
-// request returns the download of a part that is not cached, and queues one if necessary. It returns
-// nil if the queue is full.
-func (c *Cache) request(m *tier.Miss) *download {
-	if d := c.pending[m.ID]; d != nil || len(c.queue) >= maxQueued {
-		return d
-	}
-	d := &download{since: c.now}
-	for span := c.span(); m != nil && len(d.parts) < span; m = m.Following() {
-		if c.pending[m.ID] != nil || c.space(m.ID).byID[m.ID] != nil {
-			break
-		}
-		d.parts, c.pending[m.ID] = append(d.parts, m), d
-	}
-	c.queue = append(c.queue, d)
-	return d
-}
-
-// start starts queued downloads while there is capacity.
-func (c *Cache) start() {
-	for d := c.next(); d != nil; d = c.next() {
-		buffers := make([][]byte, len(d.parts))
-		for i, m := range d.parts {
-			_, size := m.Range()
-			buffers[i] = make([]byte, size)
-		}
-		first := d.parts[0]
-		offset, _ := first.Range()
-		c.get(first.Location.Bucket, first.Key(), offset, buffers, func(err error) { c.finish(d, buffers, err) })
-	}
-}
-
-func (c *Cache) next() *download {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.queue) == 0 || c.active == maxActive {
-		return nil
-	}
-	d := c.queue[0]
-	c.queue = slices.Delete(c.queue, 0, 1)
-	c.active++
-	return d
-}
-
-// finish verifies and caches the parts of a download, and calls its waiters. A corrupt part does not
-// affect the others.
-func (c *Cache) finish(d *download, buffers [][]byte, err error) {
-	parts, errs := make([]*tier.Part, len(d.parts)), make([]error, len(d.parts))
-	for i, m := range d.parts {
-		if errs[i] = err; err == nil {
-			parts[i], errs[i] = m.Decode(buffers[i])
-		}
-	}
-	c.mu.Lock()
-	c.active--
-	c.forget(d)
-	for i, m := range d.parts {
-		if errs[i] == nil {
-			c.space(m.ID).add(parts[i], c.now)
-		} else if i == 0 || errors.Is(errs[i], tier.ErrCorrupt) {
-			failed := &download{parts: d.parts[i : i+1], since: c.now, err: errs[i]}
-			c.pending[m.ID], c.failed = failed, append(c.failed, failed)
-		}
-	}
-	waiters := d.waiters
-	d.waiters = nil
-	c.mu.Unlock()
-	for _, w := range waiters {
-		i := w.id.Number - d.parts[0].ID.Number
-		w.done(parts[i], errs[i])
-	}
-	c.start()
 }

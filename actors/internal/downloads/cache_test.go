@@ -1,43 +1,19 @@
 package downloads
 
 import (
+	"bytes"
 	"errors"
+	"io"
+	"maps"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
-
-func TestScanStaysWithinTheLimit(t *testing.T) {
-	const limit = 32 * testChunkBytes
-	b := newBucket(t)
-	c := New(b.get, limit, testChunkBytes)
-	view, stalls := c.View(b.at, b.state), 0
-	for from := id.Offset(0); from < testRecords; {
-		if _, miss := view.ReadBatches(from, 1); miss != nil {
-			stalls++
-		}
-		next, err := b.read(t, c, from)
-		if err != nil || next == from || c.Bytes() > limit+limit/4 {
-			t.Fatalf("offset %d: read up to %d with %d cached bytes: %v", from, next, c.Bytes(), err)
-		}
-		c.ReadAhead(&view, from, next)
-		b.serve()
-		from = next
-	}
-	if stalls != 1 {
-		t.Errorf("%d reads waited for a download, want only the first", stalls)
-	}
-	if want := testSegments * 12; b.gets > want { // a segment has 34 chunks
-		t.Errorf("the scan took %d requests, want at most %d", b.gets, want)
-	}
-	c.Tick(time.Hour)
-	if got, want := c.Bytes(), int64(b.state.ManifestSize); got != want {
-		t.Errorf("an idle cache has %d bytes, want only the manifest's %d", got, want)
-	}
-}
 
 func TestLookupByTime(t *testing.T) {
 	b := newBucket(t)
@@ -48,7 +24,7 @@ func TestLookupByTime(t *testing.T) {
 	}{{0, 0, 0, 3}, {2495, 0, 150, 3}, {2495, 220, 220, 3}, {3990, 0, 299, 3}, {3991, 0, -1, 0}} {
 		b.gets = 0
 		got := id.Offset(-1)
-		err := b.retry(New(b.get, 1<<20, testChunkBytes), func(v *tier.View) *tier.Miss {
+		err := b.retry(b.newCache(1024), func(v *tier.View) *tier.Miss {
 			at, _, found, miss := v.FindTime(c.time, c.from)
 			if found {
 				got = at
@@ -63,7 +39,7 @@ func TestLookupByTime(t *testing.T) {
 
 func TestDownloadIsSharedAndOutlivesItsReaders(t *testing.T) {
 	b := newBucket(t)
-	c := New(b.get, 1<<20, testChunkBytes)
+	c := b.newCache(1024)
 	view := c.View(b.at, b.state)
 	_, miss := view.Manifest()
 	for range 3 {
@@ -77,7 +53,7 @@ func TestDownloadIsSharedAndOutlivesItsReaders(t *testing.T) {
 
 func TestFailureIsRememberedBriefly(t *testing.T) {
 	b := newBucket(t)
-	c := New(b.get, 1<<20, testChunkBytes)
+	c := b.newCache(1024)
 	down := errors.New("down")
 	b.err = down
 	for range 3 {
@@ -94,7 +70,7 @@ func TestFailureIsRememberedBriefly(t *testing.T) {
 
 func TestHungStore(t *testing.T) {
 	b := newBucket(t)
-	c := New(b.get, 1<<20, testChunkBytes)
+	c := b.newCache(1024)
 	wait := func(partition int) (err error) {
 		at := b.at
 		at.Partition.Topic += id.TopicID(partition)
@@ -112,7 +88,7 @@ func TestHungStore(t *testing.T) {
 		t.Errorf("got %v with %d running requests", err, b.gets)
 	}
 	c.Tick(slowTime)
-	if err := wait(0); err == nil || !strings.Contains(err.Error(), "has not finished") {
+	if err := wait(0); err == nil || !strings.Contains(err.Error(), "no progress") {
 		t.Errorf("got %v for a hung download", err)
 	}
 }
@@ -128,7 +104,7 @@ func TestWrongBytes(t *testing.T) {
 	}
 	for key, data := range b.objects {
 		for _, i := range []int{0, len(data) / 3, len(data) / 2, len(data) - 40, len(data) - 1} {
-			c := New(b.get, 1<<20, testChunkBytes)
+			c := b.newCache(1024)
 			data[i] ^= 4
 			if err := scan(c); !errors.Is(err, tier.ErrCorrupt) || !strings.Contains(err.Error(), b.at.URL(key)) {
 				t.Fatalf("byte %d of %s: got %v", i, key, err)
@@ -146,7 +122,59 @@ func TestAnotherValidObject(t *testing.T) {
 	b := newBucket(t)
 	first, second := b.at.SegmentKey(tier.Name{Term: 1, Attempt: 1}), b.at.SegmentKey(tier.Name{Term: 1, Attempt: 2})
 	b.objects[first] = b.objects[second]
-	if _, err := b.read(t, New(b.get, 1<<20, testChunkBytes), 0); !errors.Is(err, tier.ErrCorrupt) {
+	if _, err := b.read(t, b.newCache(1024), 0); !errors.Is(err, tier.ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)
+	}
+}
+
+func TestLeasedBatchesOutliveTheCache(t *testing.T) {
+	b := newBucket(t)
+	c := b.newCache(1024)
+	if _, err := b.read(t, c, 0); err != nil {
+		t.Fatal(err)
+	}
+	view := c.View(b.at, b.state)
+	batches, lease, _ := view.ReadBatches(0, 2*testChunkBytes)
+	c.Tick(time.Hour)
+	for _, data := range batches {
+		if _, err := batch.Verify(data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	held := b.buffers.held
+	if lease.Release(); held < 2 || b.buffers.held != 0 {
+		t.Errorf("%d buffers were held with the lease and %d after it, want several and none", held, b.buffers.held)
+	}
+}
+
+// Readers get each chunk as it arrives, and keep it if the response then breaks off.
+func TestChunksAreDeliveredOneByOne(t *testing.T) {
+	b := newBucket(t)
+	c := b.newCache(1024)
+	if _, err := b.read(t, c, segmentRecords-1); err != nil { // downloads the index
+		t.Fatal(err)
+	}
+	var receive func(io.Reader) error
+	var finish func(error)
+	c.get = func(_, _ string, _, _ int64, read func(io.Reader) error, done func(error)) {
+		receive, finish = read, done
+	}
+	view := c.View(b.at, b.state)
+	misses, results := view.Ahead(0, 3), map[int]error{}
+	for i, m := range misses {
+		c.Wait(m, func(_ *tier.Part, err error) { results[i] = err })
+	}
+	second, _ := misses[1].Range()
+	reset := errors.New("connection reset")
+	err := receive(io.MultiReader(bytes.NewReader(b.objects[misses[0].Key()][:second+10]), iotest.ErrReader(reset)))
+	if want := map[int]error{0: nil}; !maps.Equal(results, want) {
+		t.Fatalf("got %v before the request ended, want %v", results, want)
+	}
+	finish(err)
+	if want := map[int]error{0: nil, 1: reset, 2: reset}; !maps.Equal(results, want) {
+		t.Fatalf("got %v, want %v", results, want)
+	}
+	if batches, _, _ := view.ReadBatches(0, 1); len(batches) != 1 {
+		t.Error("the first chunk is not cached")
 	}
 }

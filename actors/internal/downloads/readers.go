@@ -8,38 +8,64 @@ import (
 )
 
 const (
-	// readerTime is about how long a reader counts after its last read.
-	readerTime = 2 * time.Second
+	// readerTime is how long a reader counts after its last read.
+	readerTime = 3 * time.Second
 	// maxReaders limits the positions that are tracked. So many leave no space to read ahead.
 	maxReaders = 256
 )
 
-// readers counts the consumers of tiered records by their positions. One that moves on counts once,
-// however many segments it passes, and those at the same position share their chunks.
-type readers struct {
-	// positions has the offsets at which reads have ended since rotated, and current counts them.
-	positions         map[id.Partition][]id.Offset
-	current, previous int
-	rotated           time.Duration
+// reader is a consumer of tiered records.
+type reader struct {
+	first, next id.Offset // of its last read
+	passed      int       // chunks that it has read in sequence
+	readAt      time.Duration
 }
 
-// advance records a read of the offsets from first up to next.
-func (r *readers) advance(p id.Partition, first, next id.Offset) {
-	others := slices.DeleteFunc(r.positions[p], func(at id.Offset) bool { return first <= at && at <= next })
-	if r.current -= len(r.positions[p]) - len(others); r.current == maxReaders {
+// touches reports whether a read of the offsets from first up to next repeats or continues the reader's.
+func (r reader) touches(first, next id.Offset) bool { return r.first <= next && first <= r.next }
+
+// readers tracks consumers by their positions. One that moves on counts once, however many segments it
+// passes, and those at the same position share their chunks.
+type readers struct {
+	byPartition map[id.Partition][]reader
+	count       int
+}
+
+// find returns the reader that a read belongs to, or a new one.
+func (rs *readers) find(p id.Partition, first, next id.Offset) reader {
+	for _, r := range rs.byPartition[p] {
+		if r.touches(first, next) {
+			return r
+		}
+	}
+	return reader{first: first, next: next}
+}
+
+// advance records a read, in place of those that it touches.
+func (rs *readers) advance(p id.Partition, r reader) {
+	rs.remove(p, func(other reader) bool { return other.touches(r.first, r.next) })
+	if rs.count == maxReaders {
 		return
 	}
-	if r.positions == nil {
-		r.positions = map[id.Partition][]id.Offset{}
+	if rs.byPartition == nil {
+		rs.byPartition = map[id.Partition][]reader{}
 	}
-	r.positions[p] = append(others, next)
-	r.current++
+	rs.byPartition[p] = append(rs.byPartition[p], r)
+	rs.count++
 }
 
-func (r *readers) count() int { return max(r.current, r.previous) }
+func (rs *readers) remove(p id.Partition, matches func(reader) bool) {
+	others := slices.DeleteFunc(rs.byPartition[p], matches)
+	rs.count -= len(rs.byPartition[p]) - len(others)
+	if len(others) == 0 {
+		delete(rs.byPartition, p)
+	} else {
+		rs.byPartition[p] = others
+	}
+}
 
-func (r *readers) tick(now time.Duration) {
-	if now-r.rotated >= readerTime {
-		*r = readers{previous: r.current, rotated: now}
+func (rs *readers) tick(now time.Duration) {
+	for p := range rs.byPartition { // any order: each is removed on its own
+		rs.remove(p, func(r reader) bool { return now-r.readAt >= readerTime })
 	}
 }

@@ -1,6 +1,9 @@
 package tierstore
 
-import "sync/atomic"
+import (
+	"io"
+	"sync/atomic"
+)
 
 // Stats counts what a Store has done. The retries within a call are not counted.
 type Stats struct {
@@ -21,6 +24,18 @@ func (c *callCounters) count(err error) {
 	if err != nil {
 		c.errors.Add(1)
 	}
+}
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	reader io.Reader
+	bytes  *atomic.Int64
+}
+
+func (r countingReader) Read(p []byte) (int, error) {
+	n, err := r.reader.Read(p)
+	r.bytes.Add(int64(n))
+	return n, err
 }
 
 // Stats returns the current counts.

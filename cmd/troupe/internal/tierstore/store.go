@@ -132,11 +132,7 @@ func (s *Store) Put(bucket, key string, data []byte, done func(error)) {
 }
 
 // Get implements actors.Store.
-func (s *Store) Get(bucket, key string, offset int64, into [][]byte, done func(error)) {
-	var length int64
-	for _, buffer := range into {
-		length += int64(len(buffer))
-	}
+func (s *Store) Get(bucket, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
 	c := call{counters: &s.counters.get, url: bucket, key: key, bytes: length}
 	s.start(c, func(ctx context.Context, b objectstore.Store) error {
 		body, err := b.ReadRange(ctx, key, offset, length)
@@ -144,17 +140,10 @@ func (s *Store) Get(bucket, key string, offset int64, into [][]byte, done func(e
 			return err
 		}
 		defer body.Close()
-		for _, buffer := range into {
-			n, err := io.ReadFull(body, buffer)
-			s.counters.received.Add(int64(n))
-			if err == io.EOF || err == io.ErrUnexpectedEOF {
-				return fmt.Errorf("%v/%s is truncated: it must have at least %d bytes", b, key, offset+length)
-			}
-			if err != nil {
-				return err
-			}
+		if err = read(countingReader{body, &s.counters.received}); err == io.EOF || err == io.ErrUnexpectedEOF {
+			return fmt.Errorf("%v/%s is truncated: it must have at least %d bytes", b, key, offset+length)
 		}
-		return nil
+		return err
 	}, done)
 }
 

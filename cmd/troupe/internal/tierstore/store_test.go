@@ -3,6 +3,7 @@ package tierstore
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -25,6 +26,16 @@ func wait(call func(done func(error))) error {
 	return <-result
 }
 
+// get fills a buffer from an object.
+func get(s *Store, url, key string, offset int64, into []byte) error {
+	return wait(func(done func(error)) {
+		s.Get(url, key, offset, int64(len(into)), func(body io.Reader) error {
+			_, err := io.ReadFull(body, into)
+			return err
+		}, done)
+	})
+}
+
 func TestRealServer(t *testing.T) {
 	testtier.Long(t)
 	server := s3test.Start(t)
@@ -32,17 +43,14 @@ func TestRealServer(t *testing.T) {
 	options.StallTimeout = time.Minute // a new server holds writes back
 	s, url := New(options), server.URL("tiered")
 	defer s.Close()
-	get := func(offset int64, into ...[]byte) error {
-		return wait(func(done func(error)) { s.Get(url, "p/a", offset, into, done) })
-	}
 	if err := wait(func(done func(error)) { s.Put(url, "p/a", []byte("0123456789"), done) }); err != nil {
 		t.Fatal(err)
 	}
-	first, second := make([]byte, 2), make([]byte, 3)
-	if err := get(4, first, second); err != nil || string(first) != "45" || string(second) != "678" {
-		t.Errorf("Get: %q, %q, %v", first, second, err)
+	data := make([]byte, 5)
+	if err := get(s, url, "p/a", 4, data); err != nil || string(data) != "45678" {
+		t.Errorf("Get: %q, %v", data, err)
 	}
-	if err := get(8, first, second); err == nil || !strings.Contains(err.Error(), "tiered/p/a is truncated") {
+	if err := get(s, url, "p/a", 8, data); err == nil || !strings.Contains(err.Error(), "tiered/p/a is truncated") {
 		t.Errorf("Get beyond the end: %v", err)
 	}
 	var listed []tier.Object
@@ -57,7 +65,7 @@ func TestRealServer(t *testing.T) {
 			t.Errorf("Delete: %v", err)
 		}
 	}
-	if err := get(0, first); !errors.Is(err, fs.ErrNotExist) {
+	if err := get(s, url, "p/a", 0, data); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Get after Delete: %v", err)
 	}
 	if c := s.Stats(); c.Requests["get"] != 3 || c.Errors["get"] != 2 || c.SentBytes != 10 || c.ReceivedBytes != 7 {
@@ -160,7 +168,7 @@ func TestHungUploadsEndAndDoNotBlockReads(t *testing.T) {
 			s.Put("s3://bucket", "b", []byte("y"), func(err error) { results <- err })
 		}
 		synctest.Wait()
-		err := wait(func(done func(error)) { s.Get("s3://bucket", "a", 0, [][]byte{{0}}, done) })
+		err := get(s, "s3://bucket", "a", 0, []byte{0})
 		if err != nil || time.Since(start) != 0 {
 			t.Errorf("Get took %v: %v", time.Since(start), err)
 		}
