@@ -59,7 +59,7 @@ func tiered(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	flags.StringVar(&b.cache, "cache", "bin", "cache directory for Kafka jars")
 	results := flags.String("out", "", "directory for data, raw results and logs (default: a new temporary directory)")
 	flags.Int64Var(&b.megabytes, "mb", fullTieredMB, "size of the topic in MB; local retention shrinks with it")
-	flags.DurationVar(&b.loadTime, "load", 4*time.Minute, "time over which the topic is written")
+	flags.DurationVar(&b.loadTime, "load", 8*time.Minute, "time over which the topic is written")
 	flags.IntVar(&b.rounds, "rounds", 3, "rounds of the cold read and latency measurements; 0 skips them")
 	flags.DurationVar(&b.roundTime, "round", 10*time.Second, "duration of one latency measurement; 0 skips them")
 	flags.DurationVar(&b.profileTime, "profile", 0, "save the brokers' CPU and allocation profiles of this many seconds of cold reads")
@@ -219,6 +219,7 @@ func (b *tieredBench) awaitHealthy(ctx context.Context) error {
 // Counters of a broker.
 const (
 	downloadedBytes = "troupe_cmd_object_store_received_bytes_total"
+	downloads       = `troupe_cmd_object_store_requests_total{operation="get"}`
 	uploadedBytes   = "troupe_cmd_object_store_sent_bytes_total"
 	replicatedBytes = "troupe_actors_peer_received_bytes_total"
 )

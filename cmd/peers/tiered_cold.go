@@ -41,6 +41,7 @@ type coldRead struct {
 	Rate float64 `json:"bytes_per_second"`
 	// Downloaded is what the brokers downloaded, relative to what was read.
 	Downloaded float64 `json:"downloaded"`
+	Requests   int64   `json:"broker_requests"`
 	StoreCPU   float64 `json:"store_cpu"`
 	BrokerCPU  float64 `json:"broker_cpu"`
 	ClientCPU  float64 `json:"client_cpu"`
@@ -48,8 +49,8 @@ type coldRead struct {
 
 // String returns the rate and the CPU times.
 func (r coldRead) String() string {
-	return fmt.Sprintf("%4.0f MB/s; CPU seconds per GB: store %.2f, brokers %.2f, client %.2f",
-		r.Rate/1e6, r.StoreCPU, r.BrokerCPU, r.ClientCPU)
+	return fmt.Sprintf("%4.0f MB/s; CPU seconds per GB: store %.2f, brokers %.2f, client %.2f; %d requests by brokers",
+		r.Rate/1e6, r.StoreCPU, r.BrokerCPU, r.ClientCPU, r.Requests)
 }
 
 // coldSet returns each partition's first segments, and the offset at which they end. That is an
@@ -164,16 +165,20 @@ func (b *tieredBench) measureRead(ctx context.Context, read func() (int64, error
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.store.PID()))
 		return cpuSeconds(stat)
 	}
-	var bytes int64
-	downloaded, err := b.growth(ctx, downloadedBytes, func() (err error) {
+	var bytes, requests int64
+	measure := func() (err error) {
 		began, store, brokers, client := time.Now(), storeCPU(), b.cluster.cpu(), ownCPU()
 		bytes, err = read()
 		gigabytes := float64(bytes) / 1e9
 		r = coldRead{Rate: float64(bytes) / time.Since(began).Seconds(), StoreCPU: (storeCPU() - store) / gigabytes,
 			BrokerCPU: (b.cluster.cpu() - brokers) / gigabytes, ClientCPU: (ownCPU() - client) / gigabytes}
 		return err
+	}
+	downloaded, err := b.growth(ctx, downloadedBytes, func() (err error) {
+		requests, err = b.growth(ctx, downloads, measure)
+		return err
 	})
-	r.Downloaded = float64(downloaded) / float64(bytes)
+	r.Downloaded, r.Requests = float64(downloaded)/float64(bytes), requests
 	return r, err
 }
 
