@@ -143,6 +143,22 @@ func (v *View) Ahead(from id.Offset, count int) (misses []*Miss) {
 	return misses
 }
 
+// IndexesAhead returns the missing indexes of the segments that follow the one at an offset, until those
+// segments have about count chunks.
+func (v *View) IndexesAhead(from id.Offset, count int) (misses []*Miss) {
+	m, miss := v.Manifest()
+	if miss != nil {
+		return nil
+	}
+	for i := m.find(from) + 1; i < len(m.Segments) && count > 0; i++ {
+		if _, miss := v.index(&m.Segments[i]); miss != nil {
+			misses = append(misses, miss)
+		}
+		count -= 1 + int(m.Segments[i].Size/int64(v.ChunkBytes))
+	}
+	return misses
+}
+
 // Passed returns the chunks and indexes that a reader leaves behind when it moves from one offset to
 // another. It ends at the first index that is not cached.
 func (v *View) Passed(from, to id.Offset) (passed []PartID) {

@@ -31,14 +31,22 @@ func (c *Cache) ReadAhead(v *tier.View, first, next id.Offset) {
 	for _, part := range passed {
 		c.data.demote(part)
 	}
-	r := reader{first: first, next: next, passed: min(previous.passed+len(passed), maxWindow), readAt: c.now}
+	r := reader{ // it never moves back, because reads may complete out of order
+		first: max(first, previous.first), next: max(next, previous.next),
+		passed: min(previous.passed+len(passed), maxWindow), readAt: c.now,
+	}
 	c.readers.advance(partition, r)
 	window := min(minWindow+r.passed, maxWindow, c.share())
 	span := c.span(window)
 	c.mu.Unlock()
-	if window > span {
-		c.prefetch(v.Ahead(next, window-span), span)
+	if window <= span {
+		return
 	}
+	misses := v.Ahead(next, window-span)
+	if r.passed > 0 { // chunks can be requested only once their index has arrived
+		misses = append(misses, v.IndexesAhead(next, window)...)
+	}
+	c.prefetch(misses, span)
 }
 
 // prefetch downloads parts that no request waits for, as far as there is spare capacity.
@@ -60,4 +68,4 @@ func (c *Cache) share() int {
 }
 
 // span returns how many chunks one request fetches for a reader with the given window.
-func (c *Cache) span(window int) int { return min(max(min(window, c.share())/2, 1), maxSpan) }
+func (c *Cache) span(window int) int { return min(max((min(window, c.share())+1)/2, 1), maxSpan) }

@@ -79,3 +79,27 @@ func TestAbandonedChunksAreEvicted(t *testing.T) {
 		t.Error("the chunks of a stopped consumer are still cached")
 	}
 }
+
+// The read that a fetch sends to wait for a download may complete after the fetch's next read.
+func TestLateReadIsNotAnotherReader(t *testing.T) {
+	b := newBucket(t)
+	c := b.newCache(1024)
+	view := c.View(b.at, b.state)
+	c.ReadAhead(&view, 0, 10)
+	c.ReadAhead(&view, 0, 1)
+	if c.ReadAhead(&view, 10, 20); c.readers.count != 1 {
+		t.Errorf("got %d readers, want 1", c.readers.count)
+	}
+}
+
+func TestNextIndexIsDownloadedEarly(t *testing.T) {
+	b := newBucket(t)
+	c := b.newCache(1024)
+	for from := id.Offset(0); from < segmentRecords/10; {
+		b.step(t, c, &from)
+	}
+	view := c.View(b.at, b.state)
+	if misses := view.Ahead(segmentRecords, 1); len(misses) != 1 || !misses[0].ID.IsChunk() {
+		t.Errorf("the next segment lacks %v, want its first chunk", misses)
+	}
+}
