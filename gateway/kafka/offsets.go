@@ -113,6 +113,9 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 			}
 			return
 		}
+		if req.Timestamp == pendingUploadTime && a.Offset >= query.Isolation.End(a.HighWatermark, a.Withheld) {
+			return // no readable record waits for an upload
+		}
 		if query.At == partitions.OffsetLatest && query.Isolation == partitions.ReadCommitted {
 			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}

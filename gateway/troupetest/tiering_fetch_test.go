@@ -207,8 +207,13 @@ func TestKafkaOffsetsAndSizesOfATieredTopic(t *testing.T) {
 		}
 	}
 	check("plain", "[0 0 -1 -1]")
+	check("orders", "[0 0 -1 -1]")
+	o.store.Hold(troupetest.StorePut)
+	o.write(200, 2*time.Hour)
 	check("orders", "[0 0 -1 0]")
-	tiered := o.tier(200).Tier.Bytes
+	o.store.Release()
+	tiered := o.awaitTierEnd(200).Tier.Bytes
+	check("orders", "[0 200 199 -1]")
 	o.write(8, 0)
 	o.awaitFreed(0, 8)
 	o.store.Fail(troupetest.StoreAll, errOutage) // only a lookup by time needs the store
