@@ -185,6 +185,49 @@ func TestQueueOnTieredRecords(t *testing.T) {
 	wantJobs(t, q.take(2), want...)
 }
 
+func TestRedriveFromATieredDeadLetterTopic(t *testing.T) {
+	tier.Long(t)
+	o := startTiered(t, 1, "local.retention.ms=1")
+	createWith(t, o.c, "jobs")
+	want := []string{"a", "b", "c"}
+	enqueue(t, o.c, "jobs", 0, want...)
+	q := queueAt(t, o.Broker(0), "mail")
+	q.create("jobs", deadLettersTo("orders"))
+	q.settle(protocol.AckReject, q.take(len(want))...)
+	o.awaitTierEnd(len(want))
+
+	o.Broker(0).Restart(t)
+	q, gets := queueAt(t, o.Broker(0), "mail"), o.store.Calls(troupetest.StoreGet)
+	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 3})
+	wantJobs(t, q.take(len(want)), want...)
+	if o.store.Calls(troupetest.StoreGet) < gets+2 {
+		t.Error("the redrive did not download the dead letters")
+	}
+}
+
+// Compacted records are not uploaded, so tiering starts only once they are deleted.
+func TestFormerlyCompactedTopic(t *testing.T) {
+	tier.Long(t)
+	o := startTiered(t, 3, "remote.storage.enable=false", "local.retention.ms=-2", "cleanup.policy=compact",
+		"max.compaction.lag.ms=1")
+	o.write(16, 2*time.Hour)
+	o.until("the records are compacted", func() bool {
+		d, err := o.c.DescribeTopic(t.Context(), "orders")
+		return err == nil && d.Partitions[0].Compaction != nil && d.Partitions[0].Compaction.End == 16
+	})
+	o.alter("cleanup.policy=delete", "remote.storage.enable=true", "local.retention.ms=3600000")
+	o.write(16, 2*time.Hour)
+	o.awaitProblem("uploads start once the records below offset 16 are deleted")
+	o.wantRecords(0)
+	o.deleteRecords(16)
+	o.awaitTierEnd(32)
+	for i := range 3 {
+		o.Broker(i).Restart(t)
+		o.tier(4)
+		o.wantRecords(16)
+	}
+}
+
 func TestShareConsumerOnTieredRecords(t *testing.T) {
 	tier.Long(t)
 	o := startTiered(t, 1)
