@@ -7,12 +7,13 @@ import (
 	"net/netip"
 
 	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/simulation/seaweed"
 )
 
 // The keys that a Server accepts. They may read, write and list, but not create buckets.
 const (
-	AccessKey = "troupe-test-access-key"
-	SecretKey = "troupe-test-secret-key"
+	AccessKey = seaweed.AccessKey
+	SecretKey = seaweed.SecretKey
 )
 
 // Options returns options that see only the given environment variables, and that can reach only
