@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -67,7 +68,7 @@ func (l *tieredLog) ends() []int64 {
 }
 
 // readTiered has each client read a topic from offset 0 while the store is paused, killed and started
-// again. It then looks up offsets in both tiers.
+// again, and every broker is killed during that outage. It then looks up offsets in both tiers.
 func readTiered(ctx context.Context, t *trial) (string, error) {
 	store := t.cluster.system.(tieredSystem).store
 	l, err := t.writeTiered(ctx)
@@ -90,6 +91,11 @@ func readTiered(ctx context.Context, t *trial) (string, error) {
 		return "", err
 	}
 	store.Kill()
+	for i := range t.cluster.layout.size() {
+		if err := t.cluster.restart(ctx, i, syscall.SIGKILL, nil); err != nil {
+			return "", err
+		}
+	}
 	if err := t.writeNextPart(ctx, l); err != nil {
 		return "", err
 	}
