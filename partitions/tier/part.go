@@ -113,6 +113,12 @@ func (m *Miss) Range() (offset int64, size int) {
 	}
 }
 
+// Weight returns for how many chunks of the usual size the part counts. A large batch makes it more than 1.
+func (m *Miss) Weight() int {
+	_, size := m.Range()
+	return max((size+m.chunkBytes-1)/m.chunkBytes, 1)
+}
+
 // Following returns the chunk that directly follows this one in its object, or nil.
 func (m *Miss) Following() *Miss {
 	if m.index == nil || m.ID.Number+2 == len(m.index.chunks) {

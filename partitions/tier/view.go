@@ -106,8 +106,13 @@ func (v *View) ReadBatches(from id.Offset, maxBytes int) (batches [][]byte, leas
 		case miss != nil:
 			return batches, lease, nil
 		}
+		rest := endingAfter(p.batches, from)
+		if len(batches) > 0 && len(rest) > 0 && size+len(rest[0]) > maxBytes {
+			p.Release()
+			break
+		}
 		lease.chunks = append(lease.chunks, p)
-		for _, b := range endingAfter(p.batches, from) {
+		for _, b := range rest {
 			if size += len(b); size > maxBytes && len(batches) > 0 {
 				return batches, lease, nil
 			}
@@ -124,20 +129,25 @@ func endingAfter(batches [][]byte, offset id.Offset) [][]byte {
 	}):]
 }
 
-// Ahead returns the parts that a reader at an offset would miss within the next count chunks.
-func (v *View) Ahead(from id.Offset, count int) (misses []*Miss) {
+// Ahead returns the parts that a reader at an offset would miss within the next count chunks. It also
+// gets the others of the next keep chunks, so that the cache counts them as used. Chunks count by Weight.
+func (v *View) Ahead(from id.Offset, count, keep int) (misses []*Miss) {
+	at := 0
 	for c, miss := range v.chunks(from) {
-		if count--; count < 0 {
+		if miss != nil {
+			if at < count {
+				misses = append(misses, miss)
+			}
 			break
 		}
-		var p *Part
-		if miss == nil {
-			p, miss = v.get(c)
+		c.chunkBytes = v.ChunkBytes
+		if at += c.Weight(); at > max(count, keep) {
+			break
 		}
-		if miss != nil {
-			misses = append(misses, miss)
-		} else {
+		if p, miss := v.get(c); miss == nil {
 			p.Release()
+		} else if at <= count {
+			misses = append(misses, miss)
 		}
 	}
 	return misses

@@ -46,24 +46,27 @@ func (o *object) Append(b []byte) error {
 	return nil
 }
 
-func newBucket(t *testing.T) *bucket {
+func newBucket(t *testing.T) *bucket { return newBucketOf(t, 200) }
+
+// newBucketOf returns a bucket with one value of the given size per batch.
+func newBucketOf(t *testing.T, valueBytes int) *bucket {
 	b := &bucket{at: tier.Location{Bucket: "s3://b", Partition: id.Partition{Topic: 9}}, objects: map[string][]byte{}}
 	m := &tier.Manifest{Partition: b.at.Partition}
 	for i := range uint64(testSegments) {
 		name := tier.Name{Term: 1, Attempt: i + 1}
-		segment, data := pack(t, b.at.Partition, m.End)
+		segment, data := pack(t, b.at.Partition, m.End, valueBytes)
 		m, b.objects[b.at.SegmentKey(name)] = m.Next(name, 0, &tier.Segment{Upload: name, Segment: segment}), data
 	}
 	b.objects[b.at.ManifestKey(m.Name)], b.state = m.Encode()
 	return b
 }
 
-func pack(t *testing.T, p id.Partition, from id.Offset) (compaction.Segment, []byte) {
+func pack(t *testing.T, p id.Partition, from id.Offset, valueBytes int) (compaction.Segment, []byte) {
 	file := new(object)
 	c := compaction.NewCopy(p, from, file, testChunkBytes)
 	for offset := from; offset < from+segmentRecords; offset++ {
 		builder := batch.NewBuilder(batch.None)
-		builder.Append(1000+10*id.Timestamp(offset), nil, make([]byte, 200), nil)
+		builder.Append(1000+10*id.Timestamp(offset), nil, make([]byte, valueBytes), nil)
 		data, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 		if err == nil {
 			batch.Stamp(data, offset, 1)

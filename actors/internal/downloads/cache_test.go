@@ -134,7 +134,7 @@ func TestLeasedBatchesOutliveTheCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	view := c.View(b.at, b.state)
-	batches, lease, _ := view.ReadBatches(0, 2*testChunkBytes)
+	batches, lease, _ := view.ReadBatches(0, 1700) // two chunks of three batches
 	c.Tick(time.Hour)
 	for _, data := range batches {
 		if _, err := batch.Verify(data); err != nil {
@@ -142,8 +142,8 @@ func TestLeasedBatchesOutliveTheCache(t *testing.T) {
 		}
 	}
 	held := b.buffers.held
-	if lease.Release(); held < 2 || b.buffers.held != 0 {
-		t.Errorf("%d buffers were held with the lease and %d after it, want several and none", held, b.buffers.held)
+	if lease.Release(); held != 2 || b.buffers.held != 0 {
+		t.Errorf("%d buffers were held with the lease and %d after it, want 2 and 0", held, b.buffers.held)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestChunksAreDeliveredOneByOne(t *testing.T) {
 		receive, finish = read, done
 	}
 	view := c.View(b.at, b.state)
-	misses, results := view.Ahead(0, 3), map[int]error{}
+	misses, results := view.Ahead(0, 3, 0), map[int]error{}
 	for i, m := range misses {
 		c.Wait(m, func(_ *tier.Part, err error) { results[i] = err })
 	}

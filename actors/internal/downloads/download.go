@@ -29,14 +29,14 @@ type waiter struct {
 }
 
 // request returns the download of a part that is not cached. If there is none, it queues one of up to
-// span parts. It returns nil if the queue is full.
+// span chunks. It returns nil if the queue is full.
 func (c *Cache) request(m *tier.Miss, span int) *download {
 	if d := c.pending[m.ID]; d != nil || len(c.queue) >= maxQueued {
 		return d
 	}
 	d := &download{since: c.now}
-	for ; m != nil && len(d.parts) < span; m = m.Following() {
-		if c.pending[m.ID] != nil || c.space(m.ID).has(m.ID) {
+	for ; m != nil; m = m.Following() {
+		if span -= m.Weight(); len(d.parts) > 0 && (span < 0 || c.pending[m.ID] != nil || c.data.has(m.ID)) {
 			break
 		}
 		d.parts, c.pending[m.ID] = append(d.parts, m), d
@@ -81,12 +81,12 @@ func (c *Cache) receive(d *download, body io.Reader) error {
 	return nil
 }
 
-// allocate returns memory for a part, and its buffer if it is reusable. Sizes are rounded up to a
-// power of two, so that an evicted chunk's buffer fits the next chunk, and few are spare.
+// allocate returns memory for a part, and its buffer if it is reusable. Usual sizes are rounded up to
+// a power of two, so that an evicted chunk's buffer fits the next chunk, and few are spare.
 func (c *Cache) allocate(m *tier.Miss) ([]byte, tier.Buffer) {
 	_, size := m.Range()
 	if m.ID.IsChunk() {
-		if buffer := c.buffers(1 << bits.Len(uint(size-1))); buffer != nil {
+		if buffer := c.buffers(max(size, min(1<<bits.Len(uint(size-1)), c.chunkBytes))); buffer != nil {
 			return buffer.Bytes()[:size], buffer
 		}
 	}

@@ -42,7 +42,7 @@ func (c *Cache) ReadAhead(v *tier.View, first, next id.Offset) {
 	if window <= span {
 		return
 	}
-	misses := v.Ahead(next, window-span)
+	misses := v.Ahead(next, window-span, window)
 	if r.passed > 0 { // chunks can be requested only once their index has arrived
 		misses = append(misses, v.IndexesAhead(next, window)...)
 	}

@@ -11,7 +11,7 @@ import (
 func (b *bucket) step(t *testing.T, c *Cache, from *id.Offset) (waited bool) {
 	t.Helper()
 	view := c.View(b.at, b.state)
-	waited = len(view.Ahead(*from, 1)) > 0
+	waited = len(view.Ahead(*from, 1, 0)) > 0
 	next, err := b.read(t, c, *from)
 	if err != nil || next == *from || c.data.size > c.data.limit {
 		t.Fatalf("offset %d: read up to %d with %d cached bytes: %v", *from, next, c.data.size, err)
@@ -99,7 +99,33 @@ func TestNextIndexIsDownloadedEarly(t *testing.T) {
 		b.step(t, c, &from)
 	}
 	view := c.View(b.at, b.state)
-	if misses := view.Ahead(segmentRecords, 1); len(misses) != 1 || !misses[0].ID.IsChunk() {
+	if misses := view.Ahead(segmentRecords, 1, 0); len(misses) != 1 || !misses[0].ID.IsChunk() {
 		t.Errorf("the next segment lacks %v, want its first chunk", misses)
+	}
+}
+
+func TestLargeBatchesAreDownloadedOnce(t *testing.T) {
+	for _, valueBytes := range []int{testChunkBytes, 2 * testChunkBytes, 5 * testChunkBytes, 50 * testChunkBytes} {
+		b := newBucketOf(t, valueBytes)
+		c := b.newCache(80)
+		for from := id.Offset(0); from < testRecords; {
+			b.step(t, c, &from)
+		}
+		if b.bytes != b.size() {
+			t.Errorf("values of %d bytes: downloaded %d bytes, want %d", valueBytes, b.bytes, b.size())
+		}
+	}
+}
+
+// All chunks of a request stay in the cache while their reader advances, however slowly.
+func TestWholeWindowIsKept(t *testing.T) {
+	b := newBucket(t)
+	c := b.newCache(1024)
+	for from := id.Offset(0); from < testRecords; {
+		c.Tick(c.now + idleTime/2)
+		b.step(t, c, &from)
+	}
+	if b.bytes != b.size() {
+		t.Errorf("downloaded %d bytes, want %d", b.bytes, b.size())
 	}
 }
