@@ -131,6 +131,7 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	}
 	d.logs[r] = l
 	l.checker.reopened(l)
+	l.checker.checkSurvivingStarts(l)
 	if l.disk != nil {
 		return committingLog{l}, nil
 	}

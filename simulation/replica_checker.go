@@ -30,6 +30,9 @@ type group struct {
 	entries   map[entryKey]entrySum
 	// appending has the start of each append that has not succeeded yet.
 	appending map[attempt]time.Duration
+	// starts has the log start entries that went to a log. One may survive a failed append, and a sole
+	// voter never appends it again.
+	starts []partitions.Entry
 	// committed has the term of each entry that any replica has applied, from entry 1 on, or 0 if
 	// it is unknown.
 	committed   []id.Term

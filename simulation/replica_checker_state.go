@@ -127,6 +127,17 @@ type attempt struct {
 	time id.Timestamp
 }
 
+// checkSurvivingStarts checks the log start entries that a reopened log has although their append failed.
+func (l *ReplicaChecker) checkSurvivingStarts(log *recordedLog) {
+	g := l.group(log.partition)
+	for i := range g.starts {
+		e := &g.starts[i]
+		if _, failed := g.appending[attempt{entryKey{e.Index, e.Term}, e.AppendTime}]; failed && log.term(e.Index) == e.Term {
+			l.startProposed(g, e)
+		}
+	}
+}
+
 // appending records when entries first go to a log. An entry can survive a crash during its append,
 // and its age then counts from here.
 func (l *ReplicaChecker) appending(p id.Partition, writes []partitions.Write) {
@@ -139,6 +150,9 @@ func (l *ReplicaChecker) appending(p id.Partition, writes []partitions.Write) {
 			a := attempt{entryKey{e.Index, e.Term}, e.AppendTime}
 			if _, begun := g.appending[a]; !begun {
 				g.appending[a] = l.world.scheduler.Now()
+				if e.Type == partitions.EntryLogStart {
+					g.starts = append(g.starts, e)
+				}
 			}
 		}
 	}
