@@ -67,11 +67,7 @@ func (t *Trim) Prepare(log Log) (bytes int64, err error) {
 		if err := store.Roll(t.End); err != nil {
 			return 0, err
 		}
-		step := int64(compactedTrimBytes)
-		if t.End > t.required {
-			step = trimBytes // like retention, tiering must drop records as fast as they are written
-		}
-		t.Below = min(t.Below, store.FrontIndex(step))
+		t.Below = min(t.Below, store.FrontIndex(compactedTrimBytes))
 	}
 	end, err := log.FrontEnd(t.limit(), t.Below)
 	if err != nil || end <= t.Base.Index {
