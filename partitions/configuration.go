@@ -173,4 +173,5 @@ func (r *Replica) applyConfiguration(e Entry, before []Placed, was Configuration
 	r.reconfiguration.proposed, r.reconfiguration.sealed = 0, was.equal(r.applied.configuration)
 	r.counts.Reconfigurations++
 	r.keepFormerMembers(before)
+	r.reconfirmLatest()
 }

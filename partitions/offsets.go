@@ -35,7 +35,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		r.respondOffsets(l, r.tiering.firstLocal(), nil)
 	case OffsetLatest, OffsetEpochEnd:
 		r.latest = append(r.latest, latest{list: l})
-		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
+		r.requestConfirmation(l.Request)
 		r.drain()
 	case OffsetAtTime, OffsetAppended:
 		until := r.readEnd(l.Isolation)
@@ -46,6 +46,23 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		r.outbox.Searches = append(r.outbox.Searches, s)
 	default:
 		panic(&InvariantError{"an offset query must have a known kind", l.At, OffsetLocalStart})
+	}
+}
+
+func (r *Replica) requestConfirmation(q Request) {
+	r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(q)))
+}
+
+// reconfirmLatest repeats the pending confirmations if this replica has become the sole voter. Raft
+// completes them only on a peer's response, which may never come.
+func (r *Replica) reconfirmLatest() {
+	if c := r.applied.configuration; len(c.Voters) != 1 || !c.votes(r.options.Replica) || len(c.Outgoing) > 0 {
+		return
+	}
+	for _, l := range r.latest {
+		if !l.confirmed {
+			r.requestConfirmation(l.list.Request)
+		}
 	}
 }
 

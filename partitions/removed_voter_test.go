@@ -93,3 +93,29 @@ func TestThoseThatLeftLetOthersLead(t *testing.T) {
 		}
 	}
 }
+
+// A query of the end offset is answered, at whichever step of a change from three voters to one it arrives.
+func TestEndOffsetWhileVotersLeave(t *testing.T) {
+	for arrival, late := 0, false; !late; arrival++ {
+		g := newGroup(t, 300, 3)
+		sole := g.lead()
+		g.produce(sole)
+		g.settle()
+		var answers []partitions.OffsetAnswer
+		g.observe = func(_ id.Replica, o *partitions.Outbox) { answers = append(answers, o.Offsets...) }
+		leader := g.members[sole].replica
+		alone := func() bool { s := leader.Status(); return len(s.Voters) == 1 && !s.Joint }
+		g.cut = func(_, _ id.Replica) bool { return alone() }
+		g.assign(1, sole)
+		steps := 0
+		g.until(0, func() bool { steps++; return steps > arrival || alone() })
+		late = alone()
+		leader.ListOffsets(partitions.ListOffsets{Request: 1000, At: partitions.OffsetLatest})
+		g.collect(sole)
+		g.until(0, alone)
+		g.tick(20)
+		if len(answers) != 1 || answers[0].Err != nil || answers[0].Offset != 1 {
+			t.Fatalf("a query at step %d got %+v, want offset 1", arrival, answers)
+		}
+	}
+}
