@@ -64,7 +64,8 @@ func (c *Consumer) checkRackRead(p id.Partition, result *protocol.FetchedPartiti
 		w.violate(oracle.NewViolation("follower-uncommitted", "%s read %v up to offset %d, but it is committed only up to %d",
 			c.client.name, p, result.NextOffset, end))
 	}
-	if w.plan.Faults[FaultPause] == 0 && result.HighWatermark != protocol.NoOffset {
+	paused := w.plan.Faults[FaultPause]+w.plan.Faults[FaultOversleep] > 0
+	if !paused && result.HighWatermark != protocol.NoOffset {
 		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, invoked-partitions.ReadLease-lateTicks)
 	}
 }
