@@ -128,7 +128,7 @@ var plantedInReplicas = []bug{
 	{
 		name: "where a partition ends is answered without a quorum",
 		changes: []change{{"partitions/offsets.go", `		r.latest = append(r.latest, latest{list: l})
-		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
+		r.requestConfirmation(l.Request)
 		r.drain()`, "\t\tr.respondOffsets(l, r.applied.next, nil)\n\t\t_ = binary.LittleEndian"}},
 		found: []string{"watermark-fell", "not-linearizable"},
 		nodes: "5",
