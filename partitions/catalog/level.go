@@ -71,6 +71,9 @@ const (
 	Quotas id.Level = 14
 	// Tiering adds tiered storage.
 	Tiering id.Level = 15
+	// Safeguards records which cluster owns the bucket of tiered storage, and adds the other formats
+	// that keep outages and mistakes from costing records.
+	Safeguards id.Level = 16
 )
 
 // levels summarizes the features of each level.
@@ -91,6 +94,7 @@ var levels = [...]string{
 	OIDC:         "logins with OIDC tokens, ACLs for groups, and fetching from followers",
 	Quotas:       "client quotas",
 	Tiering:      "tiered storage",
+	Safeguards:   "ownership and replacement of the bucket for tiered storage",
 }
 
 // NewestLevel is the highest feature level that this release supports.
