@@ -116,6 +116,11 @@ test: ## run the short tests: units, in-process clusters, the README's commands,
 test-long: ## run every test at full size, with real processes, a browser, planted bugs and earlier releases
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=
 
+.PHONY: test-minio
+test-minio: ## run the tests of tiered storage and buckets on MinIO instead of SeaweedFS; needs minio in PATH
+	@S3TEST_SERVER=minio $(GO_TEST) -count=1 -p 2 -run '^TestTier|RealServer$$|^TestClusterIsRestoredFromBucket$$' \
+	  ./cmd/troupe $(addprefix ./cmd/troupe/,backup internal/objectstore internal/tierstore)
+
 .PHONY: test-packages test-simulation
 test-packages:
 	@$(GO_TEST) -p $(if $(TIER),3,2) $(SLOW:%=./%) $(OTHER)

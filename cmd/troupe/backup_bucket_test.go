@@ -145,9 +145,7 @@ func newInterruptible(t *testing.T, endpoint string) *interruptible {
 // of the store. It then deletes all data directories, and restores into a new cluster.
 func TestClusterIsRestoredFromBucket(t *testing.T) {
 	tier.Long(t)
-	if _, err := exec.LookPath("weed"); err != nil {
-		t.Skip("needs SeaweedFS's weed in PATH") // here, because a skip in a network namespace goes unreported
-	}
+	s3test.Require(t)
 	if !besideOthers(t) {
 		return
 	}

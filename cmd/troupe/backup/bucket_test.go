@@ -15,7 +15,7 @@ import (
 	"troupe/simulation/tier"
 )
 
-func TestReleasedBackupInSeaweedFS(t *testing.T) {
+func TestReleasedBackupOnRealServer(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	ctx, store := t.Context(), s3test.Start(t)

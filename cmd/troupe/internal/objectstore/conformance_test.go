@@ -23,7 +23,7 @@ func TestMemoryConforms(t *testing.T) {
 	testConformance(t, func(string) objectstore.Store { return s3test.Memory() })
 }
 
-func TestSeaweedFS(t *testing.T) {
+func TestRealServer(t *testing.T) {
 	tier.Long(t)
 	server := s3test.Start(t)
 	testConformance(t, func(prefix string) objectstore.Store { return server.Open(t, "a b+ü%41/"+prefix) })

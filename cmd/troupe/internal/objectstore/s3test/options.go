@@ -10,7 +10,7 @@ import (
 	"troupe/simulation/seaweed"
 )
 
-// The keys that a Server accepts. They may read, write and list, but not create buckets.
+// The keys that a Server accepts. On SeaweedFS, they may read, write and list, but not create buckets.
 const (
 	AccessKey = seaweed.AccessKey
 	SecretKey = seaweed.SecretKey

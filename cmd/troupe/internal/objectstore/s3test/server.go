@@ -1,7 +1,8 @@
 package s3test
 
 import (
-	"errors"
+	"os"
+	"os/exec"
 	"testing"
 
 	"troupe/cmd/troupe/internal/objectstore"
@@ -11,20 +12,44 @@ import (
 // Bucket is the name of the bucket that a Server has.
 const Bucket = seaweed.Bucket
 
-// Server is a SeaweedFS process.
+// Server is a SeaweedFS or MinIO process.
 type Server struct {
 	// Endpoint is the URL of the S3 API.
 	Endpoint string
 }
 
+// serverVariable selects the server: seaweedfs, which is the default, or minio. It has no TROUPE_
+// prefix, so that brokers do not take it for a setting.
+const serverVariable = "S3TEST_SERVER"
+
+// UsesMinIO reports whether Start runs MinIO.
+func UsesMinIO() bool { return os.Getenv(serverVariable) == "minio" }
+
+// Require skips the test if no server was selected and the default one is not installed. Call it
+// before a test moves to a network namespace, where a skip goes unreported.
+func Require(t testing.TB) {
+	t.Helper()
+	switch name := os.Getenv(serverVariable); name {
+	case "seaweedfs", "minio":
+	case "":
+		if _, err := exec.LookPath("weed"); err != nil {
+			t.Skip(seaweed.ErrNotInstalled)
+		}
+	default:
+		t.Fatalf("invalid value %q for %s: must be seaweedfs or minio", name, serverVariable)
+	}
+}
+
 // Start runs a server with one empty bucket until the test ends. It takes a few seconds, and
-// SeaweedFS holds writes back during its first 15. It skips the test if weed is not in PATH.
+// SeaweedFS holds writes back during its first 15. It calls Require.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	Require(t)
+	if UsesMinIO() {
+		return &Server{Endpoint: "http://" + startMinIO(t)}
+	}
 	server, err := seaweed.Start(t.Context(), t.TempDir())
-	if errors.Is(err, seaweed.ErrNotInstalled) {
-		t.Skip(err)
-	} else if err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Kill)
