@@ -19,7 +19,7 @@ var bucketDefaults objectstore.Options
 // bucketFlags are the flags of the commands that accept s3://BUCKET/PREFIX.
 type bucketFlags struct{ options objectstore.Options }
 
-var bucketFlagNames = []string{"s3-endpoint", "s3-region", "s3-profile", "s3-cloud-role"}
+var bucketFlagNames = []string{"s3-endpoint", "s3-region", "s3-profile", "s3-cloud-role", "s3-sse", "s3-sse-kms-key-id"}
 
 func (f *bucketFlags) register(flags *pflag.FlagSet) {
 	f.options = bucketDefaults
@@ -30,6 +30,10 @@ func (f *bucketFlags) register(flags *pflag.FlagSet) {
 		"`PROFILE` in ~/.aws to use instead of $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY")
 	flags.BoolVar(&f.options.CloudRole, "s3-cloud-role", false,
 		"get the bucket's credentials from the role of this instance or pod, or from a web identity token")
+	flags.StringVar(&f.options.Encryption.Algorithm, "s3-sse", "",
+		"server-side encryption `ALGORITHM` for uploads: AES256, aws:kms or aws:kms:dsse (default: the bucket's)")
+	flags.StringVar(&f.options.Encryption.KMSKeyID, "s3-sse-kms-key-id", "",
+		"ID, ARN or alias of the `KEY` for --s3-sse aws:kms (default: the store's)")
 }
 
 // rejectEmpty rejects a flag that is set to nothing. An unset shell variable would otherwise select

@@ -46,6 +46,8 @@ func TestRefusals(t *testing.T) {
 		{"backup.enabled=true,backup.claimName=backups,backup.bucket.region=a", "need backup.bucket.url"},
 		{"tiering.secretName=keys,tiering.cloudRole=true", "choose one source of credentials"},
 		{"settings.tiering.s3_region=a", "use tiering.region"},
+		{"tiering.sseKmsKeyId=k", "needs tiering.sse=aws:kms"},
+		{bucket + "backup.every=5m,backup.bucket.secretName=keys,backup.bucket.sseKmsKeyId=k", "needs backup.bucket.sse="},
 		{"fullnameOverride=1st", "cannot be the prefix of Service names"},
 		{`podLabels.app\.kubernetes\.io/name=x`, "podLabels cannot set app.kubernetes.io/name"},
 		{"settings.cluster.join=", "settings cannot set cluster.join"},

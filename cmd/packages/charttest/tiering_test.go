@@ -19,3 +19,14 @@ func TestTiering(t *testing.T) {
 		wantFields(t, render(t, unused)["StatefulSet/troupe"], "!--s3-", "!AWS_", "!bucket-authority")
 	}
 }
+
+func TestServerSideEncryption(t *testing.T) {
+	const key = "arn:aws:kms:eu-west-2:111122223333:key/tier"
+	objects := render(t, values("bucket"), "--set=tiering.sse=aws:kms,tiering.sseKmsKeyId="+key,
+		"--set=backup.bucket.sse=aws:kms:dsse,backup.bucket.sseKmsKeyId=alias/backups")
+	settings := settingsOf(t, objects, objects["StatefulSet/troupe"])
+	if settings["tiering.s3_sse"] != "aws:kms" || settings["tiering.s3_sse_kms_key_id"] != key {
+		t.Errorf("the broker's settings are %v", settings)
+	}
+	wantFields(t, objects["Deployment/troupe-backup"], `"--s3-sse=aws:kms:dsse"`, `"--s3-sse-kms-key-id=alias/backups"`)
+}

@@ -111,6 +111,9 @@ tiering:
   # The server's URL, if it is not Amazon S3.
   endpoint: ""
   region: ""
+  # Server-side encryption for uploads (AES256, aws:kms or aws:kms:dsse), and the KMS key.
+  sse: ""
+  sseKmsKeyId: ""
   # A Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN.
   secretName: ""
   # Instead of that Secret, use the role of the brokers' ServiceAccount, or of the node.
@@ -128,6 +131,9 @@ backup:
     # The server's URL, if it is not Amazon S3.
     endpoint: ""
     region: ""
+    # Server-side encryption for uploads (AES256, aws:kms or aws:kms:dsse), and the KMS key.
+    sse: ""
+    sseKmsKeyId: ""
     # A Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN.
     secretName: ""
     # Instead of that Secret, use the role of the node, or of this existing ServiceAccount.

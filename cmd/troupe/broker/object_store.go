@@ -11,6 +11,7 @@ func (b *service) newStore() *tierstore.Store {
 	c := b.config.Tiering
 	store := tierstore.New(objectstore.Options{
 		Endpoint: c.Endpoint, Region: c.Region, Profile: c.Profile, CloudRole: c.CloudRole,
+		Encryption: objectstore.Encryption{Algorithm: c.SSE, KMSKeyID: c.SSEKMSKeyID},
 	})
 	b.http.metrics.WatchStore(func() metrics.StoreCounts { return metrics.StoreCounts(store.Stats()) })
 	return store

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/gateway"
 )
 
@@ -46,12 +47,16 @@ type Data struct {
 type Tiering struct {
 	Endpoint, Region, Profile string
 	CloudRole                 bool
+	SSE, SSEKMSKeyID          string
 }
 
-// validate rejects two sources of credentials.
+// validate rejects two sources of credentials, and invalid encryption.
 func (t Tiering) validate() error {
 	if t.CloudRole && t.Profile != "" {
 		return errors.New("tiering.s3_cloud_role (--s3-cloud-role) and tiering.s3_profile (--s3-profile) cannot be combined")
+	}
+	if err := (objectstore.Encryption{Algorithm: t.SSE, KMSKeyID: t.SSEKMSKeyID}).Validate(); err != nil {
+		return fmt.Errorf("tiering.s3_sse and tiering.s3_sse_kms_key_id: %w", err)
 	}
 	return nil
 }

@@ -54,6 +54,12 @@ var table = []Setting{
 	{"tiering.s3_cloud_role", "s3-cloud-role", Switch,
 		"get the bucket's credentials from the role of this instance or pod, or from a web identity token",
 		"false", func(c *Config) any { return &c.Tiering.CloudRole }},
+	{"tiering.s3_sse", "s3-sse", Name,
+		"server-side encryption for uploads: AES256, aws:kms or aws:kms:dsse; if empty, the bucket's default is used",
+		"", func(c *Config) any { return &c.Tiering.SSE }},
+	{"tiering.s3_sse_kms_key_id", "s3-sse-kms-key-id", Name,
+		"ID, ARN or alias of the key for aws:kms; if empty, the store chooses the key",
+		"", func(c *Config) any { return &c.Tiering.SSEKMSKeyID }},
 
 	{"gateway.address", "gateway", Address,
 		"listen address for the native protocol (troupe commands and the Go client); port 0 picks a free port",

@@ -10,6 +10,8 @@
 {{- with .Values.tiering }}
   {{- if and .secretName .cloudRole }}
     {{- fail "tiering.secretName and tiering.cloudRole cannot be combined: choose one source of credentials" }}
+  {{- else if and .sseKmsKeyId (not (hasPrefix "aws:kms" (.sse | default ""))) }}
+    {{- fail "tiering.sseKmsKeyId needs tiering.sse=aws:kms or aws:kms:dsse" }}
   {{- end }}
 {{- end }}
 {{- range $label, $_ := include "troupe.selector" . | fromYaml }}
@@ -28,13 +30,15 @@
 {{- else if and $b.url .claimName }}
   {{- fail "backup.bucket.url and backup.claimName cannot be combined: choose one destination" }}
 {{- else if not $b.url }}
-  {{- if or $b.endpoint $b.region $b.secretName $b.cloudRole $b.serviceAccountName $b.authority.secretName }}
+  {{- if or $b.endpoint $b.region $b.sse $b.sseKmsKeyId $b.secretName $b.cloudRole $b.serviceAccountName $b.authority.secretName }}
     {{- fail "the values in backup.bucket need backup.bucket.url instead of backup.claimName" }}
   {{- end }}
 {{- else if not .every }}
   {{- fail "backup.every is required with a bucket: set an interval such as 5m, and choose backup.keep to match" }}
 {{- else if eq (empty $b.secretName) (not $b.cloudRole) }}
   {{- fail "set either backup.bucket.secretName, a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.bucket.cloudRole=true" }}
+{{- else if and $b.sseKmsKeyId (not (hasPrefix "aws:kms" ($b.sse | default ""))) }}
+  {{- fail "backup.bucket.sseKmsKeyId needs backup.bucket.sse=aws:kms or aws:kms:dsse" }}
 {{- end }}
 {{- end }}
 
@@ -59,7 +63,7 @@
 {{- range list "gateway" "kafka" "registry" "peer" "gossip" "http" }}
   {{- $_ := set $owned (print . ".address") "the ports are fixed" }}
 {{- end }}
-{{- range $value, $setting := dict "endpoint" "s3_endpoint" "region" "s3_region" "cloudRole" "s3_cloud_role" }}
+{{- range $value, $setting := dict "endpoint" "s3_endpoint" "region" "s3_region" "cloudRole" "s3_cloud_role" "sse" "s3_sse" "sseKmsKeyId" "s3_sse_kms_key_id" }}
   {{- $_ := set $owned (print "tiering." $setting) (print "use tiering." $value) }}
 {{- end }}
 {{- if .Values.zones.rack }}

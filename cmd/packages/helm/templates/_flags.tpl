@@ -57,6 +57,12 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 {{- if .cloudRole }}
 - --s3-cloud-role
 {{- end }}
+{{- with .sse }}
+- --s3-sse={{ . }}
+{{- end }}
+{{- with .sseKmsKeyId }}
+- --s3-sse-kms-key-id={{ . }}
+{{- end }}
 {{- end }}
 {{- $settings := dict }}
 {{- include "troupe.flatten" (dict "into" $settings "prefix" "" "from" .Values.settings) }}

@@ -51,6 +51,12 @@ spec:
             {{- if $bucket.cloudRole }}
             - --s3-cloud-role
             {{- end }}
+            {{- with $bucket.sse }}
+            - --s3-sse={{ . }}
+            {{- end }}
+            {{- with $bucket.sseKmsKeyId }}
+            - --s3-sse-kms-key-id={{ . }}
+            {{- end }}
             {{- with .Values.backup.extraArgs }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- if or $bucket.secretName $bucket.authority.secretName }}
           env:

@@ -41,6 +41,9 @@ func OpenProber(url string, o Options) (Prober, error) {
 	if b.name, b.prefix, err = parseURL(url); err != nil {
 		return nil, err
 	}
+	if err := o.Encryption.Validate(); err != nil {
+		return nil, err
+	}
 	p, err := loadProfile(b.options)
 	if err != nil {
 		return nil, err

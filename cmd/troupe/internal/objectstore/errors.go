@@ -105,6 +105,7 @@ func (b *bucket) explain(op operation, key string, err error) error {
 
 func (b *bucket) explainResponse(op operation, resp minio.ErrorResponse) string {
 	endpoint, origin := b.server.endpoint, b.keys.origin()
+	isUpload := op == opWrite || op == opCreate
 	switch code := resp.Code; {
 	case code == minio.NoSuchBucket:
 		return fmt.Sprintf("%s has no bucket %q; create it, or check its name%s", endpoint, b.name, b.endpointHint())
@@ -125,6 +126,13 @@ func (b *bucket) explainResponse(op operation, resp minio.ErrorResponse) string 
 		code == "AuthorizationHeaderMalformed" && strings.Contains(resp.Message, "region"):
 		return fmt.Sprintf("the bucket is not in region %s (%s); set --s3-region or AWS_REGION", b.server.region,
 			b.quote(resp.Message))
+	case code == minio.AccessDenied && isUpload:
+		// The hint comes before the origin, because brokers truncate a long message.
+		return fmt.Sprintf("access denied (%s)%s; allow %s for the credentials from %s, and check the bucket's name",
+			b.quote(resp.Message), b.options.Encryption.hint(), op.permission, origin)
+	case isUpload && concernsEncryption(code, resp.Message):
+		return fmt.Sprintf("%s responded with status %d (%s)%s", endpoint, resp.StatusCode,
+			b.quote(code+": "+resp.Message), b.options.Encryption.hint())
 	case code == minio.AccessDenied:
 		return fmt.Sprintf("access denied (%s); allow %s for the credentials from %s, and check the bucket's name",
 			b.quote(resp.Message), op.permission, origin)

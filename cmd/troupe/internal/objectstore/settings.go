@@ -28,6 +28,8 @@ type Options struct {
 	// CloudRole takes the credentials from a web identity token, or from the role of the container
 	// or instance. That contacts AWS STS or the cloud's metadata address.
 	CloudRole bool
+	// Encryption is requested for every upload.
+	Encryption Encryption
 
 	// Getenv replaces os.Getenv, except for the variables of CloudRole.
 	Getenv func(name string) string

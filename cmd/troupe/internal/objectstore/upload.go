@@ -42,6 +42,9 @@ func (b *bucket) send(ctx context.Context, u *upload, ifAbsent bool) error {
 	// The request signs the whole body's hash. Not every server accepts the chunked signature that
 	// DisableContentSha256 turns off.
 	options := minio.PutObjectOptions{DisableContentSha256: true, UserMetadata: map[string]string{uploadIDHeader: u.id}}
+	if e := b.options.Encryption; e.Algorithm != "" {
+		options.ServerSideEncryption = encryptionHeaders{e}
+	}
 	if ifAbsent {
 		options.SetMatchETagExcept("*")
 	}
