@@ -161,7 +161,7 @@ var layers = []layer{
 			"partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/id", "wal"},
 		libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/internal/browsertest", "cmd/troupe/internal/objectstore/s3test", "cmd/troupe/internal/oidctest", "cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
 	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
-	{folder: "cmd/troupe/backup", imports: []string{"cmd/troupe/internal/objectstore", "cmd/troupe/internal/schemaclient", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
+	{folder: "cmd/troupe/backup", imports: []string{"cmd/troupe/internal/objectstore", "cmd/troupe/internal/schemaclient", "gateway/access", "partitions/catalog", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test", "gateway/troupetest", "github.com/twmb/franz-go"}},
 	{folder: "cmd/troupe/bench", imports: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
 		libraries: []string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},

@@ -64,7 +64,8 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 		command.Use, command.Short = "deny USER RIGHTS RESOURCE...", "Deny permissions to a user"
 		command.Long = "Creates deny ACLs for a user. A deny ACL overrides any allow ACL. A deny ACL for '*' or\n" +
 			"ANONYMOUS also applies to unauthenticated clients, even before the first user exists.\n" + aclSyntaxHelp
-		command.Example = "  troupe acl deny '*' delete 'topic:*'"
+		command.Example = `  troupe acl deny '*' delete 'topic:*'
+  troupe acl deny eve all    # lock a user out, also from all subjects`
 	}
 	command.Args, command.ValidArgsFunction = userAndRights, s.aclArguments
 	command.Flags().StringVar(&host, "host", "*", "apply the ACL only to clients that connect from this IP `ADDRESS`")

@@ -35,7 +35,7 @@ func (i *Identity) RequireSubject(s *catalog.Security, op catalog.Operation, sub
 	return denied
 }
 
-// subjectGrants returns the combined grants of the rules for a subject and for its topic.
+// subjectGrants combines the grants of the rules for a subject and for its topic, and of a lockout.
 func (s *permissions) subjectGrants(subject string) grants {
 	g := s.grants(catalog.ResourceSubject, subject)
 	topic, ok := strings.CutSuffix(subject, "-value")
@@ -48,6 +48,8 @@ func (s *permissions) subjectGrants(subject string) grants {
 	case s.anonymous:
 		// Rules that lock these clients out of all topics predate subjects, and must cover them too.
 		g.deny |= s.grants(catalog.ResourceTopic, noName).deny
+	default:
+		g.deny |= s.lockout()
 	}
 	return g
 }

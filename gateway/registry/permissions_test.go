@@ -95,3 +95,21 @@ func TestDenyRulesApplyWithoutLogin(t *testing.T) {
 	f.returns("GET /subjects", `["address","city"]`)
 	f.as(catalog.Anonymous, "!all topic *").returns("GET /subjects", `[]`)
 }
+
+func TestLockoutOverridesSubjectGrants(t *testing.T) {
+	f := newFixture(t)
+	f.registerChain()
+	f = f.as("ann", "all subject *", "!all topic *")
+	f.returns("GET /subjects", `["address","city"]`)
+	f = f.as("ann", "!all group *", "!all transactional-id *", "!all cluster "+catalog.ClusterName)
+	f.returns("GET /subjects", `[]`)
+	f.returns("GET /schemas", `[]`)
+	for _, request := range []string{
+		"GET /schemas/ids/1", "GET /subjects/city/versions/1", "POST /subjects/city", "POST /subjects/new/versions",
+		"DELETE /subjects/city", "GET /config/city", "PUT /config/city", "PUT /mode/city",
+	} {
+		if status, response := f.call(request, `{"schema":"\"long\""}`); status != 403 {
+			t.Errorf("%s: %d %s", request, status, response)
+		}
+	}
+}

@@ -213,11 +213,15 @@ func (r *restoration) subjectACLs() (acls []ACL) {
 	if r.allAccess() || r.sameCluster() {
 		return acls
 	}
-	missing := r.missingUsers()
+	missing, lockouts := r.missingUsers(), lockoutACLs(r.manifest.ACLs)
 	for _, subject := range r.schemas.names() {
 		acls = append(acls, aclsOf(r.manifest.ACLs, subjectResource, subject, subject, missing)...)
 		topic, ok := topicOfSubject(subject)
-		if !ok || slices.ContainsFunc(r.topics, func(t Topic) bool { return t.Name == topic }) {
+		if !ok {
+			acls = append(acls, aclsOf(lockouts, subjectResource, subject, subject, missing)...)
+			continue
+		}
+		if slices.ContainsFunc(r.topics, func(t Topic) bool { return t.Name == topic }) {
 			continue
 		}
 		// The denials of a topic that is not restored must keep covering its subject.
