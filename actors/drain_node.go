@@ -50,6 +50,12 @@ func (r *Router) Dismiss(c catalog.Dismiss, done func(error)) {
 	r.submitToCatalog(&nodeRequest{command: c, node: c.Node, logMessage: "broker permanently removed", done: done})
 }
 
+// Removed reports whether this broker was permanently removed from the cluster.
+func (n *Node) Removed() bool {
+	known := n.router.Catalog().Nodes[n.options.Node]
+	return known != nil && known.State == catalog.Gone
+}
+
 // nodeRequest is a command about one broker.
 type nodeRequest struct {
 	command    catalog.Command

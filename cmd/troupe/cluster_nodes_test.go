@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -88,7 +89,7 @@ func TestNodeOperations(t *testing.T) {
 	if !besideOthers(t) {
 		return
 	}
-	members := cluster(t, 4)
+	members := cluster(t, 4, "--http", "127.0.0.1:0")
 	at := "--broker=" + members[0].Gateway
 	must(t, "", "topic", "create", "crash", "--replicas", "3", "--partitions", "3", at)
 	w := startWriters(t, members[1].Gateway)
@@ -105,6 +106,10 @@ func TestNodeOperations(t *testing.T) {
 	}
 	must(t, "", "cluster", "drain", last.Node, "--undo", at)
 	must(t, "", "cluster", "decommission", last.Node, at)
+	await(t, last.Gateway, "unready", func(*client.Client) (bool, error) {
+		status, body := get(t, last.HTTP, "/readyz")
+		return status == http.StatusServiceUnavailable && strings.Contains(body, "decommissioned"), nil
+	})
 	if err := last.Drain(); err != nil {
 		t.Errorf("SIGTERM: %v", err)
 	}

@@ -142,12 +142,13 @@ type Advertised struct {
 
 // Look lists this broker and the live brokers that its clients can reach. Other brokers keep their
 // numbers. If the clients could reach no other broker, dead or alive, this one is the whole cluster.
+//
+// A broker that was removed, or is not registered yet, lists only the others, even if none seems alive.
 func (a Advertised) Look(b exchange.Broker) View {
 	state, cluster := b.Catalog(), b.Cluster()
 	own := a.endpoint(state, cluster.Self)
 	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
-	self := state.Nodes[cluster.Self]
-	if state.Level < catalog.NodeLevels || self == nil || self.State == catalog.Gone || !own.PerBroker {
+	if state.Level < catalog.NodeLevels || !own.PerBroker {
 		return single
 	}
 	view := View{ClusterView: cluster, numbers: map[id.Node]int32{}}
@@ -155,7 +156,7 @@ func (a Advertised) Look(b exchange.Broker) View {
 	slices.SortFunc(endpoints, func(x, y catalog.KafkaEndpoint) int {
 		return cmp.Compare(state.Nodes[x.Node].Number, state.Nodes[y.Node].Number)
 	})
-	hasPeers := false
+	var peers []catalog.KafkaEndpoint
 	view.isolated = view.inMinority(b, state)
 	for _, e := range endpoints {
 		node := state.Nodes[e.Node]
@@ -163,13 +164,18 @@ func (a Advertised) Look(b exchange.Broker) View {
 		if e.Node == own.Node {
 			view.add(node, own.Listener)
 		} else if own.Lists(e) {
-			hasPeers = true
+			peers = append(peers, e)
 			if view.alive(e.Node) || view.isolated && (e.Host != own.Host || e.Port != own.Port) {
 				view.add(node, e.Listener)
 			}
 		}
 	}
-	if !hasPeers && len(endpoints) > 1 {
+	if len(view.Brokers) == 0 {
+		for _, e := range peers {
+			view.add(state.Nodes[e.Node], e.Listener)
+		}
+	}
+	if len(view.Brokers) == 0 || len(peers) == 0 && len(endpoints) > 1 {
 		return single
 	}
 	return view

@@ -84,3 +84,24 @@ func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	here.Host = "d"
 	tells("started with another address", []Broker{both[0], {Number: 1, Host: "d", Port: 1}}, nil)
 }
+
+// A client that is told only of a broker outside the cluster has nowhere to go once that one stops.
+func TestBrokerOutsideTheClusterListsTheMembers(t *testing.T) {
+	b := &numbered{machine: catalog.NewStateMachine()}
+	here := catalog.Listener{Host: "a", Port: 1, Advertised: true}
+	check := func(when string) {
+		t.Helper()
+		for _, b.down = range []id.Node{0, 3} {
+			if d := cmp.Diff([]Broker{{Host: "b", Port: 1}}, Advertised{Here: here}.Look(b).Brokers); d != "" {
+				t.Errorf("%s, with broker %d down (-want +got):\n%s", when, b.down, d)
+			}
+		}
+	}
+	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 3})
+	b.apply(t, catalog.Raise{Level: catalog.NodeLevels})
+	b.apply(t, catalog.Advertise{Node: 3, Kafka: catalog.Listener{Host: "b", Port: 1, Advertised: true}})
+	check("before it is registered")
+	b.apply(t, catalog.Enlist{Node: 7, Level: catalog.NodeLevels})
+	b.apply(t, catalog.Dismiss{Node: 7})
+	check("after its removal")
+}

@@ -202,6 +202,9 @@ func (s *httpServer) reasons() []string {
 		reasons = append(reasons, *waiting)
 	}
 	if node := s.node.Load(); node != nil {
+		if node.Removed() {
+			reasons = append(reasons, "this broker was decommissioned: stop it")
+		}
 		if fenced := node.Fenced(); fenced != "" {
 			reasons = append(reasons, fenced)
 		}

@@ -109,10 +109,10 @@ func (n *notifier) reportReady(ctx context.Context, s *httpServer) {
 }
 
 // needsOperator reports whether startup has gone as far as it can, because the disk is full or the
-// broker is fenced. It serves reads, but cannot become ready until an operator acts.
+// broker is fenced or removed. It serves reads, but cannot become ready until an operator acts.
 func needsOperator(s *httpServer) bool {
 	node := s.node.Load()
-	return s.serving.Load() && node != nil && (node.Full() != "" || node.Fenced() != "")
+	return s.serving.Load() && node != nil && (node.Full() != "" || node.Fenced() != "" || node.Removed())
 }
 
 func (n *notifier) feedWatchdog(ctx context.Context, s *httpServer) {

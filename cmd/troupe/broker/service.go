@@ -227,8 +227,8 @@ func (b *service) run(ctx context.Context) error {
 	for _, problem := range b.node.Problems() {
 		b.log.Warn("started with problems; run `troupe cluster status`", "problem", problem)
 	}
-	if known := b.node.Router().Catalog().Nodes[b.directory.Identity().Node]; known != nil && known.State == catalog.Gone {
-		b.log.Warn("this broker was decommissioned: it still serves clients, but will never be assigned replicas",
+	if b.node.Removed() {
+		b.log.Warn("this broker was decommissioned: it forwards requests, but is not ready and gets no replicas",
 			"next", "stop this broker; to rejoin the cluster, start it with an empty data directory and --join")
 	}
 	select {
