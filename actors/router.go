@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -59,23 +60,27 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 		done(nil, err)
 		return
 	}
-	err := r.shared.space.err()
-	if err == nil && c.Origin != nil {
-		err = r.canCreateFrom(c.Origin)
-	}
-	if err != nil {
-		done(nil, err)
-		return
-	}
-	if len(c.Placements) == 0 {
-		state := r.Catalog()
-		if c.Placements, err = r.plannerInput(state).PlaceTopic(c); err != nil {
+	if c.Origin != nil {
+		if err := r.canCreateFrom(c.Origin); err != nil {
 			done(nil, err)
 			return
 		}
 	}
-	c.At = r.Now().Time
-	r.submitToCatalog(&createRequest{command: c, logMessage: "topic created", done: done})
+	var existing *catalog.Topic
+	r.place(func(state *catalog.State) ([][]id.Node, error) {
+		existing = state.Topic(c.Name)
+		return r.PlaceTopic(state, c)
+	}, func(placements [][]id.Node, err error) {
+		switch {
+		case errors.Is(err, catalog.ErrTopicExists):
+			done(existing, err)
+		case err != nil:
+			done(nil, err)
+		default:
+			c.Placements, c.At = placements, r.Now().Time
+			r.submitToCatalog(&createRequest{command: c, logMessage: "topic created", done: done})
+		}
+	})
 }
 
 // AddPartitions proposes more partitions for a topic. It places them and completes as CreateTopic
@@ -85,22 +90,16 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 // catalog.ErrInvalidPartitions if the count is below the current one or the feature level does not
 // allow adding partitions.
 func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
-	state := r.Catalog()
-	err := state.CanAddPartitions()
-	if err == nil {
-		err = r.shared.space.err()
-	}
-	if t := state.Topics.At(c.Topic); err == nil && t != nil && len(c.Placements) == 0 {
-		var more int32
-		if more, err = t.Missing(c.Partitions); err == nil && more > 0 {
-			c.Placements, err = r.plannerInput(state).Place(t.Name, t.ID, int32(len(t.Partitions)), more, t.Replicas())
+	r.place(func(state *catalog.State) ([][]id.Node, error) {
+		return r.PlacePartitions(state, c)
+	}, func(placements [][]id.Node, err error) {
+		if err != nil {
+			done(nil, err)
+			return
 		}
-	}
-	if err != nil {
-		done(nil, err)
-		return
-	}
-	r.submitToCatalog(&createRequest{command: c, logMessage: "partitions added", done: done})
+		c.Placements = placements
+		r.submitToCatalog(&createRequest{command: c, logMessage: "partitions added", done: done})
+	})
 }
 
 // plannerInput returns what the planner needs to place replicas, as seen from here.

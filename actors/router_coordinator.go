@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // send routes a request to its coordinator, and creates the coordinators' topic if the request
@@ -101,15 +102,24 @@ func (t *topicCreation) queueAndUnlock(r *Router, q coordinatorRequest, w *route
 }
 
 func (t *topicCreation) create(r *Router, row *coordinatorTopic) {
-	state := r.Catalog()
-	placements, err := r.plannerInput(state).Place(row.name, row.topic, 0, row.partitions, 0)
-	if err == nil {
-		err = r.shared.space.err()
-	}
-	if err != nil {
-		t.created(row, err)
-		return
-	}
+	r.place(func(state *catalog.State) ([][]id.Node, error) {
+		if state.Topics.At(row.topic) != nil {
+			return nil, nil
+		}
+		if err := r.shared.space.err(); err != nil {
+			return nil, err
+		}
+		return r.plannerInput(state).Place(row.name, row.topic, 0, row.partitions, 0)
+	}, func(placements [][]id.Node, err error) {
+		if placements == nil { // it failed, or another broker has created the topic
+			t.created(row, err)
+			return
+		}
+		t.propose(r, row, placements)
+	})
+}
+
+func (t *topicCreation) propose(r *Router, row *coordinatorTopic, placements [][]id.Node) {
 	settings := row.settings
 	if row.settingsFor != nil {
 		settings = row.settingsFor(&r.shared.limits)

@@ -154,21 +154,15 @@ func (t *restoreTrial) createTopic(c catalog.CreateTopic) error {
 	if err := t.session.checkCreate(c, t.state); err != nil {
 		return err
 	}
-	var brokers []id.Node
 	for _, n := range t.cluster.Nodes {
 		if u := n.Usage; n.Node == t.cluster.Self && u != nil && u.DiskTotal > 0 && u.DiskFree < u.DiskReserve {
 			return fmt.Errorf("the free disk space of broker %v is below its reserve: %w", n.Node, partitions.ErrDiskFull)
 		}
-		if known := t.state.Nodes[n.Node]; n.Alive && (known == nil || known.State == catalog.Active) {
-			brokers = append(brokers, n.Node)
-		}
 	}
-	replicas := cmp.Or(c.Replicas(), catalog.ReplicasUnset(len(brokers)))
-	if replicas > len(brokers) {
-		return fmt.Errorf("replication factor %d is larger than the number of available brokers (%d): %w",
-			replicas, len(brokers), catalog.ErrTooFewNodes)
+	var err error
+	if c.Placements, err = exchange.PlacerOf(t.session.broker).PlaceTopic(t.state, c); err != nil {
+		return err
 	}
-	c.Placements = catalog.PlaceOn(c.Partitions, brokers[:replicas]...)
 	return t.apply(c)
 }
 

@@ -2,8 +2,10 @@ package planner
 
 import (
 	"fmt"
+	"slices"
 
 	"troupe/membership"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -13,28 +15,22 @@ func (in *Input) PlaceTopic(c catalog.CreateTopic) ([][]id.Node, error) {
 	return in.Place(c.Name, in.State.NextTopic, 0, c.Partitions, c.Replicas())
 }
 
-// Place chooses nodes for more new partitions of a topic, numbered from first. It prefers brokers
-// that are available and not full, then all available ones, then all that gossip shows alive,
-// because a topic with a majority of its replicas is better than none.
+// Place chooses nodes for more new partitions of a topic, numbered from first. replicas is the
+// replication factor, or 0 for the default. Brokers that are down get replicas only if the others are
+// too few, and are then not the preferred leaders.
 //
-// replicas is the replication factor, or 0 for the default for the cluster's size. Place returns
-// catalog.ErrTooFewNodes if gossip shows fewer brokers that accept replicas.
+// Errors: those of catalog.State.ReplicationFactor, and partitions.ErrNotReady if the partitions could
+// not elect leaders now.
 func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, replicas int) ([][]id.Node, error) {
-	sites := in.sites(in.alive)
-	brokers := countNotDraining(sites)
-	if replicas == 0 {
-		replicas = catalog.ReplicasUnset(brokers)
+	replicas, err := in.State.ReplicationFactor(replicas)
+	if err != nil {
+		return nil, fmt.Errorf("topic %q: %w", name, err)
 	}
-	if replicas > brokers {
-		return nil, fmt.Errorf("topic %q: replication factor %d is larger than the number of available brokers (%d); "+
-			"start more brokers, or lower the replication factor: %w",
-			name, replicas, brokers, catalog.ErrTooFewNodes)
+	if up := countNotDraining(in.sites(in.alive)); 2*up <= replicas {
+		return nil, fmt.Errorf("topic %q: too few brokers are up (%d) for a majority of its replicas (%d); "+
+			"start the brokers that are down: %w", name, up, replicas, partitions.ErrNotReady)
 	}
-	for _, fit := range []func(id.Node) bool{in.available, func(n id.Node) bool { return in.available(n) && !in.full(n) }} {
-		if better := in.sites(fit); replicas <= countNotDraining(better) {
-			sites = better
-		}
-	}
+	sites := in.candidates(replicas)
 	for i := range sites {
 		sites[i].Full = false
 	}
@@ -49,8 +45,36 @@ func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, repli
 	return out, nil
 }
 
-// load returns what a node already holds.
+// candidates returns the brokers to choose from: those that are available and not full, or else all
+// available ones. If these are too few, it adds only as many others as are needed, first those that
+// gossip shows alive, so that every partition has a replica on each available broker.
+func (in *Input) candidates(replicas int) []membership.Site {
+	roomy := in.sites(func(n id.Node) bool { return in.available(n) && !in.full(n) })
+	if countNotDraining(roomy) >= replicas {
+		return roomy
+	}
+	var chosen, unlinked, down []id.Node
+	for _, n := range in.State.NodeIDs() {
+		switch {
+		case in.State.Nodes[n].State != catalog.Active:
+		case in.available(n):
+			chosen = append(chosen, n)
+		case in.alive(n):
+			unlinked = append(unlinked, n)
+		default:
+			down = append(down, n)
+		}
+	}
+	chosen = slices.Concat(chosen, unlinked, down)[:max(len(chosen), replicas)]
+	return in.sites(func(n id.Node) bool { return slices.Contains(chosen, n) })
+}
+
+// load returns what a node already holds. One that is unavailable seems to lead more partitions than
+// any other, which makes it the last choice for a preferred leader.
 func (in *Input) load(n id.Node) membership.Load {
 	held := in.State.Held(n)
+	if !in.available(n) {
+		held.Leaders += catalog.MaxPartitionsInAll
+	}
 	return membership.Load{Replicas: held.Replicas, Leaders: held.Leaders}
 }

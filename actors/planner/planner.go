@@ -260,13 +260,14 @@ func (p *Planner) dead(in *Input) []id.Node {
 // drained, so that the cluster can shrink, but not when brokers have died.
 func (p *Planner) replicationFactor(in *Input, at id.Partition, have, brokers int) int {
 	if at == catalog.Partition() {
-		return voters(brokers)
+		// Beside a dead broker, five replicas may become three, but three never become one.
+		return max(voters(brokers), min(have, in.State.DefaultReplicas()))
 	}
 	want := max(have, catalog.ReplicasUnset(brokers))
 	if chosen := in.State.Topics.At(at.Topic).Replicas(); chosen != 0 {
 		want = chosen
 	} else if at.Topic < catalog.FirstUserTopic {
-		want = catalog.ReplicasUnset(countNotDraining(in.sites(func(id.Node) bool { return true })))
+		want = in.State.DefaultReplicas()
 	}
 	floor := max(min(have, want), 1) // too few brokers do not lower it: the missing ones may just not be known yet
 	for want > brokers && want > floor {

@@ -327,31 +327,6 @@ func TestLostReplicaIsReplacedOnItsNode(t *testing.T) {
 	}
 }
 
-func TestPlacementsOfANewTopic(t *testing.T) {
-	w := newModelCluster(t, 1, 2, 3)
-	w.settle()
-	w.takeDown(2)
-	c := catalog.CreateTopic{Name: "t", Partitions: 4, Settings: map[string]string{"replicas": "3"}}
-	if _, err := w.input().PlaceTopic(c); err == nil {
-		t.Error("three replicas on two brokers")
-	}
-	c.Settings = nil
-	places, err := w.input().PlaceTopic(c)
-	if err != nil || len(places) != 4 {
-		t.Fatalf("%v, %v", places, err)
-	}
-	used := map[string]int{}
-	for _, nodes := range places {
-		used[fmt.Sprint(nodes)]++
-		if len(nodes) != 1 || slices.Contains(nodes, 2) {
-			t.Errorf("placed on %v", nodes)
-		}
-	}
-	if len(used) != 2 {
-		t.Errorf("one broker gets everything: %v", used)
-	}
-}
-
 func TestPlanIsTheSameWhoeverPlans(t *testing.T) {
 	plan := func() string {
 		w := newModelCluster(t, 5, 3, 9, 1)

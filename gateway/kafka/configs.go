@@ -230,7 +230,7 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 		}
 		o := config{Setting: setting}
 		if o.Name == catalog.DefaultReplicationFactor {
-			o.Default = strconv.Itoa(catalog.ReplicasUnset(s.brokers()))
+			o.Default = strconv.Itoa(s.cfg.Broker.Catalog().DefaultReplicas())
 		}
 		o.fromStored(kmsg.ConfigSourceDynamicBrokerConfig, o.Name, state.BrokerSettings.At(name))
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings)

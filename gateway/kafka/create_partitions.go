@@ -43,7 +43,9 @@ func (s *Session) createPartitions(c *call, r *kmsg.CreatePartitionsRequest) {
 				continue
 			}
 			command, err := s.addPartitionsCommand(seen, &topics[i])
-			if err == nil && !r.ValidateOnly {
+			if err == nil && r.ValidateOnly {
+				err = s.tryAddPartitions(seen.State, command)
+			} else if err == nil {
 				added := int(command.Partitions) - len(seen.Topics.At(command.Topic).Partitions)
 				err = c.admitMutation(added, createPartitionsQuotaVersion)
 			}
@@ -54,6 +56,14 @@ func (s *Session) createPartitions(c *call, r *kmsg.CreatePartitionsRequest) {
 			s.cfg.Broker.AddPartitions(command, done)
 		}
 	})
+}
+
+// tryAddPartitions returns the error with which the command would be rejected.
+func (s *Session) tryAddPartitions(state *catalog.State, command catalog.AddPartitions) (err error) {
+	if command.Placements, err = exchange.PlacerOf(s.cfg.Broker).PlacePartitions(state, command); err == nil {
+		_, err = state.Try(command)
+	}
+	return err
 }
 
 // addPartitionsCommand translates the request for one topic. As in Kafka, asking for the current

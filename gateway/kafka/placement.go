@@ -124,14 +124,21 @@ func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 	return placements, nil
 }
 
-// placeEverywhere places partitions on all live brokers if there are exactly that many, and the
+// placeEverywhere places partitions on all active brokers if there are exactly that many, and the
 // number is even. Otherwise it returns nil, and the cluster places the next higher odd number.
 func (p *placer) placeEverywhere(count int32, replicas int) [][]id.Node {
-	live := slices.DeleteFunc(p.active(), func(n id.Node) bool { return !p.view.alive(n) })
-	if replicas%2 == 1 || replicas == 0 || replicas != len(live) || count > catalog.MaxPartitions || p.state.Level < catalog.KafkaParity {
+	active := p.active()
+	if replicas%2 == 1 || replicas == 0 || replicas != len(active) || count > catalog.MaxPartitions ||
+		p.state.Level < catalog.KafkaParity {
 		return nil
 	}
-	return catalog.PlaceOn(count, live...)
+	placements := catalog.PlaceOn(count, active...)
+	for _, nodes := range placements {
+		if live := slices.IndexFunc(nodes, p.view.alive); live > 0 { // the preferred leader should be up
+			nodes[0], nodes[live] = nodes[live], nodes[0]
+		}
+	}
+	return placements
 }
 
 // assignedLists returns the replica lists of a CreateTopics request by partition number.

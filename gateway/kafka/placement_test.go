@@ -84,7 +84,7 @@ func TestCreateTopicsWithAssignment(t *testing.T) {
 		"one replica":        {trio{}, createOn([]int32{2}, []int32{2}, []int32{0}), 0, "1: 2* 2* 0*"},
 		"three replicas":     {trio{down: 3}, createOn([]int32{2, 0, 1}, []int32{1, 2, 0}), 0, "3: 201* 120*"},
 		"two replicas":       {trio{}, createOn([]int32{2, 0}, []int32{0, 1}), 0, "3: 201* 012*"},
-		"two of two brokers": {trio{down: 3}, onTwo, 0, "3: 01* 10*"},
+		"two, with one down": {trio{down: 3}, onTwo, 0, "3: 012 120"},
 		"single address":     {OneAddress{}, createOn([]int32{0}), 0, "0: 012"},
 		"unknown broker":     {trio{}, createOn([]int32{3}), codeInvalidAssignment, ""},
 		"broker twice":       {trio{}, createOn([]int32{1, 1}), codeInvalidAssignment, ""},
@@ -99,6 +99,14 @@ func TestCreateTopicsWithAssignment(t *testing.T) {
 		if got.ErrorCode != c.code || b.layout() != c.layout {
 			t.Errorf("%s: code %d and %q, want %d and %q", name, got.ErrorCode, b.layout(), c.code, c.layout)
 		}
+	}
+
+	b := applying{newTrio(t), t}
+	b.commit(catalog.DeleteTopic{Topic: catalog.FirstUserTopic}, func(*catalog.Topic, error) {})
+	b.commit(catalog.Drain{Node: 3, On: true}, func(*catalog.Topic, error) {})
+	roundTrip[*kmsg.CreateTopicsResponse](t, b, trio{}, onTwo)
+	if got, want := b.layout(), "3: 01* 10*"; got != want {
+		t.Errorf("two of two brokers: %q, want %q", got, want)
 	}
 }
 

@@ -61,11 +61,11 @@ func (s *Session) createTopic(c *call, r *kmsg.CreateTopicsRequestTopic, validat
 		err = command.Validate()
 	}
 	limits, state := s.cfg.Limits, s.cfg.Broker.Catalog()
-	switch exists := state.Topic(command.Name) != nil; {
-	case err != nil:
-	case exists && validateOnly:
+	switch t := state.Topic(command.Name); {
+	case t != nil && !exchange.Internal(t) && (err != nil || validateOnly): // as in Kafka, before any other error
 		err = fmt.Errorf("topic %q already exists: %w", r.Topic, catalog.ErrTopicExists)
-	case exists: // the catalog rejects it, unless the topic has been deleted meanwhile
+	case err != nil:
+	case t != nil: // the broker rejects it, unless the topic has been deleted meanwhile
 	case int(command.Partitions) > limits.TopicPartitions:
 		err = fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w",
 			command.Partitions, limits.TopicPartitions, catalog.ErrInvalidPartitions)
@@ -87,27 +87,11 @@ func (s *Session) createTopic(c *call, r *kmsg.CreateTopicsRequestTopic, validat
 
 // previewTopic returns the topic that a valid command would create, or why it would be rejected.
 func (s *Session) previewTopic(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
-	brokers := s.brokers()
-	if len(command.Placements) > 0 {
-		return command.Preview(state, len(command.Placements[0]))
+	placements, err := exchange.PlacerOf(s.cfg.Broker).PlaceTopic(state, command)
+	if err != nil {
+		return nil, err
 	}
-	replicas := cmp.Or(command.Replicas(), catalog.ReplicasUnset(brokers))
-	if replicas > brokers {
-		return nil, fmt.Errorf("replication factor %d is larger than the number of available brokers (%d): %w",
-			replicas, brokers, catalog.ErrTooFewNodes)
-	}
-	return command.Preview(state, replicas)
-}
-
-// brokers counts the brokers that could take a replica now.
-func (s *Session) brokers() (n int) {
-	state := s.cfg.Broker.Catalog()
-	for _, seen := range s.cfg.Broker.Cluster().Nodes {
-		if node := state.Nodes[seen.Node]; seen.Alive && node != nil && node.State == catalog.Active {
-			n++
-		}
-	}
-	return n
+	return command.Preview(state, len(placements[0]))
 }
 
 // command translates the request for one topic.
@@ -130,7 +114,7 @@ func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic
 	if state.Level >= catalog.KafkaParity {
 		return command, nil
 	}
-	err := createLegacy(&command, cmp.Or(command.Replicas(), catalog.ReplicasUnset(s.brokers())), state)
+	err := createLegacy(&command, cmp.Or(command.Replicas(), state.DefaultReplicas()), state)
 	return command, err
 }
 

@@ -182,7 +182,7 @@ var kinds = []ErrorKind{
 		"The cluster has reached its limit on topics or on total partitions.", detailsNone},
 
 	{CodeTooFewBrokers, "TOO_FEW_BROKERS", false, NotDone,
-		"The replication factor is larger than the number of available brokers.", detailsNone},
+		"The replication factor is larger than the number of active brokers, up or down.", detailsNone},
 	{CodeInvalidAssignment, "INVALID_ASSIGNMENT", false, NotDone,
 		"A replica assignment must name 1, 3 or 5 different brokers that have not been decommissioned.",
 		detailsNone},

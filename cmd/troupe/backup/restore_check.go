@@ -11,6 +11,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 )
 
 // check returns the error that a later step of the restore would fail with. It changes nothing, and
@@ -108,8 +109,8 @@ func (r *restoration) checkRequest(users []User, acls []protocol.Rule) *protocol
 	return req
 }
 
-// checkCapacity fails if the new topics need more brokers than are available, or exceed a limit. It
-// sets r.limits.
+// checkCapacity fails if the new topics need more brokers than the cluster has, or exceed a limit.
+// It sets r.limits.
 func (r *restoration) checkCapacity(ctx context.Context) error {
 	cluster, err := r.client.DescribeCluster(ctx)
 	if err != nil {
@@ -125,7 +126,7 @@ func (r *restoration) checkCapacity(ctx context.Context) error {
 	}
 	brokers := 0
 	for _, n := range cluster.Nodes {
-		if n.Alive && n.State != "draining" && n.State != "gone" {
+		if n.State == catalog.Active.String() { // up or down
 			brokers++
 		}
 	}
@@ -140,7 +141,7 @@ func (r *restoration) checkCapacity(ctx context.Context) error {
 		switch {
 		case replicas > brokers:
 			return explainReplicas(protocol.NewError(protocol.CodeTooFewBrokers, "topic %q: replication factor %d is "+
-				"larger than the number of available brokers (%d)", t.Name, replicas, brokers))
+				"larger than the number of active brokers (%d)", t.Name, replicas, brokers))
 		case n > limits.TopicPartitions:
 			return fmt.Errorf("topic %q has %d partitions, but the broker's limit is %d", t.Name, n,
 				limits.TopicPartitions)

@@ -13,6 +13,9 @@ func TestRealBrokerHasEveryRole(t *testing.T) {
 	if _, ok := b.(exchange.FullBroker); !ok {
 		t.Errorf("%T is not a FullBroker", b)
 	}
+	if _, ok := b.(exchange.Placer); !ok {
+		t.Errorf("%T is not a Placer", b)
+	}
 	audited := exchange.Audited(b, nil)
 	if exchange.GuardedRouterOf(audited) == nil || exchange.RecoveryPlannerOf(audited) == nil {
 		t.Errorf("%T lacks GuardedRouter or RecoveryPlanner", b)

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // The values of PlannedTopic.Action.
@@ -185,7 +186,13 @@ func (p *planner) planLimits(ctx context.Context) error {
 				"broker setting gateway.batch_bytes", t.Name, n, limits.BatchBytes)
 		}
 	}
-	if replicated && len(cluster.Nodes) < 3 {
+	brokers := 0
+	for _, n := range cluster.Nodes {
+		if n.State == catalog.Active.String() { // up or down
+			brokers++
+		}
+	}
+	if replicated && catalog.ReplicasUnset(brokers) == 1 {
 		p.addWarning("the source replicates its topics, but the target has fewer than 3 brokers, so new topics get " +
 			"only one replica")
 	}
