@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -83,7 +84,8 @@ func (a *Admin) place(name string, partitions int32, replicas int, done func(*To
 	}, done)
 }
 
-// placeOn creates a topic with explicit placements, by calling a broker's router directly.
+// placeOn creates a topic with explicit placements, by calling a broker's router directly. If
+// placements returns none, the broker places one partition.
 func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*Topic)) {
 	again := func() { a.later(func() { a.placeOn(name, placements, done) }) }
 	b := a.world.cluster.brokers[a.random.IntN(len(a.world.cluster.brokers))]
@@ -100,8 +102,14 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 	}
 	a.world.scheduler.At(a.client.instance, a.world.options.Patience+time.Second, func() { once(again) })
 	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(name), Placements: placements()}
-	command.Partitions = int32(len(command.Placements))
-	if len(command.Placements[0]) == 1 {
+	command.Partitions = int32(max(len(command.Placements), 1))
+	replicas := b.node.Router().Catalog().DefaultReplicas()
+	if checker := a.world.replicas.placements; len(command.Placements) == 0 {
+		checker.request(name)
+	} else {
+		checker.explicit[command.Name], replicas = true, len(command.Placements[0])
+	}
+	if replicas == 1 {
 		a.world.unseenTopicUntil = a.world.scheduler.Now() + commandTime
 	}
 	b.node.Router().CreateTopic(command, func(t *catalog.Topic, err error) {
@@ -110,7 +118,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 				again()
 				return
 			}
-			a.world.cluster.markLostAtCreation(t)
+			a.world.cluster.markLostAtCreation(t, 0)
 			done(a.created(name, t.ID, int32(len(t.Partitions)), len(t.Partitions[0].Replicas)))
 		})
 	})
@@ -162,7 +170,8 @@ func (a *Admin) later(f func()) {
 }
 
 // Start periodically creates a short-lived topic and deletes it a while later. Names are reused.
-// Sometimes it adds a partition to a topic instead.
+// Sometimes it adds a partition to a topic instead. While a broker is down, it leaves the topic's
+// placement to the cluster.
 func (a *Admin) Start() {
 	wait := time.Duration(a.random.Int64N(int64(8 * time.Second)))
 	a.world.scheduler.At(a.client.instance, wait, func() {
@@ -178,9 +187,13 @@ func (a *Admin) Start() {
 			return
 		}
 		a.brief++
-		a.create("brief-"+strconv.Itoa(a.brief%2), 1, func(t *Topic) {
-			a.world.scheduler.At(a.client.instance, wait, func() { a.remove(t, a.Start) })
-		})
+		name := "brief-" + strconv.Itoa(a.brief%2)
+		created := func(t *Topic) { a.world.scheduler.At(a.client.instance, wait, func() { a.remove(t, a.Start) }) }
+		if a.world.several() && slices.ContainsFunc(a.world.cluster.present(), func(b *Broker) bool { return !b.Up() }) {
+			a.placeOn(name+"-default", func() [][]id.Node { return nil }, created)
+			return
+		}
+		a.create(name, 1, created)
 	})
 }
 
@@ -191,6 +204,7 @@ const maxPartitions = 6
 // the feature level is too low.
 func (a *Admin) addPartition(t *Topic, done func()) {
 	t.Wanted = t.Partitions + 1
+	a.world.replicas.placements.request(t.Name)
 	request := &protocol.AddPartitionsRequest{Topic: t.Name, TopicID: t.ID, Partitions: t.Wanted}
 	a.client.Call(request, a.world.options.Patience, func(m protocol.Message, err error) {
 		switch {

@@ -4,6 +4,14 @@ package simulation
 // looks for.
 var plantedAmongSeveral = []bug{
 	{
+		name: "the default replication factor counts only live brokers",
+		changes: []change{{"actors/planner/place_topic.go", "\treplicas, err := in.State.ReplicationFactor(replicas)\n",
+			"\tif replicas == 0 {\n\t\treplicas = catalog.ReplicasUnset(countNotDraining(in.sites(in.alive)))\n\t}\n" +
+				"\tvar err error\n\treplicas, err = in.State.ReplicationFactor(replicas)\n"}},
+		found: []string{"too-few-replicas"},
+		nodes: "3",
+	},
+	{
 		name: "a vote that is not synced",
 		changes: []change{{"simulation/twin.go", "case kept.Term != s.HardState.Term || kept.Vote != s.HardState.Vote:\n\t\terr = t.keep(s)",
 			"case kept.Term != s.HardState.Term || kept.Vote != s.HardState.Vote:\n\t\terr = t.scratch(s)"}},

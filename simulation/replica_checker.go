@@ -20,7 +20,8 @@ type ReplicaChecker struct {
 	groups   map[id.Partition]*group
 	replicas map[id.Replica]*replicaRecord
 	// deposed counts, for each node, how often one of its leaders was succeeded.
-	deposed map[id.Node]int
+	deposed    map[id.Node]int
+	placements *placementChecker
 }
 
 // group is the state shared by all replicas of a partition.
@@ -73,6 +74,7 @@ type entrySum struct {
 	kind     partitions.EntryType
 	batch    bool
 	header   batch.Header
+	commands []byte                    // the batch, only in the catalog
 	expiry   partitions.ProducerExpiry // of an EntryExpiry
 	only     id.Replica                // the one replica that has appended it; 0 if several have
 	size     int                       // of the payload
@@ -98,7 +100,10 @@ type replicaRecord struct {
 }
 
 func newReplicaChecker(w *World) *ReplicaChecker {
-	return &ReplicaChecker{world: w, groups: map[id.Partition]*group{}, replicas: map[id.Replica]*replicaRecord{}, deposed: map[id.Node]int{}}
+	return &ReplicaChecker{
+		world: w, groups: map[id.Partition]*group{}, replicas: map[id.Replica]*replicaRecord{},
+		deposed: map[id.Node]int{}, placements: newPlacementChecker(w),
+	}
 }
 
 func (l *ReplicaChecker) group(p id.Partition) *group {
@@ -229,6 +234,7 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 			sum.batch = true
 			if p == catalog.Partition() {
 				l.recordCommands(e.Payload)
+				sum.commands = slices.Clone(e.Payload)
 			}
 		}
 		if e.Type == partitions.EntryExpiry {
@@ -365,6 +371,9 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	}
 	g.next = e.header.NextOffset()
 	l.world.recordAppend(g, r, &e.header)
+	if e.commands != nil {
+		l.placements.committed(e.header.BaseOffset, e.commands)
+	}
 	if e.header.Producer == batch.NoProducer {
 		return
 	}

@@ -46,11 +46,11 @@ func (c *Cluster) renew(b *Broker, why string) {
 	b.logs, b.maxLevel = nil, catalog.NewestLevel // a new machine gets the current version
 }
 
-// markLostAtCreation records the replicas of a new topic whose brokers were wiped while it was
-// being created.
-func (c *Cluster) markLostAtCreation(t *catalog.Topic) {
-	for n, p := range t.Partitions {
-		for _, placed := range p.Replicas {
+// markLostAtCreation records the replicas of new partitions, numbered from first, that were placed on
+// wiped brokers.
+func (c *Cluster) markLostAtCreation(t *catalog.Topic, first int) {
+	for n := first; n < len(t.Partitions); n++ {
+		for _, placed := range t.Partitions[n].Replicas {
 			if !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.identity == placed.Node }) {
 				c.world.damageMap.markDamaged(id.Partition{Topic: t.ID, Number: int32(n)}, placed.Replica)
 			}
