@@ -40,6 +40,14 @@ type tieringChecker struct {
 	listed map[string]*keyedHistory
 	// unfinished is why tiered storage is not at rest, in the last phase of a run.
 	unfinished string
+	// rejected has the fetches of tiered records that were out of range in the current step.
+	rejected []rejectedFetch
+}
+
+type rejectedFetch struct {
+	partition id.Partition
+	from      id.Offset
+	err       error
 }
 
 func newTieringChecker(w *World) *tieringChecker {
@@ -94,12 +102,13 @@ func (c *tieringChecker) history(p id.Partition) *keyedHistory {
 	return nil
 }
 
-// afterStep follows the catalog.
+// afterStep checks the rejected fetches, and follows the catalog.
 func (c *tieringChecker) afterStep() {
 	w := c.world
 	if !w.options.Tiering.enabled() {
 		return
 	}
+	c.checkRejected()
 	s := w.operator.newestCatalog(func(b *Broker) bool { return b.node != nil })
 	if s == nil || s.Version <= c.catalog.Version {
 		return
@@ -269,9 +278,7 @@ func (c *tieringChecker) checkFetch(p id.Partition, from id.Offset, a *partition
 	case errors.Is(a.Err, partitions.ErrObjectStore):
 		w.marks.count(MarkTierUnavailable)
 	case errors.Is(a.Err, partitions.ErrOffsetOutOfRange) && from >= h.start && from < a.HighWatermark:
-		w.violate(oracle.NewViolation("tiered-out-of-range",
-			"%v has tiered records from offset %d to %d, but a fetch of offset %d failed: %v",
-			p, h.start, h.tiered().End, from, a.Err))
+		c.rejected = append(c.rejected, rejectedFetch{p, from, a.Err})
 	case errors.Is(a.Err, partitions.ErrDamaged):
 		if !w.damageMap.any(p) {
 			w.violate(oracle.NewViolation("false-damage", "%v was not damaged, but a fetch of tiered records failed: %v", p, a.Err))
@@ -279,6 +286,20 @@ func (c *tieringChecker) checkFetch(p id.Partition, from id.Offset, a *partition
 	case len(a.Batches) > 0:
 		w.marks.count(MarkTierRead)
 	}
+}
+
+// checkRejected checks that the offsets of the step's rejected fetches are below the committed log
+// start. That is known only after the step: a new leader applies its log and serves the fetches that
+// it has held in one turn, and the history advances at the end of a turn.
+func (c *tieringChecker) checkRejected() {
+	for _, f := range c.rejected {
+		if h := c.history(f.partition); h != nil && f.from >= h.start {
+			c.world.violate(oracle.NewViolation("tiered-out-of-range",
+				"%v has tiered records from offset %d to %d, but a fetch of offset %d failed: %v",
+				f.partition, h.start, h.tiered().End, f.from, f.err))
+		}
+	}
+	c.rejected = nil
 }
 
 // searched counts a lookup by time that has found a tiered record.

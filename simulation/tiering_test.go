@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/partitions"
+	"troupe/partitions/id"
 	"troupe/simulation/tier"
 )
 
@@ -26,6 +28,24 @@ func TestTieredSeeds(t *testing.T) {
 			if set.Marks[mark] == 0 {
 				t.Errorf("real disk %t: the mark %v was never reached", realDisk, mark)
 			}
+		}
+	}
+}
+
+// A leader may apply a new log start and reject a fetch in one turn, before the history has the entry.
+func TestOutOfRangeIsCheckedAgainstTheLogStartAfterTheStep(t *testing.T) {
+	for committed, wrong := range map[id.Offset]bool{0: true, 23: true, 24: false} {
+		w := newCheckerFixture().world
+		w.options.Tiering.SegmentBytes = 4096
+		h := &keyedHistory{tier: tierHistory{commits: make([]tierCommit, 1)}}
+		h.tier.commits[0].End, w.compaction.histories[somewhere] = 60, h
+
+		claimed := partitions.Bounds{LogStart: 24, HighWatermark: 100}
+		w.tiering.checkFetch(somewhere, 23, new(claimed.FetchAnswer(0, claimed.OutOfRange(23))))
+		h.start = committed
+		w.tiering.afterStep()
+		if (w.broken != nil) != wrong {
+			t.Errorf("offset 23 was rejected, and the log starts at %d: got the violation %v", committed, w.broken)
 		}
 	}
 }
