@@ -195,7 +195,9 @@ func JournalFiles() [2]string { return journalNames }
 func ParseJournal(state JournalState, files [2][]byte) *JournalContents {
 	c := &JournalContents{Records: map[id.Replica][]JournalRecord{}, generation: state.Generation}
 	for _, generation := range [...]uint64{state.Generation, state.Generation + 1} {
-		if problem := c.read(files[generation%2], state.ID, generation); problem != "" && c.Damage == nil {
+		next := firstGroup(files[(generation+1)%2])
+		continued := next.valid && next.id == state.ID && next.generation == generation+1
+		if problem := c.read(files[generation%2], state.ID, generation, continued); problem != "" && c.Damage == nil {
 			c.Damage = fmt.Errorf("commit journal: %s %s: %w", journalNames[generation%2], problem, partitions.ErrDamaged)
 		}
 	}
@@ -203,7 +205,10 @@ func ParseJournal(state JournalState, files [2][]byte) *JournalContents {
 }
 
 // read adds the groups of one generation, and describes the damage that it finds.
-func (c *JournalContents) read(file []byte, journal, generation uint64) (problem string) {
+//
+// An invalid last group that reaches beyond the file may be truncated, or only have a corrupt length.
+// If the journal is continued in the other file, the first group there says how many are missing.
+func (c *JournalContents) read(file []byte, journal, generation uint64, continued bool) (problem string) {
 	size := int64(len(file))
 	if file == nil {
 		return "is missing"
@@ -227,7 +232,7 @@ func (c *JournalContents) read(file []byte, journal, generation uint64) (problem
 	switch {
 	case problem != "":
 		return problem
-	case end+journalBlock > size || parseGroup(file, end, journal, generation).end+journalBlock > size:
+	case end+journalBlock > size || !continued && parseGroup(file, end, journal, generation).end+journalBlock > size:
 		return fmt.Sprintf("is truncated at byte %d", size)
 	case end == journalBlock:
 		if g := parseGroup(file, 0, journal, 0); !g.valid || uint64(g.number) != generation%2 {

@@ -249,6 +249,34 @@ func TestReplayOfManyReplicasSharesSyncs(t *testing.T) {
 	r.powerLoss().verify()
 }
 
+// Whichever bit of a group is flipped, the next group names the replicas that may have lost a write.
+func TestBitFlipCostsOnlyItsGroup(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.directory.journal.flusher.busy = true
+	for range 8 {
+		r.commit(0, 100)
+	}
+	files, err := readJournalFiles(r.path)
+	must(t, err)
+	state, intact := r.storedJournal(), r.contents()
+	_, replica := rigReplica(0)
+	groups := intact.Groups[:len(intact.Groups)-1] // damage to the last one is a torn write
+	if groups[0].File == groups[len(groups)-1].File {
+		t.Fatal("the journal has only one generation")
+	}
+	for _, g := range groups {
+		file := files[slices.Index(journalNames[:], g.File)]
+		for bit := 8 * g.At; bit < 8*g.End; bit++ {
+			file[bit/8] ^= 1 << (bit % 8)
+			c := ParseJournal(state, files)
+			if got, want := len(c.Records[replica]), len(intact.Records[replica]); c.Damage != nil || got != want {
+				t.Fatalf("byte %d of %s: got %d of %d records, and %v", bit/8, g.File, got, want, c.Damage)
+			}
+			file[bit/8] ^= 1 << (bit % 8)
+		}
+	}
+}
+
 func TestJournalDamage(t *testing.T) {
 	type files = map[string][]byte
 	flip := func(groups ...int) func(files, []JournalExtent) {
