@@ -24,6 +24,8 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 	partitions.LimitOpenTransactions:       {"open transactions", transactionAdvice},
 	partitions.LimitQueueStateBytes:        {"bytes of queue state", queueAdvice},
 	partitions.LimitQueueUnfinishedRecords: {"unfinished records of one queue", queueAdvice},
+	partitions.LimitTieredSegments: {"tiered segments",
+		"at the limit, uploads stop and the disks fill; lower the topic's retention, or add partitions"},
 
 	partitions.LimitGroups:               {"groups", groupAdvice},
 	partitions.LimitAllGroupBytes:        {"bytes of group state", groupAdvice},

@@ -42,6 +42,7 @@ const (
 
 	LimitSchemaBytes
 	LimitQuotas
+	LimitTieredSegments
 )
 
 var limitNames = [...]string{
@@ -71,6 +72,7 @@ var limitNames = [...]string{
 	LimitTopicQueues:            "topic_queues",
 	LimitSchemaBytes:            "schema_bytes",
 	LimitQuotas:                 "quotas",
+	LimitTieredSegments:         "tiered_segments",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.

@@ -1,6 +1,9 @@
 package partitions
 
-import "troupe/partitions/queues"
+import (
+	"troupe/partitions/queues"
+	"troupe/partitions/tier"
+)
 
 // AppendLimitUsage appends the usage of the replica's limits, without their Partition. It is cheap
 // enough to call after every message.
@@ -11,6 +14,9 @@ func (r *Replica) AppendLimitUsage(all []LimitUsage) []LimitUsage {
 			Limit: LimitOpenTransactions, Used: int64(len(r.applied.transactions.open)),
 			Max: int64(r.limits.OpenTransactions),
 		})
+	if n := r.applied.tier.Segments; n > 0 {
+		all = append(all, LimitUsage{Limit: LimitTieredSegments, Used: n, Max: tier.MaxSegments})
+	}
 	if len(r.applied.queues.States) == 0 {
 		return all
 	}
