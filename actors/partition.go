@@ -169,6 +169,8 @@ func (p *partition) Receive(c actor.Context) {
 		}
 	case retain:
 		p.retain()
+	case uploadEarly:
+		m.deliver(p)
 	case expireProducers:
 		if p.phase == phaseServing {
 			p.current.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)

@@ -138,6 +138,7 @@ func (p *partition) finishTurn() {
 	p.publishLimitUsage()
 	p.publishProducers()
 	p.cached.Store(int64(p.current.replica.CachedBytes()))
+	p.tierBacklog.Store(p.current.replica.Tiering().Status().Backlog)
 	if p.check {
 		p.current.replica.Check()
 	}

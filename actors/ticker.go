@@ -24,6 +24,7 @@ type ticker struct {
 	routing       *routingTable
 	status        *statusBroadcast
 	caches        tailCaches
+	pressure      tierPressure
 	cancel        func()
 	sinceRetained int // ticks since the last retain
 	sinceTended   int // ticks since the last tendQueues
@@ -75,6 +76,9 @@ func (t *ticker) tick() {
 	}
 	t.sinceTended = (t.sinceTended + 1) % tendTicks
 	all, cached := t.routing.published.Load().addresses(), int64(0)
+	if t.sinceRetained == 0 {
+		t.pressure.check(t.shared, all)
+	}
 	for _, a := range all {
 		cached += a.cached.Load()
 		if a.ticking.Load() && !a.deferred.add() {

@@ -66,7 +66,8 @@ func (r *Reserve) Err() error {
 	if !r.full {
 		return nil
 	}
-	return fmt.Errorf("%w: the disk of %s has %s free, and the disk reserve is %s; delete old records with `troupe "+
+	return fmt.Errorf("%w: the disk of %s has %s free, and the disk reserve is %s; lower local.retention.ms and "+
+		"segment.ms of tiered topics (which loses no records), delete old records with `troupe "+
 		"topic trim TOPIC --before -7d`, delete topics, move replicas to other brokers with `troupe cluster drain "+
 		"ID`, or free other space; writes resume automatically", ErrDiskFull, r.space.Directory,
 		sizeText(r.space.Free), sizeText(r.of(r.space)))

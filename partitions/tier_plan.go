@@ -22,6 +22,9 @@ const (
 	// exactTierBytes is the segment size up to which a plan counts batches. The estimate from the
 	// log's segments is too coarse for those.
 	exactTierBytes = 8 << 20
+	// An early upload needs 1/earlyTierShare of a segment, or 1/lateTierShare from smallTierSegments on.
+	earlyTierShare = 64
+	lateTierShare  = 4
 )
 
 // tierLeader is what a ready leader knows in order to plan uploads.
@@ -36,6 +39,11 @@ type tierLeader struct {
 	since   time.Duration
 	// barren is an offset below which the log has no record to upload.
 	barren id.Offset
+	// early is set if the next upload does not wait for a full segment, and draining once an upload of
+	// all waiting records has started. Both end when the first local offset advances.
+	early, draining bool
+	// advanced is the monotonic time at which that last happened in this term, or 0.
+	advanced time.Duration
 }
 
 // TierPlan is a search for the records that have left local retention. The owner calls Run in the
@@ -112,8 +120,13 @@ func (p *TierPlan) Run(log Log) (err error) {
 	}
 	all, err := bytesAbove(log, p.from)
 	rest, restErr := bytesAbove(log, p.until)
-	if err = cmp.Or(err, restErr); err == nil && p.segmentBytes <= exactTierBytes {
-		err = p.count(log)
+	switch minBytes := p.segmentBytes / earlyTierShare; {
+	case err != nil || restErr != nil:
+		return cmp.Or(err, restErr)
+	case p.segmentBytes <= exactTierBytes:
+		err = p.count(log, p.segmentBytes)
+	case all-rest < minBytes && log.Size().Bytes >= minBytes: // the estimate may hide enough for an early upload
+		err = p.count(log, minBytes)
 	}
 	p.bytes = max(all-rest, p.exact)
 	return err
@@ -147,10 +160,10 @@ func (p *TierPlan) searchByAge(log Log) error {
 	return err
 }
 
-// count adds up the batches below until, but no more than fill a segment.
-func (p *TierPlan) count(log Log) error {
-	for p.counted < p.until && p.exact < p.segmentBytes {
-		batches, err := log.ReadBatches(p.counted, p.until, int(min(p.segmentBytes, 256<<10)))
+// count adds up the batches below until, but stops once they reach limit.
+func (p *TierPlan) count(log Log, limit int64) error {
+	for p.counted < p.until && p.exact < limit {
+		batches, err := log.ReadBatches(p.counted, p.until, int(min(limit, 256<<10)))
 		if err != nil || len(batches) == 0 {
 			return err
 		}
@@ -183,10 +196,30 @@ func (t *Tiering) Planned(p *TierPlan, err error, now Moment) {
 		return
 	}
 	waiting := p.until > max(p.from, l.barren)
-	if !l.waiting || p.from != l.last.from && p.bytes < p.segmentBytes && l.last.until <= p.from {
+	advanced := l.last.term == p.term && p.from != l.last.from
+	if !l.waiting || advanced && p.bytes < p.segmentBytes && (l.draining || l.last.until <= p.from) {
 		l.since = now.Elapsed
 	}
+	if advanced {
+		l.early, l.draining, l.advanced = false, false, now.Elapsed
+	}
 	l.last, l.waiting, l.backlog = *p, waiting, p.bytes
+}
+
+// UploadEarly makes the next upload due before its segment is full, because a replica's disk is short
+// of space. It reports whether that changes anything. It does not if the backlog is tiny, if it has
+// shrunk below what the caller has seen, or if the last upload ended less than interval ago.
+func (t *Tiering) UploadEarly(backlog int64, interval time.Duration, now Moment) bool {
+	l, share := &t.leader, int64(earlyTierShare)
+	if t.applied.tier.Segments >= smallTierSegments {
+		share = lateTierShare
+	}
+	if l.early || !l.waiting || l.backlog < max(backlog, l.last.segmentBytes/share) ||
+		l.advanced != 0 && now.Elapsed-l.advanced < interval {
+		return false
+	}
+	l.early = true
+	return true
 }
 
 // UploadDue reports whether StartUpload has work to do. The error says why that is not possible.
@@ -201,7 +234,7 @@ func (t *Tiering) UploadDue(now Moment) (bool, error) {
 		wait = time.Duration(l.last.settings.SegmentMillis) * time.Millisecond
 	}
 	switch through := t.applied.compaction.Through; {
-	case l.last.bytes < l.last.segmentBytes && now.Elapsed-l.since < wait:
+	case !l.early && l.last.bytes < l.last.segmentBytes && now.Elapsed-l.since < wait:
 		return false, nil
 	case through > t.applied.logStart:
 		return false, fmt.Errorf("%w; uploads start once the records below offset %d are deleted",

@@ -13,7 +13,7 @@ import (
 type TierUpload struct {
 	until     id.Offset
 	maxBytes  int64
-	full      bool // the plan has found enough bytes for a segment
+	full      bool // the plan has found enough bytes for a segment, or for an early one
 	stepBytes int
 	aborted   AbortedRanges
 	appended  id.Timestamp // the retention time of records without a timestamp
@@ -31,9 +31,10 @@ func (t *Tiering) StartUpload(now Moment) *TierUpload {
 	}
 	plan, limits := &t.leader.last, t.limits.Compaction.OrDefaults()
 	u := &TierUpload{
-		until: plan.until, maxBytes: plan.segmentBytes, full: plan.bytes >= plan.segmentBytes,
+		until: plan.until, maxBytes: plan.segmentBytes, full: plan.bytes >= plan.segmentBytes || t.leader.early,
 		stepBytes: limits.StepBytes, aborted: *t.aborted, appended: t.applied.clock,
 	}
+	t.leader.draining = plan.bytes < plan.segmentBytes
 	// The last batch and the footer exceed the size.
 	u.file.capacity = int(min(plan.bytes, u.maxBytes) + u.maxBytes/32)
 	u.copy = compaction.NewCopy(t.options.Partition, t.firstLocal(), &u.file, limits.BlockBytes)

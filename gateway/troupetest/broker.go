@@ -18,7 +18,6 @@ import (
 	"troupe/gateway/kafka"
 	"troupe/gateway/registry"
 	"troupe/membership"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/wal"
@@ -32,8 +31,8 @@ const startStopTimeout = 30 * time.Second
 const syncs = 8
 
 // A Broker is an in-process broker that listens on free loopback ports. It runs until the test that
-// started it ends or, if it was started by [Open], until [Broker.Close] is called. It always reports
-// a disk of 100 GiB with 60 GiB free.
+// started it ends or, if it was started by [Open], until [Broker.Close] is called. It reports a disk
+// of 100 GiB with 60 GiB free, unless it has [WithDiskBytes].
 type Broker struct {
 	options options
 	data    string
@@ -44,6 +43,7 @@ type Broker struct {
 	// cluster is nil for a standalone broker. The founder bootstraps the cluster.
 	cluster  *Cluster
 	founder  bool
+	index    int // in the cluster
 	rack     string
 	security *security
 	identity id.Node
@@ -71,6 +71,7 @@ type options struct {
 	racks      []string
 	level      id.Level // 0: catalog.NewestLevel
 	store      *Store
+	diskBytes  []int64
 	// segmentBytes is the size of log segments and tiered segments, or 0 for the defaults.
 	segmentBytes int
 }
@@ -275,12 +276,10 @@ func listen(ctx context.Context, addresses ...string) (all []net.Listener, err e
 	return all, nil
 }
 
-// logOptions reports a fixed disk space, so that no test depends on how full the machine's disk is.
 func (b *Broker) logOptions() wal.Options {
-	space := partitions.Space{Directory: b.data, Free: 60 << 30, Total: 100 << 30}
 	return wal.Options{
 		Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		Measure: func() partitions.Space { return space }, SegmentBytes: b.options.segmentBytes,
+		Measure: b.space, SegmentBytes: b.options.segmentBytes,
 	}
 }
 

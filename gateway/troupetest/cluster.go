@@ -44,7 +44,7 @@ func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 	c := &Cluster{members: map[id.Node]membership.Member{}, nodes: map[id.Node]*actors.Node{}, links: map[[2]id.Node]*link{}}
 	for i := range n {
 		b := newBroker(t.TempDir(), with)
-		b.cluster, b.founder = c, i == 0
+		b.cluster, b.founder, b.index = c, i == 0, i
 		if racks := b.options.racks; len(racks) > 0 {
 			b.rack = racks[i%len(racks)]
 		}
