@@ -13,9 +13,10 @@ import (
 // loadRecords restores the records and the log start offsets of all topics.
 func (r *restoration) loadRecords(ctx context.Context) error {
 	var loads []*partitionLoad
+	pacer := r.newUploadPacer()
 	for _, ref := range partitionsOf(pointers(r.topics)...) {
 		if ref.partition().logEnd() > 0 {
-			loads = append(loads, &partitionLoad{restoration: r, partitionRef: ref})
+			loads = append(loads, &partitionLoad{restoration: r, partitionRef: ref, pacer: pacer})
 		}
 	}
 	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.resume(ctx) }); err != nil {
@@ -51,7 +52,8 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 type partitionLoad struct {
 	*restoration
 	partitionRef
-	from id.Offset // the cluster already has the offsets below this one
+	pacer *uploadPacer
+	from  id.Offset // the cluster already has the offsets below this one
 	// pending are the batches of the next request, with their end offset, records and bytes.
 	pending        [][]byte
 	pendingEnd     id.Offset
@@ -120,7 +122,11 @@ func (l *partitionLoad) send(ctx context.Context, next id.Offset) error {
 	if next <= l.from {
 		return nil
 	}
-	if _, err := l.client.RestoreRecords(ctx, l.request(next)); err != nil {
+	err := l.pacer.send(ctx, l.bytes, func() error {
+		_, err := l.client.RestoreRecords(ctx, l.request(next))
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	sent := l.bytes
