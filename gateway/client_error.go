@@ -30,7 +30,7 @@ func (s *Session) clientError(subject string, err error) *protocol.Error {
 		text = withoutSentinel(text, sentinel)
 	}
 	message := withSubject(subject, text)
-	if cause := s.cause(code, err); cause != "" {
+	if cause := s.cause(code, err); cause != "" && !isStoreError(err) {
 		message = cause + ": " + message
 	}
 	e := protocol.NewError(code, "%s", message)
@@ -58,7 +58,13 @@ func (s *Session) clientError(subject string, err error) *protocol.Error {
 		e.Details.Record, e.Details.LatestTime = times.Records[0], times.Latest
 	}
 	e.Details.MissingKey = errors.Is(err, batch.ErrMissingKey)
+	e.Details.ObjectStore = isStoreError(err)
 	return e
+}
+
+// isStoreError reports whether a read failed only because tiered storage is slow or unavailable.
+func isStoreError(err error) bool {
+	return errors.Is(err, partitions.ErrObjectStore) || errors.Is(err, exchange.ErrDownloading)
 }
 
 // cause returns a note that brokers are down, if that may be why a partition has no leader, or "".

@@ -31,14 +31,15 @@ func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 	for i := range f.Parts {
 		req, p := &f.request.Partitions[i], &f.Parts[i]
 		f.quota.ChargeFetch(p.Batches)
-		if p.Downloading() && (f.request.WaitMillis <= 0 || f.request.MinBytes <= 0) {
+		downloading := p.Downloading()
+		if downloading && (f.request.WaitMillis <= 0 || f.request.MinBytes <= 0) {
 			p.Err = exchange.ErrDownloading // a client that does not wait takes an empty result for the end
 		}
 		resp.Partitions[i] = protocol.FetchedPartition{
 			Topic: req.Topic, TopicID: req.TopicID, Partition: req.Partition, LogStart: p.LogStart, Term: p.Term,
 			HighWatermark: visibleEnd(f.request.Isolation, p.HighWatermark, p.Withheld),
 			StableOffset:  p.Withheld.StableOffset(p.HighWatermark), LogEnd: p.HighWatermark,
-			NextOffset: p.Next, Batches: hideMarkers(p.Batches),
+			NextOffset: p.Next, Batches: hideMarkers(p.Batches), Downloading: downloading,
 			Err: f.session.readError(subjectPartition(req.Topic, req.Partition), p.Err),
 		}
 		if p.Partition.Topic != 0 {

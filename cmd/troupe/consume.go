@@ -45,6 +45,8 @@ key reliably, use "troupe topic get".
 Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction,
 with a warning. Use --uncommitted to print the records of those transactions too.
 
+If tiered records cannot be downloaded, the command waits for the object store, and says why on standard error.
+
 With --decode, keys and values that name a schema of the registry are printed as JSON, and all others unchanged. If a
 value names a schema but cannot be decoded, the command warns, continues, and finally exits with 1.
 
@@ -151,5 +153,5 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 			s.warnBlocked("newer records were not read", topic, nameTransactions(ctx, broker, topic, scan.blocked))
 		}
 		return printer.result()
-	}, flags.clientOptions()...)
+	}, append(flags.clientOptions(), s.withStoreNotice())...)
 }

@@ -67,7 +67,7 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 				return err
 			}
 		}
-	}, flags.clientOptions()...)
+	}, append(flags.clientOptions(), s.withStoreNotice())...)
 }
 
 // topicLookupTimeout limits how long warnOfMissingTopics delays consuming.

@@ -136,6 +136,9 @@ func explainBrokerError(err error, brokerErr *protocol.Error) error {
 		(!errors.Is(err, client.ErrLogin) || strings.Contains(err.Error(), "cannot log in with a token")) {
 		return err // a revoked certificate or a token: no password is involved, and the message has the next step
 	}
+	if brokerErr.Details.ObjectStore {
+		return fmt.Errorf("%w; test the store with `troupe tier check`", err)
+	}
 	if step, ok := nextSteps[brokerErr.Code]; ok {
 		return fmt.Errorf("%w; %s", err, step)
 	}

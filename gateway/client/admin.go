@@ -216,7 +216,8 @@ func (c *Client) listOffsetsAs(ctx context.Context, isolation protocol.Isolation
 	for i := range missing {
 		missing[i] = i
 	}
-	deadline := time.Now().Add(c.settings.requestTimeout)
+	began := time.Now()
+	deadline := began.Add(c.settings.requestTimeout)
 	for attempt := 0; len(missing) > 0; attempt++ {
 		request, resp := &protocol.ListOffsetsRequest{Isolation: isolation}, new(protocol.ListOffsetsResponse)
 		for _, i := range missing[:min(len(missing), protocol.MaxPartitions)] {
@@ -244,6 +245,9 @@ func (c *Client) listOffsetsAs(ctx context.Context, isolation protocol.Isolation
 				listed[i] = p
 			case p.Err.Retriable:
 				retryErr, retry = p.Err, append(retry, i)
+				if notify := c.settings.onStoreWait; notify != nil && p.Err.Details.ObjectStore {
+					notify(StoreWait{t.name, numbers[i], time.Since(began), p.Err})
+				}
 			default:
 				return nil, wrapError(fmt.Sprintf("%s/%d", action, numbers[i]), p.Err)
 			}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,8 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 		{Topic: name, TopicID: topicID, Partition: partition, Offset: offset},
 	}}
 	var fetched *FetchedPartition
+	var store storeWait
+	delayed := false // by the store, according to the last response
 	action := fmt.Sprintf("fetch %s/%d from offset %d", name, partition, offset)
 	err := c.atLeader(ctx, action, name, partition, func(t *topic, leader string) (id.Term, error) {
 		var resp protocol.FetchResponse
@@ -85,6 +88,7 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 			return 0, protocol.NewError(protocol.CodeInternal, "the response has %d partitions, want 1", len(resp.Partitions))
 		}
 		fetched = &resp.Partitions[0]
+		delayed = store.note(fetched, time.Now()) && fetched.Err != nil
 		switch {
 		case fetched.Term != 0 && t.stale(partition, fetched.Term):
 			return 0, errStaleLeader
@@ -93,6 +97,13 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 		}
 		return fetched.Term, nil
 	})
+	if delayed && (isStoreError(err) || errors.Is(err, context.DeadlineExceeded)) {
+		// The last attempt may have ended before it learned why.
+		cause := cmp.Or(store.failure, asError(fetched.Err))
+		if err = wrapError(action, cause); ctx.Err() != nil {
+			err = fmt.Errorf("%w (%w)", err, ctx.Err())
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

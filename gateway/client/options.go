@@ -35,6 +35,7 @@ type settings struct {
 	codec              batch.Codec
 	deliveryTimeout    time.Duration
 	onRetry            func(topic string, partition int32, err error) // may be nil
+	onStoreWait        func(StoreWait)                                // may be nil
 	fetchBytes         int
 	fetchWait          time.Duration
 	rack               string

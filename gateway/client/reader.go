@@ -223,6 +223,7 @@ func (r *reader) fetch(to route, group []*partitionReader) {
 
 	now, updated, reroute := time.Now(), false, map[string]struct{}{}
 	empty := !slices.ContainsFunc(results, decoded.hasUpdate)
+	var waits []StoreWait
 	r.mu.Lock()
 	r.rounds++
 	for i, x := range group {
@@ -234,6 +235,9 @@ func (r *reader) fetch(to route, group []*partitionReader) {
 			x.served = r.rounds
 		}
 		p := &resp.Partitions[i]
+		if r.client.settings.onStoreWait != nil && x.store.note(p, now) {
+			waits = append(waits, StoreWait{x.topic.name, x.number, now.Sub(x.store.since), x.store.failure})
+		}
 		fresh, lookUp := x.take(p, results[i], now)
 		updated = updated || fresh
 		x.noteFollower(to, lookUp, now)
@@ -243,6 +247,9 @@ func (r *reader) fetch(to route, group []*partitionReader) {
 	}
 	r.notifyIf(updated)
 	r.mu.Unlock()
+	for _, w := range waits {
+		r.client.settings.onStoreWait(w)
+	}
 	for name := range reroute {
 		r.client.topics.refresh(name)
 	}

@@ -25,6 +25,7 @@ type partitionReader struct {
 	failed   int       // consecutive failed fetches
 	served   uint64    // number of the last fetch that returned records, see reader.rounds
 	fallback penalty   // while it lasts, the partition is not fetched from a follower
+	store    storeWait
 }
 
 // due reports whether the partition should be fetched now. If only a pause prevents that, it

@@ -32,6 +32,13 @@ func (w *writer) error(e *Error) {
 		w.putNode("leader", e.Details.Leader)
 		w.putStr("gateway", e.Details.Gateway)
 		w.putUint("term", uint64(e.Details.Term))
+	case detailsStore:
+		if !e.Details.ObjectStore {
+			w.fields(0)
+			return
+		}
+		w.fields(1)
+		w.putBool("object_store", true)
 	case detailsRecords:
 		if e.Details.MissingKey {
 			w.fields(1)
@@ -84,6 +91,8 @@ func (r *reader) error() *Error {
 				e.Details.Record = int32(r.int(0, math.MaxInt32))
 			case "latest_time":
 				e.Details.LatestTime = r.timestamp()
+			case "object_store":
+				e.Details.ObjectStore = r.bool()
 			case "missing_key":
 				e.Details.MissingKey = r.bool()
 			default:

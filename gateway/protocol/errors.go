@@ -131,6 +131,7 @@ const (
 	detailsWait            // limit, wait_ms
 	detailsLeader          // leader, gateway, term
 	detailsRecords         // record and latest_time, or missing_key; nothing if the whole batch is invalid
+	detailsStore           // object_store, if it is true
 )
 
 // ErrorKind describes an error code.
@@ -195,7 +196,7 @@ var kinds = []ErrorKind{
 			"last known leader.", detailsLeader},
 	{CodeNotReady, "NOT_READY", true, NotDone,
 		"The partition is still opening, its new leader is not ready, or the broker cannot yet determine whether " +
-			"the topic exists.", detailsNone},
+			"the topic exists. If object_store is true, tiered storage is slow or failing.", detailsStore},
 	{CodeThrottled, "THROTTLED", true, NotDone,
 		"The broker has reached the limit named in the details. Retry after wait_ms. If the broker throttles a new " +
 			"connection, it closes that connection.", detailsWait},
@@ -392,6 +393,8 @@ type Details struct {
 	LatestTime id.Timestamp
 	// MissingKey is set if the batch was rejected because a record for a compacted topic has no key.
 	MissingKey bool
+	// ObjectStore is set if tiered records cannot be read, because the object store is slow or failing.
+	ObjectStore bool
 }
 
 // maxMessageBytes bounds an error's message. A message may quote a client's input, which must not

@@ -73,6 +73,8 @@ type FetchedPartition struct {
 	// NextOffset is the offset to fetch next. If it is above the requested offset and nothing was
 	// returned, there are no records in between: see Gap in PROTOCOL.md.
 	NextOffset id.Offset
+	// Downloading is set if nothing was returned because a download from tiered storage is running.
+	Downloading bool
 }
 
 // API returns APIFetch.
@@ -184,7 +186,11 @@ func (m *FetchResponse) copiedBytes() (n int) {
 }
 
 func (p *FetchedPartition) encode(w *writer) {
-	w.fields(12)
+	if p.Downloading {
+		w.fields(13)
+	} else {
+		w.fields(12)
+	}
 	w.putPartitionKeys(p.Topic, p.TopicID, p.Partition)
 	w.putError(p.Err)
 	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
@@ -195,6 +201,9 @@ func (p *FetchedPartition) encode(w *writer) {
 		w.bin(b)
 	}
 	w.putRecords(p.Records)
+	if p.Downloading {
+		w.putBool("downloading", true)
+	}
 }
 
 func (p *FetchedPartition) decode(r *reader) {
@@ -210,6 +219,8 @@ func (p *FetchedPartition) decode(r *reader) {
 			r.list(maxResponseItems, func(int) { p.Batches = append(p.Batches, r.bin()) })
 		case "records":
 			p.Records = r.records()
+		case "downloading":
+			p.Downloading = r.bool()
 		default:
 			return r.partitionKey(key, &p.Topic, &p.TopicID, &p.Partition) ||
 				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)

@@ -141,7 +141,9 @@ func samples() []sample {
 		{"FetchResponse", &FetchResponse{Partitions: []FetchedPartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 1, HighWatermark: 75, StableOffset: 76, LogEnd: 80, Term: 2, Batches: [][]byte{large, []byte("small")}, NextOffset: 75},
 			{Topic: "orders", TopicID: 17, Partition: 4, LogStart: 1, HighWatermark: 43, Term: 2, Records: sampleRecords(), NextOffset: 43},
-			{Topic: "orders", TopicID: 17, Partition: 5, Err: sampleRange(), LogStart: 10, HighWatermark: 20, NextOffset: 5}}}},
+			{Topic: "orders", TopicID: 17, Partition: 5, Err: sampleRange(), LogStart: 10, HighWatermark: 20, NextOffset: 5},
+			{Topic: "orders", TopicID: 17, Partition: 6, HighWatermark: 20, Downloading: true,
+				Err: &Error{Code: CodeNotReady, Name: "NOT_READY", Message: "cold", Retriable: true, Details: Details{ObjectStore: true}}}}}},
 		{"ListOffsetsRequest", &ListOffsetsRequest{Isolation: ReadUncommitted, Partitions: []OffsetPartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, At: OffsetAtTime, Time: 1700000000000},
 			{Topic: "orders", Partition: 4, At: OffsetEarliest, Time: NoTimestamp}}}},
