@@ -25,7 +25,7 @@ A bucket must exist. Its credentials, region and endpoint are set as for the AWS
 AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and AWS_CA_BUNDLE, or by a profile in ~/.aws.
 
 Exits with status 11 if the backup was created but had to leave out acknowledged records, for example because a
-transaction stayed open. No older backup is deleted then.
+transaction stayed open or the bucket of tiered storage was down. No older backup is deleted then.
 
 If the cluster has users, exporting their credentials requires --secret-file.`
 

@@ -40,9 +40,9 @@ const (
 	leaderRetry, leaderTimeout = 200 * time.Millisecond, time.Minute
 )
 
-// describeCompacted returns a topic's partitions that are or were compacted, or have gaps. The result
-// only guides the plan, so it may be stale or incomplete.
-func (b *creation) describeCompacted(ctx context.Context, t *Topic) (all []protocol.DescribedPartition, err error) {
+// describeForPlan returns a topic's partitions that are or were compacted or tiered, or have gaps. The
+// result only guides the plan, so it may be stale or incomplete.
+func (b *creation) describeForPlan(ctx context.Context, t *Topic) (all []protocol.DescribedPartition, err error) {
 	resp, err := b.client.DescribeTopic(ctx, t.Name)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (b *creation) describeCompacted(ctx context.Context, t *Topic) (all []proto
 		return nil, protocol.CodeTopicRecreated
 	}
 	for _, p := range resp.Partitions {
-		if p.Compaction != nil || len(p.Gaps) > 0 {
+		if p.Compaction != nil || p.Tier != nil || len(p.Gaps) > 0 {
 			all = append(all, p)
 		}
 	}
@@ -206,13 +206,13 @@ func trimBatch(h batch.Header, b []byte, from id.Offset) (batch.Header, []byte, 
 	return h, b, err
 }
 
-// sameRecords reports whether a segment's last batch and the cluster's batch agree at the offsets
+// sameRecords reports whether a segment's batch at base and the cluster's batch agree at the offsets
 // that both have. Either can lack superseded records: a new leader may not have finished the pass.
-func (p *partitionCopy) sameRecords(ctx context.Context, s Segment, fetched []byte) (bool, error) {
+func (p *partitionCopy) sameRecords(ctx context.Context, s Segment, base id.Offset, fetched []byte) (bool, error) {
 	var scanner batch.Scanner
 	copied := map[id.Offset]batch.RawRecord{}
 	_, err := p.dir.readSegment(ctx, p.segmentKey(s), s, func(h batch.Header, b []byte) error {
-		if h.BaseOffset != s.LastBase {
+		if h.BaseOffset != base {
 			return nil
 		}
 		return scanner.Scan(b, func(r batch.RawRecord) bool {

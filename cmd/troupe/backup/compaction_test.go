@@ -338,11 +338,11 @@ func TestSupersededRecordIsNotAnotherHistory(t *testing.T) {
 	}))
 	s := writeSegment(dir, topic, 0, 3, must(packer.Finish()))
 	p := &partitionCopy{creation: &creation{dir: unlockedWriter(dir)}, partitionRef: partitionRef{topic, 0}}
-	if !must(p.sameRecords(t.Context(), s, original)) {
+	if !must(p.sameRecords(t.Context(), s, s.LastBase, original)) {
 		t.Error("the batch from before the pass counts as another history")
 	}
 	other := batchAt(10, 3)
-	if batch.Stamp(other, 0, 3); must(p.sameRecords(t.Context(), s, other)) {
+	if batch.Stamp(other, 0, 3); must(p.sameRecords(t.Context(), s, s.LastBase, other)) {
 		t.Error("a batch with other values counts as the same history")
 	}
 }

@@ -40,6 +40,7 @@ type creation struct {
 	client   *client.Client
 	dir      *writer
 	throttle throttle
+	tier     tieredReads
 	// previous holds each topic as of its newest backup, by the folder of its first partition.
 	previous map[string]*Topic
 	// transactionDeadline is when the backup stops waiting for open transactions.
@@ -254,16 +255,16 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 
 // copyTopics fixes the offsets that the backup covers, and then copies the missing records.
 func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
-	described := map[partitionRef]protocol.DescribedPartition{} // see describeCompacted
+	described := map[partitionRef]protocol.DescribedPartition{} // see describeForPlan
 	b.stable = map[partitionRef]id.Offset{}
 	b.transactionDeadline = time.Now().Add(cmp.Or(b.transactionWait, defaultTransactionWait))
 	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
-		compacted, err := b.describeCompacted(ctx, t)
+		partitions, err := b.describeForPlan(ctx, t)
 		if err == nil {
 			err = b.readBounds(ctx, t)
 		}
 		b.mu.Lock()
-		for _, p := range compacted {
+		for _, p := range partitions {
 			described[partitionRef{t, int(p.Partition)}] = p
 		}
 		b.mu.Unlock()
@@ -279,6 +280,9 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 			continue
 		}
 		p := &partitionCopy{creation: b, partitionRef: ref, stableEnd: b.stable[ref]}
+		if state := described[ref].Tier; state != nil {
+			p.tierEnd = state.End
+		}
 		if err := p.chooseGeneration(ctx, described[ref]); err != nil {
 			return err
 		}

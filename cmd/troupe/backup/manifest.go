@@ -113,6 +113,9 @@ type Partition struct {
 	// Omitted lists the ranges whose acknowledged records the backup lacks. They are in ascending
 	// order, and lie between Start and LogEnd.
 	Omitted []OmittedRange `json:"omitted,omitempty"`
+	// Unchecked is the oldest batch that could not be compared with the cluster's, or nil. The next
+	// backup compares it, and a restore ignores it.
+	Unchecked *SavedBatch `json:"unchecked,omitempty"`
 }
 
 // Group holds a consumer group's settings and committed offsets.

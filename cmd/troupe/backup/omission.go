@@ -12,6 +12,8 @@ const (
 	OmittedOpenTransaction = "open_transaction"
 	// OmittedDeleted means that the cluster deleted the records while the backup was running.
 	OmittedDeleted = "deleted"
+	// OmittedObjectStore means that the brokers could not read the records from tiered storage.
+	OmittedObjectStore = "object_store"
 )
 
 // OmittedRange is a range of offsets, from First up to but not including Next, whose acknowledged
@@ -37,6 +39,8 @@ func (o Omission) String() string {
 		cause = "a transaction was still open"
 	case OmittedDeleted:
 		cause = "the cluster deleted them before they were copied"
+	case OmittedObjectStore:
+		cause = "the brokers could not read them from the object store"
 	}
 	return fmt.Sprintf("%s/%d lacks offsets %d to %d (%s)", o.Topic, o.Partition, o.First, o.Next-1, cause)
 }
@@ -54,13 +58,18 @@ func omissionsOf(topics []Topic) (all []Omission) {
 	return all
 }
 
-// omitDeleted records that the cluster deleted a range. It merges ranges that overlap or touch.
-func (p *Partition) omitDeleted(first, next id.Offset) {
+// omit records the part of a range that follows those already omitted. It merges ranges that touch and
+// have the same cause.
+func (p *Partition) omit(first, next id.Offset, cause string) {
 	if n := len(p.Omitted); n > 0 && p.Omitted[n-1].Next >= first {
-		p.Omitted[n-1].Next = max(p.Omitted[n-1].Next, next)
-		return
+		last := &p.Omitted[n-1]
+		if last.Cause == cause || next <= last.Next {
+			last.Next = max(last.Next, next)
+			return
+		}
+		first = last.Next
 	}
-	p.Omitted = append(p.Omitted, OmittedRange{First: first, Next: next, Cause: OmittedDeleted})
+	p.Omitted = append(p.Omitted, OmittedRange{First: first, Next: next, Cause: cause})
 }
 
 func (p *Partition) validOmissions() bool {

@@ -26,18 +26,20 @@ type partitionCopy struct {
 	gapEnd id.Offset
 	// stableEnd is the last stable offset that was read together with the partition's End.
 	stableEnd id.Offset
+	// tierEnd is a tier end that the partition has reached, or 0.
+	tierEnd id.Offset
 }
 
 // plan finds the segments that a generation has already. It trusts those of the previous backup if
 // their size is right, and sets p.verified to the end of the leading ones.
 func (p *partitionCopy) plan(ctx context.Context, generation id.Offset) error {
 	bounds := p.partition()
-	bounds.Generation, bounds.Segments, bounds.Omitted = generation, nil, nil
+	bounds.Generation, bounds.Segments, bounds.Omitted, bounds.Unchecked = generation, nil, nil, nil
 	p.existing, p.verified = nil, 0
 	var previous []Segment
 	if t := p.previous[p.topic.partitionDir(0)]; t != nil && p.number < len(t.Partitions) &&
 		t.Partitions[p.number].Generation == generation {
-		previous = t.Partitions[p.number].Segments
+		previous, bounds.Unchecked = t.Partitions[p.number].Segments, t.Partitions[p.number].Unchecked
 	}
 	leading := true
 	for _, s := range previous {
@@ -166,6 +168,9 @@ func (p *partitionCopy) extend(ctx context.Context) error {
 			continue
 		}
 		s, err := p.copySegment(ctx, at, until)
+		if isStoreError(err) {
+			s, err = p.omitTiered(ctx, at, until, err)
+		}
 		switch start := deletedUpTo(err); {
 		case start > at: // nothing was copied yet, so the partition just starts later
 			at = min(start, bounds.End)
@@ -189,40 +194,6 @@ func deletedUpTo(err error) id.Offset {
 	return 0
 }
 
-// checkHistory fails if the cluster has other records than the existing segments at the same
-// offsets. That happens if its data directories were rolled back to a snapshot.
-func (p *partitionCopy) checkHistory(ctx context.Context) error {
-	diverged := func(offset id.Offset) error {
-		return fmt.Errorf("%v: the cluster and the backups in %s have different records at offset %d; "+
-			"if the cluster was reverted to older data, use a new backup directory", p.partitionRef, p.dir, offset)
-	}
-	// End can decrease while many transactions interleave. The last stable offset cannot.
-	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > p.stableEnd }) {
-		return diverged(p.partition().End)
-	}
-	for _, s := range slices.Backward(p.existing) {
-		if s.Bytes == 0 {
-			continue
-		}
-		fetched, err := p.fetch(ctx, s.LastBase, 1)
-		if errors.Is(err, protocol.CodeOffsetOutOfRange) || err == nil && len(fetched.Batches) == 0 {
-			return nil // the cluster no longer has the batch
-		} else if err != nil {
-			return err
-		}
-		h, err := batch.Verify(fetched.Batches[0])
-		if err != nil || h.BaseOffset > s.LastBase || h.BaseOffset == s.LastBase && h.CRC == s.LastCRC {
-			return err
-		}
-		same, err := p.sameRecords(ctx, s, fetched.Batches[0])
-		if err == nil && !same {
-			return diverged(s.LastBase)
-		}
-		return err
-	}
-	return nil
-}
-
 func (p *partitionCopy) fetch(ctx context.Context, at id.Offset, maxBytes int) (*protocol.FetchedPartition, error) {
 	return p.client.FetchBatches(ctx, p.topic.Name, p.topic.ID, int32(p.number), at, int32(maxBytes))
 }
@@ -234,7 +205,9 @@ func (p *partitionCopy) copySegment(ctx context.Context, from, until id.Offset) 
 		return Segment{}, err
 	}
 	for w.Next < until && w.Bytes < p.segmentBytes {
-		if err := p.copyChunk(ctx, w, until); err != nil {
+		if err := p.copyChunk(ctx, w, until); isStoreError(err) && w.Bytes > 0 {
+			break // keep these records; the next segment tries again
+		} else if err != nil {
 			w.discard()
 			return Segment{}, err
 		}
@@ -247,19 +220,19 @@ func (p *partitionCopy) copySegment(ctx context.Context, from, until id.Offset) 
 func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until id.Offset) error {
 	before := w.Segment
 	maxBytes := min(p.throttle.chunkBytes(), int(p.segmentBytes))
-	fetched, err := p.fetch(ctx, w.Next, maxBytes)
+	fetched, err := p.fetchFor(ctx, forCopy, w.Next, maxBytes)
 	// If the cluster deletes records faster than they are copied, keep what was copied, with a gap.
 	for at := w.Next; deletedUpTo(err) > at && (w.Bytes > 0 || len(p.partition().Segments) > 0); {
 		at = deletedUpTo(err)
 		p.gapEnd = max(p.gapEnd, min(at, until))
-		p.partition().omitDeleted(w.Next, min(at, until))
+		p.partition().omit(w.Next, min(at, until), OmittedDeleted)
 		p.Observer.Warn(fmt.Sprintf("%v: offsets %d to %d were deleted from the cluster before they were copied",
 			p.partitionRef, w.Next, min(at, until)-1))
 		if at >= until {
 			w.Next = until
 			return nil
 		}
-		fetched, err = p.fetch(ctx, at, maxBytes)
+		fetched, err = p.fetchFor(ctx, forCopy, at, maxBytes)
 	}
 	if err != nil {
 		return err

@@ -130,7 +130,8 @@ func (w *segmentWriter) changeChecksum() error {
 	return err
 }
 
-// openSegment opens a segment file. An empty one may be missing: see lockRecord.fence.
+// openSegment opens a segment file. An empty one may be missing: see lockRecord.fence and
+// omitTiered.
 func (d *Directory) openSegment(ctx context.Context, key string) (io.ReadCloser, error) {
 	r, err := d.storage.open(ctx, key)
 	if !errors.Is(err, fs.ErrNotExist) {
