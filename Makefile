@@ -215,6 +215,7 @@ growth: build ## grow a real cluster from 3 to 5 brokers and back under load; ch
 upgrade: build ## test rolling upgrades under load from every release, including the feature level
 	bin/troupe-sim --upgrade
 	bin/troupe-sim --upgrade --from-level 3
+	bin/troupe-sim --upgrade --from-level 9
 	bin/troupe-sim --upgrade --from-last
 
 bench: ## run the Go benchmarks with allocation counts; BENCH=regexp selects them

@@ -244,7 +244,7 @@ var layers = []layer{
 	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/internal/browsertest", imports: []string{testTiers}},
 	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
-	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, brokerPackages...), banned: []string{"net"}},
+	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config", "simulation/seaweed"}, brokerPackages...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},

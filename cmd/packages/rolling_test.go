@@ -136,7 +136,8 @@ func (m *machine) configure(t *testing.T, others []*machine) {
 		edit = append(edit, "#  join: 10.0.0.5", "  join: "+others[0].address)
 	}
 	settings := strings.NewReplacer(edit...).Replace(m.settings(t))
-	for section, port := range map[string]int{"gateway": 9642, "peer": 9643, "gossip": 9644, "http": 9645, "kafka": 9092} {
+	ports := map[string]int{"gateway": 9642, "peer": 9643, "gossip": 9644, "http": 9645, "kafka": 9092, "registry": 8081}
+	for section, port := range ports {
 		settings += fmt.Sprintf("%s: {address: \"%s:%d\"}\n", section, m.address, port)
 	}
 	for name, text := range map[string]string{settingsPath: settings, "etc/troupe/secret": string(secret)} {

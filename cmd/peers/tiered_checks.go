@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,9 +140,18 @@ func (b *tieredBench) readWithJava(ctx context.Context) error {
 	return nil
 }
 
-// deleteTopic deletes the last tiered topic, and waits until the bucket is empty.
+// topicObjects lists the objects of all topics, whose keys start with CLUSTER-ID/tTOPIC-ID.
+func (b *tieredBench) topicObjects(ctx context.Context) ([]seaweed.Object, error) {
+	all, err := b.store.List(ctx, "")
+	return slices.DeleteFunc(all, func(o seaweed.Object) bool {
+		_, rest, _ := strings.Cut(o.Key, "/")
+		return !strings.HasPrefix(rest, "t")
+	}), err
+}
+
+// deleteTopic deletes the last tiered topic, and waits until its objects are gone.
 func (b *tieredBench) deleteTopic(ctx context.Context) error {
-	before, err := b.store.List(ctx, "")
+	before, err := b.topicObjects(ctx)
 	if err != nil {
 		return err
 	}
@@ -150,7 +160,7 @@ func (b *tieredBench) deleteTopic(ctx context.Context) error {
 		return err
 	}
 	err = b.await(ctx, "emptying the bucket", func() error {
-		left, err := b.store.List(ctx, "")
+		left, err := b.topicObjects(ctx)
 		if len(left) > 0 {
 			return fmt.Errorf("%d objects remain, such as %s", len(left), left[0].Key)
 		}

@@ -4,6 +4,7 @@
 //   - Program builds a release's broker from git. catalog_test.go compiles a small program against
 //     the oldest release's source. `make upgrade` replaces released brokers with current ones under
 //     load, and `make check-packages` does so with installed packages.
+//   - platform_test.go continues the last release's tiered topics, schemas, quotas and mirrors.
 //   - directories/ holds data directories that releases wrote, and a listing of their contents.
 //     kafkaview/ adds what Kafka clients see.
 //   - surface/ lists the public surface: names, commands, settings, metrics, JSON and the protocol.

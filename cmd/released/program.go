@@ -24,7 +24,9 @@ const (
 	// Level3 is the release at feature level 3, which has a Kafka port but no compaction or transactions.
 	Level3 Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
 	// Last is the latest release.
-	Last Release = "dbe63c1183217b3e7570fafb957b8aa451e8f75a"
+	Last Release = "680d66cabcf8c1f16256ebc3b8f433ba04b51e7f"
+	// Level9 is the release at feature level 9, which has compaction, transactions and queues.
+	Level9 Release = "dbe63c1183217b3e7570fafb957b8aa451e8f75a"
 )
 
 // ErrAbsent means that git does not have a release's commit, as in a shallow clone. Tests then

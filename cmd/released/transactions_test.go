@@ -80,7 +80,7 @@ func commit() error { return nil }
 func abort() error  { return errors.New("on purpose") }
 
 func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
-	for _, release := range []Release{Oldest, Level3, Last} {
+	for _, release := range []Release{Oldest, Level3, Level9, Last} {
 		t.Run(fmt.Sprintf("%.7s", release), func(t *testing.T) {
 			c := newReleasedCLI(t, release)
 			c.transact("aborted", abort)
@@ -92,8 +92,13 @@ func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
 			c.transact("aborted", abort)
 			c.transact("c", func() error {
 				err := c.client.ProduceSync(t.Context(), &client.Record{Topic: "orders", Value: []byte("plain")})
-				c.expect("consume orders --until end", "a b")
-				c.expect("consume orders --from -1h --until end", "a b")
+				for _, command := range []string{"consume orders --until end", "consume orders --from -1h --until end"} {
+					got := c.run(command)
+					records, _, warned := strings.Cut(got, " warning: newer records were not read: the open transaction")
+					if records != "a b" || warned != (release == Last) { // earlier releases have no such warning
+						t.Errorf("troupe %s prints %q", command, got)
+					}
+				}
 				return err
 			})
 			c.expect("consume orders --from 3 --until end", "b c plain")

@@ -78,7 +78,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 
 // TestReleasedScenarios parses the scenario files of each release.
 func TestReleasedScenarios(t *testing.T) {
-	for _, release := range []released.Release{released.Oldest, released.Level3, released.Last} {
+	for _, release := range []released.Release{released.Oldest, released.Level3, released.Level9, released.Last} {
 		tree := string(release) + ":simulation/scenarios"
 		names, err := exec.Command("git", "ls-tree", "--full-tree", "--name-only", tree).Output()
 		if err != nil {

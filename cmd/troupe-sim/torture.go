@@ -17,10 +17,12 @@ import (
 	"troupe/simulation/timeline"
 )
 
-const lastReleaseLevel = 9
+const lastReleaseLevel = 15
 
 // releases has the releases by their feature levels.
-var releases = map[int]released.Release{1: released.Oldest, 3: released.Level3, lastReleaseLevel: released.Last}
+var releases = map[int]released.Release{
+	1: released.Oldest, 3: released.Level3, 9: released.Level9, lastReleaseLevel: released.Last,
+}
 
 // torture runs real brokers under faults, and prints the report.
 func (f *flags) torture(p printer, seeded bool) error {

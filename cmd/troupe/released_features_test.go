@@ -15,7 +15,7 @@ import (
 	"troupe/simulation/tier"
 )
 
-// TestReleasedFeatures starts brokers on what the last release left after kill -9: a journal, a
+// TestReleasedFeatures starts brokers on what feature level 9 left after kill -9: a journal, a
 // compacted topic, transactions and a queue.
 func TestReleasedFeatures(t *testing.T) {
 	t.Parallel()

@@ -143,6 +143,9 @@ func (c Config) current(more ...string) program {
 
 // released returns the released program, without a Kafka listener.
 func (c Config) released() program {
+	if c.FromLast && c.releasedLevel() >= catalog.Schemas {
+		return program{path: c.Released, arguments: c.current().arguments}
+	}
 	if c.FromLast {
 		return program{path: c.Released, arguments: []string{"--kafka", ""}}
 	}

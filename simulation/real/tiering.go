@@ -84,7 +84,7 @@ func (r *run) createTiered(ctx context.Context, c *client.Client) error {
 		secret = filepath.Join(first.data(), secretName)
 	}
 	line := fmt.Sprintf("cluster settings --set %s=s3://%s --secret-file %s", catalog.RemoteStorageURL, seaweed.Bucket, secret)
-	if _, err := r.command(ctx, program{path: r.config.Binary}, "", []string{first.gateway}, line); err != nil {
+	if _, err := r.command(ctx, first.programs[0], "", []string{first.gateway}, line); err != nil {
 		return err
 	}
 	made, err := c.CreateTopic(ctx, tieredName, tieredPartitions, map[string]string{"replicas": fmt.Sprint(brokers),
@@ -118,7 +118,7 @@ func (r *run) checkTiered(ctx context.Context) error {
 	if t == nil {
 		return nil
 	}
-	if err := r.until(ctx, settleTimeout, errNotTiered, notTiered); err != nil {
+	if err := r.awaitUploads(ctx, tieredName); err != nil {
 		return err
 	}
 	err := r.until(ctx, sweepTimeout, errOrphans, func(ctx context.Context, c *client.Client) string {
@@ -141,9 +141,21 @@ func (r *run) checkTiered(ctx context.Context) error {
 	return err
 }
 
+// awaitUploads waits until all records of some topics are in the bucket.
+func (r *run) awaitUploads(ctx context.Context, topics ...string) error {
+	return r.until(ctx, settleTimeout, errNotTiered, func(ctx context.Context, c *client.Client) string {
+		for _, topic := range topics {
+			if why := notTiered(ctx, c, topic); why != "" {
+				return fmt.Sprintf("topic %s: %s", topic, why)
+			}
+		}
+		return ""
+	})
+}
+
 // notTiered returns why a partition still has local records, or "".
-func notTiered(ctx context.Context, c *client.Client) string {
-	topic, err := c.DescribeTopic(ctx, tieredName)
+func notTiered(ctx context.Context, c *client.Client, name string) string {
+	topic, err := c.DescribeTopic(ctx, name)
 	if err != nil {
 		return err.Error()
 	}
@@ -170,23 +182,32 @@ func (r *run) finishTiered() {
 	}
 }
 
-// CheckBucket checks that the store holds nothing but the objects of one topic: for each partition one
+// CheckBucket checks that a topic's prefix holds nothing but its objects: for each partition one
 // manifest, and the segments that its leader reports. It returns each partition's segments in order.
 // The check can fail while a partition uploads or deletes objects.
 func CheckBucket(ctx context.Context, c *client.Client, store *seaweed.Server, topic string) ([][]seaweed.Object, error) {
-	cluster, err := c.DescribeCluster(ctx)
+	prefix, partitions, err := describeTiered(ctx, c, topic)
 	if err != nil {
 		return nil, err
+	}
+	listed, err := store.List(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+	return matchObjects(listed, prefix, partitions)
+}
+
+// describeTiered returns the prefix of a topic's objects, and its partitions.
+func describeTiered(ctx context.Context, c *client.Client, topic string) (string, []protocol.DescribedPartition, error) {
+	cluster, err := c.DescribeCluster(ctx)
+	if err != nil {
+		return "", nil, err
 	}
 	described, err := c.DescribeTopic(ctx, topic)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	listed, err := store.List(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	return matchObjects(listed, fmt.Sprintf("%v/%v/", cluster.Cluster, described.TopicID), described.Partitions)
+	return fmt.Sprintf("%v/%v/", cluster.Cluster, described.TopicID), described.Partitions, nil
 }
 
 func matchObjects(listed []seaweed.Object, prefix string, partitions []protocol.DescribedPartition) ([][]seaweed.Object, error) {

@@ -26,6 +26,12 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 	if c.FromLast && c.releasedLevel() >= catalog.Queues {
 		s.compacted = true
 		s = c.withKafkaClients(s)
+		if c.releasedLevel() >= catalog.Tiering {
+			s.tiered, s.programs[0].path = true, c.Released
+			s.rate /= 4 // leaves CPU time for the store and the many commands
+			s.places++  // for the source of a mirror
+			return c.run(ctx, s, (*run).upgradePlatform)
+		}
 		s.programs = []program{{path: c.Released}}
 		return c.run(ctx, s, (*run).upgradeAllFeatures)
 	}

@@ -6,7 +6,7 @@
 // one.tar.gz is a single broker and three.tar.gz a cluster, both from the oldest release.
 // users.tar.gz is a broker with users and ACLs, and includes their passwords. policies-one.tar.gz
 // and policies-three.tar.gz are at feature level 3, with users, consumer groups and every
-// cleanup.policy. features-one.tar.gz and features-three.tar.gz are from the last release, killed
+// cleanup.policy. features-one.tar.gz and features-three.tar.gz are at feature level 9, killed
 // with SIGKILL, with a compacted topic, transactions, a queue and a backup.
 //
 // Each archive has a listing of its contents, and MADE.txt records the commands that created it.

@@ -16,8 +16,9 @@ import (
 // current code decodes from each kind of released frame.
 func TestProtocolSurface(t *testing.T) {
 	holdProtocol(t, "")
-	if !*record { // the frames of the release at feature level 3 have older versions
+	if !*record { // the frames of earlier releases have older versions
 		holdProtocol(t, "-3")
+		holdProtocol(t, "-9")
 	}
 }
 
