@@ -81,7 +81,9 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 				path, ErrNoData, identityName, registerName, hardStateName)
 		}
 	}
-	if hasAnyFile(data, identityName, registerName) || !alone {
+	// No broker uses the files in aside/, and neither the register nor the journal describes them.
+	aside := readOnly && filepath.Base(filepath.Dir(path)) == asideName
+	if hasAnyFile(data, identityName, registerName) && !aside || !alone {
 		if err := o.claim(data, holder); err != nil {
 			return nil, err
 		}

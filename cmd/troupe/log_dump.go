@@ -27,6 +27,7 @@ type dumpFlags struct {
 	from      uint64
 	limit     int
 	records   bool
+	values    bool
 }
 
 func logDumpCommand(s *session) *cobra.Command {
@@ -35,7 +36,7 @@ func logDumpCommand(s *session) *cobra.Command {
 		Use:   "dump DIR",
 		Short: "Print a log's entries, Raft state and checkpoints",
 		Long: `Print the structure of the logs in DIR, which is a broker's data directory or one replica's
-directory. The broker must be stopped. The command is read-only.
+directory. The broker must be stopped, unless DIR is in aside/. The command is read-only.
 
 The output shows the broker and cluster IDs, the stored Raft term and vote (hard state), the
 checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
@@ -48,14 +49,20 @@ For a compacted partition it also shows the manifest, the compacted segments and
 compacted batch, unless --from is set. With --records, it shows one row per compacted record, with
 its key, instead of one per batch.
 
-Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
+With --values, the command instead prints the records of one log, one per line, in the JSON format
+of consume and produce. It leaves out aborted transactions and tiered records. It includes what
+consumers may never have seen: unacknowledged writes and open transactions.`,
 		Example: `  troupe log dump ./troupe-data --partition hello/0 -n 20
   troupe log dump ./troupe-data/replicas/t17-p0-r3 --from 1000 --output json
-  troupe log dump ./troupe-data --partition accounts/0 --records`,
+  troupe log dump ./troupe-data --partition accounts/0 --records
+  troupe log dump ./troupe-data --partition hello/0 --values`,
 		Args: oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			if d.limit < 0 {
 				return terminal.Usagef("invalid value %d for -n: must not be negative", d.limit)
+			}
+			if d.values && (d.limit > 0 || d.from > 0 || d.records) {
+				return terminal.Usagef("--values cannot be used with -n, --from or --records")
 			}
 			l, err := openLogs("dump", arguments[0], d.partition)
 			if err != nil {
@@ -68,6 +75,7 @@ Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
 	command.Flags().Uint64Var(&d.from, "from", 0, "index of the first entry to print")
 	command.Flags().IntVarP(&d.limit, "count", "n", 0, "maximum number of entries, and of compacted batches or records, per log (default: all)")
 	command.Flags().BoolVar(&d.records, "records", false, "print each record of the compacted segments, with its key")
+	command.Flags().BoolVar(&d.values, "values", false, "print only the records of one log, with their values, as JSON")
 	return command
 }
 
@@ -230,6 +238,9 @@ const tableChunkRows = 500
 
 // dumpLogs prints all selected logs.
 func (s *session) dumpLogs(l *logs, d dumpFlags) error {
+	if d.values {
+		return s.dumpValues(l)
+	}
 	if s.Output == "json" {
 		return s.dumpJSON(l, d)
 	}
