@@ -20,7 +20,7 @@ type (
 
 // eraseDoomed deletes this node's doomed replicas that have no actor, for example after a crash
 // between the deletion of a topic and that of its files. It starts up to maxErasures jobs, and the
-// rest when those have ended.
+// rest when those have ended. It sets aside those that a recovery has abandoned.
 func (c *catalogActor) eraseDoomed() {
 	if c.state == nil || c.halting != nil || c.erasures > 0 {
 		return
@@ -34,13 +34,16 @@ func (c *catalogActor) eraseDoomed() {
 		}
 		c.erasing[d.Replica] = true
 		c.erasures++
-		s, self := c.shared, c.self
+		s, self, erase := c.shared, c.self, c.seams.Disk.Remove
+		if isAbandoned(c.state, d.Partition, d.Replica) {
+			erase = s.abandoned.setAside
+		}
 		s.seams.Pool.Run(WorkBackground, func() {
 			m := erased{replica: d.Replica}
 			defer func() { s.send(self, m) }()
 			defer s.recoverPanic("erase", func(err error) { m.err = err })
 			if s.seams.Disk.Registered(d.Replica) { // otherwise it was unassigned before it was created
-				m.err = s.seams.Disk.Remove(d.Partition, d.Replica)
+				m.err = erase(d.Partition, d.Replica)
 			}
 		})
 	}

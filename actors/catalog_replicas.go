@@ -183,7 +183,7 @@ func (c *catalogActor) configure(t *hostedReplica, topic *catalog.Topic, number 
 }
 
 // stopReplica stops a replica that no longer belongs here. Its files are deleted only if the
-// catalog has doomed this exact replica.
+// catalog has doomed this exact replica. An abandoned one is left to eraseDoomed.
 func (c *catalogActor) stopReplica(replica id.Replica) {
 	t := c.hosted[replica]
 	if replica >= c.state.NextReplica {
@@ -195,7 +195,8 @@ func (c *catalogActor) stopReplica(replica id.Replica) {
 	t.leaving = true
 	c.routes.unset(t.address)
 	_, doomed := slices.BinarySearchFunc(c.state.Doomed, replica, func(d catalog.Doomed, r id.Replica) int { return cmp.Compare(d.Replica, r) })
-	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: doomed}})
+	remove := doomed && !isAbandoned(c.state, t.address.partition, replica)
+	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: remove}})
 	c.complete(t.address.partition.Topic)
 	if t.address == c.own {
 		c.own = nil

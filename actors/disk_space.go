@@ -147,6 +147,7 @@ func (w *diskMonitor) measured(m measured) {
 	if w.space.measured(m.space) {
 		w.notifyPartitions()
 	}
+	w.abandoned.expireSoon()
 }
 
 // notifyPartitions makes every partition check the disk's state again.

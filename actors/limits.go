@@ -134,6 +134,10 @@ type Limits struct {
 	CreateWait time.Duration // default 6 s
 	// StopWait is how long a stopping partition waits for requests in flight.
 	StopWait time.Duration // default 5 s
+	// AbandonedRetention is how long the logs that recoveries abandon are kept, and AbandonedBytes
+	// limits their total size. They are deleted earlier if the disk is nearly full.
+	AbandonedRetention time.Duration // default 7 days
+	AbandonedBytes     int64         // default half of the disk
 }
 
 // DefaultLimits has the values that replace zero fields of Limits.
@@ -185,6 +189,8 @@ var DefaultLimits = Limits{
 	RaiseAfter:       10 * time.Second,
 	CreateWait:       6 * time.Second,
 	StopWait:         5 * time.Second,
+
+	AbandonedRetention: 7 * 24 * time.Hour,
 }
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.

@@ -109,7 +109,9 @@ func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[
 // if the instance ends.
 func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []compaction.Segment, done func(error)) {
 	need := (&compaction.Manifest{Segments: missing}).Bytes()
-	if space, reserve := t.space.space(); need > 0 && space.Total > 0 && space.Free-need < reserve {
+	space, reserve := t.space.space()
+	space.Free += t.abandoned.bytes.Load() // they are deleted as the disk fills
+	if need > 0 && space.Total > 0 && space.Free-need < reserve {
 		done(fmt.Errorf("%w: the compacted segments need %d bytes, but %s has only %d bytes free above the disk reserve",
 			partitions.ErrDiskFull, need, space.Directory, max(space.Free-reserve, 0)))
 		return

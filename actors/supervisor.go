@@ -28,6 +28,7 @@ type shared struct {
 	leaders     *leaders
 	peers       *peers
 	space       *diskSpace
+	abandoned   *abandonedLogs
 	catchUp     *catchUpQuota
 	compactions compactionLimiter
 	router      *Router

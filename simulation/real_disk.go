@@ -66,6 +66,13 @@ func (d *RealDisk) Remove(p id.Partition, r id.Replica) error {
 	return d.registering(d.Directory.Remove(p, r))
 }
 
+// Abandon is like Remove, but keeps the replica's files.
+func (d *RealDisk) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (string, error) {
+	delete(d.failed, r)
+	path, err := d.Directory.Abandon(p, r, now)
+	return path, d.registering(err)
+}
+
 func (d *RealDisk) registering(err error) error {
 	d.poisoned = d.poisoned || errors.Is(err, partitions.ErrPoisoned)
 	return err

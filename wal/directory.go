@@ -82,6 +82,7 @@ const defaultSegmentBytes = 2 << 20
 //	    <first index>           segments
 //	    index                   offset and time bounds of the closed segments: index_record.go
 //	aside/t7-p0-r12-1/          old files, kept for the operator to delete: offline_repair.go, epoch.go
+//	aside/*-abandoned-<time>/   a replica that a recovery abandoned, kept for a while: abandoned.go
 //
 // It is safe for concurrent use.
 type Directory struct {
@@ -99,6 +100,7 @@ type Directory struct {
 	replayErrors  []error
 
 	indexCache indexCache
+	abandoned  abandonedLogs
 
 	mu         sync.Mutex
 	creating   map[id.Replica]bool // replicas that are being created
@@ -244,6 +246,9 @@ func (d *Directory) create() error {
 func (d *Directory) sweep() error {
 	if _, err := removeUnfinished(d.replicas()); err != nil {
 		return err
+	}
+	if d.finishAbandoning() != nil {
+		return nil // delete nothing; the broker repeats Abandon, which reports the error
 	}
 	for _, r := range d.register.ids {
 		if r.Removed {

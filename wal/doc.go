@@ -423,5 +423,6 @@
 //   - The data directory: directory.go and replicas.go manage a broker's logs, and creations.go
 //     batches their creation. register.go and identity.go store what must outlive the logs.
 //     epoch.go supports recovery from the loss of the catalog. reservations.go and markers.go keep
-//     a copy of a directory from replacing the original.
+//     a copy of a directory from replacing the original. abandoned.go keeps the logs that a
+//     recovery has abandoned.
 package wal

@@ -192,6 +192,15 @@ func (d *Directory) release(r id.Replica, poison error, durable id.Index) {
 // Remove records in the register that a replica is permanently removed, and then deletes its
 // directory. It returns ErrOpen if the log is open. Removing a replica twice is not an error.
 func (d *Directory) Remove(p id.Partition, r id.Replica) error {
+	if err := d.unregister(p, r); err != nil {
+		return err
+	}
+	return os.RemoveAll(d.replica(p, r)) // the next start removes whatever a power loss brings back
+}
+
+// unregister durably records that a replica is removed, unless it already is, and drops its records
+// in the journal.
+func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 	d.mu.Lock()
 	err := d.claim(p, r)
 	d.mu.Unlock()
@@ -211,5 +220,5 @@ func (d *Directory) Remove(p id.Partition, r id.Replica) error {
 	delete(d.failures, r)
 	d.mu.Unlock()
 	d.journal.forget(r)
-	return os.RemoveAll(d.replica(p, r)) // the next start removes whatever a power loss brings back
+	return nil
 }

@@ -140,6 +140,7 @@ func (b *service) start(ctx context.Context) error {
 		Limits: actors.Limits{
 			ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 			CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
+			AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
 		},
 		Problems: func() []string {
 			return slices.Concat(b.clients.certificates.Problems(), b.clients.provider.Problems(), b.orphans.problems())

@@ -40,6 +40,10 @@ type Data struct {
 	CompactionBytes int
 	// RequireInitialized rejects an empty directory instead of initializing it for a new broker.
 	RequireInitialized bool
+	// AbandonedRetention and AbandonedBytes limit the replicas that are kept after a recovery has
+	// abandoned them; 0 bytes means half of the disk.
+	AbandonedRetention time.Duration
+	AbandonedBytes     int
 }
 
 // Tiering configures the connection to the bucket of tiered storage, which is a cluster setting. What

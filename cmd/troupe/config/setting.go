@@ -41,6 +41,12 @@ var table = []Setting{
 		"throttle, in bytes per second, for compaction disk I/O while producers are writing; the broker raises the " +
 			"throttle to at least 8 times the produce throughput",
 		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
+	{"data.abandoned_retention", "", Duration,
+		"how long a replica that a recovery has abandoned is kept in aside/; it is deleted earlier if the disk is " +
+			"nearly full",
+		"7d", func(c *Config) any { return &c.Data.AbandonedRetention }},
+	{"data.abandoned_bytes", "", Reserve, "max total size of abandoned replicas; auto means half of the disk",
+		"auto", func(c *Config) any { return &c.Data.AbandonedBytes }},
 
 	{"tiering.s3_endpoint", "s3-endpoint", OptionalURL,
 		"URL of the server that has the bucket in the cluster setting remote.storage.url; if empty, AWS_ENDPOINT_URL " +

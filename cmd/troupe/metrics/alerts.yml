@@ -37,6 +37,14 @@ groups:
           summary: "The scrub found corrupt segments on broker {{ $labels.instance }}"
           next: "Check the disk, and run `troupe cluster status`. A replicated partition is repaired from its peers automatically. With replication factor 1, stop the broker, run `troupe log verify` and follow RECOVERY.md."
 
+      - alert: TroupeAbandonedReplicas
+        expr: troupe_wal_abandoned_bytes > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has replicas that a recovery abandoned, and will delete them"
+          next: "They may have the only copy of some records. Read them with `troupe log dump`, and then move or delete them as RECOVERY.md describes."
+
       - alert: TroupeDiskFull
         expr: troupe_wal_disk_free_bytes < troupe_wal_disk_reserve_bytes
         for: 1m

@@ -45,6 +45,16 @@ tests:
         eval_time: 10h
         exp_samples: [{labels: 'ALERTS{alertname="TroupeDamagedSegments", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
+  - name: abandoned replicas
+    interval: 1m
+    input_series:
+      - {series: 'troupe_wal_abandoned_bytes{job="troupe", instance="bad"}', values: '0 5000x9'}
+      - {series: 'troupe_wal_abandoned_bytes{job="troupe", instance="good"}', values: '5000 0x9'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeAbandonedReplicas", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
+
   - name: free space below the disk reserve
     interval: 1m
     input_series:

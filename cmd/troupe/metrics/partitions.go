@@ -58,6 +58,8 @@ var (
 	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk that holds the data directory.")
 	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
 		"Disk reserve. The broker rejects writes and new topics while free disk space is below this value.")
+	abandonedDesc = gauge("troupe_wal_abandoned_bytes",
+		"Size of the replicas that recoveries have abandoned, and that the broker keeps in aside/ for a limited time.")
 	levelDesc = gauge("troupe_actors_feature_level",
 		"Feature level of the cluster, as seen by this broker. "+
 			"`troupe cluster status` shows which brokers block an upgrade to the next level.")
@@ -81,7 +83,8 @@ var roles = []partitions.Role{
 // Describe implements prometheus.Collector.
 func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicasDesc, followersDesc, lackedDesc, parkedDesc, uncommittedDesc, producersDesc, groupsDesc, groupMembersDesc, logBytesDesc, segmentsDesc,
-		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
+		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc,
+		abandonedDesc} {
 		to <- d
 	}
 	for _, d := range slices.Concat(compactionDescs, tieringDescs, transactionDescs, queueDescs) {
@@ -133,6 +136,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(freeDesc, float64(space.Free))
 	send(totalDesc, float64(space.Total))
 	send(reserveDesc, float64(reserve))
+	send(abandonedDesc, float64(node.AbandonedBytes()))
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
 	collectTiering(to, seen.Partitions, node.TierUsage())
