@@ -83,8 +83,14 @@ func (s *State) ScopedValues(scope Scope, name string) []Value {
 }
 
 // Check returns the error with which the given state would reject the command's settings, or nil.
-// It does not check that the cluster has reached KafkaParity.
+// It does not check that the cluster has reached KafkaParity. From Safeguards on, it assumes that a
+// ClaimBucket sets the NewBucket first.
 func (c AlterSettings) Check(s *State) error {
+	if url := c.NewBucket(s); url != "" && s.Level >= Safeguards {
+		moved := *s
+		moved.ClusterSettings = s.settingsWithBucket(url)
+		s = &moved
+	}
 	_, err := c.result(s)
 	return err
 }

@@ -15,12 +15,27 @@ const RemoteStorageURL = "remote.storage.url"
 
 var bucketSetting = Setting{
 	Name: RemoteStorageURL, Type: TypeString, Unit: "name", Range: "s3://BUCKET/PREFIX", since: Tiering,
-	Description: "the bucket for tiered storage; only the operator can change it, and only while no topic has used it",
-	check:       checkBucketURL, unquoted: true,
+	Description: "the bucket for tiered storage; only the operator can change it, and only to a bucket that has " +
+		"all tiered records",
+	check: checkBucketURL, unquoted: true,
 }
 
 // TierBucket returns the URL of the bucket for tiered storage, or "" if there is none.
 func (s *State) TierBucket() string { return s.ClusterSettings[RemoteStorageURL] }
+
+// IsTierBucket reports whether a URL names the bucket for tiered storage.
+func (s *State) IsTierBucket(url string) bool {
+	return strings.TrimSuffix(url, "/") == strings.TrimSuffix(s.TierBucket(), "/")
+}
+
+// NewBucket returns the URL with which the command replaces the bucket, or "".
+func (c AlterSettings) NewBucket(s *State) string {
+	url, err := bucketSetting.Canonical(c.Set[RemoteStorageURL])
+	if c.Scope != ScopeCluster || err != nil || s.IsTierBucket(url) {
+		return ""
+	}
+	return url
+}
 
 // IsOperatorSetting reports whether only the operator may change a cluster setting: those that control
 // logins, and the one that decides where records go.
@@ -60,15 +75,15 @@ func checkBucketURL(value string) error {
 // checkTieredTopics rejects cluster settings that would cut topics off from their objects, or compact
 // a topic that is Tiered.
 func (s *State) checkTieredTopics(settings map[string]string) error {
-	moved := strings.TrimSuffix(settings[RemoteStorageURL], "/") != strings.TrimSuffix(s.TierBucket(), "/")
+	moved := !s.IsTierBucket(settings[RemoteStorageURL])
 	in := inheritedFrom(settings)
 	for t := range s.Topics.Values() {
 		if !t.Tiered {
 			continue
 		}
 		if moved {
-			return fmt.Errorf("%s cannot be changed while the bucket may hold records of topic %q; delete all topics "+
-				"that have used tiered storage first: %w", RemoteStorageURL, t.Name, ErrInvalidSetting)
+			return fmt.Errorf("%s cannot be changed while the bucket may hold records of topic %q; from feature "+
+				"level %d on it can be replaced, but not removed: %w", RemoteStorageURL, t.Name, Safeguards, ErrInvalidSetting)
 		}
 		changed := *t
 		changed.Inherited = in.of(t)
@@ -79,7 +94,8 @@ func (s *State) checkTieredTopics(settings map[string]string) error {
 	}
 	if moved && len(s.Purging) > 0 {
 		return fmt.Errorf("%s cannot be changed until the objects of deleted topics (%d) have been removed from the "+
-			"bucket; try again later: %w", RemoteStorageURL, len(s.Purging), ErrInvalidSetting)
+			"bucket; try again later, or leave them there with `troupe tier abandon`: %w",
+			RemoteStorageURL, len(s.Purging), ErrInvalidSetting)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 	"troupe/partitions/sorted"
+	"troupe/partitions/tier"
 )
 
 // The names and IDs that a cluster starts with. The catalog's own topic is its first entry. Topics
@@ -61,6 +62,8 @@ type State struct {
 	// Purging lists the deleted topics that may still have objects in the bucket, in ascending order.
 	// The catalog's leader removes the objects and then reports that with Purged.
 	Purging []Purge
+	// Ownership has this cluster's claims to the bucket. It is zero below Safeguards.
+	Ownership tier.Ownership
 	// NextTopic, NextReplica and NextProducer are the next IDs to allocate. IDs are never reused.
 	NextTopic    id.TopicID
 	NextReplica  id.Replica

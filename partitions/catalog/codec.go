@@ -53,6 +53,7 @@ import (
 //	38 CreateTopic      as kind 29, for a mirror
 //	39 AlterQuotas      uvarint n, n × (quota | 4 × unset bool)
 //	40 Purged           uvarint n, n × uvarint topic, ascending
+//	41 ClaimBucket      ownership | url string
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -69,6 +70,8 @@ import (
 //	           | user string | issued before varint | at varint)
 //	quota      user string | default user bool | client id string | default client id bool
 //	           | 4 × value u64: an IEEE 754 double, in the order of QuotaKind
+//	ownership  revision uvarint | uvarint n, n × (generation uvarint | owner uvarint | token u64)
+//	           | requested bool | outdated bool | frozen uvarint
 //
 // Fixed-width integers are little-endian. Nothing may follow the body. A command has exactly one encoding.
 const commandVersion = 1
@@ -126,13 +129,17 @@ const (
 
 	kindPurged commandKind = 40
 
-	newestKind = kindPurged
+	kindClaimBucket commandKind = 41
+
+	newestKind = kindClaimBucket
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindClaimBucket:
+		return Safeguards
 	case k >= kindPurged:
 		return Tiering
 	case k >= kindAlterQuotas:
@@ -257,6 +264,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Forget{Replicas: r.replicas()}
 	case kindPurged:
 		return Purged{Topics: r.topicIDs()}
+	case kindClaimBucket:
+		return ClaimBucket{Ownership: r.ownership(), URL: r.string()}
 	case kindAlterTopic:
 		return AlterTopic{Topic: id.TopicID(r.uvarint()), Set: r.settings(), Unset: r.names()}
 	case kindAssign:

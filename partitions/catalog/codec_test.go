@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/tier"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -130,6 +131,8 @@ var golden = []struct {
 			"0000000000000000" + "00000001",
 	},
 	{Purged{Topics: []id.TopicID{16, 300}}, "0128" + "02" + "10" + "ac02"},
+	{ClaimBucket{tier.Ownership{Revision: 2, Claims: []tier.Claim{{Generation: 3, Owner: 4, Token: 5}}, Outdated: true, Frozen: 6}, "u"},
+		"0129" + "02" + "01" + "03040500000000000000" + "0001" + "06" + "0175"},
 }
 
 func TestCommandBytes(t *testing.T) {

@@ -12,8 +12,12 @@
 //   - An object is written once, and its key is never used again (see Name). So a write or a delete
 //     that takes effect late harms nothing, and an object that is garbage stays garbage.
 //   - A manifest has the segments of the previous one, except for some below the log start, and at
-//     most one more.
+//     most one more. Only an adoption or a repair departs from that.
+//   - Only the bucket's owner changes it (owner.go).
+//   - A leader deletes a segment unasked only if it has expired from a committed manifest, or if this
+//     owner wrote it and the partition holds its records.
 //   - Nothing is cached or served before its checksum is verified.
 //
-// Start reading at state.go. view.go has the read path, and garbage.go decides what is deleted.
+// Start reading at state.go. view.go has the read path, and listing.go compares the bucket with a
+// manifest.
 package tier

@@ -142,8 +142,17 @@ func (m *Manifest) Next(name Name, logStart id.Offset, added *Segment) *Manifest
 	return next
 }
 
-// Through returns the part of m that lies below an earlier tier end. After a lossy recovery, the
-// recovered state may name a manifest that the lost replicas had already replaced by m.
+// Extends reports whether m can have followed a state, and returns how many segments it adds.
+func (m *Manifest) Extends(s State) (added int, ok bool) {
+	n := m.find(s.End)
+	added = len(m.Segments) - n
+	if m.End < s.End || added > 0 && m.Segments[n].First < s.End {
+		return added, false
+	}
+	return added, n == 0 || !m.Segments[n-1].Upload.After(s.Name)
+}
+
+// Through returns the part of m that lies below a tier end.
 func (m *Manifest) Through(end id.Offset) *Manifest {
 	return &Manifest{
 		Partition: m.Partition, Name: m.Name, Start: min(m.Start, end), End: end, Segments: m.Segments[:m.find(end)],

@@ -13,7 +13,27 @@ import (
 // ascend.
 type Name struct {
 	Term    id.Term
-	Attempt uint64 // from 1
+	Attempt uint64 // from 1, within the range of its owner
+}
+
+// ownerAttempts is the size of each owner's range of attempts. A restored cluster repeats the terms of
+// the original, so the ranges keep their keys apart.
+const ownerAttempts = 1_000_000_000
+
+// NewName returns the name of a leader's nth attempt. owner is Claim.Owner, or 0 below feature level 16.
+func NewName(owner uint64, term id.Term, n uint64) Name {
+	return Name{Term: term, Attempt: owner*ownerAttempts + n}
+}
+
+// Owner returns the owner of the bucket that has used the name.
+func (n Name) Owner() uint64 { return n.Attempt / ownerAttempts }
+
+// After reports whether n was used later than another name. Unlike Compare, it also orders the names of
+// different copies of a cluster.
+func (n Name) After(other Name) bool { return n.order(other) > 0 }
+
+func (n Name) order(other Name) int {
+	return cmp.Or(cmp.Compare(n.Owner(), other.Owner()), n.Compare(other))
 }
 
 // Compare orders names by term and then by attempt.

@@ -2,18 +2,14 @@ package tier
 
 import "troupe/partitions/id"
 
-// Object is an entry of a bucket's listing.
-type Object struct {
-	Key  string
-	Size int64
-}
-
 // Garbage returns the listed keys that a leader may delete. committed is the manifest that it has
 // applied, and it must have no upload in progress. Objects of later terms stay, because a deposed
 // leader cannot know whether they are committed, and so do keys of other programs.
 //
 // Manifests come first, and must be deleted first: a manifest that exists must be complete, because
 // a recovered partition may go back to it.
+//
+// Deprecated: A segment that the manifest lacks may hold the only copy of its records. Use Listing.
 func (l Location) Garbage(listed []Object, committed *Manifest, term id.Term) []string {
 	live := make(map[Name]bool, len(committed.Segments))
 	for i := range committed.Segments {
@@ -34,6 +30,8 @@ func (l Location) Garbage(listed []Object, committed *Manifest, term id.Term) []
 
 // Successor returns the newest listed manifest that came after a missing one, in a term up to the
 // given one. It lists every segment of the missing one that retention has not deleted.
+//
+// Deprecated: Use Listing.
 func (l Location) Successor(listed []Object, missing Name, term id.Term) (o Object, found bool) {
 	newest := missing
 	for _, candidate := range listed {
