@@ -42,7 +42,15 @@ func (r *Replica) admitFetch(f Fetch, now time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return r.compactor.unsettled(f.Offset)
+	return r.unsettled(f.Offset)
+}
+
+// unsettled returns an error if the records from an offset on are about to change.
+func (r *Replica) unsettled(from id.Offset) error {
+	if err := r.compactor.unsettled(from); err != nil {
+		return err
+	}
+	return r.tiering.unsettled(from)
 }
 
 // readEnd returns the offset below which a read may return records.

@@ -64,6 +64,7 @@ type queueServer struct {
 // queueHost is what a queueServer needs its replica to do.
 type queueHost interface {
 	serving() error
+	unsettled(from id.Offset) error
 	entryTime(now Moment) id.Timestamp
 	proposeQueueEntry(at id.Timestamp, payload []byte) error
 	keptBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
@@ -80,7 +81,7 @@ func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted 
 	if readCommitted {
 		f.Isolation = ReadCommitted
 	}
-	if s.compactor.unsettled(from) != nil {
+	if s.host.unsettled(from) != nil {
 		return nil, false
 	}
 	return s.host.keptBatches(f, until)
@@ -253,7 +254,7 @@ func (s *queueServer) collect() {
 		s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{Request(reply.Request), reply.Answer})
 	}
 	for _, read := range out.Reads {
-		job := &QueueRead{read: read, rejected: s.compactor.unsettled(read.From())}
+		job := &QueueRead{read: read, rejected: s.host.unsettled(read.From())}
 		if read.ReadCommitted {
 			job.aborted = *s.aborted
 		}

@@ -46,6 +46,9 @@ type TierStatus struct {
 	Backlog int64
 	// Problem says why the leader cannot use the store. The replica's owner fills it in.
 	Problem string
+	// Orphans counts the objects that the manifest does not need, and that only the operator may delete.
+	// The owner fills it in too.
+	Orphans int64
 }
 
 // Tiering is a replica's part of tiered storage: see package tier. Every replica tracks the state
@@ -58,6 +61,7 @@ type Tiering struct {
 	// durable is the state in the newest durable checkpoint, and saving that in the pending one. The
 	// log is trimmed only up to durable.End.
 	durable, saving tier.State
+	checked         id.Term    // the last one in which Checked was called
 	leader          tierLeader // zero unless the replica is a ready leader
 }
 
@@ -67,6 +71,8 @@ type tieringHost interface {
 	Believe(now Moment) Moment
 	entryTime(now Moment) id.Timestamp
 	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
+	proposedEnd() id.Offset
+	appendGap(p Produce, now Moment) error
 	drain()
 	raiseLogStart(to id.Offset, now Moment)
 	termIsDurable() bool
@@ -74,6 +80,9 @@ type tieringHost interface {
 
 // Tiering returns the replica's part of tiered storage.
 func (r *Replica) Tiering() *Tiering { return &r.tiering }
+
+// Leading returns an error unless the replica is a ready leader.
+func (t *Tiering) Leading() error { return t.host.serving() }
 
 // State returns the applied state.
 func (t *Tiering) State() tier.State { return t.applied.tier }
@@ -91,14 +100,22 @@ func tierStatus(s tier.State) TierStatus {
 	return TierStatus{End: s.End, Bytes: s.Bytes, Segments: s.Segments, Manifest: s.Name}
 }
 
-// NextName returns a name for an upload that no replica has used or will use. ok is false if the
-// replica does not lead, or must first make its term durable.
-func (t *Tiering) NextName() (name tier.Name, ok bool) {
+// NextName is NextNameFor below feature level 16.
+func (t *Tiering) NextName() (name tier.Name, ok bool) { return t.NextNameFor(0) }
+
+// NextNameFor returns a name for an upload that no replica has used or will use. owner is that of the
+// bucket. ok is false if the replica does not lead, or must first make its term durable.
+func (t *Tiering) NextNameFor(owner uint64) (name tier.Name, ok bool) {
 	if t.host.serving() != nil || !t.host.termIsDurable() {
 		return tier.Name{}, false
 	}
 	t.leader.attempts++
-	return tier.Name{Term: t.term, Attempt: t.leader.attempts}, true
+	return tier.NewName(owner, t.term, t.leader.attempts), true
+}
+
+// Unused returns the name that NextNameFor would return.
+func (t *Tiering) Unused(owner uint64) tier.Name {
+	return tier.NewName(owner, t.term, t.leader.attempts+1)
 }
 
 // errTierTerm rejects the result of an upload that began in an earlier term.
@@ -117,6 +134,10 @@ func (t *Tiering) Propose(s tier.State, now Moment) (id.Index, error) {
 	if s.End < t.applied.tier.End || s.End > t.applied.stable() {
 		panic(&InvariantError{"the tier end must advance, and only to stable records", s.End, t.applied.tier.End})
 	}
+	return t.proposeState(s, now)
+}
+
+func (t *Tiering) proposeState(s tier.State, now Moment) (id.Index, error) {
 	index, err := t.host.proposeEntry(EntryTier, t.host.entryTime(now), s.AppendTo(nil))
 	if err == nil {
 		t.host.drain()
@@ -135,8 +156,8 @@ func (t *Tiering) Discard(now Moment) {
 	}
 }
 
-// FollowStart proposes the log start of the manifest, which is higher than the log's only after a
-// lossy recovery.
+// FollowStart proposes the log start of the manifest, which is higher than the log's only after an
+// adoption.
 func (t *Tiering) FollowStart(now Moment) {
 	if t.host.serving() == nil && t.applied.tier.Start > t.applied.logStart {
 		t.host.raiseLogStart(t.applied.tier.Start, now)
@@ -155,6 +176,7 @@ func (a *applied) stepTier(e Entry) error {
 	}
 	if a.compaction.Through <= a.logStart {
 		a.tier = a.tier.Newer(s)
+		a.fillGap()
 	}
 	return nil
 }
