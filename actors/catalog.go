@@ -63,8 +63,10 @@ type catalogActor struct {
 	reserving                 bool
 	nextProducer, endProducer id.Producer
 
-	moves  replicaMoves
-	purger purger
+	moves        replicaMoves
+	purger       purger
+	keeper       *bucketKeeper // nil without a bucket
+	bucketChange *bucketChange // the one in progress, or nil
 
 	kafka       catalog.Listener   // Options.Kafka
 	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
@@ -161,7 +163,7 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.planSoon()
 	case planAgain:
 		c.planAgain()
-	case purgeEvent:
+	case bucketEvent:
 		m.run()
 	case halt:
 		c.halt(m.done)
@@ -376,6 +378,9 @@ func (c *catalogActor) rejectAll() {
 	}
 	for _, o := range c.refresh.requests {
 		queued = append(queued, o)
+	}
+	if c.bucketChange != nil {
+		queued, c.bucketChange = append(queued, c.bucketChange), nil
 	}
 	c.awaited, c.producerRequests, c.refresh.requests = nil, nil, nil
 	for _, o := range queued {

@@ -67,8 +67,8 @@ func (t *topicPurge) due(now time.Duration) bool {
 	return !t.done() && now >= t.dueAt && (!t.swept || t.holder == 0)
 }
 
-// purgeEvent runs a step of the purger in the catalog actor.
-type purgeEvent struct {
+// bucketEvent runs a step of the purger or of bucketCalls in the catalog actor.
+type bucketEvent struct {
 	unlogged
 	run func()
 }
@@ -78,11 +78,16 @@ type purgeEvent struct {
 func (c *catalogActor) schedulePurges() {
 	if p := &c.purger; !p.scheduled && len(c.state.Purging) > 0 {
 		p.scheduled = true
-		c.sendAfter(c.limits.RoundsEvery, c.self, purgeEvent{run: c.checkPurges})
+		c.sendAfter(c.limits.RoundsEvery, c.self, bucketEvent{run: c.checkPurges})
 	}
 }
 
 func (c *catalogActor) mayPurge() bool { return c.halting == nil && c.broken == nil && c.own.leading() }
+
+func (s *shared) mayDeleteFrom(bucket string) bool {
+	current, denied := s.mayChangeBucket()
+	return denied == nil && current.bucket == bucket
+}
 
 // checkPurges does the purger's periodic work.
 func (c *catalogActor) checkPurges() {
@@ -118,7 +123,7 @@ func (p *purger) follow(s *catalog.State, now time.Duration) {
 	for _, purge := range s.Purging {
 		first := tier.Location{Bucket: s.TierBucket(), Cluster: s.Cluster, Partition: id.Partition{Topic: purge.Topic}}
 		t := &topicPurge{Purge: purge, at: first, began: now}
-		if at, found := p.search(purge.Topic); found {
+		if at, found := p.search(purge.Topic); found && p.topics[at].at.Bucket == first.Bucket {
 			t = p.topics[at]
 		}
 		t.holder = holders[purge.Topic]
@@ -161,6 +166,12 @@ func (c *catalogActor) startPurgePass() {
 	if t == nil || !c.mayPurge() {
 		return
 	}
+	if _, err := c.mayChangeBucket(); err != nil {
+		if err != errUnconfirmed && err != errFrozen {
+			t.err = err
+		}
+		return
+	}
 	p.busy, p.last = true, t.Topic
 	pass := &purgePass{c: c, topic: t, prefix: t.at.Prefix(), settled: t.holder == 0}
 	if t.at.Partition.Number >= t.Partitions {
@@ -168,7 +179,7 @@ func (c *catalogActor) startPurgePass() {
 	}
 	s, self := c.shared, c.self
 	s.tiers.store.List(t.at.Bucket, pass.prefix, func(objects []tier.Object, err error) {
-		s.send(self, purgeEvent{run: func() { pass.listed(objects, err) }})
+		s.send(self, bucketEvent{run: func() { pass.listed(objects, err) }})
 	})
 }
 
@@ -184,11 +195,12 @@ func (p *purgePass) listed(objects []tier.Object, err error) {
 // deleteMore starts more deletes. It ends the pass once none is running.
 func (p *purgePass) deleteMore() {
 	s, self := p.c.shared, p.c.self
-	for len(p.objects) > 0 && p.deleting < maxPurgeDeletes && p.err == nil && p.c.mayPurge() {
+	for len(p.objects) > 0 && p.deleting < maxPurgeDeletes && p.err == nil && p.c.mayPurge() &&
+		p.c.mayDeleteFrom(p.topic.at.Bucket) {
 		key := p.objects[0].Key
 		p.objects, p.deleting = p.objects[1:], p.deleting+1
 		s.tiers.store.Delete(p.topic.at.Bucket, key, func(err error) {
-			s.send(self, purgeEvent{run: func() {
+			s.send(self, bucketEvent{run: func() {
 				p.deleting, p.err = p.deleting-1, cmp.Or(p.err, err)
 				p.deleteMore()
 			}})
@@ -210,7 +222,7 @@ func (p *purgePass) end() {
 			t.denials = min(t.denials+1, 16)
 			t.dueAt = now + min(c.limits.RestartDelay<<t.denials, maxDeleteRetry)
 		}
-	case len(p.objects) == 0: // otherwise the leadership has ended
+	case len(p.objects) == 0: // otherwise the leadership or the grant has ended
 		c.purger.failures, t.denials = 0, 0
 		p.succeed(now)
 	}
@@ -268,7 +280,7 @@ func (o purgedProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 func (t *topicPurge) problem(now time.Duration) string {
 	switch {
 	case t.err != nil:
-		return fmt.Sprintf("failed and will be retried: %v", t.err)
+		return fmt.Sprintf("failed and will be retried: %v; `troupe tier abandon` leaves them there", t.err)
 	case t.holder != 0 && now-t.began >= slowPurgeTime:
 		return fmt.Sprintf("cannot finish until broker %v has deleted its replicas; start that broker, or remove it "+
 			"from the cluster", t.holder)

@@ -22,7 +22,7 @@ type purgeRecheck struct {
 
 func (r *purgeRecheck) schedule(interval time.Duration) {
 	if r.interval = interval; interval <= maxSweepInterval {
-		r.c.sendAfter(interval, r.c.self, purgeEvent{run: func() { r.list(0) }})
+		r.c.sendAfter(interval, r.c.self, bucketEvent{run: func() { r.list(0) }})
 	}
 }
 
@@ -34,7 +34,7 @@ func (r *purgeRecheck) list(i int) {
 		return
 	}
 	s.tiers.store.List(r.bucket, r.prefixes[i], func(objects []tier.Object, _ error) {
-		s.send(self, purgeEvent{run: func() { r.delete(i, objects) }})
+		s.send(self, bucketEvent{run: func() { r.delete(i, objects) }})
 	})
 }
 
@@ -42,11 +42,11 @@ func (r *purgeRecheck) list(i int) {
 func (r *purgeRecheck) delete(i int, objects []tier.Object) {
 	s, self := r.c.shared, r.c.self
 	// As in a pass, a store that ignores the prefix must not cause the deletion of other topics' records.
-	if len(objects) == 0 || !strings.HasPrefix(objects[0].Key, r.prefixes[i]) {
+	if len(objects) == 0 || !strings.HasPrefix(objects[0].Key, r.prefixes[i]) || !s.mayDeleteFrom(r.bucket) {
 		r.list(i + 1)
 		return
 	}
 	s.tiers.store.Delete(r.bucket, objects[0].Key, func(error) {
-		s.send(self, purgeEvent{run: func() { r.delete(i, objects[1:]) }})
+		s.send(self, bucketEvent{run: func() { r.delete(i, objects[1:]) }})
 	})
 }

@@ -57,6 +57,7 @@ func (c *catalogActor) reconcile() {
 	})
 	c.eraseDoomed()
 	c.schedulePurges()
+	c.keepBucket()
 }
 
 // hostTopic starts and configures the replicas of a topic that belong here, and returns those that

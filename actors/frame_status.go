@@ -87,6 +87,9 @@ func (q peerRequest) described(s partitions.Status) []byte {
 		b = appendBytes(appendNumbers(b, int64(p.Match), int64(p.Next)), p.State)
 	}
 	b = appendBytes(b, s.Problem)
+	if q.level < catalog.Safeguards {
+		s.Tier.Orphans = 0
+	}
 	tiered := s.Tier != partitions.TierStatus{} && q.level >= catalog.Tiering
 	hasGaps := tiered || len(s.Gaps) > 0 && q.level >= catalog.GapCounts
 	if !hasGaps && !hasTransactions(&s) && (q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{})) {

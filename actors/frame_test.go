@@ -124,6 +124,9 @@ func sampleFrames(t testing.TB) []namedFrame {
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
 	compact := requestFrame(3, p, &compactRequest{}, 0)
 	setNumber(compact, 0x31)
+	repair := requestFrame(3, p, tierRepairKind.newCall(partitions.TierRepair{ID: 7, Action: partitions.TierAdopt, Bucket: "b"}, nil), 0)
+	setNumber(repair, 0x31)
+	repaired := partitions.TierRepairAnswer{Term: 4, Done: true, Changes: "c", Problem: "p"}
 	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
 	setNumber(inspect, 0x31)
 	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p), schemaFrames()),
@@ -163,6 +166,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 13 refused", head(reqRestore).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"request 40", inspect},
 		namedFrame{"answer 40", head(reqInspect).described(status)},
+		namedFrame{"request 56", repair},
+		namedFrame{"answer 56", tierRepairKind.encodeResponse(head(reqRepairTier), repaired)},
 		namedFrame{"request 22", compact},
 		namedFrame{"answer 22", head(reqCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
 		namedFrame{"answer 22 refused", head(reqCompact).errorFrame(partitions.ErrNotReady)},
@@ -277,6 +282,9 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 	case reqDelete:
 		a, err := decodeDeleted(&r)
 		return encodeDeleted(q, a), err
+	case reqRepairTier:
+		a, err := tierRepairKind.decodeResponse(&r)
+		return tierRepairKind.encodeResponse(q, a), err
 	case reqDescribe, reqInspect:
 		if respErr := r.error(); respErr != nil {
 			return q.errorFrame(respErr), r.end("status")

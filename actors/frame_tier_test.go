@@ -36,3 +36,17 @@ func TestStatusFrameWithTier(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusFrameWithOrphans(t *testing.T) {
+	status := partitions.Status{Tier: partitions.TierStatus{Orphans: 7}}
+	q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.Tiering}
+	if !bytes.Equal(q.described(status), q.described(partitions.Status{})) {
+		t.Error("the orphans are sent to a broker that cannot read them")
+	}
+	q.level = catalog.Safeguards
+	frame := q.described(status)
+	r := frameReader{rest: frame[len(q.responseFrame(nil, 0)):]}
+	if got, err := r.status(); err != nil || got.Tier != status.Tier || !bytes.HasSuffix(frame, appendNumbers(nil, 7)) {
+		t.Errorf("got %+v from %x: %v", got.Tier, frame, err)
+	}
+}

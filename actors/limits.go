@@ -103,6 +103,9 @@ type Limits struct {
 	TierChunkBytes int   // default 1 MiB
 	// TierSweepAfter is the first interval at which a leader lists its objects again to find garbage.
 	TierSweepAfter time.Duration // default 15 s
+	// TierClaimWait is how long a cluster that has restarted waits for a running owner of the bucket to
+	// respond, before it uploads and deletes again.
+	TierClaimWait time.Duration // default 10 s
 	// LeadersEvery is how often, in ticks, the broker broadcasts all partitions that it leads.
 	// Changes are broadcast at once.
 	LeadersEvery int // default 60: 3 s
@@ -176,6 +179,7 @@ var DefaultLimits = Limits{
 	TierCacheBytes:   80 << 20,
 	TierChunkBytes:   1 << 20,
 	TierSweepAfter:   15 * time.Second,
+	TierClaimWait:    10 * time.Second,
 	LeadersEvery:     60,
 	RetainEvery:      10,
 	ReadWait:         2 * time.Second,

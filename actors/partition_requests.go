@@ -73,6 +73,10 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		case *compactRequest:
 			q.passTo(p.current.replica, now)
 			p.compaction.checkDue()
+		case *tierRepairRequest:
+			resp := p.tier.serveRepair(q.req)
+			p.finish(q.number())
+			q.respond(resp)
 		case *transferRequest:
 			p.finish(q.number()).passTo(p.current.replica, now) // which completes or redirects it
 		default:

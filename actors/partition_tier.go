@@ -8,12 +8,11 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/partitions/tier"
 )
 
 // tierRunner does the I/O of tiered storage for one instance of a partition. Any replica reads tiered
-// records (tier_read.go). A leader also changes the manifest (tier_update.go) and deletes garbage
-// (tier_sweep.go).
+// records (tier_read.go). A leader also changes the manifest (tier_update.go) and compares it with
+// the bucket (tier_sweep.go).
 //
 // Invariant: at most one task runs, from its first step until its state is applied or it has failed.
 // So each manifest follows the committed one, and a listing never shows an upload in progress.
@@ -21,7 +20,8 @@ type tierRunner struct {
 	featureBase
 	host tierHost
 
-	term     id.Term // in which the replica leads a tiered partition, or 0
+	term     id.Term       // in which the replica leads a tiered partition, or 0
+	elected  time.Duration // monotonic time at which that began
 	task     *tierTask
 	failures int           // of consecutive tasks
 	retryAt  time.Duration // no task starts earlier
@@ -29,6 +29,8 @@ type tierRunner struct {
 	discarding bool
 
 	sweeps   tierSweeps
+	garbage  tierGarbage
+	repair   *tierRepair // the last one in this term, or nil
 	problems tierProblems
 }
 
@@ -68,7 +70,7 @@ func (r *tierRunner) step() {
 		r.task.poll()
 	}
 	if r.term != 0 && !r.leadsIn(r.term) {
-		r.term, r.problems = 0, tierProblems{}
+		r.term, r.problems, r.sweeps, r.repair = 0, tierProblems{}, tierSweeps{}, nil
 		r.tierStall.Store(nil)
 	}
 }
@@ -82,7 +84,11 @@ func (r *tierRunner) checkDue() {
 	now := r.seams.Clock.Now()
 	if r.term != s.Term {
 		r.term, r.failures, r.retryAt, r.problems = s.Term, 0, 0, tierProblems{}
+		r.elected, r.sweeps, r.repair = now.Elapsed, tierSweeps{}, nil
 		r.sweeps.restart(now.Elapsed)
+	}
+	if now.Elapsed-r.elected >= 3*r.limits.TierClaimWait {
+		r.tiering().Checked() // local records must not wait for the store any longer
 	}
 	r.tiering().FollowStart(now)
 	r.discard()
@@ -116,19 +122,25 @@ func (r *tierRunner) startTask() {
 	upload, err := r.tiering().UploadDue(now)
 	r.problems.blocked = err
 	t := &tierTask{r: r, term: r.term, at: r.tierLocation(r.partition), state: state, upload: upload}
-	switch sweep := now.Elapsed >= r.sweeps.at && !r.sweeps.deleting; {
-	case state.HasExpired(logStart) && state.End <= logStart:
-		// The old manifest is not needed, so deleting all tiered records also replaces a lost one.
-		r.task, t.manifest = t, &tier.Manifest{Partition: r.partition, Name: state.Name, Start: state.End, End: state.End}
-		t.update()
-	case sweep:
+	t.tenure, t.denied = r.mayChangeBucket()
+	t.at.Bucket, t.repair = t.tenure.bucket, r.dueRepair(t.denied, now.Elapsed)
+	s, expired := &r.sweeps, state.HasExpired(logStart)
+	r.problems.noteDenial(t.denied, upload || expired, now.Elapsed)
+	switch {
+	case t.repair != nil && t.repair.Bucket != "":
 		r.task = t
-		t.loadManifest(t.sweep)
-	case upload || state.HasExpired(logStart):
+		t.checkBucket()
+	case errors.Is(t.denied, errNotOwner):
+		s.under, r.failures, r.problems.task = tenure{}, 0, nil
+	case t.repair != nil || now.Elapsed >= s.at || t.denied == nil && s.under != t.tenure ||
+		s.problem != nil && s.until <= logStart:
+		r.task = t
+		t.sweep()
+	case (upload || expired) && t.denied == nil && !s.stopped:
 		// A bucket that is at its quota rejects segments until the expired ones are deleted.
-		r.task, t.upload = t, upload && (r.failures == 0 || !state.HasExpired(logStart))
+		r.task, t.upload = t, upload && (r.failures == 0 || !expired)
 		t.loadManifest(t.update)
-	case r.failures > 0 && !r.sweeps.deleting:
+	case t.denied == nil:
 		r.failures, r.problems.task = 0, nil // the work that failed is no longer needed
 	}
 }
@@ -150,11 +162,14 @@ func (r *tierRunner) endTask(err error) {
 		}
 		r.plan(now)
 		r.startTask()
+	case t.at.Bucket != t.tenure.bucket && !errors.Is(err, errTaskObsolete): // see checkBucket
+		t.repair.finish(err)
 	default:
 		r.failures++
 		r.retryAt = now.Elapsed + r.limits.delay(r.failures)
 		if !errors.Is(err, errTaskObsolete) {
 			r.problems.task = err
+			t.repair.finish(err)
 			r.sweeps.restart(now.Elapsed)
 		}
 	}

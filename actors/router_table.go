@@ -24,7 +24,8 @@ type routingTable struct {
 	// strays lists the replicas on this disk that the catalog does not know, or is nil.
 	strays atomic.Pointer[string]
 	// purge says why the objects of a deleted topic are not being removed, or is nil.
-	purge atomic.Pointer[string]
+	purge  atomic.Pointer[string]
+	bucket atomic.Pointer[string] // why this broker must not change the bucket, or nil
 	// disk receives the feature level of every newer state. It may be nil.
 	disk LeveledDisk
 }
@@ -155,7 +156,9 @@ func (b *routingTable) problems() []string {
 	if p := v.compactionProblem(); p != "" {
 		all = append(all, p)
 	}
-	if p := v.tierProblem(); p != "" {
+	if p := b.bucket.Load(); p != nil { // all tiered partitions report the same
+		all = append(all, *p)
+	} else if p := v.tierProblem(); p != "" {
 		all = append(all, p)
 	}
 	if p := b.purge.Load(); p != nil {

@@ -39,7 +39,10 @@ type tierServices struct {
 	cache    *downloads.Cache
 	uploads  *slots
 	puts     runningPuts
-	uploaded atomic.Int64 // bytes of committed segments
+	uploaded atomic.Int64                // bytes of committed segments
+	grant    atomic.Pointer[bucketGrant] // see mayChangeBucket
+	// behind is set if a leader has found its partition to be behind its objects since the last grant.
+	behind atomic.Bool
 }
 
 func newTierServices(s *shared) *tierServices {

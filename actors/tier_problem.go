@@ -2,6 +2,7 @@ package actors
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -22,7 +23,27 @@ type tierProblems struct {
 	task, blocked, delete error
 	read                  error
 	readAt                time.Duration
+	// denied is why the bucket cannot be changed, and waiting the monotonic time since when work waits
+	// for that, or 0.
+	denied  error
+	waiting time.Duration
 }
+
+// noteDenial takes the error of mayChangeBucket. The short waits of a start are not reported.
+func (p *tierProblems) noteDenial(err error, hasWork bool, now time.Duration) {
+	switch p.denied = nil; {
+	case errors.Is(err, errNotOwner):
+		p.denied = err
+	case err == nil || !hasWork:
+		p.waiting = 0
+	case p.waiting == 0:
+		p.waiting = max(1, now)
+	case err != errUnconfirmed && err != errFrozen || now-p.waiting >= slowTaskTime:
+		p.denied = err
+	}
+}
+
+func problemText(err error) string { return strings.TrimPrefix(err.Error(), "partitions: ") }
 
 // tierStall is a leader's published problem with tiered storage.
 type tierStall struct {
@@ -36,8 +57,8 @@ func (r *tierRunner) problem(now time.Duration) string {
 	if now-p.readAt >= readProblemTime {
 		p.read = nil
 	}
-	if err := cmp.Or(p.task, p.blocked, p.read, p.delete); err != nil {
-		return strings.TrimPrefix(err.Error(), "partitions: ")
+	if err := cmp.Or(p.denied, p.task, r.sweeps.problem, p.blocked, p.read, p.delete); err != nil {
+		return problemText(err)
 	}
 	if t := r.task; t != nil && t.putSince != 0 && now-t.putSince >= slowTaskTime {
 		return fmt.Sprintf("an upload to %s has not finished after %v", t.at.Bucket, slowTaskTime)
@@ -64,6 +85,7 @@ func (r *tierRunner) publishProblem(now time.Duration) {
 }
 
 func (r *tierRunner) describe(s *partitions.Status) {
+	s.Tier.Orphans = int64(len(r.sweeps.orphans))
 	if stall := r.tierStall.Load(); stall != nil {
 		s.Tier.Problem = stall.reason
 	}

@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"troupe/partitions"
@@ -37,7 +38,9 @@ type tierRead struct {
 	search bool
 	// cachedOnly ends the read with errDownloading at its first miss, and starts no download.
 	cachedOnly bool
-	work       func(partitions.Log) error
+	// state replaces the replica's, unless it is nil.
+	state *tier.State
+	work  func(partitions.Log) error
 	// done is called once, in the actor, unless the instance ends during a download.
 	done func(error)
 
@@ -96,10 +99,14 @@ func (r *tierRunner) view() tier.View {
 func (r *tierRunner) read(q *tierRead) {
 	topic := r.router.Catalog().Topics.At(r.partition.Topic) // before the view, which names the bucket
 	view := r.view()
+	name, end := view.State.Name, view.State.End
+	if q.state != nil {
+		view = r.tiers.cache.View(r.tierLocation(r.partition), *q.state)
+	}
 	if len(q.pinned) > 0 {
 		view.Cache = pinnedParts{view.Cache, q.pinned}
 	}
-	log, name, end := partitions.WithTier(r.host.active().log, view), view.State.Name, view.State.End
+	log := partitions.WithTier(r.host.active().log, view)
 	r.host.runJob(q.kind, q.name, func(job) error { return q.work(log) }, func(err error) {
 		miss, missed := errors.AsType[*tier.Miss](err)
 		switch {
@@ -156,6 +163,9 @@ func (r *tierRunner) downloaded(q *tierRead, part *tier.Part, err error, manifes
 		r.read(q)
 	default:
 		r.problems.read, r.problems.readAt = err, r.seams.Clock.Now().Elapsed
+		if errors.Is(err, fs.ErrNotExist) && r.sweeps.problem == nil {
+			r.sweeps.soon(r.problems.readAt + r.limits.TierSweepAfter)
+		}
 		q.end(fmt.Errorf("%w: %v", partitions.ErrObjectStore, err))
 	}
 }

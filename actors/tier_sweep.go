@@ -1,118 +1,270 @@
 package actors
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
+	"troupe/partitions"
+	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
 
 const (
 	// maxSweepInterval is the longest time between two listings of a partition's objects.
 	maxSweepInterval = 24 * time.Hour
-	// maxDeleteRetry is the longest back-off after a failed delete.
-	maxDeleteRetry = 5 * time.Minute
-	// maxGarbage limits the keys that a partition holds for deletion. The next listing finds the rest.
-	maxGarbage = 1024
+	// maxProblemInterval is that time while the last one has found a problem.
+	maxProblemInterval = 15 * time.Minute
+	// maxExamined limits the surplus segments whose footers one sweep reads.
+	maxExamined = 1024
 )
 
-// tierSweeps schedules the listings that find garbage, and deletes it one object at a time. The bucket
-// is the only record of garbage, so denied deletes take no memory.
+// tierSweeps has the schedule and the last result of a leader's sweeps. A sweep lists the partition's
+// objects, and compares them both ways with the committed state:
+//
+//	a newer manifest          adopt it, or stop (tier_adopt.go)
+//	no committed manifest     rebuild it, or stop (tier_rebuild.go)
+//	missing segments          report them
+//	surplus objects           delete them if they are provably garbage, and otherwise report them
 //
 // An upload that was abandoned may take effect late. So after a change of the leader or a failure,
-// listings repeat at growing intervals.
+// sweeps repeat at growing intervals.
 type tierSweeps struct {
-	at       time.Duration // monotonic time of the next listing
-	since    time.Duration // monotonic time of the last restart
-	garbage  []string
-	deleting bool
-	// failingSince is the monotonic time of the first of consecutive failed deletes, or 0.
-	failingSince time.Duration
+	at    time.Duration // monotonic time of the next one
+	since time.Duration // monotonic time of the last restart
+
+	// under is the tenure of the last sweep, or zero if that could not change the bucket. Nothing is
+	// uploaded under another one.
+	under tenure
+	// problem concerns the records below the offset until. If stopped is set, the bucket must not change.
+	problem error
+	until   id.Offset
+	stopped bool
+	// orphans are the surplus objects that stay.
+	orphans []tierKey
 }
 
-// restart schedules a listing now, and starts the intervals again.
+// restart schedules a sweep now, and starts the intervals again.
 func (s *tierSweeps) restart(now time.Duration) { s.at, s.since = now, now }
 
-// soon schedules a listing now.
-func (s *tierSweeps) soon(now time.Duration) { s.at = min(s.at, now) }
+// soon schedules a sweep no later than a time.
+func (s *tierSweeps) soon(at time.Duration) { s.at = min(s.at, at) }
 
-// list passes the partition's objects to next.
-func (t *tierTask) list(next func([]tier.Object)) {
+// list sets t.listing, without the objects that wait for their deletion, and calls next.
+func (t *tierTask) list(next func()) {
+	garbage := map[string]bool{}
+	for _, key := range t.r.garbage.keys {
+		garbage[key.at(t.at)] = true
+	}
 	var listed []tier.Object
-	done := t.then(func() { next(listed) })
+	done := t.then(func() {
+		t.compute("sort objects", func() {
+			t.listing = t.at.ParseListing(slices.DeleteFunc(listed, func(o tier.Object) bool { return garbage[o.Key] }))
+		}, next)
+	})
 	t.r.tiers.store.List(t.at.Bucket, t.at.Prefix(), func(objects []tier.Object, err error) {
 		listed = objects
 		done(err)
 	})
 }
 
-// sweep lists the partition's objects, and starts to delete those that the manifest does not need.
-func (t *tierTask) sweep() {
-	t.list(func(listed []tier.Object) {
-		key := t.at.ManifestKey(t.state.Name)
-		if t.state.Segments > 0 && !slices.ContainsFunc(listed, func(o tier.Object) bool { return o.Key == key }) {
-			// The manifest came from the cache. What looks like garbage may be its only successor.
-			t.r.scheduleSweep()
-			t.replaceManifest(listed)
-			return
-		}
-		var garbage []string
-		t.r.host.runJob(WorkBackground, "find garbage", func(job) error {
-			garbage = t.at.Garbage(listed, t.manifest, t.term)
-			return nil
-		}, func(err error) { t.resume(err, func() { t.swept(garbage) }) })
-	})
+// compute runs work on the pool, and then calls next.
+func (t *tierTask) compute(name string, work, next func()) {
+	t.r.host.runJob(WorkBackground, name, func(job) error {
+		work()
+		return nil
+	}, func(err error) { t.resume(err, next) })
 }
 
-// scheduleSweep sets the time of the next listing. The interval grows with time and not with each
-// listing, because retention causes many.
-func (r *tierRunner) scheduleSweep() {
-	s, now := &r.sweeps, r.seams.Clock.Now().Elapsed
-	s.at = now + min(max(3*(now-s.since), r.limits.TierSweepAfter), maxSweepInterval)
-}
-
-func (t *tierTask) swept(garbage []string) {
-	r, s := t.r, &t.r.sweeps
-	r.scheduleSweep()
-	if len(garbage) == 0 {
-		s.failingSince, r.problems.delete = 0, nil
-	}
-	r.deleteLater(t.at, garbage)
-	r.endTask(nil)
-}
-
-// deleteLater deletes objects in order. They must be garbage, and then stay so in any later term.
-func (r *tierRunner) deleteLater(at tier.Location, keys []string) {
-	s := &r.sweeps
-	if free := maxGarbage - len(s.garbage); len(keys) > free {
-		keys = keys[:free]
-		s.soon(r.seams.Clock.Now().Elapsed)
-	}
-	if s.garbage = append(s.garbage, keys...); !s.deleting {
-		r.deleteNext(at)
-	}
-}
-
-func (r *tierRunner) deleteNext(at tier.Location) {
-	s := &r.sweeps
-	if s.deleting = len(s.garbage) > 0; !s.deleting {
-		s.garbage = nil
-		return
-	}
-	resume := r.host.resumer()
-	r.tiers.store.Delete(at.Bucket, s.garbage[0], func(err error) {
-		resume(func() {
-			r.problems.delete = err
-			if err == nil {
-				s.garbage, s.failingSince = s.garbage[1:], 0
-			} else {
-				// The rest must wait: a segment may be deleted only after the manifests that list it.
-				now := r.seams.Clock.Now().Elapsed
-				s.garbage, s.failingSince = nil, cmp.Or(s.failingSince, now)
-				s.at = now + min(max(now-s.failingSince, 2*r.limits.RestartDelay), maxDeleteRetry)
+// confirmLeader calls next if the replica still leads, and the tenure is still the catalog's.
+func (t *tierTask) confirmLeader(next func()) {
+	r := t.r
+	confirmed := t.then(func() {
+		r.confirm(func(settings partitions.TierSettings, err error) {
+			if t.settings = settings; err != nil || !settings.Used || tenureOf(r.router.Catalog()) != t.tenure {
+				err = errTaskObsolete
 			}
-			r.deleteNext(at)
+			t.resume(err, next)
 		})
 	})
+	r.router.ListOffsets(r.partition, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
+		if a.Err != nil || a.Term != t.term {
+			confirmed(errTaskObsolete)
+		} else {
+			confirmed(nil)
+		}
+	})
+}
+
+func (t *tierTask) sweep() {
+	t.sweeping, t.upload = true, false
+	t.list(func() {
+		l := t.listing
+		if _, newer := t.newerManifest(); !newer && len(l.Manifests) <= 1 && l.HasManifest(t.state) &&
+			int64(len(l.Segments)) == t.state.Segments {
+			t.checkManifest()
+			return
+		}
+		// To a deposed leader, its successor's work looks like that of another cluster.
+		t.confirmLeader(t.checkNewer)
+	})
+}
+
+// needsManifest reports whether any record is read through the committed manifest.
+func (t *tierTask) needsManifest() bool { return t.state.Segments > 0 && t.state.End > t.logStart() }
+
+// checkManifest continues a sweep that has found nothing to adopt.
+func (t *tierTask) checkManifest() {
+	committed := tier.Listed{Name: t.state.Name, Size: int64(t.state.ManifestSize)}
+	switch {
+	case t.needsManifest() && !t.listing.HasManifest(t.state):
+		t.rebuild("is missing")
+	case t.needsManifest() && t.repair.pending():
+		t.downloadManifest(committed, func(m *tier.Manifest, s tier.State, err error) {
+			if t.manifest = m; err != nil || s != t.state {
+				t.rebuild("is corrupt")
+			} else {
+				t.checkSegments()
+			}
+		})
+	default:
+		t.loadManifest(t.checkSegments)
+	}
+}
+
+// checkSegments compares the listed segments with the committed manifest.
+func (t *tierTask) checkSegments() {
+	if int64(len(t.manifest.Segments)) != t.state.Segments { // see loadManifest
+		t.replace(t.manifest, "")
+		return
+	}
+	var missing []tier.Segment
+	var surplus []tier.Listed
+	logStart := t.logStart()
+	t.compute("compare objects", func() {
+		missing, surplus = t.listing.Missing(t.manifest, logStart), t.listing.Surplus(t.manifest)
+	}, func() {
+		switch {
+		case len(missing) == 0:
+			t.checkSurplus(surplus)
+		case t.repair.allows(partitions.TierRecordGaps):
+			t.replace(t.listing.WithGaps(t.manifest), fmt.Sprintf("recorded gaps for the missing segments (%d) between "+
+				"offsets %d and %d", len(missing), missing[0].First, missing[len(missing)-1].Next-1))
+		default: // a surplus segment may have the missing records
+			t.endSweep(fmt.Errorf("%w; restore them, or give them up with `troupe tier repair --accept-loss`",
+				t.describeMissing(missing)), missing[len(missing)-1].Next, false)
+		}
+	})
+}
+
+func (t *tierTask) describeMissing(missing []tier.Segment) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	s := missing[0]
+	return fmt.Errorf("segments are missing or truncated (%d), starting with %s for offsets %d to %d",
+		len(missing), t.at.URL(t.at.SegmentKey(s.Upload)), s.First, s.Next-1)
+}
+
+// wrote reports whether a name is one that this owner's leaders have used so far.
+func (t *tierTask) wrote(n tier.Name) bool {
+	return n.Owner() == t.tenure.owner && t.r.tiering().Unused(t.tenure.owner).After(n)
+}
+
+// checkSurplus divides the objects that the manifest does not need into garbage and orphans. A segment is
+// garbage only if this owner wrote it, and the partition holds its records or has deleted them.
+func (t *tierTask) checkSurplus(segments []tier.Listed) {
+	var garbage, orphans []tierKey
+	for _, m := range t.listing.Manifests {
+		switch key := (tierKey{m.Name, true}); {
+		case m.Name == t.state.Name:
+		case t.state.Name.After(m.Name) || t.wrote(m.Name):
+			garbage = append(garbage, key)
+		default:
+			orphans = append(orphans, key)
+		}
+	}
+	var own []tier.Listed
+	for _, s := range segments {
+		if !t.wrote(s.Name) || t.repair.allows(partitions.TierClean) {
+			orphans = append(orphans, tierKey{name: s.Name})
+		} else if len(own) < maxExamined && t.denied == nil {
+			own = append(own, s)
+		}
+	}
+	t.readFooters(own, func(footers []tier.Segment, unreadable []tier.Name) {
+		for _, s := range footers {
+			if t.r.tiering().Holds(s.Next) {
+				garbage = append(garbage, tierKey{name: s.Upload})
+			} else {
+				orphans = append(orphans, tierKey{name: s.Upload})
+			}
+		}
+		for _, name := range unreadable {
+			orphans = append(orphans, tierKey{name: name})
+		}
+		t.dispose(garbage, orphans)
+		t.endSweep(nil, 0, false)
+		if len(own) == maxExamined && len(garbage) > 0 {
+			t.r.sweeps.soon(t.r.seams.Clock.Now().Elapsed + t.r.limits.TierSweepAfter)
+		}
+	})
+}
+
+// dispose deletes the garbage, and reports the orphans unless the operator wants them deleted too.
+func (t *tierTask) dispose(garbage, orphans []tierKey) {
+	r := t.r
+	if t.denied != nil {
+		return
+	}
+	if len(orphans) > 0 && t.repair.allows(partitions.TierClean) {
+		t.report(fmt.Sprintf("deleted the orphans (%d)", len(orphans)))
+		garbage, orphans = append(garbage, orphans...), nil
+	}
+	if len(orphans) > len(r.sweeps.orphans) {
+		r.log.Warn("the bucket has objects that no manifest lists, and that may hold the only copy of records",
+			"partition", r.title(r.partition), "orphans", len(orphans), "first", t.at.URL(orphans[0].at(t.at)),
+			"next", "they are kept; `troupe tier verify` lists them, and `troupe tier clean` deletes them")
+	}
+	r.sweeps.orphans = orphans
+	r.deleteLater(t.at.Bucket, garbage...)
+}
+
+// replace commits a manifest in place of the committed one, and then sweeps again. change describes that
+// for the operator, or is empty.
+func (t *tierTask) replace(m *tier.Manifest, change string) {
+	if t.denied != nil {
+		t.postponed = true
+		t.endSweep(nil, 0, false)
+		return
+	}
+	t.manifest, t.change = m, change
+	t.update()
+}
+
+func (t *tierTask) report(change string) {
+	t.r.log.Warn("repaired tiered storage", "partition", t.r.title(t.r.partition), "change", change)
+	if t.repair.pending() {
+		t.repair.changes = append(t.repair.changes, change)
+	}
+}
+
+// endSweep stores the result of a sweep (see tierSweeps), and schedules the next one.
+func (t *tierTask) endSweep(problem error, until id.Offset, stopped bool) {
+	r, s, now := t.r, &t.r.sweeps, t.r.seams.Clock.Now().Elapsed
+	s.under, s.problem, s.until, s.stopped = tenure{}, problem, until, stopped
+	if t.denied == nil {
+		s.under = t.tenure
+	}
+	longest := maxSweepInterval
+	if problem != nil {
+		longest = maxProblemInterval
+	}
+	s.at = now + min(max(3*(now-s.since), r.limits.TierSweepAfter), longest)
+	if !t.postponed {
+		r.tiering().Checked()
+	}
+	t.repair.finish(problem)
+	r.endTask(nil)
+	r.publishProblem(now)
 }

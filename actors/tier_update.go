@@ -3,8 +3,8 @@ package actors
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"troupe/partitions"
@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/tier"
 )
 
-// tierTask is one change of a partition's manifest, or one listing of its objects (tier_sweep.go).
+// tierTask is one change of a partition's manifest, or one sweep (tier_sweep.go), which may end with one.
 // Its methods run in the partition's actor. A change goes through these steps, of which those for a
 // segment are skipped if it only drops expired ones:
 //
@@ -23,13 +23,23 @@ type tierTask struct {
 	at     tier.Location
 	state  tier.State // the committed one
 	upload bool       // a segment is due
+	tenure tenure
+	denied error // from mayChangeBucket; if it is not nil, the task only reads
 
-	manifest *tier.Manifest // that of state, once it is loaded
+	sweeping  bool
+	repair    *tierRepair // that the sweep carries out, or nil
+	listing   tier.Listing
+	settings  partitions.TierSettings // as of confirmLeader
+	compared  id.Offset               // see Tiering.Adopt
+	change    string                  // what the sweep repairs, or empty
+	postponed bool                    // it would have changed the manifest, but was denied
+
+	manifest *tier.Manifest // that of state once it is loaded, or the one that replaces it
 	name     tier.Name
 	added    *tier.Segment
 	next     *tier.Manifest
 	// written has the keys that may exist and that no entry names.
-	written []string
+	written []tierKey
 
 	putSince   time.Duration // monotonic time at which the running Put began, or 0
 	awaitsSlot bool
@@ -58,7 +68,7 @@ func (t *tierTask) resume(err error, next func()) {
 
 func (t *tierTask) fail(err error) {
 	if errors.Is(err, errTaskObsolete) { // otherwise the store is probably down, and a sweep follows
-		t.r.deleteLater(t.at, t.written)
+		t.r.deleteLater(t.at.Bucket, t.written...)
 	}
 	t.r.endTask(err)
 }
@@ -78,7 +88,10 @@ func (t *tierTask) poll() {
 	}
 }
 
-// loadManifest gets the committed manifest, and then calls next.
+func (t *tierTask) logStart() id.Offset { return t.r.host.active().replica.Bounds().LogStart }
+
+// loadManifest gets the committed manifest, and then calls next. If that is lost and all its records are
+// deleted, an empty one takes its place.
 func (t *tierTask) loadManifest(next func()) {
 	view := t.r.tiers.cache.View(t.at, t.state)
 	manifest, miss := view.Manifest()
@@ -86,60 +99,29 @@ func (t *tierTask) loadManifest(next func()) {
 		next()
 		return
 	}
-	loaded, missing := t.then(next), t.then(func() { t.list(t.replaceManifest) })
+	loaded, needed := t.then(next), t.needsManifest()
 	t.r.tiers.cache.Wait(miss, func(p *tier.Part, err error) {
-		if errors.Is(err, fs.ErrNotExist) {
-			missing(nil)
-			return
-		}
-		if err == nil {
+		switch s := &t.state; {
+		case err == nil:
 			view.Cache = pinnedParts{view.Cache, []*tier.Part{p}}
 			t.manifest, _ = view.Manifest()
+		case !needed && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, tier.ErrCorrupt)):
+			t.manifest, err = &tier.Manifest{Partition: t.at.Partition, Name: s.Name, Start: s.End, End: s.End}, nil
+		case errors.Is(err, tier.ErrCorrupt):
+			err = fmt.Errorf("%w; `troupe tier repair` rebuilds it", err)
 		}
 		loaded(err)
 	})
 }
 
-// replaceManifest replaces a committed manifest that is not in the bucket. After a lossy recovery, the
-// lost replicas may have committed a later one and deleted it. Otherwise a cached copy is uploaded.
-func (t *tierTask) replaceManifest(listed []tier.Object) {
-	t.upload = false
-	switch o, found := t.at.Successor(listed, t.state.Name, t.term); {
-	case found:
-		t.r.tiers.store.Get(t.at.Bucket, o.Key, 0, o.Size, func(body io.Reader) error {
-			data := make([]byte, o.Size)
-			if _, err := io.ReadFull(body, data); err != nil {
-				return err
-			}
-			return t.adopt(o.Key, data)
-		}, t.then(t.update))
-	case t.manifest != nil:
-		t.update()
-	default:
-		t.fail(fmt.Errorf("%s does not exist; check this broker's endpoint, and restore the object if it was "+
-			"deleted; to give up the tiered records, delete those below offset %d",
-			t.at.URL(t.at.ManifestKey(t.state.Name)), t.state.End))
-	}
-}
-
-// adopt takes the segments below the tier end from a later manifest.
-func (t *tierTask) adopt(key string, data []byte) error {
-	m, _, err := tier.ParseManifest(data)
-	if err == nil && (m.Partition != t.at.Partition || t.at.ManifestKey(m.Name) != key) {
-		err = tier.ErrCorrupt
-	}
-	if err != nil {
-		return fmt.Errorf("the store returned wrong bytes for %s: %w", t.at.URL(key), err)
-	}
-	t.manifest = m.Through(t.state.End)
-	return nil
-}
-
 // update starts the change, once the manifest is loaded.
 func (t *tierTask) update() {
 	r := t.r
-	var ok bool
-	switch t.name, ok = r.tiering().NextName(); {
+	name, ok := r.tiering().NextNameFor(t.tenure.owner)
+	for ok && slices.ContainsFunc(r.sweeps.orphans, func(k tierKey) bool { return k.name == name }) {
+		name, ok = r.tiering().NextNameFor(t.tenure.owner)
+	}
+	switch t.name = name; {
 	case !ok:
 		t.fail(errTaskObsolete)
 	case t.upload:
@@ -191,16 +173,21 @@ func (t *tierTask) putSegment(u *partitions.TierUpload) {
 		return
 	}
 	t.added = &tier.Segment{Upload: t.name, Segment: segment}
-	t.put(t.at.SegmentKey(t.name), data, func() {
+	t.put(tierKey{name: t.name}, data, func() {
 		t.r.tiers.uploads.release(t.r.replica)
 		t.putManifest()
 	})
 }
 
-func (t *tierTask) put(key string, data []byte, next func()) {
-	t.written = append([]string{key}, t.written...) // a manifest is deleted before its segment
+func (t *tierTask) put(key tierKey, data []byte, next func()) {
+	// A task that has started may outlast the grant, because its keys are its own.
+	if current, denied := t.r.mayChangeBucket(); current != t.tenure || errors.Is(denied, errNotOwner) {
+		t.fail(errTaskObsolete)
+		return
+	}
+	t.written = append([]tierKey{key}, t.written...) // a manifest is deleted before its segment
 	t.putSince = max(1, t.r.seams.Clock.Now().Elapsed)
-	t.r.tiers.store.Put(t.at.Bucket, key, data, t.r.tiers.puts.track(t.r.replica, t.then(func() {
+	t.r.tiers.store.Put(t.at.Bucket, key.at(t.at), data, t.r.tiers.puts.track(t.r.replica, t.then(func() {
 		t.putSince = 0
 		next()
 	})))
@@ -209,27 +196,24 @@ func (t *tierTask) put(key string, data []byte, next func()) {
 func (t *tierTask) putManifest() {
 	var data []byte
 	var state tier.State
-	logStart := t.r.host.active().replica.Bounds().LogStart
+	logStart := t.logStart()
 	t.r.host.runJob(WorkCompact, "encode manifest", func(job) error {
 		t.next = t.manifest.Next(t.name, logStart, t.added)
 		data, state = t.next.Encode()
 		return nil
 	}, func(err error) {
-		t.resume(err, func() { t.put(t.at.ManifestKey(t.name), data, func() { t.confirm(state) }) })
+		t.resume(err, func() { t.put(tierKey{t.name, true}, data, func() { t.confirm(state) }) })
 	})
 }
 
-// confirm proposes the state, unless it adds a segment after uploads were turned off. Those records
-// would be deleted with the other tiered ones.
+// confirm proposes the state, unless the bucket is changing, or the state adds a segment after uploads were
+// turned off. Those records would be deleted with the other tiered ones.
 func (t *tierTask) confirm(state tier.State) {
-	if t.added == nil {
-		t.propose(state)
-		return
-	}
 	t.r.confirm(func(settings partitions.TierSettings, err error) {
-		if err != nil {
+		switch s := t.r.router.Catalog(); {
+		case err != nil:
 			err = fmt.Errorf("cannot confirm the topic's settings: %w", err)
-		} else if !settings.Upload {
+		case tenureOf(s) != t.tenure || s.Ownership.Frozen != 0 || t.added != nil && !settings.Upload:
 			err = errTaskObsolete
 		}
 		t.resume(err, func() { t.propose(state) })
@@ -237,8 +221,18 @@ func (t *tierTask) confirm(state tier.State) {
 }
 
 func (t *tierTask) propose(state tier.State) {
-	index, err := t.r.tiering().Propose(state, t.r.seams.Clock.Now())
+	var index id.Index
+	var err error
+	if now := t.r.seams.Clock.Now(); t.sweeping {
+		index, err = t.r.tiering().Adopt(state, t.compared, now)
+	} else {
+		index, err = t.r.tiering().Propose(state, now)
+	}
 	if err != nil {
+		if errors.Is(err, partitions.ErrTransactionState) {
+			t.repair.finish(errors.New("the bucket's records cannot be adopted during a transaction; repeat the " +
+				"command once `troupe transaction list` shows none"))
+		}
 		t.fail(errTaskObsolete)
 		return
 	}
@@ -257,15 +251,22 @@ func (t *tierTask) applied() {
 	if t.added != nil {
 		r.tiers.uploaded.Add(t.added.Size)
 	}
-	kept := len(t.next.Segments)
-	if t.added != nil {
-		kept--
+	var garbage []tierKey
+	if !t.state.IsZero() {
+		garbage = append(garbage, tierKey{t.state.Name, true})
 	}
-	switch {
-	case t.manifest.Name != t.state.Name || int64(kept) != t.state.Segments:
-		r.sweeps.soon(r.seams.Clock.Now().Elapsed) // a listing also finds older manifests with those segments
-	case !t.state.IsZero():
-		r.deleteLater(t.at, []string{t.at.ManifestKey(t.state.Name)})
+	for _, s := range t.manifest.Segments {
+		if s.Next > t.next.Start {
+			break
+		}
+		garbage = append(garbage, tierKey{name: s.Upload})
+	}
+	r.deleteLater(t.at.Bucket, garbage...)
+	if t.sweeping || int64(len(t.manifest.Segments)) != t.state.Segments {
+		r.sweeps.restart(r.seams.Clock.Now().Elapsed)
+	}
+	if t.change != "" {
+		t.report(t.change)
 	}
 	t.updated = true
 	r.endTask(nil)

@@ -268,6 +268,7 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	case partitions.EntryGap:
 		gap, err := partitions.ParseGap(e.Payload)
 		panicOnError(err)
+		gap.First = min(max(gap.First, h.tier.rescued), gap.Next)
 		h.Gaps, h.next = append(h.Gaps, oracle.OffsetRange{First: gap.First, Next: gap.Next}), gap.Next
 	case partitions.EntryCompaction:
 		c.applyPoint(h, e)

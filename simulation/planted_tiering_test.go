@@ -17,15 +17,15 @@ var plantedInTiering = []bug{
 		name: "a key lacks the term",
 		changes: []change{
 			{"partitions/tier/name.go", "fmt.Sprintf(nameFormat, n.Term, n.Attempt)", "fmt.Sprintf(nameFormat, 0, n.Attempt)"},
-			// Otherwise the first sweep deletes everything, before two terms can collide.
-			{"partitions/tier/garbage.go", "case !ok || name.Term > term:", "case !ok || name.Term == 0:"},
+			// Otherwise the first sweep misses the manifest, before two terms can collide.
+			{"actors/tier_sweep.go", "	t.sweeping, t.upload = true, false\n", "	if t.r != nil {\nt.endSweep(nil, 0, false)\nreturn\n}\n"},
 		},
 		found: []string{"key-reused"}, tiering: true,
 	},
 	{
 		name: "a failed upload's key is used again",
 		changes: []change{{"partitions/tiering.go", "	t.leader.attempts++\n",
-			"	t.leader.attempts = t.applied.tier.Name.Attempt + 1\n"}},
+			"	t.leader.attempts = t.applied.tier.Name.Attempt%1e9 + 1\n"}},
 		found: []string{"key-reused"}, tiering: true,
 	},
 	{
@@ -34,13 +34,16 @@ var plantedInTiering = []bug{
 		found:   []string{"tiered-missing"}, tiering: true,
 	},
 	{
-		name:    "a deposed leader sweeps its successor's objects",
-		changes: []change{{"partitions/tier/garbage.go", "case !ok || name.Term > term:", "case !ok:"}},
-		found:   []string{"tiered-deleted", "tiered-missing"}, tiering: true, nodes: "3",
+		name: "a deposed leader sweeps its successor's objects",
+		changes: []change{
+			{"actors/tier_sweep.go", "t.confirmLeader(t.checkNewer)", "t.loadManifest(t.checkSegments)"},
+			{"actors/tier_sweep.go", " && t.r.tiering().Unused(t.tenure.owner).After(n)", ""},
+		},
+		found: []string{"tiered-deleted", "tiered-missing"}, tiering: true, nodes: "3",
 	},
 	{
 		name:    "a sweep misses segments",
-		changes: []change{{"partitions/tier/garbage.go", "return append(manifests, segments...)", "return manifests"}},
+		changes: []change{{"actors/tier_sweep.go", "t.checkSurplus(surplus)", "t.checkSurplus(surplus[:0])"}},
 		found:   []string{"not-live"}, tiering: true, nodes: "1",
 	},
 	{

@@ -69,7 +69,8 @@ func (c *tieringChecker) inherited(p id.Partition, initial *partitions.Checkpoin
 }
 
 // loseTail drops the committed entries that the survivor of a lossy recovery lacks from all
-// histories, with all that clients have seen of them. The invariants still apply to the rest.
+// histories, with all that clients have seen of them. The invariants still apply to the rest, which
+// includes all records in the bucket.
 func (w *World) loseTail(survivor *recordedLog) {
 	p, last := survivor.partition, survivor.first+id.Index(len(survivor.terms))-1
 	g, h := w.replicas.group(p), w.tiering.history(p)
@@ -79,11 +80,14 @@ func (w *World) loseTail(survivor *recordedLog) {
 	if h == nil || last >= id.Index(len(g.committed)) {
 		return
 	}
+	h.tier.rescued = h.tiered().End
 	g.committed, g.next, g.time = g.committed[:last], -1, 0
 	g.written = slices.DeleteFunc(g.written, func(b written) bool { return b.index > last })
 	maps.DeleteFunc(g.sequences, func(_ sequence, i id.Index) bool { return i > last })
 	h.index = min(h.index, last)
-	if i := slices.IndexFunc(h.origins, func(o origin) bool { return o.entry.Index > last }); i >= 0 {
+	if i := slices.IndexFunc(h.origins, func(o origin) bool { return o.entry.Index > last }); i >= 0 &&
+		h.below(h.tier.rescued) < len(h.Records) {
+		i = max(i, h.below(h.tier.rescued))
 		h.next, h.Records, h.origins = h.Records[i].Offset, h.Records[:i], h.origins[:i]
 	}
 	lost := func(of id.Partition, end id.Offset) bool { return of == p && end > h.next }

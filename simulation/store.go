@@ -166,7 +166,8 @@ func (c storeClient) send(bucket, what string, writes bool, act func() error, do
 
 // Put implements actors.Store.
 func (c storeClient) Put(bucket, key string, data []byte, done func(error)) {
-	if _, twice := c.written[key]; twice {
+	// Several brokers may write the same claim or request.
+	if before, twice := c.written[key]; twice && !(tier.IsOwnerKey(key) && bytes.Equal(before, data)) {
 		c.world.violate(oracle.NewViolation("key-reused", "%s wrote %s, which had been written before", c.broker, key))
 	}
 	data = slices.Clone(data)

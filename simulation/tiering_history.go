@@ -62,6 +62,8 @@ type tierHistory struct {
 	commits []tierCommit
 	// extended is when the entry of the last new segment was proposed.
 	extended time.Duration
+	// rescued is the tier end before a lossy recovery. The gap of that recovery must start no earlier.
+	rescued id.Offset
 }
 
 // tierCommit is a committed state and its manifest.
@@ -245,6 +247,9 @@ func (c *tieringChecker) checkBase(l *recordedLog, base *partitions.Checkpoint, 
 func (c *tieringChecker) deleted(broker, key string) {
 	w, h := c.world, c.listed[key]
 	switch {
+	case key == c.catalog.Ownership.Last().Key(simulatedCluster):
+		w.violate(oracle.NewViolation("tiered-deleted", "%s deleted %s, the cluster's current claim", broker, key))
+	case tier.IsOwnerKey(key):
 	case !c.ownerExists(key):
 		w.marks.count(MarkTierPurged)
 	case h == nil:

@@ -48,6 +48,9 @@ type TieringOptions struct {
 
 func (o *TieringOptions) enabled() bool { return o.SegmentBytes > 0 }
 
+// claimWait is short, because brokers restart every few seconds.
+func (o *TieringOptions) claimWait() time.Duration { return 300*time.Millisecond + o.SweepAfter/4 }
+
 // enableTiering adapts the options of a run to tiered storage.
 func (o *Options) enableTiering(r *rand.Rand) {
 	o.Tiering = TieringOptions{

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/tier"
 	"troupe/simulation/oracle"
 )
 
@@ -44,7 +45,10 @@ func (c *tieringChecker) whyUnfinished() string {
 	if w.store.unsettled > 0 {
 		return "an upload is in progress"
 	}
-	orphans := slices.DeleteFunc(w.store.keys(""), c.outlivedPurge)
+	if o := c.catalog.Ownership; o.Last().Owner > 1 || o.Outdated {
+		return fmt.Sprintf("the cluster has mistaken itself for a copy: %+v", o)
+	}
+	orphans := slices.DeleteFunc(slices.DeleteFunc(w.store.keys(""), tier.IsOwnerKey), c.outlivedPurge)
 	for t := range c.catalog.Topics.Values() {
 		for n := 0; t.Tiered && n < len(t.Partitions); n++ {
 			p := id.Partition{Topic: t.ID, Number: int32(n)}

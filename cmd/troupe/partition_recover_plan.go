@@ -61,8 +61,8 @@ func printLosses(out io.Writer, plans []*plannedRecovery) error {
 		fmt.Fprintf(&b, "%s: continues from the %s replica on broker %v (last entry %d, term %d); records from "+
 			"offset %d on may be lost\n", p.name(), state, p.Node, p.LastIndex, p.LastTerm, p.HighWatermark)
 		if p.TierEnd > 0 {
-			fmt.Fprintf(&b, "%s: keeps its tiered records below offset %d; later uploads of the lost replicas are "+
-				"deleted from the bucket\n", p.name(), p.TierEnd)
+			fmt.Fprintf(&b, "%s: keeps its tiered records below offset %d, and adopts what the lost replicas "+
+				"uploaded after those\n", p.name(), p.TierEnd)
 		}
 		if len(p.Unreachable) > 0 {
 			fmt.Fprintf(&b, "%s: warning: its replicas on unreachable brokers are abandoned, and may have more "+

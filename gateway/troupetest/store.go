@@ -28,6 +28,9 @@ const (
 // A Store is an in-memory object store for [WithStore]. The zero value is an empty store that works.
 // It is safe for concurrent use, and outlives restarts of the brokers. Tests name an object by its
 // URL, which is the bucket's URL, a slash and the key.
+//
+// The objects with which a cluster claims the bucket are hidden: [Store.Objects] omits them, and their
+// calls are not counted, held or failed.
 type Store struct {
 	mu      sync.Mutex
 	objects map[string][]byte // by URL
@@ -96,7 +99,7 @@ func (s *Store) Calls(calls StoreCalls) (n int) {
 func (s *Store) Objects() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.objects))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.objects)), tier.IsOwnerKey)
 }
 
 // Corrupt inverts every byte of an object, so a second call repairs it. It reports whether the object
@@ -169,6 +172,9 @@ func (s *Store) start(c storeCall) {
 	defer s.mu.Unlock()
 	if s.objects == nil {
 		s.objects, s.counts = map[string][]byte{}, map[StoreCalls]int{}
+	}
+	if tier.IsOwnerKey(c.url) {
+		c.kind = 0
 	}
 	s.counts[c.kind]++
 	if s.holding&c.kind != 0 {

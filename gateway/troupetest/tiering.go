@@ -21,7 +21,7 @@ func WithSegmentBytes(n int) Option { return func(o *options) { o.segmentBytes =
 func (o *options) withTiering(node actors.Options) actors.Options {
 	if o.store != nil {
 		node.Seams.Store = o.store
-		node.Limits.TierSweepAfter = time.Second
+		node.Limits.TierSweepAfter, node.Limits.TierClaimWait = time.Second, 300*time.Millisecond
 	}
 	node.Replicas.TierSegmentBytes, node.Limits.TierChunkBytes = o.segmentBytes, o.segmentBytes/4
 	return node

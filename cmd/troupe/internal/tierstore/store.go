@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"sync"
 	"time"
 
@@ -103,7 +104,9 @@ func (s *Store) start(c call, request func(context.Context, objectstore.Store) e
 	run := func() error { return s.attempt(c, request) }
 	go func() {
 		var err error
-		if c.lane != nil {
+		// The owner of the bucket must respond in time, however many partitions use the store.
+		claims := tier.IsOwnerKey(c.key)
+		if c.lane != nil && !claims {
 			err = c.lane.run(s.ctx, run)
 		} else {
 			err = run()
@@ -111,7 +114,11 @@ func (s *Store) start(c call, request func(context.Context, objectstore.Store) e
 		if err != nil && s.ctx.Err() != nil {
 			err = errClosed
 		}
-		c.counters.count(err)
+		if claims && errors.Is(err, fs.ErrNotExist) { // the usual result of a poll
+			c.counters.count(nil)
+		} else {
+			c.counters.count(err)
+		}
 		done(err)
 	}()
 }

@@ -1,0 +1,233 @@
+package actors
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/tier"
+)
+
+const (
+	// maxBucketChecks is how many partitions a change of the bucket checks at a time.
+	maxBucketChecks = 32
+	// bucketCheckPoll is how often it asks each of them for the result.
+	bucketCheckPoll = 50 * time.Millisecond
+)
+
+// ChangeBucket tests a bucket, claims it, and makes it the cluster's bucket for tiered storage. It deletes
+// no record. It takes Limits.TierClaimWait if another cluster may be using the bucket.
+//
+// Errors: catalog.ErrInvalidSetting if the bucket is refused, catalog.ErrLevel, and those of a produce to
+// the catalog's partition.
+func (r *Router) ChangeBucket(c partitions.BucketChange, done func(error)) {
+	if state := r.Catalog(); state.Level < catalog.Safeguards {
+		done(r.plannerInput(state).Below("claims to a bucket need", catalog.Safeguards))
+		return
+	}
+	r.submitToCatalog(&bucketChange{BucketChange: c, done: done})
+}
+
+// bucketChange is a call of ChangeBucket. Its methods run in the catalog actor:
+//
+//	list claims ──► challenge their holder ──► test writes ──► freeze ──► check partitions ──► commit the claim
+//
+// Invariant: no manifest is committed between a partition's check and the commit. A leader confirms
+// with the catalog before it proposes one, and gives up if that is frozen or has another bucket.
+type bucketChange struct {
+	partitions.BucketChange
+	bucketCalls
+	done completion[error]
+
+	from       string // the cluster's bucket at the start
+	challenged *tier.Claim
+	seen       tier.Claim // the newest in the bucket
+	frozen     uint64     // the Ownership.Frozen that it has proposed, or 0
+	unchecked  []id.Partition
+	checking   int
+}
+
+func (b *bucketChange) begin(c *catalogActor) {
+	if c.bucketChange != nil || c.state == nil {
+		b.reject(fmt.Errorf("%w: another change of the bucket is in progress", partitions.ErrNotReady))
+		return
+	}
+	c.bucketChange, b.from = b, c.state.TierBucket()
+	b.bucketCalls = bucketCalls{c, cmp.Or(b.URL, b.from)}
+	if b.url == "" {
+		b.end(errors.New("this cluster has no bucket for tiered storage"))
+		return
+	}
+	b.list()
+}
+
+func (b *bucketChange) reject(err error) { b.done.call(err) }
+
+// end completes the request, and lets uploads continue.
+func (b *bucketChange) end(err error) {
+	b.c.bucketChange = nil
+	if err != nil && !errors.Is(err, errCatalog) {
+		err = fmt.Errorf("%v: %w", err, catalog.ErrInvalidSetting)
+	}
+	b.thaw()
+	b.reject(err)
+}
+
+func (b *bucketChange) thaw() {
+	if o := b.c.state.Ownership; b.frozen != 0 && o.Frozen == b.frozen {
+		o.Frozen = 0
+		b.commit(catalog.ClaimBucket{Ownership: o}, func(error) { b.after(b.c.limits.CatalogRetry, b.thaw) })
+	}
+}
+
+// then returns a completion that continues with next, or ends the change.
+func (b *bucketChange) then(next func()) func(error) {
+	return func(err error) {
+		switch {
+		case b.c.bucketChange != b:
+		case errors.Is(err, catalog.ErrAssignmentChanged): // a broker has renewed the claim
+			b.list()
+		case err != nil:
+			b.end(fmt.Errorf("cannot use %s for tiered storage: %w", b.url, err))
+		default:
+			next()
+		}
+	}
+}
+
+func (b *bucketChange) list() {
+	b.compare(func(s tier.Standing, err error) { b.then(func() { b.examine(s) })(err) })
+}
+
+// examine makes sure that no other cluster is using the bucket.
+func (b *bucketChange) examine(s tier.Standing) {
+	b.seen = s.Newest
+	own, confirmed := s.Newest == s.Own, b.c.keeper != nil && b.c.keeper.confirmed
+	switch {
+	case !b.Takeover && b.c.state.IsTierBucket(b.url): // through another broker
+		b.end(nil)
+	case !own && !b.Takeover:
+		b.end(fmt.Errorf("%[1]s was claimed at another time or by another copy of this cluster; if no cluster uses it "+
+			"any longer, run `troupe tier takeover %[1]s`", b.url))
+	case !own && b.challenged != nil && *b.challenged != s.Newest:
+		b.end(fmt.Errorf("another copy of this cluster is running and owns %s; stop it first, or give this one a copy "+
+			"of the bucket", b.url))
+	case s.Newest == tier.Claim{} || own && confirmed || b.challenged != nil:
+		b.probe()
+	default:
+		began := b.now()
+		b.challenged = &s.Newest
+		b.put(s.Newest.RequestKey(b.c.cluster), b.then(func() { b.after(b.patience(b.now()-began), b.list) }))
+	}
+}
+
+// probe writes and reads an object, which the first claim makes obsolete.
+func (b *bucketChange) probe() {
+	key := tier.Claim{}.RequestKey(b.c.cluster)
+	b.put(key, b.then(func() {
+		b.exists(key, func(_ bool, err error) { b.then(b.freeze)(err) })
+	}))
+}
+
+// freeze stops all uploads and checks the partitions, unless the bucket is known to be the right one.
+func (b *bucketChange) freeze() {
+	if b.AcceptLoss || b.from == "" || b.c.state.IsTierBucket(b.url) && b.seen != (tier.Claim{}) {
+		b.claim()
+		return
+	}
+	o := b.c.state.Ownership
+	b.frozen = b.token()
+	o.Frozen = b.frozen
+	b.commit(catalog.ClaimBucket{Ownership: o}, b.then(func() {
+		s := b.c.state
+		if len(s.Purging) > 0 && !s.IsTierBucket(b.url) {
+			b.end(fmt.Errorf("%s may still have the objects of deleted topics (%d); try again once they are removed, "+
+				"or leave them there with `troupe tier abandon`", b.from, len(s.Purging)))
+			return
+		}
+		for t := range s.Topics.Values() {
+			for n := 0; t.Tiered && n < len(t.Partitions); n++ {
+				b.unchecked = append(b.unchecked, id.Partition{Topic: t.ID, Number: int32(n)})
+			}
+		}
+		b.checkMore()
+	}))
+}
+
+func (b *bucketChange) checkMore() {
+	for ; len(b.unchecked) > 0 && b.checking < maxBucketChecks; b.unchecked = b.unchecked[1:] {
+		b.checking++
+		b.check(b.unchecked[0], b.now())
+	}
+	if b.checking == 0 {
+		b.claim()
+	}
+}
+
+// check asks a partition whether the bucket has its records. heard is when its leader last responded.
+func (b *bucketChange) check(p id.Partition, heard time.Duration) {
+	var a partitions.TierRepairAnswer
+	next := b.inActor(b.then(func() {
+		if a.Err == nil {
+			heard = b.now()
+		}
+		switch {
+		case b.now()-heard >= b.c.limits.ForwardWait:
+			b.end(fmt.Errorf("cannot check whether %s has the records of %s: %v", b.url, b.c.title(p), a.Err))
+		case b.c.state.Ownership.Frozen != b.frozen:
+			b.end(errChangeOvertaken)
+		case !a.Done:
+			b.after(bucketCheckPoll, func() { b.check(p, heard) })
+		case a.Problem != "":
+			b.end(fmt.Errorf("%s needs objects that cannot be read from %[2]s: %s; copy all objects there first, or, if "+
+				"they are lost, run `troupe tier takeover %[2]s --accept-loss`", b.c.title(p), b.url, a.Problem))
+		default:
+			b.checking--
+			b.checkMore()
+		}
+	}))
+	req := partitions.TierRepair{ID: b.frozen, Bucket: b.url}
+	if b.Takeover {
+		req.Action = partitions.TierAdopt
+	}
+	b.c.router.RepairTier(p, req, func(resp partitions.TierRepairAnswer) {
+		a = resp
+		next(nil)
+	})
+}
+
+var errChangeOvertaken = errors.New("another change of the bucket came first, or this one took too long; try again")
+
+func (b *bucketChange) claim() {
+	s := b.c.state
+	if !s.IsTierBucket(b.from) || b.frozen != 0 && s.Ownership.Frozen != b.frozen {
+		b.end(errChangeOvertaken)
+		return
+	}
+	o := s.Ownership.Claim(b.seen, b.Takeover, b.token())
+	o.Frozen = 0
+	b.commit(catalog.ClaimBucket{Ownership: o, URL: b.url}, b.then(func() {
+		b.c.log.Info("claimed the bucket of tiered storage", "bucket", b.url, "before", b.from, "takeover", b.Takeover)
+		if k := b.c.keeper; k != nil {
+			k.mine = o.Last() // it writes the claim
+		}
+		b.awaitGrant(b.now() + repairPatience)
+	}))
+}
+
+// awaitGrant ends the change once the claim is in the bucket, and no broker waits for another.
+func (b *bucketChange) awaitGrant(deadline time.Duration) {
+	o := b.c.state.Ownership
+	switch _, err := b.c.mayChangeBucket(); {
+	case err == nil && (!o.Requested && len(o.Claims) == 1 || b.now() >= deadline):
+		b.end(nil)
+	case errors.Is(err, errNotOwner) || b.now() >= deadline:
+		b.end(fmt.Errorf("the bucket is now %s, but its claim has not succeeded: %v", b.url, err))
+	default:
+		b.after(bucketCheckPoll, func() { b.awaitGrant(deadline) })
+	}
+}

@@ -1,0 +1,319 @@
+package actors
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/tier"
+)
+
+const (
+	// claimPolls is how often a broker looks for requests within Limits.TierClaimWait.
+	claimPolls = 5
+	// claimRenewal is the age at which a claim is replaced, if the cluster has changed since. A copy that
+	// is older then cannot take the bucket even while the owner is down. The catalog keeps every claim.
+	claimRenewal = time.Hour
+	// maxFrozenTime is how long a change of the bucket may stop uploads. Its broker may have crashed.
+	maxFrozenTime = 5 * time.Minute
+)
+
+var (
+	errUnconfirmed = errors.New("this broker has not confirmed yet that the cluster owns the bucket")
+	errFrozen      = errors.New("the bucket is being replaced")
+	errNotOwner    = errors.New("uploads and deletes are stopped")
+)
+
+// tenure identifies one owner's use of one bucket.
+type tenure struct {
+	bucket string
+	owner  uint64 // see tier.Claim; 0 before the first claim
+}
+
+func tenureOf(s *catalog.State) tenure { return tenure{s.TierBucket(), s.Ownership.Last().Owner} }
+
+// bucketGrant is what a bucketKeeper publishes. It is immutable.
+type bucketGrant struct {
+	tenure
+	until time.Duration // monotonic time up to which the broker may change the bucket
+	err   error         // why it may not after that, or nil
+}
+
+// mayChangeBucket returns the current tenure, and an error unless this broker may upload and delete now.
+func (s *shared) mayChangeBucket() (tenure, error) {
+	state, g := s.router.Catalog(), s.tiers.grant.Load()
+	switch t := tenureOf(state); {
+	case state.Level < catalog.Safeguards:
+		return t, nil
+	case g == nil || g.tenure != t:
+		return t, errUnconfirmed
+	case s.seams.Clock.Now().Elapsed >= g.until:
+		return t, cmp.Or(g.err, errUnconfirmed)
+	case state.Ownership.Frozen != 0:
+		return t, errFrozen
+	default:
+		return t, nil
+	}
+}
+
+// bucketKeeper finds out whether this broker may change the bucket, by the rules in tier/owner.go. Every
+// broker has one, because each has its own endpoint. It runs in the catalog actor, one check at a time.
+//
+//	          ┌── a running broker of this cluster claims ──┐
+//	request ──┼── no response: this broker claims ──────────┴──► confirmed: polls, and responds to requests
+//	          └── another cluster claims ──► denied
+type bucketKeeper struct {
+	bucketCalls
+	busy   bool
+	timers int // only the last timer counts
+
+	// first is the catalog's last claim at the first check or the last denial. A copy may have it too.
+	first *tier.Claim
+	// mine is the last claim that this broker has proposed.
+	mine tier.Claim
+	// confirmed is set once a later claim than first was seen in the bucket.
+	confirmed bool
+	request   claimRequest
+
+	revision uint64    // of the ownership at the last listing
+	polling  bool      // the last listing has granted access, so a poll can extend that
+	held     heldClaim // the last one that has granted access
+	frozen   uint64    // the last Ownership.Frozen, which may last until thawAt
+	thawAt   time.Duration
+}
+
+// claimRequest is the wait of a broker that is not confirmed.
+type claimRequest struct {
+	own, last tier.Claim    // in the bucket and in the catalog; the wait restarts if they change
+	until     time.Duration // monotonic; 0 before the request is written
+	// doubled is set if another cluster has asked first, or the owner may still suffer from an outage.
+	doubled bool
+}
+
+// heldClaim is a claim, and the state of the cluster when it was seen.
+type heldClaim struct {
+	tier.Claim
+	since    time.Duration
+	version  id.Offset
+	uploaded int64
+}
+
+// keepBucket makes the keeper follow the catalog.
+func (c *catalogActor) keepBucket() {
+	url := c.state.TierBucket()
+	if c.state.Level < catalog.Safeguards {
+		return
+	}
+	if k := c.keeper; k != nil && k.url == url {
+		if k.revision != c.state.Ownership.Revision {
+			k.check()
+		}
+		return
+	}
+	c.keeper = nil
+	c.tiers.grant.Store(nil)
+	c.routing.bucket.Store(nil)
+	if url != "" {
+		c.keeper = &bucketKeeper{bucketCalls: bucketCalls{c, url}}
+		c.keeper.check()
+	}
+}
+
+// check polls, or lists the claims if anything may have changed.
+func (k *bucketKeeper) check() {
+	if k.busy || k.c.keeper != k {
+		return
+	}
+	k.busy = true
+	if o := k.c.state.Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
+		k.list()
+		return
+	}
+	k.expect(k.held.RequestKey(k.c.cluster), false, func() {
+		k.expect(k.held.Key(k.c.cluster), true, k.grant)
+	})
+}
+
+func (k *bucketKeeper) renewalDue() bool {
+	h := &k.held
+	return h.Claim == k.c.state.Ownership.Last() && k.now()-h.since >= claimRenewal &&
+		(h.version != k.c.state.Version || h.uploaded != k.c.tiers.uploaded.Load())
+}
+
+// expect calls next if an object exists or not as wanted, and otherwise lists the claims.
+func (k *bucketKeeper) expect(key string, want bool, next func()) {
+	k.exists(key, func(found bool, err error) {
+		if found != want {
+			next = k.list
+		}
+		k.then(next)(err)
+	})
+}
+
+// then returns a completion that continues the check with next, or ends it.
+func (k *bucketKeeper) then(next func()) func(error) {
+	return func(err error) {
+		switch {
+		case k.c.keeper != k:
+		case errors.Is(err, catalog.ErrAssignmentChanged): // another broker was faster
+			k.list()
+		case err != nil:
+			k.fail(err)
+		default:
+			next()
+		}
+	}
+}
+
+func (k *bucketKeeper) list() {
+	k.revision, k.polling = k.c.state.Ownership.Revision, false
+	k.compare(func(s tier.Standing, err error) { k.then(func() { k.decide(s) })(err) })
+}
+
+// decide takes the next step after a listing.
+func (k *bucketKeeper) decide(s tier.Standing) {
+	o := k.c.state.Ownership
+	last, foreign := o.Last(), s.Foreign != tier.Claim{}
+	k.revision, k.first = o.Revision, cmp.Or(k.first, &last)
+	if o.Frozen != k.frozen {
+		k.frozen, k.thawAt = o.Frozen, k.now()+maxFrozenTime
+	}
+	proposed := last == k.mine && last != tier.Claim{}
+	k.confirmed = k.confirmed || !foreign && s.Own == last && (proposed || last.Generation > k.first.Generation)
+	switch {
+	case foreign && k.confirmed && s.Foreign.Owner <= last.Owner:
+		k.c.log.Warn("a copy of this cluster claimed the bucket while this one could not respond; taking it back",
+			"bucket", k.url, "next", "stop the copy, and run `troupe cluster status`")
+		k.claim(s.Foreign, true)
+	case foreign:
+		k.deny(fmt.Sprintf("another copy of this cluster's data directories owns %s; if this one replaces it, stop "+
+			"the other and run `troupe tier takeover`", k.url))
+	case s.Missing:
+		k.deny(fmt.Sprintf("%s does not exist; check this broker's endpoint, or run `troupe tier takeover` if the "+
+			"object was lost", tier.Location{Bucket: k.url}.URL(o.Claims[0].Key(k.c.cluster))))
+	case s.Own != last && (k.confirmed || proposed):
+		k.put(last.Key(k.c.cluster), k.then(k.list))
+	case !k.confirmed:
+		k.await(s)
+	case o.Requested || s.Requested || k.renewalDue():
+		k.claim(s.Own, false)
+	case len(o.Claims) > 1:
+		o.Claims = []tier.Claim{last} // a store that has only the earlier ones is now the wrong one
+		k.change(o)
+	case o.Frozen != 0 && k.now() >= k.thawAt:
+		o.Frozen = 0
+		k.change(o)
+	default:
+		if k.polling = true; k.held.Claim != last {
+			k.held = heldClaim{last, k.now(), k.c.state.Version, k.c.tiers.uploaded.Load()}
+		}
+		k.deleteAll(s.Obsolete)
+		k.grant()
+	}
+}
+
+// await asks for a new claim, and makes one if there is no response.
+func (k *bucketKeeper) await(s tier.Standing) {
+	o, q, began := k.c.state.Ownership, &k.request, k.now()
+	switch {
+	case q.until == 0 || q.own != s.Own || q.last != o.Last():
+		k.put(s.Own.RequestKey(k.c.cluster), k.then(func() {
+			wait := k.patience(k.now() - began)
+			if q.doubled || s.Requested && !o.Requested {
+				wait += k.c.limits.TierClaimWait
+			}
+			*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait}
+			k.list()
+		}))
+	case !o.Requested: // this cluster's brokers must respond even if this one has the wrong endpoint
+		o.Requested = true
+		k.change(o)
+	case k.c.tiers.behind.Load() && !o.Outdated:
+		o.Outdated = true
+		k.change(o)
+	case began >= q.until && o.Outdated:
+		k.deny(fmt.Sprintf("%s has newer records than this cluster's data directories, so they are an old copy; if "+
+			"they replace the original, run `troupe tier takeover`", k.url))
+	case began >= q.until:
+		k.claim(s.Own, false)
+	default:
+		k.c.tiers.grant.Store(nil)
+		k.c.routing.bucket.Store(nil)
+		k.end(min(q.until-began, k.c.limits.TierClaimWait/claimPolls))
+	}
+}
+
+func (k *bucketKeeper) claim(seen tier.Claim, takeover bool) {
+	o := k.c.state.Ownership.Claim(seen, takeover, k.token())
+	k.mine = o.Last()
+	k.change(o)
+}
+
+func (k *bucketKeeper) change(o tier.Ownership) {
+	k.commit(catalog.ClaimBucket{Ownership: o}, k.then(k.list))
+}
+
+// deleteAll deletes objects in order. After an error, the next listing finds the rest.
+func (k *bucketKeeper) deleteAll(keys []string) {
+	if len(keys) > 0 {
+		k.c.tiers.store.Delete(k.url, keys[0], k.inActor(func(err error) {
+			if err == nil {
+				k.deleteAll(keys[1:])
+			}
+		}))
+	}
+}
+
+// grant ends a check that has found the held claim, and no request. No other cluster claims the bucket
+// within TierClaimWait of that.
+func (k *bucketKeeper) grant() {
+	poll := k.c.limits.TierClaimWait / claimPolls
+	k.c.tiers.behind.Store(false)
+	k.c.tiers.grant.Store(&bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.now() + (claimPolls-1)*poll})
+	if k.c.routing.bucket.Swap(nil) != nil {
+		k.c.log.Info("this cluster owns the bucket of tiered storage", "bucket", k.url)
+	}
+	k.end(poll)
+}
+
+// deny ends a check that has found that this broker must not change the bucket.
+func (k *bucketKeeper) deny(reason string) {
+	k.confirmed, k.first, k.mine = false, new(k.c.state.Ownership.Last()), tier.Claim{}
+	if !k.c.state.Ownership.Outdated {
+		k.request = claimRequest{}
+	}
+	err := fmt.Errorf("%w: %s", errNotOwner, reason)
+	k.c.tiers.grant.Store(&bucketGrant{tenure: tenureOf(k.c.state), err: err})
+	problem := "tiered storage: " + err.Error()
+	if old := k.c.routing.bucket.Swap(&problem); old == nil || *old != problem {
+		k.c.log.Error("this broker does not upload to or delete from the bucket of tiered storage", "reason", reason)
+	}
+	k.end(k.c.limits.TierClaimWait)
+}
+
+// fail ends a check after an error. There is no back-off, because the owner must respond in time.
+func (k *bucketKeeper) fail(err error) {
+	if !errors.Is(err, errCatalog) {
+		k.request = claimRequest{doubled: true}
+	}
+	g := bucketGrant{tenure: tenureOf(k.c.state), err: fmt.Errorf("cannot confirm the bucket's owner: %v", err)}
+	if old := k.c.tiers.grant.Load(); old != nil && old.tenure == g.tenure {
+		g.until = old.until
+	}
+	k.c.tiers.grant.Store(&g)
+	k.end(k.c.limits.TierClaimWait / claimPolls)
+}
+
+// end schedules the next check.
+func (k *bucketKeeper) end(pause time.Duration) {
+	k.busy, k.timers = false, k.timers+1
+	timer := k.timers
+	k.after(pause, func() {
+		if timer == k.timers {
+			k.check()
+		}
+	})
+}

@@ -1,0 +1,311 @@
+package actors
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/tier"
+)
+
+// drill does everything that could make a copy change the bucket.
+func (s *site) drill() {
+	s.settle()
+	s.write()
+	s.trim(1)
+	s.settle()
+	s.deleteTopic()
+	s.settle()
+}
+
+func TestCopyNeverDisplacesARunningOwner(t *testing.T) {
+	for name, meanwhile := range map[string]func(*site){
+		"identical":    func(*site) {},
+		"outdated":     func(s *site) { s.upload(3) },
+		"just started": func(s *site) { s.crash(); s.boot(); s.pass(500 * time.Millisecond) },
+		"restarted":    func(s *site) { s.crash(); s.boot(); s.upload(1) },
+	} {
+		for _, brokers := range []int{1, 3} {
+			t.Run(fmt.Sprint(name, brokers), func(t *testing.T) {
+				owner := newSite(t, brokers)
+				owner.upload(2)
+				copied := owner.snapshot()
+				meanwhile(owner)
+				copied.boot()
+				copied.drill()
+				copied.wantProblem("another copy of this cluster's data directories owns s3://records")
+				copied.wantError(copied.takeOver("", true), "is running")
+				copied.wantReadOnly()
+
+				owner.crash()
+				copied.settle()
+				copied.wantReadOnly()
+				owner.boot()
+				owner.upload(1)
+				owner.wantRecords()
+				owner.wantProblem("")
+			})
+		}
+	}
+}
+
+func TestOldCopyLeavesAStoppedOwnerAlone(t *testing.T) {
+	owner := newSite(t, 3)
+	owner.upload(2)
+	copied := owner.snapshot()
+	owner.upload(1)
+	owner.crash()
+	copied.boot()
+	copied.drill()
+	copied.wantProblem("they are an old copy")
+	copied.wantReadOnly()
+	owner.boot()
+	owner.upload(1)
+	owner.wantRecords()
+}
+
+func TestClaimIsRenewedOnlyAfterChanges(t *testing.T) {
+	owner := newSite(t, 1)
+	copied := owner.snapshot()
+	owner.createTiered("later")
+	owner.pass(claimRenewal + time.Minute)
+	version, changes := owner.state().Version, len(owner.changed)
+	owner.pass(claimRenewal + time.Minute)
+	if claims := owner.bucket.keys(""); owner.state().Version != version || len(owner.changed) != changes || len(claims) != 1 {
+		t.Errorf("an idle cluster has changed %q, and the bucket has %q", owner.changed[changes:], claims)
+	}
+	owner.crash()
+	copied.boot()
+	copied.drill()
+	copied.wantReadOnly()
+}
+
+func TestOwnerThatWasCutOffTakesTheBucketBack(t *testing.T) {
+	owner := newSite(t, 3)
+	owner.upload(2)
+	copied := owner.snapshot()
+	owner.endpoint = nil
+	copied.boot()
+	copied.settle()
+	owner.endpoint = copied.endpoint
+	owner.settle()
+	copied.changed = nil
+	copied.drill()
+	copied.wantReadOnly()
+	owner.upload(1)
+	owner.wantRecords()
+}
+
+func TestRollingRestartDoesNotWaitForTheOwner(t *testing.T) {
+	s := newSite(t, 3)
+	s.limits.TierClaimWait = time.Hour
+	for _, b := range s.brokers {
+		b.kill()
+		s.upload(1)
+		b.start()
+		s.until("confirmed", func() bool { g := b.node.shared.tiers.grant.Load(); return g != nil && g.err == nil })
+	}
+	s.wantRecords()
+}
+
+func TestWrongEndpointGetsNoRecords(t *testing.T) {
+	for name, other := range map[string]func(*site) *purgeBucket{
+		"empty": func(*site) *purgeBucket { return emptyBucket() }, "copied": (*site).copyOfBucket,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 3)
+			s.settle()
+			wrong, b := other(s), s.leader(s.partition())
+			b.kill()
+			s.endpoints = map[id.Node]endpoint{b.id: {firstBucket: wrong}}
+			b.start()
+			s.until("it leads again", func() bool { return s.leader(s.partition()) == b })
+			s.write()
+			s.settle()
+			s.wantProblem("check this broker's endpoint")
+			if keys := wrong.keys(s.prefix); len(keys) > 0 {
+				t.Fatalf("the wrong store has %q", keys)
+			}
+			s.endpoints = nil
+			s.upload(1)
+			s.wantRecords()
+		})
+	}
+}
+
+// restored returns a copy that is three uploads and two terms behind its original, which is cut off.
+func restored(t *testing.T) (original, copied *site) {
+	original = newSite(t, 3)
+	original.upload(2)
+	original.write() // the copy has it only in its log
+	copied = original.snapshot()
+	for range 2 {
+		original.crash()
+		original.boot()
+	}
+	original.upload(3)
+	original.createTiered("later")
+	original.endpoint = nil
+	copied.boot()
+	copied.settle()
+	return original, copied
+}
+
+func TestTakeoverAdoptsNewerUploads(t *testing.T) {
+	original, s := restored(t)
+	s.brokers[2].kill()
+	s.leader(catalog.Partition())
+	s.wantError(s.repair(partitions.TierAdopt), "uploads and deletes are stopped")
+	s.wantError(s.takeOver("", false), "")
+	s.wantError(s.repair(partitions.TierAdopt), "")
+	s.values = slices.Clone(original.values)
+	s.wantRecords()
+	s.brokers[2].start()
+	s.upload(1)
+	if got := s.status(); got.HighWatermark != 7 || len(got.Gaps) > 0 || got.Tier.Orphans > 0 || len(s.objects("manifest")) != 1 {
+		t.Errorf("got %+v, with the objects %q", got, s.objects(""))
+	}
+	if s.createTiered("new").ID <= original.state().Topic("later").ID {
+		t.Error("a new topic may get the prefix of one that only the original knows")
+	}
+
+	original.endpoint, original.changed = s.endpoint, nil
+	original.drill()
+	original.wantReadOnly()
+	s.crash()
+	s.boot()
+	s.upload(1)
+	s.wantRecords()
+}
+
+func TestTakeoverAfterWritesNeedsAChoice(t *testing.T) {
+	for _, writes := range []int{1, 5} {
+		for _, keep := range []partitions.TierAction{partitions.TierKeepBucket, partitions.TierKeepLocal} {
+			original, s := restored(t)
+			for range writes {
+				s.write()
+			}
+			segments := s.objects("segment")
+			s.wantError(s.takeOver("", false), "")
+			s.wantError(s.repair(partitions.TierAdopt), "--keep")
+			s.settle()
+			s.wantError(s.repair(keep), "")
+			if keep == partitions.TierKeepBucket {
+				s.values = append(original.values, s.values[min(len(original.values), len(s.values)):]...)
+			}
+			s.upload(1)
+			s.settle()
+			s.wantRecords()
+			if slices.ContainsFunc(segments, func(key string) bool { return s.bucket.objects[key] == nil }) ||
+				(s.status().Tier.Orphans > 0) != (keep == partitions.TierKeepLocal) {
+				t.Errorf("of %q, the bucket has %q: %+v", segments, s.objects("segment"), s.status().Tier)
+			}
+		}
+	}
+}
+
+func TestBucketOfTheLevelBeforeKeepsWorking(t *testing.T) {
+	s := newSiteAt(t, 3, catalog.Tiering)
+	s.upload(2)
+	copied := s.snapshot()
+	s.upload(2)
+	if keys := s.bucket.keys(tier.OwnerPrefix(0xc)); len(keys) > 0 {
+		t.Fatalf("the bucket has %q", keys)
+	}
+	copied.boot()
+	copied.settle()
+	copied.wantProblem("an old copy")
+	for _, upgraded := range []*site{copied, s} { // a rehearsal comes first
+		upgraded.crash()
+		for _, b := range upgraded.brokers {
+			b.program = catalog.NewestLevel
+		}
+		upgraded.boot()
+		upgraded.until("upgraded", func() bool { return upgraded.state().Level == catalog.NewestLevel })
+		upgraded.settle()
+	}
+	copied.wantReadOnly()
+	s.trim(1)
+	s.values = s.values[1:]
+	s.upload(1)
+	s.wantRecords()
+	if s.wantProblem(""); len(s.objects("")) != 5 {
+		t.Errorf("the bucket has %q, want four segments and a manifest", s.objects(""))
+	}
+}
+
+func TestReplaceBucket(t *testing.T) {
+	s := newSite(t, 3)
+	s.wantError(s.setBucket("s3://mistyped"), "connection refused")
+	s.endpoint[secondBucket] = emptyBucket()
+	s.wantError(s.setBucket(secondBucket), "") // nothing was uploaded
+	s.bucket = s.endpoint[secondBucket]
+	s.upload(2)
+
+	const third = "s3://third"
+	s.brokers[2].kill()
+	s.leader(catalog.Partition())
+	s.endpoint[third] = emptyBucket()
+	s.wantError(s.setBucket(third), ".manifest does not exist")
+	s.upload(1) // a refusal lets uploads continue
+	s.endpoint[third] = s.copyOfBucket()
+	delete(s.endpoint[third].objects, s.objects("segment")[1])
+	s.wantError(s.setBucket(third), "segments are missing")
+
+	s.endpoint[third] = s.copyOfBucket()
+	before := maps.Clone(s.bucket.objects)
+	s.bucket.putTime = time.Second
+	s.write()
+	s.until("uploading", func() bool { return s.bucket.putting > 0 })
+	s.wantError(s.setBucket(third), "")
+	s.brokers[2].start()
+	s.upload(1)
+	s.crash()
+	s.boot()
+	s.wantRecords()
+	for key := range before {
+		if s.bucket.objects[key] == nil {
+			t.Errorf("%s was deleted from the old bucket", key)
+		}
+	}
+}
+
+func TestReplaceLostBucket(t *testing.T) {
+	s := newSite(t, 1)
+	s.upload(2)
+	s.endpoint = endpoint{secondBucket: emptyBucket()}
+	s.write()
+	deleted := s.createTiered("deleted")
+	s.do(func(r *Router, done func(error)) { r.DeleteTopic(deleted.ID, done) })
+	s.settle()
+	s.wantError(s.setBucket(secondBucket), "troupe tier abandon")
+	s.do(func(r *Router, done func(error)) { r.AbandonPurges(func(_ []string, err error) { done(err) }) })
+	s.wantError(s.takeOver(secondBucket, false), "--accept-loss")
+	s.wantError(s.takeOver(secondBucket, true), "")
+	s.wantError(s.repair(partitions.TierAdopt), "troupe tier repair --accept-loss")
+	s.wantError(s.repair(partitions.TierRecordGaps), "")
+	s.values = s.values[2:]
+	s.upload(1)
+	s.wantRecords()
+	s.settle()
+	s.wantProblem("")
+}
+
+func TestDrillOnACopyOfTheBucket(t *testing.T) {
+	original, s := restored(t)
+	original.endpoint = s.endpoint
+	s.endpoint[secondBucket] = s.copyOfBucket()
+	s.wantError(s.setBucket(secondBucket), "troupe tier takeover s3://second")
+	s.wantError(s.takeOver(secondBucket, false), "")
+	s.wantError(s.repair(partitions.TierAdopt), "")
+	s.values = slices.Clone(original.values)
+	s.wantRecords()
+	s.drill()
+	original.upload(1)
+	original.wantRecords()
+}
