@@ -50,6 +50,7 @@ var apis = newTable(
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
 	checkRestoreAPI,
 	registryAPI,
+	takeOverBucketAPI, repairTierAPI, abandonPurgesAPI,
 )
 
 func newTable(rows ...api) []*api {

@@ -94,7 +94,7 @@ const gapsVersion = 9
 const tierVersion = 11
 
 // tierBytes is an upper bound on the size of an encoded protocol.TierState.
-const tierBytes = 160 + maxTierProblem
+const tierBytes = 180 + maxTierProblem
 
 // maxTierProblem limits the text of a problem. An outage gives every partition one, and a page of
 // partitions must still fit in a frame.
@@ -110,7 +110,8 @@ func tierState(st partitions.Status, tiered bool) *protocol.TierState {
 		t.Problem = strings.ToValidUTF8(t.Problem[:maxTierProblem-3], "") + "..."
 	}
 	return &protocol.TierState{
-		End: t.End, Bytes: t.Bytes, Segments: t.Segments, Backlog: t.Backlog, Problem: t.Problem,
+		Orphans: t.Orphans,
+		End:     t.End, Bytes: t.Bytes, Segments: t.Segments, Backlog: t.Backlog, Problem: t.Problem,
 		ManifestTerm: int64(t.Manifest.Term), ManifestAttempt: int64(t.Manifest.Attempt),
 	}
 }

@@ -37,6 +37,10 @@ Settings:
 					return asUsageError(err)
 				}
 			}
+			timeout := requestTimeout
+			if set[catalog.RemoteStorageURL] != "" {
+				timeout = bucketChangeTimeout
+			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				stored, err := broker.ClusterSettings(c.Context(), set, unset)
 				if err != nil {
@@ -47,7 +51,7 @@ Settings:
 					return s.JSON(map[string]any{"settings": jsonSettingsOf(values)})
 				}
 				return s.settingsTable(values, "set for the cluster")
-			})
+			}, client.WithRequestTimeout(timeout))
 		},
 	}
 	command.Flags().StringArrayVar(&settings, "set", nil, "change a setting, given as name=value (repeatable)")

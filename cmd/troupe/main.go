@@ -214,7 +214,8 @@ func exitCodesTopic() *cobra.Command {
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
       A file of a backup is missing or corrupt (backup verify, backup list, backup prune, restore).
-      An object of a tiered topic is missing or corrupt (tier verify).
+      An object of a tiered topic is missing or corrupt (tier verify), or a partition still has a
+      problem (tier repair, clean and takeover).
   11  The backup is incomplete: it can be restored, but it lacks acknowledged records (backup, backup verify).
       The target of a migration lacks records of the source, or has other ones (migrate).
 

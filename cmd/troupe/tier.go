@@ -14,8 +14,9 @@ import (
 )
 
 func tierCommand(s *session) *cobra.Command {
-	return noun("tier", "Test the bucket of tiered storage, and verify its objects",
-		tierCheckCommand(s), tierVerifyCommand(s))
+	return noun("tier", "Test the bucket of tiered storage, and verify and repair its objects",
+		tierCheckCommand(s), tierVerifyCommand(s), tierRepairCommand(s), tierCleanCommand(s), tierTakeoverCommand(s),
+		tierAbandonCommand(s))
 }
 
 // clusterBucket returns the URL of the cluster's bucket for tiered storage.

@@ -32,6 +32,11 @@ func TestTierArguments(t *testing.T) {
 	wantExit(t, exitFailed, "has no bucket for tiered storage", "tier", "check", endpoint, broker)
 	wantExit(t, exitFailed, "has never used tiered storage", "tier", "verify", "plain", endpoint, broker)
 	wantExit(t, exitFailed, "plain/7 does not exist", "tier", "verify", "plain/7", endpoint, broker)
+	wantExit(t, exitFailed, "has never used tiered storage", "tier", "repair", "plain", broker)
+	wantExit(t, exitUsage, "add --accept-loss", "tier", "clean", "plain", broker)
+	wantExit(t, exitUsage, "must be bucket or local", "tier", "takeover", "--keep=both", broker)
+	wantExit(t, exitUsage, "the URL is empty", "tier", "takeover", "", broker)
+	wantExit(t, exitOK, "no removal is in progress", "tier", "abandon", broker)
 }
 
 // tieredCluster is three broker processes with the tiered topic "orders", which has one partition.
@@ -115,6 +120,7 @@ func (c *tieredCluster) readAll() {
 	}
 }
 
+// keys lists the bucket, without the cluster's claims.
 func (c *tieredCluster) keys(suffix string) (keys []string) {
 	c.t.Helper()
 	listed, err := c.objects.List(c.t.Context(), "")
@@ -122,7 +128,7 @@ func (c *tieredCluster) keys(suffix string) (keys []string) {
 		c.t.Fatal(err)
 	}
 	for _, o := range listed {
-		if strings.HasSuffix(o.Key, suffix) {
+		if strings.HasSuffix(o.Key, suffix) && !strings.Contains(o.Key, "/owner/") {
 			keys = append(keys, o.Key)
 		}
 	}

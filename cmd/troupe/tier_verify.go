@@ -28,8 +28,8 @@ each partition has committed. The command changes nothing, and can run while the
 reads the bucket directly, so it needs the brokers' endpoint, and credentials that may list and get.
 
 It also lists orphans: objects that the committed state does not need. These are uploads in progress
-or abandoned, and objects that wait for their deletion. Leaders delete them within a day, unless
-another program wrote them.
+or abandoned, and objects that wait for their deletion. Leaders delete their own within a day. Those
+of an earlier owner or of lost replicas stay until "troupe tier clean" deletes them.
 
 Exits with status 0 if no object is missing or corrupt, 10 if one is, and 1 if the objects could not
 be checked. Orphans do not change the status.`,
@@ -77,7 +77,7 @@ func describeTiered(ctx context.Context, broker *client.Client, name string) (*p
 	case len(t.Partitions) == 0:
 		return nil, fmt.Errorf("%s does not exist: the topic has %s", name, terminal.Plural(int64(t.PartitionCount), "partition"))
 	case slices.ContainsFunc(t.Partitions, func(p protocol.DescribedPartition) bool { return p.Ready && p.Tier == nil }):
-		return nil, fmt.Errorf("topic %q has never used tiered storage, so it has no objects to verify", topic)
+		return nil, fmt.Errorf("topic %q has never used tiered storage, so it has no objects", topic)
 	}
 	return t, nil
 }
@@ -142,8 +142,8 @@ func (s *session) verifyTiered(ctx context.Context, broker *client.Client, store
 	case stopped != nil:
 		return stopped
 	case damaged > 0:
-		return &damagedError{fmt.Sprintf("found %s; check the endpoint, and restore from a copy of the bucket, or give "+
-			"up those records and all before them with `troupe topic trim`",
+		return &damagedError{fmt.Sprintf("found %s; check the endpoint, and restore from a copy of the bucket, or see "+
+			"`troupe tier repair --help`",
 			terminal.Plural(int64(damaged), "missing or corrupt object"))}
 	}
 	return err

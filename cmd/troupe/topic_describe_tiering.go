@@ -18,6 +18,7 @@ type jsonTier struct {
 	Bytes    int64  `json:"bytes"`
 	Segments int64  `json:"segments"`
 	Backlog  int64  `json:"backlog_bytes"`
+	Orphans  int64  `json:"orphans,omitempty"`
 	Problem  string `json:"problem,omitempty"`
 }
 
@@ -25,7 +26,10 @@ func jsonTierOf(t *protocol.TierState) *jsonTier {
 	if t == nil {
 		return nil
 	}
-	return &jsonTier{End: int64(t.End), Bytes: t.Bytes, Segments: t.Segments, Backlog: t.Backlog, Problem: t.Problem}
+	return &jsonTier{
+		End: int64(t.End), Bytes: t.Bytes, Segments: t.Segments, Backlog: t.Backlog, Orphans: t.Orphans,
+		Problem: t.Problem,
+	}
 }
 
 // tiered reports whether the topic uses or has used tiered storage.
@@ -56,6 +60,9 @@ func (s *session) describeTiering(topic *jsonTopic) error {
 		}
 		if t != nil && p.Ready { // only a leader knows these
 			row[5], row[6] = terminal.BytesText(t.Backlog), printable(cmp.Or(t.Problem, "ok"))
+			if t.Orphans > 0 {
+				row[6] += fmt.Sprintf(" (%s kept; see `troupe tier verify`)", terminal.Plural(t.Orphans, "orphan"))
+			}
 		}
 		if row[6] != "ok" && len(topic.Partitions) > s.Rows() {
 			first = append(first, row)

@@ -63,12 +63,15 @@ type (
 	Rule                    = protocol.Rule
 	Secret                  = protocol.Secret
 
-	AbortedTransaction    = protocol.AbortedTransaction
-	GroupPartitions       = protocol.GroupPartitions
-	OpenTransaction       = protocol.OpenTransaction
-	PartitionTransactions = protocol.PartitionTransactions
-	TierState             = protocol.TierState
-	Transaction           = protocol.Transaction
+	AbortedTransaction     = protocol.AbortedTransaction
+	GroupPartitions        = protocol.GroupPartitions
+	OpenTransaction        = protocol.OpenTransaction
+	PartitionTransactions  = protocol.PartitionTransactions
+	TierAction             = protocol.TierAction
+	RepairTierResponse     = protocol.RepairTierResponse
+	TakeOverBucketResponse = protocol.TakeOverBucketResponse
+	TierState              = protocol.TierState
+	Transaction            = protocol.Transaction
 )
 
 // Compression codecs, for use with [WithCompression].

@@ -82,6 +82,10 @@ const (
 
 	APIListDeadLetters API = 90
 	APIRedriveLetters  API = 91
+
+	APITakeOverBucket API = 100
+	APIRepairTier     API = 101
+	APIAbandonPurges  API = 102
 )
 
 // apis lists the APIs in numerical order. Each has the versions 1 to max.
@@ -103,7 +107,7 @@ var apis = []struct {
 	{APIClusterSettings, "ClusterSettings", 1, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
 	{APIDeleteTopic, "DeleteTopic", 1, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
-	{APIDescribeTopic, "DescribeTopic", 11, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
+	{APIDescribeTopic, "DescribeTopic", 12, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
@@ -181,6 +185,12 @@ var apis = []struct {
 		func() Message { return new(ListDeadLettersResponse) }},
 	{APIRedriveLetters, "RedriveLetters", 1, func() Message { return new(RedriveLettersRequest) },
 		func() Message { return new(RedriveLettersResponse) }},
+	{APITakeOverBucket, "TakeOverBucket", 1, func() Message { return new(TakeOverBucketRequest) },
+		func() Message { return new(TakeOverBucketResponse) }},
+	{APIRepairTier, "RepairTier", 1, func() Message { return new(RepairTierRequest) },
+		func() Message { return new(RepairTierResponse) }},
+	{APIAbandonPurges, "AbandonPurges", 1, func() Message { return new(AbandonPurgesRequest) },
+		func() Message { return new(AbandonPurgesResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

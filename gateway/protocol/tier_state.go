@@ -17,6 +17,8 @@ type TierState struct {
 	// Problem says why the leader cannot use the object store, or is empty. Writes and reads from End
 	// on are not affected.
 	Problem string
+	// Orphans counts the objects that no manifest lists, and that only the operator may delete.
+	Orphans int64
 }
 
 func (s *TierState) layout() []field {
@@ -28,5 +30,6 @@ func (s *TierState) layout() []field {
 		intField("manifest_attempt", &s.ManifestAttempt, 0),
 		intField("backlog", &s.Backlog, 0),
 		textField("problem", &s.Problem),
+		intField("orphans", &s.Orphans, 0),
 	}
 }

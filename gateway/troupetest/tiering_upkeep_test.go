@@ -1,12 +1,15 @@
 package troupetest_test
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/tier"
 )
@@ -27,7 +30,7 @@ func TestRetentionDoesNotWaitForAFailingUpload(t *testing.T) {
 	o.wantRecords(16)
 }
 
-// After a lossy recovery, the leader may have cached a manifest that the lost replicas have replaced.
+// A leader that has cached its manifest must notice that another cluster has replaced it.
 func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	o := startTiered(t, 1)
 	o.tier(16)
@@ -55,7 +58,7 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	successor := old.Next(tier.Name{Term: old.Name.Term, Attempt: 1000}, 16, nil)
+	successor := old.Next(tier.Name{Term: old.Name.Term, Attempt: old.Name.Attempt + 1000}, 16, nil)
 	data, _ = successor.Encode()
 	o.store.Put(at.Bucket, at.ManifestKey(successor.Name), data, report)
 	<-done
@@ -63,8 +66,26 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	<-done
 	o.store.Release()
 
+	if p := o.awaitProblem("troupe tier takeover"); p.LogStart != 0 || p.Tier.End != 48 {
+		t.Fatalf("the log starts at %d, with the tier %+v", p.LogStart, p.Tier)
+	}
+	if _, err := o.c.TakeOverBucket(t.Context(), "", false); !errors.Is(err, client.CodeNotAuthorized) {
+		t.Fatalf("a takeover without the secret returned %v", err)
+	}
+	operator := o.Client(t, o.Broker(0).AsOperator())
+	if _, err := operator.TakeOverBucket(t.Context(), "", false); err != nil {
+		t.Fatal(err)
+	}
+	if resp, err := operator.RepairTier(t.Context(), "orders", 0, protocol.TierAdopt); err != nil || resp.Problem != "" {
+		t.Fatal(resp, err)
+	}
 	o.awaitLogStart(16)
-	o.awaitTierEnd(64)
+	if p := o.awaitTierEnd(64); p.Tier.Orphans != 1 { // the other cluster has left its expired segment
+		t.Errorf("got the tier %+v", p.Tier)
+	}
+	if resp, err := o.c.RepairTier(t.Context(), "orders", 0, protocol.TierClean); err != nil || resp.Problem != "" {
+		t.Fatal(resp, err)
+	}
 	o.awaitNoOrphans()
 	o.wantRecords(16)
 }

@@ -216,6 +216,10 @@ func (r *restoration) restoreSettings(ctx context.Context) error {
 		return nil
 	}
 	_, err := r.client.ClusterSettings(ctx, r.settings, nil)
+	if err != nil && r.settings[bucketSetting] != "" {
+		return fmt.Errorf("%w; if the backup's bucket for tiered storage is lost, set %s to another one first, or "+
+			"add --no-tiering", err, bucketSetting)
+	}
 	return err
 }
 

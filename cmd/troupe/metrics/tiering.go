@@ -19,6 +19,9 @@ var (
 			"partitions that this broker leads. Up to one segment per partition is normal.")
 	tierFailingDesc = gauge("troupe_partitions_tier_failing_partitions",
 		"Partitions that this broker leads and that cannot upload, download or delete their tiered records.")
+	tierOrphansDesc = gauge("troupe_partitions_tier_orphans",
+		"Objects of the partitions that this broker leads that no manifest lists, and that stay until "+
+			"`troupe tier clean` deletes them.")
 	tierCacheDesc = gauge("troupe_actors_tier_cache_bytes",
 		"Memory that holds segments and manifests from the object store.")
 	tierUploadedDesc = prometheus.NewDesc("troupe_actors_tier_uploaded_bytes_total",
@@ -34,15 +37,16 @@ var (
 		"topic", "partition")
 
 	tieringDescs = []*prometheus.Desc{tieredBytesDesc, tieredSegmentsDesc, tierBacklogDesc, tierFailingDesc,
-		tierCacheDesc, tierUploadedDesc, tierEndDesc, partitionTieredDesc, partitionBacklogDesc}
+		tierOrphansDesc, tierCacheDesc, tierUploadedDesc, tierEndDesc, partitionTieredDesc, partitionBacklogDesc}
 )
 
 // collectTiering sends the totals of tiered storage.
 func collectTiering(to chan<- prometheus.Metric, all []partitions.Status, usage actors.TierUsage) {
-	var bytes, segments, backlog, failing int64
+	var bytes, segments, backlog, failing, orphans int64
 	for i := range all {
 		if t := &all[i].Tier; all[i].Role == partitions.RoleLeader {
 			bytes, segments, backlog = bytes+t.Bytes, segments+t.Segments, backlog+t.Backlog
+			orphans += t.Orphans
 			if t.Problem != "" {
 				failing++
 			}
@@ -50,7 +54,7 @@ func collectTiering(to chan<- prometheus.Metric, all []partitions.Status, usage 
 	}
 	for d, value := range map[*prometheus.Desc]int64{
 		tieredBytesDesc: bytes, tieredSegmentsDesc: segments, tierBacklogDesc: backlog, tierFailingDesc: failing,
-		tierCacheDesc: usage.CacheBytes,
+		tierCacheDesc: usage.CacheBytes, tierOrphansDesc: orphans,
 	} {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value))
 	}

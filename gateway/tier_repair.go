@@ -1,0 +1,120 @@
+package gateway
+
+import (
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// listedPrefixBytes is an upper bound on the size of an encoded topic name or prefix.
+const listedPrefixBytes = 320
+
+var takeOverBucketAPI = api{
+	number: protocol.APITakeOverBucket, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).takeOverBucket),
+	size: sized(func(_ *Session, _ *protocol.TakeOverBucketRequest, state *catalog.State) int {
+		return listedPrefixBytes * state.Topics.Len()
+	}),
+}
+
+var repairTierAPI = api{
+	number: protocol.APIRepairTier, ordering: afterChanges,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).repairTier),
+	knows: knowing(func(seen exchange.CatalogView, r *protocol.RepairTierRequest) bool {
+		t := seen.State.Topic(id.Topic(r.Topic))
+		return t != nil && t.Tiered && seen.Holds(t, r.Partition) == nil
+	}),
+}
+
+var abandonPurgesAPI = api{
+	number: protocol.APIAbandonPurges, ordering: changing,
+	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).abandonPurges),
+	size: sized(func(_ *Session, _ *protocol.AbandonPurgesRequest, state *catalog.State) int {
+		return listedPrefixBytes * len(state.Purging)
+	}),
+}
+
+// tierAdmin returns the broker's TierAdmin, or rejects the call and returns nil. takeover is set if the
+// request is part of one, which only the operator may start.
+func (s *Session) tierAdmin(c call, seen exchange.CatalogView, takeover bool) exchange.TierAdmin {
+	switch admin := exchange.TierAdminOf(s.broker); {
+	case admin == nil || seen.Level < catalog.Safeguards:
+		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "repairs of tiered storage need feature level %d; run "+
+			"`troupe cluster status` to see what blocks the upgrade", catalog.Safeguards))
+	case takeover && s.identity.User() != catalog.Operator:
+		c.reject(protocol.NewError(protocol.CodeNotAuthorized, "a takeover of the bucket requires the cluster secret; "+
+			"use --secret-file"))
+	default:
+		return admin
+	}
+	return nil
+}
+
+func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen exchange.CatalogView) {
+	admin := s.tierAdmin(c, seen, true)
+	if admin == nil {
+		return
+	}
+	done := func(err error) {
+		if err != nil {
+			c.reject(s.clientError("tiered storage", err))
+			return
+		}
+		state := s.broker.Catalog()
+		s.identity.TellChange("bucket taken over", "bucket", state.TierBucket(), "accept_loss", r.AcceptLoss)
+		resp := &protocol.TakeOverBucketResponse{URL: state.TierBucket()}
+		for t := range state.Topics.Values() {
+			if t.Tiered {
+				resp.Topics = append(resp.Topics, string(t.Name))
+			}
+		}
+		c.reply(resp)
+	}
+	set := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.RemoteStorageURL: r.URL}}
+	if err := set.Check(seen.State); err != nil && r.URL != "" {
+		done(err)
+		return
+	}
+	admin.ChangeBucket(partitions.BucketChange{URL: set.NewBucket(seen.State), Takeover: true, AcceptLoss: r.AcceptLoss}, done)
+}
+
+func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchange.CatalogView) {
+	admin, what := s.tierAdmin(c, seen, r.Action >= protocol.TierAdopt), subjectPartition(r.Topic, r.Partition)
+	if admin == nil {
+		return
+	}
+	topic := seen.State.Topic(id.Topic(r.Topic))
+	if topic == nil || !topic.Tiered || seen.Holds(topic, r.Partition) != nil {
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%s does not exist, or was never tiered", what))
+		return
+	}
+	req := partitions.TierRepair{ID: uint64(r.ID), Action: partitions.TierAction(r.Action)} // the values are the same
+	admin.RepairTier(id.Partition{Topic: topic.ID, Number: r.Partition}, req, func(a partitions.TierRepairAnswer) {
+		if a.Err != nil {
+			c.reject(s.readError(what, a.Err))
+			return
+		}
+		if a.Done && a.Changes != "" {
+			s.identity.TellChange("tiered storage repaired", "topic", r.Topic, "partition", r.Partition, "changes", a.Changes)
+		}
+		c.reply(&protocol.RepairTierResponse{Done: a.Done, Changes: a.Changes, Problem: a.Problem})
+	})
+}
+
+func (s *Session) abandonPurges(c call, _ *protocol.AbandonPurgesRequest, seen exchange.CatalogView) {
+	admin := s.tierAdmin(c, seen, false)
+	if admin == nil {
+		return
+	}
+	admin.AbandonPurges(func(prefixes []string, err error) {
+		if err != nil {
+			c.reject(s.clientError("tiered storage", err))
+			return
+		}
+		s.identity.TellChange("removal of deleted topics' objects abandoned", "prefixes", prefixes)
+		c.reply(&protocol.AbandonPurgesResponse{Prefixes: prefixes})
+	})
+}
