@@ -20,7 +20,8 @@ var releasedFlags = []string{
 	"seed 3", "seeds 2", "length 1s", "nodes 3", "faults crash", "only crash:1", "operations none", "shrink 5",
 	"scenario -seed", "disk real", "compaction never", "transactions never", "queues never", "trace", "check-determinism",
 	"fail-fast", "json", "jobs 1", "study failover", "real 2", "growth", "upgrade", "released", "from-last",
-	"troupe --json", "loopback", "worker",
+	"troupe --json", "loopback", "worker", "from-level 9", "mirrors never", "schemas never", "tiering never",
+	"save failure.txt", "html run.html", "verbose",
 }
 
 func TestReleasedFlags(t *testing.T) {
