@@ -110,8 +110,8 @@ func (b bucketCalls) token() uint64 {
 	return h.Sum64() | 1
 }
 
-// patience returns how long a running owner may take to respond, if a request to the store has taken
+// responseTimeout returns how long a running owner may take to respond, if a request to the store has taken
 // the given time.
-func (b bucketCalls) patience(took time.Duration) time.Duration {
+func (b bucketCalls) responseTimeout(took time.Duration) time.Duration {
 	return b.c.limits.TierClaimWait + min(8*took, 6*b.c.limits.TierClaimWait)
 }

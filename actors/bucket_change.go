@@ -121,7 +121,7 @@ func (b *bucketChange) examine(s tier.Standing) {
 	default:
 		began := b.now()
 		b.challenged = &s.Newest
-		b.put(s.Newest.RequestKey(b.c.cluster), b.then(func() { b.after(b.patience(b.now()-began), b.list) }))
+		b.put(s.Newest.RequestKey(b.c.cluster), b.then(func() { b.after(b.responseTimeout(b.now()-began), b.list) }))
 	}
 }
 
@@ -215,7 +215,7 @@ func (b *bucketChange) claim() {
 		if k := b.c.keeper; k != nil {
 			k.mine = o.Last() // it writes the claim
 		}
-		b.awaitGrant(b.now() + repairPatience)
+		b.awaitGrant(b.now() + tierRepairTimeout)
 	}))
 }
 

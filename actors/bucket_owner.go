@@ -59,7 +59,7 @@ func (s *shared) mayChangeBucket() (tenure, error) {
 	}
 }
 
-// bucketKeeper finds out whether this broker may change the bucket, by the rules in tier/owner.go. Every
+// bucketKeeper finds out whether this broker may change the bucket, by the rules of tier.Claim. Every
 // broker has one, because each has its own endpoint. It runs in the catalog actor, one check at a time.
 //
 //	          ┌── a running broker of this cluster claims ──┐
@@ -221,7 +221,7 @@ func (k *bucketKeeper) await(s tier.Standing) {
 	switch {
 	case q.until == 0 || q.own != s.Own || q.last != o.Last():
 		k.put(s.Own.RequestKey(k.c.cluster), k.then(func() {
-			wait := k.patience(k.now() - began)
+			wait := k.responseTimeout(k.now() - began)
 			if q.doubled || s.Requested && !o.Requested {
 				wait += k.c.limits.TierClaimWait
 			}

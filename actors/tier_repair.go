@@ -64,9 +64,9 @@ var tierRepairKind = callKind[partitions.TierRepair, partitions.TierRepairAnswer
 	},
 }
 
-// repairPatience is how long a repair waits for the next poll, and for the ownership of the bucket. A
+// tierRepairTimeout is how long a repair waits for the next poll, and for the ownership of the bucket. A
 // command that was interrupted must not take effect much later.
-const repairPatience = 30 * time.Second
+const tierRepairTimeout = 30 * time.Second
 
 // tierRepair is an operator's request to a leader. Sweeps carry it out, until one changes nothing more.
 type tierRepair struct {
@@ -148,11 +148,11 @@ func (r *tierRunner) startRepair(req partitions.TierRepair, now time.Duration) *
 func (r *tierRunner) dueRepair(denied error, now time.Duration) *tierRepair {
 	switch q := r.repair; {
 	case !q.pending() || !q.fresh:
-	case now-q.polled >= repairPatience:
+	case now-q.polled >= tierRepairTimeout:
 		r.repair = nil
 	case denied == nil || q.Bucket != "":
 		return q
-	case errors.Is(denied, errNotOwner) || now-q.began >= repairPatience:
+	case errors.Is(denied, errNotOwner) || now-q.began >= tierRepairTimeout:
 		q.finish(denied)
 	}
 	return nil
