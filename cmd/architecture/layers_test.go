@@ -44,7 +44,7 @@ var layers = []layer{
 		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 		banned:    []string{"os", "net", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
-	{folder: "partitions/catalog", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/queues", "partitions/sorted"},
+	{folder: "partitions/catalog", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/queues", "partitions/sorted", "partitions/tier"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/codec", imports: []string{"partitions/id"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
