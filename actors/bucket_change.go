@@ -46,6 +46,7 @@ type bucketChange struct {
 	from       string // the cluster's bucket at the start
 	challenged *tier.Claim
 	seen       tier.Claim // the newest in the bucket
+	id         uint64     // names its probe; 0 before that is written
 	frozen     uint64     // the Ownership.Frozen that it has proposed, or 0
 	unchecked  []id.Partition
 	checking   int
@@ -72,6 +73,9 @@ func (b *bucketChange) end(err error) {
 	b.c.bucketChange = nil
 	if err != nil && !errors.Is(err, errCatalog) {
 		err = fmt.Errorf("%v: %w", err, catalog.ErrInvalidSetting)
+	}
+	if b.id != 0 {
+		b.c.tiers.store.Delete(b.url, tier.ProbeKey(b.c.cluster, b.id), func(error) {}) // a leftover is harmless
 	}
 	b.thaw()
 	b.reject(err)
@@ -125,11 +129,17 @@ func (b *bucketChange) examine(s tier.Standing) {
 	}
 }
 
-// probe writes and reads an object, which the first claim makes obsolete.
+// probe writes and reads an object. Leaders must see it too, or their endpoints lead elsewhere.
 func (b *bucketChange) probe() {
-	key := tier.Claim{}.RequestKey(b.c.cluster)
+	b.id = cmp.Or(b.id, b.token())
+	key := tier.ProbeKey(b.c.cluster, b.id)
 	b.put(key, b.then(func() {
-		b.exists(key, func(_ bool, err error) { b.then(b.freeze)(err) })
+		b.exists(key, func(found bool, err error) {
+			if err == nil && !found {
+				err = errors.New("an object that was just written cannot be read")
+			}
+			b.then(b.freeze)(err)
+		})
 	}))
 }
 
@@ -140,7 +150,7 @@ func (b *bucketChange) freeze() {
 		return
 	}
 	o := b.c.state.Ownership
-	b.frozen = b.token()
+	b.frozen = b.id
 	o.Frozen = b.frozen
 	b.commit(catalog.ClaimBucket{Ownership: o}, b.then(func() {
 		s := b.c.state
@@ -183,8 +193,7 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 		case !a.Done:
 			b.after(bucketCheckPoll, func() { b.check(p, heard) })
 		case a.Problem != "":
-			b.end(fmt.Errorf("%s needs objects that cannot be read from %[2]s: %s; copy all objects there first, or, if "+
-				"they are lost, run `troupe tier takeover %[2]s --accept-loss`", b.c.title(p), b.url, a.Problem))
+			b.end(fmt.Errorf("%s cannot use %s: %s", b.c.title(p), b.url, a.Problem))
 		default:
 			b.checking--
 			b.checkMore()

@@ -183,6 +183,9 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 	}
 	proposed := last == k.mine && last != tier.Claim{}
 	k.confirmed = k.confirmed || !foreign && s.Own == last && (proposed || last.Generation > k.first.Generation)
+	if foreign || s.Missing {
+		k.request = claimRequest{}
+	}
 	switch {
 	case foreign && k.confirmed && s.Foreign.Owner <= last.Owner:
 		k.c.log.Warn("a copy of this cluster claimed the bucket while this one could not respond; taking it back",
@@ -218,6 +221,11 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 // await asks for a new claim, and makes one if there is no response.
 func (k *bucketKeeper) await(s tier.Standing) {
 	o, q, began := k.c.state.Ownership, &k.request, k.now()
+	// After an upgrade, the first claim should come from a broker that has seen the cluster's objects.
+	until, unproven := q.until, s.Own == tier.Claim{} && !k.c.tiers.found.Load()
+	if unproven {
+		until += 2 * k.c.limits.TierClaimWait
+	}
 	switch {
 	case q.until == 0 || q.own != s.Own || q.last != o.Last():
 		k.put(s.Own.RequestKey(k.c.cluster), k.then(func() {
@@ -237,12 +245,15 @@ func (k *bucketKeeper) await(s tier.Standing) {
 	case began >= q.until && o.Outdated:
 		k.deny(fmt.Sprintf("%s has newer records than this cluster's data directories, so they are an old copy; if "+
 			"they replace the original, run `troupe tier takeover`", k.url))
-	case began >= q.until:
+	case began >= q.until && unproven && k.c.tiers.missed.Load():
+		k.deny(fmt.Sprintf("%s has none of this cluster's segments; check this broker's endpoint, or run `troupe tier "+
+			"takeover` if they were lost", k.url))
+	case began >= until:
 		k.claim(s.Own, false)
 	default:
 		k.c.tiers.grant.Store(nil)
 		k.c.routing.bucket.Store(nil)
-		k.end(min(q.until-began, k.c.limits.TierClaimWait/claimPolls))
+		k.end(min(until-began, k.c.limits.TierClaimWait/claimPolls))
 	}
 }
 
@@ -282,9 +293,6 @@ func (k *bucketKeeper) grant() {
 // deny ends a check that has found that this broker must not change the bucket.
 func (k *bucketKeeper) deny(reason string) {
 	k.confirmed, k.first, k.mine = false, new(k.c.state.Ownership.Last()), tier.Claim{}
-	if !k.c.state.Ownership.Outdated {
-		k.request = claimRequest{}
-	}
 	err := fmt.Errorf("%w: %s", errNotOwner, reason)
 	k.c.tiers.grant.Store(&bucketGrant{tenure: tenureOf(k.c.state), err: err})
 	problem := "tiered storage: " + err.Error()

@@ -55,18 +55,21 @@ func TestCopyNeverDisplacesARunningOwner(t *testing.T) {
 }
 
 func TestOldCopyLeavesAStoppedOwnerAlone(t *testing.T) {
-	owner := newSite(t, 3)
-	owner.upload(2)
-	copied := owner.snapshot()
-	owner.upload(1)
-	owner.crash()
-	copied.boot()
-	copied.drill()
-	copied.wantProblem("they are an old copy")
-	copied.wantReadOnly()
-	owner.boot()
-	owner.upload(1)
-	owner.wantRecords()
+	for _, uploads := range []int{0, 2} {
+		owner := newSite(t, 3)
+		owner.upload(uploads)
+		owner.write()
+		copied := owner.snapshot() // it has every record
+		owner.settle()
+		owner.crash()
+		copied.boot()
+		copied.drill()
+		copied.wantProblem("they are an old copy")
+		copied.wantReadOnly()
+		owner.boot()
+		owner.upload(1)
+		owner.wantRecords()
+	}
 }
 
 func TestClaimIsRenewedOnlyAfterChanges(t *testing.T) {
@@ -308,4 +311,44 @@ func TestDrillOnACopyOfTheBucket(t *testing.T) {
 	s.drill()
 	original.upload(1)
 	original.wantRecords()
+}
+
+func TestTakeoverKeepsLocalRecordsThatTheBucketHasLost(t *testing.T) {
+	original := newSite(t, 1)
+	original.write()
+	original.write()
+	s := original.snapshot()
+	original.upload(1)
+	original.trim(1) // by mistake
+	original.upload(1)
+	original.crash()
+	s.boot()
+	s.wantError(s.takeOver("", false), "")
+	s.wantError(s.repair(partitions.TierAdopt), "--keep")
+	s.wantError(s.repair(partitions.TierKeepLocal), "")
+	s.upload(1)
+	s.wantRecords()
+}
+
+func TestTakeoverThroughAWrongEndpoint(t *testing.T) {
+	s := newSite(t, 3)
+	s.endpoints = map[id.Node]endpoint{s.brokers[0].id: {firstBucket: emptyBucket()}}
+	s.until("another broker leads", func() bool {
+		return slices.ContainsFunc([]int32{0, 1, 2}, func(n int32) bool { return s.leader(at(s.topic, n)) != s.brokers[0] })
+	})
+	s.wantError(s.takeOver("", false), "check their endpoints")
+}
+
+func TestUpgradeWithAWrongEndpoint(t *testing.T) {
+	s := newSiteAt(t, 1, catalog.Tiering)
+	s.upload(1)
+	right := s.endpoint
+	s.endpoint, s.brokers[0].program = endpoint{firstBucket: emptyBucket()}, catalog.NewestLevel
+	s.restart()
+	s.settle()
+	s.wantProblem("has none of this cluster's segments")
+	s.endpoint = right
+	s.restart()
+	s.upload(1)
+	s.wantRecords()
 }

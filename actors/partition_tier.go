@@ -139,6 +139,11 @@ func (r *tierRunner) startTask() {
 	case (upload || expired) && t.denied == nil && !s.stopped:
 		// A bucket that is at its quota rejects segments until the expired ones are deleted.
 		r.task, t.upload = t, upload && (r.failures == 0 || !expired)
+		if state.IsZero() && t.tenure.owner > 0 {
+			// An empty manifest comes first. To a copy of the cluster, a first upload that was committed would
+			// otherwise look like one that was abandoned.
+			t.upload = false
+		}
 		t.loadManifest(t.update)
 	case t.denied == nil:
 		r.failures, r.problems.task = 0, nil // the work that failed is no longer needed

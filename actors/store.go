@@ -43,6 +43,9 @@ type tierServices struct {
 	grant    atomic.Pointer[bucketGrant] // see mayChangeBucket
 	// behind is set if a leader has found its partition to be behind its objects since the last grant.
 	behind atomic.Bool
+	// found and missed are set once a leader has found some, or none, of its segments in the bucket. Before
+	// the first claim, nothing else shows whether the broker has the right endpoint.
+	found, missed atomic.Bool
 }
 
 func newTierServices(s *shared) *tierServices {

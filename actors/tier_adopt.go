@@ -53,19 +53,21 @@ func (a *tierAdoption) judge() {
 	m, tiering, end := a.newer, a.r.tiering(), a.r.host.active().replica.Bounds().HighWatermark
 	var added int
 	added, a.extends = m.Extends(a.state)
-	a.abandoned = a.listing.HasManifest(a.state) && added <= 1 && tiering.Holds(m.End) && m.Start <= a.logStart()
+	// A commit deletes the previous manifest, and from level 16 on the first is empty: see startTask.
+	replaced := !a.listing.HasManifest(a.state) || a.state.IsZero() && added > 0 && m.Name.Owner() > 0
+	a.abandoned = !replaced && added <= 1 && tiering.Holds(m.End) && m.Start <= a.logStart()
 	earlier := m.Name.Term < a.term && m.Name.Owner() <= a.tenure.owner
 	// The operator has accepted a loss in a recovery or a repair, and the bucket reduces it.
-	lost := m.End <= end && (tiering.RecoveredSince(a.state.Name) || !tiering.Holds(m.End))
+	lost := m.End <= end && (tiering.RecoveredSince(m.Name) || !tiering.Holds(m.End))
 	switch {
 	case a.abandoned && a.wrote(m.Name) && !tiering.RecoveredSince(m.Name):
 		a.checkManifest()
-	case a.extends && earlier && lost:
+	case a.extends && earlier && lost && tiering.Covers(a.listing.WithGaps(m), m.Start):
 		a.compared = math.MaxInt64 // local records that differ were never committed
 		a.adopt()
 	case a.extends && a.wrote(m.Name) && m.End == a.state.End && m.Start <= a.logStart() && a.denied == nil:
 		a.adopt() // an earlier leader has rebuilt it
-	case a.abandoned && earlier || a.repair.adopts():
+	case a.abandoned && m.Name.Owner() < a.tenure.owner || a.repair.adopts():
 		a.compareRecords()
 	default:
 		a.behind()
@@ -98,12 +100,15 @@ func (a *tierAdoption) compareRecords() {
 func (a *tierAdoption) resolve(sample *partitions.TierSample, same bool) {
 	a.compared = sample.Until
 	switch {
-	case same && a.extends && a.repair.adopts():
-		a.adopt()
-	case same && a.abandoned:
+	case same && a.abandoned: // the log has its records, and its leader may still delete it
 		a.checkManifest()
 	case !a.repair.adopts():
 		a.behind()
+	case !a.r.tiering().Unused(a.tenure.owner).After(a.newer.Name):
+		a.endSweep(errors.New("the bucket has lost the claims of earlier takeovers; repeat `troupe tier takeover`"),
+			math.MaxInt64, true)
+	case same && a.extends && a.r.tiering().Covers(a.listing.WithGaps(a.newer), 0):
+		a.adopt()
 	case a.repair.allows(partitions.TierKeepBucket):
 		a.compared = math.MaxInt64
 		a.adopt()

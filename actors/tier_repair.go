@@ -11,7 +11,6 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/partitions/tier"
 )
 
 // A request to check or repair a partition's objects, and its response, from feature level 16 on:
@@ -156,34 +155,4 @@ func (r *tierRunner) dueRepair(denied error, now time.Duration) *tierRepair {
 		q.finish(denied)
 	}
 	return nil
-}
-
-// checkBucket finds out whether another bucket has the partition's tiered records. It changes nothing.
-func (t *tierTask) checkBucket() {
-	end := func(problem error) {
-		t.repair.finish(problem)
-		t.r.endTask(nil)
-	}
-	t.at.Bucket = t.repair.Bucket
-	t.confirmLeader(func() {
-		if !t.needsManifest() {
-			end(nil)
-			return
-		}
-		t.list(func() {
-			manifest := tier.Listed{Name: t.state.Name, Size: int64(t.state.ManifestSize)}
-			if newer, found := t.newerManifest(); found && t.repair.adopts() {
-				manifest = newer
-			} else if !t.listing.HasManifest(t.state) {
-				end(fmt.Errorf("%s does not exist", t.at.URL(t.at.ManifestKey(t.state.Name))))
-				return
-			}
-			t.downloadManifest(manifest, func(m *tier.Manifest, _ tier.State, err error) {
-				if err == nil {
-					err = t.describeMissing(t.listing.Missing(m, t.logStart()))
-				}
-				end(err)
-			})
-		})
-	})
 }

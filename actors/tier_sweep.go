@@ -100,6 +100,11 @@ func (t *tierTask) sweep() {
 	t.sweeping, t.upload = true, false
 	t.list(func() {
 		l := t.listing
+		if t.needsManifest() && len(l.Segments) > 0 {
+			t.r.tiers.found.Store(true)
+		} else if t.needsManifest() {
+			t.r.tiers.missed.Store(true)
+		}
 		if _, newer := t.newerManifest(); !newer && len(l.Manifests) <= 1 && l.HasManifest(t.state) &&
 			int64(len(l.Segments)) == t.state.Segments {
 			t.checkManifest()
@@ -134,7 +139,7 @@ func (t *tierTask) checkManifest() {
 
 // checkSegments compares the listed segments with the committed manifest.
 func (t *tierTask) checkSegments() {
-	if int64(len(t.manifest.Segments)) != t.state.Segments { // see loadManifest
+	if int64(len(t.manifest.Segments)) != t.state.Segments || !t.listing.HasManifest(t.state) { // it has no records
 		t.replace(t.manifest, "")
 		return
 	}

@@ -20,6 +20,20 @@ func (t *Tiering) Holds(end id.Offset) bool {
 	return end <= t.applied.logStart || end <= t.applied.next && t.applied.gaps.Skipped(end-1, end) == 0
 }
 
+// Covers reports whether a manifest's segments have all local offsets from an offset to its end. Otherwise
+// its adoption would delete records.
+func (t *Tiering) Covers(m *tier.Manifest, from id.Offset) bool {
+	from = max(from, t.firstLocal())
+	local := func(until id.Offset) bool { return t.applied.gaps.Count(from, min(until, t.applied.next)) > 0 }
+	for _, s := range m.Segments {
+		if local(max(s.First, m.Start)) {
+			return false
+		}
+		from = max(from, s.Next)
+	}
+	return !local(m.End)
+}
+
 // RecoveredSince reports whether the partition was recovered after an upload began.
 func (t *Tiering) RecoveredSince(n tier.Name) bool {
 	return t.term/InheritedTerms > n.Term/InheritedTerms

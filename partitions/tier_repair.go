@@ -23,7 +23,8 @@ type TierRepair struct {
 	// ID is the same in the repetitions of a request.
 	ID     uint64
 	Action TierAction
-	// Bucket, if set, only asks whether that bucket has the partition's tiered records.
+	// Bucket, if set, only asks whether that bucket has the partition's tiered records, and the
+	// tier.ProbeKey of ID.
 	Bucket string
 }
 

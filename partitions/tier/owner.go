@@ -46,6 +46,11 @@ func OwnerPrefix(c id.Cluster) string { return c.String() + ownerFolder }
 // IsOwnerKey reports whether a key or prefix is below an OwnerPrefix.
 func IsOwnerKey(key string) bool { return strings.Contains(key, ownerFolder) }
 
+// ProbeKey returns the key of an object with which a broker tests a new bucket, and then deletes.
+func ProbeKey(c id.Cluster, token uint64) string {
+	return fmt.Sprintf("%s%016x.probe", OwnerPrefix(c), token)
+}
+
 // Key returns the key of the claim.
 func (c Claim) Key(cluster id.Cluster) string {
 	return OwnerPrefix(cluster) + fmt.Sprintf(claimFormat, c.Generation, c.Owner, c.Token)
