@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -13,17 +14,26 @@ import (
 //
 // Such a move might never finish. While it lasts, the planner does not know which replicas vote, so
 // it can decide nothing else for the partition, not even a move off a draining broker.
+//
+// Kafka's tools expect a move to outlast its target's restart, and nothing would repeat it. So a pinned
+// partition waits until the target counts as lost, unless that would hold up a drain.
 func (p *Planner) cancel(in *Input) []Step {
 	var all []Step
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
 		stay, fresh := beforeMove(a)
-		why := p.whyCancel(in, fresh)
+		wait := p.CancelAfter
+		if a.Pinned && p.leaves(in, nodesOf(stay), nil) == 0 {
+			wait = p.ReplaceAfter
+		}
+		why := p.whyCancel(in, fresh, wait)
 		if why == "" || slices.ContainsFunc(stay, func(r partitions.Placed) bool { return !in.available(r.Node) || in.Lost[r.Replica] }) {
 			continue
 		}
+		// A pin would keep the partition below its topic's replication factor for ever.
+		pinned := a.Pinned && len(stay) >= in.State.Topics.At(at.Topic).Replicas()
 		all = append(all, Step{
-			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: a.Pinned},
+			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: pinned},
 			fmt.Sprintf("%v stays on its current brokers (reassignment cancelled): %s", in.State.Name(at), why),
 		})
 	}
@@ -31,11 +41,11 @@ func (p *Planner) cancel(in *Input) []Step {
 }
 
 // whyCancel returns the reason to cancel a move that creates these replicas, or "" if there is
-// none.
-func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
+// none. wait is how long their brokers may be down.
+func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed, wait time.Duration) string {
 	for _, r := range fresh {
 		switch node := in.State.Nodes[r.Node]; {
-		case in.awayFor(r.Node, p.CancelAfter):
+		case in.awayFor(r.Node, wait):
 			return fmt.Sprintf("target broker %v is down", r.Node)
 		case node != nil && node.State == catalog.Draining:
 			return fmt.Sprintf("target broker %v is being drained", r.Node)

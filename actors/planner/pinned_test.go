@@ -90,3 +90,33 @@ func TestPinsCanBeRemoved(t *testing.T) {
 		t.Errorf("after a change of the replication factor: %v", got)
 	}
 }
+
+// Raising the replication factor with Kafka's tools takes effect, however long a target is down.
+func TestPinnedMoveOutlastsAnOutage(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		w := newModelCluster(t, 1, 2, 3)
+		w.settle()
+		w.apply(catalog.Raise{Level: catalog.NewestLevel})
+		w.takeDown(3)
+		at := id.Partition{Topic: catalog.FirstUserTopic}
+		for _, c := range []catalog.Command{
+			catalog.CreateTopic{Name: "t", Partitions: 1, Placements: catalog.PlaceOn(1, 1), Pinned: true},
+			catalog.Assign{Partition: at, Nodes: []id.Node{1, 2, 3}, If: catalog.AnyVersion, Pinned: true},
+			catalog.AlterTopic{Topic: at.Topic, Set: map[string]string{"replicas": "3"}},
+		} {
+			if r := w.apply(c); r.Err != nil {
+				t.Fatal(r.Err)
+			}
+		}
+		w.now += id.Timestamp(w.planner.ReplaceAfter.Milliseconds()) - 1
+		if lost {
+			w.now++
+		}
+		w.round()
+		w.bringUp(3)
+		w.settle()
+		if a, _ := w.fold.State().Assignment(at); len(a.Replicas) != 3 || a.Pinned == lost {
+			t.Errorf("target lost: %t: the assignment is %+v", lost, a)
+		}
+	}
+}
