@@ -23,6 +23,9 @@ applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.cl
 .PHONY: tools
 tools: $(BIN)/tools-$(KAFKA)/installed
 
+.PHONY: connect
+connect: programs $(BIN)/tools-$(KAFKA)/LineSource.class
+
 franz-tests: $(BIN)/kgo.test
 
 quix: $(BIN)/quix/installed

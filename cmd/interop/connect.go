@@ -30,7 +30,8 @@ type connectWorker struct {
 
 // restoreConnect has a connector copy half of the access log through several configurations, and
 // deletes a second connector. After the worker's topics have been compacted and the brokers killed,
-// a new worker must have the same connectors and offsets, and copy the rest without duplicates.
+// a new worker starts while one broker is down. It must have the same connectors and offsets, and copy
+// the rest without duplicates.
 func restoreConnect(ctx context.Context, t *trial) (string, error) {
 	w := &connectWorker{trial: t}
 	if err := w.prepare(ctx); err != nil {
@@ -51,8 +52,23 @@ func restoreConnect(ctx context.Context, t *trial) (string, error) {
 	if err := t.killEachBroker(ctx); err != nil {
 		return "", err
 	}
+	// The worker creates its topics at every start, with Connect's default replication factor of 3.
+	const down = brokerCount - 1
+	t.logf("stopping broker %d", down)
+	if err := t.cluster.stop(ctx, down, syscall.SIGTERM); err != nil {
+		return "", err
+	}
+	if err := t.cluster.awaitFailover(ctx, down); err != nil {
+		return "", err
+	}
 	if err := w.secondRun(ctx, half); err != nil {
 		return "", fmt.Errorf("second worker: %w", err)
+	}
+	if err := t.cluster.start(down); err != nil {
+		return "", err
+	}
+	if err := t.cluster.awaitHealthy(ctx); err != nil {
+		return "", err
 	}
 	copied, _, err := t.cluster.readKeyedLog(ctx, connectOutput)
 	if err != nil {
@@ -61,7 +77,8 @@ func restoreConnect(ctx context.Context, t *trial) (string, error) {
 	if records, distinct := copied.len(), copied.latest().len(); records != len(w.lines) || distinct != records {
 		return "", fmt.Errorf("%d lines were copied, %d of them distinct; want %d", records, distinct, len(w.lines))
 	}
-	return fmt.Sprintf("restored from %s; %d lines copied once", strings.Join(figures, ", "), len(w.lines)), nil
+	return fmt.Sprintf("restored with one broker down from %s; %d lines copied once",
+		strings.Join(figures, ", "), len(w.lines)), nil
 }
 
 // prepare writes the worker's files and creates the connector's topic.
@@ -119,6 +136,10 @@ func (w *connectWorker) firstRun(ctx context.Context, lines int) error {
 
 func (w *connectWorker) secondRun(ctx context.Context, copied int) error {
 	if err := w.start("connect-second"); err != nil {
+		return err
+	}
+	// Until it is ready, a worker lists no connectors.
+	if err := w.call(ctx, http.MethodGet, "/health", nil, nil); err != nil {
 		return err
 	}
 	var names []string
@@ -181,8 +202,13 @@ func (w *connectWorker) checkOffsets(ctx context.Context, n int) error {
 	return nil
 }
 
-// request calls the REST API below /connectors. It retries while the worker starts or rebalances.
+// request calls the REST API below /connectors.
 func (w *connectWorker) request(ctx context.Context, method, path string, body, result any) error {
+	return w.call(ctx, method, "/connectors"+path, body, result)
+}
+
+// call calls the REST API. It retries while the worker starts or rebalances.
+func (w *connectWorker) call(ctx context.Context, method, path string, body, result any) error {
 	var payload []byte
 	if body != nil {
 		var err error
@@ -190,7 +216,7 @@ func (w *connectWorker) request(ctx context.Context, method, path string, body, 
 			return err
 		}
 	}
-	url := "http://" + w.cluster.layout.spare + "/connectors" + path
+	url := "http://" + w.cluster.layout.spare + path
 	return w.await(ctx, w.timeout, func(ctx context.Context) error {
 		req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(payload))
 		if err != nil {
