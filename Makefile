@@ -289,7 +289,8 @@ bench-nats: build ## compare with NATS JetStream, and with Kafka for 500 connect
 
 kafka-answers: ## record Apache Kafka's responses to the requests in gateway/kafka/answers, which tests compare with Troupe's
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
-	bin/peers --beside-kafka go test -count=1 ./gateway/kafka/answers -args -record KAFKA
+	bin/peers --beside-kafka go test -count=1 ./gateway/kafka/answers -run TestAnswers -args -record KAFKA
+	bin/peers --beside-kafka --kafka-brokers 3 go test -count=1 ./gateway/kafka/answers -run TestOutage -args -record KAFKA -kill PID
 
 .PHONY: avro-verdicts
 avro-verdicts: ## record the verdicts of Apache Avro's Java checker on generated schema pairs, which tests compare with Troupe's
@@ -326,6 +327,11 @@ interop-kafka: ## run the interop suite against Apache Kafka and record the resu
 interop-racks: build ## test that Java and librdkafka consumers read from their own rack while its broker is killed, paused and cut off
 	@$(MAKE) --no-print-directory -C cmd/interop clients
 	bin/interop/interop -scenarios racks
+
+.PHONY: interop-connect
+interop-connect: build ## test that a distributed Kafka Connect worker restarts while one of three brokers is down
+	@$(MAKE) --no-print-directory -C cmd/interop connect
+	bin/interop/interop -scenarios connect
 
 .PHONY: interop-quotas
 interop-quotas: build ## set quotas with kafka-configs, and check that Java and librdkafka get them

@@ -6,27 +6,61 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strconv"
+
+	"troupe/cmd/internal/launch"
 )
 
 // besideKafka runs a command while Kafka runs on a temporary directory. It replaces each argument
-// KAFKA with Kafka's address.
-func besideKafka(ctx context.Context, k *kafka, command []string, out io.Writer) (err error) {
-	if len(command) == 0 {
-		return errors.New("--beside-kafka requires a command to run")
+// KAFKA with the first broker's address, and PID with the last broker's process ID.
+func besideKafka(ctx context.Context, k *kafka, size int, command []string, out io.Writer) (err error) {
+	if len(command) == 0 || size < 1 {
+		return errors.New("--beside-kafka requires a command to run and at least one broker")
 	}
 	directory, err := prepare("")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(directory)) }()
-	s, address, err := k.start(ctx, directory)
+	jars, err := k.fetch(ctx)
 	if err != nil {
 		return err
 	}
-	defer s.Stop()
+	addresses, err := launch.FreeAddresses(2*size, 0)
+	if err != nil {
+		return err
+	}
+	brokers, processes, sys := make([]launch.Broker, size), make([]*launch.Process, size), k.system(jars)
+	for i := range brokers {
+		data := filepath.Join(directory, "data-"+strconv.Itoa(i))
+		brokers[i] = launch.Broker{Data: data, Kafka: addresses[2*i], Peer: addresses[2*i+1]}
+	}
+	if size >= 3 {
+		sys.Properties += "default.replication.factor=3\n" // as in Troupe
+	}
+	for i, b := range brokers { // none listens before a majority runs
+		if err := sys.Prepare(ctx, brokers, i); err != nil {
+			return err
+		}
+		if processes[i], err = launch.Start(sys.Command(brokers, i), b.Data+".log"); err != nil {
+			return err
+		}
+		defer processes[i].Kill()
+	}
+	starting, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for i, p := range processes {
+		if err := p.AwaitListening(starting, brokers[i].Kafka); err != nil {
+			return err
+		}
+	}
 	for i := range command {
-		if command[i] == "KAFKA" {
-			command[i] = address
+		switch command[i] {
+		case "KAFKA":
+			command[i] = brokers[0].Kafka
+		case "PID":
+			command[i] = strconv.Itoa(processes[size-1].Cmd.Process.Pid)
 		}
 	}
 	c := exec.CommandContext(ctx, command[0], command[1:]...)

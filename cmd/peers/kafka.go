@@ -61,6 +61,11 @@ func (k *kafka) start(ctx context.Context, directory string) (*server, string, e
 		return nil, "", err
 	}
 	b := launch.Broker{Data: filepath.Join(directory, "data"), Kafka: addresses[0], Peer: addresses[1]}
+	s, err := startBroker(ctx, k.system(jars), []launch.Broker{b}, 0)
+	return s, b.Kafka, err
+}
+
+func (k *kafka) system(jars string) launch.Kafka {
 	text := properties + k.extra
 	if k.durable {
 		text += "log.flush.interval.messages=1\n"
@@ -68,8 +73,7 @@ func (k *kafka) start(ctx context.Context, directory string) (*server, string, e
 	if k.rules {
 		text += "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
 	}
-	s, err := startBroker(ctx, launch.Kafka{ClassPath: jars, JVM: serverJVM, Properties: text}, []launch.Broker{b}, 0)
-	return s, b.Kafka, err
+	return launch.Kafka{ClassPath: jars, JVM: serverJVM, Properties: text}
 }
 
 // fetch returns the broker's class path.

@@ -73,12 +73,13 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
 	beside := flags.Bool("beside-kafka", false,
 		"start Kafka and run the given command instead of measuring; the word KAFKA in the command is replaced by "+
-			"Kafka's address")
+			"Kafka's address, and PID by the last broker's process ID")
+	brokers := flags.Int("kafka-brokers", 1, "number of brokers for --beside-kafka")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
 	if *beside {
-		return besideKafka(ctx, &kafka{cache: *cache, rules: true}, flags.Args(), out)
+		return besideKafka(ctx, &kafka{cache: *cache, rules: true}, *brokers, flags.Args(), out)
 	}
 	if strings.Contains(*only, "kafka") {
 		return errors.New("the comparison with Kafka is `peers kafka`")

@@ -51,6 +51,15 @@ func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {
 	c.reply(resp)
 }
 
+// registeredBrokers returns the listed brokers, followed by those that are down.
+func (s *Session) registeredBrokers(view View) []Broker {
+	all := slices.Clone(view.Brokers)
+	for _, b := range s.fencedBrokers(view) {
+		all = append(all, Broker{Number: b.NodeID, Host: b.Host, Port: b.Port})
+	}
+	return all
+}
+
 // fencedBrokers lists the brokers that are down but still part of the cluster, by number.
 func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBroker) {
 	if view.numbers == nil {

@@ -72,7 +72,7 @@ func (s *Session) resourceNames(kind int8, seen exchange.CatalogView) (names []s
 	case groupResource:
 		names = slices.Collect(seen.GroupSettings.Keys())
 	case brokerResource:
-		for _, b := range s.numbers.Look(s.cfg.Broker).Brokers {
+		for _, b := range s.registeredBrokers(s.numbers.Look(s.cfg.Broker)) {
 			names = append(names, strconv.Itoa(int(b.Number)))
 		}
 	}

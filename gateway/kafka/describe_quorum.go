@@ -61,7 +61,7 @@ func (s *Session) describeQuorum(c *call, r *kmsg.DescribeQuorumRequest) {
 			}
 			view := s.numbers.Look(s.cfg.Broker)
 			s.fillQuorum(quorum, status, view)
-			for _, b := range view.Brokers {
+			for _, b := range s.registeredBrokers(view) {
 				if hasReplica(quorum.CurrentVoters, b.Number) {
 					listener := kmsg.DescribeQuorumResponseNodeListener{Name: "BROKER", Host: b.Host, Port: uint16(b.Port)}
 					resp.Nodes = append(resp.Nodes, kmsg.DescribeQuorumResponseNode{

@@ -8,6 +8,8 @@
 //   - A suite is a set of sequences of config, group or transaction requests, most of them drawn
 //     from a seed. Its recording has one line for each step (see sequences_test.go).
 //
+// outage_test.go compares three brokers of each kind, of which one is down.
+//
 // DIFFERENCES.md explains every difference that remains. A difference without a row fails the test,
 // and so does a row without a difference. `go test -v` logs the differences that each row covers.
 //

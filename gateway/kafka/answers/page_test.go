@@ -79,9 +79,10 @@ func (p *page) check(t *testing.T, d difference) bool {
 	return false
 }
 
-func (p *page) checkAllUsed(t *testing.T) {
+// checkAllUsed checks either the rows of TestOutage, or all others.
+func (p *page) checkAllUsed(t *testing.T, outage bool) {
 	for _, r := range p.rows {
-		if !r.used {
+		if !r.used && strings.HasPrefix(r.text, outagePrefix) == outage {
 			t.Errorf("DIFFERENCES.md lists a difference that does not occur: %s", r.text)
 		}
 	}

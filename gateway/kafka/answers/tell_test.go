@@ -94,7 +94,7 @@ func (t *flattener) structure(of, key string, v reflect.Value) {
 }
 
 // keys are the fields that name list elements, most likely first.
-var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID"}
+var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID", "ReplicaID"}
 
 // hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
 func hasOnlyID(v reflect.Value) bool {
