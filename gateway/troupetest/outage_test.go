@@ -25,7 +25,7 @@ func TestAdministrationInAnOutage(t *testing.T) {
 	tier.Long(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	cluster := troupetest.StartCluster(t, 3)
+	cluster := troupetest.StartCluster(t, 3, troupetest.WithStore(new(troupetest.Store)))
 	o := &outage{T: t, ctx: ctx, down: cluster.Broker(2).Inside().Cluster().Self}
 	o.c = cluster.Client(t, client.WithDialer(o.dial), client.WithTransactionalID("tx"))
 	o.ok(o.c.CreateTopic(ctx, "old", 1, nil))
@@ -41,6 +41,7 @@ func TestAdministrationInAnOutage(t *testing.T) {
 	o.queues()
 	o.security()
 	o.restore()
+	o.tiering(cluster.Broker(0).Client(t, client.WithDialer(o.dial), cluster.Broker(0).AsOperator()))
 	status, body, err := o.c.CallRegistry(ctx, http.MethodPost, "/subjects/s/versions", []byte(`{"schema":"\"int\""}`))
 	if err != nil || status != http.StatusOK {
 		t.Fatalf("the first schema: %d %s, %v", status, body, err)
@@ -220,6 +221,15 @@ func (o *outage) restore() {
 		o.ok(c.RestoreRecords(ctx, &client.RestoreRecordsRequest{Topic: topic.Topic, TopicID: made.TopicID, Next: 5}))
 		o.ok(c.AdvanceRestore(ctx, topic.Topic, made.TopicID, protocol.RestoreLoaded))
 	}
+}
+
+func (o *outage) tiering(operator *client.Client) {
+	o.ok(o.c.CreateTopic(o.ctx, "tiered", 1, map[string]string{catalog.RemoteStorageEnable: "true"}))
+	o.ok(operator.TakeOverBucket(o.ctx, "", false))
+	if resp, err := operator.RepairTier(o.ctx, "tiered", 0, protocol.TierAdopt); err != nil || resp.Problem != "" {
+		o.Errorf("repair: %+v, %v", resp, err)
+	}
+	o.ok(operator.AbandonPurges(o.ctx))
 }
 
 func (o *outage) dial(ctx context.Context, network, address string) (net.Conn, error) {
