@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,9 +17,7 @@ import (
 // and then as a restore.
 func TestTierCopyOfADataDirectory(t *testing.T) {
 	tier.Long(t)
-	if _, err := exec.LookPath("weed"); err != nil {
-		t.Skip("needs SeaweedFS's weed in PATH") // here, because a skip in a network namespace goes unreported
-	}
+	s3test.Require(t) // here, because a skip in a network namespace goes unreported
 	if !besideOthers(t) {
 		return
 	}

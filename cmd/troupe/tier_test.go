@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -138,9 +137,7 @@ func (c *tieredCluster) keys(suffix string) (keys []string) {
 // TestTieredStorage follows a topic through its life, with real brokers and a real store.
 func TestTieredStorage(t *testing.T) {
 	tier.Long(t)
-	if _, err := exec.LookPath("weed"); err != nil {
-		t.Skip("needs SeaweedFS's weed in PATH") // here, because a skip in a network namespace goes unreported
-	}
+	s3test.Require(t) // here, because a skip in a network namespace goes unreported
 	if !besideOthers(t) {
 		return
 	}
