@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 )
 
 // limitUsageTicks is the time between two summaries of this broker's limit usage.
@@ -59,7 +60,9 @@ func (n *Node) LimitUsage() []partitions.LimitUsage { return n.routing.limitUsag
 
 // summarizeLimits updates what nearLimits returns. The ticker calls it.
 func (s *shared) summarizeLimits(routing *routingTable) {
-	near := slices.DeleteFunc(routing.limitUsage(), func(u partitions.LimitUsage) bool { return !u.Near() })
+	near := slices.DeleteFunc(routing.limitUsage(), func(u partitions.LimitUsage) bool {
+		return !u.Near() || u.Limit >= partitions.LimitTieredSegments && s.level() < catalog.Safeguards
+	})
 	if len(near) == 0 {
 		s.limitsNear.Store(nil)
 		return
