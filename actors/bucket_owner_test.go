@@ -278,6 +278,17 @@ func TestReplaceBucket(t *testing.T) {
 	}
 }
 
+func TestUploadToAReplacedBucketIsNotCommitted(t *testing.T) {
+	s := newSite(t, 1)
+	s.upload(1)
+	s.endpoint[secondBucket], s.bucket.putTime = s.copyOfBucket(), time.Second
+	s.write()
+	s.until("only the manifest is left to upload", func() bool { return len(s.objects("segment")) == 2 })
+	s.wantError(s.takeOver(secondBucket, true), "")
+	s.settle()
+	s.wantRecords()
+}
+
 func TestReplaceLostBucket(t *testing.T) {
 	s := newSite(t, 1)
 	s.upload(2)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/tier"
 )
 
@@ -115,5 +116,38 @@ func TestExpiryNeedsNoListing(t *testing.T) {
 	s.until("deleted", func() bool { return len(s.objects("")) == 2 })
 	if got := s.objects("segment"); !slices.Equal(got, segments[3:]) || s.bucket.lists != lists {
 		t.Errorf("the bucket has %q after %d listings", got, s.bucket.lists-lists)
+	}
+}
+
+func TestRecoveryKeepsTheUploadsOfLostReplicas(t *testing.T) {
+	s := newSite(t, 5)
+	survivor := s.brokers[2]
+	s.topic = s.create(s.brokers[0], "recovered", 1, s.brokers[2:]...)
+	s.do(func(r *Router, done func(error)) {
+		tiered := catalog.AlterTopic{Topic: s.topic.ID, Set: map[string]string{
+			catalog.RemoteStorageEnable: "true", "local.retention.ms": "1", "segment.ms": "1",
+		}}
+		r.AlterTopic(tiered, func(_ *catalog.Topic, err error) { done(err) })
+	})
+	s.upload(1)
+	survivor.kill()
+	s.upload(3)
+	s.brokers[3].kill()
+	s.brokers[4].kill()
+	survivor.start()
+	s.settle()
+	s.bucket.putTime = 2 * time.Second // a consumer that did not wait for the adoption would skip the gap
+	s.do(func(r *Router, done func(error)) {
+		r.Recover(s.partition(), survivor.id, func(_ *catalog.Topic, err error) { done(err) })
+	})
+	s.until("adopting", func() bool { return s.bucket.putting > 0 })
+	if a := s.leader(s.partition()).fetch(s.partition(), 1); a.Err == nil {
+		t.Fatalf("a consumer does not wait: %+v", a)
+	}
+	s.wantRecords()
+	s.upload(1)
+	s.wantRecords()
+	if got := s.status(); got.Gaps.Count(0, got.HighWatermark) != 5 {
+		t.Errorf("the gaps %v do not leave five records below offset %d", got.Gaps, got.HighWatermark)
 	}
 }
