@@ -53,9 +53,11 @@ func newTierServices(s *shared) *tierServices {
 	if store == nil {
 		store = noStore{s.seams.Pool}
 	}
+	cache := downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes)
+	cache.Tick(s.seams.Clock.Now().Elapsed) // or a download before the first tick would seem to have stalled
 	return &tierServices{
 		store:   store,
-		cache:   downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes),
+		cache:   cache,
 		uploads: newSlots(maxUploads, s.seams.Clock, s.send),
 	}
 }
