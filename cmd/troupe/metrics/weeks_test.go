@@ -41,7 +41,7 @@ var unrecorded = []string{
 	"troupe_partitions_queue_stuck_dead_letter_partitions", "troupe_partitions_queue_lost_records_total",
 	"troupe_partitions_queue_limited_partitions", "troupe_partitions_limit_used", "troupe_partitions_limit_max",
 	"troupe_backup_last_success_timestamp_seconds", "troupe_backup_interval_seconds", "troupe_backup_duration_seconds",
-	"troupe_backup_prune_failing", "troupe_partitions_tier_failing_partitions",
+	"troupe_backup_prune_failing", "troupe_partitions_tier_failing_partitions", "troupe_wal_abandoned_bytes",
 }
 
 const (
