@@ -88,7 +88,7 @@ const minFaultGap, maxFaultGap = 500 * time.Millisecond, 2500 * time.Millisecond
 func (r *run) injectFaults(ctx context.Context) {
 	enabled := r.available(faults)
 	order := r.random.Perm(len(enabled))
-	for n := 0; r.chronicle.now() < r.config.Length && ctx.Err() == nil; n++ {
+	for n := 0; r.chronicle.now() < r.faultsEnd && ctx.Err() == nil; n++ {
 		f := enabled[r.random.IntN(len(enabled))]
 		if n < len(order) {
 			f = enabled[order[n]]

@@ -89,10 +89,11 @@ type run struct {
 	mounted   []string
 	report    *Report
 	load      *workload
-	keyed     *keyedLoad   // nil without a compacted topic
-	txns      *txnLoad     // nil without transactional clients
-	queues    *queueLoad   // nil without queues
-	tiered    *tieredTopic // nil without an object store
+	keyed     *keyedLoad    // nil without a compacted topic
+	txns      *txnLoad      // nil without transactional clients
+	queues    *queueLoad    // nil without queues
+	tiered    *tieredTopic  // nil without an object store
+	faultsEnd time.Duration // Config.Length after the start of the load
 	// verifiable is nil unless VerifiableProducer also writes.
 	verifiable *verifiable
 	traceMu    sync.Mutex // guards the trace
@@ -401,6 +402,7 @@ func (r *run) client() (*client.Client, error) {
 
 // underLoad starts the workloads and runs action.
 func (r *run) underLoad(ctx context.Context, action func(*run, context.Context)) {
+	r.faultsEnd = r.chronicle.now() + r.config.Length
 	r.load = &workload{
 		topic: topicName, shape: r.shape, chronicle: r.chronicle, gateways: r.gateways(), seed: r.config.Seed,
 	}

@@ -81,7 +81,7 @@ func (r *run) injectStoreFaults(ctx context.Context) {
 	store, report := r.tiered.store, r.report.Tiering
 	for n := 0; ; n++ {
 		gap := between(minStoreGap, maxStoreGap)
-		if r.chronicle.now()+gap >= r.config.Length {
+		if r.chronicle.now()+gap >= r.faultsEnd {
 			return
 		}
 		if sleep(ctx, gap); ctx.Err() != nil {
