@@ -28,6 +28,17 @@ func WithTier(log Log, view tier.View) Log {
 // Aborted returns the inner log's AbortedStore.
 func (l *tieredLog) Aborted() AbortedStore { return AbortedStoreOf(l.Log) }
 
+// SkipToOffsets implements SkippingLog. Entries are only in the inner log.
+func (l *tieredLog) SkipToOffsets(from id.Index) (id.Index, error) {
+	if skipping, ok := l.Log.(SkippingLog); ok {
+		return skipping.SkipToOffsets(from)
+	}
+	return from, nil
+}
+
+// Compacted returns the inner log's CompactedStore.
+func (l *tieredLog) Compacted() CompactedStore { return StoreOf(l.Log) }
+
 // readTier reads below the tier end. If it returns no batches, the read continues in the log at next.
 func (l *tieredLog) readTier(from id.Offset, maxBytes int) (batches [][]byte, _ Lease, next id.Offset, err error) {
 	switch s := &l.view.State; {
