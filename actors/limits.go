@@ -95,6 +95,8 @@ type Limits struct {
 	CompactionBytes int64 // default 64 MiB
 	// CompactionRetry is the longest wait before a failed compaction pass is repeated.
 	CompactionRetry time.Duration // default 10 min
+	// MinReadAhead is the size of the smallest fetch that is worth reading ahead for, in bytes.
+	MinReadAhead int // default 64 KiB
 	// PullChunkBytes is how much of a compacted segment one request copies from a peer; at most 1 MiB.
 	PullChunkBytes int64 // default 256 KiB
 	// TierCacheBytes is the memory for downloaded parts of tiered segments, which have about
@@ -175,6 +177,7 @@ var DefaultLimits = Limits{
 	CatchUpBytes:     40 << 20,
 	CompactionBytes:  64 << 20,
 	CompactionRetry:  10 * time.Minute,
+	MinReadAhead:     64 << 10,
 	PullChunkBytes:   256 << 10,
 	TierCacheBytes:   80 << 20,
 	TierChunkBytes:   1 << 20,

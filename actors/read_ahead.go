@@ -12,8 +12,7 @@ import (
 const (
 	// readAheadBytes limits the ranges that a broker holds for fetches that have not arrived yet.
 	readAheadBytes = 32 << 20
-	// minReadAhead and maxReadAhead are the sizes of fetches that are worth reading ahead for.
-	minReadAhead = 64 << 10
+	// maxReadAhead limits one range.
 	maxReadAhead = 8 << 20
 	// minReadAheadCost is the least that a range is charged, because its buffers may also hold queue entries.
 	minReadAheadCost = 1 << 20
@@ -126,9 +125,10 @@ func (s *shared) predictRead(r *partitions.Read, at readPosition, log partitions
 	if at.instance == nil || a.Lease == nil || a.Err != nil || len(a.Batches) == 0 {
 		return
 	}
-	size := predicted.sizeAfter(r.MaxBytes)
+	smallest := s.limits.MinReadAhead
+	size := predicted.sizeAfter(r.MaxBytes, smallest)
 	_, end, ok := batch.Offsets(a.Batches[len(a.Batches)-1])
-	if !ok || end >= r.Until || size < minReadAhead || len(a.Batches[0]) > size || partitions.ManifestOf(log).Through > end {
+	if !ok || end >= r.Until || size < smallest || len(a.Batches[0]) > size || partitions.ManifestOf(log).Through > end {
 		return
 	}
 	at.offset = end
@@ -143,11 +143,11 @@ func (s *shared) predictRead(r *partitions.Read, at readPosition, log partitions
 // sizeAfter returns how much to read ahead after the fetch that n predicted, which asked for the
 // given size. A response may take several reads, and a range that is too large for the first would be
 // wasted. A tiny read only tops up a response. n may be nil.
-func (n *nextRead) sizeAfter(requested int) int {
+func (n *nextRead) sizeAfter(requested, smallest int) int {
 	switch {
-	case n == nil || n.requested < minReadAhead:
+	case n == nil || n.requested < smallest:
 		return requested
-	case requested < minReadAhead:
+	case requested < smallest:
 		return n.requested
 	}
 	return min(requested, n.requested)
