@@ -139,6 +139,20 @@ var planted = []bug{
 		nodes:   "1", length: "5s", faults: "none",
 	},
 	{
+		name: "a read from disk releases its buffers before the response is sent",
+		changes: []change{{"partitions/read.go", "a.Batches, a.Lease = batches, lease",
+			"if a.Batches = batches; lease != nil {\ndefer lease.Release()\n}"}},
+		found: []string{"damage-served", "malformed-answer"},
+		nodes: "1", length: "5s", faults: "none", disk: "real",
+	},
+	{
+		name: "a range that was read ahead is released before the response is sent",
+		changes: []change{{"actors/read_ahead.go", "r.Answer.Batches, r.Answer.Lease = a.Batches, a.Lease",
+			"r.Answer.Batches = a.Batches\na.Lease.Release()"}},
+		found: []string{"damage-served", "malformed-answer"},
+		nodes: "1", length: "10s", faults: "none",
+	},
+	{
 		name:    "a syncfs that failed counts",
 		changes: []change{{"wal/group_sync.go", "if failed != nil {", "if false {"}},
 		found:   []string{"ack-before-durable"},
@@ -182,25 +196,56 @@ func (b bug) flags() []string {
 	}
 }
 
+// families lists all planted bugs.
+var families = []struct {
+	bugs []bug
+	// quick names the one bug that is searched for without everyPlanted. If it is "", all are.
+	quick string
+}{
+	{planted, ""},
+	{plantedAmongSeveral, ""},
+	{plantedInTiering, "aborted records are uploaded"},
+	{plantedInFollowers, "a leader redirects to a follower in any rack"},
+	{plantedInSchemas, "a registration ignores its revision"},
+	{plantedInMirrors, "a mirror accepts writes before its cut-over"},
+	{plantedInQueues, "a record gets one delivery too many"},
+	{plantedInTransactions, "the stable offset is inclusive"},
+	{plantedInCompaction, "a compacted segment is not fsynced"},
+	{plantedInJournal, "acknowledge before the journal is synced"},
+	{plantedInRetention, "retention applies under compact alone"},
+	{plantedInGroups, "an omitted instance id means none"},
+	{plantedInKafka, "Metadata names a dead leader that is missing from its list of brokers"},
+	{plantedInReplicas, "a quorum is the leader's own disk"},
+}
+
+// plantedBugs returns all bugs, or only each family's quick ones.
+func plantedBugs(all bool) (bugs []bug) {
+	for _, f := range families {
+		for _, b := range f.bugs {
+			if all || f.quick == "" || f.quick == b.name {
+				bugs = append(bugs, b)
+			}
+		}
+	}
+	return bugs
+}
+
 // everyPlanted is the environment variable that `make planted` sets to search for all bugs, in
-// three ranges of seeds. Without it, the test searches one range, and only for the bugs in planted
-// and plantedAmongSeveral.
+// three ranges of seeds. Without it, the test searches one range for the quick ones.
 const everyPlanted = "TROUPE_PLANTED"
 
 func TestPlantedBugsAreFound(t *testing.T) {
 	tier.Long(t)
-	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
-	cleanSeeds := "3"
-	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas, plantedInTiering), []string{"0", "1000", "2000"}
-		cleanSeeds = "10"
+	all, ranges, cleanSeeds := os.Getenv(everyPlanted) != "", []string{"0"}, "3"
+	if all {
+		ranges, cleanSeeds = []string{"0", "1000", "2000"}, "10"
 	}
 	binary := plant(t)
 	// Without a bug, no invariant may be violated.
 	if out, err := exec.Command(binary, "--seeds", cleanSeeds, "--length", "20s", "--jobs", "2").CombinedOutput(); err != nil {
 		t.Fatalf("without any bug: %v\n%s", err, out)
 	}
-	for _, bug := range bugs {
+	for _, bug := range plantedBugs(all) {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
 			if bug.transactions || bug.queues || bug.mirrors || bug.schemas || bug.tiering {
@@ -276,17 +321,15 @@ func plant(t *testing.T) string {
 // plantedBinary is the path of plant's simulator, or "" before its first call. TestMain removes it.
 var plantedBinary string
 
-func buildWithBugs(t *testing.T, binary string) {
+// plantedSources returns the files that replace or add to the repository's, by their path in it.
+func plantedSources(t *testing.T) map[string]string {
 	t.Helper()
-	root, err := filepath.Abs("..")
-	must(t, err)
-	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's index
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues, plantedInMirrors, plantedInFollowers, plantedInSchemas, plantedInTiering) {
+	for _, b := range plantedBugs(true) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {
-				source, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(c.file)))
+				source, err := os.ReadFile(filepath.Join("..", filepath.FromSlash(c.file)))
 				must(t, err)
 				sources[c.file], variants[c.file] = string(source), map[int]string{}
 			}
@@ -310,20 +353,30 @@ func buildWithBugs(t *testing.T, binary string) {
 			}
 		}
 	}
-	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	put := func(file, source string) {
-		at := filepath.Join(directory, strings.ReplaceAll(file, "/", "_"))
-		must(t, os.WriteFile(at, []byte(source), 0o600))
-		overlay.Replace[filepath.Join(root, filepath.FromSlash(file))] = at
-	}
+	files := map[string]string{}
 	for file, source := range sources {
 		all := functions(t, source)
 		for i, f := range slices.Backward(all) {
 			source = source[:f.at] + variants[file][i] + source[f.at:]
 		}
-		put(file, source)
+		files[file] = source
 		name, _, _ := strings.Cut(source[strings.Index(source, "\npackage ")+1:], "\n")
-		put(path.Join(path.Dir(file), "planted_bug.go"), name+"\n\nimport \"os\"\n\nvar plantedBug = os.Getenv(\""+plantedBug+"\")\n")
+		files[path.Join(path.Dir(file), "planted_bug.go")] =
+			name + "\n\nimport \"os\"\n\nvar plantedBug = os.Getenv(\"" + plantedBug + "\")\n"
+	}
+	return files
+}
+
+func buildWithBugs(t *testing.T, binary string) {
+	t.Helper()
+	root, err := filepath.Abs("..")
+	must(t, err)
+	directory := t.TempDir()
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	for file, source := range plantedSources(t) {
+		at := filepath.Join(directory, strings.ReplaceAll(file, "/", "_"))
+		must(t, os.WriteFile(at, []byte(source), 0o600))
+		overlay.Replace[filepath.Join(root, filepath.FromSlash(file))] = at
 	}
 	b, err := json.Marshal(overlay)
 	must(t, err)
