@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"errors"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -27,4 +29,16 @@ func (d *logRecorder) Abandoned() ([]partitions.AbandonedLog, error) {
 // DeleteAbandoned deletes one of them.
 func (d *logRecorder) DeleteAbandoned(l partitions.AbandonedLog) error {
 	return d.brokerDisk.(*RealDisk).DeleteAbandoned(l)
+}
+
+// Salvage opens a log for reading. Only wal can read what is left of a damaged one.
+func (d *logRecorder) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
+	if disk, ok := d.brokerDisk.(*RealDisk); ok {
+		return disk.Salvage(p, r)
+	}
+	log, err := d.Open(p, r)
+	if err == nil && log.Recovered().Damage != nil {
+		return nil, nil, errors.Join(partitions.ErrDamaged, log.Close())
+	}
+	return log, nil, err
 }

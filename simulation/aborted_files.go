@@ -2,8 +2,5 @@ package simulation
 
 import "troupe/partitions"
 
-// Aborted forwards to wal's store.
-func (l *realLog) Aborted() partitions.AbortedStore { return partitions.AbortedStoreOf(l.Log) }
-
 // Aborted returns the store of the underlying log, or nil if it has none.
 func (l *recordedLog) Aborted() partitions.AbortedStore { return partitions.AbortedStoreOf(l.Log) }

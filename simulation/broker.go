@@ -190,7 +190,8 @@ func (b *Broker) begin() error {
 			Openings: 2, OpeningsBeside: 1, Births: 2, Removals: 1, // so that partitions wait for each other
 			RestAfter: w.options.RestAfter, CancelAfter: w.options.ReplaceAfter / 2, ReplaceAfter: w.options.ReplaceAfter,
 			RoomAfter: time.Second, RaiseAfter: raiseAfter, CacheBytes: 2 * int64(w.options.Tail),
-			ScrubBytes: w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
+			MinReadAhead: 256, // the smallest fetch of a consumer
+			ScrubBytes:   w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
 			Transactions:    transactions.Limits{FirstEpoch: w.options.Transactions.FirstEpoch},
 			Schemas:         schemas.Limits{LogBytes: w.options.Schemas.LogBytes},
 			CompactionBytes: w.options.CompactionBytes, PullChunkBytes: 2 * int64(w.options.CompactionLimits.BlockBytes),

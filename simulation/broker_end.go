@@ -45,6 +45,9 @@ func (e *brokerEnd) send(r gateway.Reply) {
 		e.client.emitted(payload)
 		e.wire.Answer(payload)
 	}
+	if r.Hold != nil {
+		r.Hold.RecycleBatches() // the payload is a copy
+	}
 	r.Done()
 	e.unanswered--
 	e.cutIfDrained()

@@ -17,12 +17,6 @@ import (
 
 const manifestFile = "manifest"
 
-// Compacted forwards to wal's store.
-func (l *realLog) Compacted() partitions.CompactedStore { return partitions.StoreOf(l.Log) }
-
-// Index forwards to wal's index.
-func (l *realLog) Index() partitions.SegmentIndex { return partitions.IndexOf(l.Log) }
-
 // Index returns the index of the underlying log, or nil if it has none.
 func (l *recordedLog) Index() partitions.SegmentIndex { return partitions.IndexOf(l.Log) }
 

@@ -42,6 +42,8 @@ type position struct {
 	// term is the highest term of any response. Responses with a lower one come from deposed
 	// leaders.
 	term id.Term
+	// served is the end of the records in those responses. Every leader from term on has them.
+	served id.Offset
 	// damaged is set if the partition reported damage. A consumer of the last phase stops there.
 	damaged bool
 	// end is where a consumer of the last phase stops, or -1 until that is known.
@@ -181,7 +183,7 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, resu
 				Offset: start, LogStart: start, HighWatermark: result.Err.Details.LogEnd, Term: result.Term,
 			})
 			p.next = max(p.next, start)
-		case w.unsettled() && c.client.kafka == nil:
+		case w.unsettled() && c.client.kafka == nil && (result.Term == 0 || from > p.served):
 			// The broker may be a deposed leader that does not know it yet, with a shorter log. A
 			// Kafka client would believe the error and reset its offset.
 		case w.damageMap.sole(p.partition()).Excuses():
@@ -201,6 +203,9 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, resu
 	}
 	if !c.decode(p, poll, result.Batches) {
 		return
+	}
+	if n := len(poll.Records); n > 0 && result.Term != 0 {
+		p.served = max(p.served, poll.Records[n-1].Offset+1)
 	}
 	w.polled(poll)
 	if c.observe != nil {

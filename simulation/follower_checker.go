@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"troupe/gateway/protocol"
@@ -64,10 +65,23 @@ func (c *Consumer) checkRackRead(p id.Partition, result *protocol.FetchedPartiti
 		w.violate(oracle.NewViolation("follower-uncommitted", "%s read %v up to offset %d, but it is committed only up to %d",
 			c.client.name, p, result.NextOffset, end))
 	}
-	paused := w.plan.Faults[FaultPause]+w.plan.Faults[FaultOversleep] > 0
-	if !paused && result.HighWatermark != protocol.NoOffset {
-		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, invoked-partitions.ReadLease-lateTicks)
+	// A Kafka response has no term, so its bounds may be those of a deposed leader.
+	if c.client.kafka == nil && result.HighWatermark != protocol.NoOffset {
+		ticked := c.client.broker.instance.tickedSince(invoked)
+		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, ticked-partitions.ReadLease)
 	}
+}
+
+// tickedSince returns how old the last tick of a broker's replicas may be at a time. A follower
+// withdraws its published bounds in a tick, so just after a pause they are still those from before.
+func (l *Life) tickedSince(at time.Duration) time.Duration {
+	for _, p := range slices.Backward(l.pauses) {
+		if p.until+lateTicks <= at {
+			break
+		}
+		at = min(at, p.from)
+	}
+	return at - lateTicks
 }
 
 // pointBefore returns the compaction point that was committed at a time.

@@ -92,7 +92,7 @@ func (l committingLog) Commit(original []partitions.Write, done func(error)) {
 // TryCommit implements actors.DeferringLog.
 func (l committingLog) TryCommit(writes []partitions.Write, done func(error)) bool {
 	log := l.Log.(*realLog)
-	taken := log.Log.(actors.DeferringLog).TryCommit(writes, func(err error) {
+	taken := log.TryCommit(writes, func(err error) {
 		if log.noted(err) == nil {
 			l.madeDurable()
 		}
@@ -108,7 +108,7 @@ func (l committingLog) TryCommit(writes []partitions.Write, done func(error)) bo
 
 // Commit implements actors.CommitLog.
 func (l *realLog) Commit(writes []partitions.Write, done func(error)) {
-	l.Log.(actors.CommitLog).Commit(writes, func(err error) { done(l.appended(writes, err)) })
+	l.Log.Commit(writes, func(err error) { done(l.appended(writes, err)) })
 }
 
 const identityFile = "identity"

@@ -157,6 +157,8 @@ const (
 	// The marks of runs with compaction and several brokers.
 	MarkPulled            // a replica installed a manifest from a peer
 	MarkCompactedRepaired // a replica with a damaged compacted segment or manifest was repaired
+
+	MarkReadAhead // a fetch got batches that were read from disk before it arrived
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -189,6 +191,7 @@ var markNames = [markKinds]string{
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
 	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "queue-compacted",
 	"pulled", "compacted-repaired",
+	"read-ahead",
 }
 
 // String returns the mark's name.
@@ -236,6 +239,8 @@ func (m Marks) Missing(several, single, compacted bool) []Mark {
 		possible := several || Mark(i) < firstMarkOfSeveral
 		if Mark(i) == MarkDamageRead {
 			possible = single
+		} else if Mark(i) == MarkReadAhead {
+			possible = true
 		} else if Mark(i) >= MarkCompacted {
 			possible = compacted && (several || Mark(i) < MarkPulled)
 		}

@@ -17,8 +17,11 @@ type readRecorder struct {
 // Fetch implements gateway.Broker.
 func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
 	w := r.broker.world
-	check, invoked := w.compaction.fetching(p, f.Offset), w.scheduler.Now()
+	check, invoked, step := w.compaction.fetching(p, f.Offset), w.scheduler.Now(), w.trace.steps
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
+		if w.leases.readBefore(a.Batches, step) {
+			w.marks.count(MarkReadAhead)
+		}
 		check(&a)
 		w.tiering.checkFetch(p, f.Offset, &a)
 		w.checkFollowerRead(r.broker, p, f, &a, invoked)

@@ -109,7 +109,7 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	for _, mark := range unfinished {
 		d.world.marks.count(mark)
 	}
-	l := &realLog{Log: log, disk: d, partition: p, replica: r}
+	l := &realLog{Log: log.(*wal.Log), disk: d, partition: p, replica: r}
 	d.logs[r] = l
 	return l, nil
 }

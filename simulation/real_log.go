@@ -15,7 +15,7 @@ import (
 
 // realLog wraps a log of the production wal and counts marks.
 type realLog struct {
-	partitions.Log
+	*wal.Log
 	disk      *RealDisk
 	partition id.Partition
 	replica   id.Replica

@@ -37,7 +37,12 @@ type Life struct {
 	// paused holds its steps until it resumes, like those of a stopped process.
 	paused bool
 	held   []step
+	// pausedAt is when its last pause began. pauses lists those that have ended, in order.
+	pausedAt time.Duration
+	pauses   []pausePeriod
 }
+
+type pausePeriod struct{ from, until time.Duration }
 
 // hold keeps a step, which belongs to of, until l resumes.
 func (l *Life) hold(of *Life, run func()) { l.held = append(l.held, step{of, run}) }
@@ -81,10 +86,17 @@ func (s *Scheduler) At(l *Life, d time.Duration, run func()) (cancel func()) {
 }
 
 // Pause suspends the steps and timers of l.
-func (s *Scheduler) Pause(l *Life) { l.paused = true }
+func (s *Scheduler) Pause(l *Life) {
+	if !l.paused {
+		l.paused, l.pausedAt = true, s.now
+	}
+}
 
 // Resume resumes l, and makes all its held steps ready.
 func (s *Scheduler) Resume(l *Life) {
+	if l.paused {
+		l.pauses = append(l.pauses, pausePeriod{l.pausedAt, s.now})
+	}
 	l.paused = false
 	s.ready = append(s.ready, l.held...)
 	l.held = nil

@@ -27,6 +27,7 @@ type World struct {
 	scheduler     *Scheduler
 	plan          *Plan
 	marks         Marks
+	leases        recentLeases
 	cluster       *Cluster
 	replicas      *ReplicaChecker
 	compaction    *compactionChecker
@@ -316,8 +317,7 @@ func (w *World) checkError(t *Topic, err error) {
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and never deleted, but a client received: %v", t.Name, t.ID, err))
 		}
-	case datedAhead(err) && slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < -maxTimestampAhead }):
-		// Justified by a broker clock that is that far behind.
+	case datedAhead(err) && w.clockWasBehind(maxTimestampAhead):
 	case errors.Is(err, protocol.CodeInternal), errors.Is(err, protocol.CodeMalformed), errors.Is(err, protocol.CodeInvalidRequest),
 		errors.Is(err, protocol.CodeInvalidBatch):
 		w.violate(oracle.NewViolation("refused", "a valid request to %s failed: %v", t.Name, err))
@@ -327,6 +327,14 @@ func (w *World) checkError(t *Topic, err error) {
 // maxTimestampAhead is the default of message.timestamp.after.max.ms: how far a record may be ahead
 // of the broker's clock.
 const maxTimestampAhead = time.Hour
+
+// clockWasBehind reports whether a clock was behind by more than d so recently that a response which
+// arrives now may be based on it.
+func (w *World) clockWasBehind(d time.Duration) bool {
+	return slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool {
+		return c.Ahead < -d && c.Until >= w.scheduler.Now()-settleTimeout
+	})
+}
 
 // datedAhead reports whether a batch was rejected for a timestamp in the future.
 func datedAhead(err error) bool {
