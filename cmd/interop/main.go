@@ -171,8 +171,12 @@ func report(o options, sc scenario, outcomes []outcome) error {
 		got := outcomes[i]
 		o.printOutcome(sc.name, c, got)
 		recorded[c.title()][sc.name] = got.verdict
-		if o.system == "troupe" && got.verdict != "" && isRegression(got.verdict, kafka[c.title()][sc.name]) {
+		switch {
+		case o.system != "troupe" || got.verdict == "" || got.verdict == pass:
+		case isRegression(got.verdict, kafka[c.title()][sc.name]):
 			failures = append(failures, fmt.Errorf("%s %s in scenario %s: %s", c.name, got.verdict, sc.name, got.detail))
+		default:
+			fmt.Fprintf(o.out, "CLIENT FAULT: %s: %s in scenario %s, as on Kafka\n", c.name, got.verdict, sc.name)
 		}
 	}
 	if o.record {

@@ -51,10 +51,10 @@ func (r results) save(dirs directories, system string) error {
 	return os.WriteFile(resultsFile(dirs, system), append(data, '\n'), 0o644)
 }
 
-// isRegression reports whether Troupe's verdict fails the suite. Only a recorded failure on Kafka
-// excuses a failure; a missing result does not.
+// isRegression reports whether Troupe's verdict fails the suite. Only the same recorded failure on
+// Kafka excuses a failure; another failure or a missing result does not.
 func isRegression(troupe, kafka verdict) bool {
-	return troupe != pass && (kafka == pass || kafka == "")
+	return troupe != pass && troupe != kafka
 }
 
 // renderTable returns the Markdown table. A cell shows Kafka's verdict unless both systems pass.

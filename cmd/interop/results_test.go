@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"os"
 	"strings"
 	"testing"
@@ -70,7 +69,7 @@ func TestVersionsArePinned(t *testing.T) {
 	}
 }
 
-func TestOnlyCellsThatKafkaPassesFail(t *testing.T) {
+func TestOnlyKafkasOwnVerdictExcusesAFailure(t *testing.T) {
 	for _, tc := range []struct {
 		troupe, kafka verdict
 		fails         bool
@@ -78,11 +77,13 @@ func TestOnlyCellsThatKafkaPassesFail(t *testing.T) {
 	}{
 		{pass, pass, false, "pass"},
 		{stalled, pass, true, "**stalls** (Kafka: pass)"},
-		{stalled, died, false, "stalls (Kafka: dies)"},
+		{stalled, stalled, false, "stalls (Kafka: stalls)"},
+		{stalled, died, true, "**stalls** (Kafka: dies)"},
 		{pass, died, false, "pass (Kafka: dies)"},
 		{stalled, "", true, "not run"},
 	} {
-		o := options{dirs: directories{t.TempDir()}, system: "troupe", clients: clients[:1], out: io.Discard}
+		var out strings.Builder
+		o := options{dirs: directories{t.TempDir()}, system: "troupe", clients: clients[:1], out: &out}
 		if err := os.MkdirAll(o.dirs.source("results"), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -91,6 +92,9 @@ func TestOnlyCellsThatKafkaPassesFail(t *testing.T) {
 		}
 		if err := report(o, scenarios[0], []outcome{{verdict: tc.troupe}}); (err != nil) != tc.fails {
 			t.Errorf("Troupe %q, Kafka %q: report() = %v, want an error: %t", tc.troupe, tc.kafka, err, tc.fails)
+		}
+		if want := tc.troupe != pass && !tc.fails; strings.Contains(out.String(), "\nCLIENT FAULT: ") != want {
+			t.Errorf("Troupe %q, Kafka %q: printed %q, want a client's fault: %t", tc.troupe, tc.kafka, &out, want)
 		}
 		if got := renderCell(tc.troupe, tc.kafka); got != tc.cell {
 			t.Errorf("renderCell(%q, %q) = %q, want %q", tc.troupe, tc.kafka, got, tc.cell)
