@@ -85,9 +85,7 @@ func BenchmarkSessionFetch(b *testing.B) {
 
 // In batch form, neither Produce nor Fetch allocates per record.
 func TestSessionAllocations(t *testing.T) {
-	if tier.Race {
-		t.Skip("under the race detector, pools drop items at random")
-	}
+	tier.NoRace(t, "under the race detector, pools drop items at random")
 	broker := &instantBroker{fakeBroker: newFakeBroker(t, topic("a", 1))}
 	s := NewSession(broker, Limits{}, func(r Reply) { r.Frame(); r.Done() })
 	count := func(m protocol.Message) float64 {

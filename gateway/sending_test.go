@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"troupe/gateway/protocol"
+	"troupe/simulation/tier"
 )
 
 // socketPair connects two sockets with small buffers.
@@ -49,7 +50,7 @@ func TestDirectWriterReturnsWhatIsLeft(t *testing.T) {
 	defer server.Close()
 	w := newDirectWriter(server)
 	if w == nil {
-		t.Skip("every write may wait here")
+		tier.Unsupported(t, "every write may wait here")
 	}
 	all := make([]byte, 16<<20)
 	for i := range all {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"troupe/simulation/tier"
 )
 
 // The broker's user and group, for tests that run as root.
@@ -45,7 +47,7 @@ func checkOwner(t *testing.T, b *bench) {
 // it.
 func TestRootLeavesTheOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
+		tier.Unsupported(t, "only root can give files away")
 	}
 	t.Run("a broker runs", func(t *testing.T) {
 		b := newBench(t, Options{SegmentBytes: 2048})

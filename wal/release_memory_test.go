@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/simulation/tier"
 )
 
 // A resting log can be read, holds no descriptor for writing, and can be written again.
@@ -162,7 +163,7 @@ func descriptors(t *testing.T, path string) (n int) {
 	t.Helper()
 	all, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
-		t.Skip("descriptors cannot be counted here")
+		tier.Unsupported(t, "descriptors cannot be counted here")
 	}
 	for _, fd := range all {
 		if name, _ := os.Readlink(filepath.Join("/proc/self/fd", fd.Name())); strings.HasPrefix(name, path+"/") {

@@ -54,9 +54,7 @@ func (w *directory) move(n id.Node, address string) {
 // open opens a broker on a free port of loopback, and makes its address known.
 func (w *directory) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
-	if tier.Race {
-		t.Skip("two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
-	}
+	tier.NoRace(t, "two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
 	return w.openAlone(t, n, change...)
 }
 

@@ -41,6 +41,8 @@ func TestGuardsBite(t *testing.T) {
 		{"sleep by another name", "wal/x_test.go", "package p\nimport \"time\"\nfunc f() { <-time.After(1) }", sleeps, "time.After"},
 		{"a limit is no sleep", "wal/x_test.go", "package p\nimport \"time\"\nfunc f() { select { case <-time.After(1): } }", sleeps, ""},
 		{"time of a bubble", "wal/x_test.go", "package p\nimport (\n\"testing/synctest\"\n\"time\")\nfunc f() { synctest.Wait(); <-time.After(1) }", sleeps, ""},
+		{"skip", "wal/x_test.go", "package p\nfunc f(t *testing.T) { t.Skipf(\"no tool\") }", plainSkips, "t.Skipf"},
+		{"another type's Skip", "wal/x_test.go", "package p\nfunc f(d *decoder) { d.Skip() }", plainSkips, ""},
 		{"dead reference", "wal/x.go", "package p\n// see nowhere.md", deadReferences, "nowhere.md"},
 		{"living reference", "wal/x.go", "package p\n// see log.go and partitions/log.go, https://example.org/spec.md", deadReferences, ""},
 		{"dialect name", "wal/x.go", "package p\nvar mostBytes, atMost, Most int", nonstandardWords, "mostBytes"},

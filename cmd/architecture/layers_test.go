@@ -193,7 +193,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/objectstore", libraries: []string{"github.com/minio/minio-go/v7"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}, banned: []string{"os/exec"}},
-	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed"},
+	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed", testTiers},
 		libraries: []string{"github.com/minio/minio-go/v7"}},
 	{folder: "cmd/troupe/internal/tiercheck",
 		imports: []string{"cmd/troupe/internal/objectstore", "partitions/compaction", "partitions/id", "partitions/tier"},
@@ -234,11 +234,11 @@ var layers = []layer{
 	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", tests: []string{"gateway/troupetest"},
-		imports: []string{"cmd/internal/launch", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed"},
+		imports: []string{"cmd/internal/launch", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
 		libraries: []string{"github.com/nats-io/nats.go", "github.com/minio/minio-go/v7", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
-	{folder: "cmd/interop", imports: []string{"cmd/internal/launch", "simulation/seaweed"}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
+	{folder: "cmd/interop", imports: []string{"cmd/internal/launch", "simulation/seaweed", testTiers}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
 	{folder: "cmd/interop/clients/serdes", libraries: []string{"github.com/confluentinc/confluent-kafka-go/v2", "google.golang.org/protobuf"}},
 	{folder: "cmd/internal/launch"},
 	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
@@ -248,6 +248,7 @@ var layers = []layer{
 	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "cmd/nightly", imports: []string{testTiers}, banned: []string{"net"}},
 	{folder: "cmd/architecture", banned: []string{"net"}},
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/simulation/tier"
 )
 
 // ownNetworkVariable is set for a runner that is alone in a network namespace. Only that runner may
@@ -35,6 +36,11 @@ func inNewNetwork(ctx context.Context, argv ...string) *exec.Cmd {
 // rerunInOwnNetwork runs one scenario with the same flags in a network namespace. It does nothing and
 // returns false if this is that run, or if the system allows no namespace.
 func rerunInOwnNetwork(ctx context.Context, o options, scenario string) (bool, error) {
+	for _, program := range []string{"unshare", "ip"} {
+		if _, err := exec.LookPath(program); err != nil && tier.Strict() {
+			return true, fmt.Errorf("scenario %s: %w", scenario, err)
+		}
+	}
 	self, err := os.Executable()
 	if inOwnNetwork() || err != nil || inNewNetwork(ctx, "true").Run() != nil {
 		return false, nil

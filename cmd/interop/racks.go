@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"troupe/simulation/tier"
 )
 
 const (
@@ -144,7 +146,7 @@ func (r *rackRun) disrupt(ctx context.Context) (summary string, err error) {
 	if inOwnNetwork() {
 		faults, summary = append(faults, r.cutOff), summary+" and cut off"
 	} else {
-		summary += ", but NOT cut off, which needs a network namespace"
+		fmt.Fprintln(r.out, tier.UnsupportedPrefix+"racks with a broker cut off: cannot create a network namespace")
 	}
 	for _, fault := range faults {
 		if err := fault(ctx); err != nil {

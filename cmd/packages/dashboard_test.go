@@ -13,12 +13,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 // TestDashboard runs Prometheus against a cluster of three, and checks that every query of the
 // dashboard has a result.
 func TestDashboard(t *testing.T) {
-	needs(t, "prometheus", "dpkg-deb")
+	tier.Need(t, "prometheus", "dpkg-deb")
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
 	program := filepath.Join(root, programPath)

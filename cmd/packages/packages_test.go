@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // checkout is where the tests find Troupe's source.
@@ -42,7 +44,7 @@ func TestMain(m *testing.M) {
 func built(t *testing.T) {
 	t.Helper()
 	if created == "" {
-		t.Skip("make check-packages runs this")
+		tier.Elsewhere(t, "check-packages")
 	}
 }
 
@@ -61,7 +63,7 @@ func one(t *testing.T, ending string) string {
 // missing.
 func run(t *testing.T, name string, arguments ...string) string {
 	t.Helper()
-	needs(t, name)
+	tier.Need(t, name)
 	var problems bytes.Buffer
 	command := exec.CommandContext(t.Context(), name, arguments...)
 	command.Env, command.Stderr = environment("LC_ALL=C.UTF-8"), &problems
@@ -70,16 +72,6 @@ func run(t *testing.T, name string, arguments ...string) string {
 		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(arguments, " "), err, output, problems.String())
 	}
 	return string(output)
-}
-
-// needs skips a test if a command is missing.
-func needs(t *testing.T, names ...string) {
-	t.Helper()
-	for _, name := range names {
-		if _, err := exec.LookPath(name); err != nil {
-			t.Skipf("%s is missing; .ci/run installs it", name)
-		}
-	}
 }
 
 // TestSameBytes builds the packages of one commit in two places, and compares them.
@@ -161,14 +153,14 @@ func TestOtherArchitecture(t *testing.T) {
 // TestLintian checks the deb with lintian.
 func TestLintian(t *testing.T) {
 	t.Parallel()
-	needs(t, "lintian")
+	tier.Need(t, "lintian")
 	t.Log(run(t, "lintian", "--allow-root", "--fail-on", "error", "--tag-display-limit", "0", one(t, ".deb")))
 }
 
 // TestUnit has systemd verify the unit together with its binary, and rate the exposure of a
 // compromised broker.
 func TestUnit(t *testing.T) {
-	needs(t, "systemd-analyze", "dpkg-deb")
+	tier.Need(t, "systemd-analyze", "dpkg-deb")
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
 	if output := run(t, "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", "--root="+root, "/"+unitPath); output != "" {

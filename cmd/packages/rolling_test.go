@@ -15,6 +15,7 @@ import (
 
 	"troupe/cmd/released"
 	"troupe/simulation/real"
+	"troupe/simulation/tier"
 )
 
 // TestRollingUpgrade installs the last release's package on three machines, and upgrades them one
@@ -22,9 +23,9 @@ import (
 // or duplicated records.
 func TestRollingUpgrade(t *testing.T) {
 	built(t)
-	needs(t, "rpm", "unshare", "chroot")
+	tier.Need(t, "rpm", "unshare", "chroot")
 	if os.Geteuid() != 0 {
-		t.Skip("only root can install")
+		tier.Unsupported(t, "only root can install")
 	}
 	last, script := lastRelease(t), upgradeScript(t)
 	var machines []*machine
@@ -68,7 +69,7 @@ func lastRelease(t *testing.T) string {
 	t.Helper()
 	repository, err := released.Last.Repository(t.Context())
 	if errors.Is(err, released.ErrAbsent) {
-		t.Skip(err)
+		tier.Missing(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestRPM verifies a package's checksums and lists its contents with rpm.
@@ -28,9 +30,9 @@ func TestRPM(t *testing.T) {
 // root has no operating system, so the package's scripts do not run.
 func TestRPMUpgrade(t *testing.T) {
 	first := one(t, ".rpm")
-	needs(t, "rpm")
+	tier.Need(t, "rpm")
 	if os.Geteuid() != 0 {
-		t.Skip("only root can install")
+		tier.Unsupported(t, "only root can install")
 	}
 	root := t.TempDir()
 	rpm := func(arguments ...string) {

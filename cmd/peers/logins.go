@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 // The authentication mechanisms. A client certificate counts as one.
@@ -84,6 +86,9 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	var clients []loginClient
 	for _, c := range []loginClient{java, &kcatLogin{}, &pythonLogin{cache: *cache}} {
 		if err := c.prepare(ctx, s); err != nil {
+			if tier.Strict() {
+				return fmt.Errorf("%s: %w", c.name(), err)
+			}
 			report(c.name(), "skipped", err.Error(), nil)
 			continue
 		}

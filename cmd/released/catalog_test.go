@@ -15,6 +15,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // Until the feature level rises, the current code and the first release must build byte-identical
@@ -62,12 +63,12 @@ const releasedEnv = "TROUPE_RELEASED"
 // buildFold builds testdata/fold among the released sources.
 func buildFold(t *testing.T) string {
 	if os.Getenv(releasedEnv) == "" {
-		t.Skip("it builds a released program and folds for ten seconds: `make released` runs it")
+		tier.Elsewhere(t, "released")
 	}
 	source := filepath.Join(t.TempDir(), "source")
 	err := Oldest.Extract(t.Context(), source)
 	if errors.Is(err, ErrAbsent) {
-		t.Skip(err)
+		tier.Missing(t, "%v", err)
 	}
 	beside, fold := filepath.Join(source, "cmd", "fold"), filepath.Join(source, "fold")
 	if err == nil {

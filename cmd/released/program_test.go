@@ -15,7 +15,7 @@ func TestProgram(t *testing.T) {
 	for _, release := range []Release{Oldest, Last} {
 		program, err := release.Program(t.Context())
 		if errors.Is(err, ErrAbsent) {
-			t.Skip(err)
+			tier.Missing(t, "%v", err)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
+	"troupe/simulation/tier"
 )
 
 // releasedCLI runs the commands of a release against a current broker.
@@ -28,11 +29,11 @@ type releasedCLI struct {
 
 func newReleasedCLI(t *testing.T, r Release) *releasedCLI {
 	if os.Getenv(releasedEnv) == "" {
-		t.Skip("it builds released programs: `make released` runs it")
+		tier.Elsewhere(t, "released")
 	}
 	program, err := r.Program(t.Context())
 	if errors.Is(err, ErrAbsent) {
-		t.Skip(err)
+		tier.Missing(t, "%v", err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 func TestVersion(t *testing.T) {
@@ -61,12 +63,13 @@ func TestInstall(t *testing.T) {
 	if out, err := list.CombinedOutput(); err != nil {
 		t.Errorf("the installed source is incomplete: %v\n%s", err, out[max(0, len(out)-1000):])
 	}
-	if _, err := exec.LookPath("groff"); err == nil {
+	t.Run("man pages", func(t *testing.T) {
+		tier.Need(t, "groff")
 		pages, _ := filepath.Glob(filepath.Join(root, "usr/share/man/man1/*"))
 		if out, err := exec.Command("groff", append([]string{"-man", "-ww", "-z", "-Tutf8", "-Kutf8"}, pages...)...).CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("groff: %v\n%s", err, out)
 		}
-	}
+	})
 	if left := installed("uninstall"); left != "" {
 		t.Errorf("uninstall left:\n%s", left)
 	}

@@ -28,7 +28,7 @@ func TestEncryptionArguments(t *testing.T) {
 func TestTieringAndBackupWithRequiredEncryption(t *testing.T) {
 	tier.Long(t)
 	if !s3test.UsesMinIO() {
-		t.Skip("only the MinIO server has a key; make test-minio runs this test")
+		tier.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
 	}
 	if !besideOthers(t) {
 		return

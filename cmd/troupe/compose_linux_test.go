@@ -33,9 +33,7 @@ type composeService struct {
 func TestComposeFile(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	if _, err := exec.LookPath("ip"); err != nil {
-		t.Skip("the ip command is not installed")
-	}
+	tier.Need(t, "ip")
 	if !ownNetwork(t) {
 		return
 	}
@@ -48,7 +46,7 @@ func TestComposeFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if output, err := exec.Command("ip", "link", "add", "bridge0", "up", "type", "bridge").CombinedOutput(); err != nil {
-		t.Skipf("cannot create a bridge: %v: %s", err, output)
+		tier.Unsupported(t, "cannot create a bridge: %v: %s", err, output)
 	}
 	runIP(t, "address add 10.0.0.254/24 dev bridge0")
 	addresses, hosts := map[string]string{}, "127.0.0.1 localhost\n"

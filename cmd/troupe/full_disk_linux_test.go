@@ -20,7 +20,7 @@ func smallDisk(t *testing.T) string {
 	t.Helper()
 	path := t.TempDir()
 	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=24m"); err != nil {
-		t.Skipf("no small file system can be mounted here: %v", err)
+		tier.Unsupported(t, "no small file system can be mounted here: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"troupe/simulation/tier"
 )
 
 // TestInstall installs this binary for a package, and removes it.
 func TestInstall(t *testing.T) {
-	if _, err := exec.LookPath("make"); err != nil {
-		t.Skip(err)
-	}
+	tier.Need(t, "make")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -72,9 +72,7 @@ func TestManual(t *testing.T) {
 			t.Errorf("the page of troupe topic create lacks %q:\n%s", want, create)
 		}
 	}
-	if _, err := exec.LookPath("groff"); err != nil {
-		t.Skip(err)
-	}
+	tier.Need(t, "groff")
 	if printed, err := exec.Command("groff", append([]string{"-man", "-ww", "-z", "-Tutf8", "-Kutf8"}, pages...)...).CombinedOutput(); err != nil || len(printed) > 0 {
 		t.Errorf("groff: %v\n%s", err, printed)
 	}

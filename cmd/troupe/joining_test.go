@@ -153,7 +153,7 @@ func TestLonelyBrokerStops(t *testing.T) {
 		t.FailNow()
 	}
 	if at, err := netip.ParseAddrPort(lonely.Gossip); err == nil && at.Addr().IsLoopback() {
-		t.Skip("this machine has no other interface than loopback")
+		tier.Unsupported(t, "this machine has no other interface than loopback")
 	}
 	used := &member{directory: t.TempDir()}
 	used.Process = processAt(t, used.directory, "127.0.0.1:0", open...)

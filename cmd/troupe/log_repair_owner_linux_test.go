@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // The ID of an unprivileged user that owns nothing else.
@@ -17,7 +19,7 @@ const nobody = 65534
 // its logs. If it may not read a log, it exits immediately with the owner and the remedy.
 func TestRootsRepairLocksNobodyOut(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can run a broker as another user")
+		tier.Unsupported(t, "only root can run a broker as another user")
 	}
 	directory := t.TempDir()
 	data := filepath.Join(directory, "data")

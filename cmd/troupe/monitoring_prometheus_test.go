@@ -13,14 +13,16 @@ import (
 
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/simulation/tier"
 )
 
 // TestPrometheusAlertsOnIdleCluster runs Prometheus with the shipped rules against three brokers
 // without traffic, and kills two. Only the waiting times (for:) are shortened.
 func TestPrometheusAlertsOnIdleCluster(t *testing.T) {
-	if _, err := exec.LookPath("prometheus"); err != nil || os.Getenv("TROUPE_PACKAGES") == "" {
-		t.Skip("needs prometheus and TROUPE_PACKAGES=1, which `make check-packages` sets")
+	if os.Getenv("TROUPE_PACKAGES") == "" {
+		tier.Elsewhere(t, "check-packages")
 	}
+	tier.Need(t, "prometheus")
 	members := startLaggingCluster(t)
 	address := startPrometheus(t, members)
 	awaitQuery := func(query string, want ...string) {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"troupe/simulation/tier"
 )
 
 // inNetwork has no TROUPE_ prefix, so that brokers do not take it for a setting.
@@ -26,13 +28,18 @@ func ownNetwork(t *testing.T) bool {
 		return true
 	}
 	if err := networks(); err != nil {
-		t.Skipf("this system gives a test no network of its own: %v", err)
+		tier.Unsupported(t, "this system gives a test no network of its own: %v", err)
 	}
 	var output strings.Builder
 	again := inOwnNetwork("-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testing.Short()))
 	again.Stdout, again.Stderr = &output, &output
-	if err := again.Run(); err != nil {
+	switch err := again.Run(); {
+	case err != nil:
 		t.Errorf("%v:\n%s", err, &output)
+	case strings.Contains(output.String(), "--- SKIP: "+t.Name()+" ("):
+		t.Skip(&output) // The rerun has recorded the reason.
+	case !strings.Contains(output.String(), "--- PASS: "+t.Name()+" ("):
+		t.Errorf("the test did not run in its namespace:\n%s", &output)
 	}
 	return false
 }

@@ -237,8 +237,8 @@ func TestBadBatches(t *testing.T) {
 		{"garbage as zstd", change(good, func(b []byte) { b[22] = 4 }), protocol.CodeInvalidBatch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if tier.Race && strings.HasSuffix(c.name, "bomb") {
-				t.Skip("decompressing 100 MiB takes most of a minute with the race detector")
+			if strings.HasSuffix(c.name, "bomb") {
+				tier.NoRace(t, "decompressing 100 MiB takes most of a minute with the race detector")
 			}
 			h.t = t
 			before := heapInUse()

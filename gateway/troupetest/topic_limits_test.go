@@ -65,9 +65,8 @@ func errorText(p kmsg.ProduceResponseTopicPartition) string {
 
 // A record of 32 MiB is replicated, and read on both ports after its leader is killed.
 func TestLargeRecord(t *testing.T) {
-	if tier.Reduced() {
-		t.Skip("it writes 32 MiB three times")
-	}
+	tier.Long(t)
+	tier.NoRace(t, "it writes 32 MiB three times")
 	cluster := troupetest.StartCluster(t, 3)
 	c := cluster.Client(t)
 	createWith(t, c, "large", "max.message.bytes=33MiB", "replicas=3")

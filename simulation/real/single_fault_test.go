@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"troupe/simulation/tier"
 )
 
 var chosenFaults = flag.String("faults", "", "comma-separated names of the faults that TestChosenFaults injects, in order")
@@ -14,7 +16,7 @@ var chosenFaults = flag.String("faults", "", "comma-separated names of the fault
 // TestChosenFaults injects only the faults named by -faults, which helps to debug one of them.
 func TestChosenFaults(t *testing.T) {
 	if *chosenFaults == "" {
-		t.Skip("-faults names the faults to inject")
+		tier.OnRequest(t, "-faults names the faults to inject")
 	}
 	var chosen []*fault
 	for name := range strings.SplitSeq(*chosenFaults, ",") {

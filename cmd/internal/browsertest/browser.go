@@ -49,9 +49,7 @@ const timeout = 30 * time.Second
 func Start(t *testing.T, extraFlags ...string) *Browser {
 	t.Helper()
 	tier.Long(t)
-	if tier.Race {
-		t.Skip("under the race detector, pages can exceed the browser's time limits")
-	}
+	tier.NoRace(t, "under the race detector, pages can exceed the browser's time limits")
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
 		if found, err := exec.LookPath(name); err == nil {
@@ -60,7 +58,7 @@ func Start(t *testing.T, extraFlags ...string) *Browser {
 		}
 	}
 	if program == "" {
-		t.Skip("there is no chromium on this machine")
+		tier.Missing(t, "there is no chromium on this machine")
 	}
 	flags := []string{"--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--disable-dev-shm-usage", "--user-data-dir=" + t.TempDir()}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // release is the chart, installed as troupe in its own Kubernetes cluster.
@@ -23,11 +25,11 @@ type release struct {
 func install(t *testing.T) *release {
 	t.Helper()
 	if os.Getenv("TROUPE_KUBERNETES") == "" {
-		t.Skip("make check-kubernetes runs this")
+		tier.Elsewhere(t, "check-kubernetes")
 	}
 	needs(t, "helm", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "unshare", "chroot")
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give a container its volumes")
+		tier.Unsupported(t, "only root can give a container its volumes")
 	}
 	troupe := program(t)
 	p := startControlPlane(t)

@@ -22,11 +22,7 @@ const (
 func needs(t *testing.T, tools ...string) {
 	t.Helper()
 	tier.Long(t)
-	for _, tool := range tools {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not on PATH; docs/KUBERNETES.md says how to install it", tool)
-		}
-	}
+	tier.Need(t, tools...)
 }
 
 // program returns the path of the troupe binary, or skips the test.
@@ -34,7 +30,7 @@ func program(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("TROUPE_PROGRAM")
 	if path == "" {
-		t.Skip("TROUPE_PROGRAM does not name a troupe binary; make check-packages sets it")
+		tier.Elsewhere(t, "check-packages")
 	}
 	path, err := filepath.Abs(path)
 	check(t, err)

@@ -4,12 +4,14 @@ import (
 	"os"
 	"runtime"
 	"testing"
+
+	"troupe/simulation/tier"
 )
 
 // TestLookAt reads the resource usage of this process, and of one that does not exist.
 func TestLookAt(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has /proc")
+		tier.Unsupported(t, "only Linux has /proc")
 	}
 	p, ok := LookAt(os.Getpid())
 	for ok && p.Seconds == 0 { // until it has used a hundredth of a second

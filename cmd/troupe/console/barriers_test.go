@@ -18,6 +18,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
+	"troupe/simulation/tier"
 )
 
 // axeFile is where make tools installs axe-core, an accessibility checker:
@@ -165,7 +166,7 @@ func (i *inspector) submit(action string, fields ...string) {
 func TestNoBarriers(t *testing.T) {
 	file, err := os.ReadFile(axeFile)
 	if err != nil {
-		t.Skip("axe-core is not there; make tools installs it")
+		tier.Missing(t, "axe-core is not there; make tools installs it")
 	}
 	own, axe := browsertest.Start(t), string(file)
 	seen := map[string]bool{}

@@ -202,9 +202,7 @@ func (b skewedBroker) Fetch(_ id.Partition, r partitions.Fetch, done func(partit
 // TestNewestRecordsAcrossAWideGap checks that the first page does not read all records below a gap.
 func TestNewestRecordsAcrossAWideGap(t *testing.T) {
 	tier.Long(t)
-	if tier.Race {
-		t.Skip("under the race detector, the search can exceed the page's time limit")
-	}
+	tier.NoRace(t, "under the race detector, the search can exceed the page's time limit")
 	t.Parallel()
 	b := troupetest.Start(t)
 	_, err := b.Client(t).CreateTopic(t.Context(), "state", 1, map[string]string{"cleanup.policy": "compact"})

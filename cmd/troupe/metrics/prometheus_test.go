@@ -74,9 +74,7 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 // TestPromtool checks every query with promtool, and runs the tests of the alerts.
 func TestPromtool(t *testing.T) {
 	tier.Long(t)
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is missing; Debian's package prometheus has it")
-	}
+	tier.Need(t, "promtool")
 	var board struct {
 		Panels []struct {
 			Title   string

@@ -67,9 +67,7 @@ const (
 // test covers only two days unless `make check-packages` has set TROUPE_PACKAGES.
 func TestTwoWeeks(t *testing.T) {
 	tier.Long(t)
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is missing; Debian's package prometheus has it")
-	}
+	tier.Need(t, "promtool")
 	file, err := os.Open(recorded)
 	if err != nil {
 		t.Fatal(err)

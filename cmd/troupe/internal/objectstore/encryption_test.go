@@ -70,7 +70,7 @@ func TestServerWithoutKMS(t *testing.T) {
 func TestEncryptionOnRealServer(t *testing.T) {
 	tier.Long(t)
 	if !s3test.UsesMinIO() {
-		t.Skip("only the MinIO server has a key; make test-minio runs this test")
+		tier.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
 	}
 	server := s3test.Start(t)
 	open := func(prefix, algorithm, key string) objectstore.Store {

@@ -2,11 +2,11 @@ package s3test
 
 import (
 	"os"
-	"os/exec"
 	"testing"
 
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/simulation/seaweed"
+	"troupe/simulation/tier"
 )
 
 // Bucket is the name of the bucket that a Server has.
@@ -25,16 +25,13 @@ const serverVariable = "S3TEST_SERVER"
 // UsesMinIO reports whether Start runs MinIO.
 func UsesMinIO() bool { return os.Getenv(serverVariable) == "minio" }
 
-// Require skips the test if no server was selected and the default one is not installed. Call it
-// before a test moves to a network namespace, where a skip goes unreported.
+// Require ends the test as tier.Need does if no server was selected and the default one is missing.
 func Require(t testing.TB) {
 	t.Helper()
 	switch name := os.Getenv(serverVariable); name {
 	case "seaweedfs", "minio":
 	case "":
-		if _, err := exec.LookPath("weed"); err != nil {
-			t.Skip(seaweed.ErrNotInstalled)
-		}
+		tier.Need(t, "weed")
 	default:
 		t.Fatalf("invalid value %q for %s: must be seaweedfs or minio", name, serverVariable)
 	}
