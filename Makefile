@@ -8,10 +8,14 @@ SEEDS    ?= 500
 MINUTES  ?=
 FUZZTIME ?= $(if $(MINUTES),$(MINUTES)m,20s)
 BENCH    ?= .
+FUZZ     ?= .
 RESULTS  ?= bin/peers-results
 PREFIX   ?= /usr/local
 DESTDIR  ?=
 BUILT    ?= bin/troupe
+
+# .ci/install puts programs there.
+export PATH := $(PATH):$(CURDIR)/bin/tools
 
 .DEFAULT_GOAL := help
 .PHONY: help build install uninstall packages check-packages run demo test test-long check rest race lint released sim sim-briefly planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
@@ -84,7 +88,6 @@ check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a K
 
 # Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
 # the last release's packages to them under load. Also runs Prometheus on a cluster, and lints and renders the Helm chart.
-# A test skips if its tool is missing.
 check-packages: bin/troupe
 	$(CHART_TEST)
 	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
@@ -128,7 +131,7 @@ test-packages:
 test-simulation:
 	@nice -n 19 env $(GO_TEST) ./simulation
 
-check: test rest fuzz-briefly ## run all checks: both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
+check: test rest fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
 # The checks beyond make test, except fuzzing. .ci/run calls the two in turn. The tests run the fuzzers' seed inputs.
 rest: build tools test-long race
@@ -140,7 +143,12 @@ check-processes:
 	@MAKEFLAGS= make --no-print-directory released torture-briefly upgrade check-packages
 
 check-code:
-	@MAKEFLAGS= nice -n 10 make --no-print-directory lint sim-briefly
+	@MAKEFLAGS= nice -n 10 make --no-print-directory lint check-modules check-macos sim-briefly
+
+.PHONY: nightly
+nightly: build ## run the checks that CI omits, with new seeds (hours); select with PARTS=a,b and repeat with SEED=n
+	@go build -o bin/ ./cmd/nightly
+	@bin/nightly $(if $(SEED),-seed '$(SEED)') '$(PARTS)'
 
 # The race detector is about ten times slower, so it runs only on concurrent code, at the reduced sizes that
 # simulation/tier selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
@@ -173,6 +181,29 @@ lint: tools
 	bin/staticcheck ./...
 	go mod tidy -diff
 
+# $(call lint-module,DIRECTORY,FLAGS)
+define lint-module
+go -C $1 mod tidy -diff
+go -C $1 vet $2 ./...
+cd $1 && "$(CURDIR)/bin/staticcheck" $2 ./...
+endef
+
+# Tools are separate modules, so that the broker does not depend on their libraries.
+.PHONY: check-modules check-serializers check-macos
+check-modules: tools sim-examples-lint
+	$(call lint-module,cmd/peers)
+	go -C cmd/peers test -vet=off ./...
+
+# Without go mod tidy, which would download 200 modules that only the library's own tests need.
+check-serializers: tools
+	go -C cmd/interop/clients/serdes/golang vet ./...
+	cd cmd/interop/clients/serdes/golang && "$(CURDIR)/bin/staticcheck" ./...
+
+# go vet also compiles the tests.
+check-macos:
+	GOOS=darwin GOARCH=arm64 go vet ./...
+	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/troupe
+
 released: ## test compatibility with released versions, built from git; skipped if this clone lacks their commits
 	TROUPE_RELEASED=1 go test -count=1 -timeout 15m -v ./cmd/released
 
@@ -187,21 +218,28 @@ sim-briefly: build
 
 # The examples are a separate module, so that the broker does not depend on their clients. The prefix is the same in every
 # run, because Go's build cache is keyed by directory.
-.PHONY: sim-examples sim-examples-install sim-examples-lint
-ACCEPTANCE = ACCEPTANCE_BIN="$(CURDIR)/bin/sim-examples/bin" ACCEPTANCE_SEEDS=$(SEEDS) \
+.PHONY: sim-examples sim-examples-seeds sim-examples-install sim-examples-lint
+ACCEPTANCE = ACCEPTANCE_BIN="$(CURDIR)/bin/sim-examples/bin" ACCEPTANCE_SEEDS=$(SEEDS) ACCEPTANCE_SEED=$(SEED) \
   go -C simulation/examples test -count=1 -timeout 3h -v ./acceptance
 
 sim-examples: sim-examples-install ## use troupe-sim test as an application does: the tutorial, planted bugs, SEEDS=500 of their fixes, replay and speed
 	$(ACCEPTANCE) -bench . -benchtime $$(( ($(SEEDS) + 9) / 10 ))x
 
+sim-examples-seeds: sim-examples-install
+	$(ACCEPTANCE) -run 'TestCorrectVersionsPass|TestClientsReplay'
+
 sim-examples-install:
 	@$(MAKE) --no-print-directory install DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
 
 sim-examples-lint: tools
-	cd simulation/examples && go mod tidy -diff && go vet -tags planted ./... && ../../bin/staticcheck -tags planted ./...
+	$(call lint-module,simulation/examples,-tags planted)
+
+.PHONY: years
+years: ## check that memory, files, checkpoints and objects level off in five simulated years, from SEED=1
+	TROUPE_YEARS=5 TROUPE_SEED=$(or $(SEED),1) go test -count=1 -timeout 45m -run '^TestStateLevelsOffWithinAYear$$' -v ./simulation
 
 planted: ## check that the simulator finds each planted bug through the expected invariant
-	TROUPE_PLANTED=all go test -count=1 -timeout 30m -run '^TestPlantedBugsAreFound$$' -v ./simulation
+	TROUPE_PLANTED=all go test -count=1 -timeout 45m -run '^TestPlantedBugsAreFound$$' -v ./simulation
 
 torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions and corrupt files for MINUTES=1
 	bin/troupe-sim --real $(or $(MINUTES),1)
@@ -217,6 +255,10 @@ upgrade: build ## test rolling upgrades under load from every release, including
 	bin/troupe-sim --upgrade --from-level 3
 	bin/troupe-sim --upgrade --from-level 9
 	bin/troupe-sim --upgrade --from-last
+
+.PHONY: peers
+peers:
+	go -C cmd/peers build -o "$(CURDIR)/bin/peers" .
 
 bench: ## run the Go benchmarks with allocation counts; BENCH=regexp selects them
 	go test -run '^$$' -bench '$(BENCH)' -benchmem ./...
@@ -244,27 +286,22 @@ bench-lookup: build ## measure a lookup by time in a 20 GB partition after a res
 bench-backup: build ## compare the throughput of a 10 GB backup with consuming the same data; data goes in IN=dir
 	bin/troupe bench backup $(if $(IN),--in $(IN))
 
-bench-compact: build ## measure log compaction of 10 GB, and compare its speed with Kafka's log cleaner; data goes in IN=dir
+bench-compact: build peers ## measure log compaction of 10 GB, and compare its speed with Kafka's log cleaner; data goes in IN=dir
 	bin/troupe bench compact rest producer $(if $(IN),--in $(IN))
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers compact --out $(or $(IN),$(RESULTS))
 
-bench-transactions: build ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+bench-transactions: build peers ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
 	bin/peers transactions --out $(or $(IN),$(RESULTS))
 
-bench-queues: build ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+bench-queues: build peers ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
 	bin/peers queues --out $(or $(IN),$(RESULTS)) $(ARGS)
 
 .PHONY: bench-migrate
-bench-migrate: build ## compare copying 10 GB from Kafka with MirrorMaker 2, and measure the lag of following; data goes in IN=dir, flags in ARGS=
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+bench-migrate: build peers ## compare copying 10 GB from Kafka with MirrorMaker 2, and measure the lag of following; data goes in IN=dir, flags in ARGS=
 	bin/peers migrate --out $(or $(IN),$(RESULTS)) $(ARGS)
 
 .PHONY: bench-tiered
-bench-tiered: build ## check tiered storage with 10 GB under faults, and measure cold reads and latency; needs SeaweedFS; data goes in IN=dir, flags in ARGS=
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+bench-tiered: build peers ## check tiered storage with 10 GB under faults, and measure cold reads and latency; needs SeaweedFS; data goes in IN=dir, flags in ARGS=
 	bin/peers tiered --out $(or $(IN),$(RESULTS)) $(ARGS)
 
 bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
@@ -276,19 +313,16 @@ bench-protocols: build ## compare broker CPU per record for the Kafka and native
 bench-many: build ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
 	bin/troupe bench many $(if $(IN),--in $(IN))
 
-bench-peers: build ## compare with Apache Kafka, using one client for both (90 minutes); results go in RESULTS=dir, flags in ARGS=
-	cd cmd/peers && go vet -mod=mod ./... && go test -mod=mod ./... && go build -mod=mod -o $(CURDIR)/bin/peers .
+bench-peers: build peers ## compare with Apache Kafka, using one client for both (90 minutes); results go in RESULTS=dir, flags in ARGS=
 	bin/peers kafka --out $(RESULTS) $(ARGS)
 
 .PHONY: bench-nats
-bench-nats: build ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
+bench-nats: build peers ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
 	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers --out $(RESULTS)
 	bin/peers small --out $(RESULTS)
 
-kafka-answers: ## record Apache Kafka's responses to the requests in gateway/kafka/answers, which tests compare with Troupe's
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+kafka-answers: peers ## record Apache Kafka's responses to the requests in gateway/kafka/answers, which tests compare with Troupe's
 	bin/peers --beside-kafka go test -count=1 ./gateway/kafka/answers -run TestAnswers -args -record KAFKA
 	bin/peers --beside-kafka --kafka-brokers 3 go test -count=1 ./gateway/kafka/answers -run TestOutage -args -record KAFKA -kill PID
 
@@ -298,30 +332,28 @@ avro-verdicts: ## record the verdicts of Apache Avro's Java checker on generated
 	go test -count=1 ./gateway/schema -run '^TestAvroVerdictsEqualJava$$' -args -record "$(CURDIR)/bin/avro/*"
 
 .PHONY: verify-kafka
-verify-kafka: build ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+verify-kafka: build peers ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
 	bin/peers verify --minutes $(or $(MINUTES),1)
 
 .PHONY: verify-logins
-verify-logins: build ## test every authentication mechanism with Kafka's Java tools, kcat and confluent-kafka, and run Kafka Streams; skips unavailable clients
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+verify-logins: build peers ## test every authentication mechanism with Kafka's Java tools, kcat and confluent-kafka, and run Kafka Streams; skips unavailable clients
 	bin/peers logins
 
 .PHONY: verify-migration
-verify-migration: build ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,verify
-	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+verify-migration: build peers ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,verify
 	bin/peers rehearse $(if $(STAGES),--stages $(STAGES))
 
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
+RECORD ?= -record
 
 .PHONY: interop interop-kafka interop-briefly interop-check
 interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction, transactions and queues, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
 	@$(MAKE) --no-print-directory -C cmd/interop clients applications
-	$(INTEROP) -record
+	$(INTEROP) $(RECORD)
 
 interop-kafka: ## run the interop suite against Apache Kafka and record the results that Troupe must match
 	@$(MAKE) --no-print-directory -C cmd/interop clients applications kafka
-	$(INTEROP) -record -system kafka
+	$(INTEROP) $(RECORD) -system kafka
 
 .PHONY: interop-racks
 interop-racks: build ## test that Java and librdkafka consumers read from their own rack while its broker is killed, paused and cut off
@@ -381,6 +413,8 @@ console-avro: ## produce the access log through Confluent's Avro serializer, and
 	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestAvroAccessLogInABrowser$$' -args -confluent-python '$(PYTHON_BIN)/python'
 
 interop-check: tools
+	$(call lint-module,cmd/interop)
+	go -C cmd/interop test -count=1 ./...
 	@$(MAKE) --no-print-directory -C cmd/interop check
 
 # A number of inputs instead of a duration: before Go 1.27, a fuzz test sometimes fails with "context deadline exceeded"
@@ -388,18 +422,24 @@ interop-check: tools
 fuzz-briefly:
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x
 
-# Each package is linked once, because that takes longer than a brief run.
-fuzz: ## run each fuzz test for FUZZTIME=20s, or for MINUTES=n
+# Prints the directory and name of each fuzz test whose name matches FUZZ.
+.PHONY: fuzz-list
+fuzz-list:
+	@grep -rE --include='*_test.go' '^func Fuzz' actors cmd gateway membership partitions simulation wal | \
+	  sed -E 's|/[^/]*:func (Fuzz[A-Za-z0-9_]*).*| \1|' | awk '$$2 ~ /$(value FUZZ)/' | LC_ALL=C sort
+
+# Each package is linked once, because that takes longer than a brief run. All tests run even if one fails.
+fuzz: ## run each fuzz test for FUZZTIME=20s, or for MINUTES=n; FUZZ=regexp selects them
 	@mkdir -p bin
-	@grep -rlE --include='*_test.go' --exclude-dir=bin '^func Fuzz' . | xargs -n 1 dirname | sort -u | while read -r dir; do ( \
-	  cd "$$dir" && go test -c -vet=off -fuzz . -o '$(CURDIR)/bin/fuzz.test' || exit 1; \
-	  corpus="$$(go env GOCACHE)/fuzz/$$(go list)"; \
-	  for name in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' *_test.go); do \
-	    echo "$$dir $$name"; \
-	    '$(CURDIR)/bin/fuzz.test' -test.run '^$$' -test.fuzz "^$$name\$$" -test.fuzztime $(FUZZTIME) \
-	      -test.fuzzminimizetime 1s -test.fuzzcachedir "$$corpus" </dev/null || exit 1; \
-	  done ) || exit 1; \
-	done
+	@make --no-print-directory fuzz-list > bin/fuzz-list
+	@test -s bin/fuzz-list || { echo 'no fuzz test matches FUZZ'; exit 1; }
+	@status=0; while read -r dir name; do \
+	  echo "$$dir $$name"; cd "$(CURDIR)/$$dir"; \
+	  [ "$$dir" = "$$linked" ] || go test -c -vet=off -fuzz . -o '$(CURDIR)/bin/fuzz.test' || exit 1; linked=$$dir; \
+	  '$(CURDIR)/bin/fuzz.test' -test.run '^$$' -test.fuzz "^$$name\$$" -test.fuzztime $(FUZZTIME) \
+	    -test.fuzzminimizetime 1s -test.fuzzcachedir "$$(go env GOCACHE)/fuzz/$$(go list)" </dev/null || \
+	    { status=1; echo "replay: go -C $$dir test -run '^$$name\$$'"; }; \
+	done < bin/fuzz-list; exit $$status
 
 fmt: ## format the code
 	gofmt -w actors cmd gateway membership partitions simulation wal
@@ -409,7 +449,7 @@ tools:
 	@mkdir -p bin
 	@GOBIN=$(CURDIR)/bin go install $(STATICCHECK)
 	@npm install --prefix bin --no-save --no-package-lock --ignore-scripts --no-audit --no-fund --silent $(AXE) || \
-	  echo "cannot install $(AXE); the console accessibility test will be skipped"
+	  { echo "cannot install $(AXE), which the console's accessibility test needs"; test -z "$$TEST_STRICT"; }
 
 clean: ## remove bin/
 	rm -rf bin

@@ -45,12 +45,8 @@ kafka: $(BIN)/kafka-$(KAFKA)/installed
 programs:
 	go build -o $(BIN)/ . ./clients/golang
 
-# Unit tests, linters and type checkers. The Java client is compiled with -Xlint:all -Werror.
+# The clients' linters and type checkers. The Java client is compiled with -Xlint:all -Werror.
 check: clients quix
-	go vet ./...
-	../../bin/staticcheck ./...
-	go mod tidy -diff
-	go test -count=1 ./...
 	cd clients/python && ../../$(BIN)/python/bin/ruff check --no-cache --config pyproject.toml . ../quix
 	cd clients/python && ../../$(BIN)/python/bin/ruff format --no-cache --config pyproject.toml --check . ../quix
 	cd clients/python && ../../$(BIN)/python/bin/mypy --cache-dir ../../$(BIN)/python/mypy-cache .

@@ -34,7 +34,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 
 func TestCorrectVersionsPass(t *testing.T) {
 	m, n := exampleModule(t), seeds(t)
-	results := m.results(fmt.Sprint("./bugs ./orders --seeds ", n), 0)
+	results := m.results("./bugs ./orders "+seedFlags(n), 0)
 	for _, test := range []string{
 		"TestCommitAfterWork", "TestRetryWithIdempotence", "TestCopyInTransaction", "TestCacheDroppedOnRevocation",
 		"TestBilling",
@@ -49,8 +49,8 @@ func TestCorrectVersionsPass(t *testing.T) {
 // may change a history.
 func TestClientsReplay(t *testing.T) {
 	m, n := exampleModule(t), max(2, seeds(t)/10)
-	first := m.results(fmt.Sprint("./clients --seeds ", n), 0)
-	second := m.results(fmt.Sprint("./clients --jobs 3 --html run.html --seeds ", n), 0)
+	first := m.results("./clients "+seedFlags(n), 0)
+	second := m.results("./clients --jobs 3 --html run.html "+seedFlags(n), 0)
 	for _, test := range []string{
 		"TestFranzGo", "TestSarama", "TestKafkaGo", "TestNative", "TestConsumerProtocol", "TestQueue", "TestShareGroup",
 		"TestCompactedTopic",

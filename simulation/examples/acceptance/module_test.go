@@ -23,6 +23,11 @@ func seeds(t testing.TB) int {
 	return n
 }
 
+// seedFlags returns the flags for n seeds, from ACCEPTANCE_SEED on.
+func seedFlags(n int) string {
+	return "--seed " + cmp.Or(os.Getenv("ACCEPTANCE_SEED"), "1") + " --seeds " + strconv.Itoa(n)
+}
+
 // A module is a user's directory, outside the checkout.
 type module struct {
 	testing.TB

@@ -1,0 +1,13 @@
+// Command nightly runs the checks that CI omits, with new seeds, and prints one table of results.
+// Run it with make nightly.
+//
+// A check is a shell command, which passes if it exits with 0. Checks are grouped into parts, which
+// are independent of each other and have a time limit. Three kinds of lines in a check's output
+// appear in the table:
+//
+//	UNSUPPORTED: NAME: REASON    something that this kernel or user cannot run
+//	CLIENT FAULT: NAME: REASON   a client's failure that also happens on Kafka
+//	replay: COMMAND              a command that repeats only the seed that failed
+//
+// The package's tests require that CI or a part runs every check in the repository.
+package main

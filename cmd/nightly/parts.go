@@ -1,0 +1,89 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// check is a shell command, which runs at the root of the checkout after make build. $SEED stands
+// for the run's first seed.
+type check struct{ name, command string }
+
+// part is a list of checks that share one time limit.
+type part struct {
+	name   string
+	checks []check
+}
+
+const everyWorkload = "--compaction always --transactions always --queues always --mirrors always " +
+	"--schemas always --tiering always"
+
+var parts = []part{
+	{"seeds", []check{
+		{"default-seeds", "bin/troupe-sim --seed $SEED --seeds 500"},
+		{"real-files", "bin/troupe-sim --seed $SEED --seeds 500 --disk real"},
+		{"every-workload", "bin/troupe-sim --seed $SEED --seeds 40 --disk real " + everyWorkload},
+		{"examples", "make sim-examples-seeds SEED=$SEED SEEDS=50"},
+	}},
+	{"hours", []check{{"hours", "bin/troupe-sim --seed $SEED --seeds 10 --length 1h --shrink 0"}}},
+	{"years", []check{{"years", "make years SEED=$SEED"}}},
+	{"planted", []check{{"planted", "make planted"}}},
+	{"fuzz", []check{{"fuzz", "make fuzz FUZZTIME=10000x"}}},
+	{"torture", []check{
+		{"processes", "bin/troupe-sim --real 5 --seed $SEED"},
+		{"devices", "make torture-devices CUTS=50 SEED=$SEED"},
+		{"growth", "make growth"},
+		{"verifiable-producer", "make verify-kafka"},
+	}},
+	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
+		idle-compacted idle-aborted idle-restored idle-repaired`)},
+	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier
+		streams-smoke flink`)},
+	{"features", interop(`share-franz share-java share-java-single share-python share-python-single
+		queue-kills queue-kills-ordered queue-held quotas schemas racks oidc tiered`)},
+	{"platform", []check{
+		{"migration", "make verify-migration"},
+		{"logins", "make verify-logins"},
+		{"console-oidc", "make console-oidc"},
+		{"kubernetes", "make check-kubernetes"},
+		{"serializers", "make check-serializers"},
+	}},
+}
+
+// interop returns a check for each of the named scenarios of the interoperability suite.
+func interop(scenarios string) (checks []check) {
+	for name := range strings.FieldsSeq(scenarios) {
+		checks = append(checks, check{name, "make interop RECORD= SCENARIOS=" + name})
+	}
+	return checks
+}
+
+// choose returns the parts and checks that a list names, or all if it is empty.
+func choose(all []part, list string) ([]part, error) {
+	names := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	var chosen []part
+	var known []string
+	var usage strings.Builder
+	for _, p := range all {
+		selected := part{name: p.name}
+		known = append(known, p.name)
+		fmt.Fprintf(&usage, "\n  %s:", p.name)
+		for _, c := range p.checks {
+			known = append(known, c.name)
+			fmt.Fprintf(&usage, " %s", c.name)
+			if len(names) == 0 || slices.Contains(names, p.name) || slices.Contains(names, c.name) {
+				selected.checks = append(selected.checks, c)
+			}
+		}
+		if len(selected.checks) > 0 {
+			chosen = append(chosen, selected)
+		}
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("unknown part or check %q; the parts and their checks are:%s", name, &usage)
+		}
+	}
+	return chosen, nil
+}
