@@ -87,10 +87,14 @@ check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a K
 	TROUPE_KUBERNETES=1 $(CHART_TEST) -v
 
 # Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
-# the last release's packages to them under load. Also runs Prometheus on a cluster, and lints and renders the Helm chart.
-check-packages: bin/troupe
-	$(CHART_TEST)
+# the last release's packages to them under load. Also evaluates the alerts over two weeks of metrics.
+check-packages: check-deployment
 	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
+
+# Lints and renders the Helm chart, and runs Prometheus on a cluster.
+.PHONY: check-deployment
+check-deployment: bin/troupe
+	$(CHART_TEST)
 	TROUPE_PACKAGES=1 go test -count=1 ./cmd/troupe -run TestPrometheusAlerts
 
 run: build ## run the demo and keep its brokers running until Ctrl-C
@@ -131,16 +135,16 @@ test-packages:
 test-simulation:
 	@nice -n 19 env $(GO_TEST) ./simulation
 
-check: test rest fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
+check: test rest check-packages fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
-# The checks beyond make test, except fuzzing. .ci/run calls the two in turn. The tests run the fuzzers' seed inputs.
+# The checks beyond make test, except packages and fuzzing. .ci/run calls the two in turn. The tests run the fuzzers' seed inputs.
 rest: build tools test-long race
 	@$(MAKE) --no-print-directory --jobs 2 check-processes check-code
 
 # Real brokers leave about half of the CPU time idle, so the checks that only compute run beside them.
 .PHONY: check-processes check-code
 check-processes:
-	@MAKEFLAGS= make --no-print-directory released torture-briefly upgrade check-packages
+	@MAKEFLAGS= make --no-print-directory released torture-briefly upgrade check-deployment
 
 check-code:
 	@MAKEFLAGS= nice -n 10 make --no-print-directory lint check-modules check-macos sim-briefly
@@ -201,8 +205,8 @@ check-serializers: tools
 
 # go vet also compiles the tests.
 check-macos:
-	GOOS=darwin GOARCH=arm64 go vet ./...
-	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/troupe
+	GOOS=darwin GOARCH=arm64 go vet -trimpath ./...
+	GOOS=darwin GOARCH=arm64 go build -trimpath -o /dev/null ./cmd/troupe
 
 released: ## test compatibility with released versions, built from git; skipped if this clone lacks their commits
 	TROUPE_RELEASED=1 go test -count=1 -timeout 15m -v ./cmd/released

@@ -46,6 +46,7 @@ var parts = []part{
 		{"migration", "make verify-migration"},
 		{"logins", "make verify-logins"},
 		{"console-oidc", "make console-oidc"},
+		{"packages", "make check-packages"},
 		{"kubernetes", "make check-kubernetes"},
 		{"serializers", "make check-serializers"},
 	}},
