@@ -188,3 +188,13 @@ func TestBenchBackup(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func kafkaClient(t *testing.T, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	c, err := kgo.NewClient(options...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}

@@ -74,16 +74,6 @@ func TestSeveralKafkaListeners(t *testing.T) {
 	}
 }
 
-func kafkaClient(t *testing.T, options ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	c, err := kgo.NewClient(options...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
-}
-
 // clientTLS trusts the authority in one PEM file and logs in with the certificate and key in another.
 func clientTLS(t *testing.T, authority, certificate string) *tls.Config {
 	t.Helper()
