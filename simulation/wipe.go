@@ -2,18 +2,29 @@ package simulation
 
 import (
 	"slices"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
+const wipeRetry = 200 * time.Millisecond
+
 // wipe destroys a broker's disk, with its node ID and all its data. The machine returns as a new
 // broker with an empty disk, and gets replicas with new IDs.
-func (c *Cluster) wipe(b *Broker) {
+func (c *Cluster) wipe(b *Broker) { c.wipeBefore(b, c.world.scheduler.Now()+c.world.options.WipeEvery) }
+
+// wipeBefore waits for one of the rare moments in which the cluster can spare a whole broker.
+func (c *Cluster) wipeBefore(b *Broker, deadline time.Duration) {
 	w := c.world
 	lost, permitted := c.heldBy(b.identity)
 	if !permitted || b.absent || w.scheduler.Now() < w.unseenTopicUntil {
+		w.scheduler.At(c.scope, wipeRetry, func() {
+			if w.injecting && w.scheduler.Now() < deadline {
+				c.wipeBefore(b, deadline)
+			}
+		})
 		return
 	}
 	if !w.plan.strike(FaultWipedDisk, b.name) {
