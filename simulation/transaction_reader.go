@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -179,7 +180,7 @@ func (r *committedReader) decode(p *position, resp *protocol.FetchedPartition) (
 func (r *committedReader) checkBounds(h *keyedHistory, next id.Offset, resp *protocol.FetchedPartition) *oracle.Violation {
 	damaged := r.workload.world.damageMap.sole(h.partition) != nil
 	switch last := r.stable[h.partition]; {
-	case resp.StableOffset > max(h.start, h.next) && !damaged:
+	case resp.StableOffset > max(h.start, h.next) && !r.workload.world.lostTransaction(h.partition, h.next):
 		// A quarantined replica cannot know of a transaction whose entries are all corrupt. If it served
 		// an open transaction's records, checkCommittedRead would report that.
 		return oracle.NewViolation("stable-offset",
@@ -203,4 +204,22 @@ func (r *committedReader) checkBounds(h *keyedHistory, next id.Offset, resp *pro
 		r.stable[h.partition] = stableSeen{resp.Term, resp.StableOffset}
 	}
 	return nil
+}
+
+// lostTransaction reports whether a partition's only replica is damaged, and cannot read a
+// transactional batch at the offset where a transaction is open.
+func (w *World) lostTransaction(p id.Partition, open id.Offset) bool {
+	if harm := w.damageMap.sole(p); harm == nil || harm.Lossy {
+		return harm != nil
+	}
+	for _, l := range w.cluster.brokers[0].logs.logs { // any order: one of them is the partition's
+		if l.partition != p {
+			continue
+		}
+		if batches, _ := l.ReadBatches(open, math.MaxInt64, 1); len(batches) > 0 {
+			h, _ := batch.ParseHeader(batches[0])
+			return h.BaseOffset != open || !h.Transactional()
+		}
+	}
+	return true
 }
