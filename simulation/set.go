@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -27,15 +26,14 @@ type Set struct {
 	Tiered        int  // runs that had tiered topics
 	Journaled     int  // runs that had real files, and so a journal
 	Chosen        bool // some run had faults or operations disabled, or was a scenario
-}
 
-// minCoverageRuns is the number of runs after which a fault or mark that never happened counts as a
-// defect of the simulator.
-const minCoverageRuns = 500
+	expected expectedCoverage
+}
 
 // Add adds a run to the set.
 func (s *Set) Add(r *Report) {
 	s.Runs++
+	s.expected.add(r)
 	if r.Violation != nil {
 		s.Failed = append(s.Failed, r)
 	}
@@ -80,33 +78,5 @@ func (s *Set) Err() error {
 		return fmt.Errorf("%d of %d runs violated an invariant; seed %d: %w\nreplay: %s",
 			len(s.Failed), s.Runs, first.Seed, first.Violation, first.Replay())
 	}
-	if s.Runs < minCoverageRuns || s.Chosen {
-		return nil
-	}
-	faults, marks := s.Faults.Missing(s.Several), s.Marks.Missing(s.Several, s.Single, s.Compacted > 0)
-	if s.Transactional == 0 {
-		faults, marks = slices.DeleteFunc(faults, Fault.transactional), slices.DeleteFunc(marks, Mark.transactional)
-	}
-	if s.Queued == 0 {
-		marks = slices.DeleteFunc(marks, Mark.queued)
-	}
-	if s.Mirrored == 0 {
-		marks = slices.DeleteFunc(marks, Mark.mirrored)
-	}
-	if s.WithSchemas == 0 {
-		marks = slices.DeleteFunc(marks, Mark.ofSchemas)
-	}
-	if s.Tiered == 0 {
-		faults, marks = slices.DeleteFunc(faults, Fault.ofStore), slices.DeleteFunc(marks, Mark.tiered)
-	}
-	if s.Journaled < minCoverageRuns {
-		marks = slices.DeleteFunc(marks, Mark.journaled)
-	}
-	if len(faults) > 0 {
-		return fmt.Errorf("in %d runs these faults were never injected: %v", s.Runs, faults)
-	}
-	if len(marks) > 0 {
-		return fmt.Errorf("in %d runs these recovery paths were never reached: %v", s.Runs, marks)
-	}
-	return nil
+	return s.coverageError()
 }

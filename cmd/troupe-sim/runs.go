@@ -68,7 +68,7 @@ func (f *flags) many(p printer) error {
 	var set simulation.Set
 	var mistakes []*simulation.Report // which the set does not count
 	begun := time.Now()
-	err := f.each(f.job(f.seed), f.seeds, func(done *result) bool {
+	take := func(done *result) bool {
 		r := done.Report
 		if r.Mistake {
 			mistakes = append(mistakes, r)
@@ -77,7 +77,15 @@ func (f *flags) many(p printer) error {
 		}
 		p.progress(r, &set, time.Since(begun), set.Runs+len(mistakes) == f.seeds)
 		return !f.failFast || r.Violation == nil
-	})
+	}
+	err := f.each(f.job(f.seed), f.seeds, take)
+	if more := set.MoreRuns(); err == nil && more > 0 {
+		if !p.json {
+			p.line("coverage", "incomplete; trying up to %s", plural(more, "more seed"))
+		}
+		next := f.job(f.seed + uint64(f.seeds))
+		err = f.each(next, more, func(done *result) bool { return take(done) && set.MoreRuns() > 0 })
+	}
 	if err != nil {
 		return err
 	}

@@ -174,6 +174,7 @@ func (p printer) set(s *simulation.Set, mistakes int, took time.Duration) {
 		return
 	}
 	p.counters(s.Faults, s.Marks)
+	p.line("coverage", "%s", s.Coverage())
 	p.traffic(s.Sends, s.Acked, 0, s.Records)
 	var features []string
 	for i, name := range []string{"compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "real files"} {
