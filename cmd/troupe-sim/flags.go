@@ -43,6 +43,8 @@ type flags struct {
 	study            string
 	worker           bool
 	real             float64
+	powerCuts        int
+	fileSystem       string
 	growth           bool
 	upgrade          bool
 	released         bool
@@ -110,7 +112,8 @@ func (f *flags) declare(c *cobra.Command) {
 	f.declareProcesses(c)
 	for name, values := range map[string][]string{ // any order: the flags are independent
 		"disk": {diskTwin, diskReal}, "study": {studyFailOver}, "from-level": {"1", "3", "9", "15"},
-		"compaction": modes, "transactions": modes, "queues": modes, "mirrors": modes, "schemas": modes,
+		"file-system": {"xfs", "ext4"},
+		"compaction":  modes, "transactions": modes, "queues": modes, "mirrors": modes, "schemas": modes,
 		"tiering": modes,
 	} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
@@ -152,6 +155,9 @@ func (f *flags) declareOutput(c *cobra.Command) {
 func (f *flags) declareProcesses(c *cobra.Command) {
 	c.Flags().Float64Var(&f.real, "real", 0,
 		"inject faults into real broker processes for this many `MINUTES`; uses a random seed unless --seed is set")
+	c.Flags().IntVar(&f.powerCuts, "power-cuts", 0,
+		"inject `N` power cuts, and write errors, into real broker processes on emulated block devices; needs root")
+	c.Flags().StringVar(&f.fileSystem, "file-system", "", "with --power-cuts, use only this file system: xfs or ext4")
 	c.Flags().BoolVar(&f.growth, "growth", false,
 		"under load, grow a cluster from 3 to 5 real broker processes and shrink it back to 3")
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
@@ -165,14 +171,16 @@ func (f *flags) declareProcesses(c *cobra.Command) {
 	c.Flags().IntVar(&f.fromLevel, "from-level", 1,
 		"with --upgrade or --released, use the release at this feature level: 1, 3, 9 or 15")
 	c.Flags().StringVar(&f.program, "troupe", "",
-		"broker binary for --real, --growth and --upgrade (default: troupe in the same directory as troupe-sim)")
+		"broker binary for the tests with real processes (default: troupe in the same directory as troupe-sim)")
 	c.Flags().BoolVar(&f.loopback, "loopback", false,
 		"with --real, --growth or --upgrade, use loopback only: no network namespaces or network partitions")
 }
 
 // check validates the flags, and parses those that need it. All its errors are usage errors.
 func (f *flags) check(c *cobra.Command) error {
-	for _, step := range []func(*cobra.Command) error{f.checkCombination, f.checkRanges, f.choose, f.readScenario, f.checkOutput} {
+	for _, step := range []func(*cobra.Command) error{
+		f.checkCombination, f.checkRanges, f.checkPowerCuts, f.choose, f.readScenario, f.checkOutput,
+	} {
 		if err := step(c); err != nil {
 			return asUsageError(err)
 		}
@@ -185,7 +193,7 @@ func (f *flags) checkCombination(c *cobra.Command) error {
 	for _, choice := range []string{
 		"faults", "only", "operations", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "save",
 	} {
-		for _, other := range []string{"study", "real", "growth", "upgrade"} {
+		for _, other := range []string{"study", "real", "growth", "upgrade", "power-cuts"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
 				return fmt.Errorf("--%s cannot be used with --%s", choice, other)
 			}

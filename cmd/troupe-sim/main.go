@@ -98,6 +98,8 @@ func (f *flags) run(c *cobra.Command) error {
 		return f.runStudy(p)
 	case c.Flags().Changed("real"):
 		return f.torture(p, c.Flags().Changed("seed"))
+	case f.powerCuts > 0:
+		return f.cutPower(c, p)
 	case f.growth:
 		return f.processes(p, c.Flags().Changed("seed"), quietTime, real.Grow)
 	case f.upgrade:

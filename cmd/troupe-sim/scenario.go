@@ -17,7 +17,7 @@ const maxScenarioBytes = 1 << 20
 // scenarioConflicts lists the flags that cannot be combined with --scenario.
 var scenarioConflicts = []string{
 	"nodes", "length", "disk", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering",
-	"faults", "only", "operations", "study", "real", "growth", "upgrade",
+	"faults", "only", "operations", "study", "real", "growth", "upgrade", "power-cuts",
 }
 
 // readScenario reads the scenario file, if there is one. The file's seed applies unless --seed is

@@ -31,6 +31,7 @@ type broker struct {
 	starts                int
 	arguments             []string // of every start
 	environment           []string // additional variables
+	volume                *volume  // holds directory, or is nil
 
 	mu      sync.Mutex
 	process *exec.Cmd
@@ -141,6 +142,13 @@ func (b *broker) died() bool {
 	default:
 		return false
 	}
+}
+
+// allowExit makes an exit no violation until the next start.
+func (b *broker) allowExit() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wanted = false
 }
 
 // signal sends a signal. It is not an error if the process has exited.

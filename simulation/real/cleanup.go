@@ -27,6 +27,9 @@ func (r *run) clean() {
 	}
 	for _, b := range slices.Concat(r.brokers, r.retired) {
 		b.kill()
+		if b.volume != nil {
+			b.volume.close()
+		}
 	}
 	for _, path := range r.mounted {
 		_ = unmountMemory(path)

@@ -56,7 +56,7 @@ func (r *run) createCompacted(ctx context.Context, c *client.Client) error {
 	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
 		return err
 	}
-	if _, err := c.CreateTopic(ctx, compactedTopic, compactedPartitions, compactedSettings); err != nil {
+	if _, err := c.CreateTopic(ctx, compactedTopic, compactedPartitions, r.topicSettings(compactedSettings)); err != nil {
 		return err
 	}
 	r.report.Compaction = new(Compaction)

@@ -19,6 +19,10 @@
 // changes their version, Verify kills them while Apache Kafka's VerifiableProducer writes
 // (verifiable.go), and Accompany applies load to brokers that its caller runs.
 //
+// Devices.Run is a variant of Run for one or three brokers, whose faults can hit all of them at once:
+// devices.go plans it, volume.go gives each broker a real file system on an emulated device, and
+// device_faults.go injects power cuts and write errors.
+//
 // Run and Grow also have a compacted topic: keyed_load.go has its clients, keyed_history.go checks
 // what they read, and compaction.go has its fault and its final checks.
 //

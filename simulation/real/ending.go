@@ -56,6 +56,7 @@ func (r *run) end(ctx context.Context) {
 	r.finishTiered()
 	r.countTransactions()
 	r.countQueues()
+	r.countDevices()
 	if r.verifiable != nil {
 		stats := r.verifiable.account(r.chronicle)
 		r.report.Verifiable = &stats

@@ -174,6 +174,12 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "not-tiered"
 	case errors.Is(err, errOrphans):
 		invariant = "orphan-object"
+	case errors.Is(err, errNotInjected):
+		invariant = "not-injected"
+	case errors.Is(err, errNoProgress):
+		invariant = "no-progress"
+	case errors.Is(err, errNewIdentity):
+		invariant = "lost-identity"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

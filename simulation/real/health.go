@@ -109,13 +109,13 @@ func (r *run) missing(ctx context.Context, c *client.Client) string {
 	return ""
 }
 
-// replicas returns a topic's replication factor in a cluster of three or five brokers. The catalog
+// replicas returns a topic's replication factor in a cluster of up to five brokers. The catalog
 // is on all of them.
 func replicas(topic string, nodes int) int {
 	if topic == string(catalog.Name) {
 		return nodes
 	}
-	return brokers
+	return min(nodes, brokers)
 }
 
 // lacking returns why a partition does not have want healthy replicas on the given nodes, or "".

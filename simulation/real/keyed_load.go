@@ -33,7 +33,6 @@ const (
 
 // compactedSettings make each partition run a pass about once per second.
 var compactedSettings = map[string]string{
-	"replicas":                  fmt.Sprint(brokers),
 	"cleanup.policy":            "compact",
 	"segment.ms":                "500",
 	"max.compaction.lag.ms":     "1000",

@@ -31,7 +31,7 @@ var errNotDrained = errors.New("not draining a queue")
 
 // createQueues creates the workload's topics and queues. The feature level must allow them.
 func (r *run) createQueues(ctx context.Context, c *client.Client) error {
-	replicas := map[string]string{"replicas": fmt.Sprint(brokers)}
+	replicas := r.topicSettings(nil)
 	for topic, partitions := range map[string]int32{jobsTopic: jobsPartitions, deadTopic: 1} {
 		if _, err := c.CreateTopic(ctx, topic, partitions, replicas); err != nil {
 			return err

@@ -42,6 +42,7 @@ type Report struct {
 	Tiering      *Tiering          `json:",omitempty"` // nil without a tiered topic
 	Violation    *oracle.Violation `json:",omitempty"`
 	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
+	Devices      *DeviceReport     `json:",omitempty"` // nil without emulated devices
 }
 
 // sum copies the chronicle's totals to the report.
@@ -83,7 +84,9 @@ func (r *Report) Print(out io.Writer) {
 		fmt.Fprintf(out, "%-10s %s\n", name, fmt.Sprintf(format, arguments...))
 	}
 	line("seed", "%d", r.Seed)
-	if len(r.Stages) == 0 {
+	if r.Devices != nil {
+		r.Devices.print(line, r.Faults)
+	} else if len(r.Stages) == 0 {
 		var words []string
 		for _, f := range faults {
 			words = append(words, fmt.Sprintf("%d x %s", r.Faults[f.name], f.label()))

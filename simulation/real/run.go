@@ -2,8 +2,10 @@ package real
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -49,7 +51,7 @@ type Config struct {
 }
 
 const (
-	// brokers is the initial number of brokers, and the replication factor.
+	// brokers is the usual initial number of brokers, and the replication factor.
 	brokers = 3
 	// maxRecords limits the records written, and with them memory and disk use.
 	maxRecords = 400_000
@@ -75,6 +77,15 @@ type shape struct {
 	tiered        bool      // there is also a tiered topic with its own clients, and an object store
 	kafka         bool      // brokers serve Kafka's clients
 	gateways      []string  // of an existing cluster; empty if the run starts its own
+	devices       *Devices  // nil unless the brokers run on emulated devices
+}
+
+// size returns the initial number of brokers, which is also the replication factor.
+func (s shape) size() int {
+	if s.devices != nil {
+		return s.devices.Brokers
+	}
+	return brokers
 }
 
 // run is one run.
@@ -189,7 +200,7 @@ func (c Config) run(ctx context.Context, s shape, action func(*run, context.Cont
 	}
 	r.underLoad(ctx, action)
 	r.end(ctx)
-	if err := r.keep(); err != nil {
+	if err := errors.Join(r.keep(), r.keepVolumes()); err != nil {
 		r.report.Kept = fmt.Sprintf("%s (incomplete: %v)", r.directory, err)
 	}
 	return r.report, nil
@@ -244,7 +255,9 @@ func (r *run) begin(ctx context.Context) error {
 		return r.attach(ctx)
 	}
 	r.network = openNetwork(r.shape.places, !r.config.Loopback)
-	if !r.network.namespaces {
+	if d := r.shape.devices; d != nil {
+		r.report.Devices = &DeviceReport{FileSystem: d.FileSystem, Brokers: d.Brokers}
+	} else if !r.network.namespaces {
 		r.report.Skipped["cut"] = "no network namespaces: " + r.network.why
 	}
 	if r.config.Released != "" {
@@ -262,7 +275,7 @@ func (r *run) begin(ctx context.Context) error {
 	if err := r.startStore(ctx); err != nil {
 		return err
 	}
-	for i := range brokers {
+	for i := range r.shape.size() {
 		b, err := r.broker(i, fmt.Sprintf("broker-%d", i+1))
 		if err != nil {
 			return err
@@ -278,6 +291,9 @@ func (r *run) begin(ctx context.Context) error {
 
 // bootstrapArguments returns the arguments with which the initial brokers form a cluster.
 func (r *run) bootstrapArguments() []string {
+	if r.shape.size() == 1 {
+		return nil
+	}
 	return []string{"--join", r.seeds(nil), "--bootstrap-expect", fmt.Sprint(brokers)}
 }
 
@@ -310,6 +326,9 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	}
 	if err := os.MkdirAll(b.directory, 0o755); err != nil {
 		return nil, err
+	}
+	if r.shape.devices != nil {
+		return b, r.addVolume(b)
 	}
 	if err := mountMemory(b.directory, diskSize); err == nil {
 		r.mounted = append(r.mounted, b.directory)
@@ -369,7 +388,7 @@ func (r *run) create(ctx context.Context) error {
 	if err := r.awaitHealthy(ctx); err != nil {
 		return err
 	}
-	made, err := c.CreateTopic(ctx, topicName, r.shape.partitions, map[string]string{"replicas": fmt.Sprint(brokers)})
+	made, err := c.CreateTopic(ctx, topicName, r.shape.partitions, r.topicSettings(nil))
 	if err != nil {
 		return err
 	}
@@ -393,6 +412,13 @@ func (r *run) create(ctx context.Context) error {
 		return err
 	}
 	return r.awaitHealthy(ctx)
+}
+
+// topicSettings returns the given settings and the run's replication factor.
+func (r *run) topicSettings(more map[string]string) map[string]string {
+	settings := map[string]string{"replicas": fmt.Sprint(r.shape.size())}
+	maps.Copy(settings, more)
+	return settings
 }
 
 // client returns a client that knows all brokers.

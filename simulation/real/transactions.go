@@ -45,9 +45,9 @@ func (r *run) createTransactional(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	for _, topic := range txnTopics {
-		settings := map[string]string{"replicas": fmt.Sprint(brokers)}
+		settings := r.topicSettings(nil)
 		if topic == txnTableTopic {
-			settings = compactedSettings
+			settings = r.topicSettings(compactedSettings)
 		}
 		if _, err := c.CreateTopic(ctx, topic, txnPartitions, settings); err != nil {
 			return err
