@@ -245,11 +245,21 @@ years: ## check that memory, files, checkpoints and objects level off in five si
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 45m -run '^TestPlantedBugsAreFound$$' -v ./simulation
 
-torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions and corrupt files for MINUTES=1
+torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions and corrupt files for MINUTES=1, then run torture-devices
 	bin/troupe-sim --real $(or $(MINUTES),1)
+	@$(MAKE) --no-print-directory torture-devices
 
-torture-briefly:
-	@$(MAKE) --no-print-directory torture MINUTES=1
+.PHONY: torture-devices bin/volume
+torture-devices: build bin/volume ## test real brokers on XFS and ext4 with write errors and CUTS=6 power cuts, from SEED=n; needs root
+	bin/troupe-sim --power-cuts $(or $(CUTS),6) $(if $(SEED),--seed $(SEED))
+
+bin/volume:
+	go build -C cmd/volume -o '$(CURDIR)/$@'
+
+# The runs on devices mostly wait, so both file systems run at once.
+torture-briefly: build bin/volume
+	bin/troupe-sim --real 1
+	printf '%s\n' xfs ext4 | xargs -n 1 -P 2 bin/troupe-sim --power-cuts 3 --file-system
 
 growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
