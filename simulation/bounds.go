@@ -1,13 +1,12 @@
 package simulation
 
 import (
-	"runtime/metrics"
 	"time"
 	"troupe/simulation/oracle"
 )
 
-// MaxRunBytes is the heap limit of a simulating process, garbage included. Runs of the usual
-// lengths use a tenth of it.
+// MaxRunBytes is the memory limit of a simulating process, including garbage and real files. Runs
+// of the usual lengths use a tenth of it.
 const MaxRunBytes = 1 << 30
 
 // A run may take initialSteps plus stepsPerSecond for each simulated second. Runs of the usual
@@ -39,30 +38,4 @@ func (w *World) boundSteps() {
 // stopped and checked, because a single step may be using the memory. Its process must exit.
 func OutOfMemory() *oracle.Violation {
 	return oracle.NewViolation(invariantMemory, "the run uses more than %d MiB of memory", MaxRunBytes>>20)
-}
-
-// WatchMemory calls exceeded once, on a separate goroutine, when the heap exceeds MaxRunBytes. It
-// neither reads nor changes the run. After stop returns, exceeded is not called.
-func WatchMemory(exceeded func()) (stop func()) {
-	const interval = 50 * time.Millisecond // a runaway run grows by about 20 MiB in this time
-	ended, gone := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(gone)
-		heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-		ticks := time.NewTicker(interval)
-		defer ticks.Stop()
-		for {
-			select {
-			case <-ended:
-				return
-			case <-ticks.C:
-			}
-			metrics.Read(heap)
-			if heap[0].Value.Uint64() > MaxRunBytes {
-				exceeded()
-				return
-			}
-		}
-	}()
-	return func() { close(ended); <-gone }
 }

@@ -23,6 +23,7 @@ type Cluster struct {
 	network *Network
 	gossip  *Gossip
 	renewed int  // the number of node IDs given to machines that came back with an empty disk
+	swept   int  // the number of broker starts at the last sweepActors
 	founded bool // set once any broker has become ready
 }
 
@@ -99,6 +100,7 @@ func (c *Cluster) afterStep() {
 		b.afterStep()
 	}
 	c.world.tiering.afterStep()
+	c.sweepActors()
 }
 
 // Trouble schedules recurring faults until the world stops injecting them.

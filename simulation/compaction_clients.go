@@ -133,7 +133,7 @@ func (a *compactionAdmin) next() {
 		if !w.load {
 			return
 		}
-		topics := w.allTopics()
+		topics := w.long.inUse(w.allTopics())
 		t := topics[a.random.IntN(len(topics))]
 		switch requested := w.requestedCompaction(t.Name); {
 		case t.Deleted || !w.plan.turn("compaction-admin"):

@@ -57,6 +57,8 @@ type keyedHistory struct {
 	start   id.Offset      // the log start offset
 	next    id.Offset
 	points  []committedPoint
+	// forgotten is the offset below which a long run has dropped the records.
+	forgotten id.Offset
 	// compacted is the highest compacted end of any replica.
 	compacted id.Offset
 	// earlyPurges are the times at which a wrong clock shortened delete.retention.ms.
@@ -422,7 +424,7 @@ func (c *compactionChecker) fetching(p id.Partition, from id.Offset) func(*parti
 		for _, b := range a.Batches {
 			records, _ := c.decompressor.Decode(nil, b, 1<<20) // the client reports corrupt batches
 			for _, r := range records {
-				if r.Offset < from || r.Offset >= point.Settled || h.hidden(r.Offset) {
+				if r.Offset < max(from, h.forgotten) || r.Offset >= point.Settled || h.hidden(r.Offset) {
 					continue
 				}
 				if successor := h.origins[h.below(r.Offset)].successor; successor < point.Settled {

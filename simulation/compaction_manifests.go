@@ -345,7 +345,7 @@ func (k *contentCheck) skipTo(offset id.Offset) error {
 
 func (k *contentCheck) checkRecord(header *batch.Header, r *batch.Record) error {
 	h, m, w := k.history, k.manifest, k.checker.world
-	if r.Offset < m.Start {
+	if r.Offset < max(m.Start, h.forgotten) {
 		return nil
 	}
 	if err := k.skipTo(r.Offset); err != nil {

@@ -61,7 +61,11 @@ func (c *Consumer) earliest(p *position) {
 func (c *Consumer) search(p *position) {
 	w := c.world
 	now := w.scheduler.rightNow()
-	at := epoch + id.Timestamp(c.random.Int64N(int64(now-epoch)+200))
+	first := epoch
+	if w.long != nil { // older records are deleted
+		first = max(epoch, now-id.Timestamp(2*archiveEvery.Milliseconds()))
+	}
+	at := first + id.Timestamp(c.random.Int64N(int64(now-first)+200))
 	c.offsets(p, protocol.OffsetAtTime, at, func(invoked time.Duration, l *protocol.ListedOffset) {
 		if l.Time == protocol.NoTimestamp {
 			w.marks.count(MarkNothingSince)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -114,16 +115,17 @@ func (v *Volume) restore(name string, b []byte) {
 // victims lists the durable files of all live topics.
 func (b *Broker) victims() []victim {
 	var all []victim
+	live := slices.DeleteFunc(b.world.allTopics(), func(t *Topic) bool { return t.Deleted })
 	for _, path := range sortedKeys(b.volume.durable) {
 		directory := directoryOf(path)
 		name := strings.TrimPrefix(path[len(directory):], "/")
 		if strings.HasSuffix(name, tempSuffix) || len(b.volume.durable[path].synced) == 0 {
 			continue
 		}
-		for _, t := range b.world.allTopics() {
+		for _, t := range live {
 			for n := range t.Partitions {
 				owner, ours := strings.CutPrefix(directory, fmt.Sprintf("replicas/%v-p%d-r", t.ID, n))
-				if r, err := strconv.ParseUint(owner, 10, 64); ours && err == nil && !t.Deleted {
+				if r, err := strconv.ParseUint(owner, 10, 64); ours && err == nil {
 					all = append(all, victim{id.Partition{Topic: t.ID, Number: n}, directory, id.Replica(r), name})
 				}
 			}

@@ -29,7 +29,7 @@ func newDamageMap(w *World) *DamageMap {
 // permits reports whether replica r of a partition may be damaged.
 func (a *DamageMap) permits(p id.Partition, r id.Replica) bool {
 	if !a.world.several() {
-		return true
+		return !a.world.long.spares(p)
 	}
 	// The replica set may shrink at any time, and must not be left with only undetected damage.
 	size := a.world.replicas.stableVoters(p)

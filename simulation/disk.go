@@ -81,7 +81,15 @@ func (d *Disk) remembered() map[id.Replica]*Twin {
 	all := map[id.Replica]*Twin{}
 	if d != nil {
 		maps.Copy(all, d.earlier)
-		maps.Copy(all, d.newest)
+		for r, t := range d.newest { // any order: into a map
+			// Only what lacks needs, because the log refers to its instance's disk, and that to earlier logs.
+			all[r] = &Twin{directory: t.directory, partition: t.partition, owner: t.owner, entries: t.entries, front: t.front}
+		}
+		for r, t := range all { // any order: the logs are independent
+			if d.register[r].Removed {
+				t.entries = nil // its files are deleted
+			}
+		}
 	}
 	return all
 }

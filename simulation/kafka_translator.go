@@ -41,7 +41,7 @@ func (c *Client) topics() []*Topic {
 	if c.kafka != nil {
 		return c.world.topics[:c.world.options.Topics]
 	}
-	return c.world.topics
+	return c.world.long.inUse(c.world.topics)
 }
 
 // call translates and sends a native request.

@@ -1,9 +1,8 @@
 package simulation
 
 import (
-	"bytes"
+	"hash/crc32"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 
 	"troupe/partitions/batch"
@@ -37,14 +36,14 @@ func (w *World) newRecord(t *Topic, v oracle.Value, filling int, r *rand.Rand) b
 	if len(record.Value) == 0 || chance(r, 10) {
 		record.Headers = []batch.RecordHeader{{Key: valueHeader, Value: v.Encode(0)}}
 	}
-	w.keyed[v] = record
+	w.keyed.add(v, &record)
 	return record
 }
 
 // withoutKey removes the key from the record that newRecord returned for v.
 func (w *World) withoutKey(v oracle.Value, record batch.Record) batch.Record {
 	record.Key = nil
-	w.keyed[v] = record
+	w.keyed.add(v, &record)
 	return record
 }
 
@@ -58,11 +57,34 @@ func (w *World) identify(r *batch.Record) (v oracle.Value, ok bool) {
 	if v, ok = oracle.DecodeValue(encoded); !ok {
 		return 0, false
 	}
-	sent, keyed := w.keyed[v]
-	if !keyed {
+	if uint64(v) >= uint64(len(w.keyed)) || w.keyed[v] == 0 {
 		return v, r.Key == nil && len(r.Headers) == 0
 	}
-	same := func(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
-	sameHeader := func(a, b batch.RecordHeader) bool { return a.Key == b.Key && same(a.Value, b.Value) }
-	return v, same(r.Key, sent.Key) && same(r.Value, sent.Value) && slices.EqualFunc(r.Headers, sent.Headers, sameHeader)
+	return v, w.keyed[v] == digest(r)
+}
+
+// keyedDigests has the digest of the record that carries each oracle.Value, or 0 if it is a plain one.
+type keyedDigests []uint32
+
+func (d *keyedDigests) add(v oracle.Value, r *batch.Record) {
+	for len(*d) <= int(v) {
+		*d = append(*d, 0)
+	}
+	(*d)[v] = digest(r)
+}
+
+// digest is a checksum of a record's key, value and headers. It tells null from empty, and is not 0.
+func digest(r *batch.Record) (sum uint32) {
+	add := func(b []byte) {
+		if sum = sum*31 + 1; b != nil {
+			sum = crc32.Update(sum+1+uint32(len(b)), castagnoli, b)
+		}
+	}
+	add(r.Key)
+	add(r.Value)
+	for _, h := range r.Headers {
+		add([]byte(h.Key))
+		add(h.Value)
+	}
+	return max(sum, 1)
 }

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -117,7 +118,7 @@ func (x *migrationWorkload) repeat(c *Client, operation func(p *mirroredPartitio
 // create creates the next mirror and schedules its cut-over. Its retention.ms is so low that the
 // retention checks notice if that applies.
 func (x *migrationWorkload) create() {
-	w, number := x.world, len(x.mirrors)+1
+	w, number := x.world, len(x.topics)+1
 	if !w.load {
 		return
 	}
@@ -136,6 +137,9 @@ func (x *migrationWorkload) create() {
 			return
 		}
 		m := newMirroredTopic(w, w.newTopic(name, resp.(*protocol.RestoreTopicResponse).TopicID, req.Partitions, replicas))
+		if w.long != nil && x.current != nil {
+			x.retire(x.current)
+		}
 		x.mirrors, x.current = append(x.mirrors, m), m
 		x.after(6*time.Second, func() {
 			if w.load && w.plan.turn(x.admin.name) {
@@ -143,6 +147,19 @@ func (x *migrationWorkload) create() {
 			}
 		})
 	})
+}
+
+// retire checks a mirror after its cut-over as finish does, and then deletes it.
+func (x *migrationWorkload) retire(m *mirroredTopic) {
+	unfinished := len(m.partitions) * len(x.readers)
+	for _, p := range m.partitions {
+		x.writeAndReadAll(p, func() {
+			if unfinished--; unfinished == 0 && x.world.load {
+				x.mirrors = slices.DeleteFunc(x.mirrors, func(other *mirroredTopic) bool { return other == m })
+				(&Admin{world: x.world, client: x.admin, random: x.random}).remove(m.Topic, func() {})
+			}
+		})
+	}
 }
 
 // cutOver opens a mirror for writes, and retries until that is acknowledged.

@@ -97,7 +97,7 @@ func (m *Mirror) capture() { m.top.capture(m.path) }
 
 func (p *inode) capture(path string) {
 	if p.file != nil {
-		p.file.data = p.read(0)
+		p.file.data = p.handle.appendFrom(p.file.data[:0], 0)
 		p.file.compare()
 		return
 	}

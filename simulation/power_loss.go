@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -54,7 +55,9 @@ func (f *file) powerLoss(random *rand.Rand, plan *Plan, where string) {
 		}
 		f.synced = image
 	}
-	f.data = slices.Clone(f.synced)
+	if !bytes.Equal(f.data, f.synced) {
+		f.data = slices.Clone(f.synced)
+	}
 	clear(f.dirty)
 }
 

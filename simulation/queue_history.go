@@ -193,22 +193,23 @@ func (x *queueWorkload) checkLog(log *queueLog) *oracle.Violation {
 // records returns a partition's records as a queue should see them.
 func (x *queueWorkload) records(log *queueLog, h *keyedHistory) (all []oracle.QueueRecord) {
 	w := x.world
-	add := func(offset id.Offset, v oracle.Value, compacted, hidden bool) {
+	add := func(offset id.Offset, v oracle.Value, key string, keyless, compacted, hidden bool) {
 		late := log.End != nil && offset >= log.status.HighWatermark
 		all = append(all, oracle.QueueRecord{
-			Offset: offset, Value: v, Key: string(w.keyed[v].Key), Keyless: w.keyed[v].Key == nil,
+			Offset: offset, Value: v, Key: key, Keyless: keyless,
 			Removable: compacted || late || offset < h.start, Hidden: hidden,
 		})
 	}
 	for _, r := range h.Records {
-		add(r.Offset, r.Value, r.Removed != oracle.Never, false)
+		add(r.Offset, r.Value, r.Key, r.Keyless, r.Removed != oracle.Never, false)
 	}
 	// Records has no aborted records, and none from the first open transaction on.
 	for _, b := range w.transactions.sent {
 		if b.partition == log.partition && b.loggedAt >= 0 && len(h.Range(b.loggedAt, b.loggedAt+1)) == 0 {
 			for i, v := range b.values {
 				removed := b.loggedAt < max(h.point().Through, h.tiered().End)
-				add(b.loggedAt+id.Offset(i), v, removed, log.queue.requested.readCommitted)
+				add(b.loggedAt+id.Offset(i), v, string(b.keys[i]), b.keys[i] == nil, removed,
+					log.queue.requested.readCommitted)
 			}
 		}
 	}

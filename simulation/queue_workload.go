@@ -195,7 +195,7 @@ func (x *queueWorkload) newJob(v oracle.Value) batch.Record {
 	if record.Value == nil || chance(x.random, 20) {
 		record.Headers = []batch.RecordHeader{{Key: valueHeader, Value: v.Encode(0)}}
 	}
-	w.keyed[v] = record
+	w.keyed.add(v, &record)
 	return record
 }
 

@@ -28,7 +28,9 @@ func enterRoot() (leave func(), err error) {
 		remove()
 		return nil, err
 	}
+	currentRoot.Store(&root)
 	return func() {
+		currentRoot.Store(nil)
 		panicOnError(os.Chdir(back))
 		remove()
 	}, nil

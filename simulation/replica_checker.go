@@ -58,6 +58,12 @@ type group struct {
 	// or 0.
 	minReplicas int
 	since       time.Duration
+
+	// A long run has dropped the entries before forgotten. producers is the result of their batches,
+	// and passed is above the first sequence of each, by producer and epoch.
+	forgotten id.Index
+	producers producerWindows
+	passed    map[sequence]int32
 }
 
 // entryKey identifies a Raft entry. Two logs that hold the same key are identical up to it.
@@ -97,6 +103,9 @@ type replicaRecord struct {
 	// last is the newest entry that was reported durable and not replaced since. Its term is 0 if unknown.
 	last    entryKey
 	applied id.Index
+	// first is the first entry of its log when it was last opened or applied entries, at the time used.
+	first id.Index
+	used  time.Duration
 }
 
 func newReplicaChecker(w *World) *ReplicaChecker {
@@ -111,6 +120,7 @@ func (l *ReplicaChecker) group(p id.Partition) *group {
 	if g == nil {
 		g = &group{
 			partition: p, leaders: map[id.Term]id.Replica{}, entries: map[entryKey]entrySum{}, next: -1, sequences: map[sequence]id.Index{},
+			producers: producerWindows{}, passed: map[sequence]int32{},
 		}
 		l.groups[p] = g
 	}
@@ -198,6 +208,9 @@ func (l *ReplicaChecker) replacing(log *recordedLog, writes []partitions.Write) 
 // reopened checks that a log which reports no damage has the last entry that it reported durable.
 func (l *ReplicaChecker) reopened(log *recordedLog) {
 	c, found := l.replicas[log.replica], log.Recovered()
+	if c != nil {
+		c.first, c.used = log.first, l.world.scheduler.Now()
+	}
 	if c == nil || found.Damage != nil {
 		return
 	}
@@ -276,7 +289,7 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 	// Earlier entries are covered by the initial checkpoint or a snapshot, whose own entry
 	// represents them.
 	from := max(c.applied+1, log.first-1, 1)
-	c.applied = through
+	c.applied, c.first, c.used = through, log.first, l.world.scheduler.Now()
 	for i := from; i <= through && l.world.broken == nil; i++ {
 		term := log.term(i)
 		if term == 0 && i < log.first || i < log.trusted {
@@ -360,6 +373,11 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 		l.world.violate(oracle.NewViolation("sequence-twice",
 			"entries %d and %d of %v both have producer ID %d and sequence %d",
 			other, i, g.partition, key.producer, key.first))
+	}
+	if key.first < g.passed[sequence{producer: key.producer, epoch: key.epoch}] {
+		l.world.violate(oracle.NewViolation("sequence-twice",
+			"entry %d of %v has producer ID %d and sequence %d, which a deleted entry had reached already",
+			i, g.partition, key.producer, key.first))
 	}
 	g.sequences[key] = i
 	g.write(i, e.header)
@@ -471,7 +489,7 @@ func (l *ReplicaChecker) nodeOf(r id.Replica) id.Node {
 func (l *ReplicaChecker) led() []id.Replica {
 	var all []id.Replica
 	for _, p := range slices.SortedFunc(maps.Keys(l.groups), id.Partition.Compare) {
-		if g := l.groups[p]; g.leader != 0 {
+		if g := l.groups[p]; g.leader != 0 && (l.world.long == nil || !l.world.deleted[p]) {
 			all = append(all, g.leader)
 		}
 	}

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -27,16 +28,17 @@ func (g *group) write(i id.Index, h batch.Header) {
 // started from less would accept duplicates.
 func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 	g := l.group(log.partition)
-	if g.gaps || c.Index > id.Index(len(g.committed)) {
+	if g.gaps || c.Index < g.forgotten || c.Index > id.Index(len(g.committed)) {
 		return
 	}
-	known := map[id.Producer]partitions.ProducerState{}
+	known := make(map[id.Producer][]partitions.Appended, len(c.Producers))
 	for _, s := range c.Producers {
-		known[s.Producer] = s
+		known[s.Producer] = s.Last
 	}
-	windows, order := g.windows(c.Index)
-	for _, p := range order {
-		if got, want := known[p].Last, windows[p]; !slices.Equal(got, want) {
+	windows := g.windows(c.Index)
+	for _, p := range slices.Sorted(maps.Keys(windows)) {
+		window := windows[p]
+		if got, want := known[p], window.last[:window.count]; !slices.Equal(got, want) {
 			l.world.violate(oracle.NewViolation("producer-forgotten",
 				"replica %d of %v wrote a checkpoint at entry %d in which producer %d has batches %+v, but the "+
 					"committed batches are %+v",
@@ -46,46 +48,49 @@ func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 	}
 }
 
-// windows returns each producer's newest batches up to an entry, and the producers in order of
-// appearance.
-func (g *group) windows(through id.Index) (map[id.Producer][]partitions.Appended, []id.Producer) {
-	windows, epochs := map[id.Producer][]partitions.Appended{}, map[id.Producer]int16{}
-	var order []id.Producer
-	newest := map[id.Producer]written{}
-	for _, w := range g.written {
-		if w.index > through {
-			break
-		}
-		if w.expired != 0 {
-			for p, n := range newest {
-				if open := n.header.Transactional() && !n.header.Control(); n.index <= w.expired && !open {
-					windows[p], epochs[p] = nil, 0
-				}
-			}
-			continue
-		}
-		h := w.header
-		newest[h.Producer] = w
-		last, known := windows[h.Producer]
-		if !known {
-			order = append(order, h.Producer)
-		}
-		if h.Control() { // a marker with a higher epoch empties the window
-			if !known || h.Epoch > epochs[h.Producer] {
-				windows[h.Producer], epochs[h.Producer] = nil, h.Epoch
-			}
-			continue
-		}
-		switch {
-		case epochs[h.Producer] != h.Epoch:
-			last = nil
-		case len(last) == partitions.WindowBatches:
-			last = last[1:]
-		}
-		epochs[h.Producer] = h.Epoch
-		windows[h.Producer] = append(last, partitions.Appended{First: h.FirstSequence, Final: h.LastSequence(), Base: h.BaseOffset})
+// producerWindows is the reference model of a partition's producer table.
+type producerWindows map[id.Producer]producerWindow
+
+type producerWindow struct {
+	last   [partitions.WindowBatches]partitions.Appended // the newest count batches
+	count  int
+	epoch  int16
+	newest id.Index // of its last batch or marker
+	open   bool     // it has an open transaction
+}
+
+// windows returns each producer's newest batches up to an entry.
+func (g *group) windows(through id.Index) producerWindows {
+	windows := maps.Clone(g.producers)
+	for i := 0; i < len(g.written) && g.written[i].index <= through; i++ {
+		windows.apply(&g.written[i])
 	}
-	return windows, order
+	return windows
+}
+
+func (all producerWindows) apply(w *written) {
+	if w.expired != 0 {
+		for producer, p := range all { // any order: the producers are independent
+			if p.newest <= w.expired && !p.open {
+				all[producer] = producerWindow{}
+			}
+		}
+		return
+	}
+	h := &w.header
+	p := all[h.Producer]
+	p.newest, p.open = w.index, h.Transactional() && !h.Control()
+	if h.Epoch > p.epoch || h.Epoch != p.epoch && !h.Control() { // a marker never lowers the epoch
+		p.count, p.epoch = 0, h.Epoch
+	}
+	if !h.Control() {
+		if p.count == len(p.last) {
+			p.count = copy(p.last[:], p.last[1:])
+		}
+		p.last[p.count] = partitions.Appended{First: h.FirstSequence, Final: h.LastSequence(), Base: h.BaseOffset}
+		p.count++
+	}
+	all[h.Producer] = p
 }
 
 // SaveCheckpoint implements partitions.Log.

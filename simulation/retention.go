@@ -181,8 +181,8 @@ const (
 
 // first returns the highest timestamp in the first batch of a log that begins at start.
 func (g *group) first(start id.Offset) (newest id.Timestamp, found bool) {
-	for i, term := range g.committed {
-		if e := g.entries[entryKey{id.Index(i + 1), term}]; e.batch && e.header.NextOffset() > start {
+	for i := g.forgotten; i <= id.Index(len(g.committed)); i++ {
+		if e := g.entries[entryKey{i, g.term(i)}]; e.batch && e.header.NextOffset() > start {
 			return e.header.MaxTimestamp, true
 		}
 	}

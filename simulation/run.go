@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
@@ -122,7 +121,7 @@ func newWorld(c Config) *World {
 	w := &World{
 		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
 		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
-		requested: map[string]requestedCompaction{}, keyed: map[oracle.Value]batch.Record{},
+		requested: map[string]requestedCompaction{},
 	}
 	if c.Recorder != nil {
 		w.trace.recorder = c.Recorder
@@ -199,7 +198,7 @@ func (w *World) runPhases(length time.Duration) {
 		w.injecting = true
 		w.cluster.Trouble()
 	}
-	w.scheduler.Run(w.scheduler.Now()+length, w.over)
+	w.runLoad(length)
 	w.settle(admin)
 }
 
@@ -363,21 +362,13 @@ func (w *World) settled() bool {
 
 func (w *World) report(c Config) *Report {
 	_ = w.trace.recorder.Flush() // the recorder keeps the error for its owner
-	r := &Report{
+	totals := w.history.Totals()
+	return &Report{
 		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
-		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,
+		Sends: totals.Sends, Acked: totals.Acknowledged, Unknown: totals.Unknown, Records: totals.Records,
+		Polls: totals.Polls, Faults: w.plan.Faults, Marks: w.marks,
 		Transactions: c.Transactions, Queues: c.Queues, Mirrors: c.Mirrors, Schemas: c.Schemas, Tiering: c.Tiering,
 		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
 		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,
 	}
-	for _, s := range w.history.Sends {
-		r.Records += len(s.Values)
-		switch s.Outcome {
-		case oracle.OutcomeAcknowledged:
-			r.Acked++
-		case oracle.OutcomeUnknown:
-			r.Unknown++
-		}
-	}
-	return r
 }

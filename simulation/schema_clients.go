@@ -49,12 +49,16 @@ func (c *schemaClient) repeat() {
 	})
 }
 
+// operationsPerSubject is the number of operations after which a new subject comes into use.
+const operationsPerSubject = 100
+
 // drawSubject usually returns one of three subjects. They change over time, because each write with
 // an unknown outcome weakens the checks of its subject.
 func (x *schemaWorkload) drawSubject() string {
-	oldest := x.operations / 100
+	oldest := x.operations / operationsPerSubject
 	if chance(x.random, 10) {
-		oldest = x.random.IntN(oldest + 1)
+		first := x.retirement.firsts[0]
+		oldest = first + x.random.IntN(oldest-first+1)
 	}
 	return "subject-" + strconv.Itoa(oldest+x.random.IntN(3))
 }

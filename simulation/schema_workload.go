@@ -75,6 +75,8 @@ type schemaWorkload struct {
 	purged     []schemas.ID                // of the versions that were deleted permanently
 
 	states map[id.Index]uint32 // the checksum of the state after each entry
+
+	retirement subjectRetirement
 }
 
 func newSchemaWorkload(w *World) *schemaWorkload {

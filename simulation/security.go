@@ -55,11 +55,17 @@ func (a *securityAdmin) Start() {
 }
 
 func (a *securityAdmin) act() {
-	existing := slices.DeleteFunc(slices.Clone(a.grants), func(g *grant) bool { return !g.there || g.ending })
+	s := a.world.operator.catalog()
+	existing := slices.DeleteFunc(slices.Clone(a.grants), func(g *grant) bool {
+		if a.world.long != nil && s != nil { // those with a lost response would pile up
+			return g.gone || !g.in(s.Security)
+		}
+		return !g.there || g.ending
+	})
 	if len(existing) > 0 && chance(a.random, 50) {
 		g := existing[a.random.IntN(len(existing))]
 		g.ending = true
-		a.change(g.remove, func(err error) { g.gone = err == nil })
+		a.change(g.remove, func(err error) { g.gone = g.gone || err == nil })
 		return
 	}
 	name := fmt.Sprintf("user-%d", len(a.grants))

@@ -46,6 +46,7 @@ type objectStore struct {
 	listers  map[string][]*Life
 	listedAt map[string]time.Duration
 	created  map[string]time.Duration // when each Put took effect
+	putAt    map[string]time.Duration // when each Put was sent
 	// unsettled counts the Puts that may still take effect.
 	unsettled int
 	// Requests fail until downUntil, and deletes until deniedUntil.
@@ -55,7 +56,7 @@ type objectStore struct {
 func newObjectStore(w *World) *objectStore {
 	return &objectStore{
 		world: w, random: w.streams.Named("object store"), scope: &Life{},
-		written: map[string][]byte{}, objects: map[string][]byte{},
+		written: map[string][]byte{}, objects: map[string][]byte{}, putAt: map[string]time.Duration{},
 		listers: map[string][]*Life{}, listedAt: map[string]time.Duration{}, created: map[string]time.Duration{},
 	}
 }
@@ -171,7 +172,7 @@ func (c storeClient) Put(bucket, key string, data []byte, done func(error)) {
 		c.world.violate(oracle.NewViolation("key-reused", "%s wrote %s, which had been written before", c.broker, key))
 	}
 	data = slices.Clone(data)
-	c.written[key] = data
+	c.written[key], c.putAt[key] = data, c.world.scheduler.Now()
 	c.world.trace.mixBytes(data)
 	put := func() error {
 		c.objects[key], c.created[key] = data, c.world.scheduler.Now()

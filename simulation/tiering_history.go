@@ -208,6 +208,9 @@ func (c *tieringChecker) checkSegment(h *keyedHistory, s tier.Segment) error {
 			return err
 		}
 		for _, r := range records {
+			if r.Offset < h.forgotten {
+				continue
+			}
 			if i == len(h.Records) || h.Records[i].Offset != r.Offset || h.origins[i].sum != recordSum(&r) {
 				return fmt.Errorf("its record at offset %d is not the next committed one", r.Offset)
 			}

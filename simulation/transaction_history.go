@@ -39,6 +39,7 @@ type sentBatch struct {
 	topic       *Topic
 	partition   id.Partition
 	values      []oracle.Value
+	keys        [][]byte       // one for each value
 	inputs      []oracle.Value // the records that it copies
 	bytes       []byte
 	acked       bool

@@ -114,7 +114,7 @@ func (x *transactionWorkload) newBatch(t *Topic, number int32, n int) (*sentBatc
 		v := w.newValue()
 		r := w.newRecord(t, v, x.random.IntN(64), x.random)
 		builder.Append(w.scheduler.rightNow()-v.Lag(), r.Key, r.Value, r.Headers)
-		b.values = append(b.values, v)
+		b.values, b.keys = append(b.values, v), append(b.keys, r.Key)
 	}
 	return b, builder
 }

@@ -40,7 +40,8 @@ func (t *Trimmer) turn() {
 	if !w.load {
 		return
 	}
-	topic := w.topics[t.random.IntN(len(w.topics))]
+	topics := t.client.topics()
+	topic := topics[t.random.IntN(len(topics))]
 	p := t.reader.position(topic, t.random.Int32N(topic.Partitions))
 	if !topic.Deleted && w.plan.turn(t.client.name) {
 		t.reader.list(p, func(end id.Offset) { t.trim(topic, p.number, t.upTo(end)) })
@@ -57,7 +58,7 @@ func (t *Trimmer) upTo(end id.Offset) id.Offset {
 	return id.Offset(t.random.Int64N(int64(end) + 1))
 }
 
-func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
+func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) *oracle.Trim {
 	w := t.world
 	trim := &oracle.Trim{Partition: id.Partition{Topic: topic.ID, Number: number}, Before: before, Invoked: w.scheduler.Now(), Completed: oracle.Never}
 	w.history.Trims = append(w.history.Trims, trim)
@@ -82,4 +83,5 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 				before, err))
 		}
 	})
+	return trim
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
@@ -18,9 +17,10 @@ import (
 // World holds the complete state of one run.
 type World struct {
 	streams       Streams
-	realFiles     bool   // otherwise the twin stores the logs
-	root          string // the directory of the real files; empty for the working directory
-	host          *host  // nil unless the clients run outside the scheduler
+	realFiles     bool     // otherwise the twin stores the logs
+	root          string   // the directory of the real files; empty for the working directory
+	host          *host    // nil unless the clients run outside the scheduler
+	long          *longRun // nil in a short run
 	options       Options
 	trace         *Trace
 	names         *names
@@ -54,7 +54,7 @@ type World struct {
 	values        oracle.Value
 	ids           map[id.Producer]bool
 	requested     map[string]requestedCompaction // by topic name
-	keyed         map[oracle.Value]batch.Record  // the records that were sent to topics with keys
+	keyed         keyedDigests                   // the records that were sent to topics with keys
 	loaded        time.Duration                  // when the load started
 	// until then, a topic with one replica may be created without any client knowing
 	unseenTopicUntil time.Duration

@@ -21,11 +21,10 @@ func (f *flags) job(seed uint64) job {
 
 // doHere runs a job in this process, which exits if the job uses too much memory.
 func (j job) doHere(recorder *timeline.Recorder) (*result, error) {
-	defer simulation.WatchMemory(func() {
+	done, err := j.doWithinLimit(recorder, func() {
 		fmt.Fprintf(os.Stderr, "troupe-sim: seed %d: %v\n", j.Seed, simulation.OutOfMemory())
 		os.Exit(exitFailed)
-	})()
-	done, err := j.do(recorder)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +39,7 @@ func (f *flags) one(p printer) error {
 		return err
 	}
 	r := done.Report
-	p.report(r, f.parsed, time.Since(begun))
+	p.report(r, f.parsed, time.Since(begun), done.Memory)
 	if err := f.writeTimeline(p, recorder, j.page(done)); err != nil {
 		return err
 	}
@@ -67,15 +66,16 @@ func (f *flags) one(p printer) error {
 func (f *flags) many(p printer) error {
 	var set simulation.Set
 	var mistakes []*simulation.Report // which the set does not count
-	begun := time.Now()
+	begun, peak := time.Now(), int64(0)
 	take := func(done *result) bool {
 		r := done.Report
+		peak = max(peak, done.Memory)
 		if r.Mistake {
 			mistakes = append(mistakes, r)
 		} else {
 			set.Add(r)
 		}
-		p.progress(r, &set, time.Since(begun), set.Runs+len(mistakes) == f.seeds)
+		p.progress(done, &set, time.Since(begun), set.Runs+len(mistakes) == f.seeds)
 		return !f.failFast || r.Violation == nil
 	}
 	err := f.each(f.job(f.seed), f.seeds, take)
@@ -89,7 +89,7 @@ func (f *flags) many(p printer) error {
 	if err != nil {
 		return err
 	}
-	p.set(&set, len(mistakes), time.Since(begun))
+	p.set(&set, len(mistakes), time.Since(begun), peak)
 	if len(set.Failed) > 0 {
 		return f.manyFailed(p, &set)
 	}

@@ -13,12 +13,14 @@ import (
 const (
 	// progressEvery is the number of seeds between two progress lines.
 	progressEvery = 50
+	// progressLength is the length from which each seed gets a progress line.
+	progressLength = 5 * time.Minute
 	// maxFaultLines is the number of lines that a summary spends on faults.
 	maxFaultLines = 6
 )
 
 // report prints one run. scenario is nil for a run without one.
-func (p printer) report(r *simulation.Report, scenario *simulation.Scenario, took time.Duration) {
+func (p printer) report(r *simulation.Report, scenario *simulation.Scenario, took time.Duration, peak int64) {
 	if p.json {
 		p.encode(r)
 		return
@@ -42,6 +44,7 @@ func (p printer) report(r *simulation.Report, scenario *simulation.Scenario, too
 	p.counters(r.Faults, r.Marks)
 	p.traffic(r.Sends, r.Acked, r.Unknown, r.Records)
 	p.line("time", "%.1f s simulated in %.2f s, %s", r.Simulated.Seconds(), took.Seconds(), plural(int(r.Steps), "event"))
+	p.memory(peak)
 	p.line("hash", "%s", r.Hash)
 	if r.Violation == nil {
 		p.line("verdict", "all invariants held")
@@ -154,14 +157,17 @@ func (p printer) traffic(sent, acknowledged, unknown, records int) {
 }
 
 // progress prints a line for each failed run, and periodically the progress of the set.
-func (p printer) progress(r *simulation.Report, s *simulation.Set, took time.Duration, last bool) {
-	switch {
+func (p printer) progress(done *result, s *simulation.Set, took time.Duration, last bool) {
+	switch r := done.Report; {
 	case p.json:
 		p.encode(r)
 	case r.Mistake:
 	case r.Violation != nil:
 		text := fmt.Sprintf("seed %d: %s", r.Seed, strings.TrimPrefix(r.Violation.Error(), "scenario: "))
 		p.verbatim("FAILED", abridged(text, textWidth))
+	case r.Length >= progressLength:
+		p.line("progress", "seed %d passed at %.0f s: %s, %d MiB",
+			r.Seed, took.Seconds(), plural(r.Records, "record"), done.Memory>>20)
 	case s.Runs%progressEvery == 0 && !last:
 		p.line("progress", "%d seeds, %d failed, %.1f seeds/s", s.Runs, len(s.Failed), float64(s.Runs)/took.Seconds())
 	}
@@ -169,7 +175,7 @@ func (p printer) progress(r *simulation.Report, s *simulation.Set, took time.Dur
 
 // set prints the totals of many runs. mistakes is the number of further runs that ended at an
 // impossible step.
-func (p printer) set(s *simulation.Set, mistakes int, took time.Duration) {
+func (p printer) set(s *simulation.Set, mistakes int, took time.Duration, peak int64) {
 	if p.json || s.Runs == 0 {
 		return
 	}
@@ -185,6 +191,7 @@ func (p printer) set(s *simulation.Set, mistakes int, took time.Duration) {
 	p.lines("workload", listed(features))
 	p.line("time", "%.0f s simulated in %.1f s: %.0f times real time, %.0f events/s",
 		s.Simulated.Seconds(), took.Seconds(), s.Simulated.Seconds()/took.Seconds(), float64(s.Steps)/took.Seconds())
+	p.memory(peak)
 	verdict := fmt.Sprintf("%s, %d failed", plural(s.Runs+mistakes, "seed"), len(s.Failed))
 	if mistakes > 0 {
 		verdict += fmt.Sprintf(", %d ended at an impossible step", mistakes)

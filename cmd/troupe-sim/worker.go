@@ -50,6 +50,8 @@ type job struct {
 type result struct {
 	Report   *simulation.Report   `json:",omitempty"`
 	FailOver *simulation.FailOver `json:",omitempty"`
+	// Memory is the peak in bytes. It is not part of the report, which is the same in every run.
+	Memory int64 `json:",omitempty"`
 	// Last is set if the worker exits after this job.
 	Last bool `json:",omitempty"`
 }
@@ -76,7 +78,7 @@ func (j job) outOfMemory() *result {
 	if j.Study != "" {
 		return &result{FailOver: &simulation.FailOver{Seed: j.Seed, Ending: j.Ending, Violation: v}, Last: true}
 	}
-	return &result{Last: true, Report: &simulation.Report{
+	return &result{Last: true, Memory: simulation.MaxRunBytes, Report: &simulation.Report{
 		Scenario: j.Scenario, Seed: j.Seed, RealDisk: j.RealDisk, Options: simulation.Options{Nodes: j.Nodes}, Length: time.Duration(j.Length),
 		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Violation: v,
 		Mirrors: j.Mirrors, Schemas: j.Schemas, Tiering: j.Tiering,
@@ -151,14 +153,12 @@ func work(in io.Reader, out io.Writer) error {
 		}
 	}()
 	for j := range jobs {
-		stop := simulation.WatchMemory(func() {
+		r, err := j.doWithinLimit(nil, func() {
 			if err := results.Encode(j.outOfMemory()); err != nil {
 				fmt.Fprintln(os.Stderr, "troupe-sim: cannot write a result:", err)
 			}
 			os.Exit(1)
 		})
-		r, err := j.do(nil)
-		stop()
 		if err != nil {
 			return err
 		}

@@ -122,7 +122,7 @@ func (t *TableRead) check(log *KeyedLog, start id.Offset) *Violation {
 	history := log.Range(0, t.End)
 	newest, table := map[string]Record{}, map[string]Record{}
 	for _, r := range history {
-		if r.Keyless {
+		if r.Keyless || r.Offset < start && !wasRead[r.Value] {
 			continue
 		}
 		newest[r.Key] = r

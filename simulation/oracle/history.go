@@ -30,6 +30,8 @@ type History struct {
 	// Logs holds the committed history of each partition whose records have keys.
 	Logs   map[id.Partition]*KeyedLog
 	Tables []*TableRead
+
+	forgotten Totals
 }
 
 // Outcome is what a client knows of its send.

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -39,12 +40,34 @@ func (o *Oracle) linear() *Violation {
 		}
 	}
 	for _, p := range slices.SortedFunc(maps.Keys(history), id.Partition.Compare) {
-		if !porcupine.CheckOperations(endModel(covered[p]), history[p]) {
+		searchable := len(history[p]) <= maxSearched
+		if searchable && !porcupine.CheckOperations(endModel(covered[p]), history[p]) || !inOffsetOrder(history[p]) {
 			return NewViolation("not-linearizable",
 				"the %d operations on %v (appends and end offset requests) are not linearizable", len(history[p]), p)
 		}
 	}
 	return nil
+}
+
+// maxSearched is the longest history that Porcupine checks too. Its memory grows quadratically.
+const maxSearched = 1000
+
+// inOffsetOrder decides linearizability without a search. The end never falls, so the offsets leave
+// only one order, apart from that among requests with the same result. It sorts the operations.
+func inOffsetOrder(operations []porcupine.Operation) bool {
+	slices.SortFunc(operations, func(a, b porcupine.Operation) int {
+		x, y := a.Input.(end), b.Input.(end)
+		return cmp.Or(cmp.Compare(x.base, y.base), cmp.Compare(x.count, y.count), cmp.Compare(a.Call, b.Call))
+	})
+	next, now := id.Offset(0), int64(math.MinInt64)
+	for _, op := range operations {
+		e := op.Input.(end)
+		if now = max(now, op.Call); e.base < next || op.Return < now {
+			return false
+		}
+		next = e.base + e.count
+	}
+	return true
 }
 
 // effect returns the offset at which a send took effect and the time by which it did, or -1 unless

@@ -199,11 +199,12 @@ func (o *Oracle) searches() *Violation {
 		if offsets[s.Partition] == nil {
 			offsets[s.Partition] = slices.Sorted(maps.Keys(seen))
 		}
-		for _, at := range offsets[s.Partition] {
+		first, _ := slices.BinarySearch(offsets[s.Partition], gone)
+		for _, at := range offsets[s.Partition][first:] {
 			if at >= below {
 				break
 			}
-			if r := seen[at]; at >= gone && r.Stamp >= s.At && !o.history.Logs[s.Partition].removed(at, at+1, s.Completed) {
+			if r := seen[at]; r.Stamp >= s.At && !o.history.Logs[s.Partition].removed(at, at+1, s.Completed) {
 				return wrong("an earlier record matches", r)
 			}
 		}

@@ -77,8 +77,7 @@ func (o *Oracle) Judge(complete bool) *Violation {
 	return o.linear()
 }
 
-// Anomaly is Judge without the linearizability check, whose memory grows quadratically with the
-// history's length.
+// Anomaly is Judge without the linearizability check.
 func (o *Oracle) Anomaly(complete bool) *Violation {
 	checks := []func() *Violation{
 		o.keyedLogs, o.reads, o.acknowledgements, o.repeats, o.order, o.bursts, o.losses, o.watermarks, o.starts, o.searches,

@@ -38,6 +38,8 @@ type QueueHistory struct {
 	WrongClocksSince time.Duration
 	// Slack is how much too early a lock or a delay may end, because timestamps are rounded.
 	Slack time.Duration
+
+	forgotten forgottenRecords
 }
 
 // QueueRecord is a record in the partition.

@@ -42,8 +42,9 @@ func (h *QueueHistory) Check() *Violation {
 
 // byRecord splits the history by record.
 func (h *QueueHistory) byRecord() ([]*recordHistory, *Violation) {
-	records, at := make([]*recordHistory, len(h.Records)), make(map[id.Offset]*recordHistory, len(h.Records))
-	for i, r := range h.Records {
+	all := slices.Concat(h.forgotten.awaited, h.Records)
+	records, at := make([]*recordHistory, len(all)), make(map[id.Offset]*recordHistory, len(h.Records))
+	for i, r := range all {
 		records[i] = &recordHistory{QueueRecord: r, queue: h}
 		at[r.Offset] = records[i]
 	}
@@ -62,6 +63,9 @@ func (h *QueueHistory) byRecord() ([]*recordHistory, *Violation) {
 	}
 	for _, l := range h.Letters {
 		r := at[l.Offset]
+		if r == nil && l.Offset < h.forgotten.below {
+			continue
+		}
 		if r == nil || r.Hidden {
 			return nil, NewViolation("queue-dead-letter", "%s: a dead letter refers to offset %d, which holds no "+
 				"deliverable record", h.Name, l.Offset)
@@ -223,15 +227,10 @@ func (h *QueueHistory) checkTotals(records []*recordHistory) *Violation {
 	if totals == nil {
 		return nil
 	}
-	var accepts, rejects int64
+	accepts, rejects := h.forgotten.accepts, h.forgotten.rejects
 	for _, r := range records {
-		for _, a := range r.acks {
-			if a.Outcome != OutcomeFailed && a.accepts() {
-				accepts++
-			} else if a.Outcome != OutcomeFailed && a.rejects() {
-				rejects++
-			}
-		}
+		accepted, rejected := r.countAcks()
+		accepts, rejects = accepts+accepted, rejects+rejected
 	}
 	if totals.Accepted > accepts || totals.Rejected > rejects {
 		return NewViolation("queue-inherited", "%s has the totals %+v, but its workers sent only %d accepts and %d "+
@@ -250,6 +249,7 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 	var (
 		exhausted []id.Offset
 		unseen    int64
+		delivered = h.forgotten.deliveries + int64(len(h.Deliveries))
 	)
 	for _, r := range records {
 		since, owed := r.owedSince()
@@ -264,10 +264,10 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 		}
 		exhausted, unseen = append(exhausted, r.Offset), unseen+int64(max(0, weakest.DeliveryLimit-seen))
 		totals := h.End.Totals
-		if totals != nil && (int64(len(exhausted)) > totals.Exhausted || unseen > totals.Delivered-int64(len(h.Deliveries))) {
+		if totals != nil && (int64(len(exhausted)) > totals.Exhausted || unseen > totals.Delivered-delivered) {
 			return NewViolation("queue-unfinished", "%s: no worker accepted or rejected the offsets %v, and they "+
 				"cannot all have reached the delivery limit: workers saw %d deliveries, and the queue's totals are %+v",
-				h.Name, exhausted, len(h.Deliveries), *totals)
+				h.Name, exhausted, delivered, *totals)
 		}
 		if totals == nil && weakest.DeadLetters && len(r.letters) == 0 && seen < weakest.DeliveryLimit {
 			return r.violation("queue-unfinished", "since %v, the record was not accepted or rejected and did not "+
