@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -34,11 +36,7 @@ func disposeJournal(sys system, data string, damaged bool) error {
 		if !damaged || !hasAnyFile(data, name) {
 			continue
 		}
-		to, err := asidePath(sys, data, name)
-		if err != nil {
-			return err
-		}
-		if err := os.Rename(filepath.Join(data, name), to); err != nil {
+		if err := setJournalAside(sys, data, name); err != nil {
 			return err
 		}
 	}
@@ -49,4 +47,39 @@ func disposeJournal(sys system, data string, damaged bool) error {
 		}
 	}
 	return removeJournalFiles(sys, data)
+}
+
+// maxDamagedJournals is how many copies of each journal file aside/ keeps. All that was intact in
+// them has been replayed, so they serve only to examine the damage.
+const maxDamagedJournals = 3
+
+// setJournalAside moves a journal file to aside/NAME-N, with a higher N than the earlier ones, and
+// deletes the oldest of those.
+func setJournalAside(sys system, data, name string) error {
+	to, err := asidePath(sys, data, name)
+	if err != nil {
+		return err
+	}
+	aside := filepath.Dir(to)
+	names, err := namesIn(aside)
+	if err != nil {
+		return err
+	}
+	numbered := func(n int) string { return fmt.Sprintf("%s-%d", name, n) }
+	var earlier []int
+	for _, found := range names {
+		if n, err := strconv.Atoi(strings.TrimPrefix(found, name+"-")); err == nil && found == numbered(n) {
+			earlier = append(earlier, n)
+		}
+	}
+	if slices.Sort(earlier); len(earlier) > 0 {
+		to = filepath.Join(aside, numbered(earlier[len(earlier)-1]+1))
+	}
+	if err := os.Rename(filepath.Join(data, name), to); err != nil {
+		return err
+	}
+	for ; len(earlier) >= maxDamagedJournals; earlier = earlier[1:] {
+		_ = os.Remove(filepath.Join(aside, numbered(earlier[0]))) // the next call tries again
+	}
+	return nil
 }
