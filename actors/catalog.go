@@ -77,6 +77,7 @@ type catalogActor struct {
 	erasures   int                 // jobs on the pool; at most maxErasures
 	erased     []id.Replica        // to be reported in a Forget command
 	forgetting bool
+	register   registerCompaction
 
 	yielding  map[id.Replica]bool // replicas that are still transferring leadership
 	onYielded func()              // set while partitions yield; called when all have

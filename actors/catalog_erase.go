@@ -108,5 +108,6 @@ func (o forgetProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	}
 	c.erased = c.erased[len(o.replicas):]
 	c.reconcile()
+	c.register.noteRemoved(c.shared, c.state, len(o.replicas), len(c.hosted))
 	c.forgetErased()
 }

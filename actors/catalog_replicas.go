@@ -31,6 +31,7 @@ func (c *catalogActor) reconcile() {
 	if c.state != nil {
 		before = c.state.Topics
 	}
+	raised := c.state != nil && s.Level > c.state.Level
 	c.state = s
 	var unwanted []id.Replica
 	onlyCreated := true // all changes are new topics
@@ -38,6 +39,9 @@ func (c *catalogActor) reconcile() {
 		was := before.At(topic)
 		onlyCreated = onlyCreated && was == nil && before.Len() > 0
 		unwanted = append(unwanted, c.hostTopic(was, s.Topics.At(topic))...)
+	}
+	if raised {
+		c.hostTopic(nil, s.Topics.At(catalog.TopicID)) // its settings depend on the level
 	}
 	if own, _ := s.Assignment(catalog.Partition()); c.own != nil && !slices.Contains(c.localReplicas(own), c.own.replica) {
 		unwanted = append(unwanted, c.own.replica) // it may have started before any state listed it
@@ -175,7 +179,7 @@ func assignmentOf(a catalog.Assignment) partitions.Assignment {
 
 // configure sends a partition its topic's settings and its assignment, if they have changed.
 func (c *catalogActor) configure(t *hostedReplica, topic *catalog.Topic, number int32) {
-	settings, a := topic.Effective(), topic.Partitions[number]
+	settings, a := replicaSettings(c.state, topic, &c.limits), topic.Partitions[number]
 	if t.settings == settings && t.assignment == a.Version {
 		return
 	}

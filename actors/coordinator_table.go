@@ -86,8 +86,7 @@ type coordinatorTopic struct {
 	topic      id.TopicID
 	name       id.Topic
 	partitions int32
-	settings   map[string]string
-	// settingsFor, if set, replaces settings.
+	// settingsFor, if set, returns its settings.
 	settingsFor func(limits *Limits) map[string]string
 	// level is the feature level that introduced the coordinator.
 	level id.Level

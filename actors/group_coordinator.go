@@ -48,7 +48,7 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 		topic: groups.TopicID, name: groups.TopicName, partitions: groups.Partitions, level: catalog.Groups,
 		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs. The largest batch is that of a group of the max size.
-		settings:        map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
+		settingsFor:     coordinatorSettings,
 		newStateMachine: func(*Limits) partitions.StateMachine { return groups.NewStateMachine() },
 
 		featureTitle: "consumer groups", coordinatorTitle: "group coordinator", topicTitle: "consumer offsets topic",

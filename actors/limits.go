@@ -143,6 +143,9 @@ type Limits struct {
 	// limits their total size. They are deleted earlier if the disk is nearly full.
 	AbandonedRetention time.Duration // default 7 days
 	AbandonedBytes     int64         // default half of the disk
+	// InternalLogBytes is the size to which the catalog's log is trimmed, and the retention.bytes with
+	// which the topics of groups and transactions are created. Checkpoints hold their state.
+	InternalLogBytes int64 // default 16 MiB
 }
 
 // DefaultLimits has the values that replace zero fields of Limits.
@@ -198,6 +201,7 @@ var DefaultLimits = Limits{
 	StopWait:         5 * time.Second,
 
 	AbandonedRetention: 7 * 24 * time.Hour,
+	InternalLogBytes:   16 << 20,
 }
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.

@@ -120,7 +120,7 @@ func (t *topicCreation) create(r *Router, row *coordinatorTopic) {
 }
 
 func (t *topicCreation) propose(r *Router, row *coordinatorTopic, placements [][]id.Node) {
-	settings := row.settings
+	var settings map[string]string
 	if row.settingsFor != nil {
 		settings = row.settingsFor(&r.shared.limits)
 	}

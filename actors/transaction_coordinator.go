@@ -27,7 +27,7 @@ var transactionKind = coordinatorKind[transactions.Request, transactions.Answer]
 		level: catalog.Transactions,
 		// The state is stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs.
-		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
+		settingsFor: coordinatorSettings,
 		newStateMachine: func(l *Limits) partitions.StateMachine {
 			return transactions.NewStateMachine(l.Transactions.FirstEpoch)
 		},

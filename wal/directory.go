@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -52,6 +53,8 @@ type Options struct {
 	// JournalAge is how long a commit may be durable only in the journal before its log is synced in the
 	// background: 30 s by default.
 	JournalAge time.Duration
+	// IndexCacheBytes bounds the memory for positions within closed segments: 16 MiB by default.
+	IndexCacheBytes int
 	// Steps, if it is set, intercepts every storage step.
 	Steps Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
@@ -82,6 +85,7 @@ const defaultSegmentBytes = 2 << 20
 //	    <first index>           segments
 //	    index                   offset and time bounds of the closed segments: index_record.go
 //	aside/t7-p0-r12-1/          old files, kept for the operator to delete: offline_repair.go, epoch.go
+//	aside/journal-0-1           the last damaged journals: journal_damaged.go
 //	aside/*-abandoned-<time>/   a replica that a recovery abandoned, kept for a while: abandoned.go
 //
 // It is safe for concurrent use.
@@ -144,7 +148,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
 	}
-	d.indexCache.maxBytes = indexCacheBytes
+	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
 	var err error
 	if d.lock, err = lockDirectory(path, options.Holder); err != nil {
 		return nil, err
@@ -324,11 +328,12 @@ func (d *Directory) SetCluster(c id.Cluster, e id.Epoch) error {
 		d.path, next.Cluster, next.Epoch, c, e)
 }
 
-// Registered reports whether a replica was ever created here, even if it was removed since.
+// Registered reports whether a replica was ever created here, even if it was removed since. After
+// CompactRegister, it is also true for older ids that can no longer be created.
 func (d *Directory) Registered(r id.Replica) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, ok := d.register.ids[r]
+	_, ok := d.register.find(id.Partition{}, r)
 	return ok
 }
 

@@ -15,6 +15,8 @@ const (
 	IndexLevel id.Level = 8
 	// QueueLevel allows queue entries.
 	QueueLevel id.Level = 9
+	// RegisterFloorLevel allows a floor in the register.
+	RegisterFloorLevel id.Level = 17
 )
 
 // featureLevel is the cluster's feature level as far as this process knows it. It is not stored: it

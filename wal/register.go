@@ -23,6 +23,10 @@ import (
 //
 // kind is 1 for created and 2 for removed. An invalid last record is a torn write, which was never
 // acknowledged. Any other invalid record is damage: an id may have been lost.
+//
+// From RegisterFloorLevel on, kind 3 has the floor in its replica field: every lower id without a
+// record counts as removed (register_compact.go). It is written twice, after the records below it, so
+// that damage to it or to them never passes for a torn write.
 const (
 	recordVersion = 1
 	recordBytes   = 32
@@ -30,6 +34,7 @@ const (
 
 	recordCreated = 1
 	recordRemoved = 2
+	recordFloor   = 3
 )
 
 var recordMagic = [4]byte{0xF5, 'T', 'R', 'G'}
@@ -43,12 +48,24 @@ type Registration struct {
 
 // AppendTo appends the record to dst and returns the result.
 func (r Registration) AppendTo(dst []byte) []byte {
+	if r.Removed {
+		return r.appendAs(dst, recordRemoved)
+	}
+	return r.appendAs(dst, recordCreated)
+}
+
+// appendFloor appends the records of a floor, unless it is 0.
+func appendFloor(dst []byte, floor id.Replica) []byte {
+	if floor == 0 {
+		return dst
+	}
+	r := Registration{Replica: floor}
+	return r.appendAs(r.appendAs(dst, recordFloor), recordFloor)
+}
+
+func (r Registration) appendAs(dst []byte, kind byte) []byte {
 	le := binary.LittleEndian
 	at := len(dst)
-	kind := byte(recordCreated)
-	if r.Removed {
-		kind = recordRemoved
-	}
 	dst = append(dst, recordMagic[:]...)
 	dst = append(dst, 0, 0, 0, 0, recordVersion, kind, 0, 0)
 	dst = le.AppendUint32(dst, uint32(r.Partition.Number))
@@ -61,25 +78,34 @@ func (r Registration) AppendTo(dst []byte) []byte {
 // ParseRegister decodes a register. If the error unwraps to partitions.ErrDamaged, it still returns
 // the valid records, but some are missing. The only other error is partitions.ErrNewer.
 func ParseRegister(b []byte) ([]Registration, error) {
-	var records []Registration
+	records, _, err := parseRegister(b)
+	return records, err
+}
+
+// parseRegister is like ParseRegister, and also returns the floor. That of a damaged register is 0,
+// because a replica whose record is lost must not count as removed.
+func parseRegister(b []byte) (records []Registration, floor id.Replica, err error) {
 	bad := -1 // where the first record that does not verify begins
 	for at := 0; at < len(b); at += recordBytes {
 		r, ok, err := parseRecord(b[at:])
 		if err != nil {
-			return nil, fmt.Errorf("record at byte %d: %w", at, err)
+			return nil, 0, fmt.Errorf("record at byte %d: %w", at, err)
 		}
-		if ok {
+		switch {
+		case ok && b[at+9] == recordFloor:
+			floor = max(floor, r.Replica)
+		case ok:
 			records = append(records, r)
-		} else if bad < 0 {
+		case bad < 0:
 			bad = at
 		}
 	}
 	if bad >= 0 && bad+recordBytes < len(b) {
-		return records, fmt.Errorf("the record at byte %d is corrupt; this is not a torn write, because more records "+
-			"follow: %w",
+		return records, 0, fmt.Errorf("the record at byte %d is corrupt; this is not a torn write, because more "+
+			"records follow: %w",
 			bad, partitions.ErrDamaged)
 	}
-	return records, nil
+	return records, floor, nil
 }
 
 func parseRecord(b []byte) (r Registration, ok bool, err error) {
@@ -91,7 +117,7 @@ func parseRecord(b []byte) (r Registration, ok bool, err error) {
 	if [4]byte(b) != recordMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
 		return Registration{}, false, nil
 	}
-	if b[8] != recordVersion || b[9] < recordCreated || b[9] > recordRemoved || b[10] != 0 || b[11] != 0 {
+	if b[8] != recordVersion || b[9] < recordCreated || b[9] > recordFloor || b[10] != 0 || b[11] != 0 {
 		return Registration{}, false, fmt.Errorf("unsupported version %d or kind %d: %w",
 			b[8], b[9], partitions.ErrNewer)
 	}
@@ -107,6 +133,8 @@ type register struct {
 	sys  system
 	path string
 	ids  map[id.Replica]Registration // the durable records; guarded by Directory.mu
+	// floor is the id below which those that are not in ids count as removed; guarded by Directory.mu.
+	floor id.Replica
 
 	mu       sync.Mutex
 	queue    []Registration // to be added, in order
@@ -130,7 +158,7 @@ func openRegister(sys system, directory string) (*register, error) {
 		return nil, err
 	}
 	r := &register{sys: sys, path: path, ids: make(map[id.Replica]Registration)}
-	records, err := ParseRegister(b)
+	records, floor, err := parseRegister(b)
 	if err != nil {
 		r.failure = fmt.Errorf("%s: %w", path, err)
 		if records == nil {
@@ -141,6 +169,7 @@ func openRegister(sys system, directory string) (*register, error) {
 		r.ids[record.Replica] = record
 		r.contents = record.AppendTo(r.contents)
 	}
+	r.floor, r.contents = floor, appendFloor(r.contents, floor)
 	if r.failure == nil {
 		if err := replaceFile(sys, path, r.contents); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
@@ -148,6 +177,15 @@ func openRegister(sys system, directory string) (*register, error) {
 	}
 	r.file, err = os.OpenFile(path, os.O_WRONLY, 0)
 	return r, err
+}
+
+// find returns the record of an id. One that the floor has replaced gets the partition p. The caller
+// holds Directory.mu.
+func (r *register) find(p id.Partition, replica id.Replica) (Registration, bool) {
+	if found, ok := r.ids[replica]; ok || replica >= r.floor {
+		return found, ok
+	}
+	return Registration{Replica: replica, Partition: p, Removed: true}, true
 }
 
 // err returns why no record can be added, or nil.
@@ -183,8 +221,7 @@ func (r *register) add(records ...Registration) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
-		r.failure = fmt.Errorf("%s: %w: %w; restart the broker", r.path, partitions.ErrPoisoned, err)
-		return r.failure
+		return r.poison(err)
 	}
 	r.added = through
 	return nil
@@ -213,6 +250,11 @@ func (r *register) write(records []Registration) error {
 		r.contents = contents
 		return nil
 	}
+	return r.replace(contents)
+}
+
+// replace replaces the whole file.
+func (r *register) replace(contents []byte) error {
 	if err := replaceFile(r.sys, r.path, contents); err != nil {
 		return err
 	}

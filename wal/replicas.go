@@ -41,7 +41,7 @@ func (d *Directory) Create(p id.Partition, r id.Replica, initial *partitions.Che
 func (d *Directory) reserveID(p id.Partition, r id.Replica) (exists bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if found, ok := d.register.ids[r]; ok {
+	if found, ok := d.register.find(p, r); ok {
 		return true, found.check(p)
 	}
 	registerErr := d.register.err()
@@ -165,7 +165,7 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 
 // claim takes exclusive use of a replica's directory.
 func (d *Directory) claim(p id.Partition, r id.Replica) error {
-	found, ok := d.register.ids[r]
+	found, ok := d.register.find(p, r)
 	if !ok {
 		return fmt.Errorf("replica %d of %v: %w", r, p, ErrNotRegistered)
 	}
@@ -217,6 +217,7 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 	}
 	d.mu.Lock()
 	d.register.ids[r] = record
+	delete(d.fresh, r)
 	delete(d.failures, r)
 	d.mu.Unlock()
 	d.journal.forget(r)

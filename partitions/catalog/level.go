@@ -74,6 +74,8 @@ const (
 	// Safeguards records which cluster owns the bucket of tiered storage, and adds the other formats
 	// that keep outages and mistakes from costing records.
 	Safeguards id.Level = 16
+	// BoundedHistory trims the catalog's log, and compacts each broker's register of replicas.
+	BoundedHistory id.Level = 17
 )
 
 // levels summarizes the features of each level.
@@ -95,6 +97,8 @@ var levels = [...]string{
 	Quotas:       "client quotas",
 	Tiering:      "tiered storage",
 	Safeguards:   "ownership and replacement of the bucket for tiered storage",
+
+	BoundedHistory: "removal of old metadata about deleted topics",
 }
 
 // NewestLevel is the highest feature level that this release supports.
