@@ -14,6 +14,7 @@ import (
 type fileSystem struct {
 	format  []string
 	check   []string // what a machine runs at boot, if anything
+	repair  []string // what an operator runs if check fails
 	options string
 }
 
@@ -22,6 +23,7 @@ var fileSystems = map[string]fileSystem{
 	"ext4": {
 		format:  []string{"mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=0"},
 		check:   []string{"e2fsck", "-p"},
+		repair:  []string{"e2fsck", "-f", "-y"},
 		options: "errors=remount-ro",
 	},
 }
@@ -43,13 +45,25 @@ func (s fileSystem) newImage(bytes int64) (*os.File, error) {
 	return image, nil
 }
 
+// fsck checks a file system, and repairs it if necessary. Write errors can leave ext4 with
+// inconsistencies that the check at boot does not correct.
+func (s fileSystem) fsck(device string) error {
+	const corrected = 1 // an exit status
+	if s.check == nil {
+		return nil
+	}
+	err := runTool(s.check, device, corrected)
+	if err == nil {
+		return nil
+	}
+	fmt.Fprintln(os.Stderr, "volume: repairing the file system after", err)
+	return runTool(s.repair, device, corrected)
+}
+
 // mount checks and mounts the file system on a device.
 func (s fileSystem) mount(name, device, directory string) error {
-	const corrected = 1 // an exit status of fsck
-	if s.check != nil {
-		if err := runTool(s.check, device, corrected); err != nil {
-			return err
-		}
+	if err := s.fsck(device); err != nil {
+		return err
 	}
 	if err := unix.Mount(device, directory, name, 0, s.options); err != nil {
 		return markUnsupported(fmt.Errorf("cannot mount %s: %w", name, err))
