@@ -35,6 +35,7 @@ func growAligned(b []byte, n int) []byte {
 // journalWriter writes groups to the two files of a journal. After an error it must not be used.
 type journalWriter struct {
 	sys       system
+	direct    bool  // writes may bypass the page cache
 	fileBytes int64 // the max size of a file
 	files     [2]*os.File
 	sizes     [2]int64    // durable; at least one block more than any group reaches
@@ -45,6 +46,7 @@ type journalWriter struct {
 // createJournal durably creates the files of an empty journal at generation 1.
 func createJournal(sys system, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
 	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: groupHeader{id: journal, generation: 1, block: 1}}
+	w.direct = sys == (disk{})
 	for i, name := range journalNames {
 		b := growAligned(nil, 2*journalBlock)[:2*journalBlock]
 		groupHeader{id: journal, number: uint32(i)}.seal(b[:groupHeaderBytes])
@@ -130,12 +132,21 @@ func (w *journalWriter) write(g *journalGroup) error {
 }
 
 // grow durably extends a file to at least the given size.
+//
+// A direct write must not extend the file. ext4 would add the blocks to the last extent first, and
+// raise the size in a later transaction. If a disk error comes between the two, e2fsck clears that
+// whole extent, including its acknowledged groups.
 func (w *journalWriter) grow(file uint64, minSize int64) error {
 	size := w.sizes[file]
 	if size >= minSize {
 		return nil
 	}
 	target := min(minSize+min(max(size, minJournalGrowth), maxJournalGrowth), w.fileBytes)
+	if w.direct && size < target {
+		if err := w.sys.truncate(w.files[file], target); err != nil {
+			return err
+		}
+	}
 	for size < target {
 		n := min(target-size, maxJournalGrowth)
 		if err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:n], size); err != nil {
