@@ -44,6 +44,9 @@ func copyAndCommit(p *simtest.Process) {
 // copyInTransaction commits the invoices and the offsets atomically.
 func copyInTransaction(p *simtest.Process) {
 	session := fixture.Must(kgo.NewGroupTransactSession(fixture.MemberOptions(p, kgo.TransactionalID(p.Name()),
+		// With the default cooperative balancer, a member that is evicted during a rebalance keeps its
+		// positions, although another member may commit later ones. An eager one fetches them again.
+		kgo.Balancers(kgo.StickyBalancer()),
 		kgo.TransactionTimeout(fixture.Session), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...))
 	defer closeOnCrash(p, session.Close)()
 	for ctx := p.Context(); ctx.Err() == nil; {
@@ -53,9 +56,7 @@ func copyInTransaction(p *simtest.Process) {
 		}
 		sent := session.ProduceSync(ctx, invoices(p, orders)...).FirstErr() == nil
 		time.Sleep(50 * time.Millisecond)
-		// An abort rewinds the client to the offsets that it knew when End began. Another member may have
-		// committed later ones since, so the process restarts instead.
-		if committed, err := session.End(ctx, kgo.TransactionEndTry(sent)); err != nil || !committed {
+		if _, err := session.End(ctx, kgo.TransactionEndTry(sent)); err != nil {
 			return
 		}
 	}
