@@ -13,6 +13,7 @@ import (
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/tier"
+	"troupe/simulation/internal/appcheck"
 	"troupe/wal"
 )
 
@@ -32,6 +33,7 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: &wal.Directory{}, wrapper: &logRecorder{}},
 		{inner: &actors.Router{}, wrapper: readRecorder{}},
 		{inner: &actors.Router{}, wrapper: memberWatcher{}},
+		{inner: &actors.Router{}, wrapper: appcheck.RouterObserver{}},
 		{
 			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
 			// It is only read, and a search in the index would miss the tiered records.

@@ -23,7 +23,11 @@ func (p *Process) Observe(b exchange.FullBroker) exchange.FullBroker {
 	p.checker.learn(b.Catalog())
 	o := &observer{b, p}
 	if router := exchange.GuardedRouterOf(b); router != nil {
-		return guardedObserver{o, router}
+		guarded := guardedObserver{o, router}
+		if rest, ok := b.(unobserved); ok {
+			return RouterObserver{guarded, rest}
+		}
+		return guarded
 	}
 	return o
 }
@@ -182,3 +186,21 @@ func (o guardedObserver) CoordinateGuarded(q groups.Request, g exchange.Guard, d
 func (o guardedObserver) TransactGuarded(q transactions.Request, g exchange.Guard, done func(transactions.Answer)) {
 	o.router.TransactGuarded(q, g, o.transact(q, done))
 }
+
+// unobserved has the other optional interfaces of a production router. The checker needs none of their calls.
+type unobserved interface {
+	exchange.FollowerRouter
+	exchange.Placer
+	exchange.RecoveryPlanner
+	exchange.SchemaStore
+	exchange.TierAdmin
+}
+
+// RouterObserver is the observer of a production router. It hides none of its optional interfaces.
+type RouterObserver struct {
+	guardedObserver
+	unobserved
+}
+
+// Self implements exchange.GuardedRouter and exchange.FollowerRouter.
+func (o RouterObserver) Self() id.Node { return o.router.Self() }
