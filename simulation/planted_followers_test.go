@@ -22,15 +22,17 @@ var plantedInFollowers = []bug{
 		nodes: "3", faults: "cut-alone,cut-one-way,cut-halves,cut-leader,cut-bridge",
 	},
 	{
-		name: "a follower keeps its published bounds, seen only after the pause of another broker",
+		name: "an empty response has a stale high watermark, seen only after the pause of another broker",
 		changes: []change{
-			{"actors/router_follower.go", "if now == s.served {", "if now == s.served || replica != nil && !now.ok {"},
+			{"gateway/exchange/fetch_rest.go", "\tif b := &e.bounds;",
+				"if f.Follower && e.contains(p.Next) {\np.setBounds(e.bounds)\np.HighWatermark = p.Next\nreturn true\n}\n" +
+					"if b := &e.bounds;"},
 			{"simulation/consumer.go", "c.checkRackRead(p.partition(), result, invoked)",
 				"if b := c.client.broker; b != nil && len(b.instance.pauses) == 0 && w.plan.Faults[FaultPause] > 0 {\n" +
 					"c.checkRackRead(p.partition(), result, invoked)\n}"},
 		},
 		found: []string{"follower-stale"},
-		nodes: "3", faults: "pause,cut-alone,cut-one-way,cut-halves",
+		nodes: "3", faults: "pause",
 	},
 	{
 		name:    "a follower takes its lease before it has caught up",

@@ -142,14 +142,14 @@ var planted = []bug{
 		name: "a read from disk releases its buffers before the response is sent",
 		changes: []change{{"partitions/read.go", "a.Batches, a.Lease = batches, lease",
 			"if a.Batches = batches; lease != nil {\ndefer lease.Release()\n}"}},
-		found: []string{"damage-served", "malformed-answer"},
+		found: []string{"damage-served", "false-damage"},
 		nodes: "1", length: "5s", faults: "none", disk: "real",
 	},
 	{
 		name: "a range that was read ahead is released before the response is sent",
 		changes: []change{{"actors/read_ahead.go", "r.Answer.Batches, r.Answer.Lease = a.Batches, a.Lease",
 			"r.Answer.Batches = a.Batches\na.Lease.Release()"}},
-		found: []string{"damage-served", "malformed-answer"},
+		found: []string{"damage-served", "false-damage"},
 		nodes: "1", length: "10s", faults: "none",
 	},
 	{
