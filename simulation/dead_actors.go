@@ -6,7 +6,7 @@ import (
 )
 
 // sweepEvery is the number of broker starts between two sweeps of the actor registry.
-const sweepEvery = 32
+const sweepEvery = 16
 
 // sweepActors unregisters the actors of earlier broker instances. A crashed instance never stops
 // them, so the registry that all brokers share would keep its whole memory.

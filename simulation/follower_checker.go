@@ -61,7 +61,7 @@ func (c *Consumer) checkRackRead(p id.Partition, result *protocol.FetchedPartiti
 	}
 	// A sole voter applies its log before it writes its election, so the checker sees that late.
 	g := w.replicas.group(p)
-	if end := g.next; end >= 0 && g.voters != 1 && len(result.Batches) > 0 && result.NextOffset > end {
+	if end := g.committedEnd(); end >= 0 && g.voters != 1 && len(result.Batches) > 0 && result.NextOffset > end {
 		w.violate(oracle.NewViolation("follower-uncommitted", "%s read %v up to offset %d, but it is committed only up to %d",
 			c.client.name, p, result.NextOffset, end))
 	}

@@ -28,7 +28,7 @@ func (l *ReplicaChecker) fronts(since time.Duration) map[id.Partition]id.Index {
 // except for the last such batch. It returns that batch's offset, or 0. The terms of all entries stay.
 func (g *group) forgetBelow(front id.Index, start id.Offset) (horizon id.Offset) {
 	internal := g.partition.Topic < catalog.FirstUserTopic // its logs drop only deleted records
-	for i := g.forgotten; i < min(front, id.Index(len(g.committed))); i++ {
+	for i := g.forgotten; i < front && i <= id.Index(len(g.committed)); i++ {
 		if e := g.entries[entryKey{i, g.term(i)}]; e.batch {
 			if e.header.NextOffset() > start && !internal {
 				break

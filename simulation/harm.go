@@ -18,6 +18,7 @@ type damagedReplica struct {
 	replica   id.Replica
 	unhealthy bool // still damaged, as far as the simulator knows
 	removed   bool // removed from the partition without being repaired
+	baseless  bool // it had no base checkpoint when it was last opened
 	// metadataHit is set if a file other than a segment was damaged, and the log has not been
 	// opened since.
 	metadataHit bool

@@ -106,6 +106,7 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	if h := d.broker.world.damageMap.byReplica[r]; h != nil && (h.unhealthy || h.removed) {
 		// An intact log is not enough if the checkpoint that it continues from is missing.
 		based := found.Base != nil || found.Newest == nil
+		h.baseless = !based
 		if holes, err := log.Holes(); based && found.Damage == nil && err == nil && len(holes) == 0 && l.compactedIntact() {
 			d.broker.world.damageMap.markIntact(r)
 		}
@@ -224,7 +225,7 @@ func (l *recordedLog) appended(writes []partitions.Write) {
 		}
 		if n := len(w.Entries); n > 0 && w.Entries[0].Index >= l.first {
 			l.terms = l.terms[:min(w.Entries[0].Index-l.first, id.Index(len(l.terms)))]
-			l.synced = min(l.synced, w.Entries[0].Index-1)
+			l.synced, l.trusted = min(l.synced, w.Entries[0].Index-1), min(l.trusted, w.Entries[0].Index)
 		}
 		for j := range w.Entries {
 			e := &w.Entries[j]
@@ -247,8 +248,10 @@ func (l *recordedLog) Sync() error {
 func (l *recordedLog) madeDurable() {
 	last := l.first + id.Index(len(l.terms)) - 1
 	l.checker.synced(l.replica, l.state, entryKey{last, l.term(last)})
-	for i := max(l.synced+1, l.first); i <= last; i++ {
-		l.checker.durable(l.partition, i, l.term(i))
+	for i := last; i >= max(l.synced+1, l.first); i-- {
+		if l.checker.durable(l.partition, i, l.term(i)) {
+			break // and so are its predecessors
+		}
 	}
 	l.synced = last
 }

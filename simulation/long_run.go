@@ -22,9 +22,8 @@ const (
 // on, it has old data deleted, checks the history, and makes the checkers forget what has passed the
 // checks and can no longer be read. A short run has a nil longRun.
 type longRun struct {
-	world    *World
-	end      time.Duration // of the load
-	archiver *archiver
+	world  *World
+	length time.Duration // of the load
 	// gone is when each deleted partition was first missing from the catalog. It is oracle.Never once
 	// the partition is forgotten.
 	gone map[id.Partition]time.Duration
@@ -32,19 +31,33 @@ type longRun struct {
 	horizons map[id.Partition]id.Offset
 }
 
-// runLoad runs the scheduler for the length of the load.
-func (w *World) runLoad(length time.Duration) {
-	end := w.scheduler.Now() + length
-	if length > maxShortRun {
-		w.long = &longRun{
-			world: w, end: end, archiver: newArchiver(w),
-			gone: map[id.Partition]time.Duration{}, horizons: map[id.Partition]id.Offset{},
-		}
-		w.long.every(archiveEvery, w.long.archiver.turn)
-		w.long.every(archiveEvery, w.schemas.retire)
-		w.long.every(reviewEvery, w.long.review)
+// newLongRun returns nil for a short run.
+func newLongRun(w *World, length time.Duration) *longRun {
+	if length <= maxShortRun {
+		return nil
 	}
-	w.scheduler.Run(end, w.over)
+	return &longRun{
+		world: w, length: length, gone: map[id.Partition]time.Duration{}, horizons: map[id.Partition]id.Offset{},
+	}
+}
+
+// start is called when the load starts.
+func (l *longRun) start() {
+	if l != nil {
+		l.every(archiveEvery, newArchiver(l.world).turn)
+		l.every(archiveEvery, l.world.schemas.retire)
+		l.every(archiveEvery, l.world.operator.rebuild)
+		l.every(reviewEvery, l.review)
+	}
+}
+
+// internalLogBytes returns the retention of the internal topics, or 0 for the default. No run reaches
+// that, so each restart would read longer logs than the one before.
+func (l *longRun) internalLogBytes() int64 {
+	if l == nil {
+		return 0
+	}
+	return 8 << 10
 }
 
 // every calls f periodically until the load ends.
@@ -119,10 +132,11 @@ func (l *longRun) inUse(topics []*Topic) []*Topic {
 // spares reports whether the only replica of a partition must not be corrupted yet. Nothing repairs
 // it, so a topic that lasts for the whole run would take no more load.
 func (l *longRun) spares(p id.Partition) bool {
-	if l == nil || l.world.scheduler.Now() > l.end-DefaultLength {
+	if l == nil || l.world.scheduler.Now() > l.world.loaded+l.length-DefaultLength {
 		return false
 	}
-	return slices.ContainsFunc(l.world.lastingTopics(), func(t *Topic) bool { return t.ID == p.Topic })
+	return !l.world.load ||
+		slices.ContainsFunc(l.world.lastingTopics(), func(t *Topic) bool { return t.ID == p.Topic })
 }
 
 // lastingTopics returns the topics that are never deleted.

@@ -125,6 +125,28 @@ func (o *Operator) assign(p id.Partition, nodes []id.Node, done func(error)) {
 	}
 }
 
+// rebuild replaces the replicas whose base checkpoint is damaged, as the manual says. They serve, but
+// never delete old data.
+func (o *Operator) rebuild() {
+	for _, p := range o.world.livePartitions() {
+		a := o.assignment(p)
+		command := catalog.Assign{Partition: p, If: a.Version, Pinned: a.Pinned}
+		for _, r := range a.Replicas {
+			command.Nodes = append(command.Nodes, r.Node)
+			if h := o.world.damageMap.byReplica[r.Replica]; h != nil && h.unhealthy && h.baseless {
+				command.Replace = append(command.Replace, r.Replica)
+			}
+		}
+		if len(command.Replace) == 0 || 2*o.world.damageMap.unhealthy(p) >= len(a.Replicas) || a.Moving() {
+			continue
+		}
+		if b := o.contact(); b != nil {
+			o.world.trace.event("operator", "rebuild", "replicas %v of %v", command.Replace, p)
+			b.node.Router().Assign(command, func(*catalog.Topic, error) {})
+		}
+	}
+}
+
 // follow polls until a reassignment has completed or the load ends.
 func (o *Operator) follow(p id.Partition, version id.Offset) {
 	if !o.world.load {

@@ -41,6 +41,7 @@ type group struct {
 	time        id.Timestamp // of the newest committed entry that has a timestamp
 	sequences   map[sequence]id.Index
 	written     []written  // the committed idempotent batches and producer expiries
+	applied     id.Index   // the highest of any replica; beyond committed if its log was damaged
 	gaps        bool       // some committed entries are unknown
 	replicas    int        // the number of replicas ever created
 	agesChecked id.Index   // at least this many committed entries are below the last log start that was checked
@@ -269,13 +270,14 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 	}
 }
 
-// durable records that an entry must survive any crash.
-func (l *ReplicaChecker) durable(p id.Partition, i id.Index, term id.Term) {
+// durable records that an entry must survive any crash, and reports whether that was known.
+func (l *ReplicaChecker) durable(p id.Partition, i id.Index, term id.Term) (already bool) {
 	g, key := l.group(p), entryKey{i, term}
 	if e, known := g.entries[key]; known {
-		e.synced = true
+		already, e.synced = e.synced, true
 		g.entries[key] = e
 	}
+	return already
 }
 
 // applied checks the entries that a replica applies against those that others have applied.
@@ -286,6 +288,7 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 		return
 	}
 	g := l.group(p)
+	g.applied = max(g.applied, through)
 	// Earlier entries are covered by the initial checkpoint or a snapshot, whose own entry
 	// represents them.
 	from := max(c.applied+1, log.first-1, 1)
@@ -314,6 +317,14 @@ func (g *group) term(i id.Index) id.Term {
 		return 0
 	}
 	return g.committed[i-1]
+}
+
+// committedEnd returns the offset after the last committed batch, or -1 if it is unknown.
+func (g *group) committedEnd() id.Offset {
+	if g.applied > id.Index(len(g.committed)) {
+		return -1
+	}
+	return g.next
 }
 
 // commit records an entry that is applied for the first time. It checks that offsets are dense and

@@ -178,3 +178,31 @@ func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 		}
 	}
 }
+
+func TestCommittedEndFollowsADamagedLog(t *testing.T) {
+	s := newCheckerFixture()
+	s.write(1, batched(2, 2, 0, 7, 0), batched(3, 2, 1, 7, 1), empty(4, 2), empty(5, 2))
+	s.applied(s.logs[1], 2)
+	s.logs[1].trusted = 6
+	s.applied(s.logs[1], 3)
+	if end := s.group(somewhere).committedEnd(); end != -1 {
+		t.Errorf("after a recovered entry, the end is %d, want it unknown", end)
+	}
+	s.write(1, batched(4, 3, 2, 7, 2))
+	s.applied(s.logs[1], 4)
+	if end := s.group(somewhere).committedEnd(); end != 3 {
+		t.Errorf("after an entry that replaced a recovered one, the end is %d, want 3", end)
+	}
+}
+
+func TestForgottenSequenceCannotReturn(t *testing.T) {
+	s := newCheckerFixture()
+	s.write(1, batched(2, 2, 0, 7, 0), batched(3, 2, 1, 7, 1), batched(4, 2, 2, 7, 0))
+	s.applied(s.logs[1], 3)
+	if horizon := s.group(somewhere).forgetBelow(4, 2); horizon != 1 {
+		t.Fatalf("the horizon is %d, want 1", horizon)
+	}
+	if s.applied(s.logs[1], 4); s.world.broken == nil || s.world.broken.Invariant != "sequence-twice" {
+		t.Errorf("got %v, want sequence-twice", s.world.broken)
+	}
+}

@@ -179,6 +179,7 @@ func newWorld(c Config) *World {
 
 // runPhases runs all phases, or stops at the first violation.
 func (w *World) runPhases(length time.Duration) {
+	w.long = newLongRun(w, length)
 	w.trace.event("run", "setup", "%+v", w.options)
 	if w.options.RoughBirth {
 		w.injecting = true
@@ -198,7 +199,8 @@ func (w *World) runPhases(length time.Duration) {
 		w.injecting = true
 		w.cluster.Trouble()
 	}
-	w.runLoad(length)
+	w.long.start()
+	w.scheduler.Run(w.scheduler.Now()+length, w.over)
 	w.settle(admin)
 }
 

@@ -81,7 +81,7 @@ func (w *World) loseTail(survivor *recordedLog) {
 		return
 	}
 	h.tier.rescued = h.tiered().End
-	g.committed, g.next, g.time = g.committed[:last], -1, 0
+	g.committed, g.applied, g.next, g.time = g.committed[:last], last, -1, 0
 	g.written = slices.DeleteFunc(g.written, func(b written) bool { return b.index > last })
 	maps.DeleteFunc(g.sequences, func(_ sequence, i id.Index) bool { return i > last })
 	h.index = min(h.index, last)

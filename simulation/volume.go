@@ -182,7 +182,7 @@ func (v *Volume) SyncDirectory(directory string) {
 func (v *Volume) List(directory string) []string {
 	var names []string
 	for name := range v.files {
-		if directoryOf(name) == directory {
+		if strings.HasPrefix(name, directory) && directoryOf(name) == directory {
 			names = append(names, name[len(directory)+1:])
 		}
 	}

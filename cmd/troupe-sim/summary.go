@@ -164,6 +164,9 @@ func (p printer) progress(done *result, s *simulation.Set, took time.Duration, l
 	case r.Mistake:
 	case r.Violation != nil:
 		text := fmt.Sprintf("seed %d: %s", r.Seed, strings.TrimPrefix(r.Violation.Error(), "scenario: "))
+		if r.Length >= progressLength { // it takes long to repeat
+			p.failure(fmt.Sprintf("seed %d", r.Seed), r)
+		}
 		p.verbatim("FAILED", abridged(text, textWidth))
 	case r.Length >= progressLength:
 		p.line("progress", "seed %d passed at %.0f s: %s, %d MiB",
