@@ -208,6 +208,9 @@ func (b *Broker) begin() error {
 	if w.host != nil {
 		w.host.adapt(&options)
 	}
+	if w.adapt != nil {
+		w.adapt(&options)
+	}
 	node, err := actors.NewNode(options)
 	if err != nil {
 		return err

@@ -1,14 +1,15 @@
 package simulation
 
 import (
-	"errors"
-	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
+	"troupe/actors"
 	"troupe/gateway/protocol"
-	"troupe/partitions/batch"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
@@ -16,18 +17,25 @@ import (
 )
 
 const (
-	day = 24 * time.Hour
-	// clientsPerDay is how many short-lived clients of each kind run on each day.
-	clientsPerDay = 3
+	day          = 24 * time.Hour
+	journalBytes = 1 << 20
 )
 
-// month is a cluster of three brokers with default settings whose clocks advance by days.
-type month struct {
+// calendar is a cluster of three brokers on real files, whose clocks advance by days. Retention and
+// expiry have their default times. Sizes are scaled down like the load, so that logs and caches
+// fill.
+type calendar struct {
 	*testing.T
 	world  *World
 	client *Client
 	random *rand.Rand
-	topic  *Topic
+	// steady never restarts, because that would hide a memory leak.
+	steady *Broker
+	today  int // from 1 on
+
+	tieredOffsets       []id.Offset    // of one batch of each day
+	injected            map[string]int // faults by name
+	coldReads, acquired int
 }
 
 // footprint is the state of one broker's replicas.
@@ -41,162 +49,152 @@ func TestStateLevelsOffWithinAMonth(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	w := newWorld(Config{Seed: 1, Nodes: 3, Compaction: CompactionNever, calm: true})
-	defer w.cluster.close()
-	defer w.takeRandomness()()
-	w.options.SlowDisk = time.Millisecond
-	m := &month{T: t, world: w, client: w.newClient("short-lived"), random: w.streams.Named("names")}
-	w.cluster.Start()
-	newAdmin(w).place("steady-0", 1, 3, func(topic *Topic) { m.topic = topic })
-	m.await("the topic exists", func() bool { return m.topic != nil && w.cluster.Up() })
-
+	c := newCalendar(t, 1)
 	// Offsets and transactional IDs are kept for 7 days, so day 8 is the first with all state.
 	var limit footprint
-	for today := 1; today <= 30; today++ {
-		for range clientsPerDay {
-			m.produce()
-			m.transact()
-			m.consume(true, true)
-			m.consume(false, true)
-			m.consume(false, false)
-		}
-		if today%10 == 5 {
-			w.cluster.brokers[today/10].losePower("in the middle of the month")
-			m.await("the broker is back", w.cluster.Up)
-		}
-		m.advance(day + time.Hour)
-		got := m.footprint()
-		t.Logf("day %d: %+v", today, got)
+	for c.today < 30 {
+		c.passDay(true)
+		got := c.footprint()
+		t.Logf("day %d: %+v", c.today, got)
 		switch {
 		case got.Producers > clientsPerDay: // the marker of a transaction that timed out counts as a use
-			t.Fatalf("day %d: %d producers are left after an idle day", today, got.Producers)
+			t.Fatalf("day %d: %d producers are left after an idle day", c.today, got.Producers)
 		case got.Groups > 10*clientsPerDay: // a new coordinator may sweep a day late
-			t.Fatalf("day %d: %d groups exceed those that committed within a week", today, got.Groups)
-		case today <= 8:
+			t.Fatalf("day %d: %d groups exceed those that committed within a week", c.today, got.Groups)
+		case c.today <= 8:
 			limit.GroupBytes = max(limit.GroupBytes, got.GroupBytes)
 			limit.TransactionBytes = max(limit.TransactionBytes, got.TransactionBytes)
 		case got.GroupBytes > limit.GroupBytes*3/2 || got.TransactionBytes > limit.TransactionBytes*3/2:
-			t.Fatalf("day %d: the state has grown to %+v, from at most %+v in the first 8 days", today, got, limit)
+			t.Fatalf("day %d: the state has grown to %+v, from at most %+v in the first 8 days", c.today, got, limit)
 		case got.Groups < 5*clientsPerDay:
-			t.Fatalf("day %d: only %d groups are left, so offsets have expired early", today, got.Groups)
+			t.Fatalf("day %d: only %d groups are left, so offsets have expired early", c.today, got.Groups)
 		}
 	}
-	m.advance(8 * day)
-	ids := m.call(&protocol.ListTransactionsRequest{}).(*protocol.ListTransactionsResponse).Transactions
-	if got := m.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 {
-		t.Errorf("after an idle week, %+v and %d transactional IDs are left", got, len(ids))
+	c.finish()
+}
+
+func newCalendar(t *testing.T, seed uint64) *calendar {
+	leave, err := enterRoot()
+	must(t, err)
+	t.Cleanup(leave)
+	w := newWorld(Config{Seed: seed, Nodes: 3, RealDisk: true, Compaction: CompactionNever, calm: true})
+	t.Cleanup(w.cluster.close)
+	t.Cleanup(w.takeRandomness())
+	o := &w.options
+	o.SlowDisk, o.DiskCrash, o.DiskError, o.Damage, o.AwakeLogs = time.Millisecond, 0, 0, 0, 0
+	o.SegmentBytes, o.Journal = 2<<10, JournalOptions{Bytes: journalBytes}
+	o.Tiering = TieringOptions{Latency: 5 * time.Millisecond, FaultRate: 10}
+	w.cluster.network.weather = Weather{
+		Latency: time.Millisecond, Slowest: time.Second / 10, Slow: 10, Lost: 5, Doubled: 50,
+	}
+	w.indexCacheBytes = 16 << 10
+	w.retention = &requestedRetention{millis: (7 * day).Milliseconds(), bytes: -1}
+	w.adapt = func(o *actors.Options) {
+		o.Check = false // it scans a replica's whole cache after every turn
+		o.Limits = actors.Limits{InternalLogBytes: 1 << 10, TierCacheBytes: 8 << 10, TierChunkBytes: 1 << 10}
+		o.Limits.Schemas.LogBytes = 1 << 10
+		o.Replicas = partitions.Limits{TailBytes: 1 << 10, AbortedRanges: 4}
+	}
+	c := &calendar{
+		T: t, world: w, client: w.newClient("short-lived"), random: w.streams.Named("names"),
+		steady: w.cluster.brokers[seed%3], injected: map[string]int{},
+	}
+	w.cluster.Start()
+	c.await("the brokers are up", w.cluster.Up)
+	c.run(settleTime)
+	c.retry("set the bucket", func(done func(error)) {
+		set := map[string]string{catalog.RemoteStorageURL: simulatedBucket}
+		c.steady.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, done)
+	})
+	for _, kind := range topicKinds {
+		c.createTopic(kind.name, kind.settings)
+		w.newTopic(kind.name, c.catalog().Topic(id.Topic(kind.name)).ID, 1, 3)
+	}
+	return c
+}
+
+// passDay runs one day's clients and faults, and then lets 25 hours pass, so that idle producers
+// expire.
+func (c *calendar) passDay(sweep bool) {
+	c.today++
+	c.world.injecting = c.today%faultDays == 0
+	if c.world.injecting {
+		c.scheduleFault()
+	}
+	c.runClients()
+	c.advance(day+time.Hour, sweep)
+}
+
+// finish checks that the clients leave nothing behind.
+func (c *calendar) finish() {
+	if u := c.usage(); c.coldReads < c.today/2 || c.acquired < c.today || u[gauge{objectCount, ".segment"}] == 0 {
+		c.Errorf("the clients did too little: %d reads of old records, %d deliveries, %v", c.coldReads, c.acquired, u)
+	}
+	for n := range lifeDays {
+		c.deleteDay(c.today - n)
+	}
+	c.call(&protocol.DeleteQueueRequest{Queue: "workers", Force: true})
+	c.advance(0, true) // the last sessions time out
+	// The timeout of a lost request, such as a marker, counts ticks, and jumps skip those.
+	c.run(actors.DefaultLimits.ForwardWait)
+	c.advance(8*day, true)
+	ids := c.call(&protocol.ListTransactionsRequest{}).(*protocol.ListTransactionsResponse).Transactions
+	if got := c.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 {
+		c.Errorf("after an idle week, %+v and %d transactional IDs are left", got, len(ids))
+	}
+	c.advance(day, true)
+	for g, n := range c.usage() {
+		if strings.HasPrefix(g.of, "deleted topic/") || g.of == ".segment" {
+			c.Errorf("after an idle week, %d %s are left: %s", n, g.measure, g.of)
+		}
+	}
+	if c.steady.starts > 1 {
+		c.Errorf("%s has restarted, which may hide a memory leak", c.steady.name)
 	}
 }
 
-func (m *month) await(what string, done func() bool) {
-	m.Helper()
-	if !m.world.reach(what, done) {
-		m.Fatal(m.world.broken)
+func (c *calendar) await(what string, done func() bool) {
+	c.Helper()
+	if !c.world.reach(what, done) {
+		c.Fatalf("day %d: %v", c.today, c.world.broken)
 	}
+}
+
+func (c *calendar) run(d time.Duration) {
+	c.world.scheduler.Run(c.world.scheduler.Now()+d, c.world.over)
 }
 
 // advance moves all wall and monotonic clocks ahead. Coordinators treat a jump as a stall of their
-// process and postpone their timers, so a further 70 s pass in small steps, which lets them sweep.
-func (m *month) advance(d time.Duration) {
-	m.Helper()
-	s := m.world.scheduler
-	s.Run(s.Now()+200*time.Millisecond, m.world.over) // no request is in progress during the jump
+// process and postpone their timers. With sweep, a further 65 s pass in small steps, which lets
+// them sweep.
+func (c *calendar) advance(d time.Duration, sweep bool) {
+	c.Helper()
+	w, s := c.world, c.world.scheduler
+	c.run(100 * time.Millisecond) // no request is in progress during the jump
+	c.await("the brokers are up", w.cluster.Up)
 	s.now += d
-	for end := s.Now() + 70*time.Second; s.Now() < end && !m.world.over(); {
-		s.Run(s.Now()+60*time.Millisecond, m.world.over)
-		s.now += 700 * time.Millisecond
+	c.run(1600 * time.Millisecond) // brokers compare their clocks, and apply retention
+	for end := s.Now() + 65*time.Second; sweep && s.Now() < end && !w.over(); {
+		s.now += 1800 * time.Millisecond
+		c.run(20 * time.Millisecond)
 	}
-	s.Run(s.Now()+time.Second, m.world.over)
-	m.await("the replicas are in sync", m.world.caughtUp)
-}
-
-// call sends a request until it succeeds.
-func (m *month) call(req protocol.Message) (resp protocol.Message) {
-	m.Helper()
-	var err error
-	for range 100 {
-		responded := false
-		done := func(r protocol.Message, failure error) { resp, err, responded = r, failure, true }
-		if produce, ok := req.(*protocol.ProduceRequest); ok {
-			m.client.Send(produce, [][]byte{produce.Partitions[0].Batch}, 5*time.Second, done)
-		} else {
-			m.client.Call(req, 5*time.Second, done)
+	w.injecting = false
+	for _, b := range w.cluster.brokers {
+		if b.disk.rejecting() {
+			b.die("as its error message advises")
 		}
-		m.await(req.API().String(), func() bool { return responded })
-		if r, ok := resp.(*protocol.ProduceResponse); ok && r.Partitions[0].Err != nil {
-			err = r.Partitions[0].Err
-		}
-		if r, ok := resp.(*protocol.CommitOffsetsResponse); ok && r.Offsets[0].Err != nil {
-			err = r.Offsets[0].Err
-		}
-		var rejection *protocol.Error
-		if err == nil || errors.As(err, &rejection) && !rejection.Retriable {
-			break
-		}
-		m.world.scheduler.Run(m.world.scheduler.Now()+100*time.Millisecond, m.world.over)
 	}
-	if err != nil {
-		m.Fatalf("%v: %v", req.API(), err)
-	}
-	return resp
+	c.await("the replicas are in sync", func() bool { return w.cluster.Up() && w.caughtUp() })
 }
 
-func (m *month) name() string { return fmt.Sprintf("%016x", m.random.Uint64()) }
-
-// write sends the first and only batch of a producer.
-func (m *month) write(transactionalID string, producer id.Producer, epoch int16) {
-	builder := batch.NewBuilder(batch.None)
-	builder.Append(m.world.scheduler.rightNow(), nil, []byte("value"), nil)
-	build := builder.Build
-	if transactionalID != "" {
-		build = builder.BuildTransactional
-	}
-	b, err := build(producer, epoch, 0)
-	must(m.T, err)
-	m.call(&protocol.ProduceRequest{
-		Topic: m.topic.Name, Acks: protocol.AcksQuorum, TransactionalID: transactionalID,
-		Partitions: []protocol.ProducePartition{{Batch: b, ExpectEnd: protocol.NoOffset}},
-	})
-}
-
-func (m *month) produce() {
-	p := m.call(&protocol.InitProducerRequest{}).(*protocol.InitProducerResponse)
-	m.write("", p.Producer, p.Epoch)
-}
-
-// transact uses a new transactional ID once. A third of the transactions are left to time out.
-func (m *month) transact() {
-	name := m.name()
-	req := &protocol.InitTransactionsRequest{TransactionalID: name, TimeoutMillis: 60_000, Producer: -1, Epoch: -1}
-	p := m.call(req).(*protocol.InitTransactionsResponse)
-	m.write(name, p.Producer, p.Epoch)
-	if n := m.random.IntN(3); n > 0 {
-		m.call(&protocol.EndTransactionRequest{TransactionalID: name, Producer: p.Producer, Epoch: p.Epoch, Commit: n == 1})
-	}
-}
-
-// consume joins a new group. A member that does not leave is removed by its session timeout.
-func (m *month) consume(commit, leave bool) {
-	group := m.name()
-	join := &protocol.GroupHeartbeatRequest{Group: group, Member: m.name(), Topics: []string{m.topic.Name}}
-	member := m.call(join).(*protocol.GroupHeartbeatResponse)
-	if commit {
-		m.call(&protocol.CommitOffsetsRequest{
-			Group: group, Member: member.Member, Epoch: member.Epoch,
-			Offsets: []protocol.OffsetCommit{{Topic: m.topic.Name, Offset: 1}},
-		})
-	}
-	if leave {
-		m.call(&protocol.LeaveGroupRequest{Group: group, Members: []protocol.LeavingMember{{Member: member.Member}}})
-	}
-}
-
-// footprint returns the largest state among the brokers, each of which has a replica of every partition.
-func (m *month) footprint() (largest footprint) {
-	for _, b := range m.world.cluster.brokers {
+// footprint returns the largest state among the brokers, each of which has a replica of every
+// partition.
+func (c *calendar) footprint() (largest footprint) {
+	for _, b := range c.world.cluster.brokers {
 		var f footprint
-		for _, l := range b.logs.logs {
-			if l.owner == nil {
+		for r := range b.disk.Held() {
+			l := b.logs.logs[r]
+			if l == nil || l.owner == nil || !b.Up() {
 				continue
 			}
 			f.Producers += l.owner.Status().Producers
@@ -211,6 +209,6 @@ func (m *month) footprint() (largest footprint) {
 		largest.GroupBytes = max(largest.GroupBytes, f.GroupBytes)
 		largest.TransactionBytes = max(largest.TransactionBytes, f.TransactionBytes)
 	}
-	largest.Groups = len(m.call(&protocol.ListGroupsRequest{}).(*protocol.ListGroupsResponse).Groups)
+	largest.Groups = len(c.call(&protocol.ListGroupsRequest{}).(*protocol.ListGroupsResponse).Groups)
 	return largest
 }

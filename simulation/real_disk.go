@@ -48,6 +48,7 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, name string) (*RealD
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
 		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + name), Steps: d.device, SyncAllFrom: 1,
 		JournalBytes: journal.Bytes, JournalRecordBytes: journal.RecordBytes, JournalAge: journal.Age, Measure: device.space,
+		IndexCacheBytes: w.indexCacheBytes,
 	})
 	if replays && device.dead {
 		w.marks.count(MarkJournalCrash)

@@ -23,6 +23,9 @@ type requestedRetention struct {
 
 // requestedRetention returns what clients request whenever they create a topic of the given name.
 func (w *World) requestedRetention(topic string) requestedRetention {
+	if w.retention != nil {
+		return *w.retention
+	}
 	a := requestedRetention{millis: -1, bytes: -1}
 	compaction := w.requestedCompaction(topic)
 	// The first release has no retention, and scenarios need their records to stay. A topic that

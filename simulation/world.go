@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors"
 	"troupe/gateway/protocol"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
@@ -62,6 +63,11 @@ type World struct {
 	// wrongClocks lists all clock offsets that brokers have had, in the order in which they
 	// started.
 	wrongClocks []*oracle.WrongClock
+	// adapt, if set, changes the options of every broker. retention, if set, is that of all topics.
+	adapt     func(*actors.Options)
+	retention *requestedRetention
+	// indexCacheBytes is that of wal, or 0 for its default.
+	indexCacheBytes int
 	// load keeps the clients running. injecting enables faults.
 	load, injecting bool
 	// broken is the first violation. It ends the run.
