@@ -130,7 +130,7 @@ func (c *calendar) finish() {
 	if u := c.usage(); c.coldReads < c.today/2 || c.acquired < c.today || u[gauge{objectCount, ".segment"}] == 0 {
 		c.Errorf("the clients did too little: %d reads of old records, %d deliveries, %v", c.coldReads, c.acquired, u)
 	}
-	for n := range lifeDays {
+	for n := range briefDays {
 		c.deleteDay(c.today - n)
 	}
 	c.call(&protocol.DeleteQueueRequest{Queue: "workers", Force: true})

@@ -16,8 +16,8 @@ import (
 const (
 	// clientsPerDay is how many short-lived clients of each kind run on each day.
 	clientsPerDay = 3
-	// lifeDays is how long short-lived topics, queues and schemas exist.
-	lifeDays = 3
+	// briefDays is how long short-lived topics, queues and schemas exist.
+	briefDays = 3
 )
 
 // topicKinds has the topics that always exist. Each day also has a short-lived topic of one kind.
@@ -54,7 +54,7 @@ func (c *calendar) runClients() {
 	c.work(brief, "plain", brief)
 	c.work("workers", "plain", brief)
 	c.register(brief)
-	c.deleteDay(c.today - lifeDays)
+	c.deleteDay(c.today - briefDays)
 }
 
 // deleteDay deletes the topic, the queue and the subject of a day.
@@ -152,7 +152,7 @@ func (c *calendar) createTopic(name string, settings map[string]string) {
 func (c *calendar) write(topic, transactionalID string, producer id.Producer, epoch int16) id.Offset {
 	builder, now := batch.NewBuilder(batch.None), c.world.scheduler.rightNow()
 	builder.Append(now, []byte(ofDay(c.today)), make([]byte, 200), nil)
-	builder.Append(now, []byte(ofDay(c.today-lifeDays)), nil, nil)
+	builder.Append(now, []byte(ofDay(c.today-briefDays)), nil, nil)
 	build := builder.Build
 	if transactionalID != "" {
 		build = builder.BuildTransactional

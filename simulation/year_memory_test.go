@@ -29,10 +29,14 @@ type heapObject struct {
 	length int
 }
 
-// staleCatalogs are not followed. Each holds one state of the catalog, which stops sharing memory
-// with the current one when its coordinator resigns.
-var staleCatalogs = map[string]bool{
+// frozenFields are not followed. Each keeps one earlier copy of a state that is measured elsewhere. It
+// cannot grow, but appears after a fault, and so looks like growth when faults hit one partition after
+// another.
+var frozenFields = map[string]bool{
+	// the catalog when a coordinator resigned
 	"actors.coordination.known": true, "groups.Coordinator.topics": true, "transactions.Coordinator.catalog": true,
+	// the checkpoints with which a log was opened
+	"wal.Log.recovered": true,
 }
 
 // memoryOf returns the bytes of a running broker by field.
@@ -87,15 +91,15 @@ func (h heapWalk) visit(v reflect.Value, field string, length int, size uintptr)
 }
 
 func (h heapWalk) walk(v reflect.Value, field string) {
+	if frozenFields[field] {
+		return
+	}
 	switch v.Kind() {
 	case reflect.String:
 		h.bytes[field] += v.Len()
 	case reflect.Interface:
 		h.walk(v.Elem(), field)
 	case reflect.Pointer:
-		if staleCatalogs[field] {
-			return
-		}
 		// Several fields may point to an object, so it counts under its type.
 		if t := v.Type().Elem(); !isForeign(t) && h.visit(v, t.String(), 1, t.Size()) {
 			h.walk(v.Elem(), field)

@@ -191,8 +191,6 @@ var dailyAllowance = map[gauge]int{
 	{memoryBytes, "partitions.Checkpoint.Queues"}: 2 * 2,
 	{checkpointBytes, "plain/base"}:               3 * 2,
 	{checkpointBytes, "plain/checkpoint"}:         3 * 2,
-	// A log keeps the two checkpoints with which it was opened. Each month, a panic reopens one log.
-	{memoryBytes, "partitions.Checkpoint"}: 512 / 30,
 	// A partition's last 16 former members. Each month, a lost journal adds one to about 40 partitions.
 	{memoryBytes, "partitions.peers.nonMembers"}: 40 * 16 / 30,
 }
