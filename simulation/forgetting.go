@@ -113,8 +113,13 @@ func (x *queueWorkload) forgetStates(fronts map[id.Partition]id.Index) {
 }
 
 // forgetDeleted drops the bytes of the objects that were put before a time and do not exist. Their
-// keys stay, so that they cannot be used again.
+// keys stay, so that they cannot be used again. It also drops the listers that have ended.
 func (s *objectStore) forgetDeleted(old time.Duration) {
+	for prefix, listers := range s.listers { // any order: the prefixes are independent
+		if slices.ContainsFunc(listers, func(l *Life) bool { return l.over }) {
+			s.listers[prefix] = []*Life{{over: true}} // the real one may hold its broker's steps
+		}
+	}
 	for key, at := range s.putAt { // any order: the objects are independent
 		if _, exists := s.objects[key]; !exists && at < old && !tier.IsOwnerKey(key) {
 			s.written[key] = nil
