@@ -88,7 +88,7 @@ func reportUnavailable(out io.Writer, u *real.UnavailableError) error {
 	switch {
 	case !u.Missing:
 		fmt.Fprintf(out, "UNSUPPORTED: torture-devices: %v\n", u)
-	case os.Getenv("TEST_STRICT") != "": // as in simulation/tier, which only tests import
+	case strict():
 		return u
 	default:
 		fmt.Fprintf(out, "skipped    power cuts: %v\n", u)

@@ -56,7 +56,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		release := releases[level]
 		c.FromLast, c.ReleasedLevel = release != released.Oldest, id.Level(level)
 		var err error
-		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
+		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade && !strict() {
 			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone has no releases, which is not a failure
 			return nil
 		} else if err != nil {
@@ -84,6 +84,9 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	}
 	if r.Violation != nil {
 		return fmt.Errorf("%w\nreplay: %s", r.Violation, r.Replay())
+	}
+	if strict() && !p.json {
+		return checkSkipped(p.out, r.Skipped)
 	}
 	return nil
 }

@@ -1,0 +1,27 @@
+package main
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"troupe/simulation/seaweed"
+)
+
+func TestCheckSkipped(t *testing.T) {
+	for _, c := range []struct {
+		name, reason  string
+		listed, fails bool
+	}{
+		{"queues", "some brokers run an earlier release", false, false},
+		{"cut", "no network namespaces: operation not permitted", true, false},
+		{"cut", "no network namespaces: " + exec.Command("no-such-tool").Run().Error(), false, true},
+		{"tiering", seaweed.ErrNotInstalled.Error(), false, true},
+	} {
+		var out strings.Builder
+		err := checkSkipped(&out, map[string]string{c.name: c.reason})
+		if (err != nil) != c.fails || strings.HasPrefix(out.String(), "UNSUPPORTED: ") != c.listed {
+			t.Errorf("%+v: printed %q and returned %v", c, &out, err)
+		}
+	}
+}
