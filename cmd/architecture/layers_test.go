@@ -122,8 +122,8 @@ var layers = []layer{
 		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
 	{folder: "gateway/troupetest", imports: append([]string{"actors/remote", "gateway/registry"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
 	{folder: "simulation", imports: append([]string{"simulation/internal/hosting", "simulation/oracle", "simulation/timeline", "cmd/troupe/charset"}, brokerPackages...),
-		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks"},
-		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
+		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks", "simulation/internal/appcheck"},
+		banned: []string{"net"}, exempt: []string{"simulation/memory.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "simulation/internal/appcheck", imports: append([]string{"simulation/timeline"}, brokerPackages...),
@@ -228,7 +228,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
 		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
 	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/serve", "simulation/oracle", "simulation/real", "cmd/released",
-		"simulation/timeline", "cmd/internal/manual", "cmd/troupe/charset", "cmd/troupe/terminal",
+		"simulation/timeline", "simulation/seaweed", "cmd/internal/manual", "cmd/troupe/charset", "cmd/troupe/terminal",
 	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack", "golang.org/x/crypto/x509roots/fallback/bundle"}, tests: []string{"cmd/released", "simulation/real"}},
 	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
@@ -248,6 +248,7 @@ var layers = []layer{
 	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "cmd/volume", libraries: []string{"github.com/hanwen/go-fuse/v2", "golang.org/x/sys/unix"}},
 	{folder: "cmd/nightly", imports: []string{testTiers}, banned: []string{"net"}},
 	{folder: "cmd/architecture", banned: []string{"net"}},
 }

@@ -1,0 +1,40 @@
+package simulation
+
+import (
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// recordVoters records a ready leader's number of voters, and whether its configuration is joint.
+func (l *ReplicaChecker) recordVoters(p id.Partition, s partitions.RaftStatus) {
+	g := l.group(p)
+	if s.Voters != g.voters || s.Joint != g.joint {
+		g.prevVoters, g.voters, g.joint, g.changed, g.sealed = g.voters, s.Voters, s.Joint, l.world.scheduler.Now(), false
+	}
+	g.sealed = g.sealed || s.Sealed
+}
+
+// stableVoters returns the number of a partition's voters, or 0 if they have changed recently. A
+// change ends when it is sealed. Before that, the leader may be the only replica that knows that
+// the old voters are no longer needed, and it may be the last of them.
+func (l *ReplicaChecker) stableVoters(p id.Partition) int {
+	if g := l.group(p); g.sealed && !g.joint && l.world.scheduler.Now() > g.changed+settleTime/2 {
+		return g.voters
+	}
+	return 0
+}
+
+// quorum returns how many replicas must hold a batch that is acknowledged now. It allows for the
+// previous voters, because a response may be in flight while they change. During a change, an
+// earlier batch may also be only on the old voters, and still be acknowledged to a producer that
+// retries it.
+func (l *ReplicaChecker) quorum(p id.Partition) int {
+	g := l.group(p)
+	if g.joint || l.world.scheduler.Now() < g.changed+responseTime {
+		return min(g.voters, g.prevVoters)/2 + 1
+	}
+	return g.voters/2 + 1
+}
+
+// responseTime is longer than the time from a batch's commit to its response.
+const responseTime = 2 * time.Second
