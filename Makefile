@@ -197,6 +197,8 @@ endef
 check-modules: tools sim-examples-lint
 	$(call lint-module,cmd/peers)
 	go -C cmd/peers test -vet=off ./...
+	$(call lint-module,cmd/volume)
+	go -C cmd/volume test -vet=off ./...
 
 # Without go mod tidy, which would download 200 modules that only the library's own tests need.
 check-serializers: tools

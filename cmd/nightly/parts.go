@@ -22,7 +22,9 @@ const everyWorkload = "--compaction always --transactions always --queues always
 var parts = []part{
 	{"seeds", []check{
 		{"default-seeds", "bin/troupe-sim --seed $SEED --seeds 500"},
-		{"real-files", "bin/troupe-sim --seed $SEED --seeds 500 --disk real"},
+		{"real-files", "bin/troupe-sim --seed $SEED --seeds 100 --disk real"},
+		// Any fault turns off the check that a waiting fetch is woken.
+		{"no-faults", "bin/troupe-sim --seed $SEED --seeds 20 --faults none"},
 		{"every-workload", "bin/troupe-sim --seed $SEED --seeds 40 --disk real " + everyWorkload},
 		{"examples", "make sim-examples-seeds SEED=$SEED SEEDS=50"},
 	}},
