@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"time"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
