@@ -72,7 +72,8 @@ func (c *javaLogin) tools(ctx context.Context) error {
 	if err := c.admin(ctx, "user", "create", admin.user, "--admin", "--new-password-file", c.file("password")); err != nil {
 		return err
 	}
-	const acls, configs, topics = "org.apache.kafka.tools.AclCommand", "kafka.admin.ConfigCommand", "org.apache.kafka.tools.TopicCommand"
+	const tools = "org.apache.kafka.tools."
+	const acls, configs, topics = tools + "AclCommand", tools + "ConfigCommand", tools + "TopicCommand"
 	eve := []string{"--entity-type", "users", "--entity-name", "eve"}
 	rule := []string{"--allow-principal", "User:eve", "--producer", "--topic", "logins"}
 	for _, step := range []struct {
