@@ -62,7 +62,11 @@ func (s queueScenario) run(ctx context.Context, t *trial) (string, error) {
 	}
 	// The lines arrive slowly at first, so that they last until every kind of worker has joined.
 	err = w.await(ctx, t.timeout, func(ctx context.Context, h *workHistory) error {
-		if err := w.write(ctx, min(w.written+50, len(w.lines)/4)); err != nil {
+		step := 50
+		if w.written >= len(w.lines)/4 {
+			step = 5 // At this rate, another quarter lasts for two minutes.
+		}
+		if err := w.write(ctx, min(w.written+step, len(w.lines)/2)); err != nil {
 			return err
 		}
 		for _, kind := range s.kinds {
