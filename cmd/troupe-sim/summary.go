@@ -44,7 +44,9 @@ func (p printer) report(r *simulation.Report, scenario *simulation.Scenario, too
 	p.counters(r.Faults, r.Marks)
 	p.traffic(r.Sends, r.Acked, r.Unknown, r.Records)
 	p.line("time", "%.1f s simulated in %.2f s, %s", r.Simulated.Seconds(), took.Seconds(), plural(int(r.Steps), "event"))
-	p.memory(peak)
+	if r.Violation == nil { // A failure needs the rest of the screen.
+		p.memory(peak)
+	}
 	p.line("hash", "%s", r.Hash)
 	if r.Violation == nil {
 		p.line("verdict", "all invariants held")
