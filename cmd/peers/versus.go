@@ -117,7 +117,7 @@ func rewrite(_ context.Context, arguments []string, out io.Writer) error {
 		return err
 	}
 	if flags.NArg() == 0 {
-		return errors.New("usage: peers report [-chart FILE.svg] kafka.json...")
+		return errors.New("usage: peers report [-chart FILE.svg] kafka.json [kafka.json ...]")
 	}
 	report, err := results.Load(flags.Args()...)
 	if err != nil {
