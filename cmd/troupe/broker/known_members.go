@@ -14,7 +14,7 @@ import (
 )
 
 // membersName is the file in the data directory that lists the last known gossip addresses of the
-// other brokers. It is only a hint for the next start, and is safe to delete.
+// other brokers. A restart without --join depends on it, so it must survive a power cut.
 const membersName = "members"
 
 // loadMembers returns the addresses that saveMembers stored.
@@ -37,11 +37,7 @@ func (b *service) saveMembers(before []string) []string {
 		return before
 	}
 	name := filepath.Join(b.config.Data.Directory, membersName)
-	err := os.WriteFile(name+".next", []byte(strings.Join(known, "\n")+"\n"), 0o640)
-	if err == nil {
-		err = os.Rename(name+".next", name)
-	}
-	if err != nil {
+	if err := replaceFile(name, []byte(strings.Join(known, "\n")+"\n"), 0o640); err != nil {
 		b.log.Debug("cannot save the addresses of the other brokers; pass --join at the next restart", "reason", err)
 	}
 	return known

@@ -30,14 +30,7 @@ func (f keysFile) Load() ([]byte, error) {
 
 // Save implements oidc.Storage. A crash leaves the old or the new content.
 func (f keysFile) Save(text []byte) error {
-	next, err := os.OpenFile(string(f)+".next", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err == nil {
-		_, err = next.Write(text)
-		err = errors.Join(err, next.Sync(), next.Close())
-	}
-	if err == nil {
-		err = os.Rename(next.Name(), string(f))
-	}
+	err := replaceFile(string(f), text, 0o600)
 	if err != nil {
 		_ = os.Remove(string(f)) // it may not exist
 	}
