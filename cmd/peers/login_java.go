@@ -88,7 +88,7 @@ func (c *javaLogin) tools(ctx context.Context) error {
 		{configs, append([]string{"--describe"}, eve...), "SCRAM-SHA-256=iterations=4096"},
 		{topics, []string{"--create", "--topic", "logins-kept", "--config", "retention.ms=3600000"}, "Created"},
 		{configs, []string{"--alter", "--entity-type", "topics", "--entity-name", "logins-kept", "--delete-config", "retention.ms"}, "Completed"},
-		{configs, []string{"--describe", "--entity-type", "topics", "--entity-name", "logins-kept"}, "retention.ms=604800000"},
+		{configs, []string{"--describe", "--all", "--entity-type", "topics", "--entity-name", "logins-kept"}, "retention.ms=604800000"},
 	} {
 		output, err := c.tool(ctx, admin, "", step.class, "--command-config", step.arguments...)
 		if err != nil || !strings.Contains(output, step.want) {
