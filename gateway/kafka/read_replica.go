@@ -14,6 +14,7 @@ import (
 //	in the client's rack      serves        records, from the leader or the follower
 //	in the client's rack      does not      NOT_LEADER_OR_FOLLOWER, so the client returns to the leader
 //	in another rack           leads         no records, but a follower in the client's rack
+//	in another rack           does not      NOT_LEADER_OR_FOLLOWER: only the leader can name a follower
 //
 // Any other fetch is handled like one without a rack. So is one whose client could not reach the
 // broker that it would be sent to.
@@ -54,6 +55,11 @@ func (r *rackRouter) toLeader(p id.Partition, _ bool) error {
 	if r.Serves(p) {
 		return nil
 	}
+	return r.rejectForwarding(p)
+}
+
+// rejectForwarding returns exchange.ErrRedirect if another broker leads, and the client can reach it.
+func (r *rackRouter) rejectForwarding(p id.Partition) error {
 	if leader, _ := r.session.cfg.Broker.Leader(p); r.reachable(leader) {
 		return exchange.ErrRedirect
 	}
@@ -62,9 +68,12 @@ func (r *rackRouter) toLeader(p id.Partition, _ bool) error {
 
 // toFollower redirects a partition that this broker leads. An offset that is out of range stays
 // here: clients accept that error only from the leader, and would be sent back and forth.
+//
+// It rejects a partition that another broker leads. During an election, Metadata names a guess without
+// an epoch, and the client would read across racks from there until its next periodic refresh.
 func (r *rackRouter) toFollower(p id.Partition, inRange bool) error {
 	if !inRange {
-		return nil
+		return r.rejectForwarding(p)
 	}
 	if follower := r.Follower(p, r.reachable); follower != 0 {
 		return readReplica(r.view.number(follower))

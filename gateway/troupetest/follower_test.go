@@ -130,7 +130,10 @@ func TestKafkaFetchWithRack(t *testing.T) {
 	c.want("the leader is in the rack", func(l, _ int) (result, string) { return c.fetch(l, racks[l], 1), served })
 	c.want("no broker is in the rack", func(l, _ int) (result, string) { return c.fetch(l, "z", 1), served })
 	c.want("no rack", func(l, _ int) (result, string) { return c.fetch(l, "", 1), served })
-	c.want("another rack's follower forwards", func(l, f int) (result, string) { return c.fetch(f, racks[l], 1), served })
+	c.want("a follower forwards without a rack", func(_, f int) (result, string) { return c.fetch(f, "", 1), served })
+	c.want("another rack's follower rejects", func(l, f int) (result, string) {
+		return c.fetch(f, racks[l], 1), fetchOutcome(kerr.NotLeaderForPartition.Code, -1, false)
+	})
 	for _, offset := range []int64{0, 4} {
 		c.want("out of range at the leader", func(l, f int) (result, string) { return c.fetch(l, racks[f], offset), outOfRange })
 		c.want("out of range at the follower", func(_, f int) (result, string) { return c.fetch(f, racks[f], offset), outOfRange })
@@ -151,6 +154,9 @@ func TestKafkaClientsWithOneAddressAreNotRedirected(t *testing.T) {
 	produceOrders(t, c.Client(t), 1)
 	c.want("the leader serves", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
 		return c.fetch(l, racks[f], 0), fetchOutcome(0, -1, true)
+	})
+	c.want("another rack's follower forwards", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
+		return c.fetch(f, racks[l], 0), fetchOutcome(0, -1, true)
 	})
 }
 
