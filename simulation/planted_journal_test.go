@@ -26,8 +26,7 @@ var plantedInJournal = []bug{
 				"if err := r.writeSegment(sys, false); err != nil {\nreturn err\n}\nif n := len(r.records); n > 0 && r.records[n-1].Sequence >= current.Sequence {"},
 		},
 		// The old entry overwrites all or part of the new one.
-		found: []string{"entry-forgotten", "false-damage"},
-		nodes: "3", disk: "real",
+		found: []string{"entry-forgotten", "false-damage"}, scenario: "truncated_then_unplugged",
 	},
 	{
 		name:    "replay obsolete records",

@@ -36,10 +36,13 @@ var plantedInTiering = []bug{
 	{
 		name: "a deposed leader sweeps its successor's objects",
 		changes: []change{
-			{"actors/tier_sweep.go", "t.confirmLeader(t.checkNewer)", "t.loadManifest(t.checkSegments)"},
+			{"actors/tier_sweep.go", "t.confirmLeader(t.checkNewer)",
+				"t.loadManifest(func() { t.checkSurplus(l.Surplus(t.manifest)) })"},
+			{"actors/tier_update.go", "case !t.r.leadsIn(t.term):", "case !t.sweeping && !t.r.leadsIn(t.term):"},
 			{"actors/tier_sweep.go", " && t.r.tiering().Unused(t.tenure.owner).After(n)", ""},
 		},
 		found: []string{"tiered-deleted", "tiered-missing"}, tiering: true, nodes: "3",
+		faults: "store-hang,cut-leader,oversleep,clog-leader,move", // a listing must outlast an election
 	},
 	{
 		name:    "a sweep misses segments",
