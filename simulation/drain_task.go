@@ -126,5 +126,8 @@ func (o *Operator) left(t *drainTask) {
 			o.world.healed = o.world.scheduler.Now() // it may have been a leader
 		}
 		b.absent = !chance(o.random, 60) || !o.world.plan.strike(FaultJoin, b.name+" as a new broker")
+		if !slices.ContainsFunc(c.present(), (*Broker).keepsListener) {
+			b.absent = false // Kafka clients would have no broker left
+		}
 	}
 }

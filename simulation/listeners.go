@@ -21,11 +21,15 @@ func (b *Broker) listener() catalog.Listener {
 	if h := b.world.host; h != nil {
 		return h.listeners[b.number]
 	}
-	othersListen := len(b.world.options.Earlier) == 0
-	if b.maxLevel == catalog.FirstLevel || othersListen && b.number == 2 && b.starts%3 == 2 {
+	if b.maxLevel == catalog.FirstLevel || !b.keepsListener() && b.starts%3 == 2 {
 		return catalog.Listener{}
 	}
 	return catalog.Listener{Host: b.name, Port: uint16(9000 + b.starts%1000), Advertised: true}
+}
+
+// keepsListener reports whether no instance of the broker is misconfigured: see listener.
+func (b *Broker) keepsListener() bool {
+	return b.number != 2 || b.world.host != nil || len(b.world.options.Earlier) > 0
 }
 
 // advertised reports whether every reachable broker knows the current Kafka listeners of the
