@@ -111,8 +111,8 @@ GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m 
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
-LONG  := cmd/packages cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) cmd/troupe-sim \
-  gateway/kafka/answers simulation/real
+LONG  := cmd/nightly cmd/packages.* cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) \
+  cmd/troupe-sim gateway/kafka/answers $(addprefix simulation/,real serve simtest internal/appcheck internal/stage)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"troupe/simulation/oracle"
+	"troupe/simulation/tier"
 )
 
 // setLacking returns a set of runs with the options that real seeds draw, in which everything happened
@@ -38,6 +39,7 @@ func drawnOptions(c Config, seeds uint64) (all []Options) {
 }
 
 func TestDefaultSetDemandsEverything(t *testing.T) {
+	tier.Long(t)
 	options := drawnOptions(Config{}, 100)
 	whole := setLacking(options, minCoverageRuns, "")
 	must(t, whole.Err())
@@ -56,6 +58,7 @@ func TestDefaultSetDemandsEverything(t *testing.T) {
 }
 
 func TestSetDoesNotDemandWhatItsOptionsExclude(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]Config{
 		"wiped-disk": {Mirrors: MirrorsAlways}, "half-upgraded": {Tiering: TieringAlways},
 		"journal-commit": {Compaction: CompactionNever}, "dismissed": {Nodes: 3},
