@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/simulation/tier"
 )
@@ -257,19 +258,43 @@ func (r *rackRun) shares(since map[flow]int64) (text string, err error) {
 }
 
 // checkFollowerBytes checks that homeBroker has served the consumers from its own replicas, instead
-// of forwarding their fetches. It follows two thirds of the partitions.
+// of forwarding their fetches.
 func (r *rackRun) checkFollowerBytes(ctx context.Context) error {
 	var sent int64
 	traffic := r.cluster.traffic.snapshot()
 	for _, s := range r.sessions {
 		sent += traffic[flow{s.name, homeBroker}]
 	}
+	followed, err := r.followedShare(ctx)
+	if err != nil {
+		return err
+	}
 	served, err := readMetric(ctx, r.cluster.layout.spare, followerBytesMetric)
-	if err == nil && served < float64(sent)/2 {
+	if err == nil && served < 0.75*followed*float64(sent) {
 		err = fmt.Errorf("broker %d sent %d bytes to the consumers, but its followers served only %.0f", homeBroker, sent, served)
 	}
 	r.logf("broker %d sent %d bytes to the consumers, %.0f of them from followers", homeBroker, sent, served)
 	return err
+}
+
+// followedShare returns the fraction of the partitions that homeBroker does not lead. It depends on
+// the brokers' random IDs.
+func (r *rackRun) followedShare(ctx context.Context) (share float64, err error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, r.cluster.admin)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if *t.Topic == rackTopic && brokerAddress(resp, p.Leader) != r.cluster.layout.addresses[homeBroker][clientPort] {
+				share += 1.0 / rackPartitions
+			}
+		}
+	}
+	if share == 0 {
+		return 0, fmt.Errorf("broker %d follows no partition", homeBroker)
+	}
+	return share, nil
 }
 
 // readMetric returns the value of a metric without labels.
