@@ -289,7 +289,8 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	w.length(bytes)
 	w.put(batches)
 	if code == codeNotLeader || code == codeFencedLeaderEpoch {
-		if leader, epoch, ok := h.leader(p.Partition); ok && w.flexible {
+		leader, epoch, ok := h.leader(p.Partition)
+		if ok && w.flexible && !c.session.hintWouldStrand(a.request.Rack, p.Partition) {
 			w.leader(leader.Number, epoch)
 			return
 		}

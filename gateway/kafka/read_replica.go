@@ -14,10 +14,10 @@ import (
 //	in the client's rack      serves        records, from the leader or the follower
 //	in the client's rack      does not      NOT_LEADER_OR_FOLLOWER, so the client returns to the leader
 //	in another rack           leads         no records, but a follower in the client's rack
-//	in another rack           does not      NOT_LEADER_OR_FOLLOWER: only the leader can name a follower
 //
 // Any other fetch is handled like one without a rack. So is one whose client could not reach the
-// broker that it would be sent to.
+// broker that it would be sent to. A follower in another rack must not reject a fetch: librdkafka can
+// be stuck there (see hintWouldStrand), and would then never read again.
 
 // noReadReplica is the preferred read replica of a partition that is not redirected.
 const noReadReplica = -1
@@ -55,11 +55,6 @@ func (r *rackRouter) toLeader(p id.Partition, _ bool) error {
 	if r.Serves(p) {
 		return nil
 	}
-	return r.rejectForwarding(p)
-}
-
-// rejectForwarding returns exchange.ErrRedirect if another broker leads, and the client can reach it.
-func (r *rackRouter) rejectForwarding(p id.Partition) error {
 	if leader, _ := r.session.cfg.Broker.Leader(p); r.reachable(leader) {
 		return exchange.ErrRedirect
 	}
@@ -68,12 +63,9 @@ func (r *rackRouter) rejectForwarding(p id.Partition) error {
 
 // toFollower redirects a partition that this broker leads. An offset that is out of range stays
 // here: clients accept that error only from the leader, and would be sent back and forth.
-//
-// It rejects a partition that another broker leads. During an election, Metadata names a guess without
-// an epoch, and the client would read across racks from there until its next periodic refresh.
 func (r *rackRouter) toFollower(p id.Partition, inRange bool) error {
 	if !inRange {
-		return r.rejectForwarding(p)
+		return nil
 	}
 	if follower := r.Follower(p, r.reachable); follower != 0 {
 		return readReplica(r.view.number(follower))
@@ -91,4 +83,15 @@ func (r *rackRouter) reachable(n id.Node) bool {
 		r.view = new(s.numbers.Look(s.cfg.Broker))
 	}
 	return r.view.numbers != nil && r.view.listed(n)
+}
+
+// hintWouldStrand reports whether a fetch's error must omit the current leader, because this broker
+// may have been the client's read replica and now leads. On the error, librdkafka starts to move to the
+// previous leader. If it learns meanwhile that it need not move, it stays there until the next election.
+func (s *Session) hintWouldStrand(rack string, p id.Partition) bool {
+	if rack == "" {
+		return false
+	}
+	leader, _ := s.cfg.Broker.Leader(p)
+	return leader == s.redirector.self
 }

@@ -81,8 +81,12 @@ func (c rackCluster) status(i int, p id.Partition) partitions.Status {
 
 // fetch sends one Kafka fetch that does not wait.
 func (c rackCluster) fetch(broker int, rack string, offset int64) kmsg.FetchResponseTopicPartition {
+	return c.fetchInEpoch(broker, rack, offset, -1)
+}
+
+func (c rackCluster) fetchInEpoch(broker int, rack string, offset int64, epoch int32) kmsg.FetchResponseTopicPartition {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.PartitionMaxBytes, p.FetchOffset = 1<<20, offset
+	p.PartitionMaxBytes, p.FetchOffset, p.CurrentLeaderEpoch = 1<<20, offset, epoch
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MaxBytes, r.Rack = 12, 1<<20, rack
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
@@ -130,14 +134,19 @@ func TestKafkaFetchWithRack(t *testing.T) {
 	c.want("the leader is in the rack", func(l, _ int) (result, string) { return c.fetch(l, racks[l], 1), served })
 	c.want("no broker is in the rack", func(l, _ int) (result, string) { return c.fetch(l, "z", 1), served })
 	c.want("no rack", func(l, _ int) (result, string) { return c.fetch(l, "", 1), served })
-	c.want("a follower forwards without a rack", func(_, f int) (result, string) { return c.fetch(f, "", 1), served })
-	c.want("another rack's follower rejects", func(l, f int) (result, string) {
-		return c.fetch(f, racks[l], 1), fetchOutcome(kerr.NotLeaderForPartition.Code, -1, false)
-	})
+	c.want("another rack's follower forwards", func(l, f int) (result, string) { return c.fetch(f, racks[l], 1), served })
 	for _, offset := range []int64{0, 4} {
 		c.want("out of range at the leader", func(l, f int) (result, string) { return c.fetch(l, racks[f], offset), outOfRange })
 		c.want("out of range at the follower", func(_, f int) (result, string) { return c.fetch(f, racks[f], offset), outOfRange })
 	}
+	c.until("the leader names itself only to consumers without a rack", func() bool {
+		l, f := c.roles()
+		hints := func(broker int, rack string, leader int32) bool {
+			p := c.fetchInEpoch(broker, rack, 1, 1)
+			return p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderID == leader
+		}
+		return hints(l, racks[l], -1) && hints(l, "", c.number(l)) && hints(f, racks[f], c.number(l))
+	})
 
 	// A follower without a leader sends its consumers back, and does not keep them waiting.
 	leader, follower := c.roles()
@@ -154,9 +163,6 @@ func TestKafkaClientsWithOneAddressAreNotRedirected(t *testing.T) {
 	produceOrders(t, c.Client(t), 1)
 	c.want("the leader serves", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
 		return c.fetch(l, racks[f], 0), fetchOutcome(0, -1, true)
-	})
-	c.want("another rack's follower forwards", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
-		return c.fetch(f, racks[l], 0), fetchOutcome(0, -1, true)
 	})
 }
 
