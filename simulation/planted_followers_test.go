@@ -59,7 +59,7 @@ var plantedInFollowers = []bug{
 	},
 	{
 		name:    "a leader redirects to a follower in any rack",
-		changes: []change{{"gateway/exchange/fetch_follower.go", "if r.inRack(n) && reachable(n) {", "if reachable(n) {"}},
+		changes: []change{{"gateway/exchange/fetch_follower.go", "if r.InRack(n) && reachable(n) {", "if reachable(n) {"}},
 		found:   []string{"false-redirect"},
 		nodes:   "3",
 	},

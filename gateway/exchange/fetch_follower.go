@@ -37,9 +37,10 @@ func NewRackReader(b Broker, state *catalog.State, rack string) (RackReader, boo
 }
 
 // Local reports whether this broker is in the consumer's rack.
-func (r RackReader) Local() bool { return r.inRack(r.router.Self()) }
+func (r RackReader) Local() bool { return r.InRack(r.router.Self()) }
 
-func (r RackReader) inRack(n id.Node) bool {
+// InRack reports whether a broker is in the consumer's rack.
+func (r RackReader) InRack(n id.Node) bool {
 	node := r.state.Nodes[n]
 	return node != nil && node.Rack == r.rack
 }
@@ -60,7 +61,7 @@ func (r RackReader) Follower(p id.Partition, reachable func(id.Node) bool) id.No
 	var buffer [8]id.Node
 	candidates := buffer[:0]
 	for _, n := range followers {
-		if r.inRack(n) && reachable(n) {
+		if r.InRack(n) && reachable(n) {
 			candidates = append(candidates, n)
 		}
 	}

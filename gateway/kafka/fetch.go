@@ -56,8 +56,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), maxBytes)
 	seen := c.view(nil)
-	s.routeByRack(&f, seen.State, r.Rack)
-	resp := &fetchResponse{request: r}
+	resp := &fetchResponse{request: r, otherRack: s.routeByRack(&f, seen.State, r.Rack)}
 	resp.session, resp.code = s.enterSession(c, r, seen, &f)
 	if resp.code != codeNone {
 		c.sendFetched(resp)

@@ -17,6 +17,8 @@ type fetchResponse struct {
 	parts    []exchange.FetchPart // in the order of the request, or of session.members
 	code     int16                // of the whole request
 	throttle int32                // milliseconds
+	// otherRack is set if the client has a rack, and this broker is not in it.
+	otherRack *rackRouter
 }
 
 // writer builds a frame from pieces: the slices passed to put, and the bytes that it encodes
@@ -159,7 +161,7 @@ func (a *fetchResponse) frame(c *call) protocol.Frame {
 	var changed []listed
 	if a.session != nil {
 		var current bool
-		changed, current = a.session.changes(a.parts)
+		changed, current = a.session.changes(a)
 		if !current {
 			code = codeInvalidSessionEpoch
 		}
@@ -213,7 +215,7 @@ func (a *fetchResponse) requestedTopics(w *writer, c *call, h *hints) {
 		w.topic(a.request.Version, t.Topic, t.TopicID)
 		w.length(len(t.Partitions))
 		for j := range t.Partitions {
-			finishPart(&rest[j], t.Partitions[j].CurrentLeaderEpoch)
+			a.finishPart(&rest[j], t.Partitions[j].CurrentLeaderEpoch)
 			a.partition(w, c, h, t.Partitions[j].Partition, &rest[j])
 		}
 		rest = rest[len(t.Partitions):]
@@ -246,10 +248,15 @@ func (a *fetchResponse) changedTopics(w *writer, c *call, h *hints, changed []li
 }
 
 // finishPart checks the client's leader epoch against the leader's response.
-func finishPart(p *exchange.FetchPart, leaderEpoch int32) {
+func (a *fetchResponse) finishPart(p *exchange.FetchPart, leaderEpoch int32) {
 	_, redirected := p.Err.(readReplica)
 	if err := checkEpoch(leaderEpoch, p.Term); (p.Err == nil || redirected) && err != nil {
 		p.Err, p.Batches = err, nil
+	}
+	if a.otherRack != nil && len(p.Batches) > 0 { // so the offset is in range
+		if err := a.otherRack.returnToLeader(p.Partition, a.request.Version, leaderEpoch); err != nil {
+			p.Err, p.Batches = err, nil
+		}
 	}
 }
 
@@ -289,8 +296,7 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	w.length(bytes)
 	w.put(batches)
 	if code == codeNotLeader || code == codeFencedLeaderEpoch {
-		leader, epoch, ok := h.leader(p.Partition)
-		if ok && w.flexible && !c.session.hintWouldStrand(a.request.Rack, p.Partition) {
+		if leader, epoch, ok := h.leader(p.Partition); ok && w.flexible {
 			w.leader(leader.Number, epoch)
 			return
 		}

@@ -181,17 +181,17 @@ type listed struct {
 // encoded, so in the order in which the client receives responses.
 //
 // It reports false if another connection has continued the session since the request arrived.
-func (f *sessionFetch) changes(parts []exchange.FetchPart) (changed []listed, current bool) {
+func (f *sessionFetch) changes(a *fetchResponse) (changed []listed, current bool) {
 	s := f.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.generation != f.generation {
 		return nil, false
 	}
-	changed = make([]listed, 0, len(parts))
+	changed = make([]listed, 0, len(a.parts))
 	for i, p := range f.members {
-		part := &parts[i]
-		finishPart(part, p.leaderEpoch)
+		part := &a.parts[i]
+		a.finishPart(part, p.leaderEpoch)
 		bounds := partitionBounds{part.LogStart, part.Withheld.StableOffset(part.HighWatermark), part.HighWatermark}
 		switch {
 		case part.Err != nil:

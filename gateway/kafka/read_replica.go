@@ -14,10 +14,10 @@ import (
 //	in the client's rack      serves        records, from the leader or the follower
 //	in the client's rack      does not      NOT_LEADER_OR_FOLLOWER, so the client returns to the leader
 //	in another rack           leads         no records, but a follower in the client's rack
+//	in another rack           does not      forwarded, but see returnToLeader
 //
 // Any other fetch is handled like one without a rack. So is one whose client could not reach the
-// broker that it would be sent to. A follower in another rack must not reject a fetch: librdkafka can
-// be stuck there (see hintWouldStrand), and would then never read again.
+// broker that it would be sent to.
 
 // noReadReplica is the preferred read replica of a partition that is not redirected.
 const noReadReplica = -1
@@ -35,18 +35,20 @@ type rackRouter struct {
 	view    *View // nil until it is needed
 }
 
-// routeByRack makes a fetch prefer the replicas in the client's rack, if it has one.
-func (s *Session) routeByRack(f *exchange.FetchRequest, state *catalog.State, rack string) {
+// routeByRack makes a fetch prefer the replicas in the client's rack, if it has one. It returns the
+// router if this broker is in another rack, and otherwise nil.
+func (s *Session) routeByRack(f *exchange.FetchRequest, state *catalog.State, rack string) *rackRouter {
 	reader, ok := exchange.NewRackReader(s.cfg.Broker, state, rack)
 	if !ok {
-		return
+		return nil
 	}
 	r := &rackRouter{RackReader: reader, session: s}
 	if f.Follower = reader.Local(); f.Follower {
 		f.Divert = r.toLeader
-	} else {
-		f.Divert = r.toFollower
+		return nil
 	}
+	f.Divert = r.toFollower
+	return r
 }
 
 // toLeader rejects a partition that this broker would have to forward. Clients stay with a read
@@ -73,6 +75,25 @@ func (r *rackRouter) toFollower(p id.Partition, inRange bool) error {
 	return nil
 }
 
+// leaderHintsFrom is the first version of Fetch whose errors name the leader and its epoch.
+const leaderHintsFrom = 12
+
+// returnToLeader returns the error that replaces a forwarded partition's records, or nil. Only the
+// leader names a read replica, so a client would keep reading across racks if it came here:
+//   - by a guess in Metadata during an election. A guess has no epoch, so nothing fences it.
+//   - by a race in librdkafka, when its read replica becomes the leader. It then has the current epoch
+//     and believes that this broker is that leader, so it would retry here after any error.
+func (r *rackRouter) returnToLeader(p id.Partition, version int16, epoch int32) error {
+	switch leader, _ := r.session.cfg.Broker.Leader(p); {
+	case !r.reachable(leader):
+	case hasEpoch(epoch) && r.InRack(leader):
+		return readReplica(r.view.number(leader))
+	case !hasEpoch(epoch) && version >= leaderHintsFrom:
+		return exchange.ErrRedirect
+	}
+	return nil
+}
+
 // reachable reports whether Metadata gives the client an address for another broker.
 func (r *rackRouter) reachable(n id.Node) bool {
 	s := r.session
@@ -83,15 +104,4 @@ func (r *rackRouter) reachable(n id.Node) bool {
 		r.view = new(s.numbers.Look(s.cfg.Broker))
 	}
 	return r.view.numbers != nil && r.view.listed(n)
-}
-
-// hintWouldStrand reports whether a fetch's error must omit the current leader, because this broker
-// may have been the client's read replica and now leads. On the error, librdkafka starts to move to the
-// previous leader. If it learns meanwhile that it need not move, it stays there until the next election.
-func (s *Session) hintWouldStrand(rack string, p id.Partition) bool {
-	if rack == "" {
-		return false
-	}
-	leader, _ := s.cfg.Broker.Leader(p)
-	return leader == s.redirector.self
 }

@@ -134,19 +134,22 @@ func TestKafkaFetchWithRack(t *testing.T) {
 	c.want("the leader is in the rack", func(l, _ int) (result, string) { return c.fetch(l, racks[l], 1), served })
 	c.want("no broker is in the rack", func(l, _ int) (result, string) { return c.fetch(l, "z", 1), served })
 	c.want("no rack", func(l, _ int) (result, string) { return c.fetch(l, "", 1), served })
-	c.want("another rack's follower forwards", func(l, f int) (result, string) { return c.fetch(f, racks[l], 1), served })
+	c.want("another rack's follower rejects a guess", func(l, f int) (result, string) {
+		return c.fetch(f, racks[l], 1), fetchOutcome(kerr.NotLeaderForPartition.Code, -1, false)
+	})
+	inEpoch := func(broker int, rack string, offset int64) result {
+		_, term := c.Broker(broker).Inside().Leader(c.partition())
+		return c.fetchInEpoch(broker, rack, offset, int32(term))
+	}
+	c.want("another rack's follower names the leader", func(l, f int) (result, string) {
+		return inEpoch(f, racks[l], 1), fetchOutcome(0, c.number(l), false)
+	})
+	c.want("another rack's follower forwards", func(l, f int) (result, string) { return inEpoch(f, racks[3-l-f], 1), served })
+	c.want("out of range in another rack", func(l, f int) (result, string) { return inEpoch(f, racks[l], 4), outOfRange })
 	for _, offset := range []int64{0, 4} {
 		c.want("out of range at the leader", func(l, f int) (result, string) { return c.fetch(l, racks[f], offset), outOfRange })
 		c.want("out of range at the follower", func(_, f int) (result, string) { return c.fetch(f, racks[f], offset), outOfRange })
 	}
-	c.until("the leader names itself only to consumers without a rack", func() bool {
-		l, f := c.roles()
-		hints := func(broker int, rack string, leader int32) bool {
-			p := c.fetchInEpoch(broker, rack, 1, 1)
-			return p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderID == leader
-		}
-		return hints(l, racks[l], -1) && hints(l, "", c.number(l)) && hints(f, racks[f], c.number(l))
-	})
 
 	// A follower without a leader sends its consumers back, and does not keep them waiting.
 	leader, follower := c.roles()
@@ -163,6 +166,9 @@ func TestKafkaClientsWithOneAddressAreNotRedirected(t *testing.T) {
 	produceOrders(t, c.Client(t), 1)
 	c.want("the leader serves", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
 		return c.fetch(l, racks[f], 0), fetchOutcome(0, -1, true)
+	})
+	c.want("another rack's follower forwards", func(l, f int) (kmsg.FetchResponseTopicPartition, string) {
+		return c.fetch(f, racks[l], 0), fetchOutcome(0, -1, true)
 	})
 }
 
