@@ -15,6 +15,9 @@ import (
 const (
 	// maxPurgeDeletes limits the concurrent deletes of a purge.
 	maxPurgeDeletes = 8
+	// maxPurgeTurns limits the topics that take turns. Otherwise, with a backlog, none would be done
+	// before nearly all are, and each new leader would lose all progress.
+	maxPurgeTurns = 4
 	// maxPurgedBatch limits the topics in one Purged command.
 	maxPurgedBatch = 1000
 	// slowPurgeTime is how long a purge waits for a doomed replica before it reports that.
@@ -22,9 +25,9 @@ const (
 )
 
 // purger empties the prefixes of the topics in catalog.State.Purging, while this broker leads the
-// catalog. It works in passes, one at a time, and the topics take turns. A pass lists one prefix and
-// deletes what it finds. Each partition gets its own pass, so a listing is no larger than a leader's,
-// and then the topic's prefix does.
+// catalog. It works in passes, one at a time, and the oldest topics take turns. A pass lists one prefix
+// and deletes what it finds. Each partition gets its own pass, so a listing is no larger than a
+// leader's, and then the topic's prefix does.
 //
 // A replica may upload until it learns of the deletion, and a failed upload may take effect late. So
 // a topic is done only when its doomed replicas are gone, and two listings after that, TierSweepAfter
@@ -137,13 +140,23 @@ func (p *purger) next(now time.Duration) *topicPurge {
 	if p.busy || now < p.retryAt {
 		return nil
 	}
-	first, _ := p.search(p.last + 1)
-	for i := range p.topics {
-		if t := p.topics[(first+i)%len(p.topics)]; t.due(now) {
+	var first *topicPurge
+	turns := 0
+	for _, t := range p.topics {
+		if turns == maxPurgeTurns {
+			break
+		}
+		if !t.due(now) {
+			continue
+		}
+		if t.Topic > p.last {
 			return t
 		}
+		if first = cmp.Or(first, t); t.err == nil { // topics that keep failing must not block the others
+			turns++
+		}
 	}
-	return nil
+	return first
 }
 
 // purgePass is one listing, and the deletion of its objects. Its methods run in the catalog actor.
