@@ -21,6 +21,7 @@ func (w *World) finishTiering() bool {
 		return true
 	}
 	w.trace.event("run", "tier", "all tiered partitions")
+	w.awaitPurgeBacklog()
 	var check func()
 	check = func() {
 		if c.unfinished = c.whyUnfinished(); c.unfinished != "" {
@@ -29,6 +30,22 @@ func (w *World) finishTiering() bool {
 	}
 	check()
 	return w.reach("tiering", func() bool { return c.unfinished == "" })
+}
+
+// maxPurgeBacklog is how many deleted topics a broker must purge within settleTimeout. Each takes about
+// four listings, one at a time.
+const maxPurgeBacklog = 100
+
+// awaitPurgeBacklog waits while a larger backlog shrinks at that rate. It builds up in a long run whose
+// faults leave no catalog leader enough time for a purge.
+func (w *World) awaitPurgeBacklog() {
+	backlog := func() int { return len(w.tiering.catalog.Purging) }
+	for goal := backlog() - maxPurgeBacklog; goal > 0; goal -= maxPurgeBacklog {
+		w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || backlog() <= goal })
+		if backlog() > goal {
+			return
+		}
+	}
 }
 
 // describe says why tiered storage is not at rest, for a violation report.
