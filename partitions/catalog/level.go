@@ -76,6 +76,9 @@ const (
 	Safeguards id.Level = 16
 	// BoundedHistory trims the catalog's log, and compacts each broker's register of replicas.
 	BoundedHistory id.Level = 17
+	// Interoperability adds the state and settings that exact migrations, standby clusters, and more
+	// schema clients and identity providers need.
+	Interoperability id.Level = 18
 )
 
 // levels summarizes the features of each level.
@@ -98,7 +101,8 @@ var levels = [...]string{
 	Tiering:      "tiered storage",
 	Safeguards:   "ownership and replacement of the bucket for tiered storage",
 
-	BoundedHistory: "removal of old metadata about deleted topics",
+	BoundedHistory:   "removal of old metadata about deleted topics",
+	Interoperability: "queues in standby clusters, exact group offsets in migrations, and more OIDC settings",
 }
 
 // NewestLevel is the highest feature level that this release supports.
