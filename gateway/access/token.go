@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,7 +68,8 @@ func refuse(cause tokenCause, format string, a ...any) error {
 // recipient is the party that a token must be meant for.
 type recipient struct {
 	audiences []string
-	idToken   bool // the only audience is a client ID, and the token must have the nonce
+	claim     string // the claim with the audience; empty for aud
+	idToken   bool   // the only audience is a client ID, and the token must have the nonce
 	nonce     string
 }
 
@@ -90,7 +92,12 @@ func (i *Identity) checkToken(s *catalog.Security, now time.Duration, token stri
 	}
 	wall := i.policy.Tokens.Now()
 	now += min(max(wall.Sub(began), 0), clockSkew) // fetching keys may have taken a while
-	i.claimed, _ = c.lookup(s.OIDC.UserClaim).(string)
+	userClaim := s.OIDC.UserClaim
+	// All ID tokens name the same client, so a fallback would merge the console's users.
+	if fallback := s.OIDC.FallbackUserClaim; fallback != "" && !to.idToken && c.lookup(userClaim) == nil {
+		userClaim = fallback
+	}
+	i.claimed, _ = c.lookup(userClaim).(string)
 	if err := c.checkRecipient(to); err != nil {
 		return nil, err
 	}
@@ -98,7 +105,7 @@ func (i *Identity) checkToken(s *catalog.Security, now time.Duration, token stri
 	if err != nil {
 		return nil, err
 	}
-	name, err := c.user(s.OIDC.UserClaim)
+	name, err := c.user(userClaim)
 	if err != nil {
 		return nil, err
 	}
@@ -151,9 +158,13 @@ func (t *Tokens) verify(issuer, token string) (*claims, error) {
 }
 
 func (c *claims) checkRecipient(to recipient) error {
+	claim := cmp.Or(to.claim, "aud")
+	audience, _ := c.names(claim)
 	switch party := c.all["azp"]; {
-	case !slices.ContainsFunc(to.audiences, c.Audience.Contains):
-		return refuse(causeAudience, "the token's audience is %.255q: must include %s", strings.Join(c.Audience, ","),
+	case len(audience) == 0 && !to.idToken:
+		return refuse(causeAudience, "the token has no audience in its claim %q (see %s)", claim, catalog.OIDCAudienceClaim)
+	case !slices.ContainsFunc(to.audiences, jwt.Audience(audience).Contains):
+		return refuse(causeAudience, "the token's audience is %.255q: must include %s", strings.Join(audience, ","),
 			strings.Join(to.audiences, " or "))
 	case !to.idToken:
 	case party != nil && party != to.audiences[0]:
@@ -186,12 +197,48 @@ func (c *claims) lookup(name string) any {
 	if value, ok := c.all[name]; ok {
 		return value
 	}
-	var value any = c.all
-	for part := range strings.SplitSeq(name, ".") {
-		object, _ := value.(map[string]any)
-		value = object[part]
+	return nested(c.all, name)
+}
+
+// nested returns the value at a dotted path, or nil. The names in it may contain dots too, as in
+// kubernetes.io.namespace. Shorter ones are tried first.
+func nested(object map[string]any, path string) any {
+	for i := range len(path) {
+		if path[i] != '.' {
+			continue
+		}
+		if inner, ok := object[path[:i]].(map[string]any); ok {
+			if value := nested(inner, path[i+1:]); value != nil {
+				return value
+			}
+		}
 	}
-	return value
+	return object[path]
+}
+
+// names returns the strings of a claim that is missing, a string or a list of strings, and reports
+// whether it is one of these. Spaces separate scopes (RFC 9068), but may be part of other names.
+func (c *claims) names(claim string) ([]string, bool) {
+	switch value := c.lookup(claim).(type) {
+	case nil:
+		return nil, true
+	case string:
+		if claim == "scope" || claim == "scp" {
+			return strings.Split(value, " "), true
+		}
+		return []string{value}, true
+	case []any:
+		names := make([]string, len(value))
+		for i, item := range value {
+			name, ok := item.(string)
+			if !ok {
+				return nil, false
+			}
+			names[i] = name
+		}
+		return names, true
+	}
+	return nil, false
 }
 
 func (c *claims) user(claim string) (string, error) {
@@ -216,22 +263,12 @@ func (c *claims) groups(claim string) ([]string, error) {
 	if claim == "" {
 		return nil, nil
 	}
-	value := c.lookup(claim)
-	items, ok := value.([]any)
-	if !ok && value != nil {
-		items = []any{value}
+	groups, ok := c.names(claim)
+	if !ok {
+		return nil, refuse(causeGroups, "the token's claim %q must be a string or a list of strings (see %s)", claim,
+			catalog.OIDCGroupsClaim)
 	}
-	var groups []string
-	for _, item := range items {
-		name, ok := item.(string)
-		if !ok {
-			return nil, refuse(causeGroups, "the token's claim %q must be a string or a list of strings (see %s)", claim,
-				catalog.OIDCGroupsClaim)
-		}
-		if catalog.ValidGroupName(name) {
-			groups = append(groups, name)
-		}
-	}
+	groups = slices.DeleteFunc(groups, func(name string) bool { return !catalog.ValidGroupName(name) })
 	slices.Sort(groups)
 	return slices.Compact(groups), nil
 }

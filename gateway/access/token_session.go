@@ -71,7 +71,7 @@ func (i *Identity) IDToken(s *catalog.Security, now time.Duration, token, client
 }
 
 func accessTokenFor(s *catalog.Security) recipient {
-	return recipient{audiences: catalog.SplitList(s.OIDC.Audience)}
+	return recipient{audiences: catalog.SplitList(s.OIDC.Audience), claim: s.OIDC.AudienceClaim}
 }
 
 // BearerToken returns the token in the value of an Authorization header, if it has one (RFC 6750).

@@ -15,6 +15,9 @@ const (
 	OIDCAudience    = "oidc.audience"
 	OIDCUserClaim   = "oidc.user_claim"
 	OIDCGroupsClaim = "oidc.groups_claim"
+
+	OIDCAudienceClaim     = "oidc.audience_claim"
+	OIDCFallbackUserClaim = "oidc.fallback_user_claim"
 )
 
 const defaultUserClaim = "sub"
@@ -27,7 +30,7 @@ var oidcTable = []Setting{
 	},
 	{
 		Name: OIDCAudience, Type: TypeList, Unit: "list", Range: "comma-separated names", check: checkAudience, since: OIDC,
-		Description: "a token's aud claim must contain one of these; required with " + OIDCIssuer,
+		Description: "a token's audience claim must contain one of these; required with " + OIDCIssuer,
 	},
 	{
 		Name: OIDCUserClaim, Type: TypeString, Unit: "name", Range: "a claim's name", check: checkClaim, since: OIDC,
@@ -37,6 +40,14 @@ var oidcTable = []Setting{
 		Name: OIDCGroupsClaim, Type: TypeString, Unit: "name", Range: "a claim's name", check: checkClaim, since: OIDC,
 		Description: "the claim with the groups that Group:NAME matches in ACLs; a.b is a nested claim",
 	},
+	{
+		Name: OIDCAudienceClaim, Type: TypeString, Unit: "name", Range: "a claim's name", check: checkAudienceClaim,
+		since: Interoperability, Default: "aud", Description: "the claim of an access token that must match " + OIDCAudience,
+	},
+	{
+		Name: OIDCFallbackUserClaim, Type: TypeString, Unit: "name", Range: "a claim's name", check: checkClaim,
+		since: Interoperability, Description: "the claim with the user name if an access token lacks " + OIDCUserClaim,
+	},
 }
 
 // OIDCSettings holds the values of the oidc settings. It is the zero value unless there is an issuer.
@@ -45,6 +56,9 @@ type OIDCSettings struct {
 	Audience    string // comma-separated
 	UserClaim   string
 	GroupsClaim string // empty if tokens have no groups
+
+	AudienceClaim     string // empty for aud
+	FallbackUserClaim string // empty for none
 }
 
 // Enabled reports whether clients can log in with tokens.
@@ -61,6 +75,7 @@ func (s *State) setOIDC() {
 		o = OIDCSettings{
 			Issuer: all[OIDCIssuer], Audience: all[OIDCAudience],
 			UserClaim: cmp.Or(all[OIDCUserClaim], defaultUserClaim), GroupsClaim: all[OIDCGroupsClaim],
+			AudienceClaim: all[OIDCAudienceClaim], FallbackUserClaim: all[OIDCFallbackUserClaim],
 		}
 	}
 	if o != s.Security.OIDC {
@@ -98,6 +113,13 @@ func checkAudience(value string) error {
 		return errors.New("an audience must not be empty")
 	}
 	return nil
+}
+
+func checkAudienceClaim(value string) error {
+	if value == "iss" {
+		return errors.New("all of the provider's tokens have the same iss, so those for other services would be accepted")
+	}
+	return checkClaim(value)
 }
 
 func checkClaim(value string) error {

@@ -53,6 +53,19 @@ func TestOIDCSettings(t *testing.T) {
 	}
 }
 
+func TestOIDCClaimsOfMachineTokens(t *testing.T) {
+	for _, name := range []string{OIDCAudienceClaim, OIDCFallbackUserClaim} {
+		withTopics(t, Interoperability-1).want(AlterSettings{Scope: ScopeCluster, Set: settings{name: "azp"}}, ErrInvalidSetting)
+	}
+	s, c := withTopics(t, Interoperability), setIssuer("https://id.example")
+	s.want(AlterSettings{Scope: ScopeCluster, Set: settings{OIDCAudienceClaim: "iss"}}, ErrInvalidSetting)
+	c.Set[OIDCAudienceClaim], c.Set[OIDCFallbackUserClaim] = "client_id", "azp"
+	s.want(c, nil)
+	if got := restored(t, s.machine).Security.OIDC; got.AudienceClaim != "client_id" || got.FallbackUserClaim != "azp" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestGroupACLsOnlyAllow(t *testing.T) {
 	s := withTopics(t, OIDC)
 	deny := allowGroup("dev", "a")
