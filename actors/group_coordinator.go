@@ -40,6 +40,11 @@ func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer))
 			catalog.Queues, r.shared.level(), catalog.ErrLevel)))
 		return func() {}
 	}
+	if _, copies := q.(*groups.CopyOffsets); copies && r.shared.level() < catalog.Interoperability {
+		done(q.Refuse(fmt.Errorf("copying offsets needs feature level %d, but the cluster is at level %d: %w",
+			catalog.Interoperability, r.shared.level(), catalog.ErrLevel)))
+		return func() {}
+	}
 	return groupKind.sendGuarded(r, q, g, done)
 }
 
@@ -119,7 +124,9 @@ func (c *groupCoordinator) describe(s *partitions.Status) {
 
 // isGroupWrite excludes joins and heartbeats: a member repeats them, and so learns their outcome.
 func isGroupWrite(req groups.Request) bool {
-	switch req.(type) {
+	switch req := req.(type) {
+	case *groups.CopyOffsets:
+		return !req.DryRun
 	case *groups.Leave, *groups.CommitOffsets, *groups.Delete, *groups.DeleteOffsets,
 		*groups.CommitInTransaction, *groups.EndTransaction:
 		return true
@@ -128,7 +135,9 @@ func isGroupWrite(req groups.Request) bool {
 }
 
 func isOffsetCommit(req groups.Request) bool {
-	switch req.(type) {
+	switch req := req.(type) {
+	case *groups.CopyOffsets:
+		return !req.DryRun
 	case *groups.CommitOffsets, *groups.CommitInTransaction:
 		return true
 	}
@@ -150,7 +159,7 @@ func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
 func createsGroup(req groups.Request) bool {
 	switch req.(type) {
 	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets, *groups.CommitInTransaction, *groups.EndTransaction,
-		*groups.ShareBeat:
+		*groups.ShareBeat, *groups.CopyOffsets:
 		return true
 	}
 	return false

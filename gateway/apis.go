@@ -48,7 +48,7 @@ var apis = newTable(
 	listRevocationsAPI, revokeCertificatesAPI, unrevokeCertificatesAPI,
 	listQuotasAPI, alterQuotasAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
-	checkRestoreAPI,
+	checkRestoreAPI, copyOffsetsAPI,
 	registryAPI,
 	takeOverBucketAPI, repairTierAPI, abandonPurgesAPI,
 )

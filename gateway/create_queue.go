@@ -124,7 +124,7 @@ func (q *queueChange) check() error {
 	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
 	topic = strings.TrimSpace(topic) // as the catalog stores it
 	replaced := named || slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic)
-	err := catalog.OpenQueue{Name: name, Topics: topicIDs(q.added)}.Check(q.seen.State)
+	err := catalog.OpenQueue{Name: name, Topics: topicIDs(q.added), Mirrors: q.opensMirrors()}.Check(q.seen.State)
 	if err != nil && !(replaced && errors.As(err, new(*catalog.DeadLetterAccessError))) {
 		return err
 	}
@@ -152,6 +152,12 @@ func (q *queueChange) check() error {
 		return fmt.Errorf("dead-letter topic %q: %w", topic, err)
 	}
 	return nil
+}
+
+// opensMirrors reports whether the change copies a queue to a standby.
+func (q *queueChange) opensMirrors() bool {
+	return q.bare && q.seen.Level >= catalog.Interoperability &&
+		slices.ContainsFunc(q.added, func(t *catalog.Topic) bool { return t.Restore.Mirroring() })
 }
 
 // enableCopies turns copying on, unless the setting has a value or is being reset.
@@ -257,7 +263,9 @@ func (q *queueChange) storeSettings(done func(error)) {
 func (q *queueChange) open(done func(error)) {
 	s, name, topics := q.session, q.settings.Name, topicIDs(q.added)
 	if q.bare {
-		exchange.QueueBrokerOf(s.broker).ChangeQueues(s.queues.OpenCommand(name, topics), done)
+		command := s.queues.OpenCommand(name, topics)
+		command.Mirrors = q.opensMirrors()
+		exchange.QueueBrokerOf(s.broker).ChangeQueues(command, done)
 		return
 	}
 	s.queues.Start(name, topics, startTimeout, done)

@@ -18,7 +18,7 @@ var exportMetadataAPI = api{
 	number: protocol.APIExportMetadata, ordering: afterChanges,
 	needs: administrator, run: by((*Session).exportMetadata),
 	size: sized(func(_ *Session, _ *protocol.ExportMetadataRequest, state *catalog.State) int {
-		items := state.Topics.Len() + state.GroupSettings.Len() + state.Security.Users.Len()
+		items := state.Topics.Len() + state.GroupSettings.Len() + state.Security.Users.Len() + len(state.RetiredMirrors)
 		return items*exportedItemBytes + len(state.Security.Rules)*listedRuleBytes +
 			len(state.Security.Revocations)*listedRevocationBytes + len(state.Security.Quotas)*listedQuotaBytes
 	}),
@@ -57,6 +57,9 @@ func exported(state *catalog.State, credentials bool) *protocol.ExportMetadataRe
 				Backup: t.Restore.Backup, Phase: restorePhases[t.Restore.Phase], Mirror: t.Restore.Mirror,
 			})
 		}
+	}
+	for _, m := range state.RetiredMirrors {
+		resp.RetiredMirrors = append(resp.RetiredMirrors, protocol.RetiredMirror{Topic: string(m.Name), Backup: m.Source})
 	}
 	for group, settings := range state.GroupSettings.All() {
 		resp.Groups = append(resp.Groups, protocol.ExportedGroup{Group: group, Settings: settings})

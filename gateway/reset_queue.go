@@ -77,6 +77,10 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 	switch {
 	case err != nil:
 		return nil, err
+	case r.MirrorOnly && seen.Doubt != nil:
+		return nil, unlessStale(seen, nil)
+	case r.MirrorOnly && slices.ContainsFunc(topics, func(t *catalog.Topic) bool { return !t.Restore.Mirroring() }):
+		return nil, fmt.Errorf("the topic is not a mirror, or has been cut over: %w", queues.ErrInvalid)
 	case len(r.Partitions) > 0 && r.Topic == "":
 		return nil, fmt.Errorf("a request that lists partitions must also name a topic: %w", queues.ErrInvalid)
 	case len(r.Unfinished) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):

@@ -97,6 +97,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIGroupHeartbeat:       {&protocol.GroupHeartbeatRequest{Group: "team", Member: "m", Topics: []string{"orders"}}, one(group(read))},
 		protocol.APILeaveGroup:           {&protocol.LeaveGroupRequest{Group: "team"}, one(group(read))},
 		protocol.APICommitOffsets:        {&protocol.CommitOffsetsRequest{Group: "team", Offsets: []protocol.OffsetCommit{{Topic: "orders"}}}, one(group(read), topic(read))},
+		protocol.APICopyOffsets:          {&protocol.CopyOffsetsRequest{Group: "team", Offsets: []protocol.OffsetCommit{{Topic: "orders"}}}, one(group(read), topic(read))},
 		protocol.APIGroupOffsets:         {&protocol.GroupOffsetsRequest{Group: "team", Partitions: offset}, one(group(describe), topic(describe))},
 		protocol.APIDescribeGroup:        {&protocol.DescribeGroupRequest{Group: "team"}, one(group(describe))},
 		protocol.APIListGroups:           {&protocol.ListGroupsRequest{}, [][]permission{{group(describe)}, {cluster(describe)}}},

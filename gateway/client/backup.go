@@ -36,6 +36,12 @@ type (
 	ExportedGroup = protocol.ExportedGroup
 	// FetchedPartition holds undecoded record batches of a partition.
 	FetchedPartition = protocol.FetchedPartition
+	// CopyOffsetsRequest holds a group's offsets in the source of mirrored topics.
+	CopyOffsetsRequest = protocol.CopyOffsetsRequest
+	// CopiedOffset is a group's position after a copy.
+	CopiedOffset = protocol.CopiedOffset
+	// RetiredMirror is a mirror that was deleted after its cut-over.
+	RetiredMirror = protocol.RetiredMirror
 	// OffsetCommit is an offset to commit, with its metadata.
 	OffsetCommit = protocol.OffsetCommit
 	// RestoreRecordsRequest is a range of offsets to restore.
@@ -193,6 +199,16 @@ func (c *Client) GroupOffsetsNoWait(ctx context.Context, group string) ([]GroupO
 func (c *Client) CommitGroupOffsets(ctx context.Context, group string, offsets []OffsetCommit) ([]GroupOffset, error) {
 	req, resp := &protocol.CommitOffsetsRequest{Group: group, Epoch: -1, Offsets: offsets}, new(protocol.CommitOffsetsResponse)
 	if err := c.cluster.callWithRetry(ctx, "set offsets of group "+group, req, resp, retryIdempotent); err != nil {
+		return nil, err
+	}
+	return resp.Offsets, nil
+}
+
+// CopyOffsets stores the offsets that a group has in the source of mirrored topics, and returns a result
+// for each. It needs feature level 18.
+func (c *Client) CopyOffsets(ctx context.Context, req CopyOffsetsRequest) ([]CopiedOffset, error) {
+	resp := new(protocol.CopyOffsetsResponse)
+	if err := c.cluster.callWithRetry(ctx, "copy offsets of group "+req.Group, &req, resp, retryIdempotent); err != nil {
 		return nil, err
 	}
 	return resp.Offsets, nil

@@ -331,7 +331,7 @@ func (f *Fetch) enough() bool {
 		return true
 	}
 	for i := range f.Parts {
-		if p := &f.Parts[i]; p.Err != nil || f.hasMore(p) || f.Sparse && p.skipped {
+		if p := &f.Parts[i]; p.failed() || f.hasMore(p) || f.Sparse && p.skipped {
 			return true
 		}
 	}
@@ -394,6 +394,7 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 		}
 	}
 	f.noteCold(p, &a)
+	f.noteNotCopied(p, &a)
 	if !f.reserveFor(a) {
 		a.Batches = nil // the client's next fetch reads them
 		f.endWaits()

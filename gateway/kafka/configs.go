@@ -44,6 +44,9 @@ func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 			resource.ResourceType, resource.ResourceName = req.ResourceType, req.ResourceName
 			all, err := s.configs(seen, req.ResourceType, req.ResourceName)
 			resource.ErrorCode, resource.ErrorMessage = c.codeAndMessage(err)
+			if err == nil && req.ResourceType == kmsg.ConfigResourceTypeBroker && len(req.ConfigNames) > 0 {
+				all = append(all, s.standbyConfigs(seen.State)...)
+			}
 			for _, one := range all {
 				if len(req.ConfigNames) == 0 || slices.Contains(req.ConfigNames, one.Name) {
 					resource.Configs = append(resource.Configs, one.describe(r))

@@ -86,6 +86,8 @@ const (
 	APITakeOverBucket API = 100
 	APIRepairTier     API = 101
 	APIAbandonPurges  API = 102
+
+	APICopyOffsets API = 110
 )
 
 // apis lists the APIs in numerical order. Each has the versions 1 to max.
@@ -191,6 +193,8 @@ var apis = []struct {
 		func() Message { return new(RepairTierResponse) }},
 	{APIAbandonPurges, "AbandonPurges", 1, func() Message { return new(AbandonPurgesRequest) },
 		func() Message { return new(AbandonPurgesResponse) }},
+	{APICopyOffsets, "CopyOffsets", 1, func() Message { return new(CopyOffsetsRequest) },
+		func() Message { return new(CopyOffsetsResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

@@ -30,6 +30,14 @@ type ExportMetadataResponse struct {
 
 	Revocations []Revocation
 	Quotas      []Quota
+
+	RetiredMirrors []RetiredMirror
+}
+
+// RetiredMirror is a mirror that was deleted after its cut-over.
+type RetiredMirror struct {
+	Topic  string
+	Backup uint64 // as in ExportedTopic
 }
 
 // ExportedTopic is a topic without its records and its placement.

@@ -10,7 +10,12 @@ func (m *ExportMetadataResponse) layout() []field {
 		listField("topics", &m.Topics, maxResponseItems), listField("groups", &m.Groups, maxResponseItems),
 		listField("users", &m.Users, maxSecurityItems), listField("rules", &m.Rules, maxSecurityItems),
 		listField("revocations", &m.Revocations, maxSecurityItems), listField("quotas", &m.Quotas, maxSecurityItems),
+		listField("retired_mirrors", &m.RetiredMirrors, maxResponseItems),
 	}
+}
+
+func (m *RetiredMirror) layout() []field {
+	return []field{textField("topic", &m.Topic), hexField("backup", &m.Backup)}
 }
 
 func (m *ExportedTopic) layout() []field {

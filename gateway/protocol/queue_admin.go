@@ -116,6 +116,8 @@ type ResetQueueRequest struct {
 	// needs ResetOffset and exactly one partition.
 	Unfinished []OffsetSpan
 	DryRun     bool // only return the positions
+	// MirrorOnly rejects the request unless its topics are mirrors that are not cut over.
+	MirrorOnly bool
 }
 
 // ResetQueueResponse has a result for each partition, ordered by topic and number.

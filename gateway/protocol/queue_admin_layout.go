@@ -61,6 +61,7 @@ func (m *ResetQueueRequest) layout() []field {
 		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
 		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
 		listField("unfinished", &m.Unfinished, maxResponseItems), boolField("dry_run", &m.DryRun),
+		boolField("mirror_only", &m.MirrorOnly),
 	}
 }
 

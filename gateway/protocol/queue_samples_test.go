@@ -43,7 +43,7 @@ func queueSamples() []sample {
 		}},
 		{"ResetQueueRequest", &ResetQueueRequest{
 			Queue: "mail", Topic: "jobs", Partitions: []int32{3}, To: ResetOffset, Offset: 40, Time: 1700000000123,
-			Unfinished: spans, DryRun: true,
+			Unfinished: spans, DryRun: true, MirrorOnly: true,
 		}},
 		{"ResetQueueResponse", &ResetQueueResponse{Partitions: []ResetPartition{
 			{Topic: "jobs", Partition: 3, Err: sampleLeader(), Before: 12, Offset: 40},

@@ -219,8 +219,12 @@ func samples() []sample {
 		{"ExportMetadataResponse", &ExportMetadataResponse{
 			Cluster: 0xc1, Settings: map[string]string{"num.partitions": "6"}, Topics: []ExportedTopic{sampleExportedTopic()},
 			Groups: []ExportedGroup{sampleExportedGroup()}, Users: []ExportedUser{sampleExportedUser()}, Rules: []Rule{sampleRule()},
-			Revocations: sampleRevocations(), Quotas: sampleQuotas(),
+			Revocations: sampleRevocations(), Quotas: sampleQuotas(), RetiredMirrors: []RetiredMirror{{Topic: "old", Backup: 7}},
 		}},
+		{"CopyOffsetsRequest", &CopyOffsetsRequest{Group: "billing", Force: true, DryRun: true, Offsets: []OffsetCommit{
+			{Topic: "orders", TopicID: 16, Partition: 3, Offset: 40, Metadata: "m"},
+		}}},
+		{"CopyOffsetsResponse", &CopyOffsetsResponse{Offsets: []CopiedOffset{{Offset: 41, Own: true, Err: sampleLeader()}}}},
 		{"RestoreUserRequest", &RestoreUserRequest{sampleExportedUser()}},
 		{"RestoreUserResponse", &RestoreUserResponse{Kept: true}},
 		{"RestoreGroupRequest", &RestoreGroupRequest{sampleExportedGroup()}},

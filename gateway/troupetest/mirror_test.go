@@ -201,3 +201,17 @@ func TestMirrorNeedsItsFeatureLevel(t *testing.T) {
 		t.Errorf("RestoreTopic: %v; CheckRestore: %v", created, checked)
 	}
 }
+
+func TestFetchBeyondAMirrorIsRetriableUntilCutover(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t)
+	m := newMirror(t, b.Client(t))
+	impatient := b.Client(t, client.WithRequestTimeout(300*time.Millisecond), client.WithFetchWait(time.Millisecond))
+	if _, err := impatient.FetchBatches(t.Context(), "orders", 0, 0, 7, 1); err == nil || errors.Is(err, client.CodeOffsetOutOfRange) {
+		t.Errorf("before the cut-over: %v", err)
+	}
+	m.ok(m.c.AdvanceRestore(t.Context(), "orders", m.id, protocol.RestoreLoaded))
+	if _, err := m.c.FetchBatches(t.Context(), "orders", 0, 0, 7, 1); !errors.Is(err, client.CodeOffsetOutOfRange) {
+		t.Errorf("after the cut-over: %v", err)
+	}
+}

@@ -221,6 +221,7 @@ func (o *outage) restore() {
 		o.ok(c.RestoreRecords(ctx, &client.RestoreRecordsRequest{Topic: topic.Topic, TopicID: made.TopicID, Next: 5}))
 		o.ok(c.AdvanceRestore(ctx, topic.Topic, made.TopicID, protocol.RestoreLoaded))
 	}
+	o.ok(c.CopyOffsets(ctx, client.CopyOffsetsRequest{Group: "h", Offsets: []client.OffsetCommit{{Topic: "mirrored"}}}))
 }
 
 func (o *outage) tiering(operator *client.Client) {

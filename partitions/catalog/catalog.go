@@ -64,6 +64,9 @@ type State struct {
 	Purging []Purge
 	// Ownership has this cluster's claims to the bucket. It is zero below Safeguards.
 	Ownership tier.Ownership
+	// RetiredMirrors lists the last MaxTopics mirrors that were deleted after their cut-over, oldest
+	// first. No mirror has one of their names. It is empty below Interoperability.
+	RetiredMirrors []RetiredMirror
 	// NextTopic, NextReplica and NextProducer are the next IDs to allocate. IDs are never reused.
 	NextTopic    id.TopicID
 	NextReplica  id.Replica

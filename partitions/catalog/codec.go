@@ -54,6 +54,7 @@ import (
 //	39 AlterQuotas      uvarint n, n × (quota | 4 × unset bool)
 //	40 Purged           uvarint n, n × uvarint topic, ascending
 //	41 ClaimBucket      ownership | url string
+//	42 OpenQueue        as kind 34 | read committed bool, with Mirrors set
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -131,13 +132,17 @@ const (
 
 	kindClaimBucket commandKind = 41
 
-	newestKind = kindClaimBucket
+	kindOpenQueueMirrors commandKind = 42
+
+	newestKind = kindOpenQueueMirrors
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindOpenQueueMirrors:
+		return Interoperability
 	case k >= kindClaimBucket:
 		return Safeguards
 	case k >= kindPurged:
@@ -288,7 +293,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeCreateInternal(r)
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
-	case kindOpenQueue, kindOpenQueueCommitted, kindDeleteQueue:
+	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindDeleteQueue:
 		return decodeQueueCommand(kind, r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}

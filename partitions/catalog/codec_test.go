@@ -133,6 +133,7 @@ var golden = []struct {
 	{Purged{Topics: []id.TopicID{16, 300}}, "0128" + "02" + "10" + "ac02"},
 	{ClaimBucket{tier.Ownership{Revision: 2, Claims: []tier.Claim{{Generation: 3, Owner: 4, Token: 5}}, Outdated: true, Frozen: 6}, "u"},
 		"0129" + "02" + "01" + "03040500000000000000" + "0001" + "06" + "0175"},
+	{OpenQueue{Name: "q", Topics: []id.TopicID{16}, ReadCommitted: true, Mirrors: true}, "012a" + "0171" + "0110" + "000001"},
 }
 
 func TestCommandBytes(t *testing.T) {

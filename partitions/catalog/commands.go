@@ -240,6 +240,7 @@ func (c DeleteTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %q cannot be deleted: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	next.remove(t)
+	next.retire(t)
 	if t.Tiered {
 		next.startPurge(t)
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"testing"
 
 	"troupe/partitions"
@@ -53,4 +54,24 @@ func TestMirrorSnapshotBytes(t *testing.T) {
 	create.Settings = nil
 	s.want(create, nil)
 	s.golden(goldenSnapshotMirror)
+}
+
+func TestMirrorThatIsDeletedAfterItsCutoverIsRemembered(t *testing.T) {
+	s := booted(t)
+	remembered := func(phase RestorePhase) bool {
+		a := s.want(mirrorOf("a"), nil).Topic.ID
+		s.want(AdvanceRestore{Topic: a, To: phase}, nil)
+		s.want(DeleteTopic{Topic: a}, nil)
+		b := restored(t, s.machine).Snapshot()
+		return b[0] == 16 && bytes.HasSuffix(b, []byte{1, 1, 'a', 7, 0, 0, 0, 0, 0, 0, 0})
+	}
+	s.want(Raise{Level: Interoperability - 1}, nil)
+	s.want(OpenQueue{Name: "q", Mirrors: true}, ErrLevel)
+	if remembered(RestoreLoaded) {
+		t.Error("the snapshot has changed below the feature level")
+	}
+	s.want(Raise{Level: Interoperability}, nil)
+	if !remembered(RestoreLoaded) || remembered(RestoreLoading) {
+		t.Error("want a record only of a mirror that was cut over, until the topic is mirrored again")
+	}
 }

@@ -112,6 +112,9 @@ type OpenQueue struct {
 	// ReadCommitted sets share.isolation.level to read_committed, if the command creates the queue and
 	// the setting has no value. It needs feature level QueueKeys.
 	ReadCommitted bool
+	// Mirrors allows topics that are not cut over, so that a standby can hold the queue's position.
+	// Workers still get no records from them. It needs feature level Interoperability.
+	Mirrors bool
 }
 
 // DeleteQueue is a command that removes a queue's IDs for some topics, or without Topics the whole
@@ -172,7 +175,7 @@ func (c OpenQueue) Check(s *State) error {
 			return fmt.Errorf("topic %v: %w", topic, partitions.ErrUnknownTopic)
 		case t.ID < FirstUserTopic:
 			return fmt.Errorf("queue %q cannot read the internal topic %q: %w", c.Name, t.Name, queues.ErrInvalid)
-		case t.Restore.Mirroring():
+		case t.Restore.Mirroring() && !c.Mirrors:
 			return fmt.Errorf("queue %q cannot read the mirrored topic %q before its cut-over: %w", c.Name, t.Name,
 				queues.ErrInvalid)
 		case string(t.Name) == s.GroupSettings.At(c.Name)[QueueDeadLetterTopic]:

@@ -10,6 +10,9 @@ import (
 // The formats are drawn in codec.go (commands) and snapshot.go.
 
 func (c OpenQueue) kind() commandKind {
+	if c.Mirrors {
+		return kindOpenQueueMirrors
+	}
 	if c.ReadCommitted {
 		return kindOpenQueueCommitted
 	}
@@ -20,7 +23,11 @@ func (DeleteQueue) kind() commandKind { return kindDeleteQueue }
 
 func (c OpenQueue) encode(b []byte) []byte {
 	b = appendTopics(appendString(b, c.Name), c.Topics)
-	return appendBool(binary.AppendVarint(b, int64(c.Time)), c.Earliest)
+	b = appendBool(binary.AppendVarint(b, int64(c.Time)), c.Earliest)
+	if c.Mirrors {
+		b = appendBool(b, c.ReadCommitted)
+	}
+	return b
 }
 
 func (c DeleteQueue) encode(b []byte) []byte {
@@ -35,7 +42,8 @@ func decodeQueueCommand(kind commandKind, r *reader) Command {
 	}
 	return OpenQueue{
 		Name: name, Topics: topics, Time: id.Timestamp(r.varint()), Earliest: r.bool(),
-		ReadCommitted: kind == kindOpenQueueCommitted,
+		ReadCommitted: kind == kindOpenQueueCommitted || kind == kindOpenQueueMirrors && r.bool(),
+		Mirrors:       kind == kindOpenQueueMirrors,
 	}
 }
 

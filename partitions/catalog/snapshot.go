@@ -13,7 +13,7 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 15 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 16 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
@@ -39,12 +39,14 @@ import (
 //	tiering     tiered: topic ids | purging: topic ids | for each of those, partitions uvarint; after quotas,
 //	            from format 14 on
 //	ownership   as in a command; after tiering, from format 15 on
+//	retired     uvarint n, n × (name string | source u64); after ownership, from format 16 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
+//   - Format 16 is written while there are RetiredMirrors, which needs level Interoperability.
 //   - Format 15 is written once a ClaimBucket was applied, which needs level Safeguards.
 //   - Format 14 is written while a topic is Tiered or Purging, which needs level Tiering.
 //   - Format 13 is written from Quotas on, 12 from Mirrors, 11 from QueueKeys, 10 from Queues, 9 from
@@ -58,6 +60,7 @@ import (
 //   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
 //     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
+	snapshotFormatRetired    = 16
 	snapshotFormatOwnership  = 15
 	snapshotFormatTiering    = 14
 	snapshotFormatQuotas     = 13
@@ -81,6 +84,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= Interoperability && len(s.RetiredMirrors) > 0:
+		return snapshotFormatRetired
 	case s.Level >= Safeguards && s.Ownership.Revision > 0:
 		return snapshotFormatOwnership
 	case s.Level >= Tiering && s.usesBucket():
@@ -171,6 +176,9 @@ func (s *State) encode() []byte {
 	if format >= snapshotFormatOwnership {
 		b = appendOwnership(b, s.Ownership)
 	}
+	if format >= snapshotFormatRetired {
+		b = s.encodeRetired(b)
+	}
 	return b
 }
 
@@ -233,6 +241,8 @@ func newestFormat(maxLevel id.Level) byte {
 	switch {
 	case maxLevel < NodeLevels:
 		return snapshotFormatFresh
+	case maxLevel >= Interoperability:
+		return snapshotFormatRetired
 	case maxLevel >= Safeguards:
 		return snapshotFormatOwnership
 	case maxLevel >= Tiering:
@@ -322,6 +332,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatOwnership {
 		s.Ownership = r.ownership()
+	}
+	if format >= snapshotFormatRetired {
+		s.decodeRetired(r)
 	}
 }
 

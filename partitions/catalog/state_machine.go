@@ -130,6 +130,8 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 func (s *State) add(t *Topic) {
 	if was := s.Topics.At(t.ID); was != nil {
 		s.totals.count(was, -1)
+	} else {
+		s.unretire(t)
 	}
 	s.totals.count(t, 1)
 	s.Topics, s.ByName = s.Topics.With(t.ID, t), s.ByName.With(t.Name, t.ID)

@@ -37,6 +37,7 @@ const (
 	kindEnd           commandKind = 11
 	kindChangeShare   commandKind = 12
 	kindDiscard       commandKind = 13
+	kindCopyCommits   commandKind = 14
 )
 
 func encodeCommand(k command) []byte {
@@ -54,7 +55,7 @@ func decodeCommand(b []byte) (command, error) {
 	if b[0] == commandVersion {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
-			new(pend), new(end), &change{Kind: Share}, new(discard),
+			new(pend), new(end), &change{Kind: Share}, new(discard), new(copyCommits),
 		} {
 			if byte(k.kind()) != b[1] {
 				continue

@@ -27,7 +27,8 @@ func commands() []command {
 	}
 	share := *all[0].(*change)
 	share.Kind, share.Put = Share, []Member{{ID: "a", Rack: "r", Topics: []id.Topic{"t"}, Target: []id.Partition{first}}}
-	return append(all, &share, &discard{Group: "g"})
+	return append(all, &share, &discard{Group: "g"},
+		&copyCommits{"g", 3, true, []copiedCommit{{Commit{Partition: first, Offset: 7, Metadata: "m"}, true}}})
 }
 
 // pinned compares text with a file in testdata.
@@ -61,7 +62,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x0e"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x0f"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}

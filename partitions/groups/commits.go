@@ -33,6 +33,7 @@ func (f *StateMachine) putCommit(g *Group, o Commit) {
 	i, found := g.committed(o.Partition)
 	if found {
 		g.Commits[i] = o
+		f.noteCommit(offsetKey{g.Name, o.Partition})
 		return
 	}
 	g.Commits = slices.Insert(g.Commits, i, o)
@@ -42,6 +43,7 @@ func (f *StateMachine) putCommit(g *Group, o Commit) {
 func (f *StateMachine) deleteCommits(g *Group, from, until int) {
 	for _, o := range g.Commits[from:until] {
 		f.uncount(o.Partition.Topic)
+		delete(f.copies, offsetKey{g.Name, o.Partition})
 	}
 	g.Commits = slices.Delete(g.Commits, from, until)
 }

@@ -229,6 +229,8 @@ func (c *Coordinator) handle(req *pendingRequest) {
 		c.leave(req, q)
 	case *CommitOffsets:
 		c.commitOffsets(req, q)
+	case *CopyOffsets:
+		c.copyOffsets(req, q)
 	case *CommitInTransaction:
 		c.commitInTransaction(req, q)
 	case *EndTransaction:

@@ -34,6 +34,8 @@ const (
 	kindFetchIgnorePending  kind = 15
 	// This needs feature level catalog.Queues.
 	kindShareBeat kind = 16
+	// This needs feature level catalog.Interoperability.
+	kindCopyOffsets kind = 17
 
 	kindDone            kind = 32
 	kindClassicJoined   kind = 33
@@ -45,6 +47,7 @@ const (
 	kindDescribed       kind = 39
 	kindListed          kind = 40
 	kindFetchedUnstable kind = 41 // only for kindFetchReportPending
+	kindOffsetsCopied   kind = 42
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -60,7 +63,7 @@ func DecodeRequest(b []byte) (Request, error) {
 	for _, q := range []Request{
 		new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets),
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
-		new(CommitInTransaction), new(EndTransaction), new(ShareBeat),
+		new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
 		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending},
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {

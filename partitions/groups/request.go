@@ -23,7 +23,9 @@ type Request interface {
 // owner first confirms with a quorum that its replica still leads, as partitions.OffsetLatest does.
 // A deposed leader would otherwise return stale commits.
 func Reads(q Request) bool {
-	switch q.(type) {
+	switch q := q.(type) {
+	case *CopyOffsets:
+		return q.DryRun
 	case *FetchOffsets, *Describe, *List:
 		return true
 	}

@@ -67,6 +67,8 @@ func (c *Coordinator) checkNotQueue(request Request) error {
 		name, err = q.Group, ErrUnknownMember
 	case *CommitOffsets:
 		name, err = q.Group, ErrUnknownGroup
+	case *CopyOffsets:
+		name, err = q.Group, ErrUnknownGroup
 	case *CommitInTransaction:
 		name, err = q.Group, ErrUnknownGroup
 	case *DeleteOffsets:

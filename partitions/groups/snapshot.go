@@ -16,19 +16,24 @@ import (
 //
 // testdata/snapshot.txt pins the bytes. While a transaction is open, the version is 2 and the open
 // transactions follow: see pending_codec.go. With a share group the version is 3, and a byte after the
-// groups is 1 if open transactions follow, and otherwise 0.
+// groups is 1 if open transactions follow, and otherwise 0. With copied offsets the version is 4, which
+// is version 3 followed by the bytes of codeCopies.
 
 const (
 	plainSnapshotVersion   = 1
 	pendingSnapshotVersion = 2
-	snapshotVersion        = 3
+	shareSnapshotVersion   = 3
+	snapshotVersion        = 4
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
+	if len(f.copies) > 0 {
+		return snapshotVersion
+	}
 	for _, g := range f.groups { // any order: one is enough
 		if g.Kind == Share {
-			return snapshotVersion
+			return shareSnapshotVersion
 		}
 	}
 	if len(f.pending.transactions) > 0 {
@@ -47,11 +52,14 @@ func (f *StateMachine) Snapshot() []byte {
 	c := codec.Writer([]byte{version})
 	codec.Int(c, &f.clock)
 	codec.List(c, &all, func(g **Group) { (*g).code(c) })
-	if version == snapshotVersion {
+	if version >= shareSnapshotVersion {
 		c.Bool(&open)
 	}
 	if open {
 		f.writePending(c)
+	}
+	if version == snapshotVersion {
+		f.codeCopies(c, all)
 	}
 	return c.Written()
 }
@@ -82,11 +90,14 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 		}
 	})
 	open := snapshot[0] == pendingSnapshotVersion
-	if snapshot[0] == snapshotVersion {
+	if snapshot[0] >= shareSnapshotVersion {
 		c.Bool(&open)
 	}
 	if open {
 		restored.readPending(c)
+	}
+	if snapshot[0] == snapshotVersion {
+		restored.codeCopies(c, all)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)

@@ -22,6 +22,7 @@ type StateMachine struct {
 	groups  map[string]*Group
 	topics  map[id.TopicID]int // how many committed and pending offsets there are in each; none with 0
 	pending pending
+	copies  map[offsetKey]lastCopy // each key has a commit
 	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
 	// a slow clock do not look old to the next leader.
 	clock id.Timestamp
@@ -31,7 +32,9 @@ var _ partitions.StateMachine = (*StateMachine)(nil)
 
 // NewStateMachine returns an empty state machine.
 func NewStateMachine() *StateMachine {
-	return &StateMachine{groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending()}
+	return &StateMachine{
+		groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending(), copies: map[offsetKey]lastCopy{},
+	}
 }
 
 // Group returns a group's applied state, or nil. It is valid until the next Apply, and must not be
