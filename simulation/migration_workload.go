@@ -98,6 +98,10 @@ func (x *migrationWorkload) start() {
 		x.repeat(writer, func(p *mirroredPartition, done func()) { x.write(writer, p, func(bool) { done() }) })
 		x.repeat(reader, func(p *mirroredPartition, done func()) { x.readSome(reader, p, done) })
 	}
+	if w.movesConsumer {
+		consumer := &movedConsumer{workload: x, client: w.newClient("mirror-consumer")}
+		x.repeat(consumer.client, consumer.step)
+	}
 	x.create()
 }
 

@@ -30,6 +30,11 @@ var plantedInMirrors = []bug{
 		found: []string{"ack-before-durable"}, mirrors: true, length: "10s",
 	},
 	{
+		name:    "a mirror resets a consumer that is ahead of it",
+		changes: []change{{"gateway/exchange/fetch.go", "	f.noteNotCopied(p, &a)\n", ""}},
+		found:   []string{"mirror-resets-consumer"}, mirrors: true, nodes: "1", length: "4s", faults: "none",
+	},
+	{
 		name: "retention applies to a mirror",
 		changes: []change{{"partitions/catalog/effective.go", "policyDelete) && !t.Restore.SuspendsRetention()",
 			"policyDelete) && !t.Restore.suspendsCompaction()"}},

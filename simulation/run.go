@@ -154,7 +154,7 @@ func newWorld(c Config) *World {
 	if c.hasQueues() {
 		w.options.enableQueues(streams.Named("queue options"))
 	}
-	w.options.Mirrors = c.hasMirrors()
+	w.options.Mirrors, w.movesConsumer = c.hasMirrors(), c.movesConsumer()
 	if c.hasSchemas() {
 		w.options.enableSchemas(streams.Named("schema options"))
 	}

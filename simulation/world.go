@@ -72,6 +72,8 @@ type World struct {
 	load, injecting bool
 	// broken is the first violation. It ends the run.
 	broken *oracle.Violation
+
+	movesConsumer bool // see Config.movesConsumer
 }
 
 // Topic is the clients' view of one topic. A topic that is recreated under the same name is another
