@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"troupe/cmd/troupe/internal/clientconfig"
 	"troupe/cmd/troupe/internal/migrate"
+	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -26,6 +28,9 @@ and SASL settings. --broker and the login flags name the target, as for every ot
 
 --from-registry also copies a schema registry, with its IDs. Without --from, it copies only that. Clients of the
 target can look up schemas, but cannot add any until "cutover --schemas".
+
+If the source is Troupe, its schemas, queues, subject ACLs, revocations and cluster settings are copied too, over its
+native listener. That needs an --admin user in the client file, or --from-secret-file, which also copies the users.
 
 A copied topic is a mirror: clients can read it, but cannot write to it until its cut-over. All state is kept in the
 target, so any command can be interrupted and run again, on any machine. Only "cutover --fence" and
@@ -47,6 +52,9 @@ type migrateFlags struct {
 
 	fromRegistry string
 	registry     *clientconfig.Registry // set by loadRegistry
+
+	native         migrate.Native
+	fromSecretFile string
 }
 
 func migrateCommand(s *session) *cobra.Command {
@@ -65,6 +73,12 @@ func migrateCommand(s *session) *cobra.Command {
 		"the source's schema `REGISTRY`: a URL, or a client file with schema.registry.url")
 	flags.StringSliceVar(&f.selection.Topics, "topic", nil, "include only this `TOPIC` (repeatable)")
 	flags.StringSliceVar(&f.selection.Exclude, "exclude-topic", nil, "leave out this `TOPIC` (repeatable)")
+	flags.StringArrayVar(&f.selection.ExcludeGroups, "exclude-group", nil, "leave out this `GROUP` or queue (repeatable)")
+	flags.StringSliceVar(&f.native.Addresses, "from-broker", nil,
+		"the native `HOST:PORT` of a source that is Troupe (default: the addresses that it advertises)")
+	flags.StringVar(&f.fromSecretFile, "from-secret-file", "",
+		"`FILE` with the cluster secret of a source that is Troupe, to copy its users with their passwords")
+	flags.BoolVar(&f.native.NoSchemas, "no-schemas", false, "leave out the schema registry of a source that is Troupe")
 	return command
 }
 
@@ -79,6 +93,10 @@ func (f *migrateFlags) with(c *cobra.Command, s *session, use func(*migrate.Migr
 	if err := f.loadRegistry(c); err != nil {
 		return err
 	}
+	if err := f.loadNative(); err != nil {
+		return err
+	}
+	defer f.native.Close()
 	source, err := migrate.OpenSource(f.config.Options()...)
 	if err != nil {
 		return err
@@ -98,6 +116,24 @@ func (f *migrateFlags) with(c *cobra.Command, s *session, use func(*migrate.Migr
 	})
 }
 
+// loadNative prepares the login to a source that is Troupe.
+func (f *migrateFlags) loadNative() error {
+	if f.native.NoSchemas && f.registry != nil {
+		return terminal.Usagef("--no-schemas cannot be combined with --from-registry")
+	}
+	transport, credentials := f.config.NativeOptions()
+	if f.fromSecretFile != "" {
+		operator, err := login.FromSecret(f.fromSecretFile)
+		if err != nil {
+			return terminal.Usagef("%s", strings.Replace(err.Error(), "--secret-file", "--from-secret-file", 1))
+		}
+		credentials, f.native.SourceSecret = operator.Options(), true
+	}
+	f.native.Options = slices.Concat(credentials, transport) // the client file's CAs replace the secret's
+	f.native.NoSchemas = f.native.NoSchemas || f.registry != nil
+	return nil
+}
+
 // withTarget calls use with a migration that has no source.
 func (f *migrateFlags) withTarget(c *cobra.Command, s *session, use func(*migrate.Migration) error) error {
 	// An empty value, such as an unset shell variable, would otherwise select all topics.
@@ -108,7 +144,9 @@ func (f *migrateFlags) withTarget(c *cobra.Command, s *session, use func(*migrat
 	defer f.line.show("")
 	err := s.with(c.Context(), func(target *client.Client) error {
 		warn := func(message string) { f.line.print("warning: " + message) }
-		return use(&migrate.Migration{Target: target, Selection: f.selection, Warn: warn})
+		f.native.TargetSecret = s.user.Operator()
+		f.native.TargetUser = s.user.User != "" || s.user.Certificate != nil || s.user.Token != nil
+		return use(&migrate.Migration{Target: target, Native: &f.native, Selection: f.selection, Warn: warn})
 	}, client.WithRequestTimeout(migrateRequestTimeout))
 	switch {
 	case err == nil, errors.As(err, new(*migrate.LossError)):

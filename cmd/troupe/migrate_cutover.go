@@ -16,12 +16,12 @@ import (
 const migrateCutoverHelp = `Make mirrored topics writable in the target. Without --topic, it applies to all topics. First stop their
 producers, and then the consumers that move with them.
 
-The command
+After it has tried step 4 and checked that the fence is safe, the command
   1. denies writes to the topics in the source, if --fence is set (super users bypass that ACL);
   2. copies the remaining records, and waits until no transaction is open and nothing has been written for 10 seconds;
   3. compares the last records of each partition, and all records of compacted topics;
-  4. copies group offsets, settings, ACLs and quotas once more;
-  5. opens the topics for writes. This step cannot be undone.
+  4. copies group offsets, settings, ACLs and quotas once more, and stops if a group would skip or repeat records;
+  5. lists what is not carried over, and opens the topics for writes. This step cannot be undone.
 
 It can be repeated after any failure, and works with or without a "migrate run". Before step 5, --abort removes the
 fence. Afterwards, restart the clients with the target's address, and run "troupe restore confirm" to turn on retention.
@@ -29,7 +29,8 @@ fence. Afterwards, restart the clients with the target's address, and run "troup
 With --schemas, the command cuts over the schema registry instead: it copies from --from-registry once more, compares,
 and lets the target assign IDs. First set the source registry's mode to READONLY.
 
-If the source is lost, --without-source opens the mirrors, or with --schemas the registry, as they are.
+If the source is lost, --without-source opens the mirrors, or with --schemas the registry. New records and
+schemas get offsets and IDs far beyond those that the source may have assigned.
 
 Exits with status 11 if the target lacks records or has other ones.`
 
@@ -73,14 +74,16 @@ func migrateCutoverCommand(s *session, f *migrateFlags) *cobra.Command {
 				return err
 			}
 			ctx := c.Context()
+			o.Step = f.line.print
 			if o.withoutSource {
-				return f.withTarget(c, s, func(m *migrate.Migration) error { return s.showCutover(m.Failover(ctx, o.AcceptGaps)) })
+				return f.withTarget(c, s, func(m *migrate.Migration) error {
+					return s.showCutover(m.Failover(ctx, o.CutoverOptions))
+				})
 			}
 			return f.with(c, s, func(m *migrate.Migration) error {
 				if o.abort {
 					return s.showAbort(m.Abort(ctx))
 				}
-				o.Step = f.line.print
 				return s.showCutover(m.Cutover(ctx, o.CutoverOptions))
 			})
 		},
@@ -90,7 +93,10 @@ func migrateCutoverCommand(s *session, f *migrateFlags) *cobra.Command {
 	flags.BoolVar(&o.producersStopped, "producers-stopped", false,
 		"confirm that all producers are stopped, in place of --fence")
 	flags.BoolVar(&o.abort, "abort", false, "remove the fence of topics that are not cut over")
-	flags.BoolVar(&o.AcceptGaps, "accept-gaps", false, "cut over although records were lost before they were copied")
+	flags.BoolVar(&o.AcceptGaps, "accept-gaps", false,
+		"cut over although records were lost before they were copied, and skip those that the target rejects")
+	flags.BoolVar(&o.AcceptDroppedDenials, "accept-dropped-denials", false,
+		"cut over although deny ACLs or certificate revocations are not copied")
 	flags.BoolVar(&o.withoutSource, "without-source", false, "fail over: open the mirrors without contacting the source")
 	flags.BoolVar(&o.schemas, "schemas", false, "cut over the schema registry instead of topics")
 	flags.DurationVar(&o.Quiet, "quiet-period", 10*time.Second, "how long the source must have had no writes")

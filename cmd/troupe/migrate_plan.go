@@ -17,7 +17,8 @@ const migratePlanHelp = `Show what a migration would copy, what it would leave o
 neither cluster.
 
 It checks the source user's permissions, has the target validate each topic, and lists the settings and ACLs that
-cannot be copied and the users to create.
+cannot be copied and the users to create. It rehearses the last steps of a cut-over, and lists the schemas that
+Troupe cannot compile.
 
 Exits with status 1 if the migration would refuse something.`
 

@@ -20,12 +20,13 @@ when the source deletes it.
 Failures of either cluster are retried. After any interruption, run the same command again. For a large cluster,
 run several processes with different --topic flags.
 
-Group offsets are only raised, so a group that has moved to the target is never rewound. After a reset in the
-source, pass --reset-group once.
+A group's offsets follow the source until it commits in the target. From then on it is never rewound, unless you
+pass --reset-group once.
 
 Losses are reported at once, with their partitions and offsets, and make the exit status 11:
   - If the source deletes records before they are copied, the copy continues after the gap.
   - If the source loses records that were copied, the topic stops until you pass --recopy once.
+  - If the target rejects a record, its partition stops until you pass --accept-gaps.
   - If a topic is written in the source after its cut-over, the command exits.
 
 With --output json, the status is printed as one line of JSON every 10 seconds, and at the end.`
@@ -70,10 +71,11 @@ func migrateRunCommand(s *session, f *migrateFlags) *cobra.Command {
 	flags.StringVar(&rate, "rate", "", "max throughput in bytes per second, such as 50MiB (default: no limit)")
 	flags.StringVar(&metricsAddress, "metrics", "", "serve Prometheus metrics at http://`HOST:PORT`/metrics")
 	flags.BoolVar(&o.UntilCaughtUp, "until-caught-up", false, "exit once the records that exist now are copied")
+	flags.BoolVar(&o.SkipRejected, "accept-gaps", false, "skip and report the records that the target rejects")
 	flags.StringSliceVar(&o.Recopy, "recopy", nil,
 		"first delete the mirror of this `TOPIC`, with its group offsets in the target, and copy it again (repeatable)")
 	flags.StringArrayVar(&o.ResetGroups, "reset-group", nil,
-		"copy the offsets of this `GROUP` even if they are lower than in the target (repeatable)")
+		"copy the offsets of this `GROUP` even if it has committed others in the target (repeatable)")
 	return command
 }
 

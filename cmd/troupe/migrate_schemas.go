@@ -44,6 +44,16 @@ func (f *migrateFlags) withCopier(c *cobra.Command, s *session, use func(*schema
 				"which moves as a whole", name)
 		}
 	}
+	if lost, _ := c.Flags().GetBool("without-source"); f.registry == nil && !lost {
+		return f.with(c, s, func(m *migrate.Migration) error {
+			copier, err := m.SchemaCopier(c.Context())
+			if copier == nil {
+				return cmp.Or(err, terminal.Usagef("--schemas requires --from-registry, unless the source is Troupe and its "+
+					"native listener can be used"))
+			}
+			return use(copier)
+		})
+	}
 	return f.withTarget(c, s, func(m *migrate.Migration) error {
 		copier := schemacopy.New(f.registry, m.Target.CallRegistry)
 		defer copier.Close()
@@ -59,6 +69,13 @@ func schemaProblems(c *cobra.Command, r *schemacopy.Report) []string {
 	return r.Problems()
 }
 
+func compareRegistries(c *cobra.Command, copier *schemacopy.Copier) (*schemacopy.Report, error) {
+	if c.Name() == "plan" {
+		return copier.Plan(c.Context())
+	}
+	return copier.Compare(c.Context())
+}
+
 func schemaError(problems []string) error {
 	if len(problems) == 0 {
 		return nil
@@ -72,7 +89,7 @@ func (f *migrateFlags) compareOnlySchemas(c *cobra.Command, s *session) error {
 		return err
 	}
 	return f.withCopier(c, s, func(copier *schemacopy.Copier) error {
-		r, err := copier.Compare(c.Context())
+		r, err := compareRegistries(c, copier)
 		if err != nil {
 			return err
 		}
@@ -92,7 +109,7 @@ func (f *migrateFlags) compareSchemas(c *cobra.Command, s *session, m *migrate.M
 	}
 	copier := schemacopy.New(f.registry, m.Target.CallRegistry)
 	defer copier.Close()
-	r, err := copier.Compare(c.Context())
+	r, err := compareRegistries(c, copier)
 	if err != nil {
 		return nil, err
 	}
@@ -223,7 +240,7 @@ func (f *migrateFlags) runOnlySchemas(c *cobra.Command, report *migrateReport, o
 // cutOverSchemas is cutover --schemas. It does not concern topics.
 func (f *migrateFlags) cutOverSchemas(c *cobra.Command, s *session, o *cutoverFlags) (err error) {
 	if !o.withoutSource {
-		if !c.Flags().Changed("from-registry") {
+		if !c.Flags().Changed("from-registry") && f.from == "" {
 			return terminal.Usagef("--schemas requires --from-registry, or --without-source if the source is lost")
 		}
 		if f.from != "" {

@@ -15,7 +15,8 @@ import (
 )
 
 const migrateStatusHelp = `Show each topic's state, its lag in offsets, the age of its oldest uncopied record, and the open transactions
-that hold up the copy. Without --from, the source's offsets are those that "migrate run" has last stored.
+that hold up the copy. Without --from, the source's offsets are those that "migrate run" has last stored. With
+it, the command also lists the groups whose offsets differ.
 
 States:
   pending    The topic has no mirror yet.
@@ -26,7 +27,8 @@ States:
   deleted    The source no longer has it.
   cut-over   It accepts writes in the target.
 
-Exits with status 11 for a gap, a truncation, a write to the source after a cut-over, or a refused topic.`
+Exits with status 11 for a gap, a truncation, a write to the source after a cut-over, a refused topic, or a group
+whose offsets cannot be copied.`
 
 func migrateStatusCommand(s *session, f *migrateFlags) *cobra.Command {
 	var partitions bool
@@ -47,6 +49,9 @@ func migrateStatusCommand(s *session, f *migrateFlags) *cobra.Command {
 			}
 			return with(c, s, func(m *migrate.Migration) error {
 				status, err := m.Status(c.Context())
+				if err == nil && m.Source != nil {
+					m.CompareGroups(c.Context(), status)
+				}
 				if err == nil {
 					status.Schemas, err = f.compareSchemas(c, s, m, &status.Problems)
 				}
@@ -89,6 +94,14 @@ func (s *session) showMigration(status *migrate.Status, partitions bool) error {
 				rows = append(rows, migrationRow(one, true, now))
 			}
 		}
+	}
+	const maxNotes = 20
+	differences := status.Notes()
+	for _, line := range differences[:min(len(differences), maxNotes)] {
+		fmt.Fprintln(&notes, line)
+	}
+	if rest := len(differences) - maxNotes; rest > 0 {
+		fmt.Fprintf(&notes, "and %d more; use --output json to list all\n", rest)
 	}
 	titles := []string{"TOPIC", "PARTITIONS", "STATE", "COPIED", "SOURCE END", "LAG", "OLDEST UNCOPIED"}
 	if partitions {

@@ -15,8 +15,10 @@ record that has been copied. Producers and ` + "`troupe migrate run`" + ` can ke
 The two clusters compact at different times. In a compacted topic, each key must therefore end with the same record
 on both sides, or be deleted on both.
 
-Exits with status 11 if a record differs, a topic is missing, records were deleted in the source before they were
-copied, or the source was written to after the cut-over.`
+It then compares group offsets, ACLs, schemas and queues, and gives a run 10 seconds to copy a difference.
+
+Exits with status 11 if any of them differs, a topic is missing, a partition is stuck, records were deleted in the
+source before they were copied, or the source was written to after the cut-over.`
 
 func migrateVerifyCommand(s *session, f *migrateFlags) *cobra.Command {
 	var o migrate.VerifyOptions
@@ -60,6 +62,9 @@ func migrateVerifyCommand(s *session, f *migrateFlags) *cobra.Command {
 func (s *session) showVerification(v *migrate.Verification) error {
 	if s.Output == "json" {
 		return s.JSON(v)
+	}
+	for _, warning := range v.Warnings {
+		fmt.Fprintln(s.Problems, "warning: not carried over:", warning)
 	}
 	var equal, different, lag int64
 	for _, p := range v.Partitions {

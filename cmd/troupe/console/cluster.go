@@ -25,6 +25,7 @@ type clusterPage struct {
 	MaxRecords   int64
 	// UnderReplicatedText is the count, with "at least" if a broker has not reported its share.
 	UnderReplicatedText string
+	Warnings            []string // about mirrors
 	Charts              []*chart
 }
 
@@ -44,11 +45,12 @@ func (v *visit) cluster() error {
 	if view.Self == 0 { // the user may not describe the cluster
 		return v.redirect("/topics")
 	}
-	view.Notices = append(view.Notices, v.mirrorNotices(view)...)
+	notices, warnings := v.mirrorNotices(view)
+	view.Notices = append(view.Notices, notices...)
 	assessed := health.Assess(view)
 	p := &clusterPage{
 		DescribeClusterResponse: view, Problems: assessed.Problems, Empty: view.Topics == 0,
-		UnderReplicatedText: assessed.UnderReplicatedText(),
+		UnderReplicatedText: assessed.UnderReplicatedText(), Warnings: warnings,
 	}
 	for _, n := range view.Nodes {
 		row := v.brokerRow(n)

@@ -34,11 +34,11 @@ func (v *visit) markMirrors(rows []topicRow, topics []protocol.MetadataTopic) {
 	}
 }
 
-// mirrorNotices returns the cluster page's notices about mirrors.
-func (v *visit) mirrorNotices(view *protocol.DescribeClusterResponse) []string {
+// mirrorNotices returns the cluster page's notices and warnings about mirrors.
+func (v *visit) mirrorNotices(view *protocol.DescribeClusterResponse) (notices, warnings []string) {
 	all := new(protocol.MetadataResponse)
 	if view.Level < int64(catalog.Mirrors) || v.request(v.r.Context(), &protocol.MetadataRequest{}, all) != nil {
-		return nil
+		return nil, nil
 	}
-	return mirror.Notices(v.mirrorStatuses(all.Topics))
+	return mirror.Assess(v.mirrorStatuses(all.Topics))
 }

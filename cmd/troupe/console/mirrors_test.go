@@ -27,6 +27,8 @@ func TestPagesShowMirrors(t *testing.T) {
 	} {
 		if _, body, _ := get(t, s.URL+path); !strings.Contains(body, want) || strings.Contains(body, "Produce record") {
 			t.Errorf("%s lacks %q, or offers to produce:\n%s", path, want, body)
+		} else if !strings.Contains(body, `class="sign warn"`) {
+			t.Errorf("%s does not show the stopped copy as a warning", path)
 		}
 	}
 }

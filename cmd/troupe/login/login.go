@@ -70,6 +70,9 @@ const operatorName = "_operator"
 // Operator reports whether this is the login with the cluster secret, which has all permissions.
 func (l *Login) Operator() bool { return l.User == operatorName }
 
+// FromSecret returns the operator's login for the cluster whose secret is in a file.
+func FromSecret(file string) (*Login, error) { return (&Flags{secretFile: file}).operator("") }
+
 // operator derives the operator's password and CA certificates from the cluster secret.
 func (f *Flags) operator(broker string) (*Login, error) {
 	for _, other := range []struct{ flag, value string }{

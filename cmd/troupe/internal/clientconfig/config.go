@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"troupe/gateway/client"
 )
 
 // Config describes how to connect and authenticate to a Kafka cluster.
@@ -27,6 +29,7 @@ type Config struct {
 	tls       *tlsClient
 	mechanism sasl.Mechanism
 	user      string
+	login     []client.Option // the SASL settings for Troupe's native protocol
 }
 
 // Load reads a client file, or takes from as a comma-separated list of HOST:PORT if no such file
@@ -136,6 +139,9 @@ func parseBrokers(list string) (brokers []string, err error) {
 // quoteWord returns a value for an error message, or "" if it is more than one word. A misplaced
 // line continuation can append the next setting, which may be a password, to any value.
 func quoteWord(value string) string {
+	if bare := strings.Trim(value, `"'`); bare != value && singleWord.MatchString(bare) {
+		return fmt.Sprintf(" (%s: remove the quotes, which count as part of the value)", value)
+	}
 	if !singleWord.MatchString(value) {
 		return ""
 	}
@@ -152,6 +158,15 @@ func (c *Config) Options() []kgo.Opt {
 		options = append(options, kgo.SASL(c.mechanism))
 	}
 	return options[:len(options):len(options)]
+}
+
+// NativeOptions returns the options with which Troupe's client connects and authenticates in the same
+// way, for a cluster that is Troupe.
+func (c *Config) NativeOptions() (transport, login []client.Option) {
+	if c.tls != nil {
+		transport = append(transport, client.WithTLS(c.tls.config()))
+	}
+	return transport, c.login
 }
 
 // Property returns the value of any setting in the file, or "". The value may be a secret.

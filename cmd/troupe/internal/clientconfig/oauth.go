@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"troupe/gateway/client"
 )
 
 const (
@@ -31,7 +33,8 @@ const (
 type tokenSource func(context.Context) (string, error)
 
 // loadOAuth reads the OAUTHBEARER settings of Kafka's Java client, of librdkafka and of Strimzi.
-func loadOAuth(file settings, module loginModule) (sasl.Mechanism, error) {
+func (c *Config) loadOAuth(module loginModule) (sasl.Mechanism, error) {
+	file := c.settings
 	options := settings{module.options, file.directory}
 	extensions := options.withPrefix("extension_").values
 	for pair := range strings.SplitSeq(file.get("sasl.oauthbearer.extensions"), ",") {
@@ -43,6 +46,7 @@ func loadOAuth(file settings, module loginModule) (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.login = []client.Option{client.WithToken(client.TokenSource(source))}
 	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := source(ctx)
 		return oauth.Auth{Token: token, Extensions: extensions}, err

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"troupe/gateway/client"
 )
 
 const mechanisms = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM"
@@ -29,7 +31,7 @@ func (c *Config) loadSASL() (err error) {
 	case name == "AWS_MSK_IAM", name == "OAUTHBEARER" && handler == "IAMOAuthBearerLoginCallbackHandler":
 		return c.loadIAM(module) // MSK serves both mechanisms on one port
 	case name == "OAUTHBEARER":
-		c.mechanism, err = loadOAuth(c.settings, module)
+		c.mechanism, err = c.loadOAuth(module)
 		return err
 	case name == "GSSAPI", module.class == "Krb5LoginModule":
 		return errors.New("SASL with Kerberos (GSSAPI) is not supported; use a listener with a client certificate or " +
@@ -57,6 +59,10 @@ func (c *Config) loadPassword(mechanism string, module loginModule) error {
 		c.mechanism = auth.AsSha256Mechanism()
 	default:
 		c.mechanism = auth.AsSha512Mechanism()
+	}
+	c.login = []client.Option{client.WithLogin(user, password)}
+	if mechanism != "PLAIN" || c.tls != nil { // the native client sends a password only over TLS
+		c.login = append(c.login, client.WithMechanism(mechanism))
 	}
 	if singleWord.MatchString(user) {
 		c.user = user

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -20,24 +21,86 @@ type aclExport struct {
 	// rules starts with the denies, so that an interrupted copy never allows more than the source does.
 	rules    []protocol.Rule
 	warnings []string
-	disabled bool // the source has no authorizer
+	disabled bool     // the source has no authorizer
+	denials  []string // the denials that cannot be copied
+	complete bool     // rules has all that Kafka's protocol lists and Troupe supports
+	subjects bool     // rules has those for subjects too
 }
 
-// copyACLs adds the source's ACLs that the target lacks. It never deletes one.
-func (m *Migration) copyACLs(ctx context.Context) (added int, warnings []string, err error) {
+// carryACLs adds the source's ACLs that are not among the target's. It never deletes one.
+func (m *Migration) carryACLs(ctx context.Context, existing []protocol.Rule, dryRun bool) (o mirror.Omissions, err error) {
 	acls, err := m.exportACLs(ctx)
-	if err != nil || len(acls.rules) == 0 {
-		return 0, acls.warnings, err
-	}
-	existing, err := m.Target.ListRules(ctx)
 	if err != nil {
-		return 0, acls.warnings, err
+		return o, err
+	}
+	o.Denials = acls.denials
+	o.Notes = slices.DeleteFunc(acls.warnings, func(w string) bool { return slices.Contains(acls.denials, w) })
+	extra := map[string][]string{}
+	for _, r := range missingACLs(existing, acls.rules) {
+		if acls.complete && (r.Resource != subjectResource || acls.subjects) {
+			extra[r.User] = append(extra[r.User], ruleText(r))
+		}
+	}
+	for user, rules := range extra {
+		mirror.Addf(&o.Notes, "these ACLs of %q are only in the target, and stay there even if the source has revoked "+
+			"them: %s", user, strings.Join(rules, ", "))
 	}
 	missing := missingACLs(acls.rules, existing)
-	if err := m.Target.PutRules(ctx, missing); err != nil {
-		return 0, acls.warnings, err
+	if !dryRun {
+		return o, m.Target.PutRules(ctx, missing)
 	}
-	return len(missing), acls.warnings, nil
+	for _, r := range missing {
+		mirror.Addf(&o.Pending, "the ACL of %q to %s is not copied yet", r.User, ruleText(r))
+	}
+	return o, nil
+}
+
+const subjectResource = "subject"
+
+// ruleText describes an ACL without its user.
+func ruleText(r protocol.Rule) string {
+	permission, host := "allow", ""
+	if r.Deny {
+		permission = "deny"
+	}
+	if r.Prefixed {
+		r.Name += "*"
+	}
+	if r.Host != anyHost {
+		host = " from " + r.Host
+	}
+	return fmt.Sprintf("%s %s %q%s", permission, r.Operation, r.Resource+":"+r.Name, host)
+}
+
+// exportACLs includes the ACLs for subjects, which Kafka's protocol hides. It reads them last, so that no
+// allow is copied without an older deny.
+func (m *Migration) exportACLs(ctx context.Context) (aclExport, error) {
+	e, err := m.exportKafkaACLs(ctx)
+	if err != nil {
+		return e, err
+	}
+	l, err := m.link(ctx)
+	if l.failure != nil {
+		mirror.Addf(&e.warnings, "the source's schemas, queues, subject ACLs, revocations and cluster settings: %v", l.failure)
+		if l.denials > 0 {
+			mirror.Addf(&e.denials, "the source's revocations and deny ACLs for subjects (%d) are not copied: %v", l.denials,
+				l.failure)
+		}
+	}
+	if err != nil || l.client == nil {
+		return e, err
+	}
+	rules, err := l.client.ListRules(ctx)
+	var denies []protocol.Rule
+	for _, r := range rules {
+		if r.Resource == subjectResource && r.Deny {
+			denies = append(denies, r)
+		} else if r.Resource == subjectResource && e.complete {
+			e.rules = append(e.rules, r)
+		}
+	}
+	e.rules, e.subjects = append(denies, e.rules...), true
+	return e, sourceError("list ACLs", err)
 }
 
 func missingACLs(wanted, existing []protocol.Rule) []protocol.Rule {
@@ -48,7 +111,7 @@ func missingACLs(wanted, existing []protocol.Rule) []protocol.Rule {
 	return slices.DeleteFunc(slices.Clone(wanted), func(r protocol.Rule) bool { return exists[r] })
 }
 
-func (m *Migration) exportACLs(ctx context.Context) (aclExport, error) {
+func (m *Migration) exportKafkaACLs(ctx context.Context) (aclExport, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
@@ -93,7 +156,6 @@ func (s *Source) lacksAPI(ctx context.Context, req kmsg.Request) bool {
 // translateACLs leaves out the fences of cut-overs, which would lock out the producers that move.
 func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(topic string) bool) (e aclExport) {
 	var allows []protocol.Rule
-	lostDeny := false
 	for _, resource := range resources {
 		for _, acl := range resource.ACLs {
 			r := catalog.Rule{
@@ -104,25 +166,27 @@ func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(to
 			if address, err := netip.ParseAddr(r.Host); err == nil {
 				r.Host = address.Unmap().String()
 			}
-			reason := ""
+			reason, lostDeny := "", false
 			if resource.ResourceType == kmsg.ACLResourceTypeDelegationToken ||
 				resource.ResourceType == kmsg.ACLResourceTypeUser || acl.Operation > kmsg.ACLOperationIdempotentWrite {
 				reason = "Troupe does not have the feature that it controls"
 			} else if err := r.Validate(); err != nil {
 				reason = strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidRule.Error())
-				lostDeny = lostDeny || r.Permission != catalog.PermissionAllow
+				lostDeny = r.Permission != catalog.PermissionAllow
 			}
 			rule := protocol.Rule{
 				User: catalog.ShortPrincipal(r.Principal), Host: r.Host, Name: r.Name,
 				Deny: r.Permission == catalog.PermissionDeny, Operation: r.Operation.String(),
 				Resource: r.Resource.String(), Prefixed: r.Pattern == catalog.PatternPrefixed,
 			}
-			fence := protocol.Rule{User: "*", Host: "*", Deny: true, Operation: "write", Resource: "topic", Name: r.Name}
 			switch {
 			case reason != "":
 				e.warnings = append(e.warnings, fmt.Sprintf("the ACL %v %q from %q %v on %v %q is not copied: %s",
 					acl.PermissionType, acl.Principal, acl.Host, acl.Operation, resource.ResourceType, r.Name, reason))
-			case rule == fence && fenced(r.Name):
+				if lostDeny {
+					e.denials = append(e.denials, e.warnings[len(e.warnings)-1])
+				}
+			case rule == fenceRule(r.Name) && fenced(r.Name):
 			case rule.Deny:
 				e.rules = append(e.rules, rule)
 			default:
@@ -131,7 +195,7 @@ func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(to
 		}
 	}
 	slices.Sort(e.warnings)
-	if lostDeny && len(allows) > 0 {
+	if e.complete = len(e.denials) == 0; !e.complete && len(allows) > 0 {
 		e.warnings = append(e.warnings, fmt.Sprintf("no allow ACL is copied (the source has %d), because a deny ACL "+
 			"cannot be; replace it in the source, or create the ACLs with `troupe acl`", len(allows)))
 	} else {

@@ -20,8 +20,9 @@ const verifiedTail = 1000
 
 // CutoverOptions configure [Migration.Cutover].
 type CutoverOptions struct {
-	Fence      bool // deny writes in the source; otherwise the producers must have been stopped
-	AcceptGaps bool // proceed although the source has deleted records before they were copied
+	Fence                bool // deny writes in the source; otherwise the producers must have been stopped
+	AcceptGaps           bool // proceed without records that the source has deleted, or that the target rejects
+	AcceptDroppedDenials bool // proceed although the target lacks deny ACLs or revocations
 	// Quiet is how long the source's end offsets must stay the same.
 	Quiet time.Duration
 	// Timeout limits the wait for that, and for the copy.
@@ -69,6 +70,7 @@ func (m *Migration) Cutover(ctx context.Context, o CutoverOptions) ([]CutoverTop
 	if o.Step == nil {
 		o.Step = func(string) {}
 	}
+	o.Interval = cmp.Or(o.Interval, defaultInterval)
 	cluster, err := m.Describe(ctx)
 	if err != nil {
 		return nil, err
@@ -77,7 +79,7 @@ func (m *Migration) Cutover(ctx context.Context, o CutoverOptions) ([]CutoverTop
 	if err != nil {
 		return nil, err
 	}
-	pending := &Migration{Source: m.Source, Target: m.Target, Warn: m.Warn}
+	pending := m.withTopics()
 	var done []CutoverTopic
 	var late []string
 	for _, t := range status.Topics {
@@ -92,12 +94,15 @@ func (m *Migration) Cutover(ctx context.Context, o CutoverOptions) ([]CutoverTop
 			pending.Selection.Topics = append(pending.Selection.Topics, t.Topic)
 		}
 	}
-	if len(cluster.Topics) == 0 {
+	if len(cluster.Topics)+len(cluster.Retired) == 0 {
 		return nil, errors.New("the source has no selected topic")
 	} else if len(pending.Selection.Topics) == 0 {
 		return done, lossError(late)
 	}
 	if err := checkLosses(status, o.AcceptGaps); err != nil {
+		return done, err
+	}
+	if err := pending.prepare(ctx, o); err != nil {
 		return done, err
 	}
 	if err := pending.fenceAll(ctx, o); err != nil {
@@ -124,6 +129,9 @@ func checkLosses(status *Status, acceptGaps bool) error {
 	for _, t := range status.Topics {
 		if t.State != StateCutOver && t.State != StateDeleted {
 			problems = append(problems, t.problems(!acceptGaps)...)
+			if !acceptGaps {
+				problems = append(problems, t.skips()...)
+			}
 			withoutGaps = append(withoutGaps, t.problems(false)...)
 		}
 	}
@@ -135,7 +143,7 @@ func checkLosses(status *Status, acceptGaps bool) error {
 
 // cutOver cuts over the topics in m.Selection, all of which are mirrors.
 func (m *Migration) cutOver(ctx context.Context, o CutoverOptions) ([]CutoverTopic, error) {
-	r, err := m.start(ctx, RunOptions{Rate: o.Rate, Interval: o.Interval})
+	r, err := m.start(ctx, RunOptions{Rate: o.Rate, Interval: o.Interval, SkipRejected: o.AcceptGaps})
 	if err != nil {
 		return nil, err
 	}
@@ -156,18 +164,24 @@ func (m *Migration) cutOver(ctx context.Context, o CutoverOptions) ([]CutoverTop
 		return nil, fmt.Errorf("%w\nTo copy a topic again, run `troupe migrate run --recopy TOPIC`", err)
 	}
 	o.Step("copying group offsets, settings and ACLs")
-	r.groups.final = true
-	err = r.finish(ctx, []Task{{Name: "copy settings", Do: r.copySettings}, {Name: "copy ACLs", Do: r.copyAccess},
-		{Name: "copy quotas", Do: r.copyQuotas}, {Name: "copy group offsets", Do: r.groups.copy}})
+	err = r.finish(ctx, []Task{{Name: "copy settings", Do: r.copySettings}, {Name: "copy quotas", Do: r.copyQuotas}})
 	if err = cmp.Or(err, checkLosses(r.status(), o.AcceptGaps)); err != nil {
 		return nil, err
 	}
+	left, err := m.carryForCutover(ctx, o, true)
+	if err != nil {
+		return nil, err
+	}
+	o.list(left, verified.Warnings...)
 	// The steps above can take long.
 	if now, waitingFor := r.sourceEnds(ctx); waitingFor != "" || !maps.Equal(now, ends) {
 		return nil, fmt.Errorf("the source has changed during the cut-over (%s); run the command again",
 			cmp.Or(waitingFor, movedText(ends, now)))
 	}
-	opened, err := m.open(ctx, ends)
+	if err := m.cutOverRegistry(ctx, left, o); err != nil {
+		return nil, err
+	}
+	opened, err := m.open(ctx, ends, nil)
 	if err != nil {
 		return opened, err
 	}
@@ -294,8 +308,10 @@ func blockedText(status *Status) string {
 	return ""
 }
 
-// open stores the end offsets of the selected mirrors, and then makes them writable.
-func (m *Migration) open(ctx context.Context, ends map[TopicPartition]id.Offset) ([]CutoverTopic, error) {
+// open stores the end offsets of the selected mirrors, and then makes them writable. In between, it
+// calls prepare for each, unless that is nil.
+func (m *Migration) open(ctx context.Context, ends map[TopicPartition]id.Offset,
+	prepare func(client.ExportedTopic) error) ([]CutoverTopic, error) {
 	mirrors, err := m.mirrorsToCutOver(ctx)
 	if err != nil {
 		return nil, err
@@ -306,7 +322,11 @@ func (m *Migration) open(ctx context.Context, ends map[TopicPartition]id.Offset)
 	}
 	mirrors = slices.DeleteFunc(mirrors, func(t client.ExportedTopic) bool { return t.Phase != protocol.RestoreLoading })
 	err = forEach(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
-		return m.storeCutover(ctx, t, ends, cutovers[t.Topic] != nil && cutovers[t.Topic].fenced)
+		err := m.storeCutover(ctx, t, ends, cutovers[t.Topic] != nil && cutovers[t.Topic].fenced)
+		if err == nil && prepare != nil {
+			err = prepare(t)
+		}
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -323,40 +343,4 @@ func (m *Migration) open(ctx context.Context, ends map[TopicPartition]id.Offset)
 		opened = append(opened, c)
 	}
 	return opened, nil
-}
-
-// Failover makes the selected mirrors writable as they are, without contacting the source. It is for a
-// source that is lost. Unless acceptGaps is set, it refuses if the target is known to lack records.
-func (m *Migration) Failover(ctx context.Context, acceptGaps bool) ([]CutoverTopic, error) {
-	if _, err := m.mirrorsToCutOver(ctx); err != nil {
-		return nil, err
-	}
-	status, err := (&Migration{Target: m.Target, Selection: m.Selection}).Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var done []CutoverTopic
-	var problems []string
-	ends := map[TopicPartition]id.Offset{}
-	for _, t := range status.Topics {
-		if t.State == StateCutOver {
-			done = append(done, t.cutoverTopic(true))
-			continue
-		}
-		problems = append(problems, t.problems(true)...)
-		for _, p := range t.Partitions {
-			name := TopicPartition{t.Topic, p.Partition}
-			if ends[name] = p.Copied; p.Lag > 0 {
-				problems = append(problems, fmt.Sprintf("%v: offsets %d to %d were not copied", name, p.Copied, p.SourceEnd-1))
-			}
-		}
-	}
-	if len(problems) > 0 && !acceptGaps {
-		return done, fmt.Errorf("%w\nTo cut over regardless, pass --accept-gaps", lossError(problems))
-	}
-	for _, problem := range problems {
-		m.warnf("%s", problem)
-	}
-	opened, err := m.open(ctx, ends)
-	return append(done, opened...), err
 }

@@ -146,10 +146,10 @@ func TestFailoverNamesWhatIsMissing(t *testing.T) {
 	f.transact("open", "orders", "b", "c")
 	f.must(f.copyOnce(RunOptions{}))
 	f.Source = nil
-	_, err := f.Failover(f.ctx, false)
+	_, err := f.Failover(f.ctx, CutoverOptions{})
 	f.expectLoss(err, "orders/0: offsets 1 to 2 were not copied")
 	f.expectPhase("orders", false)
-	_, err = f.Failover(f.ctx, true)
+	_, err = f.Failover(f.ctx, CutoverOptions{AcceptGaps: true})
 	f.must(err)
 	f.expectPhase("orders", true)
 }

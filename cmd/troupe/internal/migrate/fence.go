@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,14 +66,17 @@ func (m *Migration) storeCutover(ctx context.Context, t client.ExportedTopic, en
 }
 
 // fencedTopics returns the topics whose deny-write ACL in the source must not be copied. That includes
-// all topics that are cut over, because their commits expire eventually.
+// all topics that are or were cut over, because their commits expire eventually.
 func (m *Migration) fencedTopics(ctx context.Context) (map[string]bool, error) {
 	cutovers, err := m.readCutovers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	targets, err := m.targetTopics(ctx)
+	targets, retired, err := m.exportTarget(ctx)
 	fenced := map[string]bool{}
+	for name := range retired {
+		fenced[name] = true
+	}
 	for name, t := range targets {
 		if c := cutovers[name]; c != nil && c.fenced || t.Mirror && t.Phase != protocol.RestoreLoading {
 			fenced[name] = true
@@ -81,14 +85,49 @@ func (m *Migration) fencedTopics(ctx context.Context) (map[string]bool, error) {
 	return fenced, err
 }
 
+// checkFence returns an error if fences cannot be set, or could deny more than writes. It changes nothing.
+func (s *Source) checkFence(ctx context.Context, cluster *Cluster) error {
+	const instead = "stop the producers and pass --producers-stopped instead of --fence"
+	var mu sync.Mutex
+	var bare []string
+	err := forEach(cluster.Topics, maxTopicChanges, func(t Topic) error {
+		exists, others, err := s.describeFence(ctx, t.Name)
+		mu.Lock()
+		defer mu.Unlock()
+		if !exists && !others {
+			bare = append(bare, t.Name)
+		}
+		return err
+	})
+	switch {
+	case errors.Is(err, kerr.SecurityDisabled):
+		return errors.New("cannot fence, because the source has no authorizer; " + instead)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed), err == nil && s.deniesAlter(ctx):
+		return errors.New("cannot fence, because the source's user lacks the permission Alter on the cluster; grant it, or " +
+			instead)
+	// Kafka does not reveal the value of that setting. Troupe has none like it.
+	case err == nil && len(bare) > 0 && !troupeClusterID.MatchString(cluster.ID):
+		return fmt.Errorf("cannot fence the topics %s, because they have no ACLs: with allow.everyone.if.no.acl.found=true, "+
+			"the first one would lock out their readers; add ACLs that allow their clients and this user, or %s",
+			someNames(bare), instead)
+	}
+	return err
+}
+
+// deniesAlter reports whether the user is known to lack the permission to create ACLs.
+func (s *Source) deniesAlter(ctx context.Context) bool {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	resp, err := req.RequestWith(ctx, s.Client)
+	return err == nil && resp.ErrorCode == 0 && resp.ClusterAuthorizedOperations > 0 &&
+		resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationAlter) == 0
+}
+
 // fence denies writes to a topic in the source. marked reports that an earlier attempt has recorded the
 // fence.
 func (m *Migration) fence(ctx context.Context, t client.ExportedTopic, marked bool) error {
-	exists, others, err := m.Source.describeFence(ctx, t.Topic)
+	exists, _, err := m.Source.describeFence(ctx, t.Topic)
 	switch {
-	case errors.Is(err, kerr.SecurityDisabled):
-		return fmt.Errorf("cannot fence topic %s, because the source has no authorizer; stop its producers and pass "+
-			"--producers-stopped instead of --fence", t.Topic)
 	case err != nil:
 		return err
 	case exists && !marked:
@@ -97,9 +136,6 @@ func (m *Migration) fence(ctx context.Context, t client.ExportedTopic, marked bo
 		return nil
 	case exists:
 		return nil
-	case !others:
-		m.warnf("topic %s has no ACLs in the source; if the source has allow.everyone.if.no.acl.found=true, the fence "+
-			"also denies reads to all but super users", t.Topic)
 	}
 	ends, err := m.targetEnds(ctx, []client.ExportedTopic{t})
 	if err != nil {

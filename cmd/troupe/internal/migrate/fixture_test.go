@@ -62,11 +62,12 @@ func connect(t *testing.T, target *client.Client, options ...kgo.Opt) *fixture {
 	source, err := OpenSource(options...)
 	f.must(err)
 	t.Cleanup(source.Close)
-	f.Migration = &Migration{Source: source, Target: target, Warn: func(message string) {
+	f.Migration = &Migration{Source: source, Target: target, Native: new(Native), Warn: func(message string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.warnings = append(f.warnings, message)
 	}}
+	t.Cleanup(f.Native.Close)
 	f.producer = f.kafkaClient()
 	return f
 }
@@ -237,7 +238,7 @@ func (f *fixture) expectError(err error, want string) {
 // expectEqual compares all fields of all records with the independent decoder of Verify.
 func (f *fixture) expectEqual() {
 	f.Helper()
-	v, err := f.Verify(f.ctx, VerifyOptions{})
+	v, err := f.Verify(f.ctx, VerifyOptions{Interval: testInterval})
 	f.must(err)
 	f.must(v.Err())
 	for _, p := range v.Partitions {
@@ -245,6 +246,34 @@ func (f *fixture) expectEqual() {
 			f.Fatalf("%s/%d has a lag of %d", p.Topic, p.Partition, p.Lag)
 		}
 	}
+}
+
+func (f *fixture) verified() *Verification {
+	f.Helper()
+	v, err := f.Verify(f.ctx, VerifyOptions{Interval: time.Millisecond})
+	f.must(err)
+	return v
+}
+
+func (f *fixture) planned() *Plan {
+	f.Helper()
+	plan, err := f.Plan(f.ctx)
+	f.must(err)
+	return plan
+}
+
+// expectLine requires a line that contains a text.
+func (f *fixture) expectLine(lines []string, want string) {
+	f.Helper()
+	if !strings.Contains(strings.Join(lines, "\n"), want) {
+		f.Fatalf("got %q, want a line with %q", lines, want)
+	}
+}
+
+// ok is must for a call with one more result.
+func (f *fixture) ok(_ any, err error) {
+	f.Helper()
+	f.must(err)
 }
 
 // copyOnce runs until the target has caught up.

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -24,9 +27,13 @@ const (
 
 // groupCopier copies the committed offsets of consumer groups.
 type groupCopier struct {
-	*runner
-	// final is set before a cut-over: offsets must be stable, and groups that still run are reported.
-	final     bool
+	*Migration
+	warnings  *warner
+	ends      func() map[TopicPartition]copiedEnd // the partitions to copy
+	final     bool                                // a cut-over follows, so groups that still run are reported
+	stable    bool                                // an offset in an open transaction is an error
+	dryRun    bool
+	exact     bool // the target is known to be at feature level 18
 	rechecked time.Time
 
 	stateMu sync.Mutex
@@ -35,7 +42,7 @@ type groupCopier struct {
 	done map[string][]groupCommit
 }
 
-// groupCommit is an offset of the source, limited to what the target has.
+// groupCommit is an offset of the source. If capped is set, it is limited to what the target has.
 type groupCommit struct {
 	committed
 	topicID id.TopicID
@@ -50,8 +57,10 @@ type copiedEnd struct {
 	cutOver id.Timestamp // the time of the cut-over, or 0
 }
 
-func newGroupCopier(r *runner, reset []string) *groupCopier {
-	g := &groupCopier{runner: r, rechecked: time.Now(), reset: map[string]bool{}, done: map[string][]groupCommit{}}
+func newGroupCopier(m *Migration, w *warner, ends func() map[TopicPartition]copiedEnd, reset []string) *groupCopier {
+	g := &groupCopier{
+		Migration: m, warnings: w, ends: ends, rechecked: time.Now(), reset: map[string]bool{}, done: map[string][]groupCommit{},
+	}
 	for _, name := range reset {
 		g.reset[name] = true
 	}
@@ -65,17 +74,51 @@ func (g *groupCopier) count() int {
 	return len(g.done)
 }
 
-// copy runs one round. A failure for some groups does not hold up the others.
-func (g *groupCopier) copy(ctx context.Context) error {
-	listing, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-	groups, err := g.Source.listGroups(listing)
-	groups = slices.DeleteFunc(groups, func(group sourceGroup) bool {
-		if group.kind == "share" {
-			g.warnings.once("share group %q is not copied; drain it before the cut-over", group.name)
+// groupsOnce returns a carrier for the groups' offsets in the live mirrors, which needs no run.
+func (m *Migration) groupsOnce(final, stable bool) carrier {
+	return carrier{name: "group offsets", carry: func(ctx context.Context, dryRun bool) (o mirror.Omissions, err error) {
+		mirrors, err := m.liveMirrors(ctx)
+		if err != nil || len(mirrors) == 0 {
+			return o, err
 		}
-		return group.kind == "share"
-	})
+		exact, err := m.atLevel(ctx, catalog.Interoperability)
+		var copied map[TopicPartition]id.Offset
+		if err == nil && !exact {
+			copied, err = m.targetEnds(ctx, mirrors)
+		}
+		if err != nil {
+			return o, err
+		}
+		ends := map[TopicPartition]copiedEnd{}
+		for _, t := range mirrors {
+			for i := range t.Partitions {
+				name := TopicPartition{t.Topic, i}
+				ends[name] = copiedEnd{topicID: t.TopicID, end: copied[name], known: true}
+			}
+		}
+		g := newGroupCopier(m, &warner{warnf: m.warnf}, func() map[TopicPartition]copiedEnd { return ends }, nil)
+		g.final, g.stable, g.exact = final, stable, exact
+		return g.carry(ctx, dryRun)
+	}}
+}
+
+// atLevel reports whether the target has reached a feature level.
+func (m *Migration) atLevel(ctx context.Context, level id.Level) (bool, error) {
+	cluster, err := m.Target.DescribeCluster(ctx)
+	return err == nil && cluster.Level >= int64(level), err
+}
+
+// carry runs one round. A failure for some groups does not hold up the others.
+func (g *groupCopier) carry(ctx context.Context, dryRun bool) (sum mirror.Omissions, err error) {
+	if g.dryRun = dryRun; !g.exact {
+		if g.exact, err = g.atLevel(ctx, catalog.Interoperability); err != nil {
+			return sum, err
+		} else if g.exact {
+			g.rechecked = time.Time{} // so that the target learns which offsets are copies
+		}
+	}
+	groups, err := g.selectedGroups(ctx, false)
+	var hidden []string
 	g.forget(groups, err == nil)
 	var copies sync.WaitGroup
 	errs := make([]error, (len(groups)+groupsPerFetch-1)/groupsPerFetch)
@@ -83,19 +126,28 @@ func (g *groupCopier) copy(ctx context.Context) error {
 		// The next offsets are fetched while the previous ones are committed.
 		some := groups[i*groupsPerFetch : min((i+1)*groupsPerFetch, len(groups))]
 		fetching, cancel := context.WithTimeout(ctx, pollTimeout)
-		offsets, fetchErr := g.Source.groupOffsets(fetching, some, g.Selection.Includes, g.final)
+		offsets, denied, fetchErr := g.Source.groupOffsets(fetching, some, g.Selection.Includes, g.stable)
 		cancel()
+		hidden = append(hidden, denied...)
 		copies.Wait()
-		ends := g.copiedEnds()
+		ends := g.ends()
 		copies.Go(func() {
 			some := slices.DeleteFunc(slices.Clone(some), func(s sourceGroup) bool { return len(offsets[s.name]) == 0 })
 			errs[i] = cmp.Or(fetchErr, forEach(some, maxGroupCopies, func(group sourceGroup) error {
-				return g.copyGroup(ctx, group, offsets[group.name], ends)
+				o, err := g.copyGroup(ctx, group, offsets[group.name], ends)
+				g.stateMu.Lock()
+				defer g.stateMu.Unlock()
+				sum.Losses, sum.Notes = append(sum.Losses, o.Losses...), append(sum.Notes, o.Notes...)
+				sum.Pending = append(sum.Pending, o.Pending...)
+				return err
 			}))
 		})
 	}
 	copies.Wait()
-	return cmp.Or(err, cmp.Or(errs...), g.reportActive(ctx, groups))
+	if len(hidden) > 0 {
+		sum.Notes = append(sum.Notes, hiddenText(hidden))
+	}
+	return sum, cmp.Or(err, cmp.Or(errs...), g.reportActive(ctx, groups))
 }
 
 // forget drops the groups that no longer exist, and all groups when it is time to check them again.
@@ -116,11 +168,11 @@ func (g *groupCopier) forget(groups []sourceGroup, complete bool) {
 	}
 }
 
-func (g *groupCopier) copiedEnds() map[TopicPartition]copiedEnd {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (r *runner) copiedEnds() map[TopicPartition]copiedEnd {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	ends := map[TopicPartition]copiedEnd{}
-	for _, t := range g.topics {
+	for _, t := range r.topics {
 		for _, p := range t.partitions {
 			switch {
 			case t.cutover != nil:
@@ -136,13 +188,13 @@ func (g *groupCopier) copiedEnds() map[TopicPartition]copiedEnd {
 }
 
 func (g *groupCopier) copyGroup(ctx context.Context, group sourceGroup, offsets []committed,
-	ends map[TopicPartition]copiedEnd) error {
+	ends map[TopicPartition]copiedEnd) (left mirror.Omissions, err error) {
 	wanted, complete := make([]groupCommit, 0, len(offsets)), true
 	for _, o := range offsets {
 		switch e, mirrored := ends[o.partition]; {
 		case !e.known:
 			complete = complete && !mirrored
-		case o.offset > e.end: // the metadata belongs to the later offset
+		case o.offset > e.end && (!g.exact || e.cutOver != 0): // the metadata belongs to the later offset
 			wanted = append(wanted, groupCommit{committed{partition: o.partition, offset: e.end}, e.topicID, true})
 		default:
 			wanted = append(wanted, groupCommit{o, e.topicID, false})
@@ -152,75 +204,83 @@ func (g *groupCopier) copyGroup(ctx context.Context, group sourceGroup, offsets 
 	done, reset := g.done[group.name], g.reset[group.name]
 	g.stateMu.Unlock()
 	if len(wanted) == 0 || !reset && slices.Equal(wanted, done) {
-		return nil
+		return left, nil
 	}
-	if g.final && group.active() {
+	if g.stable && group.active() {
 		g.warnings.once("group %q still has members in the source; keep `troupe migrate run` going until they have "+
 			"stopped, so that their last offsets are copied", group.name)
 	}
-	current, err := g.Target.GroupOffsetsNoWait(ctx, group.name)
-	if err == nil {
-		err = g.commit(ctx, group.name, g.changes(group.name, wanted, done, current, ends, reset))
+	if g.exact {
+		left, err = g.copyOffsets(ctx, group.name, wanted, reset)
+	} else {
+		left, err = g.raiseOffsets(ctx, group.name, wanted, done, ends, reset)
 	}
 	switch {
-	case errors.Is(err, protocol.CodeGroupInUse), errors.Is(err, protocol.CodeUnknownMember):
-		g.warnings.once("group %q has members in the target, so its newer offsets in the source are not copied",
-			group.name)
-		return nil
-	case isPermanent(err) && !g.final:
-		g.warnings.once("the offsets of group %q are not copied: %v", group.name, err)
-		return nil
+	case errors.Is(err, protocol.CodeStaleMember): // a rebalance; the next round tries again
+		return left, errors.New(err.Error())
+	case errors.Is(err, protocol.CodeGroupInUse), errors.Is(err, protocol.CodeUnknownMember),
+		errors.Is(err, protocol.CodeTopicSubscribed):
+		left.Losses = append(left.Losses, uncopiedGroupText(group.name, "it has members in the target; stop them"))
+		return left, nil
+	case isPermanent(err):
+		left.Losses = append(left.Losses, uncopiedGroupText(group.name, err))
+		return left, nil
 	case err != nil:
-		return err
+		return left, err
 	}
 	g.stateMu.Lock()
 	defer g.stateMu.Unlock()
 	if g.done[group.name] = wanted; complete {
 		delete(g.reset, group.name)
 	}
-	return nil
+	return left, nil
 }
 
-// changes returns the commits that bring a group up to date. Unless reset is set, they lower no offset.
-func (g *groupCopier) changes(group string, wanted, done []groupCommit, current []protocol.GroupOffset,
-	ends map[TopicPartition]copiedEnd, reset bool) (commits []client.OffsetCommit) {
-	existing := make(map[TopicPartition]protocol.GroupOffset, len(current))
-	for _, o := range current {
-		if o.Err == nil && o.Offset >= 0 {
-			existing[TopicPartition{o.Topic, o.Partition}] = o
+func uncopiedGroupText(group string, reason any) string {
+	return fmt.Sprintf("the offsets of group %q cannot be copied (--exclude-group leaves it out): %v", group, reason)
+}
+
+// copyOffsets has the target decide which offsets to take. It tries all, and returns the first error.
+func (g *groupCopier) copyOffsets(ctx context.Context, group string, wanted []groupCommit,
+	reset bool) (o mirror.Omissions, first error) {
+	for some := range slices.Chunk(wanted, commitsPerRequest) {
+		req := client.CopyOffsetsRequest{Group: group, Force: reset, DryRun: g.dryRun}
+		for _, c := range some {
+			req.Offsets = append(req.Offsets, client.OffsetCommit{
+				Topic: c.partition.Topic, TopicID: c.topicID, Partition: c.partition.Partition, Offset: c.offset,
+				Metadata: c.metadata,
+			})
 		}
-	}
-	before := make(map[TopicPartition]groupCommit, len(done))
-	for _, c := range done {
-		before[c.partition] = c
-	}
-	for _, c := range wanted {
-		have, exists := existing[c.partition]
-		previous, seen := before[c.partition]
-		cutOver := ends[c.partition].cutOver
-		switch {
-		case reset || !exists:
-		case previous == c:
-			continue
-		case have.Offset > c.offset:
-			if !c.capped && cutOver == 0 && g.warnings.due("ahead "+group, 0) {
-				g.warnf("group %[1]q is at offset %[2]d of %[3]v in the target, but at %[4]d in the source; that is "+
-					"expected if the group has moved; if it was reset in the source, run `troupe migrate run "+
-					"--reset-group %[1]s`", group, have.Offset, c.partition, c.offset)
+		results, err := g.Target.CopyOffsets(ctx, req)
+		if err != nil {
+			return o, err
+		} else if len(results) != len(some) {
+			return o, errNoResult
+		}
+		for i, result := range results {
+			switch {
+			case result.Offset == some[i].offset:
+			case result.Own && !reset:
+				if g.final || g.dryRun {
+					mirror.Addf(&o.Notes, "the offsets of group %q in topic %s: it has committed others in the target, and "+
+						"keeps them", group, some[i].partition.Topic)
+				}
+			case result.Err != nil:
+				first = cmp.Or(first, error(result.Err))
+			case g.dryRun: // otherwise, only a concurrent run can have stored another offset
+				o.Pending = append(o.Pending, some[i].differenceText(group, result.Offset))
 			}
-			continue
-		case cutOver != 0 && !seen && have.Time > cutOver:
-			continue // the group may have been rewound in the target on purpose
-		case have.Offset == c.offset && (c.capped || have.Metadata == c.metadata) &&
-			(cutOver != 0 || time.Since(time.UnixMilli(int64(have.Time))) < groupRenewalAge):
-			continue
 		}
-		commits = append(commits, client.OffsetCommit{
-			Topic: c.partition.Topic, TopicID: c.topicID, Partition: c.partition.Partition, Offset: c.offset,
-			Metadata: c.metadata,
-		})
 	}
-	return commits
+	return o, first
+}
+
+func (c groupCommit) differenceText(group string, target id.Offset) string {
+	text := fmt.Sprintf("group %q is at offset %d of %v in the source, but ", group, c.offset, c.partition)
+	if target < 0 {
+		return text + "has no offset in the target"
+	}
+	return text + fmt.Sprintf("at %d in the target", target)
 }
 
 // reportActive warns about groups that have members in both clusters.

@@ -9,6 +9,7 @@ import (
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/tier"
 )
@@ -41,8 +42,9 @@ func TestLaggingGroupResumesAtItsNextRecord(t *testing.T) {
 	}
 }
 
-func TestGroupOffsetsAreCappedAndOnlyRaised(t *testing.T) {
+func TestGroupOffsetsAreCappedAndOnlyRaisedInAnOlderTarget(t *testing.T) {
 	f := newFixture(t)
+	f.Target = troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Interoperability-1)).Client(t)
 	f.createTopic("orders", 1)
 	f.produce("orders", "a", "b")
 	end := f.transact("open", "orders", "c")
@@ -59,6 +61,7 @@ func TestGroupOffsetsAreCappedAndOnlyRaised(t *testing.T) {
 	f.await("--reset-group rewound", f.warned)
 	f.must(run.stop())
 	f.expect(f.committedInTarget("rewound")+","+f.committedInTarget(mirror.CutoverGroup), "2,")
+	f.expectLoss(f.cutOverWith(CutoverOptions{}), `group "rewound" is at offset 1 of orders/0 in the source, but at 2`)
 
 	f.expectError(f.copyOnce(RunOptions{ResetGroups: []string{"typo"}}), `cannot reset group "typo"`)
 	f.must(f.copyOnce(RunOptions{ResetGroups: []string{"rewound"}}))
@@ -113,4 +116,67 @@ func TestManyGroups(t *testing.T) {
 	for i := range groups {
 		f.expect(f.committedInTarget(fmt.Sprint("group-", i)), fmt.Sprint(i%3))
 	}
+}
+
+func TestGroupsFollowTheSourceUntilTheyCommitInTheTarget(t *testing.T) {
+	f := newFixture(t)
+	f.createTopic("orders", 1)
+	f.produce("orders", "a", "b", "c")
+	for _, group := range []string{"rewound", "moved", "replays"} {
+		f.commitInSource(group, "orders", 2, "")
+	}
+	f.must(f.copyOnce(RunOptions{}))
+	f.commitInSource("rewound", "orders", 1, "")
+	f.ok(f.Target.SetGroupOffsets(f.ctx, "moved", map[string]map[int32]id.Offset{"orders": {0: 3}}))
+	f.ok(f.Target.SetGroupOffsets(f.ctx, "replays", map[string]map[int32]id.Offset{"orders": {0: 0}}))
+	const want = `[group "rewound" is at offset 1 of orders/0 in the source, but at 2 in the target]`
+	var status Status
+	f.CompareGroups(f.ctx, &status)
+	f.expect(fmt.Sprint(status.Groups), want)
+	f.expect(fmt.Sprint(f.verified().Problems), want)
+	f.must(f.cutOverWith(CutoverOptions{}))
+	f.expect(f.committedInTarget("rewound")+f.committedInTarget("moved")+f.committedInTarget("replays"), "130")
+}
+
+func TestStageFindsItsOffsetsInAMirrorThatLags(t *testing.T) {
+	f := newFixture(t)
+	f.createTopic("input", 1)
+	f.createTopic("output", 1)
+	f.must(f.copyOnce(RunOptions{}))
+	f.produce("input", "a", "b", "c")
+	f.commitInSource("stage", "input", 2, "state")
+	f.Selection.Topics = []string{"output"}
+	f.must(f.cutOverWith(CutoverOptions{}))
+	f.expect(f.log("input", 0)+" "+f.committedInTarget("stage"), "0..0 2 state")
+}
+
+func TestServicesThatShareAGroup(t *testing.T) {
+	f := newFixture(t)
+	for _, topic := range []string{"first", "second"} {
+		f.createTopic(topic, 1)
+	}
+	f.must(f.copyOnce(RunOptions{}))
+	member, err := f.Target.Group(f.ctx, "shared", []string{"first"})
+	f.must(err)
+	defer member.Close()
+	f.await("1", func() string {
+		described, err := f.Target.DescribeGroup(f.ctx, "shared")
+		if err != nil {
+			return ""
+		}
+		return fmt.Sprint(len(described.Members))
+	})
+	f.produce("second", "a", "b")
+	f.commitInSource("shared", "second", 2, "")
+	f.Selection.Topics = []string{"second"}
+	f.must(f.cutOverWith(CutoverOptions{}))
+	offsets, err := f.Target.GroupOffsets(f.ctx, "shared", map[string][]int32{"second": {0}})
+	f.must(err)
+	f.expect(fmt.Sprint(offsets[0].Offset), "2")
+
+	// The member was started before its offset was copied, and would repeat a record.
+	f.produce("first", "a")
+	f.commitInSource("shared", "first", 1, "")
+	f.Selection.Topics = []string{"first"}
+	f.expectLoss(f.cutOverWith(CutoverOptions{}), `group "shared" cannot be copied`)
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -158,19 +160,27 @@ func (h *history) compareLastRecord(ctx context.Context, start id.Offset) error 
 		return sourceError(fmt.Sprintf("read the last copied record, at offset %d,", last.Offset), errNoResult)
 	}
 	present, differs := false, false
+	var absent []id.Offset // records of the source that the target has passed
 	var scanner batch.Scanner
 	for _, b := range c.batches {
 		err := scanner.Scan(b, func(r batch.RawRecord) bool {
 			if r.Offset == last.Offset {
 				present, differs = true, r.Timestamp != last.Timestamp || !bytes.Equal(r.Fields, last.Fields)
 			} else if r.Offset < h.end && !h.compacted {
-				differs = true
+				absent = append(absent, r.Offset)
 			}
 			return r.Offset < h.end
 		})
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
+	}
+	if len(absent) > 0 && !differs { // this run or another may have skipped them
+		stored, err := mirror.Read(ctx, h.Target)
+		if err != nil {
+			return err
+		}
+		differs = len(slices.DeleteFunc(absent, stored[h.stream.name.Topic][h.stream.name.Partition].Skips)) > 0
 	}
 	if differs || !present && !h.compacted {
 		return &divergedError{last.Offset, h.end, "the source has other records there, and perhaps at earlier offsets"}

@@ -21,6 +21,7 @@ var (
 	bytesMetric    = metric("bytes_total", "Bytes of the batches that this run has copied.")
 	groupsMetric   = metric("groups", "Groups whose offsets are copied.")
 	problemsMetric = metric("problems", "Gaps, truncations, writes after a cut-over, and topics that cannot be copied.")
+	omittedMetric  = metric("omissions", "Groups, queues, schemas and denials that cannot be copied.")
 	stateMetric    = metric("topic_state", "1 for the state that the topic is in.", "topic", "state")
 	lagMetric      = metric("lag_offsets", "Offsets of the source that are not copied yet.", "topic")
 	ageMetric      = metric("oldest_uncopied_age_seconds", "Age of the oldest record that is not copied yet.", "topic")
@@ -57,6 +58,7 @@ func (m *Metrics) collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(bytesMetric, prometheus.CounterValue, float64(s.Copied.Bytes))
 	gauge(groupsMetric, float64(s.Copied.Groups))
 	gauge(problemsMetric, float64(len(s.Problems)))
+	gauge(omittedMetric, float64(s.omissions))
 	for _, t := range s.Topics {
 		summary, seen := t.Summary(time.Now()), int64(0)
 		if !summary.Updated.IsZero() {

@@ -15,6 +15,8 @@ type Migration struct {
 	Source    *Source
 	Target    *client.Client
 	Selection Selection
+	// Native reaches the rest of a source that is Troupe. If it is nil, that is neither copied nor reported.
+	Native *Native
 	// Warn reports something that was left out or is being retried. It may be nil, and is called
 	// concurrently.
 	Warn func(message string)
@@ -26,10 +28,19 @@ func (m *Migration) warnf(format string, values ...any) {
 	}
 }
 
+// withTopics returns a copy of m that selects other topics, or all if there are none.
+func (m *Migration) withTopics(topics ...string) *Migration {
+	other := *m
+	other.Selection.Topics, other.Selection.Exclude = topics, nil
+	return &other
+}
+
 // Selection chooses topics by name. The source's internal topics are never selected.
 type Selection struct {
 	Topics  []string // all if empty
 	Exclude []string
+	// ExcludeGroups names groups and queues that are neither copied nor compared.
+	ExcludeGroups []string
 }
 
 // Includes reports whether a topic is selected.

@@ -10,7 +10,6 @@ import (
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
@@ -40,6 +39,7 @@ type partition struct {
 
 	// Only the partition's goroutine uses these.
 	failures    int
+	rebuilding  bool // the last write has raised repackBelow
 	repackBelow id.Offset
 	// The source's log must reach epochEnd within the leader epoch, which is -1 if unknown.
 	epoch    int32
@@ -85,9 +85,12 @@ func (p *partition) failed(err error) time.Duration {
 	p.r.requestRefresh()
 	switch {
 	case p.failures < reportedFailures:
+	case p.rebuilding && isRejection(err): // the next attempt differs
 	case isPermanent(err):
 		p.r.warnings.once("%v: cannot be copied: %v", p.name, err)
-		p.update(func() { p.progress.Error = "cannot be copied: " + err.Error() })
+		p.update(func() {
+			p.progress.Error, p.progress.Rejected = "cannot be copied: "+err.Error(), errors.As(err, new(*rejectedError))
+		})
 	default:
 		p.r.warnings.retrying("copy records", fmt.Errorf("%v: %w", p.name, err))
 	}
@@ -172,8 +175,12 @@ func (p *partition) write(ctx context.Context, s *stream) error {
 	p.r.writes <- struct{}{}
 	c := s.peek()
 	end, err := p.restore(ctx, c)
+	if isRejection(err) && c.from < s.repackBelow {
+		end, err = p.isolate(ctx, c, s.repackBelow, err)
+	}
 	<-p.r.writes
-	if errors.Is(err, protocol.CodeInvalidBatch) || errors.Is(err, protocol.CodeBatchTooLarge) {
+	p.rebuilding = isRejection(err) && c.next > p.repackBelow && !errors.As(err, new(*rejectedError))
+	if isRejection(err) {
 		// Kafka stores batches that Troupe rejects, such as those with a very large zstd window.
 		p.repackBelow = max(p.repackBelow, c.next)
 	}

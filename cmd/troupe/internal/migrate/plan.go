@@ -81,7 +81,7 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	p := planner{Migration: m, topics: cluster.Topics, Plan: &Plan{
 		Topics: []*PlannedTopic{}, Users: []string{}, Quotas: []string{}, Problems: []string{}, Warnings: []string{},
 	}}
-	if len(p.topics) == 0 {
+	if len(p.topics)+len(cluster.Retired) == 0 {
 		p.addWarning("the source has no topics that this user may describe")
 	}
 	if p.exports, err = m.exportTopics(ctx, p.topics); err != nil {
@@ -92,8 +92,10 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 			return nil, err
 		}
 	}
-	p.NotCopied = append(p.NotCopied, "producer IDs and transactional IDs: restart every client at the cut-over")
-	return p.Plan, nil
+	for _, name := range cluster.Retired {
+		p.NotCopied = append(p.NotCopied, name+": it was deleted in the target after its cut-over; see `run --recopy`")
+	}
+	return p.Plan, p.planCutover(ctx, cluster)
 }
 
 func (p *planner) planTopics(ctx context.Context) error {

@@ -37,7 +37,7 @@ func someNames(names []string) string {
 }
 
 func (p *planner) planGroups(ctx context.Context) error {
-	groups, err := p.Source.listGroups(ctx)
+	groups, err := p.selectedGroups(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -45,23 +45,12 @@ func (p *planner) planGroups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	queues, err := p.Target.ListQueues(ctx)
-	if err != nil {
-		return err
-	}
 	inUse := map[string]bool{}
 	for _, g := range listed {
 		inUse[g.Group] = g.Members > 0
 	}
-	for _, q := range queues {
-		inUse[q.Queue] = true
-	}
-	var shares, streams, conflicts []string
+	var streams, conflicts []string
 	for _, g := range groups {
-		if strings.EqualFold(g.kind, "share") {
-			shares = append(shares, g.name)
-			continue
-		}
 		p.Groups++
 		if strings.EqualFold(g.kind, "streams") {
 			streams = append(streams, g.name)
@@ -70,17 +59,13 @@ func (p *planner) planGroups(ctx context.Context) error {
 			conflicts = append(conflicts, g.name)
 		}
 	}
-	if len(shares) > 0 {
-		p.NotCopied = append(p.NotCopied, "the delivery state of the share groups "+someNames(shares)+
-			": drain them before the cut-over")
-	}
 	if len(streams) > 0 {
 		p.addWarning("the offsets of the streams groups %s are copied, but Troupe lacks their protocol; start these "+
 			"applications with group.protocol=classic", someNames(streams))
 	}
 	if len(conflicts) > 0 {
-		p.addWarning("the groups %s have members in the target, or are queues there; no offsets can be copied to "+
-			"them until that changes", someNames(conflicts))
+		p.addWarning("the groups %s have members in the target; no offsets can be copied for the topics that those "+
+			"read", someNames(conflicts))
 	}
 	return nil
 }
@@ -94,7 +79,6 @@ func (p *planner) planAccess(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.NotCopied = append(p.NotCopied, acls.warnings...)
 	if p.ACLs = len(missingACLs(acls.rules, target.Rules)); p.ACLs+len(target.Rules) > catalog.MaxRules {
 		p.Problems = append(p.Problems, fmt.Sprintf("the target would have %d ACLs, above its limit of %d; replace "+
 			"some with prefixed ACLs", p.ACLs+len(target.Rules), catalog.MaxRules))
@@ -115,6 +99,10 @@ func (p *planner) planAccess(ctx context.Context) error {
 	for _, u := range target.Users {
 		delete(users, u.User)
 	}
+	if l, _ := p.link(ctx); l.client != nil && p.Native.CopiesUsers() { // exportACLs has checked the error
+		copied := p.Source.scramUsers(ctx)
+		maps.DeleteFunc(users, func(user string, _ bool) bool { return copied[user] })
+	}
 	var subjects []string
 	for _, user := range slices.Sorted(maps.Keys(users)) {
 		if strings.Contains(strings.ToUpper(user), "CN=") {
@@ -134,7 +122,6 @@ func (p *planner) planAccess(ctx context.Context) error {
 // planUnprotected warns about access that the source may grant without an ACL.
 func (p *planner) planUnprotected(acls aclExport, hasUsers bool) {
 	if acls.disabled {
-		p.addWarning("the source has no authorizer, so `cutover` needs --producers-stopped instead of --fence")
 		if hasUsers {
 			p.addWarning("the source has no ACLs, but the target denies users whatever no ACL allows")
 		}

@@ -76,6 +76,7 @@ func (r *runner) partitionsToReport(read time.Time) (partitions []*partition) {
 // observeLocked takes in the source's offsets.
 func (p *partition) observeLocked(o Offsets, now time.Time) {
 	p.sourceSeen, p.progress.SourceEnd = now, id.Offset(o.End)
+	p.progress.Start = min(id.Offset(o.Start), p.progress.Copied)
 	p.progress.Blocked = o.Stable < o.End && p.progress.Copied == id.Offset(o.Stable)
 	if p.progress.Oldest = 0; p.stream != nil {
 		p.progress.Oldest = p.stream.oldest(p.lastCopied)
@@ -183,6 +184,7 @@ func (r *runner) storeProgress(ctx context.Context, partitions []*partition) err
 		}
 		other := others[p.name.Topic][p.name.Partition]
 		p.progress.Gaps = mergeGaps(p.progress.Gaps, other.Gaps)
+		p.progress.Skipped = mergeGaps(p.progress.Skipped, other.Skipped)
 		if other.Diverged && !p.progress.Diverged {
 			p.topic.diverged, p.progress.Diverged, p.progress.Error = true, true, other.Error
 			p.topic.stop()

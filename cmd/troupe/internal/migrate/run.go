@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
 )
 
@@ -34,6 +35,8 @@ type RunOptions struct {
 	Recopy []string
 	// ResetGroups lists groups whose offsets are set to the source's once, even if that lowers them.
 	ResetGroups []string
+	// SkipRejected leaves out the records that the target rejects, instead of stopping their partitions.
+	SkipRejected bool
 	// UntilCaughtUp ends the run when the records that the source had at the start are copied.
 	UntilCaughtUp bool
 	// Interval is the period of the checks for topics, offsets and groups. The default is 2 seconds.
@@ -55,10 +58,14 @@ type Task struct {
 // runner is the state of one run.
 type runner struct {
 	*Migration
-	interval time.Duration
-	warnings *warner
-	fetchers *fetchers
-	groups   *groupCopier
+	interval     time.Duration
+	warnings     *warner
+	fetchers     *fetchers
+	groups       *groupCopier
+	omissions    *omissionLog
+	skipRejected bool
+	// revived names retired topics to copy again. Only followTopics uses it.
+	revived []string
 
 	ctx     context.Context // ends with the run
 	cancel  context.CancelCauseFunc
@@ -91,14 +98,15 @@ func (m *Migration) Run(ctx context.Context, o RunOptions) (*Status, error) {
 	if err := m.deleteMirrors(ctx, cluster, o.Recopy); err != nil {
 		return nil, err
 	}
+	// Schemas precede the records that need them. The periodic task reports a failure.
+	_, _ = m.carrySchemas(ctx, false)
 	r, err := m.start(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	groups := Task{"copy group offsets", r.interval, r.groups.copy}
-	tasks := append([]Task{groups, {"copy settings", slowIntervals * r.interval, r.copySettings},
-		{"copy ACLs", slowIntervals * r.interval, r.copyAccess}, {"copy quotas", slowIntervals * r.interval, r.copyQuotas}},
-		o.Extra...)
+	tasks := slices.Concat([]Task{
+		{"copy settings", slowIntervals * r.interval, r.copySettings}, {"copy quotas", slowIntervals * r.interval, r.copyQuotas},
+	}, r.omissions.tasks(m.carriers(carrier{"group offsets", 1, r.groups.carry}, m.shareGroups())), o.Extra)
 	for _, task := range tasks {
 		r.repeat(task)
 	}
@@ -134,13 +142,14 @@ func (m *Migration) start(ctx context.Context, o RunOptions) (*runner, error) {
 	r := &runner{
 		Migration: m, interval: cmp.Or(o.Interval, defaultInterval), warnings: &warner{warnf: m.warnf},
 		writes: make(chan struct{}, maxWrites), resumes: make(chan struct{}, maxResumes), refresh: make(chan struct{}, 1),
-		topics: map[string]*mirrorTopic{},
+		topics: map[string]*mirrorTopic{}, skipRejected: o.SkipRejected, revived: slices.Clone(o.Recopy),
 	}
 	r.fetchers = &fetchers{
 		client: fetchClient, buffer: buffer{freed: make(chan struct{})}, throttle: throttle{rate: o.Rate},
 		maxWait: min(idleFetchWait, r.interval), streams: map[int32][]*stream{},
 	}
-	r.groups = newGroupCopier(r, o.ResetGroups)
+	r.groups = newGroupCopier(m, r.warnings, r.copiedEnds, o.ResetGroups)
+	r.omissions = &omissionLog{r: r, latest: map[string]mirror.Omissions{}}
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	if err := r.followTopics(r.ctx); err != nil {
 		r.stop()
@@ -258,13 +267,4 @@ func (r *runner) copySettings(ctx context.Context) error {
 		r.warnDropped(export)
 		return r.syncSettings(ctx, export, target)
 	})
-}
-
-// copyAccess copies the ACLs, and reports those that are left out.
-func (r *runner) copyAccess(ctx context.Context) error {
-	_, warnings, err := r.copyACLs(ctx)
-	for _, warning := range warnings {
-		r.warnings.once("%s", warning)
-	}
-	return err
 }

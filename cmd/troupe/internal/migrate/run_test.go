@@ -308,7 +308,7 @@ func TestStandbySurvivesFailures(t *testing.T) {
 	f.expectEqual()
 
 	f.Source = nil
-	_, err = f.Failover(f.ctx, false)
+	_, err = f.Failover(f.ctx, CutoverOptions{})
 	f.must(err)
 	record := &client.Record{Topic: "orders", Key: []byte("k"), Value: []byte("new")}
 	f.must(f.Target.ProduceSync(f.ctx, record))

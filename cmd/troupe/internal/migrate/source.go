@@ -68,6 +68,9 @@ type Cluster struct {
 	Unmatched []string
 	// Missing lists the names in Selection.Topics that do not exist or may not be described.
 	Missing []string
+	// Retired lists the selected topics that were deleted in the target after their cut-over.
+	// [Migration.Describe] moves them here from Topics.
+	Retired []string
 }
 
 // Describe returns the selected topics. It asks for all topics, because a request that names one can
@@ -134,7 +137,9 @@ func (m *Migration) Describe(ctx context.Context) (*Cluster, error) {
 	for _, name := range c.Unmatched {
 		m.warnf("--exclude-topic %q matches no topic in the source", name)
 	}
-	return c, nil
+	_, retired, err := m.exportTarget(ctx)
+	retired.setAside(c)
+	return c, err
 }
 
 // Offsets are the bounds of a partition in the source.

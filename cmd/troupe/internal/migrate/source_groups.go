@@ -18,6 +18,9 @@ import (
 // groupsPerFetch limits the groups in one OffsetFetch request.
 const groupsPerFetch = 1000
 
+// ownGroups store the state of a migration.
+var ownGroups = []string{mirror.ProgressGroup, mirror.CutoverGroup, mirror.OmissionsGroup}
+
 // sourceGroup is a group of the source.
 type sourceGroup struct {
 	name  string
@@ -30,7 +33,7 @@ func (g sourceGroup) active() bool {
 	return !slices.Contains([]string{"", "empty", "dead"}, strings.ToLower(g.state))
 }
 
-// listGroups returns the groups that the user may describe, sorted by name and without those that store
+// listGroups returns the groups that the user may list, sorted by name and without those that store
 // the progress of a migration. With an error, it returns the groups of the brokers that responded.
 func (s *Source) listGroups(ctx context.Context) (groups []sourceGroup, err error) {
 	for _, shard := range s.Client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
@@ -41,7 +44,7 @@ func (s *Source) listGroups(ctx context.Context) (groups []sourceGroup, err erro
 		resp := shard.Resp.(*kmsg.ListGroupsResponse)
 		err = cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
 		for _, g := range resp.Groups {
-			if g.Group != mirror.ProgressGroup && g.Group != mirror.CutoverGroup {
+			if !slices.Contains(ownGroups, g.Group) {
 				groups = append(groups, sourceGroup{g.Group, strings.ToLower(g.GroupType), g.GroupState})
 			}
 		}
@@ -49,6 +52,20 @@ func (s *Source) listGroups(ctx context.Context) (groups []sourceGroup, err erro
 	slices.SortFunc(groups, func(a, b sourceGroup) int { return cmp.Compare(a.name, b.name) })
 	groups = slices.CompactFunc(groups, func(a, b sourceGroup) bool { return a.name == b.name })
 	return groups, sourceError("list groups", err)
+}
+
+// selectedGroups is listGroups without the excluded groups. It returns either the share groups or the others.
+func (m *Migration) selectedGroups(ctx context.Context, share bool) ([]sourceGroup, error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	groups, err := m.Source.listGroups(ctx)
+	return slices.DeleteFunc(groups, func(g sourceGroup) bool {
+		return (g.kind == "share") != share || slices.Contains(m.Selection.ExcludeGroups, g.name)
+	}), err
+}
+
+func hiddenText(groups []string) string {
+	return "the groups " + someNames(groups) + ": the source's user may not describe them"
 }
 
 // committed is a group's offset for a partition. It has no leader epoch: the target's epochs differ, and
@@ -61,9 +78,9 @@ type committed struct {
 
 // groupOffsets returns the offsets of at most groupsPerFetch groups, in the selected topics. With an
 // error, it returns those that it could read. If stable is set, an offset in an open transaction is an
-// error.
+// error. hidden names the groups that the user may list, but not describe.
 func (s *Source) groupOffsets(ctx context.Context, groups []sourceGroup, selected func(topic string) bool,
-	stable bool) (offsets map[string][]committed, err error) {
+	stable bool) (offsets map[string][]committed, hidden []string, err error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.RequireStable = stable
 	for _, g := range groups {
@@ -73,7 +90,15 @@ func (s *Source) groupOffsets(ctx context.Context, groups []sourceGroup, selecte
 	}
 	offsets = map[string][]committed{}
 	for _, shard := range s.Client.RequestSharded(ctx, req) {
-		if shard.Err != nil {
+		if sent, ok := shard.Req.(*kmsg.OffsetFetchRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+			for _, g := range sent.Groups {
+				hidden = append(hidden, g.Group)
+			}
+			if len(sent.Groups) == 0 { // before Kafka 3.0, a request has one group
+				hidden = append(hidden, sent.Group)
+			}
+			continue
+		} else if shard.Err != nil {
 			err = shard.Err
 			continue
 		}
@@ -81,12 +106,14 @@ func (s *Source) groupOffsets(ctx context.Context, groups []sourceGroup, selecte
 			list, groupErr := committedOffsets(g, selected)
 			if groupErr == nil {
 				offsets[g.Group] = list
+			} else if errors.Is(groupErr, kerr.GroupAuthorizationFailed) {
+				hidden = append(hidden, g.Group)
 			} else if !errors.Is(groupErr, kerr.GroupIDNotFound) {
 				err = fmt.Errorf("group %q: %w", g.Group, groupErr)
 			}
 		}
 	}
-	return offsets, sourceError("fetch group offsets", err)
+	return offsets, hidden, sourceError("fetch group offsets", err)
 }
 
 // committedOffsets returns the offsets in a response, sorted by partition.

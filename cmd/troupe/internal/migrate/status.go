@@ -31,10 +31,14 @@ type Status struct {
 	Topics []TopicStatus `json:"topics"` // sorted by name
 	// Problems describes the losses, with their partitions and offsets, and the topics that are not copied.
 	Problems []string `json:"problems"`
+	// Groups describes the offsets that are not copied yet. It is set by [Migration.CompareGroups].
+	Groups []string `json:"pending_groups,omitempty"`
 	// Copied is set only by a run.
 	Copied *Copied `json:"copied,omitempty"`
 	// Schemas is set by the command if it also copies a schema registry.
 	Schemas *schemacopy.Report `json:"schemas,omitempty"`
+
+	omissions int // the losses and denials that a run's carriers have found
 }
 
 // Copied is the work of one run.
@@ -68,9 +72,13 @@ type PartitionStatus struct {
 	Blocked     bool         `json:"blocked,omitempty"`
 	Transaction string       `json:"transaction,omitempty"`
 	Gaps        []mirror.Gap `json:"gaps,omitempty"`
+	Skipped     []mirror.Gap `json:"skipped,omitempty"` // records of the source that the target rejects
 	Error       string       `json:"error,omitempty"`
 	// Updated is when SourceEnd was read from the source. It is zero if it never was.
 	Updated time.Time `json:"updated,omitzero"`
+
+	openGaps []mirror.Gap // those that retention has not passed
+	rejected bool         // Error concerns a record that can be skipped
 }
 
 // Err returns a *LossError if there are problems.
@@ -105,14 +113,15 @@ func (t *TopicStatus) add(p mirror.Progress, updated time.Time, cut *cutover) {
 	number := int32(len(t.Partitions))
 	if cut != nil {
 		// A partition that was added later has no end. If the ends have expired, late writes are not known.
-		p = mirror.Progress{Copied: cut.ends[number], SourceEnd: p.SourceEnd, Gaps: p.Gaps}
+		p = mirror.Progress{Copied: cut.ends[number], SourceEnd: p.SourceEnd, Gaps: p.Gaps, Skipped: p.OpenSkips()}
 		if len(cut.ends) == 0 {
 			p.Copied = p.SourceEnd
 		}
 	}
 	s := PartitionStatus{
 		Partition: number, Copied: p.Copied, SourceEnd: p.SourceEnd, Lag: p.Lag(), Blocked: p.Blocked && p.Lag() > 0,
-		Gaps: p.Gaps, Error: p.Error, Updated: updated,
+		Gaps: p.Gaps, Error: p.Error, Updated: updated, Skipped: p.OpenSkips(), openGaps: p.OpenGaps(),
+		rejected: p.Rejected && !p.Diverged,
 	}
 	if p.Oldest > 0 && s.Lag > 0 {
 		s.Oldest = time.UnixMilli(int64(p.Oldest)).UTC()
@@ -140,12 +149,12 @@ func (t *TopicStatus) problems(withGaps bool) (problems []string) {
 	}
 	for _, p := range t.Partitions {
 		name := TopicPartition{t.Topic, p.Partition}
-		for _, gap := range p.Gaps {
+		for _, gap := range p.openGaps {
 			if withGaps && t.State != StateCutOver { // the cut-over has accepted them
 				problems = append(problems, gapText(name, gap))
 			}
 		}
-		if p.Error != "" {
+		if p.Error != "" && (withGaps || !p.rejected) {
 			problems = append(problems, fmt.Sprintf("%v: %s", name, p.Error))
 		}
 		if p.Lag > 0 && t.State == StateCutOver {
@@ -157,6 +166,35 @@ func (t *TopicStatus) problems(withGaps bool) (problems []string) {
 	return problems
 }
 
+// skips describes the records that were left out on request.
+func (t *TopicStatus) skips() (lines []string) {
+	for _, p := range t.Partitions {
+		for _, gap := range p.Skipped {
+			lines = append(lines, skipText(TopicPartition{t.Topic, p.Partition}, gap))
+		}
+	}
+	return lines
+}
+
+// Notes describes the differences that are not problems.
+func (s *Status) Notes() (lines []string) {
+	for _, t := range s.Topics {
+		lines = append(lines, t.skips()...)
+	}
+	return append(lines, s.Groups...)
+}
+
+// CompareGroups adds the groups whose offsets differ to a status. They are problems if a run cannot copy them.
+func (m *Migration) CompareGroups(ctx context.Context, s *Status) {
+	o, err := m.groupsOnce(false, false).carry(ctx, true)
+	if err != nil {
+		m.warnf("some groups are not compared: %v", err)
+	}
+	slices.Sort(o.Pending)
+	slices.Sort(o.Losses)
+	s.Groups, s.Problems = o.Pending, append(s.Problems, o.Losses...)
+}
+
 func lateWriteText(name TopicPartition, first, next id.Offset) string {
 	return fmt.Sprintf("%v: offsets %d to %d are in the source but came after the cut-over; stop their producer, "+
 		"produce the records to the target, and leave the topic out with --exclude-topic", name, first, next-1)
@@ -165,6 +203,7 @@ func lateWriteText(name TopicPartition, first, next id.Offset) string {
 // status returns what the run knows.
 func (r *runner) status() *Status {
 	groups := r.groups.count()
+	left, _ := r.omissions.sum()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var topics []TopicStatus
@@ -190,6 +229,7 @@ func (r *runner) status() *Status {
 	}
 	status := newStatus(topics)
 	status.Copied = &Copied{Records: r.records, Bytes: r.bytes, Groups: groups}
+	status.omissions = len(left.Losses) + len(left.Denials)
 	return status
 }
 
@@ -198,7 +238,8 @@ func (r *runner) status() *Status {
 func (m *Migration) Status(ctx context.Context) (*Status, error) {
 	v := statusView{Migration: m, sources: map[string]Topic{}}
 	var err error
-	if v.targets, err = m.targetTopics(ctx); err != nil {
+	var retired retiredTopics
+	if v.targets, retired, err = m.exportTarget(ctx); err != nil {
 		return nil, err
 	}
 	if v.stored, err = mirror.Read(ctx, m.Target); err != nil {
@@ -218,7 +259,9 @@ func (m *Migration) Status(ctx context.Context) (*Status, error) {
 	}
 	for _, t := range listed {
 		v.sources[t.Name] = t
-		if target, exists := v.targets[t.Name]; !exists {
+		if target, exists := v.targets[t.Name]; retired.has(t) {
+			topics = append(topics, TopicStatus{Topic: t.Name, State: StateCutOver, Partitions: []PartitionStatus{}})
+		} else if !exists {
 			topics = append(topics, waitingStatus(t.Name, t.Err))
 		} else if err := conflict(t, target); err != nil && t.Err == nil {
 			topics = append(topics, waitingStatus(t.Name, err))
@@ -322,6 +365,7 @@ func (v *statusView) topic(target client.ExportedTopic) TopicStatus {
 // that no run has seen yet.
 func observe(p *mirror.Progress, o Offsets, name TopicPartition, begun, purged bool) {
 	start, end := id.Offset(o.Start), id.Offset(o.End)
+	p.Start = min(start, p.Copied)
 	p.SourceEnd, p.Blocked = end, o.Stable < o.End && p.Copied >= id.Offset(o.Stable)
 	switch {
 	case !begun || p.Diverged:

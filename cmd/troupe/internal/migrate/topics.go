@@ -50,15 +50,8 @@ func isRepartitionTopic(t client.ExportedTopic) bool {
 
 // targetTopics returns all topics of the target by name.
 func (m *Migration) targetTopics(ctx context.Context) (map[string]client.ExportedTopic, error) {
-	exported, err := m.Target.ExportMetadata(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-	topics := make(map[string]client.ExportedTopic, len(exported.Topics))
-	for _, t := range exported.Topics {
-		topics[t.Topic] = t
-	}
-	return topics, nil
+	topics, _, err := m.exportTarget(ctx)
+	return topics, err
 }
 
 // conflictError reports that a name in the target is taken by something other than the topic's copy.
@@ -116,10 +109,11 @@ func (r *runner) followTopics(ctx context.Context) error {
 		return err
 	}
 	r.updateLeaders(cluster.Topics)
-	targets, err := r.targetTopics(ctx)
+	targets, retired, err := r.exportTarget(ctx)
 	if err != nil {
 		return err
 	}
+	r.dropRetired(cluster, retired)
 	waiting := r.prepareMirrors(ctx, cluster.Topics, targets)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -307,10 +301,14 @@ func (m *Migration) deleteMirrors(ctx context.Context, cluster *Cluster, names [
 	}
 	for _, name := range names {
 		switch target, exists := targets[name]; {
-		case !slices.ContainsFunc(cluster.Topics, func(t Topic) bool { return t.Name == name }):
-			return fmt.Errorf("cannot recopy topic %q: it does not exist in the source, or is not selected", name)
+		case !exists && slices.Contains(cluster.Retired, name):
+			if err := m.checkRevivable(ctx, name); err != nil {
+				return err
+			}
 		case exists && !target.Mirror:
 			return fmt.Errorf("cannot recopy topic %q: the target's topic is not a mirror", name)
+		case !slices.ContainsFunc(cluster.Topics, func(t Topic) bool { return t.Name == name }):
+			return fmt.Errorf("cannot recopy topic %q: it does not exist in the source, or is not selected", name)
 		case exists && target.Phase != protocol.RestoreLoading:
 			return fmt.Errorf("cannot recopy topic %q: it is cut over, and may have records that the source lacks", name)
 		case cutovers[name] != nil && cutovers[name].fenced: // deleting the topic would lose track of the fence

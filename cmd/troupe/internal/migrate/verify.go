@@ -1,11 +1,12 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kgo"
+	"time"
 
 	"troupe/cmd/troupe/internal/migrate/compare"
 	"troupe/cmd/troupe/internal/mirror"
@@ -26,6 +27,7 @@ type VerifyOptions struct {
 	// Progress is called concurrently with the records and bytes that were read from the source. It may
 	// be nil.
 	Progress func(records, bytes int64)
+	Interval time.Duration // as in RunOptions
 }
 
 // Verification is the result of comparing the source with the target.
@@ -33,6 +35,8 @@ type Verification struct {
 	Partitions []*VerifiedPartition `json:"partitions"`
 	// Problems describes every difference, with its partition and offsets.
 	Problems []string `json:"problems"`
+	// Warnings describes the differences that are not problems.
+	Warnings []string `json:"warnings,omitempty"`
 	// Schemas is set by the command if it also copies a schema registry.
 	Schemas *schemacopy.Report `json:"schemas,omitempty"`
 }
@@ -62,8 +66,8 @@ func (v *Verification) problemf(format string, values ...any) {
 	v.Problems = append(v.Problems, fmt.Sprintf(format, values...))
 }
 
-// Verify compares the records of the selected topics, as far as they are copied. It returns an error
-// only if it cannot compare them.
+// Verify compares the records of the selected topics, as far as they are copied, and then the other
+// state. It returns an error only if it cannot compare them.
 func (m *Migration) Verify(ctx context.Context, o VerifyOptions) (*Verification, error) {
 	cluster, err := m.Describe(ctx)
 	if err != nil {
@@ -78,16 +82,50 @@ func (m *Migration) Verify(ctx context.Context, o VerifyOptions) (*Verification,
 		return nil, err
 	}
 	targets, err := m.targetTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, p := range v.Partitions {
 		if targets[p.Topic].Phase != protocol.RestoreLoading {
 			continue // the cut-over has accepted the gaps
 		}
-		for _, gap := range progress[p.Topic][p.Partition].Gaps {
+		stored := progress[p.Topic][p.Partition]
+		if stored.Error != "" {
+			v.problemf("%s/%d: %s", p.Topic, p.Partition, stored.Error)
+		}
+		for _, gap := range stored.OpenGaps() {
 			v.problemf("%s/%d: offsets %d to %d: deleted in the source before they were copied",
 				p.Topic, p.Partition, gap.First, gap.Next-1)
 		}
 	}
-	return v, err
+	return v, m.verifyState(ctx, v, cmp.Or(o.Interval, defaultInterval))
+}
+
+// verifyRounds is the number of intervals that a run gets to copy a change.
+const verifyRounds = 5
+
+// verifyState compares groups, queues, schemas and access. Clients may be running, so a pending change
+// counts only if it stays the same for several rounds.
+func (m *Migration) verifyState(ctx context.Context, v *Verification, interval time.Duration) error {
+	var lasting []string
+	for round := 0; ; round++ {
+		o, err := carryAll(ctx, m.carriers(m.groupsOnce(false, false)), true, interval)
+		if err != nil {
+			return err
+		}
+		lasting = slices.DeleteFunc(o.Pending, func(line string) bool {
+			_, found := slices.BinarySearch(lasting, line)
+			return round > 0 && !found
+		})
+		if len(lasting) == 0 || round == verifyRounds {
+			v.Problems = append(v.Problems, slices.Concat(o.Losses, o.Denials, lasting)...)
+			v.Warnings = append(v.Warnings, o.Notes...)
+			return nil
+		}
+		if err := sleep(ctx, interval); err != nil {
+			return err
+		}
+	}
 }
 
 func (m *Migration) verify(ctx context.Context, topics []Topic, o VerifyOptions) (*Verification, error) {
@@ -101,6 +139,9 @@ func (m *Migration) verify(ctx context.Context, topics []Topic, o VerifyOptions)
 	}
 	r := verifier{Migration: m, VerifyOptions: o, cutovers: map[TopicPartition]id.Offset{}}
 	r.result = &Verification{Partitions: []*VerifiedPartition{}, Problems: []string{}}
+	if r.stored, err = mirror.Read(ctx, m.Target); err != nil {
+		return nil, err
+	}
 	for _, c := range commits {
 		if c.Err == nil && c.Offset >= 0 && targets[c.Topic].Phase != protocol.RestoreLoading {
 			r.cutovers[TopicPartition{c.Topic, c.Partition}] = c.Offset
@@ -142,6 +183,7 @@ type verifier struct {
 	VerifyOptions
 	cutovers map[TopicPartition]id.Offset // the end offsets of the topics that are cut over
 	result   *Verification
+	stored   map[string]map[int32]mirror.Progress
 }
 
 func (r *verifier) addTopic(ctx context.Context, t Topic, target client.ExportedTopic) error {
@@ -175,10 +217,14 @@ func (r *verifier) addTopic(ctx context.Context, t Topic, target client.Exported
 		if r.Tail > 0 && !compacted {
 			p.From = max(p.From, p.To-id.Offset(r.Tail))
 		}
-		source := &verifiedSource{r.Source, t, p.Partition, t.Partitions[p.Partition].Leader, kgo.DefaultDecompressor()}
+		source := &verifiedSource{r.Source, t, p.Partition, t.Partitions[p.Partition].Leader, newDecompressor()}
+		stored := r.stored[t.Name][p.Partition]
+		for _, gap := range stored.OpenSkips() {
+			r.result.Warnings = append(r.result.Warnings, skipText(TopicPartition{t.Name, p.Partition}, gap))
+		}
 		p.comparison = compare.Comparison{
-			Source: r.counted(source.read), From: p.From, To: p.To, Compacted: compacted,
-			Target: (&verifiedTarget{target: r.Target, topic: target, partition: p.Partition}).read,
+			Source: withoutSkipped(r.counted(source.read), stored), From: p.From, To: p.To, Compacted: compacted,
+			Target: withoutSkipped((&verifiedTarget{target: r.Target, topic: target, partition: p.Partition}).read, stored),
 		}
 		r.result.Partitions = append(r.result.Partitions, p)
 	}

@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -95,6 +96,10 @@ func (s *verifiedSource) fetch(ctx context.Context, offset id.Offset) (chunk com
 	} else if raw.ErrorCode != 0 {
 		return chunk, kerr.ErrorForCode(raw.ErrorCode)
 	}
+	return s.decode(raw, offset)
+}
+
+func (s *verifiedSource) decode(raw *kmsg.FetchResponseTopicPartition, offset id.Offset) (chunk compare.Chunk, _ error) {
 	options := kgo.ProcessFetchPartitionOpts{Offset: int64(offset), IsolationLevel: kgo.ReadCommitted()}
 	fetched, next := kgo.ProcessFetchPartition(options, raw, s.decompressor, nil)
 	if fetched.Err != nil {
@@ -107,7 +112,27 @@ func (s *verifiedSource) fetch(ctx context.Context, offset id.Offset) (chunk com
 	for i, r := range fetched.Records {
 		chunk.Records[i] = comparableRecord(r)
 	}
+	applyAppendTimes(chunk.Records, raw.RecordBatches)
 	return chunk, nil
+}
+
+// applyAppendTimes gives the records of each LogAppendTime message in format 1 that message's timestamp, as
+// Kafka's consumers do. franz-go returns the producer's if the message is compressed.
+func applyAppendTimes(records []batch.Record, data []byte) {
+	for size := entrySize(data); size > entryMagicAt && size <= len(data); size = entrySize(data) {
+		var m kmsg.MessageV1
+		stamped := data[entryMagicAt] == 1 && m.ReadFrom(data[:size]) == nil && m.Attributes&attributeAppendTime != 0
+		next := id.Offset(binary.BigEndian.Uint64(data)) + 1 // a compressed message has its last record's offset
+		if data[entryMagicAt] >= batchMagic {
+			_, next, _ = batch.Offsets(data)
+		}
+		for ; len(records) > 0 && records[0].Offset < next; records = records[1:] {
+			if stamped {
+				records[0].Timestamp = id.Timestamp(m.Timestamp)
+			}
+		}
+		data = data[size:]
+	}
 }
 
 func comparableRecord(r *kgo.Record) batch.Record {

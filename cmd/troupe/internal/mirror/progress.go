@@ -40,6 +40,13 @@ type Progress struct {
 	Blocked bool `json:"blocked,omitempty"`
 	// Gaps lists, in order, the offsets that the source deleted before they were copied.
 	Gaps []Gap `json:"gaps,omitempty"`
+	// Skipped lists, in order, the offsets of records that the target rejects, and that the operator has
+	// agreed to leave out. If there are too many ranges, the last one also covers copied records.
+	Skipped []Gap `json:"skipped,omitempty"`
+	// Start is the source's log start offset. It is set only if there are Gaps or Skipped.
+	Start id.Offset `json:"start,omitempty"`
+	// Rejected reports that Error, if it is set, concerns a record that can be skipped.
+	Rejected bool `json:"rejected,omitempty"`
 	// Error is the reason why the copy has stopped, or empty.
 	Error string `json:"error,omitempty"`
 	// Diverged reports that the source has lost records that were copied. Error then stays until the
@@ -58,6 +65,22 @@ type Gap struct {
 // Lag returns the number of offsets that are not copied yet.
 func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.Copied)) }
 
+// OpenGaps returns the gaps that retention has not passed. Once the source has also deleted the record
+// after a gap, a copy without that gap would be the same.
+func (p Progress) OpenGaps() []Gap {
+	return slices.DeleteFunc(slices.Clone(p.Gaps), func(g Gap) bool { return g.Next < p.Start })
+}
+
+// OpenSkips returns the skipped records that the source still has.
+func (p Progress) OpenSkips() []Gap {
+	return slices.DeleteFunc(slices.Clone(p.Skipped), func(g Gap) bool { return g.Next <= p.Start })
+}
+
+// Skips reports whether an offset is in Skipped.
+func (p Progress) Skips(offset id.Offset) bool {
+	return slices.ContainsFunc(p.Skipped, func(g Gap) bool { return g.First <= offset && offset < g.Next })
+}
+
 // AddGap records that the offsets from first to below next were lost. It must be called in offset
 // order, and may be repeated. If the list is full, the last gap grows, so no lost offset is left out.
 func (p *Progress) AddGap(first, next id.Offset) {
@@ -74,6 +97,9 @@ func (p *Progress) AddGap(first, next id.Offset) {
 func (p Progress) Commit(topic string, topicID id.TopicID, partition int32) protocol.OffsetCommit {
 	if len(p.Error) > maxErrorBytes {
 		p.Error = strings.ToValidUTF8(p.Error[:maxErrorBytes], "") + "..."
+	}
+	if len(p.Gaps)+len(p.Skipped) == 0 {
+		p.Start = 0
 	}
 	metadata, _ := json.Marshal(p) // cannot fail for these field types
 	return protocol.OffsetCommit{

@@ -33,7 +33,8 @@ type Status struct {
 	Lag *int64 `json:"lag"`
 	// AgeMillis is the age of the oldest partition's report. It is nil if Lag is.
 	AgeMillis *int64 `json:"age_ms"`
-	// Lost is the number of offsets that the source deleted before they were copied.
+	// Lost is the number of offsets that the source deleted before they were copied, until
+	// retention has passed them.
 	Lost  int64  `json:"lost_offsets"`
 	Error string `json:"error,omitempty"` // of the first partition that has one
 }
@@ -55,7 +56,7 @@ func StatusOf(phase string, partitions int, progress map[int32]Progress, now tim
 			continue
 		}
 		lag, age = lag+p.Lag(), max(age, now.Sub(p.Updated))
-		for _, g := range p.Gaps {
+		for _, g := range p.OpenGaps() {
 			s.Lost += int64(g.Next - g.First)
 		}
 		if p.Blocked {
@@ -123,6 +124,9 @@ func (s *Status) Summary() string {
 	return text
 }
 
+// Halted reports whether the copy is known not to be running.
+func (s *Status) Halted() bool { return s.State == Stopped || s.State == Stale }
+
 // Explanation returns what the state means and the next step, with commands in backquotes. It does not
 // include Error, which is text from outside.
 func (s *Status) Explanation() string {
@@ -144,7 +148,11 @@ func (s *Status) Explanation() string {
 
 // Notices returns at most five lines about a cluster's mirrors: their total lag, and those that need
 // attention. Brokers report the ones that only wait for confirmation.
-func Notices(all map[string]*Status) (notices []string) {
+func Notices(all map[string]*Status) []string { return slices.Concat(Assess(all)) }
+
+// Assess divides the lines of Notices into information, and warnings about copies that have stopped or
+// lost records.
+func Assess(all map[string]*Status) (notices, warnings []string) {
 	var loading, stale, unknown, failed, lost []string
 	var lag int64
 	for name, s := range all {
@@ -170,19 +178,19 @@ func Notices(all map[string]*Status) (notices []string) {
 	if len(stale)+len(unknown)+len(failed) > 0 {
 		bound = "at least "
 	}
-	add := func(names []string, text string) {
+	add := func(list *[]string, names []string, text string) {
 		if len(names) > 0 {
-			notices = append(notices, strings.Replace(text, "TOPICS", topicsText(names), 1))
+			*list = append(*list, strings.Replace(text, "TOPICS", topicsText(names), 1))
 		}
 	}
-	add(loading, "mirroring TOPICS with a total lag of "+bound+humanize.Comma(lag)+
+	add(&notices, loading, "mirroring TOPICS with a total lag of "+bound+humanize.Comma(lag)+
 		"; mirrors are read-only until `troupe migrate cutover`")
-	add(stale, "the lag of TOPICS is stale: `troupe migrate run` is down or cannot reach the source")
-	add(unknown, "the lag of TOPICS is unknown: `troupe migrate run` has not reported, or you may not describe group "+
-		ProgressGroup)
-	add(failed, "the migration of TOPICS has reported an error; run `troupe migrate status`")
-	add(lost, "the source deleted records of TOPICS before they were copied; run `troupe migrate status`")
-	return notices
+	add(&warnings, stale, "the lag of TOPICS is stale: `troupe migrate run` is down or cannot reach the source")
+	add(&notices, unknown, "the lag of TOPICS is unknown: `troupe migrate run` has not reported, or you may not "+
+		"describe group "+ProgressGroup)
+	add(&warnings, failed, "the migration of TOPICS has reported an error; run `troupe migrate status`")
+	add(&warnings, lost, "the source deleted records of TOPICS before they were copied; run `troupe migrate status`")
+	return notices, warnings
 }
 
 // topicsText counts the topics and names the first few. It sorts names.

@@ -89,6 +89,9 @@ func stateOf(target *schemaclient.Snapshot) string {
 
 func compare(source *listing, target *schemaclient.Snapshot) *difference {
 	d := &difference{Report: newReport(stateOf(target)), source: source, target: target}
+	if source.unused {
+		return d
+	}
 	d.Subjects = len(source.subjects) - 1
 	stored, wanted := map[versionName]schemaclient.StoredVersion{}, map[versionName]*schemaclient.Version{}
 	for _, v := range target.Versions {

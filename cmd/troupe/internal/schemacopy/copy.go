@@ -16,7 +16,7 @@ import (
 
 // Copier copies one registry. It is not safe for concurrent use.
 type Copier struct {
-	transport      *transport // nil without a source
+	transport      *transport // nil unless the source is read over HTTP
 	source, target *schemaclient.Client
 	// previous has the versions of the last listing, by subject. It only saves requests.
 	previous map[string][]schemaclient.Version
@@ -85,7 +85,7 @@ func (c *Copier) Sync(ctx context.Context) (*Report, error) {
 // sync also reports whether the target has changed.
 func (c *Copier) sync(ctx context.Context, full bool) (d *difference, changed bool, err error) {
 	d, err = c.compare(ctx, full)
-	if err != nil || d.State == StateCutOver || len(d.Conflicts) > 0 {
+	if err != nil || d.State == StateCutOver || len(d.Conflicts) > 0 || d.source.unused {
 		return d, false, err
 	}
 	if next := min(d.source.maxID, math.MaxInt32-1) + 1; d.State == StatePending || next > d.target.NextID {

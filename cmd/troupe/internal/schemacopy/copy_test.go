@@ -210,3 +210,17 @@ func TestSourceErrorsNameTheCauseWithoutSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanListsSchemasThatDoNotCompile(t *testing.T) {
+	t.Parallel()
+	source, _, c := newPair(t)
+	source.do("POST /subjects/z/versions", titled("z"))
+	source.do("POST /subjects/a/versions", `{"schemaType":"JSON","schema":"{\"$ref\":\"z.json\"}",
+		"references":[{"name":"z.json","subject":"z","version":1}]}`)
+	source.do("PUT /mode/odd", `{"mode":"IMPORT"}`)
+	source.do("POST /subjects/odd/versions", `{"id":9,"version":1,"schemaType":"PROTOBUF","schema":"message {"}`)
+	r, err := c.Plan(t.Context())
+	if err != nil || len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `cannot compile version 1 of subject "odd"`) {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}

@@ -16,6 +16,9 @@ const (
 	// failoverSkip is how many IDs a failover leaves unused. The source may have assigned them, and
 	// copied records may carry them.
 	failoverSkip = 1_000_000
+	// blindSkip is the first ID after a failover if the source's IDs are unknown. It leaves room for
+	// earlier failovers of the source.
+	blindSkip = 100 * failoverSkip
 )
 
 // catchUp copies until a full comparison finds nothing more that can be copied.
@@ -76,6 +79,19 @@ func (c *Copier) Failover(ctx context.Context) (*Report, error) {
 	}
 	skip := max(0, min(failoverSkip, (math.MaxInt32-target.NextID)/2))
 	return r, c.open(ctx, &schemaclient.Snapshot{NextID: target.NextID + skip}, r)
+}
+
+// Reserve prepares a registry that was never copied for a failover of the records, which may carry the
+// source's IDs: it makes the target skip them. It returns the state of the copy, and is safe to repeat.
+func (c *Copier) Reserve(ctx context.Context, dryRun bool) (state string, err error) {
+	target, _, err := c.target.Export(ctx)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the target's schema registry: %w", err)
+	}
+	if state = stateOf(target); state == StatePending && target.NextID < blindSkip && !dryRun {
+		err = c.target.Restore(ctx, &schemaclient.Snapshot{NextID: blindSkip}, false)
+	}
+	return state, err
 }
 
 // open writes the last changes, and then lets the target assign IDs.

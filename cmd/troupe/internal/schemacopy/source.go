@@ -30,10 +30,14 @@ type subject struct {
 type listing struct {
 	subjects []*subject // sorted, so the global one is first
 	maxID    int
+	unused   bool // it is a Troupe cluster that has never had a schema or a setting
 }
 
 // readSource lists the source. It reuses versions of the previous listing, unless full is set.
 func (c *Copier) readSource(ctx context.Context, full bool) (*listing, error) {
+	if c.transport == nil {
+		return c.exportSource(ctx)
+	}
 	names, err := c.source.Subjects(ctx, true)
 	if err != nil {
 		return nil, c.sourceError(err)
@@ -187,6 +191,8 @@ func (c *Copier) sourceError(err error) error {
 	switch e, isHTTP := errors.AsType[*schemaclient.Error](err); {
 	case err == nil:
 		return nil
+	case c.transport == nil:
+		return fmt.Errorf("cannot read the source's schema registry: %s", printable(err))
 	case isHTTP && (e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden):
 		advice = "; check the login in the URL or in basic.auth.user.info, and its permissions"
 	case isHTTP && e.Status/100 == 3:

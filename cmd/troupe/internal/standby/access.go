@@ -1,0 +1,163 @@
+package standby
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"troupe/cmd/troupe/internal/mirror"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+)
+
+// Logins describes how the command has logged in to the clusters.
+type Logins struct {
+	SourceSecret bool // allows reading credentials
+	TargetSecret bool // allows changing the oidc settings
+	// TargetUser is set for any login. Without one, the target's first user would lock the command out.
+	TargetUser bool
+}
+
+// Pass is one comparison of the clusters.
+type Pass struct {
+	Source, Target *client.Client
+	Logins
+	DryRun        bool     // report what is missing as pending, and change nothing
+	ExcludeGroups []string // names of groups and queues
+
+	// Omissions is the result.
+	mirror.Omissions
+}
+
+// apply makes a change, or reports it in a dry run.
+func (p *Pass) apply(change func() error, format string, values ...any) error {
+	if !p.DryRun {
+		return change()
+	}
+	mirror.Addf(&p.Pending, format+" is not copied yet", values...)
+	return nil
+}
+
+// CopyRevocations must precede the ACLs, so that a revoked certificate never has a permission.
+func (p *Pass) CopyRevocations(ctx context.Context, source, target *client.ExportMetadataResponse) error {
+	type key struct{ serial, issuer, user string }
+	have := map[key]protocol.Revocation{}
+	for _, r := range target.Revocations {
+		have[key{r.Serial, r.Issuer, r.User}] = r
+	}
+	missing := slices.DeleteFunc(slices.Clone(source.Revocations), func(r protocol.Revocation) bool {
+		existing, exists := have[key{r.Serial, r.Issuer, r.User}]
+		return exists && existing.IssuedBefore >= r.IssuedBefore
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	return p.apply(func() error {
+		_, err := p.Target.RevokeCertificates(ctx, missing)
+		return err
+	}, "the revocation of certificates (%d)", len(missing))
+}
+
+// CopiesUsers reports whether the logins allow copying users with their credentials.
+func (l Logins) CopiesUsers() bool { return l.SourceSecret && l.TargetUser }
+
+// CopyUsers creates the users that the target lacks. If CopiesUsers, source must have their credentials.
+// If target has them too, it reports passwords that differ.
+func (p *Pass) CopyUsers(ctx context.Context, source, target *client.ExportMetadataResponse) error {
+	have := map[string]client.ExportedUser{}
+	for _, u := range target.Users {
+		have[u.User] = u
+	}
+	sameSalt := func(a, b protocol.StoredCredential) bool { return slices.Equal(a.Salt, b.Salt) }
+	for _, u := range source.Users {
+		existing, exists := have[u.User]
+		delete(have, u.User)
+		switch {
+		case exists && len(existing.Credentials) > 0 && !slices.EqualFunc(u.Credentials, existing.Credentials, sameSalt):
+			mirror.Addf(&p.Notes, "the password of user %q: the target keeps its own; delete the user there to copy it", u.User)
+		case exists:
+		case !p.CopiesUsers():
+			mirror.Addf(&p.Notes, "user %q: create it, or pass --from-secret-file and log in to the target", u.User)
+		default:
+			err := p.apply(func() error {
+				_, err := p.Target.RestoreUser(ctx, u)
+				return err
+			}, "user %q", u.User)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	for name := range have {
+		mirror.Addf(&p.Notes, "user %q is only in the target; if the source has deleted it, delete it there too", name)
+	}
+	return nil
+}
+
+// CopySettings sets the cluster settings that the target lacks.
+func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMetadataResponse) error {
+	inUse := slices.ContainsFunc(target.Topics, func(t client.ExportedTopic) bool { return !isMirroring(t) })
+	issuer, missing := target.Settings[catalog.OIDCIssuer], map[string]string{}
+	for name, value := range source.Settings {
+		have, set := target.Settings[name]
+		reason := ""
+		switch isOIDC := strings.HasPrefix(name, "oidc."); {
+		case set && (have == value || name == catalog.RemoteStorageURL):
+		case set:
+			reason = "the target keeps its own value"
+		case name == catalog.RemoteStorageURL:
+			reason = "the target needs a bucket of its own"
+		case name == catalog.DefaultReplicationFactor, name == "min.insync.replicas":
+			reason = "it depends on the number of brokers"
+		case inUse:
+			reason = "the target has topics of its own"
+		case isOIDC && !p.TargetSecret:
+			reason = "it needs the target's --secret-file"
+		case isOIDC && issuer != "" && issuer != source.Settings[catalog.OIDCIssuer]:
+			reason = "the target has another identity provider"
+		default:
+			missing[name] = value
+		}
+		if reason != "" {
+			mirror.Addf(&p.Notes, "the cluster setting %s: %s", name, reason)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return p.apply(func() error {
+		_, err := p.Target.ClusterSettings(ctx, missing, nil)
+		return err
+	}, "the cluster's %s", strings.Join(slices.Sorted(maps.Keys(missing)), ", "))
+}
+
+// CopyGroupSettings copies the settings of the consumer groups that have none in the target.
+func (p *Pass) CopyGroupSettings(ctx context.Context, source, target *client.ExportMetadataResponse) error {
+	if len(source.Groups) == 0 {
+		return nil
+	}
+	queues, err := listQueues(ctx, p.Source)
+	if err != nil {
+		return sourceError(err)
+	}
+	have := map[string]map[string]string{}
+	for _, g := range target.Groups {
+		have[g.Group] = g.Settings
+	}
+	for _, g := range source.Groups {
+		switch _, isQueue := queues[g.Group]; {
+		case isQueue, slices.Contains(p.ExcludeGroups, g.Group), maps.Equal(have[g.Group], g.Settings):
+		case have[g.Group] != nil:
+			mirror.Addf(&p.Notes, "the settings of group %q: the target keeps its own", g.Group)
+		default:
+			if err := p.apply(func() error { return p.Target.RestoreGroup(ctx, g) }, "the config of group %q", g.Group); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func isMirroring(t client.ExportedTopic) bool { return t.Mirror && t.Phase == protocol.RestoreLoading }

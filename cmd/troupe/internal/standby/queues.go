@@ -1,0 +1,226 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"troupe/cmd/troupe/internal/mirror"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// sourceError drops the type of err, so that callers do not attribute it to the target.
+func sourceError(err error) error { return fmt.Errorf("cannot read the source's queues: %v", err) }
+
+func listQueues(ctx context.Context, c *client.Client) (map[string]client.QueueInfo, error) {
+	listed, err := c.ListQueues(ctx)
+	if errors.Is(err, protocol.CodeUpgradeNeeded) {
+		return nil, nil
+	}
+	all := map[string]client.QueueInfo{}
+	for _, q := range listed {
+		all[q.Queue] = q
+	}
+	return all, err
+}
+
+// CopyQueues makes the queues of some topics equal the source's. mirrors returns those topics, which must
+// not be cut over. A failure of one queue does not hold up the others.
+func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, error)) error {
+	// In this order, a queue that a client creates after a cut-over is not mistaken for a copy.
+	targets, err := listQueues(ctx, p.Target)
+	if err != nil {
+		return err
+	}
+	sources, err := listQueues(ctx, p.Source)
+	if err != nil {
+		return sourceError(err)
+	} else if len(sources)+len(targets) == 0 {
+		return nil
+	}
+	mirrored, err := mirrors()
+	if err != nil {
+		return err
+	}
+	cluster, err := p.Target.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	c := queueCopier{p, mirrored}
+	for name, q := range targets {
+		if !slices.Contains(p.ExcludeGroups, name) {
+			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name].Topics))
+		}
+	}
+	for name, q := range sources {
+		switch {
+		case slices.Contains(p.ExcludeGroups, name), len(c.mirrorsAmong(q.Topics)) == 0:
+		case cluster.Level < int64(catalog.Interoperability):
+			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
+				"pass --exclude-group", name, catalog.Interoperability)
+		default:
+			err = cmp.Or(err, c.copy(ctx, q, targets[name]))
+		}
+	}
+	return err
+}
+
+type queueCopier struct {
+	*Pass
+	mirrored map[string]bool
+}
+
+func (c queueCopier) mirrorsAmong(topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !c.mirrored[t] })
+}
+
+// followDeletion removes a queue from the mirrors that it no longer reads in the source.
+func (c queueCopier) followDeletion(ctx context.Context, q client.QueueInfo, wanted []string) error {
+	req := client.DeleteQueueRequest{Queue: q.Queue}
+	req.Topics = slices.DeleteFunc(c.mirrorsAmong(q.Topics), func(t string) bool { return slices.Contains(wanted, t) })
+	if len(req.Topics) == 0 {
+		return nil
+	} else if len(req.Topics) == len(q.Topics) && len(wanted) == 0 {
+		req.Topics = nil
+	}
+	return c.apply(func() error { return c.Target.DeleteQueue(ctx, req) }, "the deletion of queue %q", q.Queue)
+}
+
+// copy copies one queue. have is zero if the target lacks it.
+func (c queueCopier) copy(ctx context.Context, want, have client.QueueInfo) error {
+	err := c.copySettings(ctx, want, have)
+	// A redrive makes a record unfinished before it passes the record's dead letter. Its position is read
+	// first and written last, so that a failover can repeat it, but not lose it.
+	names := []string{want.Queue}
+	if c.mirrored[want.Settings[catalog.QueueDeadLetterTopic]] {
+		names = []string{catalog.RedrivePrefix + want.Queue, want.Queue}
+	}
+	var exports [2][]protocol.QueuePartition
+	for i, name := range names {
+		var readErr error
+		if exports[i], readErr = c.export(ctx, c.Source, name); readErr != nil {
+			return sourceError(readErr)
+		}
+	}
+	for i := len(names) - 1; i >= 0 && err == nil; i-- {
+		err = c.copyPositions(ctx, names[i], exports[i])
+	}
+	for _, code := range []protocol.Code{
+		protocol.CodeQueueInUse, protocol.CodeQueueLimit, protocol.CodeOtherGroupKind, protocol.CodeNotAuthorized,
+	} {
+		if errors.Is(err, code) {
+			mirror.Addf(&c.Losses, "queue %q is not copied: %v; to leave it out, pass --exclude-group", want.Queue, err)
+			return nil
+		}
+	}
+	return err
+}
+
+func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueInfo) error {
+	if maps.Equal(want.Settings, have.Settings) {
+		return nil
+	} else if len(c.mirrorsAmong(have.Topics)) < len(have.Topics) {
+		mirror.Addf(&c.Notes, "the settings of queue %q: it also reads other topics in the target, and keeps its own", want.Queue)
+		return nil
+	}
+	return c.apply(func() error {
+		if len(have.Settings) == 0 {
+			return c.Target.RestoreGroup(ctx, client.ExportedGroup{Group: want.Queue, Settings: want.Settings})
+		}
+		req := client.AlterQueueRequest{Queue: want.Queue, Settings: maps.Clone(want.Settings)}
+		for name, value := range have.Settings {
+			if wanted, set := want.Settings[name]; !set {
+				req.Unset = append(req.Unset, name)
+			} else if wanted == value {
+				delete(req.Settings, name)
+			}
+		}
+		// The broker would create the dead-letter topic, and so take the name of its mirror.
+		if topic := req.Settings[catalog.QueueDeadLetterTopic]; topic != "" && !c.mirrored[topic] {
+			delete(req.Settings, catalog.QueueDeadLetterTopic)
+			mirror.Addf(&c.Notes, "the new dead-letter topic of queue %q: topic %s is not selected, or has no mirror", want.Queue, topic)
+		}
+		_, err := c.Target.AlterQueue(ctx, req)
+		return err
+	}, "the config of queue %q", want.Queue)
+}
+
+// export returns a queue's state in the mirrored topics. It is empty if there is no such queue.
+func (c queueCopier) export(ctx context.Context, from *client.Client, name string) ([]protocol.QueuePartition, error) {
+	q, err := from.ExportQueue(ctx, name)
+	if errors.Is(err, protocol.CodeUnknownQueue) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(q.Partitions, func(p protocol.QueuePartition) bool { return !c.mirrored[p.Topic] }), nil
+}
+
+func (c queueCopier) copyPositions(ctx context.Context, name string, wanted []protocol.QueuePartition) error {
+	existing, err := c.export(ctx, c.Target, name)
+	if err != nil {
+		return err
+	}
+	have := map[string][]protocol.QueuePartition{}
+	for _, p := range existing {
+		have[p.Topic] = append(have[p.Topic], p)
+	}
+	for _, want := range wanted {
+		var current protocol.QueuePartition
+		if int(want.Partition) < len(have[want.Topic]) {
+			current = have[want.Topic][want.Partition]
+		} else if want.Partition == 0 && !c.DryRun {
+			if err := c.Target.RestoreQueue(ctx, name, []string{want.Topic}); err != nil {
+				return err
+			}
+		}
+		err = cmp.Or(err, c.copyPosition(ctx, name, want, current))
+	}
+	return err
+}
+
+func (c queueCopier) copyPosition(ctx context.Context, name string, want, have protocol.QueuePartition) error {
+	if want.Err != nil {
+		return sourceError(want.Err)
+	}
+	if want.Locked > 0 && !c.DryRun {
+		mirror.Addf(&c.Pending, "workers of queue %q still hold records of %s/%d in the source; stop them", name,
+			want.Topic, want.Partition)
+	}
+	start := max(want.LogStart, have.LogStart)
+	next, unfinished := positionFrom(start, want)
+	if n, u := positionFrom(start, have); have.Started && n == next && slices.Equal(u, unfinished) {
+		return nil
+	}
+	return c.apply(func() error {
+		// The broker limits the position to the records that are copied. A later pass raises it.
+		results, err := c.Target.ResetQueue(ctx, client.ResetQueueRequest{
+			Queue: name, Topic: want.Topic, Partitions: []int32{want.Partition}, To: protocol.ResetOffset, Offset: next,
+			Unfinished: unfinished, MirrorOnly: true,
+		})
+		if err == nil && len(results) > 0 && results[0].Err != nil {
+			return results[0].Err
+		}
+		return err
+	}, "the position %d of queue %q in %s/%d", next, name, want.Topic, want.Partition)
+}
+
+// positionFrom returns a queue's position without the offsets below start. As in a backup, a queue that
+// has not started has finished nothing.
+func positionFrom(start id.Offset, p protocol.QueuePartition) (next id.Offset, unfinished []protocol.OffsetSpan) {
+	if !p.Started {
+		return start, nil
+	}
+	for _, s := range p.Unfinished {
+		if s.First = max(s.First, start); s.First < s.Next {
+			unfinished = append(unfinished, s)
+		}
+	}
+	return max(p.Next, start), unfinished
+}
