@@ -356,7 +356,7 @@ verify-logins: build peers ## test every authentication mechanism with Kafka's J
 	bin/peers logins
 
 .PHONY: verify-migration
-verify-migration: build peers ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,verify
+verify-migration: build peers ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,verify, or fail over too with STAGES=drill
 	bin/peers rehearse $(if $(STAGES),--stages $(STAGES))
 
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'

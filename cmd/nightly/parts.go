@@ -46,6 +46,7 @@ var parts = []part{
 		queue-kills queue-kills-ordered queue-held quotas schemas racks oidc tiered`)},
 	{"platform", []check{
 		{"migration", "make verify-migration"},
+		{"drill", "make verify-migration STAGES=drill"},
 		{"logins", "make verify-logins"},
 		{"console-oidc", "make console-oidc"},
 		{"packages", "make check-packages"},

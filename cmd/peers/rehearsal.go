@@ -17,7 +17,7 @@ import (
 	"troupe/cmd/troupe/accesslog"
 )
 
-// rehearsal is a migration from one Kafka broker to three Troupe brokers. Both sides have TLS, SCRAM
+// rehearsal is a migration from Kafka to three Troupe brokers. Both sides have TLS, SCRAM
 // and ACLs, and Kafka's own tools and clients judge the result.
 type rehearsal struct {
 	*secured // the directory, the troupe binary and the target's addresses
@@ -28,12 +28,11 @@ type rehearsal struct {
 	lines    []accesslog.Line
 	killFor  time.Duration
 
-	kafkaSystem launch.Kafka
-	kafkaLayout []launch.Broker // its Kafka address is a listener without TLS, for the super user
-	kafkaServer *server
-	cluster     cluster
-	source      side
-	target      side
+	kafkaNodes int
+	kafkas     cluster // its seeds are listeners without TLS, for the super user
+	cluster    cluster
+	source     side
+	target     side
 }
 
 // rehearse runs the stages of a rehearsal. Each stage migrates topics of its own.
@@ -42,16 +41,23 @@ func rehearse(ctx context.Context, arguments []string, out io.Writer) (err error
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
 	cache := flags.String("cache", "bin", "cache directory for Kafka jars and Python packages")
 	results := flags.String("out", "", "directory for logs (default: a new temporary directory, kept on failure)")
-	selected := flags.String("stages", "records,streams,verify", "comma-separated stages to run")
+	selected := flags.String("stages", "records,streams,verify", "comma-separated stages to run, or drill")
 	killFor := flags.Duration("kill-for", 30*time.Second, "how long to keep killing `migrate run` and brokers")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
 	r := &rehearsal{secured: &secured{password: `a "quoted" horse\`}, out: out, began: time.Now(), killFor: *killFor}
-	stages := map[string]func(context.Context) error{"records": r.moveRecords, "streams": r.moveStreams, "verify": r.tamper}
+	stages := map[string]func(context.Context) error{
+		"records": r.moveRecords, "streams": r.moveStreams, "verify": r.tamper, "drill": r.drill,
+	}
 	names := strings.Split(*selected, ",")
 	if i := slices.IndexFunc(names, func(name string) bool { return stages[name] == nil }); i >= 0 {
-		return fmt.Errorf("unknown stage %q: must be records, streams or verify", names[i])
+		return fmt.Errorf("unknown stage %q: must be records, streams, verify or drill", names[i])
+	}
+	if r.kafkaNodes = 1; *selected == "drill" {
+		r.kafkaNodes = 3
+	} else if slices.Contains(names, "drill") {
+		return errors.New("the stage drill must run alone, because it destroys both clusters")
 	}
 	if r.directory, err = prepare(*results); err != nil {
 		return err
@@ -98,17 +104,14 @@ func (r *rehearsal) open(ctx context.Context, cache string) (err error) {
 	if err := r.startSource(ctx); err != nil {
 		return fmt.Errorf("start Kafka: %w", err)
 	}
-	if err := r.startTarget(ctx); err != nil {
+	if err := r.startTarget(ctx, migrator, application); err != nil {
 		return fmt.Errorf("start Troupe: %w", err)
 	}
 	return nil
 }
 
 func (r *rehearsal) close() error {
-	if r.kafkaServer != nil {
-		r.kafkaServer.Kill()
-	}
-	return errors.Join(r.cluster.close(), os.RemoveAll(r.file("kafka/data")))
+	return errors.Join(r.cluster.close(), r.kafkas.close())
 }
 
 // migrateArguments returns the command line of `troupe migrate`, for some topics.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -86,11 +87,11 @@ broker.heartbeat.interval.ms=500
 var quickJVM = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
 
 func (r *rehearsal) startSource(ctx context.Context) error {
-	free, err := launch.FreeAddresses(3, firstPort)
+	free, err := launch.FreeAddresses(r.kafkaNodes, firstPort)
 	if err != nil {
 		return err
 	}
-	r.source = side{"Kafka", free[2], r.password, r.file("kafka.pem"), r.file("kafka")}
+	r.source = side{"Kafka", strings.Join(free, ","), r.password, r.file("kafka.pem"), r.file("kafka")}
 	keystore, truststore := r.file("kafka.p12"), r.file("truststore.jks")
 	for _, arguments := range [][]string{
 		{"-genkeypair", "-keyalg", "EC", "-dname", "CN=kafka", "-ext", "san=ip:127.0.0.1", "-keystore", keystore},
@@ -101,24 +102,42 @@ func (r *rehearsal) startSource(ctx context.Context) error {
 			return err
 		}
 	}
-	r.kafkaLayout = []launch.Broker{{Data: r.file("kafka/data"), Kafka: free[0], Peer: free[1]}}
-	r.kafkaSystem = launch.Kafka{
-		ClassPath: r.jars, JVM: quickJVM,
-		Properties: properties + fmt.Sprintf(securedKafkaProperties, free[0], free[1], free[2], keystore),
-	}
-	err = errors.Join(os.MkdirAll(r.file("kafka"), 0o755),
-		r.source.writeFiles("ssl.truststore.location="+truststore+"\nssl.truststore.password=changeit"))
-	if err != nil {
+	if err := r.source.writeFiles("ssl.truststore.location=" + truststore + "\nssl.truststore.password=changeit"); err != nil {
 		return err
 	}
-	if r.kafkaServer, err = startBroker(ctx, r.kafkaSystem, r.kafkaLayout, 0); err != nil {
+	r.kafkas.directory = r.file("kafka")
+	sys := securedKafka{launch.Kafka{ClassPath: r.jars, JVM: quickJVM, Properties: properties}, free, keystore}
+	if err := r.kafkas.start(ctx, sys, r.kafkaNodes); err != nil {
 		return err
 	}
 	return r.asSuperUser(func(c *kgo.Client) error { return errors.Join(r.createUsers(ctx, c), createACLs(ctx, c)) })
 }
 
+// securedKafka adds a listener with TLS and SCRAM to each node.
+type securedKafka struct {
+	launch.Kafka
+	listeners []string
+	keystore  string
+}
+
+// Prepare implements launch.System.
+func (k securedKafka) Prepare(ctx context.Context, nodes []launch.Broker, i int) error {
+	k.Properties += fmt.Sprintf(securedKafkaProperties, nodes[i].Kafka, nodes[i].Peer, k.listeners[i], k.keystore)
+	return k.Kafka.Prepare(ctx, nodes, i)
+}
+
+// withRegistry serves the schema registry at each broker's HTTP address, in place of the console.
+type withRegistry struct{ launch.Troupe }
+
+// Command implements launch.System.
+func (t withRegistry) Command(brokers []launch.Broker, i int) *exec.Cmd {
+	brokers = slices.Clone(brokers)
+	brokers[i].Registry, brokers[i].HTTP = brokers[i].HTTP, ""
+	return t.Troupe.Command(brokers, i)
+}
+
 func (r *rehearsal) asSuperUser(do func(*kgo.Client) error) error {
-	c, err := kgo.NewClient(kgo.SeedBrokers(r.kafkaLayout[0].Kafka), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(r.kafkas.seeds[0]), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return err
 	}
@@ -184,7 +203,7 @@ func createACLs(ctx context.Context, c *kgo.Client) error {
 // createSourceTopic creates a topic in Kafka. settings holds pairs of names and values.
 func (r *rehearsal) createSourceTopic(ctx context.Context, name string, partitions int32, settings ...string) error {
 	topic, req := kmsg.NewCreateTopicsRequestTopic(), kmsg.NewPtrCreateTopicsRequest()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, 1
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, int16(r.kafkaNodes)
 	for pair := range slices.Chunk(settings, 2) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: pair[0], Value: &pair[1]})
 	}
@@ -198,12 +217,12 @@ func (r *rehearsal) createSourceTopic(ctx context.Context, name string, partitio
 	})
 }
 
-func (r *rehearsal) startTarget(ctx context.Context) error {
+func (r *rehearsal) startTarget(ctx context.Context, users ...string) error {
 	if err := errors.Join(checkBuilt(r.troupe), r.saveOutput(ctx, secretFile, "secret", "new")); err != nil {
 		return err
 	}
 	r.cluster.directory = r.file("troupe")
-	sys := launch.Troupe{Binary: r.troupe, Flags: []string{"--secret-file", r.file(secretFile)}}
+	sys := withRegistry{launch.Troupe{Binary: r.troupe, Flags: []string{"--secret-file", r.file(secretFile)}}}
 	if err := r.cluster.start(ctx, sys, 3); err != nil {
 		return err
 	}
@@ -219,7 +238,7 @@ func (r *rehearsal) startTarget(ctx context.Context) error {
 		r.target.writeFiles("ssl.truststore.type=PEM\nssl.truststore.location="+r.target.authority),
 		eventually(ctx, startTimeout, func() error { return r.admin(ctx, "cluster", "status") }),
 	)
-	for _, user := range []string{migrator, application} {
+	for _, user := range users {
 		err = errors.Join(err, r.admin(ctx, "user", "create", user, "--new-password-file", r.file("password")))
 	}
 	return err
@@ -239,8 +258,7 @@ func (r *rehearsal) killBroker(ctx context.Context, i int, down time.Duration) e
 	return err
 }
 
-func (r *rehearsal) killKafka(ctx context.Context) (err error) {
-	r.kafkaServer.Kill()
-	r.kafkaServer, err = startServer(ctx, r.file("kafka"), r.source.servers, r.kafkaSystem.Command(r.kafkaLayout, 0))
-	return err
+func (r *rehearsal) killKafka(ctx context.Context) error {
+	r.kafkas.brokers[0].Kill()
+	return r.kafkas.startAgain(ctx, 0)
 }
