@@ -32,6 +32,7 @@ const (
 	kindListVersions
 	kindListReferrers
 	kindExport
+	kindUndelete
 )
 
 var newRequest = [...]func() Request{
@@ -48,6 +49,7 @@ var newRequest = [...]func() Request{
 	kindListVersions:  func() Request { return new(ListVersions) },
 	kindListReferrers: func() Request { return new(ListReferrers) },
 	kindExport:        func() Request { return new(Export) },
+	kindUndelete:      func() Request { return new(Undelete) },
 }
 
 func (*Register) kind() kind      { return kindRegister }
@@ -63,6 +65,7 @@ func (*ListSubjects) kind() kind  { return kindListSubjects }
 func (*ListVersions) kind() kind  { return kindListVersions }
 func (*ListReferrers) kind() kind { return kindListReferrers }
 func (*Export) kind() kind        { return kindExport }
+func (*Undelete) kind() kind      { return kindUndelete }
 
 // EncodeRequest encodes a request.
 func EncodeRequest(req Request) []byte {
@@ -108,6 +111,12 @@ func (r *Delete) code(c *codec.Coder) {
 	codec.Text(c, &r.Subject)
 	codec.Int(c, &r.Version)
 	codeBool(c, &r.Permanent)
+}
+
+func (r *Undelete) code(c *codec.Coder) {
+	codec.Text(c, &r.Subject)
+	codec.Int(c, &r.Version)
+	codec.Int(c, &r.ID)
 }
 
 func (r *SetConfig) code(c *codec.Coder) {

@@ -39,6 +39,7 @@ func sampleRequests() []Request {
 		&ListVersions{Prefix: "p", ID: 1, AfterSubject: "a", AfterVersion: 2},
 		&ListReferrers{Subject: "s", Version: 2, Deleted: true},
 		&Export{Cursor: 1},
+		&Undelete{Subject: "s", Version: 1, ID: 2},
 	}
 }
 

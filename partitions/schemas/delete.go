@@ -89,3 +89,20 @@ func (c *Delete) checkReferrers(m *StateMachine, v *version) error {
 	}
 	return nil
 }
+
+func (c *Undelete) validate() error { return requireSubject(c.Subject) }
+
+func (c *Undelete) apply(m *StateMachine, _ id.Timestamp) Response {
+	s := m.subject(c.Subject)
+	v := s.version(c.Version)
+	switch {
+	case m.mode(s) != ModeImport:
+		return m.modeError(s, "import a deleted version again, which needs mode IMPORT")
+	case v == nil || v.schema.ID != c.ID:
+		return failure("version %d of subject %q: %w", c.Version, s.name, ErrStale)
+	case v.deleted:
+		v.deleted = false
+		m.update(s)
+	}
+	return registered(v)
+}

@@ -113,6 +113,8 @@ func CheckRequest(req Request) error {
 		return checkNames(r.Subject)
 	case *Delete:
 		return checkNames(r.Subject)
+	case *Undelete:
+		return checkNames(r.Subject)
 	case *GetSubject:
 		return checkNames(r.Subject)
 	case *ListReferrers:

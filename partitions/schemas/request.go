@@ -170,6 +170,16 @@ const (
 	LatestVersion int32 = -1
 )
 
+// Undelete reverses the soft delete of a version, and responds like Register. It needs ModeImport, and
+// the sender must check for feature level 18. A retry is safe.
+type Undelete struct {
+	request
+	Subject string
+	Version int32
+	// ID is the schema of that version. If it has another or is gone, the error is ErrStale.
+	ID ID
+}
+
 // SetConfig replaces the config of a subject, or the global one if Subject is "". An empty config
 // removes it. Settings has the previous values.
 type SetConfig struct {
