@@ -108,6 +108,14 @@ func TestJSONCombinatorEvolutions(t *testing.T) {
 		{"closed branch added", of("oneOf", closedObject(stringA)), of("oneOf", closedObject(stringA), b), ""},
 		{"overlapping branches reordered", of("oneOf", a, b), of("oneOf", b, null, a), ""},
 		{"overlapping branch added", of("oneOf", a), of("oneOf", a, b), "ONE_OF_OVERLAP"},
+		{"closed event extended", of("oneOf", closedObject(stringA), closedObject(stringB)),
+			of("oneOf", closedObject(stringA+`,"c":{}`), closedObject(stringB)), ""},
+		{"closed event added", of("oneOf", closedObject(stringA+`,"id":{}`), closedObject(stringB+`,"id":{}`)),
+			of("oneOf", closedObject(stringA+`,"id":{}`), closedObject(stringB+`,"id":{}`), closedObject(`"c":{},"id":{}`)), ""},
+		{"overlap widened", of("oneOf", closedObject(stringA), closedObject(stringB)),
+			of("oneOf", closedObject(stringA+","+stringB), closedObject(stringB)), "ONE_OF_OVERLAP"},
+		{"empty object was valid", of("oneOf", closedObject(stringA), closedObject(`"b":{"default":1}`, `"required":["b"]`)),
+			of("oneOf", closedObject(stringA), closedObject(`"b":{}`)), "ONE_OF_OVERLAP"},
 		{"oneOf to anyOf", of("oneOf", a), of("anyOf", a, b), ""},
 		{"allOf reduced", of("allOf", a, b), of("allOf", b), ""},
 		{"allOf merged", of("allOf", a, b), `"properties":{` + stringA + "," + stringB + `},"required":["a","b"]`, ""},
@@ -192,7 +200,7 @@ func TestParsingReadsNoFileAndOpensNoConnection(t *testing.T) {
 	}))
 	defer server.Close()
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{"a.json": `{"type":"string"}`, "a.proto": proto3} {
+	for name, text := range map[string]string{"a.json": `{"type":"string"}`, "a.proto": proto3 + "message A {}"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -201,7 +209,7 @@ func TestParsingReadsNoFileAndOpensNoConnection(t *testing.T) {
 	for _, location := range []string{"a", path, "file://" + path, server.URL + "/a"} {
 		_, err := Parse(Source{Type: JSON, Text: `{"$ref":"` + location + `.json"}`})
 		wantError(t, err, "no reference has that name")
-		_, err = Parse(Source{Type: Protobuf, Text: proto3 + `import "` + location + `.proto";`})
+		_, err = Parse(Source{Type: Protobuf, Text: proto3 + `import "` + location + `.proto"; message M { A a = 1; }`})
 		wantError(t, err, "no such import")
 		mustParse(t, JSON, `{"$schema":"`+location+`.json"}`)
 	}
@@ -218,6 +226,22 @@ func TestInvalidJSONSchema(t *testing.T) {
 	} {
 		_, err := Parse(Source{Type: JSON, Text: text})
 		wantError(t, err, want)
+	}
+}
+
+func TestHarmlessMetaschemaViolations(t *testing.T) {
+	const draft4 = `"$schema":"http://json-schema.org/draft-04/schema#",`
+	for _, flaw := range []string{
+		`"examples":"x"`, `"$comment":1`, `"items":{"required":["a","a"]}`, `"type":["object","object"]`,
+		draft4 + `"required":[]`, draft4 + `"dependencies":{"a":[]}`, draft4 + `"items":{"enum":[1,1.0]}`,
+	} {
+		text := `{` + flaw + `,"properties":{"examples":{"enum":[{"required":[]}]}}}`
+		s := mustParse(t, JSON, text)
+		if _, err := s.Encode(nil, []byte(`{"examples":{"required":[]}}`), ""); err != nil || s.Text() != text {
+			t.Errorf("%s became %s, %v", text, s.Text(), err)
+		}
+		_, err := s.Encode(nil, []byte(`{"examples":{}}`), "")
+		wantError(t, err, "/examples")
 	}
 }
 

@@ -69,6 +69,12 @@ func TestParseLimits(t *testing.T) {
 	}
 }
 
+func TestNestingOfProtobufDeclarations(t *testing.T) {
+	mustParse(t, Protobuf, nest(31, "message M {", "", "}"))
+	_, err := Parse(Source{Type: Protobuf, Text: nest(32, "message M {", "", "}")})
+	wantError(t, err, "less than 32")
+}
+
 func TestMixedTypes(t *testing.T) {
 	_, err := Parse(Source{Text: `"int"`, References: []Reference{reference(JSON, "a", "{}")}})
 	wantError(t, err, `reference "a" has type JSON, not AVRO`)

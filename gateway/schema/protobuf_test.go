@@ -123,6 +123,10 @@ func TestProtobufRenderingKeepsMeaning(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, want := mustParse(t, Protobuf, text), compileProto(t, text)
 			checkFixedPoints(t, s)
+			if name == "nested order" { // A, B and C keep the positions of the text.
+				n := want.MessageType[0].NestedType
+				n[1], n[2], n[3], n[4] = n[2], n[4], n[1], n[3]
+			}
 			for _, rendering := range []string{s.Text(), s.Normalized(), s.Serialized()} {
 				if got := descriptorOf(t, mustParse(t, Protobuf, rendering)); !proto.Equal(got, want) {
 					t.Errorf("%s\ncompiles to\n%v\nwant\n%v", rendering, got, want)
@@ -138,7 +142,7 @@ func TestProtobufRenderingKeepsMeaning(t *testing.T) {
 func TestProtobufDescriptors(t *testing.T) {
 	text := mustParse(t, Protobuf, orderProto, moneyProto)
 	serializedMoney := reference(Protobuf, "money.proto", mustParse(t, Protobuf, moneyProto.Source.Text).Serialized())
-	if got := mustParse(t, Protobuf, text.Serialized(), serializedMoney); got.Text() != text.Text() {
+	if got := mustParse(t, Protobuf, text.Serialized(), serializedMoney); got.Fingerprint() != text.Fingerprint() {
 		t.Errorf("the descriptor renders as\n%s\nand the text as\n%s", got.Text(), text.Text())
 	}
 	if got := descriptorOf(t, text).Dependency; !slices.Contains(got, "money.proto") {
@@ -191,14 +195,14 @@ func TestProtobufBuiltInImports(t *testing.T) {
 
 func TestInvalidProtobuf(t *testing.T) {
 	for text, want := range map[string]string{
-		proto3 + "\nmessage M { int32 a = ; }":              "invalid schema: line 2, column 23: syntax error",
-		proto3 + "message M { Missing a = 1; }":             "unknown type Missing",
-		proto3 + "message M { int32 a = 1; bool b = 1; }":   "both have the same tag",
-		proto3 + `import "other.proto"; message M {}`:       `"other.proto": no such import`,
-		proto3 + `import "default"; message M {}`:           "cycle",
-		`{"type":"string"}`:                                 "syntax error",
-		"AAAA":                                              "neither a .proto file nor a descriptor",
-		base64.StdEncoding.EncodeToString([]byte("\"\x00")): "invalid schema", // a message without a name
+		proto3 + "\nmessage M { int32 a = ; }":                  "invalid schema: line 2, column 23: syntax error",
+		proto3 + "message M { Missing a = 1; }":                 "unknown type Missing",
+		proto3 + "message M { int32 a = 1; bool b = 1; }":       "both have the same tag",
+		proto3 + `import "other.proto"; message M { O o = 1; }`: `"other.proto": no such import`,
+		proto3 + `import "default"; message M {}`:               "cycle",
+		`{"type":"string"}`:                                     "syntax error",
+		"AAAA":                                                  "neither a .proto file nor a descriptor",
+		base64.StdEncoding.EncodeToString([]byte("\"\x00")):     "invalid schema", // a message without a name
 	} {
 		_, err := Parse(Source{Type: Protobuf, Text: text})
 		wantError(t, err, want)
@@ -250,7 +254,7 @@ func TestProtobufPayloads(t *testing.T) {
 			`{"note":"","lines":{},"cash":{"cents":"7"},"at":"1970-01-01T00:00:01Z","state":"PAID"}`},
 		{"shop.Refund", "\x02\x02\x08\x03", `{"id":"-2"}`},
 		{"shop.Order.Line", "\x04\x00\x00", `{"count":0}`},
-		{"shop.Order.Gift", "\x04\x00\x04\x08\x00", `{"wrapped":false}`}, // after the map's entry
+		{"shop.Order.Gift", "\x04\x00\x02\x08\x00", `{"wrapped":false}`}, // the text hides the map's entry
 	} {
 		if got, err := s.Decode([]byte(c.payload)); string(got) != c.json || s.MessageOf([]byte(c.payload)) != c.message {
 			t.Errorf("%q decodes as %s, %v; want %s", c.payload, got, err, c.json)
@@ -260,8 +264,8 @@ func TestProtobufPayloads(t *testing.T) {
 			t.Errorf("%s encodes as %q, %v; want id and %q", c.json, got, err, c.payload)
 		}
 	}
-	if got := s.MessageOf([]byte("\x04\x00\x02")); got != "shop.Order.Gift" {
-		t.Errorf("an index that does not count map entries selects %q", got)
+	if got := s.MessageOf([]byte("\x04\x00\x04")); got != "shop.Order.Gift" {
+		t.Errorf("an index that counts hidden map entries selects %q", got)
 	}
 	for payload, want := range map[string]string{
 		"": "message indexes", "\x01": "message indexes", "\x02": "message indexes", "\x02\x04": "no message with index 2",

@@ -9,6 +9,7 @@ import (
 	"troupe/gateway/schema/internal/avro"
 	"troupe/gateway/schema/internal/format"
 	"troupe/gateway/schema/internal/jsonschema"
+	"troupe/gateway/schema/internal/jsontree"
 	"troupe/gateway/schema/internal/protobuf"
 )
 
@@ -74,6 +75,11 @@ func Parse(src Source) (*Schema, error) {
 	s, err := parse(src, true)
 	if err == nil && len(s.text) > MaxTextBytes {
 		return nil, format.Limitf("the formatted schema has %d bytes; the maximum is %d", len(s.text), MaxTextBytes)
+	}
+	if err == nil && s.typ == Avro { // Rendering moves a definition to its first use, which can be deeper.
+		if err := jsontree.Check([]byte(s.text)); err != nil {
+			return nil, err
+		}
 	}
 	return s, err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/gateway/schema/internal/format"
 	"troupe/gateway/schema/internal/jsontree"
 )
 
@@ -99,7 +100,11 @@ func (t *logicalType) appendInteger(dst []byte, i int64) []byte {
 // parseTime is the inverse of appendInteger for strings. The fraction of a second is optional.
 func (t *logicalType) parseTime(v *jsontree.Value) (int64, error) {
 	layout, fraction, _ := strings.Cut(t.layout, ".")
-	at, err := time.Parse(layout+strings.TrimLeft(fraction, "0"), v.Text)
+	layout += strings.TrimLeft(fraction, "0")
+	at, err := time.Parse(layout, v.Text)
+	if err != nil {
+		at, err = time.Parse(layout, format.StandardTimestamp(v.Text))
+	}
 	if err != nil {
 		example := time.Date(2024, 2, 29, 13, 45, 0, 0, time.UTC).Format(t.layout)
 		return 0, fmt.Errorf("expected a %s such as %q, got %s", t.name, example, v.Describe())

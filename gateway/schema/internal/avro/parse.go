@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,6 +48,12 @@ type parser struct {
 	defined          map[string]bool
 	defaults         []*field // to validate
 	imported, strict bool
+
+	root  *jsontree.Value // of the current document
+	ahead definitions     // of root; nil until a name is unknown
+	// early has the definitions that were parsed at their first use.
+	early map[*jsontree.Value]*node
+	depth int
 }
 
 func (p *parser) document(text string) (*node, error) {
@@ -55,18 +62,27 @@ func (p *parser) document(text string) (*node, error) {
 		return nil, err
 	}
 	p.defined = map[string]bool{}
+	p.root, p.ahead, p.early = v, nil, map[*jsontree.Value]*node{}
 	return p.parse(v, "")
 }
 
 // parse parses a type within the given namespace.
 func (p *parser) parse(v *jsontree.Value, namespace string) (*node, error) {
+	if p.depth > format.MaxDepth { // Uses of later types nest deeper than the text.
+		return nil, format.ErrDepth
+	}
+	p.depth++
+	defer func() { p.depth-- }()
 	switch v.Kind {
 	case jsontree.String:
 		return p.lookUp(v.Text, namespace)
 	case jsontree.Array:
 		return p.union(v, namespace)
 	case jsontree.Object:
-		return p.object(v, namespace)
+		if n := p.early[v]; n != nil {
+			return n, nil
+		}
+		return p.object(&node{source: v}, namespace)
 	}
 	return nil, fmt.Errorf("a type is a name, an object or an array, not %s", v.Describe())
 }
@@ -85,7 +101,15 @@ func (p *parser) lookUp(name, namespace string) (*node, error) {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("unknown type %q: define it before its first use, or add a reference", format.Clip(name))
+	if p.ahead == nil {
+		p.ahead = definitions{}
+		p.ahead.collect(p.root, "")
+	}
+	if d := cmp.Or(p.ahead[qualify(name, namespace)], p.ahead[name]); d.source != nil {
+		p.early[d.source] = &node{source: d.source}
+		return p.object(p.early[d.source], d.namespace)
+	}
+	return nil, fmt.Errorf("unknown type %q: define it, or add a reference", format.Clip(name))
 }
 
 // qualify returns the full name for a name that appears within a namespace.
@@ -116,12 +140,12 @@ func (p *parser) union(v *jsontree.Value, namespace string) (*node, error) {
 	return n, nil
 }
 
-func (p *parser) object(v *jsontree.Value, namespace string) (*node, error) {
+func (p *parser) object(n *node, namespace string) (*node, error) {
+	v := n.source
 	name, ok := v.GetString("type")
 	if !ok {
 		return nil, errors.New(`an object that defines a type needs a "type" that is a string`)
 	}
-	n := &node{source: v}
 	var err error
 	switch name {
 	case "record", "error":
@@ -162,13 +186,7 @@ func (p *parser) define(n *node, namespace string) error {
 	if !ok || name == "" {
 		return fmt.Errorf(`a type %q needs a "name"`, kindNames[n.kind])
 	}
-	if own, ok := n.source.GetString("namespace"); ok {
-		namespace = own
-	}
-	n.name, n.namespace = name, namespace
-	if i := strings.LastIndexByte(name, '.'); i >= 0 {
-		n.name, n.namespace = name[i+1:], name[:i]
-	}
+	n.name, n.namespace = nameOf(n.source, namespace)
 	if len(n.namespace)+len(n.name) > maxNameBytes {
 		return format.Limitf("the full name of %q has more than %d bytes", format.Clip(name), maxNameBytes)
 	}

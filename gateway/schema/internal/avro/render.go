@@ -13,15 +13,32 @@ import (
 // Parsing Canonical Form, the result keeps defaults, aliases, documentation and custom attributes.
 // Normalizing also sorts aliases, custom attributes, and the keys within their values and defaults.
 func (s *Schema) Render(normalize bool) string {
-	r := renderer{schema: s, normalize: normalize, written: map[*node]bool{}}
+	r := renderer{schema: s, normalize: normalize, written: map[string]bool{}}
 	r.node(s.root, "")
 	return string(r.out)
+}
+
+// Canonical is like the normalized rendering, but includes the types of references, and has one
+// spelling for each number.
+func (s *Schema) Canonical() []byte {
+	r := renderer{schema: s, normalize: true, canonical: true, written: map[string]bool{}}
+	r.node(s.root, "")
+	return r.out
+}
+
+// canonicalNumber rounds a fraction to a double first, as Avro's libraries do when they parse it.
+func canonicalNumber(literal string) string {
+	if f, err := strconv.ParseFloat(literal, 64); err == nil && strings.ContainsAny(literal, ".eE") {
+		literal = strconv.FormatFloat(f, 'e', -1, 64)
+	}
+	return jsontree.CanonicalNumber(literal)
 }
 
 type renderer struct {
 	schema    *Schema
 	normalize bool
-	written   map[*node]bool
+	canonical bool
+	written   map[string]bool // by full name
 	out       []byte
 }
 
@@ -38,6 +55,9 @@ func (r *renderer) pair(key, value string) {
 func (r *renderer) copyKey(source *jsontree.Value, key string) {
 	if v := source.Get(key); v != nil {
 		r.key(key)
+		if r.canonical {
+			v = v.MapNumbers(canonicalNumber)
+		}
 		r.out = v.Append(r.out, r.normalize)
 	}
 }
@@ -78,10 +98,10 @@ func (r *renderer) aliases(names []string) {
 
 func (r *renderer) node(n *node, namespace string) {
 	switch {
-	case n.isNamed() && (n.imported || r.written[n]):
+	case n.isNamed() && (n.imported && !r.canonical || r.written[n.fullName]):
 		r.text(r.useOf(n, namespace))
 	case n.isNamed():
-		r.written[n] = true
+		r.written[n.fullName] = true
 		r.definition(n, namespace)
 	case n.kind == kindUnion:
 		r.raw("[")
@@ -112,6 +132,8 @@ func (r *renderer) node(n *node, namespace string) {
 func (r *renderer) useOf(n *node, namespace string) string {
 	_, isPrimitive := primitive(n.name)
 	switch {
+	case r.canonical:
+		return "." + n.fullName
 	case n.namespace == namespace && !isPrimitive:
 		return n.name
 	case n.namespace == "" && r.schema.named[qualify(n.name, namespace)] != nil:

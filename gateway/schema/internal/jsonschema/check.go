@@ -9,6 +9,7 @@ import (
 // Check returns the reasons why a value that is valid under writer may be invalid under reader.
 func Check(c *format.Check, reader, writer *Schema) format.Findings {
 	k := &checker{Check: c, ids: map[*node]int{}}
+	k.strict = &checker{Check: c, ids: k.ids}
 	return k.subset(k.and(anyValue, writer.root), reader.root)
 }
 
@@ -17,6 +18,9 @@ type checker struct {
 	ids     map[*node]int
 	subsets memo[goal, format.Findings]
 	equals  memo[[2]*node, bool]
+	// strict proves that values are valid as they are, without the defaults that a reader fills in. It
+	// is nil in that checker itself.
+	strict *checker
 }
 
 type goal struct {
@@ -198,12 +202,8 @@ func (k *checker) branch(w conjunction, r choice) (findings format.Findings, fou
 	}
 	for _, i := range candidates {
 		result := k.subset(w, r.branches[i])
-		if len(result) == 0 && r.exclusive && len(overlapping) > 1 {
-			other := overlapping[slices.IndexFunc(overlapping, func(j int) bool { return j != i })]
-			return k.Fail("ONE_OF_OVERLAP",
-				"a value of {writer} can match branches %d and %d of the oneOf in {reader}: "+
-					"use anyOf, or give the branches a required property with different const values",
-				min(i, other)+1, max(i, other)+1), true
+		if len(result) == 0 && r.exclusive {
+			return k.overlap(w, r, i, overlapping), true
 		}
 		if len(result) == 0 {
 			return nil, true
@@ -213,4 +213,33 @@ func (k *checker) branch(w conjunction, r choice) (findings format.Findings, fou
 		}
 	}
 	return findings, len(candidates) > 0
+}
+
+// overlap checks that no value of w, which branch i of a oneOf accepts, matches one of the others too.
+func (k *checker) overlap(w conjunction, r choice, i int, others []int) format.Findings {
+	for _, j := range others {
+		if j != i && !k.wasAmbiguous(k.and(w, r.branches[j])) {
+			return k.Fail("ONE_OF_OVERLAP",
+				"a value of {writer} can match branches %d and %d of the oneOf in {reader}: "+
+					"use anyOf, or give the branches a required property with different const values",
+				min(i, j)+1, max(i, j)+1)
+		}
+	}
+	return nil
+}
+
+// wasAmbiguous reports whether all values of w match a second branch of one of the writer's oneOfs,
+// so that none can have been written.
+func (k *checker) wasAmbiguous(w conjunction) bool {
+	if k.strict == nil { // The proof would assume itself.
+		return false
+	}
+	for i, chosen := range w.chosen {
+		for j, branch := range w.choices[i].branches {
+			if w.choices[i].exclusive && j != chosen && len(k.strict.subset(w, branch)) == 0 {
+				return true
+			}
+		}
+	}
+	return false
 }

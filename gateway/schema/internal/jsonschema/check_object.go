@@ -85,7 +85,9 @@ func (k *checker) object(w conjunction, r *node) format.Findings {
 	}
 	findings = k.Add(findings, "*", k.additionalProperties(w, r))
 	for _, name := range r.required {
-		if p := r.properties[name]; !k.requires(w, name) && (p == nil || !p.hasDefault && !p.target().hasDefault) {
+		p := r.properties[name]
+		filled := k.strict != nil && p != nil && (p.hasDefault || p.target().hasDefault)
+		if !k.requires(w, name) && !filled {
 			findings = k.Add(findings, name, k.Fail("REQUIRED_PROPERTY_ADDED",
 				"the property is required and has no default in {reader}, but is not required in {writer}"))
 		}

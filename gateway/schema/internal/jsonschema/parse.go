@@ -38,8 +38,20 @@ func Parse(text string, references []format.Reference) (*Schema, error) {
 	if tree.Kind != jsontree.Object && tree.Kind != jsontree.Bool {
 		return nil, fmt.Errorf("a JSON Schema is an object or a boolean, not %s", tree.Describe())
 	}
+	s, err := compile(tree, &loader{references: references})
+	if errors.As(err, new(metaschemaError)) {
+		return compile(tree, &loader{references: references, lenient: true})
+	}
+	return s, err
+}
+
+// metaschemaError means that a document is not valid under the metaschema of its draft.
+type metaschemaError struct{ error }
+
+func (e metaschemaError) Unwrap() error { return e.error }
+
+func compile(tree *jsontree.Value, l *loader) (*Schema, error) {
 	v := &validator{}
-	l := &loader{references: references}
 	document, err := l.document(tree)
 	if err != nil {
 		return nil, err
@@ -85,7 +97,7 @@ func compileError(err error) error {
 		return fmt.Errorf("$ref %q: %w", format.Clip(plain(e.URL)), e.Err)
 	}
 	if e, ok := errors.AsType[*lib.SchemaValidationError](err); ok {
-		return fmt.Errorf("%s: %w", plain(e.URL), validationError(e.Err))
+		return metaschemaError{fmt.Errorf("%s: %w", plain(e.URL), validationError(e.Err))}
 	}
 	return errors.New(plain(err.Error()))
 }
@@ -93,6 +105,7 @@ func compileError(err error) error {
 // loader gives the compiler the references, and nothing else.
 type loader struct {
 	references []format.Reference
+	lenient    bool              // documents pass through tidy
 	ids        map[string]string // texts by $id; nil until needed
 	// The remaining fields cover all documents that were loaded.
 	trees                             []*jsontree.Value
@@ -173,6 +186,9 @@ func (l *loader) document(tree *jsontree.Value) (any, error) {
 		return nil, format.Limitf("the schema and its references have more than %d subschemas", format.MaxSubschemas)
 	}
 	document, err := toAny(tree)
+	if l.lenient {
+		tidy(document, true)
+	}
 	if object, ok := document.(map[string]any); ok {
 		if draft, _ := tree.GetString("$schema"); !knownDraft.MatchString(draft) {
 			object["$schema"] = s.draft().String()

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,10 +58,43 @@ func (s *Schema) Encode(dst, text []byte, message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := (protojson.UnmarshalOptions{Resolver: types}).Unmarshal(text, m); err != nil {
+	options := protojson.UnmarshalOptions{Resolver: types}
+	if err = options.Unmarshal(text, m); err != nil {
+		if tree, _ := jsontree.Parse(text); standardizeTimestamps(tree, m.ProtoReflect().Descriptor()) {
+			err = options.Unmarshal(tree.Append(nil, false), m)
+		}
+	}
+	if err != nil {
 		return nil, messageError(descriptor, err)
 	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(appendIndexes(dst, descriptor), m)
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(s.appendIndexes(dst, descriptor), m)
+}
+
+// standardizeTimestamps applies format.StandardTimestamp to the Timestamps in the JSON of a message,
+// and reports whether any changed.
+func standardizeTimestamps(v *jsontree.Value, m message) (changed bool) {
+	if m == nil {
+		return false
+	}
+	if given := v.Text; m.FullName() == "google.protobuf.Timestamp" {
+		v.Text = format.StandardTimestamp(given)
+		return v.Text != given
+	}
+	for i, key := range v.Keys {
+		f, values := cmp.Or(m.Fields().ByJSONName(key), m.Fields().ByTextName(key)), v.Items[i:i+1]
+		switch {
+		case f == nil:
+			continue
+		case f.IsMap():
+			f, values = f.MapValue(), v.Items[i].Items
+		case f.IsList():
+			values = v.Items[i].Items
+		}
+		for _, value := range values {
+			changed = standardizeTimestamps(value, f.Message()) || changed
+		}
+	}
+	return changed
 }
 
 // messageError replaces the library's prefix, which ends in a varying kind of space.

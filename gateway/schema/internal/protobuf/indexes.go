@@ -1,9 +1,11 @@
 package protobuf
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -19,6 +21,9 @@ import (
 //	+-------+-------------------+---------------------------+-----+---------+
 //
 // A count of 0 is short for the file's first message.
+
+// ErrCounting is documented as schema.ErrMapEntries.
+var ErrCounting = errors.New("the writer counts map entries in another way")
 
 var (
 	errIndexes    = errors.New("the payload does not start with valid message indexes")
@@ -42,27 +47,73 @@ func (s *Schema) readIndexes(payload []byte) (protoreflect.MessageDescriptor, []
 		if n <= 0 {
 			return nil, nil, errIndexes
 		}
-		if m = messageAt(messages, i); m == nil {
-			return nil, nil, fmt.Errorf("the schema has no message with index %d", i)
+		var err error
+		if m, err = s.messageAt(messages, i); err != nil {
+			return nil, nil, err
 		}
 		payload, messages = payload[n:], m.Messages()
 	}
 	return m, payload, nil
 }
 
-// messageAt returns the message with an index, or nil. A map entry is never a record's type, so an
-// index that selects one comes from a serializer that does not count them.
-func messageAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
-	if index < 0 || index >= int64(messages.Len()) {
-		return nil
+// Counting says which map entries an index counts.
+type Counting uint8
+
+// Package schema documents these.
+const (
+	CountWritten Counting = iota
+	CountAll
+	CountNone
+)
+
+// WithCounting returns the schema with another rule for reading indexes.
+func (s *Schema) WithCounting(c Counting) *Schema {
+	other := *s
+	other.counting = c
+	return &other
+}
+
+// counted yields the messages that have an index, with that index.
+func (s *Schema) counted(messages protoreflect.MessageDescriptors, c Counting) iter.Seq2[int64, message] {
+	return func(yield func(int64, message) bool) {
+		var index int64
+		for i := range messages.Len() {
+			if m := messages.Get(i); !m.IsMapEntry() || c == CountAll || c == CountWritten && s.spelled[slotOf(m)] {
+				if !yield(index, m) {
+					return
+				}
+				index++
+			}
+		}
 	}
-	if m := messages.Get(int(index)); !m.IsMapEntry() {
-		return m
-	}
-	if declared := declaredMessages(messages); index < int64(len(declared)) {
-		return declared[index]
+}
+
+// declaredAt returns the message with an index, or nil. A map entry is never a record's type.
+func (s *Schema) declaredAt(messages protoreflect.MessageDescriptors, index int64, c Counting) message {
+	for i, m := range s.counted(messages, c) {
+		if i == index && !m.IsMapEntry() {
+			return m
+		}
 	}
 	return nil
+}
+
+// messageAt returns the message that an index selects. If it selects none, the writer may count in
+// another way. That is tolerated unless some index has different meanings for writer and reader.
+func (s *Schema) messageAt(messages protoreflect.MessageDescriptors, index int64) (message, error) {
+	if m := s.declaredAt(messages, index, s.counting); m != nil {
+		return m, nil
+	}
+	m := cmp.Or(s.declaredAt(messages, index, CountAll), s.declaredAt(messages, index, CountNone))
+	if m == nil {
+		return nil, fmt.Errorf("the schema has no message with index %d", index)
+	}
+	for i, declared := range s.counted(messages, CountNone) {
+		if other := messages.Get(int(i)); other != declared && !other.IsMapEntry() {
+			return nil, fmt.Errorf("index %d selects no message in %s: %w", index, m.FullName().Parent(), ErrCounting)
+		}
+	}
+	return m, nil
 }
 
 // declaredMessages returns the messages other than map entries.
@@ -83,17 +134,25 @@ func allMessages(messages protoreflect.MessageDescriptors) (list []protoreflect.
 	return list
 }
 
-func appendIndexes(dst []byte, m protoreflect.MessageDescriptor) []byte {
-	var path []int
+func (s *Schema) appendIndexes(dst []byte, m protoreflect.MessageDescriptor) []byte {
+	var path []int64
 	for ok := true; ok; m, ok = m.Parent().(protoreflect.MessageDescriptor) {
-		path = append(path, m.Index())
+		index := int64(m.Index())
+		if parent, nested := m.Parent().(message); nested {
+			for i, sibling := range s.counted(parent.Messages(), CountWritten) {
+				if sibling == m {
+					index = i
+				}
+			}
+		}
+		path = append(path, index)
 	}
 	if len(path) == 1 && path[0] == 0 {
 		return append(dst, 0)
 	}
 	dst = binary.AppendVarint(dst, int64(len(path)))
 	for _, i := range slices.Backward(path) {
-		dst = binary.AppendVarint(dst, int64(i))
+		dst = binary.AppendVarint(dst, i)
 	}
 	return dst
 }

@@ -1,17 +1,16 @@
 package protobuf
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
-	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -26,6 +25,11 @@ const rootName = "default"
 type Schema struct {
 	file linker.Result
 	text string
+	// spelled has the map entries that text spells out.
+	spelled  map[slot]bool
+	counting Counting
+	// missing lists the imports that have no reference.
+	missing []string
 	// runtime is built on first use, since a broker only registers and compares most schemas.
 	runtime func() (*runtimeFile, error)
 }
@@ -37,30 +41,41 @@ func Parse(text string, references []format.Reference) (*Schema, error) {
 	for _, ref := range references {
 		imports[ref.Name] = ref.Text
 	}
-	file, err := imports.compile(text)
+	file, spelled, err := imports.compile(text)
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{file: file, text: render(file, shortNames)}
+	s := &Schema{file: file, text: render(file, shortNames), spelled: spelled}
 	if s.text != text {
 		// Compiling the rendering validates a descriptor, and makes the result the same for all
 		// spellings. It also shows whether a short name is shadowed, which the printer ignores.
 		qualified := render(file, fullNames)
-		if s.file, err = imports.compile(s.text); err != nil || render(s.file, fullNames) != qualified {
-			if s.file, err = imports.compile(qualified); err != nil {
+		if s.file, _, err = imports.compile(s.text); err != nil || render(s.file, fullNames) != qualified {
+			if s.file, _, err = imports.compile(qualified); err != nil {
 				return nil, err
 			}
 			s.text = render(s.file, fullNames)
 		}
 	}
+	if len(spelled) > 0 {
+		s.text = renderSpelled(s.file, spelled)
+	}
+	s.missing = slices.DeleteFunc(slices.Clone(file.FileDescriptorProto().Dependency), imports.has)
 	s.runtime = sync.OnceValues(func() (*runtimeFile, error) { return newRuntimeFile(s.file) })
 	return s, nil
 }
 
-// Serialized returns the file's descriptor in base64.
+// Serialized returns the file's descriptor in base64. Its messages have the positions of the text. It
+// lacks unknown options and missing imports, with which clients could not load it.
 func (s *Schema) Serialized() string {
+	file := proto.CloneOf(s.file.FileDescriptorProto())
+	moveHiddenEntries(file, s.spelled)
+	dropImports(file, s.missing)
+	for _, e := range elementsOf(file) {
+		e.setUninterpreted(nil)
+	}
 	// Marshal fails only on invalid UTF-8 in an option, and then still returns the bytes.
-	b, _ := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(s.file.FileDescriptorProto())
+	b, _ := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(file)
 	return base64.StdEncoding.EncodeToString(b)
 }
 
@@ -72,21 +87,49 @@ var errNoImport = errors.New("no such import: add a reference with that name")
 // standardImports finds only google/protobuf/*.
 var standardImports = protocompile.WithStandardImports(protocompile.CompositeResolver{})
 
-func (imports importSet) compile(text string) (linker.Result, error) {
-	find := func(path string) (protocompile.SearchResult, error) {
+func (imports importSet) has(path string) bool {
+	_, err := standardImports.FindFileByPath(path)
+	return err == nil || imports[path] != "" || builtins[path] != ""
+}
+
+// find loads an imported file.
+func (imports importSet) find(path string) (*source, error) {
+	// The standard files import each other, so a reference cannot replace one of them.
+	if result, err := standardImports.FindFileByPath(path); err == nil {
+		return &source{SearchResult: result}, nil
+	}
+	if text := cmp.Or(imports[path], builtins[path]); text != "" {
+		return load(path, text)
+	}
+	return nil, errNoImport
+}
+
+// compile returns a compiled file, and those of its leading map entries that the text spells out.
+func (imports importSet) compile(text string) (linker.Result, map[slot]bool, error) {
+	root, err := load(rootName, text)
+	if err != nil {
+		return nil, nil, plainError(err)
+	}
+	file, err := link(func(path string) (*source, error) {
 		if path == rootName {
-			return load(path, text)
+			return root, nil
 		}
-		// The standard files import each other, so a reference cannot replace one of them.
-		if result, err := standardImports.FindFileByPath(path); err == nil {
-			return result, nil
+		return imports.find(path)
+	})
+	if err != nil {
+		file, err = imports.compileLeniently(root) // The compiler has changed only a copy of root.
+	}
+	return file, root.spelled(), err
+}
+
+// link compiles the file rootName.
+func link(open func(path string) (*source, error)) (linker.Result, error) {
+	find := func(path string) (protocompile.SearchResult, error) {
+		f, err := open(path)
+		if err != nil {
+			return protocompile.SearchResult{}, err
 		}
-		for _, files := range []map[string]string{imports, builtins} {
-			if text, ok := files[path]; ok {
-				return load(path, text)
-			}
-		}
-		return protocompile.SearchResult{}, errNoImport
+		return f.SearchResult, nil
 	}
 	compiler := protocompile.Compiler{Resolver: protocompile.ResolverFunc(find), MaxParallelism: 1}
 	files, err := compiler.Compile(context.Background(), rootName)
@@ -112,111 +155,6 @@ func plainError(err error) error {
 		return fmt.Errorf("line %d, column %d: %w", at.Line, at.Col, e.Unwrap())
 	}
 	return e.Unwrap()
-}
-
-// loadError is an error in one file, found before it was linked.
-type loadError struct {
-	error
-	path string
-}
-
-func load(path, text string) (result protocompile.SearchResult, err error) {
-	// A .proto file that declares anything has characters that base64 lacks.
-	if b, notBase64 := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); notBase64 == nil {
-		result.Proto, err = loadDescriptor(path, b)
-	} else {
-		result, err = loadText(path, text)
-	}
-	if err != nil {
-		return result, loadError{err, path}
-	}
-	return result, nil
-}
-
-func loadDescriptor(path string, b []byte) (*descriptorpb.FileDescriptorProto, error) {
-	file := &descriptorpb.FileDescriptorProto{}
-	if err := (proto.UnmarshalOptions{RecursionLimit: format.MaxDepth}).Unmarshal(b, file); err != nil {
-		return nil, fmt.Errorf("neither a .proto file nor a descriptor in base64: %w", err)
-	}
-	if len(file.ProtoReflect().GetUnknown()) > 0 {
-		return nil, errors.New("neither a .proto file nor a descriptor in base64: it has unknown fields")
-	}
-	file.Name, file.SourceCodeInfo = &path, nil
-	return file, nil
-}
-
-func loadText(path, text string) (result protocompile.SearchResult, err error) {
-	if err := checkTextDepth(text); err != nil {
-		return result, err
-	}
-	tree, err := parser.Parse(path, strings.NewReader(text), reporter.NewHandler(nil))
-	if err != nil {
-		return result, err
-	}
-	// Java's serializer spells a map as a repeated field and an entry message with the map_entry
-	// option. The compiler accepts that only in a descriptor.
-	allowMapEntries := reporter.NewReporter(func(err reporter.ErrorWithPos) error {
-		if strings.Contains(err.Error(), "map_entry option should not be set explicitly") {
-			return nil
-		}
-		return err
-	}, nil)
-	parsed, err := parser.ResultFromAST(tree, true, reporter.NewHandler(allowMapEntries))
-	if errors.Is(err, reporter.ErrInvalidSource) {
-		result.Proto = parsed.FileDescriptorProto()
-		markMapEntries(result.Proto.MessageType)
-		return result, nil
-	}
-	result.ParseResult = parsed
-	return result, err
-}
-
-// markMapEntries interprets the map_entry options of messages.
-func markMapEntries(messages []*descriptorpb.DescriptorProto) {
-	for _, m := range messages {
-		options := m.GetOptions().GetUninterpretedOption()
-		i := slices.IndexFunc(options, func(o *descriptorpb.UninterpretedOption) bool {
-			return len(o.Name) == 1 && o.Name[0].GetNamePart() == "map_entry"
-		})
-		if i >= 0 {
-			m.Options.MapEntry = proto.Bool(options[i].GetIdentifierValue() == "true")
-			m.Options.UninterpretedOption = slices.Delete(options, i, i+1)
-		}
-		markMapEntries(m.NestedType)
-	}
-}
-
-// checkTextDepth limits nested brackets and dotted names, on which the compiler recurses.
-func checkTextDepth(text string) error {
-	depth, dots := 0, 0
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"' || c == '\'':
-			for i++; i < len(text) && text[i] != c && text[i] != '\n'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		case strings.HasPrefix(text[i:], "//"):
-			comment, _, _ := strings.Cut(text[i:], "\n")
-			i += len(comment)
-		case strings.HasPrefix(text[i:], "/*"):
-			comment, _, _ := strings.Cut(text[i+2:], "*/")
-			i += len(comment) + 3
-		case c == '{' || c == '<' || c == '[':
-			depth++
-		case c == '}' || c == '>' || c == ']':
-			depth = max(depth-1, 0)
-		case c == '.':
-			dots++
-		case c == ';' || c == ',' || c == '=' || c == ':':
-			dots = 0
-		}
-		if depth+dots > format.MaxDepth {
-			return format.ErrDepth
-		}
-	}
-	return nil
 }
 
 // checkOptionDepth limits the nesting of custom options, which a descriptor holds as opaque bytes.

@@ -12,12 +12,25 @@ import (
 )
 
 // Render returns the schema as a .proto file without comments. Normalizing sorts imports by path
-// and fields by number, and qualifies all type names.
+// and fields by number, qualifies all type names, and spells out no map entry.
 func (s *Schema) Render(normalize bool) string {
 	if normalize {
 		return render(s.file, normalized)
 	}
 	return s.text
+}
+
+// Canonical returns bytes that are equal for schemas with the same declarations and message indexes.
+func (s *Schema) Canonical() []byte {
+	out := []byte(render(s.file, canonical))
+	for _, parent := range allMessages(s.file.Messages()) {
+		for i, m := range s.counted(parent.Messages(), CountWritten) {
+			if !m.IsMapEntry() {
+				out = fmt.Appendf(out, "%s %d\n", m.Name(), i)
+			}
+		}
+	}
+	return out
 }
 
 type style int
@@ -26,10 +39,11 @@ const (
 	shortNames style = iota
 	fullNames
 	normalized
+	canonical // like normalized, with all fields before the nested messages
 )
 
 func render(file linker.Result, style style) string {
-	l := &layout{SourceLocations: file.SourceLocations(), lines: map[string]int{}, sorted: style == normalized}
+	l := &layout{SourceLocations: file.SourceLocations(), lines: map[string]int{}, style: style}
 	l.file(file)
 	printer := protoprint.Printer{Compact: true, ForceFullyQualifiedNames: style != shortNames}
 	var text strings.Builder
@@ -52,7 +66,7 @@ func (f laidOutFile) Edition() int32                                { return int
 type layout struct {
 	protoreflect.SourceLocations // empty
 	lines                        map[string]int
-	sorted                       bool
+	style                        style
 }
 
 // Field numbers in descriptor.proto, of which source paths consist.
@@ -87,7 +101,7 @@ func (l *layout) order(n int, compare func(i, j int) int) []int {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	if l.sorted {
+	if l.style >= normalized {
 		slices.SortFunc(indexes, compare)
 	}
 	return indexes
@@ -123,7 +137,7 @@ func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
 	}
 	byNumber := func(i, j int) int { return cmp.Compare(fields.Get(i).Number(), fields.Get(j).Number()) }
 	for _, i := range l.order(fields.Len(), byNumber) {
-		for pending := declaresMessage(fields.Get(i)); pending && next < nested.Len(); {
+		for pending := l.style != canonical && declaresMessage(fields.Get(i)); pending && next < nested.Len(); {
 			pending = !placeNested()
 		}
 		l.place(path, messageFields, i)
