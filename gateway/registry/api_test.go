@@ -76,6 +76,7 @@ func TestCompatibilityLevels(t *testing.T) {
 	}
 	f.ok("POST /compatibility/subjects/FULL3/versions/1?verbose=true", body(record(stringA)), "false", "version 1")
 	f.ok("POST /compatibility/subjects/FULL3/versions/2?verbose=true", body(record(stringA)), `true,"messages":[]`)
+	f.ok("POST /compatibility/subjects/new/versions?verbose=true", body("{"), `false,"messages":["Invalid schema: `)
 	f.ok("POST /compatibility/subjects/new/versions/latest", body(record()), "true")
 	f.fails("POST /compatibility/subjects/FULL3/versions/9", body(record()), codeVersionNotFound)
 }
@@ -192,10 +193,11 @@ func TestConfig(t *testing.T) {
 func TestMetadataAndRules(t *testing.T) {
 	f := newFixture(t)
 	f.ok("PUT /config", `{"compatibilityGroup":"major","defaultMetadata":{"properties":{"major":"1","owner":"x"}},`+
-		`"overrideRuleSet":{"domainRules":[{"name":"r","expr":"forced"}]}}`)
+		`"overrideRuleSet":{"domainRules":[{"name":"r","type":"CEL","expr":"forced"}]}}`)
 	f.ok("POST /subjects/s/versions", body(`"int"`, `"metadata":{"properties":{"owner":"y"}}`,
-		`"ruleSet":{"domainRules":[{"name":"r"},{"name":"own"}]}`),
-		`{"properties":{"major":"1","owner":"y"}}`, `{"domainRules":[{"name":"own"},{"expr":"forced","name":"r"}]}`)
+		`"ruleSet":{"domainRules":[{"name":"r","type":"CEL"},{"name":"own","type":"CEL"}]}`),
+		`{"properties":{"major":"1","owner":"y"}}`,
+		`{"domainRules":[{"name":"own","type":"CEL"},{"expr":"forced","name":"r","type":"CEL"}]}`)
 	f.ok("POST /subjects/s/versions", body(`"long"`), `"version":2`, `"owner":"y"`, `"own"`)
 	f.fails("POST /subjects/s/versions", body(`"string"`), 409)
 	f.ok("POST /subjects/s/versions", body(`"string"`, `"metadata":{"properties":{"major":"2"}}`), `"version":3`)
@@ -283,4 +285,33 @@ func TestOnlySafeRequestsAreRetried(t *testing.T) {
 // TestAssociationsAreEmpty checks the request with which serializers choose a topic's subject.
 func TestAssociationsAreEmpty(t *testing.T) {
 	newFixture(t).as("nobody").returns("GET /associations/resources/-/orders?resourceType=topic", `[]`)
+}
+
+func TestSchemaByIDNamesAReadableVersion(t *testing.T) {
+	f := newFixture(t)
+	f.ok("POST /subjects/a/versions", body(`"long"`))
+	f.ok("POST /subjects/b/versions", body(`"int"`))
+	f.ok("POST /subjects/b/versions", body(`"long"`))
+	f.ok("GET /schemas/ids/1?subject=a", "", `"subject":"a","version":1`, `"deleted":false`)
+	f.ok("GET /schemas/ids/1?subject=b", "", `"subject":"b","version":2`)
+	ann := f.as("ann", "read subject a")
+	ann.ok("GET /schemas/ids/1", "", `"subject":"a"`)
+	ann.ok("GET /schemas/ids/1?subject=b", "", `{"id":1,`)
+}
+
+func TestListsByAliasAndRule(t *testing.T) {
+	f := newFixture(t)
+	f.ok("POST /subjects/a/versions", body(`"int"`))
+	f.ok("POST /subjects/b/versions", body(`"int"`, `"ruleSet":{"domainRules":[{"name":"r","type":"CEL"}]}`))
+	f.ok("PUT /config/old", `{"alias":"b"}`)
+	f.ok("GET /schemas?subjectPrefix=o&aliases=true", "", `[{"subject":"b"`, `"aliases":["old"]`)
+	f.ok("GET /schemas?ruleType=CEL&limit=1", "", `[{"subject":"b"`)
+	f.as("ann", "read subject old").returns("GET /schemas?aliases=true", "[]")
+}
+
+func TestServerMetadata(t *testing.T) {
+	f := newFixture(t)
+	f.ok("GET /v1/metadata/id", "", `"kafka-cluster":"`+f.broker.state.Cluster.String())
+	f.ok("GET /v1/metadata/version", "", `"version":"8.2.0"`)
+	f.returns("GET /contexts?offset=1", "[]")
 }

@@ -2,11 +2,11 @@ package registry
 
 import (
 	"container/list"
-	"crypto/sha256"
 	"sync"
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/schema"
 	"troupe/partitions/schemas"
 )
 
@@ -25,13 +25,17 @@ type cached struct {
 	// subjects use the schema; others may have begun to since. It is nil until an ACL check needs it.
 	subjects []string
 	// These come from parsing the schema, and are zero until call.render has done that.
-	serialized string            // only for Protobuf
-	normalized [sha256.Size]byte // hash of the normalized text
+	serialized  string // only for Protobuf
+	fingerprint schema.Fingerprint
+	// uses is the first page of the versions that had the schema at usesRead. See call.findUse.
+	uses     []schemas.Version
+	usesRead time.Time
 }
 
 // Estimates of the memory that an entry and its parts take in addition to their strings.
 const (
-	entryOverhead     = 496
+	entryOverhead     = 576
+	versionOverhead   = 72
 	referenceOverhead = 48
 	stringOverhead    = 24
 )
@@ -43,6 +47,9 @@ func (e *cached) size() int {
 	}
 	for _, s := range e.subjects {
 		n += stringOverhead + len(s)
+	}
+	for _, v := range e.uses {
+		n += versionOverhead + len(v.Subject)
 	}
 	return n
 }

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
@@ -22,7 +21,8 @@ type schemaRequest struct {
 	References []reference `json:"references"`
 	Metadata   *metadata   `json:"metadata"`
 	RuleSet    ruleSet     `json:"ruleSet"`
-	Version    int32       `json:"version"` // clients send 0 or -1 for none
+	// Version is the number that a new version must get, schemas.LatestVersion for the next, or 0.
+	Version int32 `json:"version"`
 
 	// Only imports use these.
 	ID      schemas.ID   `json:"id"`
@@ -33,6 +33,10 @@ type schemaRequest struct {
 
 // annotated reports whether the request has metadata or rules of its own.
 func (r *schemaRequest) annotated() bool { return r.Metadata != nil || r.RuleSet != nil }
+
+func (r *schemaRequest) annotations() annotations {
+	return annotationsOf(mergeMetadata(r.Metadata), mergeRuleSets(r.RuleSet))
+}
 
 // decodeSchema reads the request's body and checks its limits.
 func (c *call) decodeSchema() (*schemaRequest, error) {
@@ -51,8 +55,8 @@ func (c *call) decodeSchema() (*schemaRequest, error) {
 		return nil, errorf(codeInvalidSchema, "the schema has %d references, which exceeds the limit of %d",
 			len(req.References), schema.MaxReferences)
 	}
-	req.Type, req.Version = string(t), max(req.Version, 0)
-	return req, req.RuleSet.validate()
+	req.Type, req.Version = string(t), max(req.Version, schemas.LatestVersion)
+	return req, nil
 }
 
 // resolve returns a request's schema, with its text as given and the IDs of its references.
@@ -90,13 +94,18 @@ type candidate struct {
 	schemas.Schema
 	parsed *schema.Schema // nil if invalid is set
 	// invalid is the parser's error. Such a schema can still match one that was imported.
-	invalid error
-	// anyOrder is set if it also matches a version with the same normalized form.
-	anyOrder bool
-	// matching has the hashes of the versions that count as the same schema.
-	matching []schemas.Hash
-	// anyAnnotations is set if their metadata and rules do not matter.
-	anyAnnotations bool
+	invalid     error
+	normalized  bool
+	leadingMaps bool // see schema.Schema.HasLeadingMaps
+	// matching has the hashes of the versions that count as the same definition.
+	matching    []schemas.Hash
+	fingerprint schema.Fingerprint // zero until it is needed
+	wanted      wantedAnnotations
+}
+
+// identify sets the hash and GUID.
+func (n *candidate) identify() {
+	n.Hash, n.GUID = indexedHashOf(n.Schema, n.leadingMaps), guidOf(&n.Schema)
 }
 
 // prepare parses a request's schema leniently, so that it can match an imported one.
@@ -109,22 +118,38 @@ func (c *call) prepare(req *schemaRequest, subject *subjectState, deleted bool) 
 		return nil, err
 	}
 	normalize := c.flag("normalize") || subject.config.Normalize != nil && *subject.config.Normalize
-	next := &candidate{Schema: given, anyAnnotations: !req.annotated()}
+	merged := annotationsOf(given.Metadata, given.RuleSet)
+	merged.version = req.annotations().version // An inherited number selects nothing.
+	next := &candidate{Schema: given, normalized: normalize, wanted: wantedAnnotations{
+		preferred: []annotations{merged}, any: !req.annotated(),
+	}}
+	addHashes := func() {
+		next.matching = append(next.matching, hashOf(&next.Schema), indexedHashOf(next.Schema, next.leadingMaps))
+	}
 	err = c.parse(&given, schema.ParseStored, func(p *schema.Schema) {
-		next.parsed, next.Text = p, p.Text()
-		next.matching = append(next.matching, hashOf(&next.Schema))
+		next.parsed, next.Text, next.leadingMaps = p, p.Text(), p.HasLeadingMaps()
+		addHashes()
 		if normalize {
-			next.Text = p.Normalized()
-			next.References = sortedByName(given.References)
-			next.matching = append(next.matching, hashOf(&next.Schema))
+			next.Text, next.References = p.Normalized(), sortedByName(given.References)
+			addHashes()
 		}
 	})
-	next.Hash, next.GUID = hashOf(&next.Schema), guidOf(&next.Schema)
 	if err != nil && codeOf(err) == codeInvalidSchema {
-		next.invalid, next.matching, err = err, []schemas.Hash{next.Hash}, nil
+		next.invalid, err = err, nil
+		addHashes()
 	}
-	next.anyOrder = next.invalid == nil && (normalize || given.Type == string(schema.Protobuf))
+	if normalize && next.leadingMaps { // A serializer that normalizes counts messages in the normalized text.
+		err = c.parse(&next.Schema, schema.ParseStored, func(p *schema.Schema) { next.parsed = p })
+	}
 	return next, err
+}
+
+// acceptGiven lets the candidate match a version with just the request's annotations, which lacks
+// what the config and the latest version add.
+func (n *candidate) acceptGiven(req *schemaRequest) {
+	if req.annotated() {
+		n.wanted.preferred = append(n.wanted.preferred, req.annotations())
+	}
 }
 
 // annotate sets a schema's metadata and rules. Each comes from the request or else from the subject's
@@ -153,63 +178,6 @@ func sortedByName(references []schemas.Reference) []schemas.Reference {
 		func(a, b schemas.Reference) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// maxNormalizedVersions is how many of the latest versions match compares in normalized form.
-const maxNormalizedVersions = 100
-
-// match returns the version that has the candidate's schema. Another registry may have rendered an
-// imported version in another order than the client's, so equal hashes are not the only match. If
-// there is none and the schema is invalid, it returns that error.
-func (c *call) match(n *candidate, versions []schemas.Version) (v schemas.Version, found bool, err error) {
-	if v, found = n.findIn(versions); found {
-		return v, true, nil
-	}
-	if !n.anyOrder || len(versions) == 0 {
-		return v, false, n.invalid
-	}
-	var normalized [sha256.Size]byte
-	err = c.work(func() error {
-		normalized = sha256.Sum256([]byte(n.parsed.Normalized()))
-		return nil
-	})
-	if err != nil {
-		return v, false, err
-	}
-	references := sortedByName(n.References)
-	for _, v := range slices.Backward(versions[max(len(versions)-maxNormalizedVersions, 0):]) {
-		e, err := c.load(v.ID)
-		if err != nil {
-			return v, false, err
-		}
-		s := e.schema
-		if s.Type != n.Type || !slices.Equal(sortedByName(s.References), references) ||
-			!n.anyAnnotations && (s.Metadata != n.Metadata || s.RuleSet != n.RuleSet) {
-			continue
-		}
-		if e, err = c.render(s); err != nil && codeOf(err) != codeInvalidSchema {
-			return v, false, err
-		}
-		if e.normalized == normalized {
-			return v, true, nil
-		}
-	}
-	return v, false, nil
-}
-
-// findIn returns the latest of the versions that has a matching hash, preferring live ones.
-func (n *candidate) findIn(versions []schemas.Version) (match schemas.Version, found bool) {
-	compared := len(schemas.Hash{})
-	if n.anyAnnotations {
-		compared = definitionHashBytes
-	}
-	for _, v := range versions {
-		same := func(h schemas.Hash) bool { return bytes.Equal(h[:compared], v.Hash[:compared]) }
-		if slices.ContainsFunc(n.matching, same) && (!found || match.Deleted || !v.Deleted) {
-			match, found = v, true
-		}
-	}
-	return match, found
-}
-
 // definitionHashBytes is the length of a hash's first part.
 const definitionHashBytes = 16
 
@@ -233,6 +201,19 @@ func hashOf(s *schemas.Schema) (h schemas.Hash) {
 	copy(h[:definitionHashBytes], definition.Sum(nil))
 	copy(h[definitionHashBytes:], annotations[:])
 	return h
+}
+
+// indexesMark is appended to a text to give it another hash or GUID. No valid text ends with it.
+const indexesMark = "\x00indexes"
+
+// indexedHashOf returns the hash to store. Earlier releases hashed an imported Protobuf text with its
+// map entries hidden. With leading maps, a plain hash can therefore belong to a text with other
+// message indexes, whose ID the coordinator must not reuse.
+func indexedHashOf(s schemas.Schema, leadingMaps bool) schemas.Hash {
+	if leadingMaps {
+		s.Text += indexesMark
+	}
+	return hashOf(&s)
 }
 
 // guidOf returns the GUID of a new schema: the MD5 of its parts. Types other than Avro are included,

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,26 +103,32 @@ func (c *call) testCompatibility() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	next, err := c.prepare(req, subject, false)
-	if err != nil {
+	problems, err := c.problemsOf(req, subject, versions)
+	if err != nil && codeOf(err) == codeInvalidSchema && c.flag("verbose") {
+		problems = []string{"Invalid schema: " + strings.TrimPrefix(err.Error(), schema.ErrInvalid.Error()+": ")}
+	} else if err != nil {
 		return nil, err
-	}
-	var problems []string
-	if _, registered, err := c.match(next, versions); err != nil {
-		return nil, err
-	} else if !registered {
-		if err := c.validate(next); err != nil {
-			return nil, err
-		}
-		if problems, err = c.checkCompatibility(next, subject.config, versions); err != nil {
-			return nil, err
-		}
 	}
 	resp := compatibilityResponse{Compatible: len(problems) == 0}
 	if c.flag("verbose") {
 		resp.Messages = append([]string{}, problems...)
 	}
 	return resp, nil
+}
+
+// problemsOf returns the reasons why a request's schema is incompatible with the versions.
+func (c *call) problemsOf(req *schemaRequest, subject *subjectState, versions []schemas.Version) ([]string, error) {
+	next, err := c.prepare(req, subject, false)
+	if err != nil {
+		return nil, err
+	}
+	if _, registered, err := c.match(next, versions, maxComparedVersions); registered || err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(req.RuleSet.validate(), c.validate(next)); err != nil {
+		return nil, err
+	}
+	return c.checkCompatibility(next, subject.config, versions)
 }
 
 // versionsToTest returns the versions that the path selects. A new subject has no latest version,

@@ -13,12 +13,6 @@ type config struct {
 	options
 }
 
-// configUpdate is the body of a request that changes a config. It names the level differently.
-type configUpdate struct {
-	Level string `json:"compatibility,omitempty"`
-	options
-}
-
 // options are the rest of a config. Nil means not set.
 type options struct {
 	// Alias is the subject that this one stands for.
@@ -45,6 +39,11 @@ func (c config) or(fallback config) config {
 		c.OverrideRuleSet = fallback.OverrideRuleSet
 	}
 	return c
+}
+
+// annotates reports whether the config adds metadata or rules to new versions.
+func (c config) annotates() bool {
+	return c.DefaultMetadata != nil || c.OverrideMetadata != nil || c.DefaultRuleSet != nil || c.OverrideRuleSet != nil
 }
 
 // groupOf returns a schema's compatibility group.
@@ -95,50 +94,6 @@ func (c *call) getConfig() (any, error) {
 // ownConfig returns what is set for the subject of a response, and its level even if that is inherited.
 func ownConfig(resp schemas.Response) config {
 	return decodeStored[config](resp.Settings.Config).or(config{Level: effectiveConfig(resp).Level})
-}
-
-// putConfig changes the fields that the request has, and keeps the others.
-func (c *call) putConfig() (any, error) {
-	if err := c.requireAlterSettings(); err != nil {
-		return nil, err
-	}
-	var update configUpdate
-	if err := c.decode(&update); err != nil {
-		return nil, err
-	}
-	changes, err := update.parse(c.subject)
-	if err != nil {
-		return nil, err
-	}
-	return retryIfStale(func() (any, error) {
-		resp, err := c.readSettings()
-		if err != nil {
-			return nil, err
-		}
-		next := changes.or(decodeStored[config](resp.Settings.Config))
-		return configUpdate{string(changes.Level), changes.options}, c.setConfig(resp, next)
-	})
-}
-
-// parse validates an update of a subject's config, or of the global one.
-func (u configUpdate) parse(subject string) (c config, err error) {
-	c.options = u.options
-	if u.Level != "" || encodeStored(u) == "" {
-		if c.Level, err = parseLevel(u.Level); err != nil {
-			return c, errorf(codeInvalidLevel, `field "compatibility": %v`, err)
-		}
-	}
-	if u.Alias != nil && *u.Alias != "" {
-		if subject == "" {
-			return c, errorf(codeNotPermitted, "only a subject can have an alias")
-		}
-		alias, err := parseSubject(*u.Alias)
-		if err != nil {
-			return c, err
-		}
-		c.Alias = &alias
-	}
-	return c, cmp.Or(u.DefaultRuleSet.validate(), u.OverrideRuleSet.validate())
 }
 
 // deleteConfig removes a config, and returns it.

@@ -67,7 +67,7 @@ func TestFranzSchemas(t *testing.T) {
 			Type: c.kind, Schema: c.outer,
 			References:     []sr.SchemaReference{{Name: c.name, Subject: inner.Subject, Version: inner.Version}},
 			SchemaMetadata: &sr.SchemaMetadata{Properties: map[string]string{"owner": "ann"}},
-			SchemaRuleSet:  &sr.SchemaRuleSet{DomainRules: []sr.SchemaRule{{Name: "check", Type: "CEL", Expr: "true"}}},
+			SchemaRuleSet:  &sr.SchemaRuleSet{DomainRules: []sr.SchemaRule{{Name: "check", Type: "CEL", Mode: sr.SchemaRuleModeWrite, Expr: "true"}}},
 		}
 		outer := call(cl.CreateSchema(ctx, "outer", schema)).must(t)
 		want := schema

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"crypto/sha256"
 	"slices"
 
 	"troupe/gateway/schema"
@@ -32,20 +31,32 @@ func (c *call) render(s *schemas.Schema) (*cached, error) {
 	epoch, e := c.cache.validate(), cached{schema: s}
 	old := c.cache.peek(s.ID)
 	if old != nil {
-		if e = *old; e.normalized != [sha256.Size]byte{} {
+		if e = *old; e.fingerprint != (schema.Fingerprint{}) {
 			return old, nil
 		}
 	}
-	err := c.parse(s, schema.ParseStored, func(p *schema.Schema) {
-		e.normalized = sha256.Sum256([]byte(p.Normalized()))
-		if p.Type() == schema.Protobuf {
-			e.serialized = p.Serialized()
-		}
-	})
+	err := c.derive(&e)
 	if err == nil && old != nil {
 		c.cache.put(epoch, &e)
 	}
 	return &e, err
+}
+
+// derive sets the fields of an entry that come from parsing its schema.
+func (c *call) derive(e *cached) error {
+	if e.schema.Type == string(schema.JSON) {
+		return c.work(func() (err error) {
+			if e.fingerprint, err = schema.JSONFingerprint(e.schema.Text); err != nil {
+				return errorf(codeInvalidSchema, "%v", err)
+			}
+			return nil
+		})
+	}
+	return c.parse(e.schema, schema.ParseStored, func(p *schema.Schema) {
+		if e.fingerprint = p.Fingerprint(); p.Type() == schema.Protobuf {
+			e.serialized = p.Serialized()
+		}
+	})
 }
 
 // maxIDsAtOnce is the max number of IDs in one request to the coordinator.
@@ -89,6 +100,22 @@ func (c *call) eachVersion(req schemas.ListVersions, visit func(schemas.Version)
 			return nil
 		}
 	}
+}
+
+// eachSubject calls visit for the subjects with a prefix, including those that have only settings.
+func (c *call) eachSubject(prefix string, visit func(schemas.Subject)) error {
+	for after, more := "", true; more; {
+		resp, err := c.store(&schemas.ListSubjects{Prefix: prefix, After: after})
+		if err != nil {
+			return err
+		}
+		for _, s := range resp.Subjects {
+			visit(s)
+			after = s.Name
+		}
+		more = resp.More
+	}
+	return nil
 }
 
 // source returns a schema with all that it refers to, ready for parsing.

@@ -14,7 +14,7 @@ type metadata struct {
 }
 
 // ruleSet holds lists of rules, such as domainRules, and options. Clients execute the rules, so the
-// registry interprets only their names.
+// registry only validates and merges them.
 type ruleSet map[string]any
 
 // mergeMetadata returns the stored form of the union of layers, of which later ones take
@@ -68,22 +68,6 @@ func ruleName(rule any) string {
 	fields, _ := rule.(map[string]any)
 	name, _ := fields["name"].(string)
 	return name
-}
-
-// validate checks that the rules of each list have distinct names.
-func (set ruleSet) validate() error {
-	for key, value := range set {
-		rules, _ := value.([]any)
-		seen := map[string]bool{}
-		for _, rule := range rules {
-			name := ruleName(rule)
-			if name == "" || seen[name] {
-				return errorf(codeInvalidRuleSet, "invalid rule set: each rule in %.100q needs a name of its own", key)
-			}
-			seen[name] = true
-		}
-	}
-	return nil
 }
 
 // encodeStored returns the JSON that the coordinator stores for a value, or "" if it is empty. The

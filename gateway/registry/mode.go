@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"cmp"
+
 	"troupe/partitions/catalog"
 	"troupe/partitions/schemas"
 )
@@ -28,8 +30,13 @@ func (c *call) putMode() (any, error) {
 		return nil, err
 	}
 	var body modeBody
-	if err := c.decode(&body); err != nil {
+	var fields map[string]any
+	if err := cmp.Or(c.decode(&body), c.decode(&fields)); err != nil {
 		return nil, err
+	}
+	if value, given := fields["mode"]; given && value == nil {
+		_, err := c.setMode(c.subject, schemas.ModeUnset)
+		return struct{}{}, err
 	}
 	mode, ok := schemas.ParseMode(body.Mode)
 	if !ok || mode == schemas.ModeUnset {
@@ -41,7 +48,7 @@ func (c *call) putMode() (any, error) {
 			return nil, err
 		}
 	}
-	_, err := c.setMode(mode)
+	_, err := c.setMode(c.subject, mode)
 	return modeBody{mode.String()}, err
 }
 
@@ -50,17 +57,39 @@ func (c *call) deleteMode() (any, error) {
 	if err := c.requireAlterSettings(); err != nil {
 		return nil, err
 	}
-	before, err := c.setMode(schemas.ModeUnset)
+	if c.subject == "" && c.flag("recursive") {
+		if err := c.deleteSubjectModes(); err != nil {
+			return nil, err
+		}
+	}
+	before, err := c.setMode(c.subject, schemas.ModeUnset)
 	if err == nil && c.subject != "" && before.Mode == schemas.ModeUnset {
 		return nil, errorf(codeSubjectNotFound, "Subject '%s' not found, or it has no mode of its own", c.subject)
 	}
 	return modeBody{schemas.EffectiveMode(before, schemas.Settings{}).String()}, err
 }
 
-func (c *call) setMode(mode schemas.Mode) (before schemas.Settings, err error) {
-	resp, err := c.store(&schemas.SetMode{Subject: c.subject, Mode: mode, Force: c.flag("force")})
+// deleteSubjectModes removes the mode of every subject, if the client may change them all.
+func (c *call) deleteSubjectModes() error {
+	var names []string
+	err := c.eachSubject("", func(s schemas.Subject) {
+		if s.Mode != schemas.ModeUnset {
+			names = append(names, s.Name)
+		}
+	})
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = c.require(catalog.OperationAlterConfigs, names[i])
+	}
+	for i := 0; i < len(names) && err == nil; i++ {
+		_, err = c.setMode(names[i], schemas.ModeUnset)
+	}
+	return err
+}
+
+func (c *call) setMode(subject string, mode schemas.Mode) (before schemas.Settings, err error) {
+	resp, err := c.store(&schemas.SetMode{Subject: subject, Mode: mode, Force: c.flag("force")})
 	if err == nil {
-		c.client.TellChange("schema registry mode changed", "subject", c.subject, "mode", mode.String(),
+		c.client.TellChange("schema registry mode changed", "subject", subject, "mode", mode.String(),
 			"before", resp.Settings.Mode.String())
 	}
 	return resp.Settings, err

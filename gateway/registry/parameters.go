@@ -13,11 +13,14 @@ import (
 )
 
 // defaultContext is the only context. Clients may qualify a subject with it, as in ":.:orders-value".
-const defaultContext = "."
+const (
+	defaultContext       = "."
+	defaultContextPrefix = ":.:"
+)
 
 // parseSubject validates a subject's name, and removes the default context from it.
 func parseSubject(name string) (string, error) {
-	name = strings.TrimPrefix(name, ":"+defaultContext+":")
+	name = strings.TrimPrefix(name, defaultContextPrefix)
 	if strings.HasPrefix(name, ":.") {
 		return "", errorf(codeInvalidSubject, "invalid subject %.300q: schema contexts are not supported", name)
 	}
@@ -29,7 +32,7 @@ func parseSubject(name string) (string, error) {
 
 // subjectPrefix returns the prefix that a listing is limited to. ":*:" means all contexts.
 func (c *call) subjectPrefix() string {
-	return strings.TrimPrefix(strings.TrimPrefix(c.query.Get("subjectPrefix"), ":*:"), ":"+defaultContext+":")
+	return strings.TrimPrefix(strings.TrimPrefix(c.query.Get("subjectPrefix"), ":*:"), defaultContextPrefix)
 }
 
 // versionNumber returns the path's version, which may be schemas.LatestVersion.

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"errors"
 	"strings"
 
 	"troupe/gateway/schema"
@@ -32,14 +33,15 @@ func (c *call) register() (any, error) {
 
 // registerAt checks a schema against one revision of a subject, and registers it at that revision.
 func (c *call) registerAt(req schemaRequest, subject *subjectState) (any, error) {
-	if err := c.inheritDefinition(&req, subject); err != nil {
+	completed := req
+	if err := c.inheritDefinition(&completed, subject); err != nil {
 		return nil, err
 	}
-	next, err := c.prepare(&req, subject, false)
+	next, err := c.prepare(&completed, subject, false)
 	if err != nil {
 		return nil, err
 	}
-	if v, found, err := c.match(next, subject.live(false)); err != nil {
+	if v, found, err := c.match(next, reusableVersions(&req, next, subject), maxComparedVersions); err != nil {
 		return nil, err
 	} else if found {
 		return c.describeVersion(v)
@@ -47,6 +49,9 @@ func (c *call) registerAt(req schemaRequest, subject *subjectState) (any, error)
 	if subject.mode != schemas.ModeReadWrite { // checked early, so that the error is not about compatibility
 		return nil, errorf(codeNotPermitted, "subject '%s' is in %v mode, but assigning a new schema ID needs READWRITE",
 			subject.name, subject.mode)
+	}
+	if err := req.RuleSet.validate(); err != nil {
+		return nil, err
 	}
 	if err := c.validate(next); err != nil {
 		return nil, err
@@ -59,8 +64,58 @@ func (c *call) registerAt(req schemaRequest, subject *subjectState) (any, error)
 		return nil, errorf(codeIncompatible, "the schema is incompatible with an earlier schema of subject '%s' "+
 			"(compatibility level %s): %s", subject.name, subject.config.Level, strings.Join(problems, "; "))
 	}
-	return c.commit("schema registered",
-		&schemas.Register{Subject: subject.name, Revision: subject.revision, Schema: next.Schema, Version: req.Version})
+	return c.addVersion(next, subject, req.Version)
+}
+
+// reusableVersions returns the versions that a registration may return instead of adding one, and
+// sets the annotations that they must have.
+func reusableVersions(req *schemaRequest, next *candidate, subject *subjectState) []schemas.Version {
+	live, asGiven := subject.live(false), req.Schema != "" && !subject.config.annotates()
+	switch {
+	case req.Version > 0:
+		return nil
+	case req.Version == schemas.LatestVersion:
+		if next.wanted.any = false; asGiven {
+			next.wanted.preferred = []annotations{req.annotations()}
+		}
+		return live[max(len(live)-1, 0):]
+	case asGiven:
+		next.acceptGiven(req)
+	}
+	return live
+}
+
+// addVersion registers a checked schema. requested is schemaRequest.Version.
+func (c *call) addVersion(next *candidate, subject *subjectState, requested int32) (any, error) {
+	number := int32(1)
+	if n := len(subject.versions); n > 0 {
+		number += subject.versions[n-1].Number
+	}
+	if requested > 0 && requested != number {
+		return nil, errorf(codeInvalidSchema, "the next version of subject '%s' is %d, not %d", subject.name, number,
+			requested)
+	}
+	if requested != 0 || annotationsOf(next.Metadata, "").version != "" {
+		next.Metadata = withVersion(next.Metadata, number)
+	}
+	next.identify()
+	return commitWithFreeGUID(next, func() (any, error) {
+		return c.commit("schema registered",
+			&schemas.Register{Subject: subject.name, Revision: subject.revision, Schema: next.Schema})
+	})
+}
+
+// commitWithFreeGUID calls commit, and again with another GUID if an earlier release may have given
+// this one to a text with other message indexes. See indexedHashOf.
+func commitWithFreeGUID(n *candidate, commit func() (any, error)) (any, error) {
+	result, err := commit()
+	if !n.leadingMaps || !errors.Is(err, schemas.ErrConflict) {
+		return result, err
+	}
+	marked := n.Schema
+	marked.Text += indexesMark
+	n.GUID = guidOf(&marked)
+	return commit()
 }
 
 // inheritDefinition completes a request that has only metadata or rules with the latest version's schema.
@@ -79,11 +134,14 @@ func (c *call) inheritDefinition(req *schemaRequest, subject *subjectState) erro
 
 // validate applies the strict rules for new schemas, which stored ones need not meet.
 func (c *call) validate(next *candidate) error {
+	if next.Type == string(schema.JSON) && len(next.Text) <= schema.MaxTextBytes {
+		return nil // There are no further rules, and compiling is costly.
+	}
 	return c.parse(&next.Schema, schema.Parse, func(*schema.Schema) {})
 }
 
-// commit sends a Register or Import request, and describes the resulting version.
-func (c *call) commit(event string, req schemas.Request) (any, error) {
+// commit sends a Register, Import or Undelete request, and describes the resulting version.
+func (c *call) commit(event string, req schemas.Request) (*schemaResponse, error) {
 	resp, err := c.store(req)
 	if err != nil {
 		return nil, err
@@ -104,20 +162,32 @@ func (c *call) importSchema(req *schemaRequest) (any, error) {
 		return nil, err
 	}
 	s.ID, s.Metadata, s.RuleSet = req.ID, mergeMetadata(req.Metadata), mergeRuleSets(req.RuleSet)
-	rendered := s // hashed like a registered schema, so that serializers find it
-	err = c.parse(&s, schema.ParseStored, func(p *schema.Schema) { rendered.Text = p.Text() })
+	rendered := &candidate{Schema: s} // hashed like a registered schema, so that serializers find it
+	err = c.parse(&s, schema.ParseStored, func(p *schema.Schema) {
+		rendered.Text, rendered.leadingMaps = p.Text(), p.HasLeadingMaps()
+	})
 	if err != nil && codeOf(err) != codeInvalidSchema {
 		return nil, err
 	}
-	s.Hash, s.GUID = hashOf(&rendered), guidOf(&rendered)
-	if req.GUID != "" {
-		if s.GUID, err = schemas.ParseGUID(req.GUID); err != nil {
-			return nil, err
+	rendered.identify()
+	commit := func() (any, error) {
+		s.Hash, s.GUID = rendered.Hash, rendered.GUID
+		resp, err := c.commit("schema imported", &schemas.Import{
+			Subject: c.subject, Version: max(req.Version, 0), Schema: s, Deleted: req.Deleted, Created: max(req.Created, 0),
+		})
+		if err == nil && resp.Deleted && !req.Deleted && c.state.Level >= catalog.Interoperability {
+			return c.commit("schema version undeleted",
+				&schemas.Undelete{Subject: c.subject, Version: resp.Version, ID: resp.ID})
 		}
+		return resp, err
 	}
-	return c.commit("schema imported", &schemas.Import{
-		Subject: c.subject, Version: req.Version, Schema: s, Deleted: req.Deleted, Created: max(req.Created, 0),
-	})
+	if req.GUID == "" {
+		return commitWithFreeGUID(rendered, commit)
+	}
+	if rendered.GUID, err = schemas.ParseGUID(req.GUID); err != nil {
+		return nil, err
+	}
+	return commit()
 }
 
 // lookUp returns the version of a subject that has a schema.
@@ -138,12 +208,8 @@ func (c *call) lookUp() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if req.annotated() { // an imported version lacks what the config and earlier versions add
-		given := next.Schema
-		given.Metadata, given.RuleSet = mergeMetadata(req.Metadata), mergeRuleSets(req.RuleSet)
-		next.matching = append(next.matching, hashOf(&given))
-	}
-	v, found, err := c.match(next, versions)
+	next.acceptGiven(req)
+	v, found, err := c.match(next, versions, len(versions))
 	if err != nil {
 		return nil, err
 	}

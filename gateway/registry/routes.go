@@ -66,7 +66,10 @@ var routes = []route{
 	// a 404, they would try every other URL, and the JavaScript one fails if the last is down.
 	newRoute("GET /associations/resources/{namespace}/{name}", constant([]string{})),
 
-	newRoute("GET /contexts", constant([]string{defaultContext})),
+	newRoute("GET /v1/metadata/id", (*call).getClusterID),
+	newRoute("GET /v1/metadata/version", constant(map[string]string{"version": apiVersion, "commitId": "troupe"})),
+	newRoute("GET /v1/metadata/deployment", constant(map[string][]string{"attributes": {}})),
+	newRoute("GET /contexts", (*call).listContexts),
 	newRoute("GET /", constant(struct{}{})), // clients and load balancers use it as a health check
 }
 
@@ -120,6 +123,9 @@ func (c *call) bind(r *route, segments []string) error {
 		}
 		switch name {
 		case "{subject}":
+			if value == defaultContextPrefix && (segments[0] == "config" || segments[0] == "mode") {
+				continue // The settings of the only context are the global ones.
+			}
 			if c.subject, err = parseSubject(value); err != nil {
 				return err
 			}

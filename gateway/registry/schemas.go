@@ -27,6 +27,7 @@ type schemaResponse struct {
 	Created    id.Timestamp    `json:"ts,omitempty"`
 	Deleted    bool            `json:"deleted,omitempty"`
 	MaxID      schemas.ID      `json:"maxId,omitempty"`
+	Aliases    []string        `json:"aliases,omitempty"`
 }
 
 type reference struct {
@@ -72,7 +73,7 @@ func (c *call) describeVersion(v schemas.Version) (*schemaResponse, error) {
 }
 
 // pathSchema returns the schema whose ID is in the path, if the client may read it. The parameter
-// subject is ignored: deserializers only guess it, and IDs are global.
+// subject does not matter here: deserializers only guess it, and IDs are global.
 func (c *call) pathSchema() (*schemas.Schema, error) {
 	n, err := strconv.ParseInt(c.id, 10, 32)
 	if err != nil || n < 1 {
@@ -90,8 +91,13 @@ func (c *call) getSchema() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := c.describe(s, schemas.Version{})
-	if err != nil || !c.flag("fetchMaxId") {
+	var resp struct {
+		*schemaResponse
+		Deleted bool `json:"deleted"` // even if false
+	}
+	v := c.findUse(s.ID)
+	resp.Deleted = v.Deleted
+	if resp.schemaResponse, err = c.describe(s, v); err != nil || !c.flag("fetchMaxId") {
 		return resp, err
 	}
 	global, err := c.store(&schemas.GetSubject{})
@@ -219,8 +225,19 @@ func (c *call) listSchemas() (any, error) {
 	c.cleanups = append(c.cleanups, func() { <-c.lists }) // after the response is encoded
 	var versions []schemas.Version
 	latestOnly := c.flag("latestOnly")
-	err := c.eachVersion(schemas.ListVersions{Prefix: c.subjectPrefix()}, func(v schemas.Version) {
+	var aliases map[string][]string
+	var err error
+	prefix := c.subjectPrefix()
+	req := schemas.ListVersions{Prefix: prefix}
+	if c.flag("aliases") {
+		if aliases, err = c.aliasesOf(prefix); err != nil {
+			return nil, err
+		}
+		req.Prefix = ""
+	}
+	err = c.eachVersion(req, func(v schemas.Version) {
 		switch last := len(versions) - 1; {
+		case !strings.HasPrefix(v.Subject, prefix) && aliases[v.Subject] == nil:
 		case !c.selects(v.Deleted) || !c.mayRead(v.Subject):
 		case latestOnly && last >= 0 && versions[last].Subject == v.Subject:
 			versions[last] = v
@@ -228,17 +245,20 @@ func (c *call) listSchemas() (any, error) {
 			versions = append(versions, v)
 		}
 	})
+	if ruleType := c.query.Get("ruleType"); err == nil && ruleType != "" {
+		versions, err = c.withRuleType(versions, ruleType)
+	}
 	if err == nil {
 		versions, err = paginate(c, versions)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return c.describeVersions(versions)
+	return c.describeVersions(versions, aliases)
 }
 
 // describeVersions describes the versions whose schemas still exist, up to maxListBytes.
-func (c *call) describeVersions(versions []schemas.Version) ([]*schemaResponse, error) {
+func (c *call) describeVersions(versions []schemas.Version, aliases map[string][]string) ([]*schemaResponse, error) {
 	uses := map[schemas.ID]int{}
 	var ids []schemas.ID
 	for _, v := range versions {
@@ -247,6 +267,11 @@ func (c *call) describeVersions(versions []schemas.Version) ([]*schemaResponse, 
 		}
 	}
 	loaded, size := map[schemas.ID]*schemas.Schema{}, 0
+	for i := 0; i < len(versions) && size <= maxListBytes; i++ {
+		for _, alias := range aliases[versions[i].Subject] {
+			size += stringOverhead + len(alias)
+		}
+	}
 	err := c.loadEach(ids, func(s *schemas.Schema) bool {
 		loaded[s.ID] = s
 		size += uses[s.ID] * (&cached{schema: s}).size()
@@ -266,6 +291,7 @@ func (c *call) describeVersions(versions []schemas.Version) ([]*schemaResponse, 
 			if err != nil {
 				return nil, err
 			}
+			resp.Aliases = aliases[v.Subject]
 			all = append(all, resp)
 		}
 	}

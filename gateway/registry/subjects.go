@@ -72,20 +72,25 @@ func (s *subjectState) find(number int32, deleted bool) (schemas.Version, error)
 
 func (c *call) listSubjects() (any, error) {
 	var names []string
-	for after, more := "", true; more; {
-		resp, err := c.store(&schemas.ListSubjects{Prefix: c.subjectPrefix(), After: after})
-		if err != nil {
-			return nil, err
+	err := c.eachSubject(c.subjectPrefix(), func(s schemas.Subject) {
+		if s.Live+s.Deleted > 0 && c.selects(s.Live == 0) && c.mayRead(s.Name) {
+			names = append(names, s.Name)
 		}
-		for _, s := range resp.Subjects {
-			if s.Live+s.Deleted > 0 && c.selects(s.Live == 0) && c.mayRead(s.Name) {
-				names = append(names, s.Name)
-			}
-			after = s.Name
-		}
-		more = resp.More
+	})
+	if err != nil {
+		return nil, err
 	}
 	return paginate(c, names)
+}
+
+// aliasesOf returns the readable aliases with a prefix, by the subject that they stand for.
+func (c *call) aliasesOf(prefix string) (map[string][]string, error) {
+	aliases := map[string][]string{}
+	return aliases, c.eachSubject(prefix, func(s schemas.Subject) {
+		if target := decodeStored[config](s.Config).Alias; target != nil && c.mayRead(s.Name) {
+			aliases[*target] = append(aliases[*target], s.Name)
+		}
+	})
 }
 
 func (c *call) listVersions() (any, error) {

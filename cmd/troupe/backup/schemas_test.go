@@ -70,7 +70,7 @@ func shop(t *testing.T, with ...troupetest.Option) *troupetest.Broker {
 	register(t, c, "orders-value", "Order", "zip")
 	rest(t, c, "DELETE /subjects/orders-value/versions/1", "")
 	rest(t, c, "POST /subjects/users-value/versions", `{"schemaType":"JSON","schema":"{\"title\":\"<é>\"}",
-		"metadata":{"properties":{"owner":"a&b"}},"ruleSet":{"domainRules":[{"name":"r","expr":"a < 1"}]}}`)
+		"metadata":{"properties":{"owner":"a&b"}},"ruleSet":{"domainRules":[{"name":"r","type":"CEL","expr":"a < 1"}]}}`)
 	byPrefix, byHeader := register(t, c, "prefix", "P", "int"), register(t, c, "header", "H", "int")
 	register(t, c, "unused", "U", "int")
 	register(t, c, "gone", "Gone", "int")

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A Reference makes a version of another subject available to a schema under a name.
@@ -188,6 +189,9 @@ func (c *Client) Check(ctx context.Context, subject string, s Schema, normalize 
 	}
 	if len(result.Messages) == 0 {
 		return []string{"the registry gave no reason"}, nil
+	}
+	if reason, invalid := strings.CutPrefix(result.Messages[0], "Invalid schema"); invalid {
+		return nil, &Error{Status: http.StatusUnprocessableEntity, Code: 42201, Message: "invalid schema" + reason}
 	}
 	return result.Messages, nil
 }

@@ -87,7 +87,7 @@ func TestCopyFollowAndCutOver(t *testing.T) {
 	source.do("POST /subjects/z/versions", titled("z"))
 	source.do("POST /subjects/a%2Fb/versions", `{"schemaType":"JSON","schema":"{\"$ref\":\"z.json\"}",
 		"references":[{"name":"z.json","subject":"z","version":1}],
-		"metadata":{"tags":{"f":["b","a"]}},"ruleSet":{"domainRules":[{"name":"r"}]}}`)
+		"metadata":{"tags":{"f":["b","a"]}},"ruleSet":{"domainRules":[{"name":"r","type":"CEL"}]}}`)
 	source.do("POST /subjects/old/versions", titled("old"))
 	source.do("DELETE /subjects/old", "")
 	source.do("PUT /config/a%2Fb", `{"compatibility":"NONE","normalize":true}`)
