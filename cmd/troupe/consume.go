@@ -16,6 +16,7 @@ import (
 // consumeFlags holds the flags of consume.
 type consumeFlags struct {
 	from, until, format string
+	mapEntries          string
 	group, rack         string
 	null                string // printed for a missing value
 	partition           int32
@@ -48,7 +49,10 @@ with a warning. Use --uncommitted to print the records of those transactions too
 If tiered records cannot be downloaded, the command waits for the object store, and says why on standard error.
 
 With --decode, keys and values that name a schema of the registry are printed as JSON, and all others unchanged. If a
-value names a schema but cannot be decoded, the command warns, continues, and finally exits with 1.
+value names a schema but cannot be decoded, the command warns, continues, and finally exits with 1. A Protobuf
+record names its message by position, and writers disagree about messages that are nested after a map. For such records,
+use --map-entries all if they come from Confluent's Go serializer or from a troupe command that lacks this flag, and
+--map-entries none if they come from the JavaScript serializer.
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed
@@ -97,6 +101,8 @@ func consumeCommand(s *session) *cobra.Command {
 	f.StringVar(&flags.null, "null-value", "",
 		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
 	f.BoolVar(&flags.decode, "decode", false, "print Avro, Protobuf and JSON Schema keys and values as JSON")
+	f.StringVar(&flags.mapEntries, "map-entries", "",
+		"for --decode, the Protobuf map entries that the writer counted: all or none (default: those in the schema's text)")
 	f.BoolVar(&flags.uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
 	return command
 }

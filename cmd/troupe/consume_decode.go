@@ -11,10 +11,16 @@ import (
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/schema"
 )
 
 // maxDecodeWarnings is how many undecodable records consume names.
 const maxDecodeWarnings = 10
+
+// mapEntries has the values of --map-entries.
+var mapEntries = map[string]schema.MapEntries{
+	"": schema.WrittenMapEntries, "all": schema.AllMapEntries, "none": schema.NoMapEntries,
+}
 
 // recordPrinter formats the records of consume, and decodes them first for --decode.
 type recordPrinter struct {
@@ -28,6 +34,12 @@ type recordPrinter struct {
 }
 
 func (s *session) newRecordPrinter(flags consumeFlags) (*recordPrinter, error) {
+	if _, ok := mapEntries[flags.mapEntries]; !ok {
+		return nil, terminal.Usagef("invalid value %q for --map-entries: must be all or none", flags.mapEntries)
+	}
+	if flags.mapEntries != "" && !flags.decode {
+		return nil, terminal.Usagef("--map-entries needs --decode")
+	}
 	format, err := parseFormat(flags.format, flags.null)
 	return &recordPrinter{format: format, json: strings.EqualFold(flags.format, "json"), problems: s.Problems}, err
 }
@@ -36,6 +48,7 @@ func (s *session) newRecordPrinter(flags consumeFlags) (*recordPrinter, error) {
 func (p *recordPrinter) connect(broker *client.Client, flags consumeFlags) {
 	if flags.decode {
 		p.decoder = schemaclient.NewDecoder(schemaclient.New(broker.CallRegistry))
+		p.decoder.MapEntries = mapEntries[flags.mapEntries]
 	}
 }
 
@@ -81,6 +94,9 @@ func (p *recordPrinter) decode(ctx context.Context, r *client.Record, part schem
 		return nil, nil
 	case part == schemaclient.Value:
 		p.failed++
+	}
+	if errors.Is(err, schema.ErrMapEntries) {
+		err = fmt.Errorf("%w, so its other records may be shown as the wrong message; see --map-entries", err)
 	}
 	if p.warnings++; p.warnings <= maxDecodeWarnings {
 		fmt.Fprintf(p.problems, "warning: cannot decode the %v at %s/%d offset %d: %v\n", part, r.Topic, r.Partition,

@@ -151,3 +151,22 @@ func TestProduceAndConsumeWithSchemas(t *testing.T) {
 		t.Errorf("in a group: %q", got)
 	}
 }
+
+func TestConsumeNestedMessagesOfEarlierReleases(t *testing.T) {
+	tier.Long(t)
+	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("t", 1), troupetest.WithTopic("copy", 1)).Addr()
+	must(t, "", "schema", "register", "t-value", "../../gateway/schema/testdata/generated/order.proto", at)
+	// Order.Cancelled and Order.Refunded, with the indexes that release 680d66ca writes.
+	must(t, `{"value_base64":"AAAAAAEEAAQKA2Fubg=="}`+"\n"+`{"value_base64":"AAAAAAEEAAYKA2Fubg=="}`,
+		"produce", "t", "--format=json", at)
+	got := troupe(t, "", "consume", "t", "--decode", "--until=end", at)
+	if got.code != exitFailed || !strings.Contains(got.problems, "see --map-entries") {
+		t.Errorf("%#v", got)
+	}
+	lines := must(t, "", "consume", "t", "--decode", "--map-entries=all", "--format=json", "--until=end", at)
+	must(t, lines, "produce", "copy", "--format=json", "--schema=t-value", at)
+	const want = `{"cancelled_by":"ann"}` + "\n" + `{"refunded_by":"ann"}` + "\n"
+	if got := must(t, "", "consume", "copy", "--decode", "--until=end", at); got != want {
+		t.Errorf("got %q", got)
+	}
+}

@@ -66,6 +66,9 @@ const (
 // A Decoder converts keys and values to JSON. It is safe for concurrent use. Its cache holds what
 // its Client may read, so it must not be shared between users.
 type Decoder struct {
+	// MapEntries says how the writer has counted Protobuf messages. Set it before the first Decode.
+	MapEntries schema.MapEntries
+
 	client *Client
 	now    func() time.Time
 
@@ -158,7 +161,10 @@ func (d *Decoder) load(ctx context.Context, id wire.ID) (parsed *schema.Schema, 
 	if err != nil {
 		return nil, 0, err
 	}
-	return d.client.compile(ctx, s)
+	if parsed, bytes, err = d.client.compile(ctx, s); err != nil {
+		return nil, 0, err
+	}
+	return parsed.Counting(d.MapEntries), bytes, nil
 }
 
 // store adds an entry to the cache, and evicts random ones to make room.
