@@ -117,6 +117,9 @@ func (r *schemaRun) writeUntil(ctx context.Context, s *serializer, stop *atomic.
 	var err error
 	for round := 1; err == nil && !stop.Load(); round++ {
 		for _, m := range serdeFormats {
+			if s.language == "python" && m.Format == "PROTOBUF" {
+				m.Schema = pythonDescriptors
+			}
 			mark := fmt.Sprintf("%s%s%dx", s.language, m.Topic, round)
 			m.Schema, m.UseHeader = strings.ReplaceAll(m.Schema, "MARK", mark), round%2 == 0
 			m.Order = &order{Number: round}

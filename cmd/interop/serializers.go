@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -51,19 +52,17 @@ var serdeFormats = []serdeMessage{
 		Schema: `{"title":"Order","description":"MARK","type":"object",
 			"properties":{"number":{"type":"integer"},"address":{"$ref":"address.json"}}}`,
 	},
-	{
-		Format: "PROTOBUF", Topic: "protobuf",
-		Schema: `{"file":[
-			{"name":"shop/address.proto","package":"shop","syntax":"proto3","messageType":[{"name":"Address","field":[
-				{"name":"city","jsonName":"city","number":1,"label":"LABEL_OPTIONAL","type":"TYPE_STRING"}]}]},
-			{"name":"shop/order.proto","package":"shop","syntax":"proto3","dependency":["shop/address.proto"],
-				"messageType":[{"name":"Unused"},{"name":"Order","field":[
-				{"name":"number","jsonName":"number","number":1,"label":"LABEL_OPTIONAL","type":"TYPE_INT32"},
-				{"name":"address","jsonName":"address","number":2,"label":"LABEL_OPTIONAL","type":"TYPE_MESSAGE",
-					"typeName":".shop.Address"},
-				{"name":"MARK","jsonName":"MARK","number":3,"label":"LABEL_OPTIONAL","type":"TYPE_STRING"}]}]}]}`,
-	},
+	{Format: "PROTOBUF", Topic: "protobuf", Schema: protocDescriptors},
 }
+
+// The descriptors of order.proto as protoc gives them to plugins, and as its Python code holds them.
+// gateway/schema/testdata/generated/generate.py records them.
+var (
+	//go:embed clients/serdes/shop/order.protoc.json
+	protocDescriptors string
+	//go:embed clients/serdes/shop/order.python.json
+	pythonDescriptors string
+)
 
 // serializer is a running program. One goroutine at a time may call it.
 type serializer struct {
