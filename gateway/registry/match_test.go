@@ -35,7 +35,7 @@ func TestGeneratedAvroClassFindsItsFile(t *testing.T) {
 		f.ok("PUT /mode/c", `{"mode":"`+mode+`"}`)
 		f.ok("POST /subjects/c/versions",
 			body(f.generated("customer.avsc"), id, `"references":[{"name":"geo.Address","subject":"a","version":1}]`))
-		class := f.generated("customer.java.txt")
+		class := f.generated("customer_java.txt")
 		f.otherBroker().finds("c", "", body(class), 2)
 		f.fails("POST /subjects/c", body(strings.Replace(class, "1.5", "1.6", 1)), codeSchemaNotFound)
 	}
@@ -53,12 +53,12 @@ func TestLookupComparesAllVersions(t *testing.T) {
 
 func TestOtherMessageIndexesGetAnotherID(t *testing.T) {
 	f := newFixture(t)
-	file, java := body(f.generated("order.proto"), asProtobuf), body(f.generated("order.java.txt"), asProtobuf)
+	file, java := body(f.generated("order.proto"), asProtobuf), body(f.generated("order_java.txt"), asProtobuf)
 	f.ok("POST /subjects/s/versions", file, `"id":1`, "map<")
 	f.fails("POST /subjects/s", java, codeSchemaNotFound)
 	f.ok("POST /subjects/s/versions", java, `"id":2`, "message LabelsEntry")
 	f.finds("s", "", file, 1)
-	f.finds("s", "", body(f.generated("order.python.txt"), asProtobuf), 2)
+	f.finds("s", "", body(f.generated("order_python.txt"), asProtobuf), 2)
 	f.finds("s", "?normalize=true", java, 1)
 }
 

@@ -18,12 +18,12 @@ func generated(t *testing.T, name string) string {
 
 func TestGeneratedProtobuf(t *testing.T) {
 	user, order := mustParse(t, Protobuf, generated(t, "user.proto")), mustParse(t, Protobuf, generated(t, "order.proto"))
-	fromJava := mustParse(t, Protobuf, generated(t, "order.java.txt"))
+	fromJava := mustParse(t, Protobuf, generated(t, "order_java.txt"))
 	for _, language := range []string{"python", "csharp", "protoc", "java"} {
-		if s := mustParse(t, Protobuf, generated(t, "user."+language+".txt")); s.Text() != user.Text() {
+		if s := mustParse(t, Protobuf, generated(t, "user_"+language+".txt")); s.Text() != user.Text() {
 			t.Errorf("%s: got\n%s", language, s.Text())
 		}
-		s := mustParse(t, Protobuf, generated(t, "order."+language+".txt"))
+		s := mustParse(t, Protobuf, generated(t, "order_"+language+".txt"))
 		checkFixedPoints(t, s)
 		if s.Fingerprint() != fromJava.Fingerprint() || s.Fingerprint() == order.Fingerprint() ||
 			s.Normalized() != order.Normalized() || CheckBackward(s, order) != nil || CheckForward(s, order) != nil {
@@ -37,7 +37,7 @@ func TestMessageIndexesFollowTheText(t *testing.T) {
 		message BEntry { option map_entry = true; optional string key = 1; optional Created value = 2; }
 		message Cancelled {} }`
 	for text, index := range map[string]byte{
-		generated(t, "order.proto"): 1, generated(t, "order.java.txt"): 2, generated(t, "order.python.txt"): 2, mixed: 2,
+		generated(t, "order.proto"): 1, generated(t, "order_java.txt"): 2, generated(t, "order_python.txt"): 2, mixed: 2,
 	} {
 		given := mustParse(t, Protobuf, text)
 		for _, s := range []*Schema{given, mustParse(t, Protobuf, given.Text()), mustParse(t, Protobuf, given.Serialized())} {
@@ -52,7 +52,7 @@ func TestMessageIndexesFollowTheText(t *testing.T) {
 }
 
 func TestOtherWaysToCountMessages(t *testing.T) {
-	for name, foreign := range map[string]string{"order.proto": "\x04\x00\x06", "order.java.txt": "\x04\x00\x00"} {
+	for name, foreign := range map[string]string{"order.proto": "\x04\x00\x06", "order_java.txt": "\x04\x00\x00"} {
 		s := mustParse(t, Protobuf, generated(t, name))
 		for entries, payload := range map[MapEntries]string{AllMapEntries: "\x04\x00\x04", NoMapEntries: "\x04\x00\x02"} {
 			if got := s.Counting(entries).MessageOf([]byte(payload)); got != "shop.Order.Cancelled" {
@@ -66,7 +66,7 @@ func TestOtherWaysToCountMessages(t *testing.T) {
 }
 
 func TestBuiltInsNeedNoImport(t *testing.T) {
-	row := generated(t, "row.connect.txt")
+	row := generated(t, "row_connect.txt")
 	want := mustParse(t, Protobuf, row+`import "confluent/meta.proto";`)
 	for _, text := range []string{row, strings.ReplaceAll(row, "import", "//")} {
 		s := mustParse(t, Protobuf, text)

@@ -36,10 +36,10 @@ with tempfile.TemporaryDirectory() as directory:
         sys.exit()
     for name in "order", "user":
         complete = protoc("-I.", f"{name}.proto").file[0].SerializeToString()
-        Path(f"{name}.protoc.txt").write_bytes(base64.b64encode(complete))
-        Path(f"{name}.python.txt").write_bytes(base64.b64encode(in_python(name)))
+        Path(f"{name}_protoc.txt").write_bytes(base64.b64encode(complete))
+        Path(f"{name}_python.txt").write_bytes(base64.b64encode(in_python(name)))
         code = (out / f"{name.title()}.cs").read_text().split("string.Concat(")[1].split(")")[0]
-        Path(f"{name}.csharp.txt").write_text("".join(re.findall('"(.*)"', code)))
+        Path(f"{name}_csharp.txt").write_text("".join(re.findall('"(.*)"', code)))
     subprocess.run(["java", "-jar", sys.argv[1], "compile", "schema", "address.avsc", "customer.avsc", out], check=True)
     code = (out / "shop/Customer.java").read_text()
-    Path("customer.java.txt").write_text(json.loads(re.search(r'\.parse\((".*")\);', code)[1]))
+    Path("customer_java.txt").write_text(json.loads(re.search(r'\.parse\((".*")\);', code)[1]))
