@@ -152,6 +152,9 @@ func TestNotReadyWhenFull(t *testing.T) {
 	if status != http.StatusServiceUnavailable || r.Ready || len(r.Reasons) != 1 || !strings.Contains(r.Reasons[0], "topic trim") {
 		t.Errorf("%d %s", status, body)
 	}
+	if status, body := get(t, broker.HTTP, "/readyz?for=routing"); status != http.StatusOK {
+		t.Errorf("no broker has more space, but clients are turned away: %d %s", status, body)
+	}
 	if got := troupe(t, "", "cluster", "status", "--broker", broker.Gateway); got.code != exitUnhealthy || !strings.Contains(got.out, "disk full") {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}

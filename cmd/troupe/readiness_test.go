@@ -150,3 +150,38 @@ func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
 	slow.Close()
 	awaitReady(t, web)
 }
+
+// After a restart of all brokers, each waits for a partition that has lost two of its three replicas.
+func TestOfflinePartitionDoesNotStopRouting(t *testing.T) {
+	tier.Long(t)
+	if !besideOthers(t) {
+		return
+	}
+	members := growToThree(t)
+	awaitReady(t, members[2].HTTP)
+	for _, m := range members {
+		m.Kill()
+	}
+	for i, m := range members {
+		files, _ := filepath.Glob(filepath.Join(m.directory, "data", "replicas", "t16-p0-*", "*"))
+		for _, name := range files {
+			if i > 0 && os.WriteFile(name, []byte("damaged"), 0o600) != nil {
+				t.Fatalf("cannot damage %s", name)
+			}
+		}
+	}
+	var starting sync.WaitGroup
+	for _, m := range members {
+		starting.Go(func() { m.restart(t, "--http", "127.0.0.1:0") })
+	}
+	if starting.Wait(); t.Failed() {
+		return
+	}
+	for _, m := range members {
+		await(t, m.HTTP, "ready for routing", func(*client.Client) (bool, error) {
+			status, _ := get(t, m.HTTP, "/readyz?for=routing")
+			return status == http.StatusOK, nil
+		})
+		awaitUnready(t, m.HTTP, "including pets/0")
+	}
+}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,6 +27,15 @@ type catchUp struct {
 	self id.Node
 	// synced holds the assignment version at which each partition was seen in sync.
 	synced map[id.Partition]id.Offset
+	// offline describes this broker's partitions that only an operator can recover, as of the last call
+	// of unsynced, whose result omits them. It is "" if there are none.
+	offline string
+}
+
+// check returns why the next broker must not be stopped yet: see waitReason.
+func (c *catchUp) check(ctx context.Context, found bool) unready {
+	why := c.waitReason(ctx, found)
+	return unready{reason: cmp.Or(c.offline, why), shared: why == ""}
 }
 
 const (
@@ -142,7 +152,7 @@ func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) strin
 			return ctx.Err().Error()
 		}
 	}
-	var here, elsewhere []id.Partition
+	var here, elsewhere, offline []id.Partition
 	for _, p := range pending {
 		a, _ := state.Assignment(p)
 		held := slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return r.Node == c.self })
@@ -150,8 +160,11 @@ func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) strin
 		case caughtUp(leaders[p], a, absent) && (!held || follows(locals[p], leaders[p])):
 			c.synced[p] = a.Version
 		case len(here)+len(elsewhere) == 0 && !isLeader(leaders[p]) &&
-			waitIsFutile(a, held, absent, func(r partitions.Placed) bool { return c.quarantined(ctx, p, r) }):
+			cannotElect(a, absent, func(r partitions.Placed) bool { return c.quarantined(ctx, p, r) }):
 			// Queried only while nothing else is out of sync, which bounds the requests at startup.
+			if awaitsRecovery(a, held, absent) {
+				offline = append(offline, p)
+			}
 		case held:
 			here = append(here, p)
 		default:
@@ -161,6 +174,9 @@ func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) strin
 	reason := func(list []id.Partition, what string) string {
 		return fmt.Sprintf("%s %s, including %s", terminal.Plural(int64(len(list)), "partition"), what,
 			state.Name(list[0])) + doNotStop
+	}
+	if c.offline = ""; len(offline) > 0 {
+		c.offline = reason(offline, "on this broker not yet in sync since startup")
 	}
 	switch {
 	case len(here) > 0:
@@ -183,13 +199,14 @@ func (c *catchUp) quarantined(ctx context.Context, p id.Partition, r partitions.
 	}
 }
 
-// waitIsFutile reports whether readiness ignores a leaderless partition because too many of its
-// replicas are quarantined, lost or absent for an election. A broker that holds a replica still waits,
-// unless an absent broker, which may start only when this one is ready, has another.
-func waitIsFutile(a catalog.Assignment, held bool, absent func(id.Node) bool, quarantined func(partitions.Placed) bool) bool {
-	if held && countAbsent(a.All(), absent) == 0 {
-		return false
-	}
+// awaitsRecovery reports whether a broker stays unready for a partition that cannot elect a leader. One
+// that holds a replica does, unless an absent broker, which may start only when this one is ready, has another.
+func awaitsRecovery(a catalog.Assignment, held bool, absent func(id.Node) bool) bool {
+	return held && countAbsent(a.All(), absent) == 0
+}
+
+// cannotElect reports whether too many replicas are quarantined, lost or absent for an election.
+func cannotElect(a catalog.Assignment, absent func(id.Node) bool, quarantined func(partitions.Placed) bool) bool {
 	unusable := 0
 	for _, r := range a.All() {
 		if absent(r.Node) || slices.Contains(a.Ruined, r.Replica) || quarantined(r) {
@@ -282,18 +299,19 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 		defer ticker.Stop()
 		for began, ready := time.Now(), false; ctx.Err() == nil; {
 			why, decided := member.check(b.node.Router(), func() error { return await(ctx, b.node.Router().Refresh) })
+			u := unready{reason: why}
 			if why == "" && !ready {
-				why = c.waitReason(ctx, time.Since(began) > findTime)
+				u = c.check(ctx, time.Since(began) > findTime)
 			}
 			if ctx.Err() != nil {
 				return
 			}
-			if why == "" && !ready {
+			if u.reason == "" && !ready {
 				ready = true // check the predecessor again: the catalog was refreshed
 				continue
 			}
-			b.http.wait(why)
-			ready = why == ""
+			b.http.waitFor(u)
+			ready = u.reason == ""
 			if ready && decided {
 				member.finish()
 				return

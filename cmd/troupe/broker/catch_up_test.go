@@ -86,14 +86,14 @@ func TestWaitIsFutile(t *testing.T) {
 	} {
 		absent := func(n id.Node) bool { return strings.Contains(c.absent, n.String()[15:]) }
 		quarantined := func(r partitions.Placed) bool { return strings.Contains(c.quarantined, r.Node.String()[15:]) }
-		if got := waitIsFutile(a, c.held, absent, quarantined); got != c.want {
+		if got := cannotElect(a, absent, quarantined) && !awaitsRecovery(a, c.held, absent); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
 
 	// The catalog has abandoned two quarantined replicas, and their replacements cannot join.
 	a.Leaving, a.Ruined = []partitions.Placed{{Replica: 4, Node: 1}, {Replica: 5, Node: 2}}, []id.Replica{4, 5}
-	if !waitIsFutile(a, false, func(id.Node) bool { return false }, func(partitions.Placed) bool { return false }) {
+	if !cannotElect(a, func(id.Node) bool { return false }, func(partitions.Placed) bool { return false }) {
 		t.Error("a broker without a replica waits for a partition with two lost replicas")
 	}
 }

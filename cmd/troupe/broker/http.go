@@ -10,8 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -37,7 +35,7 @@ type httpServer struct {
 	console *console.Console
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	clients atomic.Pointer[clientBroker]  // likewise
-	waiting atomic.Pointer[string]        // why clients must wait; nil if they need not
+	waiting atomic.Pointer[unready]       // why clients must wait; nil if they need not
 	serving atomic.Bool                   // the broker has begun to serve clients
 	expects atomic.Pointer[func() string] // describes the brokers that must start before this one can proceed; nil if there are none
 }
@@ -169,13 +167,15 @@ func (s *httpServer) expected() string {
 }
 
 // wait sets the reason why the broker is not ready, or clears it if reason is "".
-func (s *httpServer) wait(reason string) {
+func (s *httpServer) wait(reason string) { s.waitFor(unready{reason: reason}) }
+
+func (s *httpServer) waitFor(u unready) {
 	s.expects.Store(nil)
-	if reason == "" {
+	if u.reason == "" {
 		s.waiting.Store(nil)
 		return
 	}
-	s.waiting.Store(&reason)
+	s.waiting.Store(&u)
 }
 
 func (s *httpServer) index(w http.ResponseWriter, _ *http.Request) {
@@ -186,57 +186,6 @@ func (s *httpServer) index(w http.ResponseWriter, _ *http.Request) {
 // alive serves /healthz. It responds with 200 while the process runs.
 func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"alive": true})
-}
-
-// readiness is the response of /readyz.
-type readiness struct {
-	Ready    bool     `json:"ready"`
-	Reasons  []string `json:"reasons"`  // why the broker is not ready
-	Problems []string `json:"problems"` // unavailable partitions; the others may work
-}
-
-// reasons returns why clients should not be routed to this broker. It is empty if they may be.
-func (s *httpServer) reasons() []string {
-	reasons := []string{}
-	if waiting := s.waiting.Load(); waiting != nil {
-		reasons = append(reasons, *waiting)
-	}
-	if node := s.node.Load(); node != nil {
-		if node.Removed() {
-			reasons = append(reasons, "this broker was decommissioned: stop it")
-		}
-		if fenced := node.Fenced(); fenced != "" {
-			reasons = append(reasons, fenced)
-		}
-		if full := node.Full(); full != "" {
-			reasons = append(reasons, full)
-		}
-	}
-	return reasons
-}
-
-// ready serves /readyz, which reports whether clients may be routed here and the next broker may be
-// restarted. Every replica must have caught up once since startup (see catchUp), and the disk must
-// not be full. Later problems do not make the broker unready, because its clients would be no
-// better off elsewhere.
-func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
-	r := readiness{Reasons: s.reasons(), Problems: []string{}}
-	if others := s.expected(); others != "" {
-		r.Problems = append(r.Problems, others)
-	}
-	if node := s.node.Load(); node != nil {
-		r.Problems = append(r.Problems, node.Problems()...)
-		down := health.Assess(gateway.DescribeCluster(node.Router())).Cause()
-		if down != "" && !slices.ContainsFunc(r.Problems, func(p string) bool { return strings.HasPrefix(p, down) }) {
-			r.Problems = append([]string{down + ": run `troupe cluster status` for details"}, r.Problems...)
-		}
-	}
-	status := http.StatusOK
-	r.Ready = len(r.Reasons) == 0
-	if !r.Ready {
-		status = http.StatusServiceUnavailable
-	}
-	writeJSON(w, status, r)
 }
 
 // cluster serves the cluster's state as this broker sees it, its problems, and the age of that

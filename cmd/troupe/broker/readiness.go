@@ -1,0 +1,84 @@
+package broker
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"troupe/cmd/troupe/health"
+	"troupe/gateway"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+)
+
+// unready is a reason why the broker is not ready.
+type unready struct {
+	reason string
+	// shared is set if the cause may affect every broker until an operator acts. A load balancer that
+	// honoured it would cut clients off from all that still works, and the operator from the remedy.
+	shared bool
+}
+
+// readiness is the response of /readyz.
+type readiness struct {
+	Ready    bool     `json:"ready"`
+	Reasons  []string `json:"reasons"`  // why the broker is not ready
+	Problems []string `json:"problems"` // unavailable partitions; the others may work
+}
+
+// reasons returns why the broker is not ready. It is empty if it is.
+func (s *httpServer) reasons() []string { return s.reasonsFor(false) }
+
+// reasonsFor is like reasons, but omits the shared ones if routing is set.
+func (s *httpServer) reasonsFor(routing bool) []string {
+	reasons := []string{}
+	if waiting := s.waiting.Load(); waiting != nil && !(routing && waiting.shared) {
+		reasons = append(reasons, waiting.reason)
+	}
+	if node := s.node.Load(); node != nil {
+		if node.Removed() {
+			reasons = append(reasons, "this broker was decommissioned: stop it")
+		}
+		if fenced := node.Fenced(); fenced != "" {
+			reasons = append(reasons, fenced)
+		}
+		if full := node.Full(); full != "" && (!routing || peerHasSpace(node.Cluster(), node.Router().Catalog())) {
+			reasons = append(reasons, full)
+		}
+	}
+	return reasons
+}
+
+// peerHasSpace reports whether another running broker is known to accept writes. A disk counts as
+// full until it has a tenth more than its reserve: see partitions.Reserve.
+func peerHasSpace(view partitions.ClusterView, state *catalog.State) bool {
+	return slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
+		member, u := state.Nodes[n.Node], n.Usage
+		return n.Node != view.Self && member != nil && member.State != catalog.Gone &&
+			u != nil && u.DiskFree > u.DiskReserve+u.DiskReserve/10
+	})
+}
+
+// ready serves /readyz, which reports whether clients may be routed here and the next broker may be
+// restarted. Every replica must have caught up once since startup (see catchUp), and the disk must
+// not be full. Later problems do not make the broker unready, because its clients would be no
+// better off elsewhere. With ?for=routing, neither do the causes that all brokers may share.
+func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
+	r := readiness{Reasons: s.reasonsFor(req.URL.Query().Get("for") == "routing"), Problems: []string{}}
+	if others := s.expected(); others != "" {
+		r.Problems = append(r.Problems, others)
+	}
+	if node := s.node.Load(); node != nil {
+		r.Problems = append(r.Problems, node.Problems()...)
+		down := health.Assess(gateway.DescribeCluster(node.Router())).Cause()
+		if down != "" && !slices.ContainsFunc(r.Problems, func(p string) bool { return strings.HasPrefix(p, down) }) {
+			r.Problems = append([]string{down + ": run `troupe cluster status` for details"}, r.Problems...)
+		}
+	}
+	status := http.StatusOK
+	r.Ready = len(r.Reasons) == 0
+	if !r.Ready {
+		status = http.StatusServiceUnavailable
+	}
+	writeJSON(w, status, r)
+}
