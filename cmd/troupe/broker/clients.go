@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/certificates"
 	"troupe/cmd/troupe/console"
 	"troupe/cmd/troupe/internal/oidc"
 	"troupe/cmd/troupe/terminal"
@@ -21,7 +20,7 @@ import (
 
 // clients holds the certificates and login state that the broker's client listeners share.
 type clients struct {
-	certificates *certificates.Store
+	certificates certificateStores
 	audit        *access.Audit
 	provider     *oidc.Provider
 	logins       access.Logins                        // of all listeners
@@ -33,11 +32,7 @@ type clients struct {
 // openClients loads the configured certificates. If the cluster has no secret, whatever depends on
 // one is set up later, by loadOwnSecret.
 func (b *service) openClients() error {
-	c := b.config.Gateway
-	store, err := certificates.Open(certificates.Options{
-		Files: certificates.Files{Certificate: c.Certificate, Key: c.Key, Clients: c.ClientAuthority, Brokers: b.config.Cluster.Authority},
-		Hosts: b.clientHosts, Log: b.log,
-	}, nil)
+	stores, err := b.openCertificates()
 	if err != nil {
 		return terminal.Usagef("%v", err)
 	}
@@ -45,7 +40,7 @@ func (b *service) openClients() error {
 	if err != nil {
 		return err
 	}
-	b.clients = &clients{certificates: store, audit: access.NewAudit(b.log), provider: provider}
+	b.clients = &clients{certificates: stores, audit: access.NewAudit(b.log), provider: provider}
 	if len(b.credentials.secrets) == 0 {
 		return nil
 	}
@@ -93,13 +88,13 @@ func (c *clients) setSecrets(secrets []remote.Secret) error {
 	}
 	operators := access.OperatorCredentials(c.saltKey, passwords...)
 	c.operators.Store(&operators)
-	return c.certificates.SetSecrets(secrets)
+	return c.certificates.setSecrets(secrets)
 }
 
 // encryption returns a listener's TLS policy. TLS is required unless the address is loopback or
 // --insecure is set.
 func (b *service) encryption(address string) gateway.Encryption {
-	return gateway.Encryption{TLS: b.clients.certificates.TLS(), Plain: b.config.Gateway.Insecure || isLoopback(hostOf(address))}
+	return gateway.Encryption{TLS: b.clients.certificates.shared().TLS(), Plain: b.config.Gateway.Insecure || isLoopback(hostOf(address))}
 }
 
 // gatewayListener adds the TLS and login policies to a listener. address is the configured one.

@@ -107,8 +107,7 @@ func (creds credentials) linkSecrets() []remote.Secret {
 // reloadFiles reloads the secret and certificate files that have changed.
 func (b *service) reloadFiles() {
 	b.reloadCredentials()
-	b.clients.certificates.Review()
-	if ends := b.clients.certificates.Ends(); !ends.IsZero() {
+	if ends := b.clients.certificates.review(); !ends.IsZero() {
 		b.http.metrics.CertificateEnds.Set(float64(ends.Unix()))
 	}
 }

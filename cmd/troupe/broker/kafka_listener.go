@@ -156,6 +156,9 @@ func (b *service) serveKafka(served chan<- error) {
 	static := b.kafkaStaticConfig(cmp.Or(b.config.Cluster.Advertise, setup.Machine))
 	for _, l := range b.kafka {
 		at := b.gatewayListener(l.Listener, l.config.Address)
+		if own := b.clients.certificates[l.config.Name]; own != nil {
+			at.Encryption.TLS = own.TLS()
+		}
 		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name, Static: static}
 		at.Language = kafka.Protocol{
 			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,

@@ -1,15 +1,19 @@
 package broker
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/oidc"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/certfile"
+	"troupe/gateway/client"
 )
 
 // providerKeysName is the file in the data directory with the provider's last public keys. It is safe
@@ -44,6 +48,10 @@ func (b *service) openProvider() (*oidc.Provider, error) {
 		return nil, err
 	}
 	options := oidc.Options{Log: b.log, Storage: keysFile(filepath.Join(b.config.Data.Directory, providerKeysName))}
+	var err error
+	if options.Keys, err = keyLocation(b.config.OIDC); err != nil {
+		return nil, terminal.Usagef("%v", err)
+	}
 	if path := b.config.OIDC.CAFile; path != "" {
 		file, err := certfile.Read(path)
 		var authorities []*x509.Certificate
@@ -59,4 +67,16 @@ func (b *service) openProvider() (*oidc.Provider, error) {
 		}
 	}
 	return oidc.NewProvider(options), nil
+}
+
+// keyLocation returns where to fetch keys. It reports an unusable token file at startup.
+func keyLocation(c config.OIDC) (oidc.KeyLocation, error) {
+	at := oidc.KeyLocation{URL: c.KeysURL, NeedsEndpoints: c.Console.ClientID != ""}
+	if c.KeysTokenFile != "" {
+		at.Token = client.TokenFile(c.KeysTokenFile)
+		if _, err := at.Token(context.Background()); err != nil {
+			return at, fmt.Errorf("oidc.keys_token_file: %w", err)
+		}
+	}
+	return at, at.Validate()
 }

@@ -73,7 +73,7 @@ func (b *service) serveRegistry(ctx context.Context, served chan<- error) string
 	server.Handler = guardPlaintext(b.allowedHosts(), server.Handler)
 	b.registryServer = server
 	go func() {
-		if err := server.Serve(b.clients.certificates.Listen(b.registryListener)); !errors.Is(err, http.ErrServerClosed) {
+		if err := server.Serve(b.clients.certificates.shared().Listen(b.registryListener)); !errors.Is(err, http.ErrServerClosed) {
 			served <- fmt.Errorf("schema registry: %w", err)
 		}
 	}()

@@ -96,7 +96,7 @@ func (b *service) open(ctx context.Context) (err error) {
 	if err := b.listenRegistry(ctx); err != nil {
 		return err
 	}
-	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.consoleOptions(), b.clients.certificates.Listen, b.log); err != nil {
+	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.consoleOptions(), b.clients.certificates.shared().Listen, b.log); err != nil {
 		return err
 	}
 	b.notifier = newNotifier(os.Getenv, b.log)
@@ -143,7 +143,7 @@ func (b *service) start(ctx context.Context) error {
 			AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
 		},
 		Problems: func() []string {
-			return slices.Concat(b.clients.certificates.Problems(), b.clients.provider.Problems(), b.orphans.problems())
+			return slices.Concat(b.clients.certificates.problems(), b.clients.provider.Problems(), b.orphans.problems())
 		},
 		Log:   b.log,
 		Meter: b.http.metrics.Actors,

@@ -93,6 +93,8 @@ type Kafka struct {
 	Listeners, AdvertiseListeners string
 	Addressing                    string // auto, per-broker or single
 	CreateTopics                  bool   // create missing topics that clients request
+	// Certificates and Keys are the files of named listeners that have their own: NAME=PATH,...
+	Certificates, Keys string
 }
 
 // DefaultKafka is the address that Kafka clients use by default.
@@ -109,6 +111,8 @@ type Registry struct {
 type OIDC struct {
 	CAFile  string // empty for the system's CAs
 	Console ConsoleLogin
+	// KeysURL replaces the provider's jwks_uri, and KeysTokenFile has a bearer token for it.
+	KeysURL, KeysTokenFile string
 }
 
 // Peer configures the listener for other brokers.

@@ -44,6 +44,7 @@ const (
 	Format          Kind = "auto|text|json"
 	CertificateName Kind = "cn|dn|san"
 	Addressing      Kind = "auto|per-broker|single"
+	listenerPaths   Kind = "NAME=PATH,..."
 )
 
 func (k Kind) readText(text string, into *string) error {
@@ -90,8 +91,8 @@ func (k Kind) readText(text string, into *string) error {
 			seeds[i] = seed
 		}
 		text = strings.Join(seeds, ",")
-	case Listeners:
-		if _, err := parseListeners(text); err != nil {
+	case Listeners, listenerPaths:
+		if _, err := k.parseListeners(text); err != nil {
 			return err
 		}
 	case Networks:

@@ -162,6 +162,11 @@ var table = []Setting{
 		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address (if its " +
 			"host is a wildcard, the --advertise host is used)",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
+	{"kafka.certificate_files", "", listenerPaths,
+		"TLS certificates (PEM) of those listeners in --kafka-listeners that have their own; reloaded on change",
+		"", func(c *Config) any { return &c.Kafka.Certificates }},
+	{"kafka.key_files", "", listenerPaths, "private keys (PEM) for kafka.certificate_files",
+		"", func(c *Config) any { return &c.Kafka.Keys }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
 		"how Kafka clients see the cluster: per-broker (every broker is advertised), single (the cluster appears as " +
 			"one broker) or auto (per-broker, but an upgraded cluster keeps its current mode)",
@@ -179,6 +184,11 @@ var table = []Setting{
 		"CA certificates (PEM) that verify the OpenID provider in the cluster setting oidc.issuer; if empty, the " +
 			"system's CAs are used",
 		"", func(c *Config) any { return &c.OIDC.CAFile }},
+	{"oidc.keys_url", "", OptionalURL,
+		"URL of the OpenID provider's signing keys (a JWK set); if empty, it is discovered from oidc.issuer",
+		"", func(c *Config) any { return &c.OIDC.KeysURL }},
+	{"oidc.keys_token_file", "", OptionalPath, "file with a bearer token for oidc.keys_url; read for each fetch",
+		"", func(c *Config) any { return &c.OIDC.KeysTokenFile }},
 	{"oidc.console_client_id", "", Name,
 		"the console's client ID at the OpenID provider; if set, browsers can log in through the provider",
 		"", func(c *Config) any { return &c.OIDC.Console.ClientID }},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,6 +30,7 @@ type Options struct {
 	Log     *slog.Logger     // may be nil
 	Now     func() time.Time // time.Now if nil
 	Storage Storage          // for a start during an outage of the provider; may be nil
+	Keys    KeyLocation
 }
 
 // Provider caches the endpoints and keys of the cluster's OpenID provider. It implements
@@ -39,6 +41,7 @@ type Provider struct {
 	log     *slog.Logger
 	now     func() time.Time
 	storage Storage
+	keysAt  KeyLocation
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	fetches sync.WaitGroup
@@ -70,7 +73,7 @@ type cache struct {
 func NewProvider(o Options) *Provider {
 	p := &Provider{
 		client: newClient(o.RootCAs), log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), now: o.Now, storage: o.Storage,
-		cache: new(cache),
+		keysAt: o.Keys, cache: new(cache),
 	}
 	if p.now == nil {
 		p.now = time.Now
@@ -167,7 +170,7 @@ func (p *Provider) start(c *cache) {
 	c.running = make(chan struct{})
 	first := c.keys == nil && c.err == nil
 	p.fetches.Go(func() {
-		d, err := fetch(p.ctx, p.client, c.issuer)
+		d, err := fetch(p.ctx, p.client, c.issuer, p.keysAt)
 		if err == nil {
 			p.saveKeys(d)
 		} else if first {
@@ -204,6 +207,9 @@ func (p *Provider) loadKeys(issuer string) *documents {
 	d, err := load(p.storage, issuer, p.now())
 	if err != nil {
 		p.log.Warn("cannot use the saved signing keys of the OpenID provider", "reason", err)
+	}
+	if d != nil && p.keysAt.URL != "" && d.discovery.Keys != p.keysAt.URL {
+		return nil // they are from a location that is no longer trusted
 	}
 	return d
 }
@@ -242,6 +248,12 @@ func (c *cache) effect() string {
 	return "tokens that are signed with known keys still work"
 }
 
+// problemPrefix starts the text of Problems. Brokers of earlier releases report the same words.
+const problemPrefix = "cannot fetch the OpenID provider's signing keys"
+
+// IsProblem reports whether a broker's problem comes from Provider.Problems.
+func IsProblem(problem string) bool { return strings.HasPrefix(problem, problemPrefix) }
+
 // Problems returns what `troupe cluster status` reports. It omits the cause, because /readyz shows
 // problems to anyone.
 func (p *Provider) Problems() []string {
@@ -251,7 +263,7 @@ func (p *Provider) Problems() []string {
 	if c.err == nil || c.keys != nil && p.now().Sub(c.failingSince) < problemAfter {
 		return nil
 	}
-	return []string{"cannot fetch the OpenID provider's signing keys (the broker's log has the cause); " + c.effect()}
+	return []string{problemPrefix + " (the broker's log has the cause); " + c.effect()}
 }
 
 // Stats returns the number of cached keys, and of the fetches that have succeeded and failed.
