@@ -156,7 +156,7 @@ var layers = []layer{
 		imports: []string{"cmd/internal/manual", "cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/local", "cmd/troupe/login",
 			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
 			"cmd/troupe/internal/quotatext", "cmd/troupe/internal/recordjson", "cmd/troupe/internal/schemaclient", "gateway/schema",
-			"cmd/troupe/internal/clientconfig", "cmd/troupe/internal/migrate", "cmd/troupe/internal/schemacopy",
+			"cmd/troupe/internal/clientconfig", "cmd/troupe/internal/migrate", "cmd/troupe/internal/oidc", "cmd/troupe/internal/schemacopy",
 			"cmd/troupe/internal/objectstore", "cmd/troupe/internal/schedule", "cmd/troupe/internal/tiercheck", "partitions/tier",
 			"partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/id", "wal"},
 		libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/internal/browsertest", "cmd/troupe/internal/objectstore/s3test", "cmd/troupe/internal/oidctest", "cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/health"
+	"troupe/cmd/troupe/internal/oidc"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -67,11 +68,13 @@ func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) erro
 	})
 }
 
-// describeForRestart describes the cluster with only the problems that a restart must wait for.
+// describeForRestart describes the cluster with only the problems that a restart must wait for. The
+// remedy for an outside service may itself need the restart.
 func describeForRestart(ctx context.Context, broker *client.Client) (*protocol.DescribeClusterResponse, error) {
 	cluster, err := broker.DescribeCluster(ctx)
 	if err == nil {
 		health.ExcuseObjectStore(cluster)
+		health.Excuse(cluster, oidc.IsProblem)
 	}
 	return cluster, err
 }

@@ -9,11 +9,16 @@ import (
 // ExcuseObjectStore turns the problems of tiered storage into notices. They do not make it less safe
 // to stop a broker, and new credentials for the store may need a rolling restart.
 func ExcuseObjectStore(cluster *protocol.DescribeClusterResponse) {
+	Excuse(cluster, isAboutObjectStore)
+}
+
+// Excuse turns the brokers' problems that match into notices.
+func Excuse(cluster *protocol.DescribeClusterResponse, matches func(problem string) bool) {
 	for i := range cluster.Nodes {
 		n := &cluster.Nodes[i]
 		var others []string
 		for _, p := range n.Problems {
-			if isAboutObjectStore(p) {
+			if matches(p) {
 				cluster.Notices = append(cluster.Notices, "broker "+n.Node.String()+": "+p)
 			} else {
 				others = append(others, p)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 
@@ -17,7 +18,7 @@ import (
 )
 
 // tokenFlags select an OIDC token, or the client credentials to get one.
-type tokenFlags struct{ file, url, clientID, secretFile, scope, caFile string }
+type tokenFlags struct{ file, url, clientID, secretFile, scope, audience, caFile string }
 
 // Environment variables. The token and the secret have no equivalent flag.
 const (
@@ -27,6 +28,7 @@ const (
 	clientIDVariable     = "TROUPE_OIDC_CLIENT_ID"
 	clientSecretVariable = "TROUPE_OIDC_CLIENT_SECRET"
 	scopeVariable        = "TROUPE_OIDC_SCOPE"
+	audienceVariable     = "TROUPE_OIDC_AUDIENCE"
 	providerCAVariable   = "TROUPE_OIDC_CA_FILE"
 )
 
@@ -39,6 +41,8 @@ func (t *tokenFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&t.secretFile, "oidc-client-secret-file", "", "read the client secret for --oidc-token-url from "+
 		"`FILE` (environment: the secret in "+clientSecretVariable+")")
 	flags.StringVar(&t.scope, "oidc-scope", "", "space-separated `SCOPES` for --oidc-token-url (environment: "+scopeVariable+")")
+	flags.StringVar(&t.audience, "oidc-audience", "", "`AUDIENCE` to request from --oidc-token-url, as Auth0 requires "+
+		"(environment: "+audienceVariable+")")
 	flags.StringVar(&t.caFile, "oidc-ca-file", "", "verify --oidc-token-url with the CA certificates in `FILE` instead of "+
 		"the system's (environment: "+providerCAVariable+")")
 }
@@ -47,7 +51,7 @@ func (t *tokenFlags) register(flags *pflag.FlagSet) {
 func (t *tokenFlags) given() string {
 	for _, flag := range [][2]string{
 		{"--oidc-token-file", t.file}, {"--oidc-token-url", t.url}, {"--oidc-client-id", t.clientID},
-		{"--oidc-client-secret-file", t.secretFile}, {"--oidc-scope", t.scope},
+		{"--oidc-client-secret-file", t.secretFile}, {"--oidc-scope", t.scope}, {"--oidc-audience", t.audience},
 	} {
 		if flag[1] != "" {
 			return flag[0]
@@ -63,7 +67,7 @@ func (f *Flags) loadToken() (client.TokenSource, error) {
 	switch {
 	case flag != "" && otherLogin:
 		return nil, terminal.Usagef("%s cannot be combined with --user or --password-file: the token names the user", flag)
-	case t.file != "" && t.url+t.clientID+t.secretFile+t.scope != "":
+	case t.file != "" && t.url+t.clientID+t.secretFile+t.scope+t.audience != "":
 		return nil, terminal.Usagef("--oidc-token-file cannot be combined with the flags for client credentials")
 	case t.file != "":
 		return client.TokenFile(t.file), nil
@@ -96,6 +100,9 @@ func (t *tokenFlags) clientCredentials() (_ client.TokenSource, err error) {
 	c := client.ClientCredentials{
 		TokenURL: cmp.Or(t.url, os.Getenv(tokenURLVariable)), ClientID: cmp.Or(t.clientID, os.Getenv(clientIDVariable)),
 		ClientSecret: os.Getenv(clientSecretVariable), Scopes: strings.Fields(cmp.Or(t.scope, os.Getenv(scopeVariable))),
+	}
+	if audience := cmp.Or(t.audience, os.Getenv(audienceVariable)); audience != "" {
+		c.Params = url.Values{"audience": {audience}}
 	}
 	if t.secretFile != "" {
 		if c.ClientSecret, _, err = ReadPassword("--oidc-client-secret-file", t.secretFile); err != nil {

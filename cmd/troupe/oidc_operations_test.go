@@ -1,0 +1,53 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"troupe/cmd/troupe/internal/oidctest"
+	"troupe/simulation/tier"
+)
+
+func TestOIDCOutageDoesNotBlockRestarts(t *testing.T) {
+	tier.Long(t)
+	p := oidctest.New(t)
+	p.SetDown(true)
+	b := newOIDCBroker(t).trust(t, p)
+	for body := ""; !strings.Contains(body, "OpenID") && t.Context().Err() == nil; { // until the first fetch
+		_, body = get(t, b.HTTP, "/readyz")
+	}
+	expectExit(t, "cluster status"+b.operator, exitUnhealthy, "OpenID provider")
+	expectExit(t, "cluster status --exit-when-healthy --timeout 20s"+b.operator, exitOK, "OpenID provider")
+}
+
+func TestOIDCUserDelete(t *testing.T) {
+	tier.Long(t)
+	p := oidctest.New(t)
+	b := newOIDCBroker(t).trust(t, p)
+	describe := "topic describe orders" + b.as(t, tokenOf(p, "ann"))
+	expectExit(t, "user create ann"+b.operator, exitOK)
+	expectExit(t, "acl allow ann all topic:orders"+b.operator, exitOK)
+	expectExit(t, "user delete ann --password-only"+b.operator, exitOK, "kept 1 ACL")
+	expectExit(t, describe, exitOK)
+	expectExit(t, "user create ann"+b.operator, exitOK)
+	expectExit(t, "user delete ann"+b.operator, exitOK, "OIDC tokens for ann")
+	expectExit(t, describe, exitFailed)
+}
+
+func TestOIDCRequestedAudience(t *testing.T) {
+	tier.Long(t)
+	p := oidctest.New(t)
+	grant := p.TokenHandler
+	p.TokenHandler = func(w http.ResponseWriter, r *http.Request) {
+		if r.PostFormValue("audience") != oidctest.Audience {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		grant(w, r)
+	}
+	list := "topic list --oidc-client-id app --oidc-token-url " + p.URL + "/token" + newOIDCBroker(t).trust(t, p).trusting
+	t.Setenv("TROUPE_OIDC_CLIENT_SECRET", oidctest.ClientSecret)
+	expectExit(t, list, exitFailed, "403")
+	expectExit(t, list+" --oidc-audience "+oidctest.Audience, exitOK)
+}
