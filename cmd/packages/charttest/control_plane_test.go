@@ -23,6 +23,9 @@ const (
 	// core is the path of the namespace's pods, Services and other core objects.
 	core = "/api/v1/namespaces/" + namespace + "/"
 
+	// issuer is only a name: nothing connects to it.
+	issuer = "https://kubernetes.default.svc.cluster.local"
+
 	pollInterval = 250 * time.Millisecond
 	waitLimit    = 2 * time.Minute
 )
@@ -57,7 +60,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	p.start("kube-apiserver", "--etcd-servers="+etcd, "--bind-address=127.0.0.1", "--secure-port="+p.port,
 		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=192.0.2.0/24",
 		"--tls-cert-file="+certificateFile, "--tls-private-key-file="+keyFile, "--authorization-mode=RBAC",
-		"--token-auth-file="+p.write("tokens", p.token+",admin,admin,system:masters\n"), "--service-account-issuer=test",
+		"--token-auth-file="+p.write("tokens", p.token+",admin,admin,system:masters\n"), "--service-account-issuer="+issuer,
 		"--service-account-key-file="+keyFile, "--service-account-signing-key-file="+keyFile,
 		"--disable-admission-plugins=TaintNodesByCondition") // no controller would remove the taint
 	await(t, "the API server", func() error { return p.call("GET", "/readyz", "", nil) })

@@ -21,7 +21,7 @@ type object struct {
 		PodManagementPolicy      string
 		Selector                 map[string]any
 		PublishNotReadyAddresses bool
-		Ports                    []struct{ Port, NodePort int }
+		Ports                    []struct{ Port, TargetPort, NodePort int }
 		VolumeName               string
 	}
 	Status struct {

@@ -50,6 +50,8 @@ func TestRefusals(t *testing.T) {
 		{bucket + "backup.every=5m,backup.bucket.secretName=keys,backup.bucket.sseKmsKeyId=k", "needs backup.bucket.sse="},
 		{"fullnameOverride=1st", "cannot be the prefix of Service names"},
 		{`podLabels.app\.kubernetes\.io/name=x`, "podLabels cannot set app.kubernetes.io/name"},
+		{`test.podLabels.app\.kubernetes\.io/component=broker`, "test.podLabels cannot set"},
+		{nodePort + listener("firstNodePort=30090", "advertisedPort=443"), "advertisedPort needs type"},
 		{"settings.cluster.join=", "settings cannot set cluster.join"},
 		{`settings.cluster\.new_cluster=true`, "settings cannot set cluster.new_cluster"},
 		{"settings.cluster.rack=a", "set zones.rack=false"},

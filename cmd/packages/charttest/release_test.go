@@ -24,6 +24,18 @@ type release struct {
 // install starts a Kubernetes cluster and installs three brokers with the values in cluster.yaml.
 func install(t *testing.T) *release {
 	t.Helper()
+	r := prepare(t, "cluster-secret", sevenNodes...)
+	_, err := helm(t, r.kubeconfig, "install", "troupe", chart, required, values("cluster"))
+	check(t, err)
+	r.awaitHealthy(3)
+	return r
+}
+
+var sevenNodes = []string{"a1", "a2", "a3", "b1", "b2", "c1", "c2"}
+
+// prepare starts a Kubernetes cluster that has a Secret with a cluster secret.
+func prepare(t *testing.T, secretName string, nodes ...string) *release {
+	t.Helper()
 	if os.Getenv("TROUPE_KUBERNETES") == "" {
 		tier.Elsewhere(t, "check-kubernetes")
 	}
@@ -34,28 +46,26 @@ func install(t *testing.T) *release {
 	troupe := program(t)
 	p := startControlPlane(t)
 	p.create("/api/v1/namespaces", `{"metadata": {"name": %q, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, namespace)
-	addNodes(p)
+	addNodes(p, nodes)
 	secret, err := output(exec.Command(troupe, "secret", "new"))
 	check(t, err)
-	p.create(core+"secrets", `{"metadata": {"name": "cluster-secret"}, "stringData": {"secret": %q}}`, secret)
+	p.create(core+"secrets", `{"metadata": {"name": %q}, "stringData": {"secret": %q}}`, secretName, secret)
 	r := &release{kubelet: startKubelet(p, troupe), login: []string{"--secret-file=/etc/troupe/cluster/secret"}}
 	r.authorities, err = output(exec.Command(troupe, "cert", "authority", "--secret-file", p.write("secret", secret)))
 	check(t, err)
 	await(t, "the controllers", func() error {
 		return errors.Join(p.call("GET", core+"configmaps/kube-root-ca.crt", "", nil), p.call("GET", core+"serviceaccounts/default", "", nil))
 	})
-	_, err = helm(t, p.kubeconfig, "install", "troupe", chart, required, values("cluster"))
-	check(t, err)
-	r.awaitHealthy(3)
 	return r
 }
 
-// addNodes adds nodes in three zones, with volumes. A scheduler that ignored zones would choose the
+// addNodes adds nodes with volumes. A scheduler that ignored zones would choose the
 // large nodes of zone a. A node's name starts with its zone.
-func addNodes(p *controlPlane) {
+func addNodes(p *controlPlane, nodes []string) {
 	p.create("/apis/storage.k8s.io/v1/storageclasses",
-		`{"metadata": {"name": "local"}, "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}`)
-	for _, node := range []string{"a1", "a2", "a3", "b1", "b2", "c1", "c2"} {
+		`{"metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
+		"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}`)
+	for _, node := range nodes {
 		zone, size := node[:1], 3
 		if zone == "a" {
 			size = 1000
@@ -65,7 +75,7 @@ func addNodes(p *controlPlane) {
 			"status": {"capacity": {"cpu": %[3]d, "memory": "%[3]dGi", "pods": 100}}}`, node, zone, size)
 		for i := range 4 {
 			p.create("/api/v1/persistentvolumes", `{"metadata": {"name": "%s-%d"}, "spec": {"storageClassName": "local",
-				"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "/unused"},
+				"capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "/unused"},
 				"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
 					{"key": "topology.kubernetes.io/zone", "operator": "In", "values": [%q]}]}]}}}}`, node, i, zone)
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // valueSets names the files in testdata.
-var valueSets = []string{"required", "development", "everything", "cluster", "bucket"}
+var valueSets = []string{"required", "development", "everything", "cluster", "bucket", "public"}
 
 func values(set string) string { return "--values=testdata/" + set + ".yaml" }
 
@@ -100,7 +100,7 @@ func TestCommands(t *testing.T) {
 			for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 				args, _ := commandOf(objects, pod, c)
 				for _, arg := range args {
-					if path := arg[strings.Index(arg, "=")+1:]; strings.Contains(arg, "$(") || filepath.IsAbs(path) && !mounted(pod, c, path) {
+					if path := arg[strings.LastIndex(arg, "=")+1:]; strings.Contains(arg, "$(") || filepath.IsAbs(path) && !mounted(pod, c, path) {
 						t.Errorf("%s: %s, container %s: %s has an unknown variable or is in no volume", set, name, c.Name, arg)
 					}
 				}

@@ -67,7 +67,9 @@ func helm(t *testing.T, kubeconfig string, args ...string) (string, error) {
 }
 
 // template renders the chart as the release troupe in the namespace data.
-func template(t *testing.T, flags ...string) (string, error) {
-	args := []string{"template", "troupe", chart, "--namespace=data", "--kube-version=1.34.0", required}
+func template(t *testing.T, flags ...string) (string, error) { return templateOf(t, chart, flags...) }
+
+func templateOf(t *testing.T, directory string, flags ...string) (string, error) {
+	args := []string{"template", "troupe", directory, "--namespace=data", "--kube-version=1.34.0", required}
 	return helm(t, os.DevNull, append(args, flags...)...)
 }

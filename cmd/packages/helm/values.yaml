@@ -57,7 +57,8 @@ tls:
   # A Secret with tls.crt and tls.key for the client listeners. By default, brokers issue their own
   # certificates from the cluster secret.
   secretName: ""
-  # The key in that Secret with the CA certificate, which backups and `helm test` need.
+  # The key in that Secret with the CA certificate, which backups and `helm test` need. Empty
+  # for a public CA.
   authorityKey: ca.crt
   # Further host names, for the brokers' own certificates and for the console.
   extraNames: []
@@ -76,6 +77,8 @@ externalListeners: {}
 #  public:
 #    type: LoadBalancer                     # or NodePort, or ClusterIP behind your own proxy
 #    port: 9094
+#    advertisedPort: 443                    # of the load balancer or proxy; defaults to port
+#    tlsSecretName: ""                      # a Secret with tls.crt and tls.key for this listener only
 #    host: $(POD_NAME).kafka.example.com    # may use $(POD_NAME), $(POD_INDEX), $(NODE_NAME), $(HOST_IP)
 #    bootstrapHost: kafka.example.com       # added to the brokers' own certificates
 #    annotations: {}                        # of all its Services
@@ -155,6 +158,11 @@ backup:
   extraArgs: []
   resources:
     requests: {cpu: 500m, memory: 256Mi}
+  podLabels: {}
+
+# The pod of `helm test`.
+test:
+  podLabels: {}
 
 # Broker settings, as in the configuration file. Values may refer to variables, such as $(POD_NAME).
 settings: {}
@@ -174,7 +182,8 @@ serviceAccount:
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
-# The pause after each broker in a rolling update, in which clients' DNS caches expire.
+# The pause after each broker in a rolling update, in which clients' DNS caches expire. Older
+# versions of Kubernetes ignore it.
 minReadySeconds: 30
 # Keep this above twice the setting serve.drain_time.
 terminationGracePeriodSeconds: 60

@@ -11,7 +11,7 @@ spec:
   {{- include "troupe.podFields" . | nindent 2 }}
   {{- include "troupe.placement" . | nindent 2 }}
   serviceAccountName: {{ include "troupe.serviceAccount" . | quote }}
-  terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 60 | int }}
   {{- with .Values.priorityClassName }}
   priorityClassName: {{ quote . }}
   {{- end }}
@@ -68,12 +68,15 @@ spec:
         {{- range .Values.externalListeners }}
         - {containerPort: {{ int .port }}}
         {{- end }}
-      readinessProbe: {httpGet: {path: /readyz, port: 9645}, periodSeconds: 2, timeoutSeconds: 2}
+      readinessProbe: {httpGet: {path: "/readyz?for=routing", port: 9645}, periodSeconds: 2, timeoutSeconds: 2}
       livenessProbe: {httpGet: {path: /healthz, port: 9645}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
       resources: {{- .Values.resources | default dict | toYaml | nindent 8 }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/troupe}
-        {{- include "troupe.clientMounts" . | nindent 8 }}
+        - {name: secret, mountPath: /etc/troupe/cluster, readOnly: true}
+        {{- if .Values.tls.secretName }}
+        - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
+        {{- end }}
         {{- if .Values.tls.clientAuthority.secretName }}
         - {name: client-authority, mountPath: /etc/troupe/clients, readOnly: true}
         {{- end }}
@@ -82,6 +85,11 @@ spec:
         {{- end }}
         {{- if $bucketAuthority }}
         - {name: bucket-authority, mountPath: /etc/troupe/bucket, readOnly: true}
+        {{- end }}
+        {{- range $listener, $l := .Values.externalListeners }}
+        {{- if $l.tlsSecretName }}
+        - {name: tls-{{ $listener }}, mountPath: /etc/troupe/listeners/{{ $listener }}, readOnly: true}
+        {{- end }}
         {{- end }}
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
@@ -109,6 +117,12 @@ spec:
       secret:
         secretName: {{ quote . }}
         items: [{key: {{ quote $tiering.authority.key }}, path: ca.crt}]
+    {{- end }}
+    {{- range $listener, $l := .Values.externalListeners }}
+    {{- with $l.tlsSecretName }}
+    - name: tls-{{ $listener }}
+      secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440
+    {{- end }}
     {{- end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

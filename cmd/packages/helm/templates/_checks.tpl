@@ -14,9 +14,11 @@
     {{- fail "tiering.sseKmsKeyId needs tiering.sse=aws:kms or aws:kms:dsse" }}
   {{- end }}
 {{- end }}
-{{- range $label, $_ := include "troupe.selector" . | fromYaml }}
-  {{- if hasKey ($.Values.podLabels | default dict) $label }}
-    {{- fail (printf "podLabels cannot set %s, by which the chart selects its pods" $label) }}
+{{- range $value, $labels := dict "podLabels" .Values.podLabels "backup.podLabels" .Values.backup.podLabels "test.podLabels" (.Values.test).podLabels }}
+  {{- range $label, $_ := include "troupe.selector" $ | fromYaml }}
+    {{- if hasKey ($labels | default dict) $label }}
+      {{- fail (printf "%s cannot set %s, by which the chart selects its pods" $value $label) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- include "troupe.checkSettings" . }}
@@ -58,6 +60,8 @@
   "gateway.client_authority_file" "use tls.clientAuthority"
   "gateway.names" "use tls.extraNames"
   "kafka.advertise" "use externalListeners"
+  "kafka.certificate_files" "use tlsSecretName in externalListeners"
+  "kafka.key_files" "use tlsSecretName in externalListeners"
   "kafka.listeners" "use externalListeners"
   "kafka.advertise_listeners" "use externalListeners" }}
 {{- range list "gateway" "kafka" "registry" "peer" "gossip" "http" }}
@@ -109,6 +113,8 @@
     {{- else if not (contains "$(POD_" $l.host) }}
       {{- fail (print $at ".host must differ between brokers: use $(POD_NAME) or $(POD_INDEX) in it") }}
     {{- end }}
+  {{- else if $l.advertisedPort }}
+    {{- fail (print $at ".advertisedPort needs type LoadBalancer or ClusterIP: with NodePort, each broker advertises its node port") }}
   {{- else if not $l.firstNodePort }}
     {{- fail (print $at ".firstNodePort is required with type NodePort: choose a multiple of 10, such as 30090") }}
   {{- else if gt (int $.Values.replicas) 10 }}

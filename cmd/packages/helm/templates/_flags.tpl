@@ -27,8 +27,9 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 - --registry=0.0.0.0:8081
 - --kafka=0.0.0.0:9092
 - --kafka-advertise={{ $pod }}:9092
+{{- $certificates := list }}
 {{- range $listener, $l := .Values.externalListeners }}
-{{- $port := int $l.port | toString }}
+{{- $port := $l.advertisedPort | default $l.port | int | toString }}
 {{- if eq $l.type "NodePort" }}
 {{- /* Variables allow no arithmetic, so the pod's index replaces the last digit. */}}
 {{- $port = printf "%d$(POD_INDEX)" (div $l.firstNodePort 10) }}
@@ -36,6 +37,13 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 {{- with $l.bootstrapHost }}{{ $names = append $names . }}{{ end }}
 - --kafka-listeners={{ $listener }}=0.0.0.0:{{ int $l.port }}
 - --kafka-advertise-listeners={{ $listener }}={{ $l.host }}:{{ $port }}
+{{- if $l.tlsSecretName }}
+{{- $certificates = append $certificates (printf "%s=/etc/troupe/listeners/%[1]s/tls.crt" $listener) }}
+{{- end }}
+{{- end }}
+{{- with $certificates }}
+- --set=kafka.certificate_files={{ join "," . }}
+- --set=kafka.key_files={{ join "," . | replace "/tls.crt" "/tls.key" }}
 {{- end }}
 - {{ printf "--names=%s" (uniq $names | join ",") | quote }}
 {{- if .Values.tls.clientAuthority.secretName }}

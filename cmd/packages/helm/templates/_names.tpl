@@ -44,6 +44,10 @@ app.kubernetes.io/component: broker
 app.kubernetes.io/component: backup
 {{- end }}
 
+{{- define "troupe.backupPodLabels" -}}
+{{ merge (include "troupe.backupSelector" . | fromYaml) (.Values.backup.podLabels | default dict) | toYaml }}
+{{- end }}
+
 {{/* Labels for objects other than pods and claims. */}}
 {{- define "troupe.labels" -}}
 {{ include "troupe.releaseLabels" . }}

@@ -42,7 +42,7 @@ affinity:
 {{- end }}
 volumes:
   {{- include "troupe.secretVolume" . | nindent 2 }}
-  {{- with .Values.tls.secretName }}
+  {{- with and .Values.tls.authorityKey .Values.tls.secretName }}
   - name: tls
     secret:
       secretName: {{ quote . }}
@@ -52,7 +52,7 @@ volumes:
 
 {{- define "troupe.clientMounts" -}}
 - {name: secret, mountPath: /etc/troupe/cluster, readOnly: true}
-{{- if .Values.tls.secretName }}
+{{- if and .Values.tls.authorityKey .Values.tls.secretName }}
 - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
 {{- end }}
 {{- end }}
@@ -61,6 +61,6 @@ volumes:
 - --broker={{ include "troupe.host" . }}:9642
 - --secret-file=/etc/troupe/cluster/secret
 {{- if .Values.tls.secretName }}
-- --authority=/etc/troupe/tls/ca.crt
+- --authority={{ empty .Values.tls.authorityKey | ternary "system" "/etc/troupe/tls/ca.crt" }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- if and .Values.backup.enabled .Values.backup.every }}
 {{- $name := print (include "troupe.name" .) "-backup" }}
 {{- $bucket := .Values.backup.bucket }}
@@ -12,7 +13,7 @@ spec:
     matchLabels: {{- include "troupe.backupSelector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "troupe.backupSelector" . | nindent 8 }}
+      labels: {{- include "troupe.backupPodLabels" . | nindent 8 }}
     spec:
       {{- with $bucket.serviceAccountName }}
       serviceAccountName: {{ quote . }}

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- if and .Values.backup.enabled (not .Values.backup.every) }}
 {{- $directory := print "/backup/" .Values.backup.directory -}}
 apiVersion: batch/v1
@@ -13,7 +14,7 @@ spec:
       backoffLimit: 2 # a retry resumes the backup
       template:
         metadata:
-          labels: {{- include "troupe.backupSelector" . | nindent 12 }}
+          labels: {{- include "troupe.backupPodLabels" . | nindent 12 }}
         spec:
           restartPolicy: Never
           {{- include "troupe.clientPodFields" . | nindent 10 }}

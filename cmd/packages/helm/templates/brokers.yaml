@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- $name := include "troupe.name" . }}
 {{- $brokers := list }}
 {{- range until (int .Values.replicas) }}

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- if .Values.disruptionBudget.enabled -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

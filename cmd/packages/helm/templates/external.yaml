@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- define "troupe.externalFields" -}}
 type: {{ .type }}
 {{- with pick . "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" }}
@@ -12,6 +13,8 @@ type: {{ .type }}
 {{- $name := include "troupe.name" . }}
 {{- range $listener, $l := .Values.externalListeners }}
 {{- $shared := $l.annotations | default dict }}
+{{- /* Clients connect to a load balancer itself, but reach a ClusterIP through a proxy with its own port. */}}
+{{- $port := eq $l.type "LoadBalancer" | ternary ($l.advertisedPort | default $l.port) $l.port }}
 ---
 apiVersion: v1
 kind: Service
@@ -23,7 +26,8 @@ spec:
   selector: {{- include "troupe.selector" $ | nindent 4 }}
   ports:
     - name: kafka
-      port: {{ int $l.port }}
+      port: {{ int $port }}
+      targetPort: {{ int $l.port }}
       {{- with $l.bootstrapNodePort }}
       nodePort: {{ int . }}
       {{- end }}
@@ -43,7 +47,8 @@ spec:
     statefulset.kubernetes.io/pod-name: {{ $pod }}
   ports:
     - name: kafka
-      port: {{ int $l.port }}
+      port: {{ int $port }}
+      targetPort: {{ int $l.port }}
       {{- with $l.firstNodePort }}
       nodePort: {{ add . $index }}
       {{- end }}

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- $name := include "troupe.name" . }}
 {{- with .Values.monitoring.serviceMonitor }}
 {{- if .enabled }}

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- $name := include "troupe.name" . }}
 {{- if not .Values.serviceAccount.name }}
 ---

@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 apiVersion: v1
 kind: Service
 metadata:

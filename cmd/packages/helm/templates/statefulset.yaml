@@ -1,3 +1,4 @@
+{{- include "troupe.dropNulls" .Values -}}
 {{- include "troupe.checkValues" . }}
 {{- $name := include "troupe.name" . }}
 {{- $pod := include "troupe.brokerPod" . }}

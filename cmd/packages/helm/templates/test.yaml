@@ -1,9 +1,10 @@
+{{- include "troupe.dropNulls" .Values -}}
 # `helm test` runs this pod, which succeeds once all brokers are up and all replicas are in sync.
 apiVersion: v1
 kind: Pod
 metadata:
   {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
-  {{- include "troupe.metadata" (dict "root" . "name" (print (include "troupe.name" .) "-test") "annotations" $hook) | nindent 2 }}
+  {{- include "troupe.metadata" (dict "root" . "name" (print (include "troupe.name" .) "-test") "labels" (.Values.test).podLabels "annotations" $hook) | nindent 2 }}
 spec:
   restartPolicy: Never
   {{- include "troupe.clientPodFields" . | nindent 2 }}
