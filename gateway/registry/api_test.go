@@ -246,6 +246,7 @@ func TestInvalidRequests(t *testing.T) {
 		{"PUT /config", `{"compatibilityLevel":"FULL"}`, codeInvalidLevel, `"compatibility"`},
 		{"PUT /config", `{"compatibility":"SOME"}`, codeInvalidLevel, "FULL_TRANSITIVE"},
 		{"PUT /mode", `{}`, codeInvalidMode, "READONLY"},
+		{register, body(`"int"`, `"schemaTagsToAdd":[{"tags":["PII"]}]`), codeInvalidSchema, "schemaTagsToAdd"},
 		{register, "", 422, "body"},
 		{register, `{"schema":`, 400, "JSON"},
 		{register, "\xff\xfe{\x00}\x00", 400, "UTF-16"},

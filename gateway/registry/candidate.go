@@ -24,6 +24,10 @@ type schemaRequest struct {
 	// Version is the number that a new version must get, schemas.LatestVersion for the next, or 0.
 	Version int32 `json:"version"`
 
+	// These are refused, because a dropped tag could leave a field unencrypted.
+	AddTags    []struct{} `json:"schemaTagsToAdd"`
+	RemoveTags []struct{} `json:"schemaTagsToRemove"`
+
 	// Only imports use these.
 	ID      schemas.ID   `json:"id"`
 	GUID    string       `json:"guid"`
@@ -48,6 +52,8 @@ func (c *call) decodeSchema() (*schemaRequest, error) {
 	switch {
 	case err != nil:
 		return nil, errorf(codeInvalidSchema, "%v", err)
+	case len(req.AddTags)+len(req.RemoveTags) > 0:
+		return nil, errorf(codeInvalidSchema, "schemaTagsToAdd and schemaTagsToRemove are not supported: edit the text")
 	case len(req.Schema) > schema.MaxTextBytes:
 		return nil, errorf(codeSchemaTooLarge, "the schema has %d bytes, which exceeds the limit of %d",
 			len(req.Schema), schema.MaxTextBytes)

@@ -77,6 +77,14 @@ func TestBuiltInsNeedNoImport(t *testing.T) {
 	}
 }
 
+func TestShadowedBuiltInsAreQualified(t *testing.T) {
+	s := mustParse(t, Protobuf, generated(t, "row_connect.txt")+"package io.confluent.demo;")
+	checkFixedPoints(t, s)
+	if !strings.Contains(s.Text(), "(.confluent.field_meta)") || !strings.Contains(s.Text(), " .confluent.type.Decimal") {
+		t.Errorf("protoc cannot compile\n%s", s.Text())
+	}
+}
+
 func TestUnknownOptionsAreKept(t *testing.T) {
 	inner := reference(Protobuf, "inner.proto", proto3+`import "gone.proto"; message Inner { option (gone) = 1; }`)
 	with := func(value string) *Schema {

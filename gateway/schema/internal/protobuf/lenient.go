@@ -20,12 +20,14 @@ import (
 // maxMissingImports limits the imports without a reference, each of which is compiled as a file.
 const maxMissingImports = 100
 
-// lenientCompiler accepts three things that protoc refuses, and that clients of Confluent's registry
+// lenientCompiler accepts four things that protoc refuses, and that clients of Confluent's registry
 // rely on:
 //
 //   - A built-in type or option that is used without its import. The import is added.
 //   - An import without a reference, if none of its types is used. It stands for an empty file.
 //   - An unknown option. It stays uninterpreted.
+//   - A name whose first part is shadowed, as confluent.field_meta is in the package io.confluent.
+//     It is qualified.
 type lenientCompiler struct {
 	imports importSet
 	files   map[string]*source
@@ -91,25 +93,29 @@ func (c *lenientCompiler) add(path string, f *source) error {
 		c.reveal(imported, visible)
 	}
 	var err error
-	resolve := func(scope protoreflect.FullName, name string) bool {
-		if c.resolves(scope, name, visible) {
+	resolve := func(scope protoreflect.FullName, name *string) bool {
+		if name == nil {
+			return false
+		}
+		if full := c.find(scope, *name, visible); full != "" {
+			if strings.Contains(*name, ".") {
+				*name = "." + string(full)
+			}
 			return true
 		}
-		builtin := builtinPaths()[protoreflect.FullName(strings.TrimPrefix(name, "."))]
+		full := strings.TrimPrefix(*name, ".")
+		builtin := builtinPaths()[protoreflect.FullName(full)]
 		if builtin == "" || visible[builtin] {
 			return false
 		}
 		file.Dependency, visible[builtin] = append(file.Dependency, builtin), true
-		err = cmp.Or(err, c.require(builtin))
+		*name, err = "."+full, cmp.Or(err, c.require(builtin))
 		return true
 	}
 	for _, e := range elementsOf(file) {
 		if field, ok := e.Interface().(*descriptorpb.FieldDescriptorProto); ok {
-			for _, name := range []string{field.GetTypeName(), field.GetExtendee()} {
-				if name != "" {
-					resolve(e.scope, name)
-				}
-			}
+			resolve(e.scope, field.TypeName)
+			resolve(e.scope, field.Extendee)
 		}
 		f.unknown = append(f.unknown, e.takeUnknownOptions(resolve, f.parsed))
 	}
@@ -130,8 +136,8 @@ func (c *lenientCompiler) reveal(path string, visible map[string]bool) {
 	}
 }
 
-// resolves reports whether a visible file declares a name in a scope, or in one that encloses it.
-func (c *lenientCompiler) resolves(scope protoreflect.FullName, name string, visible map[string]bool) bool {
+// find returns the innermost visible declaration of a name that is used in a scope, or "".
+func (c *lenientCompiler) find(scope protoreflect.FullName, name string, visible map[string]bool) protoreflect.FullName {
 	name, absolute := strings.CutPrefix(name, ".")
 	if absolute {
 		scope = ""
@@ -139,11 +145,11 @@ func (c *lenientCompiler) resolves(scope protoreflect.FullName, name string, vis
 	isVisible := func(path string) bool { return visible[path] }
 	for !slices.ContainsFunc(c.declared[scope.Append(protoreflect.Name(name))], isVisible) {
 		if scope == "" {
-			return false
+			return ""
 		}
 		scope = scope.Parent()
 	}
-	return true
+	return scope.Append(protoreflect.Name(name))
 }
 
 // declarations returns the names of a file's messages, enums and extensions.

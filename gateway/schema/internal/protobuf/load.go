@@ -25,6 +25,9 @@ type source struct {
 	unknown  unknownOptions // set by lenientCompiler
 }
 
+// isLenient reports whether the file needed lenientCompiler.
+func (s *source) isLenient() bool { return s.unknown != nil }
+
 func (s *source) descriptor() *descriptorpb.FileDescriptorProto {
 	switch {
 	case s.Desc != nil:

@@ -57,10 +57,12 @@ func (e element) setUninterpreted(list []*option) {
 	}
 }
 
+// resolver reports whether a name that is used in a scope is declared. It may qualify the name.
+type resolver func(scope protoreflect.FullName, name *string) bool
+
 // takeUnknownOptions removes and returns the options that are neither standard nor an extension that
 // resolve finds. parsed is nil if the element does not come from a text.
-func (e element) takeUnknownOptions(resolve func(protoreflect.FullName, string) bool,
-	parsed parser.Result) (unknown []*option) {
+func (e element) takeUnknownOptions(resolve resolver, parsed parser.Result) (unknown []*option) {
 	var known []*option
 	for _, o := range e.uninterpreted() {
 		if e.knows(o, resolve) {
@@ -77,11 +79,11 @@ func (e element) takeUnknownOptions(resolve func(protoreflect.FullName, string) 
 	return unknown
 }
 
-func (e element) knows(o *option, resolve func(protoreflect.FullName, string) bool) bool {
+func (e element) knows(o *option, resolve resolver) bool {
 	for i, part := range o.Name {
 		switch name := part.GetNamePart(); {
 		case part.GetIsExtension():
-			if !resolve(e.scope, name) {
+			if !resolve(e.scope, part.NamePart) {
 				return false
 			}
 		case i > 0, name == "default", name == "json_name":

@@ -41,24 +41,25 @@ func Parse(text string, references []format.Reference) (*Schema, error) {
 	for _, ref := range references {
 		imports[ref.Name] = ref.Text
 	}
-	file, spelled, err := imports.compile(text)
+	file, root, err := imports.compile(text)
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{file: file, text: render(file, shortNames), spelled: spelled}
-	if s.text != text {
+	s := &Schema{file: file, text: render(file, shortNames), spelled: root.spelled()}
+	if s.text != text || root.isLenient() {
 		// Compiling the rendering validates a descriptor, and makes the result the same for all
 		// spellings. It also shows whether a short name is shadowed, which the printer ignores.
 		qualified := render(file, fullNames)
-		if s.file, _, err = imports.compile(s.text); err != nil || render(s.file, fullNames) != qualified {
+		s.file, root, err = imports.compile(s.text)
+		if err != nil || root.isLenient() || render(s.file, fullNames) != qualified {
 			if s.file, _, err = imports.compile(qualified); err != nil {
 				return nil, err
 			}
 			s.text = render(s.file, fullNames)
 		}
 	}
-	if len(spelled) > 0 {
-		s.text = renderSpelled(s.file, spelled)
+	if len(s.spelled) > 0 {
+		s.text = renderSpelled(s.file, s.spelled)
 	}
 	s.missing = slices.DeleteFunc(slices.Clone(file.FileDescriptorProto().Dependency), imports.has)
 	s.runtime = sync.OnceValues(func() (*runtimeFile, error) { return newRuntimeFile(s.file) })
@@ -104,8 +105,8 @@ func (imports importSet) find(path string) (*source, error) {
 	return nil, errNoImport
 }
 
-// compile returns a compiled file, and those of its leading map entries that the text spells out.
-func (imports importSet) compile(text string) (linker.Result, map[slot]bool, error) {
+// compile returns a compiled file and its source.
+func (imports importSet) compile(text string) (linker.Result, *source, error) {
 	root, err := load(rootName, text)
 	if err != nil {
 		return nil, nil, plainError(err)
@@ -119,7 +120,7 @@ func (imports importSet) compile(text string) (linker.Result, map[slot]bool, err
 	if err != nil {
 		file, err = imports.compileLeniently(root) // The compiler has changed only a copy of root.
 	}
-	return file, root.spelled(), err
+	return file, root, err
 }
 
 // link compiles the file rootName.
