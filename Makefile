@@ -432,6 +432,8 @@ interop-check: tools
 	$(call lint-module,cmd/interop)
 	go -C cmd/interop test -count=1 ./...
 	@$(MAKE) --no-print-directory -C cmd/interop check
+	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' --ignore ANN \
+	  cmd/peers/rehearsal_shop.py gateway/schema/testdata/generated
 
 # A number of inputs instead of a duration: before Go 1.27, a fuzz test sometimes fails with "context deadline exceeded"
 # when its time is up (go.dev/issue/75804).

@@ -56,14 +56,24 @@ def book(database, limit):
     db = sqlite3.connect(database)
     db.execute("create table if not exists booked (label, part, position)")
     saved = dict(db.execute("select part, max(position) + 1 from booked group by part"))
-    consumer = Consumer({**settings, "group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "error",
-                         "enable.partition.eof": True})
+    consumer = Consumer(
+        {
+            **settings,
+            "group.id": "unused",
+            "enable.auto.commit": False,
+            "auto.offset.reset": "error",
+            "enable.partition.eof": True,
+        }
+    )
     consumer.assign([TopicPartition(TOPIC, p, saved.get(p, 0)) for p in range(PARTITIONS)])
     left, ended = int(limit), set()
     while left and len(ended) < PARTITIONS:
         m = consumer.poll()
         if not m.error():
-            db.execute("insert into booked values (?, ?, ?)", (deserialize(m.value(), CONTEXT).label, m.partition(), m.offset()))
+            db.execute(
+                "insert into booked values (?, ?, ?)",
+                (deserialize(m.value(), CONTEXT).label, m.partition(), m.offset()),
+            )
             left -= 1
         elif m.error().code() == KafkaError._PARTITION_EOF:
             ended.add(m.partition())
@@ -71,7 +81,7 @@ def book(database, limit):
             raise KafkaException(m.error())
     db.commit()
     consumer.close()
-    print(*(label for label, in db.execute("select label from booked")))
+    print(*(label for (label,) in db.execute("select label from booked")))
 
 
 {"order": order, "book": book}[sys.argv[3]](*sys.argv[4:])
