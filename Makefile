@@ -107,12 +107,14 @@ demo: build ## produce and consume an access log on three brokers while one is k
 # lowest priority, where it uses idle CPU time and delays no test that depends on the clock.
 # All packages run even if one fails, so that one run reports everything. make lint runs go vet.
 # Compiling takes half of the short tier's time, so the compiler and linker, but not the tests, collect garbage less often.
+# So does that tier's simulation, whose runs are small.
 GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m $(TIER)
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
 LONG  := cmd/nightly cmd/packages.* cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) \
-  cmd/troupe-sim gateway/kafka/answers $(addprefix simulation/,real serve simtest internal/appcheck internal/stage)
+  $(addprefix cmd/troupe/internal/,migrate schemacopy) cmd/troupe-sim gateway/kafka/answers \
+  $(addprefix simulation/,real serve simtest internal/appcheck internal/stage)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
@@ -133,7 +135,7 @@ test-packages:
 	@$(GO_TEST) -p $(if $(TIER),3,2) $(SLOW:%=./%) $(OTHER)
 
 test-simulation:
-	@nice -n 19 env $(GO_TEST) ./simulation
+	@nice -n 19 env $(GO_TEST) $(if $(TIER),-exec env) ./simulation
 
 check: test rest check-packages fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
