@@ -35,7 +35,7 @@ const (
 // shop uses librdkafka, and franz-go reads the logs.
 type drillStage struct {
 	*rehearsal
-	registry cluster // a broker of Troupe that stands in for Kafka's schema registry
+	registry cluster // a Troupe broker that serves the source's schema registry
 	standby  *rehearsal
 	follower *launch.Process
 
