@@ -32,7 +32,8 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	checker := d.broker.world.replicas
 	// A snapshot is applied before it is written. Until then the log is behind, or holds entries
 	// that the snapshot replaces.
-	if s.Applied > l.applied && s.First <= l.first && s.Applied < l.first+id.Index(len(l.terms)) {
+	written := s.First <= l.first && s.Applied < l.first+id.Index(len(l.terms))
+	if s.Applied > l.applied && written && !l.electedInMemory(s) {
 		l.applied = s.Applied
 		checker.applied(l, s.Applied)
 		if h := checker.world.host; h != nil {
@@ -181,6 +182,16 @@ func (l *recordedLog) term(i id.Index) id.Term {
 		return 0
 	}
 	return l.terms[i-l.first]
+}
+
+// electedInMemory reports whether the last applied entry is a sole voter's election that is not durable
+// yet. It has no effect, so the replica applies it at once, and a crash may lose it.
+func (l *recordedLog) electedInMemory(s partitions.RaftStatus) bool {
+	if s.Voters != 1 || l.term(s.Applied) != s.Term {
+		return false
+	}
+	e := l.checker.group(l.partition).entries[entryKey{s.Applied, s.Term}]
+	return e.kind == partitions.EntryEmpty && !e.synced
 }
 
 // Append implements partitions.Log.

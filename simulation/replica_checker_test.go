@@ -206,3 +206,19 @@ func TestForgottenSequenceCannotReturn(t *testing.T) {
 		t.Errorf("got %v, want sequence-twice", s.world.broken)
 	}
 }
+
+func TestOnlyASoleVotersElectionIsAppliedBeforeItIsDurable(t *testing.T) {
+	s := newCheckerFixture()
+	s.write(1, empty(2, 2), batched(3, 2, 0, 7, 0))
+	check := func(what string, voters int, applied id.Index, want bool) {
+		t.Helper()
+		if got := s.logs[1].electedInMemory(partitions.RaftStatus{Term: 2, Voters: voters, Applied: applied}); got != want {
+			t.Errorf("%s: exempt is %v, want %v", what, got, want)
+		}
+	}
+	check("a sole voter's election", 1, 2, true)
+	check("an election among three", 3, 2, false)
+	check("a batch", 1, 3, false)
+	_ = s.logs[1].Sync()
+	check("a durable election", 1, 2, false)
+}
