@@ -75,13 +75,24 @@ func (o *Operator) poll(t *drainTask) {
 		o.end(t, "accepts replicas again")
 	case over:
 		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node}, done) })
-	case state == catalog.Active && o.world.damageMap.unhealthy(catalog.Partition()) > 0:
-		// the catalog might shrink to its damaged replicas
+	case state == catalog.Active && o.endangersCatalog(s, t.node):
 	case state == catalog.Active:
 		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node, On: true}, done) })
 	case t.until == 0 && len(s.Holding(t.node)) == 0:
 		o.send(t, func(done func(error)) { b.node.Router().Dismiss(catalog.Dismiss{Node: t.node}, done) })
 	}
+}
+
+// endangersCatalog reports whether a drain might shrink the catalog to its damaged replicas. After the
+// faults, a lost broker with one of them is drained anyway: the planner replaces no replica by itself
+// while more than a third of the registered brokers are missing.
+func (o *Operator) endangersCatalog(s *catalog.State, node id.Node) bool {
+	w := o.world
+	if w.damageMap.unhealthy(catalog.Partition()) == 0 {
+		return false
+	}
+	holds := slices.Contains(s.Holding(node), string(catalog.Name))
+	return w.injecting || !holds || !slices.Contains(w.cluster.lostNodes(s), node)
 }
 
 // send sends a command. If the catalog rejects it because the broker cannot be spared, the task
