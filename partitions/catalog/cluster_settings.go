@@ -42,6 +42,7 @@ var brokerTable = newTable([]Setting{
 // clusterTable holds the settings that can be set for the whole cluster.
 var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, oidcTable, []Setting{
 	bucketSetting,
+	demotionSetting,
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,
 		"default partition count of topics created by Kafka clients").common(),
 	{

@@ -55,6 +55,8 @@ import (
 //	40 Purged           uvarint n, n × uvarint topic, ascending
 //	41 ClaimBucket      ownership | url string
 //	42 OpenQueue        as kind 34 | read committed bool, with Mirrors set
+//	43 Demote           node u64 | on bool | at varint
+//	44 MarkSlow         node u64 | at varint | slowness | strikes u8
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -73,6 +75,7 @@ import (
 //	           | 4 × value u64: an IEEE 754 double, in the order of QuotaKind
 //	ownership  revision uvarint | uvarint n, n × (generation uvarint | owner uvarint | token u64)
 //	           | requested bool | outdated bool | frozen uvarint
+//	slowness   4 × uvarint, in the order of Slowness
 //
 // Fixed-width integers are little-endian. Nothing may follow the body. A command has exactly one encoding.
 const commandVersion = 1
@@ -134,13 +137,18 @@ const (
 
 	kindOpenQueueMirrors commandKind = 42
 
-	newestKind = kindOpenQueueMirrors
+	kindDemote   commandKind = 43
+	kindMarkSlow commandKind = 44
+
+	newestKind = kindMarkSlow
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindDemote:
+		return Demotions
 	case k >= kindOpenQueueMirrors:
 		return Interoperability
 	case k >= kindClaimBucket:
@@ -297,6 +305,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeQueueCommand(kind, r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}
+	case kindDemote, kindMarkSlow:
+		return decodeDemotionCommand(kind, r)
 	case kindDismiss:
 		return Dismiss{Node: id.Node(r.fixed())}
 	case kindRecover:

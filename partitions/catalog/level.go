@@ -79,6 +79,8 @@ const (
 	// Interoperability adds the state and settings that exact migrations, standby clusters, and more
 	// schema clients and identity providers need.
 	Interoperability id.Level = 18
+	// Demotions moves leadership away from brokers that are slow, demoted or behind a broken link.
+	Demotions id.Level = 19
 )
 
 // levels summarizes the features of each level.
@@ -103,6 +105,7 @@ var levels = [...]string{
 
 	BoundedHistory:   "removal of old metadata about deleted topics",
 	Interoperability: "queues in standby clusters, exact group offsets in migrations, and more OIDC settings",
+	Demotions:        "demotion of brokers, and detection of slow brokers and broken links",
 }
 
 // NewestLevel is the highest feature level that this release supports.

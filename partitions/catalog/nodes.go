@@ -22,6 +22,8 @@ type Node struct {
 	// while the cluster is below NodeLevels.
 	Number int32
 	Kafka  Listener
+	// Demotion is zero below Demotions, and for a node that is Gone.
+	Demotion Demotion
 }
 
 // Listener is the address at which a broker serves Kafka clients. They connect to the addresses
@@ -234,7 +236,7 @@ func (c Dismiss) apply(next *State) (Result, error) {
 			c.Node, sample(topics), ErrNodeInUse)
 	}
 	now := *node
-	now.State, now.Kafka = Gone, Listener{}
+	now.State, now.Kafka, now.Demotion = Gone, Listener{}, Demotion{}
 	next.Nodes[c.Node] = &now
 	next.forgetKafkaSetup(c.Node)
 	next.Doomed = slices.DeleteFunc(next.Doomed, func(d Doomed) bool { return d.Node == c.Node })

@@ -13,7 +13,7 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 16 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 17 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
@@ -40,12 +40,15 @@ import (
 //	            from format 14 on
 //	ownership   as in a command; after tiering, from format 15 on
 //	retired     uvarint n, n × (name string | source u64); after ownership, from format 16 on
+//	demotions   for each node: cause u8 | since varint | slowness | strikes u8 | slow until varint; after retired,
+//	            from format 17 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
+//   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
 //   - Format 16 is written while there are RetiredMirrors, which needs level Interoperability.
 //   - Format 15 is written once a ClaimBucket was applied, which needs level Safeguards.
 //   - Format 14 is written while a topic is Tiered or Purging, which needs level Tiering.
@@ -60,6 +63,7 @@ import (
 //   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
 //     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
+	snapshotFormatDemotions  = 17
 	snapshotFormatRetired    = 16
 	snapshotFormatOwnership  = 15
 	snapshotFormatTiering    = 14
@@ -84,6 +88,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= Demotions && s.hasDemotions():
+		return snapshotFormatDemotions
 	case s.Level >= Interoperability && len(s.RetiredMirrors) > 0:
 		return snapshotFormatRetired
 	case s.Level >= Safeguards && s.Ownership.Revision > 0:
@@ -179,6 +185,9 @@ func (s *State) encode() []byte {
 	if format >= snapshotFormatRetired {
 		b = s.encodeRetired(b)
 	}
+	if format >= snapshotFormatDemotions {
+		b = s.encodeDemotions(b)
+	}
 	return b
 }
 
@@ -241,6 +250,8 @@ func newestFormat(maxLevel id.Level) byte {
 	switch {
 	case maxLevel < NodeLevels:
 		return snapshotFormatFresh
+	case maxLevel >= Demotions:
+		return snapshotFormatDemotions
 	case maxLevel >= Interoperability:
 		return snapshotFormatRetired
 	case maxLevel >= Safeguards:
@@ -335,6 +346,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatRetired {
 		s.decodeRetired(r)
+	}
+	if format >= snapshotFormatDemotions {
+		s.decodeDemotions(r)
 	}
 }
 
