@@ -204,8 +204,8 @@ func (r *Replica) becomeReady(term id.Term) {
 	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
 	r.applied.findLargeGaps(r.options.Log) // a snapshot may have omitted them
 	r.reconfiguration.transferDelay = preferAfterTicks
-	if r.full != nil {
-		r.reconfiguration.transferDelay = fullAfterTicks
+	if r.choice.noticed = r.choice.own(); r.choice.noticed != NotDemoted {
+		r.reconfiguration.transferDelay = demotedAfterTicks
 	}
 	r.leading = leading{next: r.applied.next, clock: r.applied.clock, producers: map[id.Producer]*inFlight{}}
 }

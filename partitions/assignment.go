@@ -115,11 +115,14 @@ func (r *Replica) stepReconfiguration() {
 	if !r.ready || r.failure != nil || s.proposed != 0 || len(s.want.Replicas) == 0 || s.want.Version < r.applied.assignment {
 		return
 	}
+	if r.choice.worsened() {
+		s.transferDelay = 0
+	}
 	switch {
 	case r.log.baseMissing && s.transferDelay == 0:
 		r.log.baseMissing, s.transferDelay = false, preferAfterTicks
 		r.transferToNext()
-	case r.full != nil && s.transferDelay == 0 && r.leaveFullDisk():
+	case s.transferDelay == 0 && r.startTransfer(r.choice.replacement()):
 		s.transferDelay = preferAfterTicks
 	case len(r.applied.configuration.Outgoing) > 0:
 		r.leaveJoint()
@@ -131,13 +134,12 @@ func (r *Replica) stepReconfiguration() {
 	}
 }
 
-// campaignIfNew makes the preferred leader of a new partition campaign at once, so that topic
+// campaignIfNew makes the intended leader of a new partition campaign at once, so that topic
 // creation does not wait for an election timeout. The other replicas may not exist yet, so it
 // retries for a while.
 func (r *Replica) campaignIfNew() {
-	want := r.reconfiguration.want.Replicas
 	neverLed := r.term == initialTerm && r.log.last == initialIndex && r.leader == 0
-	if neverLed && r.peers.ticks < ElectionTicks && len(want) > 0 && want[0].Replica == r.options.Replica {
+	if neverLed && r.peers.ticks < ElectionTicks && r.choice.founder() == r.options.Replica {
 		r.step(r.node.Campaign)
 	}
 }
@@ -199,7 +201,7 @@ func (r *Replica) leaveJoint() {
 // transferToPreferred transfers leadership to the preferred leader, if that is able to lead.
 func (r *Replica) transferToPreferred() {
 	first := r.reconfiguration.want.Replicas[0].Replica
-	if first == r.options.Replica || r.reconfiguration.transferDelay > 0 || !r.hasFreeSpace(first) || r.compactor.followerBehindSettled(first) {
+	if first == r.options.Replica || r.reconfiguration.transferDelay > 0 || !r.choice.accepts(first) || r.compactor.followerBehindSettled(first) {
 		return
 	}
 	r.reconfiguration.transferDelay = preferAfterTicks
@@ -212,33 +214,22 @@ func (r *Replica) transferToNext() {
 	candidates := slices.DeleteFunc(r.caughtUp(), func(m id.Replica) bool { return !slices.Contains(r.applied.configuration.Voters, m) })
 	if i, _ := slices.BinarySearch(candidates, r.options.Replica+1); len(candidates) > 0 {
 		if next := candidates[i%len(candidates)]; next != r.options.Replica {
-			r.step(func() error { r.node.TransferLeader(uint64(next)); return nil })
+			r.startTransfer(next)
 		}
 	}
 }
 
 // transferLeadership starts a transfer to the best of the given voters, if any has caught up.
 func (r *Replica) transferLeadership(voters []id.Replica) {
-	if next := r.successor(voters); next != 0 {
-		r.step(func() error { r.node.TransferLeader(uint64(next)); return nil })
-	}
+	r.startTransfer(r.choice.best(voters, r.caughtUp()))
 }
 
-// successor returns the caught-up voter that should lead next, or 0. It favors brokers with free
-// disk space, and then the order of the assignment.
-func (r *Replica) successor(voters []id.Replica) (best id.Replica) {
-	var all []id.Replica
-	for _, w := range r.reconfiguration.want.Replicas {
-		all = append(all, w.Replica)
+// startTransfer starts a transfer to a replica, and reports whether that is not 0.
+func (r *Replica) startTransfer(to id.Replica) bool {
+	if to != 0 {
+		r.step(func() error { r.node.TransferLeader(uint64(to)); return nil })
 	}
-	caughtUp := r.caughtUp()
-	for _, v := range append(all, voters...) {
-		eligible := v != r.options.Replica && slices.Contains(voters, v) && slices.Contains(caughtUp, v)
-		if eligible && (best == 0 || !r.hasFreeSpace(best) && r.hasFreeSpace(v)) {
-			best = v
-		}
-	}
-	return best
+	return to != 0
 }
 
 // caughtUp lists, in order, the members that are active and have caught up, including the leader.

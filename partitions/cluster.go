@@ -19,6 +19,9 @@ type ClusterView struct {
 	// raised automatically.
 	NextLevel id.Level
 	Behind    []string
+	// BrokenLinks has the links that this broker or one that it reaches reports as broken. Each is also
+	// among the Problems of one of its ends.
+	BrokenLinks []BrokenLink
 }
 
 // MovePlan lists a cluster's partition moves, as one broker sees them.
@@ -58,6 +61,11 @@ type NodeView struct {
 	// NearLimits has the limits that a partition which the broker leads has nearly reached, each with
 	// the fullest such partition. It is nil if the broker is down.
 	NearLimits []LimitUsage
+	// CutOff is set if the broker is Alive, but behind one of this broker's BrokenLinks. Its problems,
+	// usage and leaderships are then unknown.
+	CutOff bool
+	// Demotions has the reasons why the broker should not lead, the most severe first.
+	Demotions []Demotion
 }
 
 // Usage holds the numbers that a broker reports about itself for monitoring.

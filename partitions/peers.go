@@ -165,7 +165,7 @@ func (r *Replica) keepFormerMembers(before []Placed) {
 
 // send adds a Raft message for a peer to the outbox.
 func (r *Replica) send(m *pb.Message) {
-	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.merge(m) {
+	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) {
 		return
 	}
 	if m.GetType() == pb.MsgHeartbeat && len(m.Context) == 0 {

@@ -21,8 +21,9 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	if !r.ready || len(r.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
 		return 0
 	}
-	if want := r.reconfiguration.want.Replicas; len(want) > 0 && want[0].Replica != r.options.Replica ||
-		r.full != nil || r.log.baseMissing {
+	want := r.reconfiguration.want.Replicas
+	if len(want) > 0 && want[0].Replica != r.options.Replica && r.choice.accepts(want[0].Replica) ||
+		r.choice.outranked() || r.log.baseMissing {
 		return 0 // it may transfer its leadership
 	}
 	ticks := HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)

@@ -45,6 +45,9 @@ type Options struct {
 	// FollowerReads reports whether the replica should serve fetches while it follows. That needs
 	// feature level 13. nil: it should not.
 	FollowerReads func() bool
+	// Demoted returns why a broker, which may be this one, should not lead, apart from its disk. nil: all
+	// may lead.
+	Demoted func(id.Node) DemotionCause
 }
 
 // Limits bound what a replica holds in memory.
@@ -121,6 +124,7 @@ type Replica struct {
 	tiering      Tiering
 
 	followerReads followerReads
+	choice        leaderChoice
 }
 
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
@@ -169,6 +173,9 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.followerReads = followerReads{
 		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
 		lease: readLease{opened: now.Elapsed, now: now.Elapsed},
+	}
+	r.choice = leaderChoice{
+		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
 	}
 	if o.Fold != nil {
 		r.stateMachine = o.Fold()
@@ -308,6 +315,9 @@ func (r *Replica) Tick(now time.Duration) {
 	r.peers.silentTicks++
 	if r.role == RoleLeader {
 		r.peers.silentTicks = 0
+	}
+	if r.choice.campaignDue() {
+		r.step(r.node.Campaign)
 	}
 	r.followerReads.tick(now)
 	r.endWaits(now)

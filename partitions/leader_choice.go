@@ -1,0 +1,143 @@
+package partitions
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"troupe/partitions/id"
+)
+
+const (
+	// demotedAfterTicks is how long a leader that was elected while demoted waits before it transfers
+	// leadership. By then brokers have exchanged their states, so it does not pick another demoted one.
+	demotedAfterTicks = 20
+	// deferElectionTicks is how long a demoted replica without a leader lets the others campaign. It is
+	// just above the longest election timeout.
+	deferElectionTicks = 2*ElectionTicks + 2
+)
+
+// leaderChoice decides which replica should lead, given the demotions of their brokers. No safety
+// property depends on it.
+//
+// Invariant: unless the leader has to go, leadership moves only to a lower DemotionCause, or to the
+// preferred leader if its cause is no higher. So brokers that agree on the causes cannot form a cycle.
+type leaderChoice struct {
+	*replicaState
+	host  choiceHost
+	node  *raftNode
+	peers *peers      // read only
+	want  *Assignment // read only
+
+	noticed  DemotionCause // this replica's, at the last call of worsened
+	deferred bool          // a request for votes was dropped, and has not been made up for
+}
+
+// choiceHost is what leaderChoice needs of its replica.
+type choiceHost interface {
+	nodeOf(id.Replica) id.Node
+	hasFreeSpace(id.Replica) bool
+}
+
+// cause returns why a replica should not lead.
+func (c *leaderChoice) cause(r id.Replica) DemotionCause {
+	if !c.host.hasFreeSpace(r) {
+		return DemotedDisk
+	}
+	return c.brokerCause(c.host.nodeOf(r))
+}
+
+func (c *leaderChoice) brokerCause(n id.Node) DemotionCause {
+	if c.options.Demoted == nil {
+		return NotDemoted
+	}
+	return c.options.Demoted(n)
+}
+
+func (c *leaderChoice) own() DemotionCause { return c.cause(c.options.Replica) }
+
+// worsened reports whether this replica's cause has risen since the last call.
+func (c *leaderChoice) worsened() bool {
+	before := c.noticed
+	c.noticed = c.own()
+	return c.noticed > before
+}
+
+// outranked reports whether another voter should lead rather than this replica.
+func (c *leaderChoice) outranked() bool {
+	own := c.own()
+	return own != NotDemoted &&
+		slices.ContainsFunc(c.applied.configuration.Voters, func(v id.Replica) bool { return c.cause(v) < own })
+}
+
+// accepts reports whether a leader that does not have to go may transfer leadership to a replica.
+func (c *leaderChoice) accepts(r id.Replica) bool {
+	cause := c.cause(r)
+	return cause == NotDemoted || cause != DemotedDisk && cause <= c.own()
+}
+
+// best returns the other voter that should lead next among the able ones, or 0. It favors the lowest
+// cause, and then the order of the assignment.
+func (c *leaderChoice) best(voters, able []id.Replica) (best id.Replica) {
+	var all []id.Replica
+	for _, w := range c.want.Replicas {
+		all = append(all, w.Replica)
+	}
+	for _, v := range append(all, voters...) {
+		eligible := v != c.options.Replica && slices.Contains(voters, v) && slices.Contains(able, v)
+		if eligible && (best == 0 || c.cause(v) < c.cause(best)) {
+			best = v
+		}
+	}
+	return best
+}
+
+// replacement returns the voter to which a demoted leader should transfer leadership now, or 0.
+//
+// Lag counts from the applied index: behind a slow link, no follower is ever near the end of a busy
+// log. A pending snapshot is finished first, because no other replica may be able to send it.
+func (c *leaderChoice) replacement() id.Replica {
+	if !c.outranked() || len(c.peers.snapshots) > 0 && c.own() != DemotedDisk {
+		return 0
+	}
+	var able []id.Replica
+	c.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
+		current := p.State == tracker.StateReplicate && id.Index(p.Match)+caughtUpEntries >= c.applied.index
+		if r := id.Replica(peer); current && c.peers.active(r) && c.cause(r) < c.own() {
+			able = append(able, r)
+		}
+	})
+	return c.best(c.applied.configuration.Voters, able)
+}
+
+// founder returns the replica that should be a new partition's first leader, or 0. It ignores disks,
+// about which brokers disagree for minutes.
+func (c *leaderChoice) founder() id.Replica {
+	if len(c.want.Replicas) == 0 {
+		return 0
+	}
+	return slices.MinFunc(c.want.Replicas, func(a, b Placed) int {
+		return int(c.brokerCause(a.Node)) - int(c.brokerCause(b.Node))
+	}).Replica
+}
+
+// withholds reports whether a message is dropped so that another replica wins the election. Slowing
+// Raft's clock instead would also delay this replica's vote for that one.
+func (c *leaderChoice) withholds(m *pb.Message) bool {
+	if m.GetType() != pb.MsgPreVote || c.peers.silentTicks >= deferElectionTicks || !c.outranked() {
+		return false
+	}
+	c.deferred = true
+	return true
+}
+
+// campaignDue reports, once, that no other replica has used the time that withholds gave it.
+func (c *leaderChoice) campaignDue() bool {
+	if !c.deferred || c.peers.silentTicks < deferElectionTicks {
+		return false
+	}
+	c.deferred = false
+	return c.node.BasicStatus().RaftState == raft.StatePreCandidate
+}
