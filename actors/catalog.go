@@ -64,6 +64,7 @@ type catalogActor struct {
 	nextProducer, endProducer id.Producer
 
 	moves        replicaMoves
+	slow         slowBrokers
 	purger       purger
 	keeper       *bucketKeeper // nil without a bucket
 	bucketChange *bucketChange // the one in progress, or nil

@@ -99,6 +99,7 @@ func (c *catalogActor) rounds() {
 	c.watchBrokers()
 	c.watchDisks()
 	c.watchLevel()
+	c.slow.round(c)
 	c.reportLostReplicas()
 	c.reportMoved()
 	c.advertise()
@@ -143,7 +144,7 @@ func (c *catalogActor) watchBrokers() {
 	for _, n := range c.state.NodeIDs() {
 		m, found := view.Member(n)
 		switch _, away := p.away[n]; {
-		case found && m.Alive || c.linked(n):
+		case found && m.Alive || c.linked(n) || c.cutOff(n):
 			delete(p.away, n)
 		case !away:
 			p.away[n] = 0

@@ -33,7 +33,7 @@ func (r *Router) checkDrainable(n id.Node) error {
 		return nil // the catalog decides this case
 	}
 	// without Disks, because full disks can take replicas later
-	seen := planner.Input{State: state, View: r.members.View(), Linked: r.shared.reachable}
+	seen := planner.Input{State: state, View: r.members.View(), Linked: r.shared.knownUp}
 	all, here := seen.TakersBeside(n)
 	err := state.Spares(here)
 	if err != nil && here < all {

@@ -37,6 +37,8 @@ const frameVersion = 1
 //	11 large     peer_large_request.go; from feature level 4 on
 //	12 usage     peer_usage.go; from feature level 5 on
 //	13 limits    limit_usage.go; from feature level 10 on
+//	14 ping      frame_ping.go; from feature level 19 on
+//	15 pong      likewise
 //
 //	partition    topic u64 | number u32
 const (
@@ -54,6 +56,8 @@ const (
 	frameLargeRequest = 11
 	frameUsage        = 12
 	frameLimits       = 13
+	framePing         = 14
+	framePong         = 15
 
 	frameHeader    = 2
 	partitionBytes = 8 + 4

@@ -77,7 +77,7 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 	if c.finish == nil {
 		c.finish = s.finishCommit
 	}
-	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock.Now().Elapsed)
+	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock)
 	c.open.Store(true)
 	defer s.recoverPanic("write", c.finish)
 	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {

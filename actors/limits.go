@@ -146,6 +146,10 @@ type Limits struct {
 	// InternalLogBytes is the size to which the catalog's log is trimmed, and the retention.bytes with
 	// which the topics of groups and transactions are created. Checkpoints hold their state.
 	InternalLogBytes int64 // default 16 MiB
+	// DemoteAfter is how long a broker must be much slower than its peers before it is demoted.
+	DemoteAfter time.Duration // default 5 s
+	// PromoteAfter is how long it must then be healthy. That doubles with each recent demotion.
+	PromoteAfter time.Duration // default 30 s
 }
 
 // DefaultLimits has the values that replace zero fields of Limits.
@@ -202,6 +206,8 @@ var DefaultLimits = Limits{
 
 	AbandonedRetention: 7 * 24 * time.Hour,
 	InternalLogBytes:   16 << 20,
+	DemoteAfter:        5 * time.Second,
+	PromoteAfter:       30 * time.Second,
 }
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.

@@ -175,7 +175,7 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 	return &catalogActor{
 		shared: n.shared, routing: n.routing, requests: n.requests, router: n.router, cluster: n.options.Cluster, epoch: n.options.Epoch,
 		bootstrap: n.options.Bootstrap, level: n.options.Level, maxLevel: n.options.Knows,
-		replicaLimits: n.options.Replicas, node: n.pid, started: ready,
+		replicaLimits: n.options.Replicas, node: n.pid, started: ready, slow: newSlowBrokers(n.shared.limits),
 		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
 		hosted: map[id.Replica]*hostedReplica{}, creating: map[id.TopicID][]creation{}, erasing: map[id.Replica]bool{},
 	}
@@ -260,7 +260,7 @@ func (n *Node) HoldsCatalog() bool {
 func (n *Node) Cluster() partitions.ClusterView {
 	v := partitions.ClusterView{Cluster: n.options.Cluster, Epoch: n.options.Epoch, Self: n.options.Node}
 	now := n.shared.seams.Clock.Now().Elapsed
-	seen := &planner.Input{State: n.router.Catalog(), View: n.options.Members.View(), Linked: n.shared.reachable}
+	seen := &planner.Input{State: n.router.Catalog(), View: n.options.Members.View(), Linked: n.shared.knownUp}
 	for _, m := range n.options.Members.View().Members() {
 		node := partitions.NodeView{Node: m.Node, Gateway: m.Gateway, Peer: m.Peer, Version: m.Version, Alive: m.Alive}
 		if m.Node == n.options.Node {
@@ -276,6 +276,8 @@ func (n *Node) Cluster() partitions.ClusterView {
 		if why := p.downReason(m); why != "" {
 			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // its last report may be stale
 			node.NearLimits = nil
+		} else if p.link.suspected() {
+			node.Alive, node.CutOff, node.Problems, node.Usage, node.NearLimits = true, true, nil, nil, nil
 		} else if old := n.shared.limits.outdated(node.AgeMillis); old != "" {
 			node.Problems = append(slices.Clone(node.Problems), old)
 		}
@@ -284,6 +286,7 @@ func (n *Node) Cluster() partitions.ClusterView {
 		}
 		v.Nodes = append(v.Nodes, node)
 	}
+	n.shared.describeDemotions(&v, seen.State)
 	v.NextLevel, v.Behind = seen.NextLevel()
 	return v
 }
@@ -335,7 +338,10 @@ func (r *root) Receive(c actor.Context) {
 	defer r.recoverPanic("node", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		r.spawn(c, &ticker{shared: r.shared, caches: tailCaches{shared: r.shared}, routing: r.routing, status: newStatusBroadcast(r)}, "ticker")
+		r.spawn(c, &ticker{
+			shared: r.shared, caches: tailCaches{shared: r.shared}, routing: r.routing, status: newStatusBroadcast(r),
+			monitor: peerMonitor{shared: r.shared, routing: r.routing, members: r.members},
+		}, "ticker")
 		r.spawn(c, r.catalogActor, "catalog")
 		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing}, "disk-monitor")
 		for _, p := range r.peers.all() { // links may exist before the node starts

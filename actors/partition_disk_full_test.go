@@ -119,7 +119,7 @@ func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
 	c.pass(20 * time.Second)
 	for _, p := range []id.Partition{p, catalog.Partition()} {
 		hung := c.leader(p)
-		ends := hung.node.shared.space.writeBegins(c.Now().Elapsed)
+		ends := hung.node.shared.space.writeBegins(c)
 		c.pass(hangTime - time.Second)
 		if c.leader(p) != hung || len(hung.node.Problems()) > 0 {
 			t.Errorf("%v: a write is not late yet: %v", p, hung.node.Problems())

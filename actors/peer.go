@@ -43,6 +43,7 @@ type peer struct {
 	incoming incomingRequests
 	chunks   chunkAssembly
 	load     linkLoad
+	link     linkState
 }
 
 func (p *peer) name() string { return fmt.Sprintf("peer-%v", p.node) }
@@ -141,6 +142,7 @@ func (p *peers) all() []*peer { return p.known.Load().all }
 func (n *Node) Receive(from id.Node, frame []byte) {
 	p := n.shared.peers.to(from)
 	p.quiet.Store(0)
+	p.link.silent.Store(0)
 	p.load.bytes.Add(int64(len(frame)))
 	if err := n.receive(p, frame); err != nil {
 		p.drop(err)
@@ -230,6 +232,10 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return body.end("full")
 	case frameClock:
 		return from.receiveClock(&body)
+	case framePing:
+		return from.receivePing(&body)
+	case framePong:
+		return from.receivePong(&body)
 	case frameChunk:
 		whole, err := from.chunks.add(body, n.shared.limits.ChunkedBytes)
 		if err != nil || whole == nil {

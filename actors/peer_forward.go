@@ -51,7 +51,9 @@ func (p *peer) request(partition id.Partition, q forwarded) {
 
 // submit queues a prepared request, or rejects it.
 func (p *peer) submit(f *forward) {
-	if !p.post(f) {
+	if err := p.linkError(f.partition); err != nil {
+		f.request.reject(err)
+	} else if !p.post(f) {
 		f.request.reject(fmt.Errorf("%v: the send queue for broker %v is full: %w",
 			f.partition, p.node, partitions.ErrThrottled))
 	}

@@ -118,6 +118,8 @@ func (p *peer) downReason(m membership.Member) string {
 	switch {
 	case m.Left:
 		return "it was shut down gracefully"
+	case p.link.suspected():
+		return ""
 	case !m.Alive:
 		return "it has crashed, is stalled, or is unreachable from this broker"
 	case p.responsive():

@@ -1,6 +1,10 @@
 package actors
 
-import "time"
+import (
+	"time"
+
+	"troupe/actors/internal/demotion"
+)
 
 // hangTime is how long a write may take before the disk counts as stalled. A leader on such a disk
 // can acknowledge nothing, while replicas on other brokers could.
@@ -12,10 +16,15 @@ type pendingWrites struct {
 	began map[int]time.Duration // monotonic start times
 	late  int                   // consecutive checks that found a late write
 	hangs bool
+
+	ended     int           // commits that have ended since the last sample
+	took      time.Duration // their total duration
+	durations demotion.Window
 }
 
 // writeBegins records the start of a group commit, and returns a function that records its end.
-func (r *diskSpace) writeBegins(now time.Duration) (ends func()) {
+func (r *diskSpace) writeBegins(clock Clock) (ends func()) {
+	now := clock.Now().Elapsed
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := &r.writes
@@ -26,10 +35,32 @@ func (r *diskSpace) writeBegins(now time.Duration) (ends func()) {
 	w.next++
 	w.began[n] = now
 	return func() {
+		took := clock.Now().Elapsed - now
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(w.began, n)
+		w.ended++
+		w.took += took
 	}
+}
+
+// sampleWrites takes the mean duration of the commits since the last call as a sample. It returns how
+// long commits have recently taken, or 0 if there were none.
+func (r *diskSpace) sampleWrites(now time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w := &r.writes
+	if w.ended > 0 {
+		w.durations.AddLasting(w.took/time.Duration(w.ended), now)
+		w.ended, w.took = 0, 0
+	}
+	recent := w.durations.High(now)
+	if recent == 0 { // a commit may take longer than the window
+		for _, began := range w.began { // any order: a maximum
+			recent = max(recent, now-began)
+		}
+	}
+	return recent
 }
 
 // watchWrites checks for late writes, and reports whether the disk has stalled or recovered. A

@@ -99,7 +99,7 @@ func (c *catalogActor) present(n id.Node) bool {
 		return false
 	}
 	m, found := c.moves.members.View().Member(n)
-	return found && m.Alive || c.linked(n)
+	return found && m.Alive || c.linked(n) || c.cutOff(n)
 }
 
 // statusRequest returns a request for the status of a specific replica. If its broker does not have

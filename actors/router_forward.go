@@ -182,23 +182,25 @@ func (r *Router) target(p id.Partition) (id.Node, *address) {
 
 // probableHolder returns the first live broker that the catalog assigns the partition to. For the
 // catalog's own partition it falls back to a broker that advertises a replica, and then to any live
-// one.
+// one. A broker behind a broken link is the last choice.
 func (r *Router) probableHolder(p id.Partition) id.Node {
-	members := r.members.View()
+	members, cutOff := r.members.View(), id.Node(0)
 	if t := r.Catalog().Topics.At(p.Topic); t != nil && p.Number >= 0 && int(p.Number) < len(t.Partitions) {
 		for _, placed := range t.Partitions[p.Number].Replicas {
-			if m, found := members.Member(placed.Node); found && m.Alive && m.Node != r.shared.node {
+			if r.shared.cutOff(placed.Node) {
+				cutOff = placed.Node
+			} else if m, found := members.Member(placed.Node); found && m.Alive && m.Node != r.shared.node {
 				return m.Node
 			}
 		}
 	}
 	if p != catalog.Partition() {
-		return 0
+		return cutOff
 	}
 	any := id.Node(0)
 	for _, m := range members.Members() {
 		switch {
-		case !m.Alive || m.Node == r.shared.node:
+		case !m.Alive || m.Node == r.shared.node || r.shared.cutOff(m.Node):
 		case m.Catalog:
 			return m.Node
 		case any == 0:

@@ -194,7 +194,7 @@ func persistedWrites(instance uint64, writes []partitions.Write) persisted {
 
 // appendAndSync appends writes to the log and makes them durable. Every acknowledgement relies on the Sync.
 func (s *shared) appendAndSync(log partitions.Log, writes []partitions.Write) error {
-	defer s.space.writeBegins(s.seams.Clock.Now().Elapsed)()
+	defer s.space.writeBegins(s.seams.Clock)()
 	if err := log.Append(writes); err != nil {
 		return err
 	}

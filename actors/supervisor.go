@@ -10,6 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/demotion"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -47,6 +48,7 @@ type shared struct {
 	newest                        *atomic.Pointer[catalog.State] // the newest catalog state known here; points into the routing table
 
 	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits
+	ownReport  atomic.Pointer[demotion.Report]         // the last that the peerMonitor sent, or nil
 }
 
 // supervisor is the supervision strategy of every actor. Actors handle their own panics (see

@@ -23,6 +23,7 @@ type ticker struct {
 	*shared
 	routing       *routingTable
 	status        *statusBroadcast
+	monitor       peerMonitor
 	caches        tailCaches
 	pressure      tierPressure
 	cancel        func()
@@ -103,6 +104,7 @@ func (t *ticker) tick() {
 		t.summarizeLimits(t.routing)
 	}
 	t.status.tick()
+	t.monitor.tick()
 	for _, p := range t.peers.all() {
 		p.load.tick()
 		if p.busy.Load() {
