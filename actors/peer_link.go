@@ -21,9 +21,10 @@ const (
 	// reach each other, and is broken after brokenTicks. By then that broker would have noticed a failure.
 	suspectTicks = 5
 	brokenTicks  = 60
-	// connectTime is how long a broker may take after its start to connect to all others.
-	connectTime = 10 * time.Second
 )
+
+// connectTime is how long a broker may take after its start to connect to all others.
+func (l Limits) connectTime() time.Duration { return 2 * l.DemoteAfter }
 
 // linkState is what this broker has measured of the link to another, and heard over it. The peerMonitor
 // advances its counters.

@@ -87,7 +87,7 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 		report, node := p.currentReport(), state.Nodes[p.node]
 		seen := demotion.Peer{Node: p.node, Heard: p.heard(), Behind: slices.Contains(m.behind, p.node)}
 		seen.Reached = seen.Heard && (report == nil || report.Peer(m.node).Heard)
-		seen.Starting = report == nil || report.Uptime < connectTime
+		seen.Starting = report == nil || report.Uptime < m.limits.connectTime()
 		witness, starting := id.Node(0), false
 		if !seen.Reached && node != nil && node.State != catalog.Gone {
 			witness, starting = demotion.Witness(m.heard, m.node, p.node)

@@ -177,7 +177,9 @@ func (s *storage) write(instance uint64) {
 		s.startCommit(instance, log)
 		return
 	}
+	ends := s.space.writeBegins(s.seams.Clock) // with the wait for the pool, as in startCommit
 	s.run(WorkWrite, n, func() (d done) {
+		defer ends()
 		defer s.recoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.appendAndSync(log, writes); err != nil {
 			return s.failure(instance, "write", err)
@@ -194,7 +196,6 @@ func persistedWrites(instance uint64, writes []partitions.Write) persisted {
 
 // appendAndSync appends writes to the log and makes them durable. Every acknowledgement relies on the Sync.
 func (s *shared) appendAndSync(log partitions.Log, writes []partitions.Write) error {
-	defer s.space.writeBegins(s.seams.Clock)()
 	if err := log.Append(writes); err != nil {
 		return err
 	}
