@@ -115,6 +115,9 @@
 // (partitions/peers.go). If it stays down, the catalog's leader replaces its replicas on other
 // brokers (planner/planner.go).
 //
+// A broker that runs but is slow, or cannot reach another, is demoted instead: peer_monitor.go
+// measures, package internal/demotion decides, and leaders act on it (partitions/leader_choice.go).
+//
 // # Compaction
 //
 // In a compacted topic the leader appends compaction points (partition_compaction_leader.go), and

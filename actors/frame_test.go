@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/actors/internal/demotion"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -75,6 +76,13 @@ func sampleFrames(t testing.TB) []namedFrame {
 		{"limits", limitsFrame([]partitions.LimitUsage{
 			{Limit: partitions.LimitGroupMembers, Partition: id.Partition{Topic: 2, Number: 3}, Group: "g", Used: 4, Max: 5},
 		})},
+		{"ping", pingFrame(pingStamp{1, 2}, &demotion.Report{
+			Uptime: 3, Write: 4 * time.Microsecond, Cause: partitions.DemotedSlow, LinkSince: 5, DiskSince: 6,
+			Peers: []demotion.Peer{
+				{Node: 7, RoundTrip: 8 * time.Microsecond, Heard: true, Reached: true}, {Node: 9, Heard: true, Behind: true, Via: 7},
+			},
+		})},
+		{"pong", pongFrame(pingStamp{1, 2})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
 	}
 	requests := []forwarded{
@@ -231,6 +239,15 @@ func reencode(b []byte) ([]byte, error) {
 	case frameLimits:
 		all, err := r.limits()
 		return limitsFrame(all), err
+	case framePing:
+		stamp, report, err := r.ping(1)
+		if err != nil {
+			return nil, err
+		}
+		return pingFrame(stamp, report), nil
+	case framePong:
+		stamp, err := r.pong()
+		return pongFrame(stamp), err
 	case frameFull:
 		return startFrame(frameFull, 0), r.end("full")
 	case frameClock:

@@ -30,6 +30,7 @@ type group struct {
 	plain          bool             // replicas start without a state machine
 	serial         bool             // replicas start with SerialWrites
 	full           map[id.Node]bool // brokers whose disks are full
+	demoted        map[id.Node]partitions.DemotionCause
 	want           partitions.Assignment
 	cut            func(from, to id.Replica) bool // messages that are lost
 	currentMessage []byte                         // the message that cut is deciding on
@@ -113,7 +114,8 @@ func (g *group) start(r id.Replica) {
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
-		Fold: stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
+		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
+		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))
 	if err != nil {

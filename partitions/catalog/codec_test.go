@@ -134,6 +134,11 @@ var golden = []struct {
 	{ClaimBucket{tier.Ownership{Revision: 2, Claims: []tier.Claim{{Generation: 3, Owner: 4, Token: 5}}, Outdated: true, Frozen: 6}, "u"},
 		"0129" + "02" + "01" + "03040500000000000000" + "0001" + "06" + "0175"},
 	{OpenQueue{Name: "q", Topics: []id.TopicID{16}, ReadCommitted: true, Mirrors: true}, "012a" + "0171" + "0110" + "000001"},
+	{Demote{Node: 7, On: true, At: -1}, "012b" + "0700000000000000" + "01" + "01"},
+	{
+		MarkSlow{Node: 7, At: 1, Evidence: Slowness{300, 2, 3, 4}, Strikes: 5},
+		"012c" + "0700000000000000" + "02" + "ac02020304" + "05",
+	},
 }
 
 func TestCommandBytes(t *testing.T) {
