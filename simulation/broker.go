@@ -43,6 +43,7 @@ type Broker struct {
 	mirror *Mirror // nil for the twin
 	free   int64   // free bytes on the volume
 	drift  Drift
+	slow   slowness
 	starts int
 
 	dark bool // permanently down or unreachable
@@ -79,7 +80,7 @@ func newBroker(c *Cluster, number int) *Broker {
 		random: streams.Named(name), pool: streams.Named(name + "'s pool"), damage: streams.Named(name + "'s damage"),
 		scope: &Life{}, instance: &Life{over: true}, device: &Device{}, free: simulatedBytes, drift: Drift{pace: 100}, maxLevel: catalog.NewestLevel,
 	}
-	b.logger = slog.New(logbook{name, c.world.trace, b.registered})
+	b.logger = slog.New(logbook{name, c.world.trace, b.registered, &c.world.marks})
 	b.newDisk()
 	return b
 }
@@ -134,7 +135,7 @@ func (b *Broker) describe() string {
 func (b *Broker) Start() {
 	w := b.world
 	b.starts++
-	b.instance, b.ready = &Life{}, false
+	b.instance, b.ready = &Life{throttle: b.slow.process}, false
 	if b.upgrades {
 		b.maxLevel, b.upgrades = catalog.NewestLevel, false
 		w.trace.event(b.name, "upgrade", "now runs the current version")
@@ -175,6 +176,7 @@ func (b *Broker) begin() error {
 			Clock: Clock{w.scheduler, instance, w.scheduler.Now(), &b.drift}, Disk: b.logs,
 			Pool: &Pool{
 				scheduler: w.scheduler, instance: instance, random: b.pool, queue: actors.NewJobQueue(2), slowest: w.options.SlowDisk, plan: w.plan, broker: b.name,
+				slow: &b.slow,
 			},
 			Peers:      b.cluster.network.Port(b.number),
 			Store:      storeClient{w.store, instance, b.name},
@@ -198,6 +200,7 @@ func (b *Broker) begin() error {
 			TierCacheBytes: w.options.Tiering.CacheBytes, TierChunkBytes: w.options.Tiering.ChunkBytes,
 			TierSweepAfter: w.options.Tiering.SweepAfter, TierClaimWait: w.options.Tiering.claimWait(),
 			InternalLogBytes: w.long.internalLogBytes(),
+			DemoteAfter:      w.options.demoteAfter(), PromoteAfter: w.options.demoteAfter(),
 		},
 		Replicas: partitions.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,

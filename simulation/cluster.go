@@ -135,6 +135,9 @@ func (c *Cluster) Trouble() {
 		c.repeat(o.GossipEvery, c.gossip.injectFault)
 		c.repeat(o.ChangeEvery, c.world.operator.act)
 		c.network.Trouble(c.repeat, c)
+		if o.DegradeEvery > 0 {
+			c.repeat(o.DegradeEvery, c.degrade)
+		}
 		if o.Journal.Damage > 0 {
 			c.repeat(journalLossEvery, c.exposeJournal)
 		}

@@ -172,6 +172,10 @@ func (n *Network) cut(s shape) {
 	if !n.plan.strike(s.kind, fmt.Sprintf("%s, for %v", s.what, lasts.Round(time.Millisecond))) {
 		return
 	}
+	n.blockFor(s, lasts)
+}
+
+func (n *Network) blockFor(s shape, lasts time.Duration) {
 	n.trace.event("network", "partition", "%s, for %v: %v", s.what, lasts.Round(time.Millisecond), blockedPairs(s.pairs))
 	n.block(s.pairs)
 	n.scheduler.At(n.scope, lasts, func() {

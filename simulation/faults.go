@@ -85,6 +85,11 @@ const (
 	FaultJoin
 	FaultUpgrade
 	FaultDark
+	FaultDegradedDisk
+	FaultDegradedLink
+	FaultDegradedProcess
+	FaultCutLink
+	FaultDemotion
 	faultKinds
 
 	firstOfSeveral = FaultSlowFrame
@@ -168,6 +173,12 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultJoin:         {"join", "a broker with an empty disk joins"},
 	FaultUpgrade:      {"upgrade", "a broker is upgraded from the first release to the current version"},
 	FaultDark:         {"dark", "a broker stays down or unreachable permanently"},
+
+	FaultDegradedDisk:    {"degraded-disk", "all storage operations of a broker are slow for many seconds"},
+	FaultDegradedLink:    {"degraded-link", "all frames to and from a broker are delayed for many seconds"},
+	FaultDegradedProcess: {"degraded-process", "a broker gets a fifth of the CPU time for many seconds"},
+	FaultCutLink:         {"cut-link", "two brokers cannot reach each other for many seconds, but both reach the others"},
+	FaultDemotion:        {"demotion", "the operator demotes a broker, and may promote it later"},
 }
 
 // String returns the fault's name.

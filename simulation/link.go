@@ -121,7 +121,7 @@ func repeatable(frame []byte) bool { return len(frame) > 1 && frame[1] == 1 }
 func (l *link) put(c *connection, frame []byte) {
 	c.queue = append(c.queue, frame)
 	c.bytes += len(frame)
-	l.network.scheduler.At(c.instance, l.delay(), func() { l.arrive(c) })
+	l.network.scheduler.At(c.instance, l.delay()+l.from.delay+l.to.delay, func() { l.arrive(c) })
 }
 
 func (l *link) delay() time.Duration {

@@ -19,6 +19,13 @@ type logbook struct {
 	// went down before it was registered does not hold back the feature level, and may return to a
 	// cluster for which it is too old.
 	registered func() bool
+	marks      *Marks
+}
+
+// loggedMarks has the marks that show only in a broker's log, by message.
+var loggedMarks = map[string]Mark{
+	"slow broker demoted": MarkDemotedSlow, "broker is no longer demoted for slowness": MarkPromoted,
+	"the link to a running broker is broken; transferring leadership where possible": MarkLinkBroken,
 }
 
 // Enabled enables all levels.
@@ -38,6 +45,9 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	l.trace.event(l.broker, "log "+strings.ToLower(r.Level.String()), "%s%s", r.Message, b.String())
+	if mark, found := loggedMarks[r.Message]; found {
+		l.marks.count(mark)
+	}
 	if injected(reason) {
 		return nil
 	}

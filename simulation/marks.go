@@ -159,6 +159,11 @@ const (
 	MarkCompactedRepaired // a replica with a damaged compacted segment or manifest was repaired
 
 	MarkReadAhead // a fetch got batches that were read from disk before it arrived
+
+	// The marks of runs with degraded brokers.
+	MarkDemotedSlow // a broker was demoted for slowness
+	MarkPromoted    // such a demotion ended
+	MarkLinkBroken  // a broker found that one of its links is broken
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -192,6 +197,7 @@ var markNames = [markKinds]string{
 	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "queue-compacted",
 	"pulled", "compacted-repaired",
 	"read-ahead",
+	"demoted-slow", "promoted", "link-broken",
 }
 
 // String returns the mark's name.
@@ -241,7 +247,7 @@ func (m Marks) Missing(several, single, compacted bool) []Mark {
 			possible = single
 		} else if Mark(i) == MarkReadAhead {
 			possible = true
-		} else if Mark(i) >= MarkCompacted {
+		} else if Mark(i) >= MarkCompacted && Mark(i) < MarkReadAhead {
 			possible = compacted && (several || Mark(i) < MarkPulled)
 		}
 		if n == 0 && possible {

@@ -60,6 +60,7 @@ type station struct {
 	peer     receiver // nil while it is down
 	// isolation describes the broker's blocked links as they were last recorded. It may be empty.
 	isolation string
+	delay     time.Duration // added to each frame to or from it
 }
 
 // responsive reports whether the broker is running and not paused.

@@ -14,6 +14,7 @@ type Pool struct {
 	instance  *Life
 	random    *rand.Rand
 	slowest   time.Duration
+	slow      *slowness
 	plan      *Plan
 	broker    string // the broker's name
 	queue     actors.JobQueue
@@ -27,7 +28,7 @@ func (p *Pool) Run(kind actors.Work, job func()) {
 
 func (p *Pool) start() {
 	for kind, job := p.queue.Next(); job != nil; kind, job = p.queue.Next() {
-		p.scheduler.At(p.instance, p.delay(), func() {
+		p.scheduler.At(p.instance, p.delay()+p.slow.disk, func() {
 			p.queue.Ended(kind)
 			job()
 			p.start()

@@ -187,6 +187,7 @@ func (c *Cluster) roll() {
 // its register rejects writes, for which the broker asks its operator for a restart.
 func (b *Broker) Heal() {
 	b.free = simulatedBytes
+	b.speedUp()
 	b.setClock(0)
 	b.drift = Drift{pace: 100}
 	if b.instance.paused {

@@ -102,6 +102,7 @@ func Run(c Config) *Report {
 	}
 	w := newWorld(c)
 	w.options.Racks = drawRacks(w.streams.Named("racks"), w.options.Nodes)
+	w.options.DegradeEvery = drawDegradeEvery(w.streams.Named("degraded brokers"))
 	defer w.cluster.close()
 	defer w.takeRandomness()()
 	w.runPhases(c.Length)
@@ -247,6 +248,9 @@ func (w *World) settle(admin *Admin) {
 		!w.reach("groups", func() bool { return w.groupsSettled(reader) }) || !w.reach("level", w.caughtUp) ||
 		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.withinRetention) || !w.reach("users and ACLs",
 		w.security.everywhere) {
+		return
+	}
+	if !w.reach("demotion", w.demotedLeadNothing) {
 		return
 	}
 	w.security.Test()

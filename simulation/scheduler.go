@@ -40,6 +40,9 @@ type Life struct {
 	// pausedAt is when its last pause began. pauses lists those that have ended, in order.
 	pausedAt time.Duration
 	pauses   []pausePeriod
+	// throttle, unless 0, stalls its steps for that long, lets them run for a quarter of it, and so on,
+	// like a CPU quota.
+	throttle time.Duration
 }
 
 type pausePeriod struct{ from, until time.Duration }
@@ -164,6 +167,12 @@ func (s *Scheduler) step() {
 	if next.instance.paused {
 		next.instance.held = append(next.instance.held, next)
 		return
+	}
+	if t := next.instance.throttle; t > 0 {
+		if left := t - s.now%(t+t/4+1); left > 0 {
+			s.At(next.instance, left, next.run)
+			return
+		}
 	}
 	s.now += time.Duration(s.random.Int64N(int64(stepCost)))
 	s.trace.steps++

@@ -45,7 +45,7 @@ func TestPoolStartsInOrderAndBoundsWidth(t *testing.T) {
 	overtaken := false
 	for seed := range uint64(20) {
 		s, instance := newTestScheduler(seed), &Life{}
-		p := &Pool{scheduler: s, instance: instance, random: Streams{seed}.Named("pool"), queue: actors.NewJobQueue(3), slowest: time.Second, plan: new(Plan)}
+		p := &Pool{scheduler: s, instance: instance, random: Streams{seed}.Named("pool"), queue: actors.NewJobQueue(3), slowest: time.Second, plan: new(Plan), slow: &slowness{}}
 		var ended []int
 		for i := range 20 {
 			p.Run(actors.WorkRead, func() {

@@ -20,6 +20,7 @@ var (
 		"exit": timeline.KindDown, "stopped": timeline.KindDown,
 		"paused": timeline.KindPause, "resumed": timeline.KindResume,
 		"disk full": timeline.KindFault, "clock": timeline.KindFault, "panics": timeline.KindFault,
+		"slow":  timeline.KindFault,
 		"wiped": timeline.KindFault, "dead": timeline.KindFault, "cut off": timeline.KindFault,
 		"leaves": timeline.KindRebalance, "disappeared": timeline.KindRebalance, "removed": timeline.KindRebalance,
 		"begins": timeline.KindTransaction, "marker": timeline.KindTransaction,
