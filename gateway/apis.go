@@ -51,6 +51,7 @@ var apis = newTable(
 	checkRestoreAPI, copyOffsetsAPI,
 	registryAPI,
 	takeOverBucketAPI, repairTierAPI, abandonPurgesAPI,
+	demoteNodeAPI,
 )
 
 func newTable(rows ...api) []*api {

@@ -36,6 +36,8 @@ func TestChangesAreTold(t *testing.T) {
 		{&protocol.AddPartitionsRequest{Topic: "orders", Partitions: 2}, `"topic":"orders","partitions":2`},
 		{&protocol.AlterTopicRequest{Topic: "orders", Settings: map[string]string{"max.message.bytes": "4096"}}, `"settings":{"max.message.bytes":"4096"},"before"`},
 		{&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{testNode}, If: -1}, `"partition":0`},
+		{&protocol.DemoteNodeRequest{Node: testNode}, "broker promoted"},
+		{&protocol.DemoteNodeRequest{Node: 0xff, On: true}, ""},
 		{&protocol.DrainNodeRequest{Node: testNode}, `"broker"`},
 		{&protocol.DeleteTopicRequest{Topic: "orders"}, `"topic":"orders"`},
 	} {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -33,6 +34,10 @@ func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.Descr
 	resp := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
 		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}
 	resp.Notices = append(resp.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
+	resp.Notices = append(resp.Notices, demotionNotices(view)...)
+	for _, l := range view.BrokenLinks {
+		resp.BrokenLinks = append(resp.BrokenLinks, protocol.BrokenLink(l))
+	}
 	if view.Epoch != 0 {
 		resp.Epoch = view.Epoch.String()
 	}
@@ -43,9 +48,11 @@ func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.Descr
 		}
 	}
 	resp.Nodes = clusterNodes(state, view)
-	resp.Leaderless, resp.UnderReplicated = count(b, state, resp.Nodes)
+	count(b, state, view, resp)
 	leader, _ := b.Leader(catalog.Partition())
-	if slices.ContainsFunc(resp.Nodes, func(n protocol.ClusterNode) bool { return n.Node == leader && n.Alive }) {
+	if slices.ContainsFunc(resp.Nodes, func(n protocol.ClusterNode) bool {
+		return n.Node == leader && n.Alive && (resp.CatalogCutOff || !n.CutOff)
+	}) {
 		resp.CatalogLeader = leader
 	}
 	return resp
@@ -58,7 +65,7 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 	for _, n := range view.Nodes {
 		node := protocol.ClusterNode{
 			Node: n.Node, Gateway: n.Gateway, Peer: n.Peer, Version: n.Version, Alive: n.Alive, Problems: n.Problems, AgeMillis: n.AgeMillis, Number: -1,
-			UnderReplicated: -1,
+			UnderReplicated: -1, CutOff: n.CutOff, Demotions: demotionsOf(n),
 		}
 		if u := n.Usage; u != nil {
 			node.DiskFree, node.DiskTotal, node.DiskReserve = u.DiskFree, u.DiskTotal, u.DiskReserve
@@ -84,16 +91,18 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 	return nodes
 }
 
-// count adds up what each broker holds and leads. It returns the number of partitions that have no
-// known live leader, and the number that are under-replicated.
-func count(b exchange.Topology, state *catalog.State, nodes []protocol.ClusterNode) (leaderless, underReplicated int64) {
+// count adds up what each broker holds and leads. It also counts the partitions that are leaderless,
+// cut off or under-replicated.
+func count(b exchange.Topology, state *catalog.State, view partitions.ClusterView,
+	resp *protocol.DescribeClusterResponse) {
+	nodes := resp.Nodes
 	at := make(map[id.Node]*protocol.ClusterNode, len(nodes))
 	for i := range nodes {
 		at[nodes[i].Node] = &nodes[i]
 	}
 	// A leader's report lags by seconds, and there is none below feature level 5. Replicas on brokers
 	// that are down can be counted here.
-	degraded := map[id.Node]int64{}
+	incomplete := map[id.Node]int64{}
 	down := func(p partitions.Placed) bool { return at[p.Node] == nil || !at[p.Node].Alive }
 	for t := range state.Topics.Values() {
 		for number, a := range t.Partitions {
@@ -102,24 +111,29 @@ func count(b exchange.Topology, state *catalog.State, nodes []protocol.ClusterNo
 					n.Replicas++
 				}
 			}
-			leader, _ := b.Leader(id.Partition{Topic: t.ID, Number: int32(number)})
-			if n := at[leader]; n != nil && n.Alive {
+			partition := id.Partition{Topic: t.ID, Number: int32(number)}
+			leader, _ := b.Leader(partition)
+			_, hidden := degraded.HiddenLeader(view, a, leader)
+			if hidden {
+				resp.CutOff++
+				resp.CatalogCutOff = resp.CatalogCutOff || partition == catalog.Partition()
+			}
+			if n := at[leader]; n != nil && n.Alive && (hidden || !n.CutOff) {
 				n.Leaders++
 				if len(a.Leaving) == 0 && slices.ContainsFunc(a.Replicas, down) {
-					degraded[leader]++
+					incomplete[leader]++
 				}
-			} else {
-				leaderless++
+			} else if !hidden {
+				resp.Leaderless++
 			}
 		}
 	}
 	for i := range nodes {
 		n := &nodes[i]
-		total := min(max(n.UnderReplicated, degraded[n.Node]), n.Leaders)
+		total := min(max(n.UnderReplicated, incomplete[n.Node]), n.Leaders)
 		if n.UnderReplicated >= 0 {
 			n.UnderReplicated = total
 		}
-		underReplicated += total
+		resp.UnderReplicated += total
 	}
-	return leaderless, underReplicated
 }

@@ -21,7 +21,9 @@ func TestUnderReplicatedCount(t *testing.T) {
 			{Node: testNode, Alive: true, UnderReplicated: c.reported}, {Node: alive.Node, Alive: true},
 			{Node: down.Node, UnderReplicated: -1},
 		}
-		if _, got := count(&lagBroker{leader: testNode}, state, nodes); got != c.cluster || nodes[0].UnderReplicated != c.node {
+		resp := &protocol.DescribeClusterResponse{Nodes: nodes}
+		count(&lagBroker{leader: testNode}, state, partitions.ClusterView{}, resp)
+		if got := resp.UnderReplicated; got != c.cluster || nodes[0].UnderReplicated != c.node {
 			t.Errorf("%+v: the cluster has %d, the leader %d", c, got, nodes[0].UnderReplicated)
 		}
 	}

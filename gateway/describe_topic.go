@@ -4,9 +4,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -46,6 +48,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		resp.SettingsHidden = true
 	}
 	tiered := topic.Effective().Tiering.Used
+	view := sync.OnceValue(s.broker.Cluster) // taken late: a link may be found broken during the wait
 	all := exchange.NewGather(len(selected), func() { c.reply(resp) })
 	for i, a := range selected {
 		at, p := id.Partition{Topic: topic.ID, Number: int32(first + i)}, &resp.Partitions[i]
@@ -55,6 +58,9 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 				LogStart: st.LogStart, HighWatermark: st.HighWatermark, Bytes: st.Log.Bytes, Segments: int64(st.Log.Segments),
 				Replicas: nodesOf(a), Problem: st.Problem, Assigned: a.Version, Settled: st.Settled && len(a.Leaving) == 0,
 				Members: members(a, st), Recoveries: recoveries(a),
+			}
+			if p.Offline() {
+				markCutOff(p, view(), a)
 			}
 			if c.version >= compactionVersion {
 				p.Compaction = compactionState(st, resp.Compacted)
@@ -74,6 +80,20 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 			}
 			all.Done()
 		})
+	}
+}
+
+// markCutOff names the broken link, if there is one, that may hide a partition's leader.
+func markCutOff(p *protocol.DescribedPartition, view partitions.ClusterView, a catalog.Assignment) {
+	link, hidden := degraded.HiddenLeader(view, a, p.Leader)
+	if !hidden {
+		return
+	}
+	p.CutOff = true
+	if p.Role == "" || p.Problem == "" {
+		p.Problem = link.String()
+	} else { // the replica that responded has a problem of its own
+		p.Problem += "; " + link.String()
 	}
 }
 

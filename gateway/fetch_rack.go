@@ -26,7 +26,8 @@ func (s *Session) routeByRack(f *exchange.FetchRequest, state *catalog.State, ra
 
 // readRack returns the rack in which a broker serves fetches from its followers, or "".
 func readRack(state *catalog.State, n id.Node) string {
-	if node := state.Nodes[n]; node != nil && state.Level >= catalog.FollowerReads {
+	node := state.Nodes[n]
+	if node != nil && state.Level >= catalog.FollowerReads && node.Demotion.Cause == partitions.NotDemoted {
 		return node.Rack
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -80,7 +81,7 @@ func (s *Session) describeRoutes(seen exchange.CatalogView, view partitions.Clus
 			continue
 		}
 		resp.Topics[i] = protocol.MetadataTopic{
-			Topic: name, TopicID: topic.ID, Partitions: s.routes(topic, alive), Mirror: mirrorPhase(topic),
+			Topic: name, TopicID: topic.ID, Partitions: s.routes(topic, view, alive), Mirror: mirrorPhase(topic),
 		}
 	}
 	return resp
@@ -98,8 +99,9 @@ func userTopics(seen exchange.CatalogView) []string {
 }
 
 // routes returns each partition's replicas and leader. If no leader is known, it guesses the first
-// live replica, with term 0.
-func (s *Session) routes(topic *catalog.Topic, alive map[id.Node]bool) []protocol.MetadataPartition {
+// of the least demoted live replicas, with term 0.
+func (s *Session) routes(topic *catalog.Topic, view partitions.ClusterView,
+	alive map[id.Node]bool) []protocol.MetadataPartition {
 	list := make([]protocol.MetadataPartition, len(topic.Partitions))
 	for i, a := range topic.Partitions {
 		p := &list[i]
@@ -109,8 +111,10 @@ func (s *Session) routes(topic *catalog.Topic, alive map[id.Node]bool) []protoco
 			continue
 		}
 		p.Term = 0
-		if first := slices.IndexFunc(p.Replicas, func(n id.Node) bool { return alive[n] }); first >= 0 {
-			p.Leader = p.Replicas[first]
+		for _, n := range p.Replicas {
+			if alive[n] && (p.Leader == 0 || degraded.Cause(view, n) < degraded.Cause(view, p.Leader)) {
+				p.Leader = n
+			}
 		}
 	}
 	return list

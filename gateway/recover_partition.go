@@ -6,6 +6,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -38,6 +39,10 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 		s.planRecovery(c, r, topic)
 		return
 	}
+	if err := s.hiddenReplicaError(r, topic); err != nil {
+		c.reject(err)
+		return
+	}
 	s.broker.Recover(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(t *catalog.Topic, err error) {
 		if err != nil {
 			c.reject(s.clientError(subjectPartition(r.Topic, r.Partition), err))
@@ -46,6 +51,16 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 		all := recoveries(t.Partitions[r.Partition])
 		c.reply(&protocol.RecoverPartitionResponse{TopicID: t.ID, Recovery: all[len(all)-1]})
 	})
+}
+
+// hiddenReplicaError returns an error if a replica is behind a broken link, where it may be the leader.
+func (s *Session) hiddenReplicaError(r *protocol.RecoverPartitionRequest, topic *catalog.Topic) *protocol.Error {
+	link, hidden := degraded.HiddenReplica(s.broker.Cluster(), topic.Partitions[r.Partition].All())
+	if !hidden {
+		return nil
+	}
+	return protocol.NewError(protocol.CodeNotRecoverable, "%s may have a leader that this broker cannot see: %v; "+
+		"repair the link, or connect to that broker", subjectPartition(r.Topic, r.Partition), link)
 }
 
 // planRecovery responds with what a recovery would do.
@@ -57,6 +72,12 @@ func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topi
 		return
 	}
 	planner.PlanRecovery(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(found partitions.RecoveryPlan, err error) {
+		if !found.Available {
+			if err := s.hiddenReplicaError(r, topic); err != nil {
+				c.reject(err)
+				return
+			}
+		}
 		plan := &protocol.RecoveryPlan{Unreachable: found.Unreachable}
 		switch survivor := found.Survivor; {
 		case err == nil:

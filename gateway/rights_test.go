@@ -76,6 +76,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIAuthenticate:         {&protocol.AuthenticateRequest{Mechanism: "SCRAM-SHA-256", Data: []byte("n,,n=ann,r=x")}, one()},
 		protocol.APIMetadata:             {&protocol.MetadataRequest{Topics: []string{"orders"}}, one(topic(describe))},
 		protocol.APIDescribeCluster:      {&protocol.DescribeClusterRequest{}, one(cluster(describe))},
+		protocol.APIDemoteNode:           {&protocol.DemoteNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIDrainNode:            {&protocol.DrainNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIDismissNode:          {&protocol.DismissNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIPlanMoves:            {&protocol.PlanMovesRequest{}, one(cluster(describe))},

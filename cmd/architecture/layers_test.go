@@ -95,7 +95,9 @@ var layers = []layer{
 	{folder: "actors/remote", imports: []string{"partitions/id"},
 		libraries: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
 	{folder: "gateway", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
-		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/quota"}},
+		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/quota"}},
+	{folder: "gateway/internal/degraded", imports: []string{"partitions", "partitions/id", "partitions/catalog"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
 	{folder: "gateway/internal/quota", imports: []string{"partitions", "partitions/catalog"}, banned: []string{"os", "net"}, clockless: true, sequential: true},
 	// It parses addresses, in one file, and connects to none.
 	{folder: "gateway/access", imports: []string{"partitions/id", "partitions/catalog", "partitions/schemas", "partitions/sorted"}, libraries: []string{"github.com/xdg-go/scram", "github.com/go-jose/go-jose/v4"},
@@ -105,7 +107,7 @@ var layers = []layer{
 		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "gateway/access", "gateway/internal/quota", "gateway/protocol", "gateway/schema/wire"},
 		banned:  []string{"os", "net"}, exempt: []string{"gateway/exchange/rule_host.go"}, clockless: true}, // likewise
 	{folder: "gateway/kafka",
-		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/quota"},
+		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/quota"},
 		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/troupetest", "github.com/go-jose/go-jose/v4"},
 		banned: []string{"os", "net"}, clockless: true, sequential: true},
 	{folder: "gateway/kafka/answers", tests: []string{"gateway/exchange", "gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},

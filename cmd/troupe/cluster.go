@@ -18,7 +18,7 @@ func clusterCommand(s *session) *cobra.Command {
 		clusterStatusCommand(s), clusterNodesCommand(s), clusterSettingsCommand(s),
 		clusterPartitionsCommand(s), clusterVerifyCommand(s), clusterAssignCommand(s), clusterTransferCommand(s), clusterRebalanceCommand(s),
 		clusterDrainCommand(s), clusterDecommissionCommand(s), clusterRecoverCommand(s), clusterAdoptCommand(s),
-		clusterReadmitCommand(s))
+		clusterReadmitCommand(s), clusterDemoteCommand(s), clusterPromoteCommand(s))
 }
 
 // oneBroker requires exactly one argument, a broker ID.
@@ -62,6 +62,16 @@ func findNode(digits string, nodes []protocol.ClusterNode) (id.Node, error) {
 			digits)
 	}
 	return found, nil
+}
+
+// nodeIn returns one broker of a cluster, or the zero value.
+func nodeIn(cluster *protocol.DescribeClusterResponse, node id.Node) protocol.ClusterNode {
+	for _, n := range cluster.Nodes {
+		if n.Node == node {
+			return n
+		}
+	}
+	return protocol.ClusterNode{}
 }
 
 // printNode prints the result of an operation on a broker.

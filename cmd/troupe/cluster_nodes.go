@@ -26,7 +26,7 @@ Columns:
   KAFKA      advertised address of the default Kafka listener
   RACK       rack or availability zone
   STATE      active (accepts replicas), draining, or gone (decommissioned)
-  STATUS     alive or down
+  STATUS     alive, cut off (behind a broken link) or down, and whether it is demoted
   UPDATED    time since the broker last reported its status
   DISK       used and total space on the disk of the data directory
   RESERVE    free space below which the broker rejects writes
@@ -35,8 +35,8 @@ Columns:
   LEADERS    number of partitions that the broker leads
   VERSION    Troupe version
 
-DISK, RESERVE and URP are "-" for a broker that is down. Below feature level 5, these columns are
-filled in only for the broker that you connect to.`,
+DISK, RESERVE and URP are "-" for a broker that is down or cut off. Below feature level 5, these
+columns are filled in only for the broker that you connect to.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -58,10 +58,6 @@ func (s *session) showNodes(cluster *protocol.DescribeClusterResponse) error {
 	}
 	var rows [][]string
 	for _, n := range all {
-		seen := "down"
-		if n.Alive {
-			seen = "alive"
-		}
 		number := "-"
 		if n.Number != nil {
 			number = fmt.Sprint(*n.Number)
@@ -70,7 +66,7 @@ func (s *session) showNodes(cluster *protocol.DescribeClusterResponse) error {
 		if n.Disk != nil {
 			reserve = terminal.BytesText(n.Disk.Reserve)
 		}
-		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), seen, n.Heard(),
+		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), n.Status(), n.Heard(),
 			n.Disk.String(), reserve, n.UnderReplicatedText(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})
 	}
 	return s.Table([]string{"BROKER", "KAFKA ID", "PEER", "NATIVE", "KAFKA", "RACK", "STATE", "STATUS", "UPDATED",

@@ -47,6 +47,7 @@ func clusterStatusCommand(s *session) *cobra.Command {
 		Long: `Show the brokers and list the cluster's problems, such as full disks or brokers that are down. A
 partition is a problem if it is damaged, stopped, restarting or without a leader. Exits with status
 10 if there are problems. Transactions that have been open for 30 s or more are shown as notices.
+So are demoted brokers. A broken link between two brokers is a problem.
 
 The output shows the cluster as seen by the broker that you connect to. The UPDATED column shows the
 age of each broker's last status report. An old report counts as a problem, even if the broker is

@@ -25,7 +25,7 @@ replicas are moved. Once that replica is in sync, leadership moves within second
 a few milliseconds during the transfer.
 
 Automatic balancing may undo the transfer if the broker ends up leading more than its share of
-partitions.`,
+partitions. A demoted broker does not take over until its demotion ends.`,
 		Example: `  troupe cluster transfer orders/3 --to 9a0b --wait`,
 		Args:    onePartition,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -69,6 +69,8 @@ func (s *session) transfer(ctx context.Context, broker *client.Client, topic str
 		if err := s.awaitLeader(ctx, broker, topic, number, to); err != nil {
 			return err
 		}
+	} else if why := whyDemoted(ctx, broker, to); why != "" && p.Leader != to {
+		fmt.Fprintf(s.Problems, "warning: broker %v will not take over while it is demoted: %s\n", to, why)
 	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"topic": topic, "partition": number, "preferred": to.String()})
@@ -88,7 +90,11 @@ const transferHintDelay = 5 * time.Second
 func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic string, number int32, node id.Node) error {
 	began, hinted := time.Now(), false
 	return poll(ctx, func() (bool, error) {
-		if !hinted && time.Since(began) > transferHintDelay {
+		late, demoted := time.Since(began) > transferHintDelay, ""
+		if late {
+			demoted = whyDemoted(ctx, broker, node)
+		}
+		if late && !hinted && demoted == "" {
 			hinted = true
 			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it may be down or out of sync, or its "+
 				"disk may have been full in the last 10 minutes; run `troupe cluster status` to check the broker\n",
@@ -105,9 +111,22 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 				"%v; automatic balancing undoes a transfer that gives a broker too many leaders; run `troupe cluster "+
 				"nodes` to see leader counts",
 				topic, number, p.Replicas[0])
+		case demoted != "":
+			return false, fmt.Errorf("broker %v is the preferred leader of %s/%d, but will not take over while it "+
+				"is demoted: %s", node, topic, number, demoted)
 		}
 		return false, nil
 	})
+}
+
+// whyDemoted returns the evidence for a broker's most severe demotion, or "" if none is known.
+func whyDemoted(ctx context.Context, broker *client.Client, node id.Node) string {
+	if cluster, err := broker.DescribeCluster(ctx); err == nil {
+		if all := nodeIn(cluster, node).Demotions; len(all) > 0 {
+			return all[0].Evidence
+		}
+	}
+	return ""
 }
 
 // describePartition describes one partition of a topic.

@@ -61,6 +61,9 @@ func planOffline(ctx context.Context, broker *client.Client) ([]*plannedRecovery
 	if err != nil {
 		return nil, err
 	}
+	if cluster.CatalogCutOff {
+		return nil, errors.New("the catalog is behind a broken link; run `troupe cluster status` for details")
+	}
 	if cluster.CatalogLeader == 0 {
 		return nil, errors.New("the catalog has no leader, so no partition can be recovered; start the brokers that " +
 			"are down, or see `troupe cluster recover --help` if a majority of them is permanently lost")

@@ -108,6 +108,8 @@ func partitionState(p *protocol.DescribedPartition, d downBrokers) string {
 	state := p.Role
 	lost, of := d.count(p)
 	switch away, behind := membersIn(p, "away"), membersIn(p, "behind"); {
+	case p.CutOff:
+		return "cut off: " + p.Problem
 	case p.Problem != "" && p.Role != "":
 		return state + ": " + strings.TrimPrefix(p.Problem, p.Role+", ")
 	case p.Leader == 0 && lost > 0:

@@ -34,7 +34,7 @@ For a tiered topic, SIZE is the size on the leader's disk, and another table sho
   TIERED SIZE  size in the object store, which all replicas share
   SEGMENTS     number of segments in the object store
   BACKLOG      estimated size of the records that have left local retention and are not uploaded yet
-  TIERING      ok, offline, or the reason why the leader cannot use the object store
+  TIERING      ok, offline, cut off, or the reason why the leader cannot use the object store
 
 If transactions are open, another table shows the partitions where they block read_committed consumers:
 

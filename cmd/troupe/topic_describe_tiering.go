@@ -54,6 +54,9 @@ func (s *session) describeTiering(topic *jsonTopic) error {
 	var first, rest [][]string
 	for _, p := range topic.Partitions {
 		row, t := []string{strconv.Itoa(int(p.Partition)), "-", "-", "-", "-", "-", "offline"}, p.Tier
+		if p.CutOff {
+			row[6] = "cut off"
+		}
 		if t != nil {
 			row[1], row[2] = strconv.FormatInt(t.End, 10), terminal.BytesText(p.Bytes)
 			row[3], row[4] = terminal.BytesText(t.Bytes), humanize.Comma(t.Segments)

@@ -51,6 +51,7 @@ type jsonPartition struct {
 	HighWatermark int64           `json:"high_watermark"`
 	Bytes         int64           `json:"bytes"`
 	Problem       string          `json:"problem,omitempty"`
+	CutOff        bool            `json:"cut_off,omitempty"`
 	Assigned      int64           `json:"assigned"`
 	Settled       bool            `json:"settled"`
 	Members       []jsonMember    `json:"members"`
@@ -86,7 +87,7 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 		Partition: p.Partition, Leader: terminal.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
 		LogStart: int64(p.LogStart), HighWatermark: int64(p.HighWatermark), Bytes: p.Bytes, Problem: p.Problem,
 		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []jsonMember{}, Compaction: jsonCompactionOf(p.Compaction),
-		Tier: jsonTierOf(p.Tier), jsonPartitionTransactions: jsonPartitionTransactionsOf(p),
+		Tier: jsonTierOf(p.Tier), jsonPartitionTransactions: jsonPartitionTransactionsOf(p), CutOff: p.CutOff,
 	}
 	for _, r := range p.Replicas {
 		j.Replicas = append(j.Replicas, r.String())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -15,6 +16,7 @@ import (
 type topicMonitoring struct {
 	UnderReplicated int          `json:"under_replicated"`
 	Offline         int          `json:"offline"`
+	CutOff          int64        `json:"cut_off"` // behind a broken link
 	Groups          []topicGroup `json:"groups"`
 	GroupsComplete  bool         `json:"groups_complete"` // false if groups may be missing
 	Queues          []queueRow   `json:"queues"`          // with their records in this topic
@@ -40,6 +42,8 @@ func (s *session) monitorTopic(ctx context.Context, broker *client.Client,
 	}
 	for i := range topic.Partitions {
 		switch p := &topic.Partitions[i]; {
+		case p.CutOff:
+			m.CutOff++
 		case p.Offline():
 			m.Offline++
 		case p.UnderReplicated():
@@ -50,7 +54,8 @@ func (s *session) monitorTopic(ctx context.Context, broker *client.Client,
 }
 
 func (s *session) printTopicMonitoring(m topicMonitoring) error {
-	fmt.Fprintf(s.Out, "\npartitions: %d under-replicated, %d offline\n", m.UnderReplicated, m.Offline)
+	fmt.Fprintf(s.Out, "\npartitions: %d under-replicated, %d offline%s\n",
+		m.UnderReplicated, m.Offline, health.CutOffSuffix(m.CutOff))
 	s.printMirror(m.Mirror)
 	if len(m.Groups) == 0 {
 		return s.queuesBelow(m.Queues)

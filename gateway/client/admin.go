@@ -109,6 +109,21 @@ func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
 	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node), &protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), retryIfNotDone)
 }
 
+// DemoteNode demotes a broker if on is true: it keeps its replicas, and leads only what no other broker
+// can. Otherwise it ends a demotion by an operator or for slowness. DemoteNode returns once the cluster
+// has accepted the change; [Client.DescribeCluster] reports how many partitions the broker still leads.
+//
+// Error codes: UNKNOWN_BROKER, BROKER_IN_USE if all other brokers are demoted, UPGRADE_NEEDED below
+// feature level 19, and UNKNOWN_API from a broker whose release lacks that level.
+func (c *Client) DemoteNode(ctx context.Context, node id.Node, on bool) error {
+	action := "demote broker "
+	if !on {
+		action = "promote broker "
+	}
+	req := &protocol.DemoteNodeRequest{Node: node, On: on}
+	return c.cluster.callWithRetry(ctx, action+node.String(), req, new(protocol.DemoteNodeResponse), retryIdempotent)
+}
+
 // DismissNode decommissions a broker, removing it from the cluster permanently. Drain the broker
 // first with [Client.DrainNode].
 //

@@ -9,7 +9,7 @@ import (
 
 // WithRack makes consumers fetch from a replica in the given rack or availability zone, like Kafka's
 // client.rack. The name must match the brokers' --rack. If a partition has no replica there, or that
-// replica is down or lags, they fetch from the leader.
+// replica is down, demoted or lagging, they fetch from the leader.
 //
 // A follower returns only committed records, but the bounds in a [Fetched] may then be up to two
 // seconds old. Tables, queues and [Client.ListOffsets] always use the leader.

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -64,7 +63,7 @@ func coordinatorKeys(r *kmsg.FindCoordinatorRequest) []string {
 }
 
 // coordinator returns the broker that leads the partition of a group or a transactional id. If that
-// broker is unknown or down, it returns this one: any broker forwards requests.
+// broker is unknown or down, it returns this one or a less demoted one: any broker forwards requests.
 func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.FindCoordinatorResponseCoordinator {
 	result := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
 	p, code, reason := c.coordinatedAt(kind, key)
@@ -73,11 +72,9 @@ func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.Fi
 		return result
 	}
 	leader, _ := s.cfg.Broker.Leader(p)
-	b := view.Brokers[0]
-	for _, number := range []int32{view.number(view.Self), view.number(leader)} {
-		if i := slices.IndexFunc(view.Brokers, func(b Broker) bool { return b.Number == number }); i >= 0 {
-			b = view.Brokers[i]
-		}
+	b := view.broker(leader)
+	if !view.listed(leader) {
+		b = view.leastDemoted(view.broker(view.Self))
 	}
 	result.NodeID, result.Host, result.Port = b.Number, b.Host, b.Port
 	return result

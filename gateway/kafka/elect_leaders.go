@@ -11,6 +11,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -129,6 +130,11 @@ func (e *election) begin(kind int8, view View) {
 		broker.Describe(e.partition, func(s partitions.Status) {
 			if s.Ready {
 				e.fail(codeElectionNotNeeded, "the partition already has a leader")
+				return
+			}
+			a, _ := broker.Catalog().Assignment(e.partition)
+			if link, hidden := degraded.HiddenLeader(view.ClusterView, a, s.LeaderNode); hidden {
+				e.fail(codeEligibleLeadersNotAvailable, "the partition may already have a leader: "+link.String())
 				return
 			}
 			e.fail(codeEligibleLeadersNotAvailable, "no replica can become leader without losing acknowledged records; "+

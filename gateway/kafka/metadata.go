@@ -159,11 +159,7 @@ func (s *Session) describe(c *call, r *kmsg.MetadataRequest, seen exchange.Catal
 // leader need not forward them.
 func (s *Session) controller(view View) int32 {
 	leader, _ := s.cfg.Broker.Leader(catalog.Partition())
-	number := view.number(leader)
-	if slices.ContainsFunc(view.Brokers, func(b Broker) bool { return b.Number == number }) {
-		return number
-	}
-	return view.Brokers[0].Number
+	return view.leastDemoted(view.broker(leader)).Number
 }
 
 // requestedTopic describes the i-th topic of a request.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -64,9 +65,10 @@ func (v View) listed(n id.Node) bool {
 
 // alive reports whether clients may be sent to a node. A node whose link has just ended has probably
 // crashed. Any other broker can take its requests, and some clients give up after refused connections.
+// A node that is cut off is known to run.
 func (v View) alive(n id.Node) bool {
 	return slices.ContainsFunc(v.Nodes, func(seen partitions.NodeView) bool {
-		return seen.Node == n && seen.Alive && !seen.Disconnected
+		return seen.Node == n && seen.Alive && (!seen.Disconnected || seen.CutOff)
 	})
 }
 
@@ -92,14 +94,42 @@ func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node,
 	return -1, anyEpoch
 }
 
-// proxy picks a listed broker to forward the requests for a partition, a replica if possible.
+// proxy picks a listed broker to forward the requests for a partition, a replica if possible. It avoids
+// demoted brokers.
 func (v View) proxy(p id.Partition, replicas []partitions.Placed) int32 {
+	var best id.Node
 	for _, r := range replicas {
-		if v.listed(r.Node) && !(v.isolated && r.Node == v.Self) {
-			return v.number(r.Node)
+		usable := v.listed(r.Node) && !(v.isolated && r.Node == v.Self)
+		if usable && (best == 0 || degraded.Cause(v.ClusterView, r.Node) < degraded.Cause(v.ClusterView, best)) {
+			best = r.Node
 		}
 	}
-	return v.Brokers[int(p.Number)%len(v.Brokers)].Number
+	if best != 0 {
+		return v.number(best)
+	}
+	return v.leastDemoted(v.Brokers[int(p.Number)%len(v.Brokers)]).Number
+}
+
+// broker returns a node's listed broker, or else the first one.
+func (v View) broker(n id.Node) Broker {
+	number := v.number(n)
+	return v.Brokers[max(0, slices.IndexFunc(v.Brokers, func(b Broker) bool { return b.Number == number }))]
+}
+
+// leastDemoted returns b, unless a live listed broker is less demoted. Clients may be unable to reach
+// a demoted broker.
+func (v View) leastDemoted(b Broker) Broker {
+	node, _ := v.node(b.Number)
+	lowest := degraded.Cause(v.ClusterView, node)
+	if lowest == partitions.NotDemoted {
+		return b
+	}
+	for _, n := range v.Nodes {
+		if cause := degraded.Cause(v.ClusterView, n.Node); cause < lowest && v.listed(n.Node) && v.alive(n.Node) {
+			b, lowest = v.broker(n.Node), cause
+		}
+	}
+	return b
 }
 
 // node returns the node with a broker number, and whether there is one. A number that stands for

@@ -119,17 +119,32 @@ func (s *Session) fencingBroker() exchange.Broker {
 
 // groupBroker returns the broker for a request to a group's coordinator.
 func (s *Session) groupBroker(q groups.Request) exchange.Broker {
-	fences := false
+	fences, periodic := false, false
 	switch q := q.(type) {
 	case *groups.ClassicJoin: // a static member replaces the one with its instance ID
 		fences = q.Instance != "" && q.Member == ""
 	case *groups.Beat: // a join restarts the member with that ID
-		fences = q.Epoch == 0
+		fences, periodic = q.Epoch == 0, q.Epoch > 0
 	case *groups.ShareBeat:
-		fences = q.Epoch == 0
+		fences, periodic = q.Epoch == 0, q.Epoch > 0
+	case *groups.ClassicBeat:
+		periodic = true
 	}
 	if fences {
 		return s.fencingBroker()
+	}
+	if periodic {
+		return s.sheddingBroker()
+	}
+	return s.cfg.Broker
+}
+
+// sheddingBroker returns the broker for a request that clients send to their coordinator regularly.
+// They keep a coordinator until it fails, so a demoted broker would otherwise forward for them forever.
+func (s *Session) sheddingBroker() exchange.Broker {
+	self := s.cfg.Broker.Catalog().Nodes[s.redirector.self]
+	if self != nil && self.Demotion.Cause != partitions.NotDemoted {
+		return exchange.WithGuard(s.cfg.Broker, s.redirector.guard)
 	}
 	return s.cfg.Broker
 }

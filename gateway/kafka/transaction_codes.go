@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/transactions"
 )
@@ -31,6 +32,7 @@ var transactionCodes = []struct {
 }{
 	// An unknown outcome may wrap any cause, and must never read as a failed commit.
 	{partitions.ErrOutcomeUnknown, codeCoordinatorNotAvailable},
+	{exchange.ErrRedirect, codeNotCoordinator},
 	{partitions.ErrFencedProducer, codeProducerFenced},
 	{partitions.ErrTransactionState, codeInvalidTransactionState},
 	{partitions.ErrTransactionBusy, codeConcurrentTransactions},

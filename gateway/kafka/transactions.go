@@ -35,7 +35,8 @@ func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(
 	deadline := broker.Now().Elapsed + leaderWait
 	var onResponse func(A)
 	onResponse = func(a A) {
-		if !exchange.NoLeader(a.Refused()) || broker.Now().Elapsed >= deadline {
+		err := a.Refused()
+		if !exchange.NoLeader(err) || errors.Is(err, exchange.ErrRedirect) || broker.Now().Elapsed >= deadline {
 			done(a)
 			return
 		}
@@ -52,8 +53,12 @@ func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(
 
 // transact sends a request to its coordinator. A is the request's response type.
 func transact[A transactions.Answer](s *Session, q transactions.Request, done func(A)) {
+	broker := s.cfg.Broker
+	if _, ends := q.(*transactions.End); ends {
+		broker = s.sheddingBroker()
+	}
 	retryLeaderless(s, func(onResponse func(A)) {
-		s.cfg.Broker.Transact(q, func(a transactions.Answer) { onResponse(a.(A)) })
+		broker.Transact(q, func(a transactions.Answer) { onResponse(a.(A)) })
 	}, done)
 }
 
@@ -70,10 +75,7 @@ func (s *Session) initTransactional(c *call, r *kmsg.InitProducerIDRequest, resp
 	}
 	s.fencingBroker().Transact(q, func(a transactions.Answer) {
 		resp.ErrorCode = c.transactionCode(a.Refused())
-		switch {
-		case errors.Is(a.Refused(), exchange.ErrRedirect):
-			resp.ErrorCode = codeNotCoordinator
-		case resp.ErrorCode == codeNone:
+		if resp.ErrorCode == codeNone {
 			writer := a.(*transactions.Initialized).Writer
 			resp.ProducerID, resp.ProducerEpoch = int64(writer.Producer), writer.Epoch
 			s.stamps.set(q.ID, 0)

@@ -88,6 +88,8 @@ const (
 	APIAbandonPurges  API = 102
 
 	APICopyOffsets API = 110
+
+	APIDemoteNode API = 120
 )
 
 // apis lists the APIs in numerical order. Each has the versions 1 to max.
@@ -101,7 +103,7 @@ var apis = []struct {
 	{APIHello, "Hello", 1, func() Message { return new(HelloRequest) }, func() Message { return new(HelloResponse) }},
 	{APIPing, "Ping", 1, func() Message { return new(PingRequest) }, func() Message { return new(PingResponse) }},
 	{APIMetadata, "Metadata", 4, func() Message { return new(MetadataRequest) }, func() Message { return new(MetadataResponse) }},
-	{APIDescribeCluster, "DescribeCluster", 7, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
+	{APIDescribeCluster, "DescribeCluster", 8, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
 	{APIDrainNode, "DrainNode", 1, func() Message { return new(DrainNodeRequest) }, func() Message { return new(DrainNodeResponse) }},
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
 	{APIPlanMoves, "PlanMoves", 1, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
@@ -109,7 +111,7 @@ var apis = []struct {
 	{APIClusterSettings, "ClusterSettings", 1, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
 	{APIDeleteTopic, "DeleteTopic", 1, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
-	{APIDescribeTopic, "DescribeTopic", 12, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
+	{APIDescribeTopic, "DescribeTopic", 13, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
@@ -195,6 +197,8 @@ var apis = []struct {
 		func() Message { return new(AbandonPurgesResponse) }},
 	{APICopyOffsets, "CopyOffsets", 1, func() Message { return new(CopyOffsetsRequest) },
 		func() Message { return new(CopyOffsetsResponse) }},
+	{APIDemoteNode, "DemoteNode", 1, func() Message { return new(DemoteNodeRequest) },
+		func() Message { return new(DemoteNodeResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

@@ -31,6 +31,12 @@ type DescribeClusterResponse struct {
 	// UnderReplicated counts the partitions, including internal ones, that have a live leader and a
 	// replica that is down or catching up. It is a lower bound if a leader's own count is unknown.
 	UnderReplicated int64
+	// BrokenLinks are also among the Problems of one of their ends.
+	BrokenLinks []BrokenLink
+	// CutOff counts the partitions, including internal ones, whose leader is or may be a broker that is
+	// cut off. They are not Leaderless. CatalogCutOff reports whether the catalog is one of them.
+	CutOff        int64
+	CatalogCutOff bool
 }
 
 // ClusterNode describes one broker.
@@ -57,6 +63,11 @@ type ClusterNode struct {
 	DiskFree, DiskTotal, DiskReserve int64
 	// UnderReplicated counts the under-replicated partitions that the broker leads, or is -1 if unknown.
 	UnderReplicated int64
+	// CutOff is set if the broker is alive, but its link to the responding broker is broken. Its problems
+	// and disk are then unknown, and Leaders may be outdated.
+	CutOff bool
+	// Demotions has the reasons why the broker should not lead, the most severe first.
+	Demotions []Demotion
 }
 
 // API returns APIDescribeCluster.
@@ -83,6 +94,9 @@ func (m *DescribeClusterResponse) layout() []field {
 		textsField("behind", &m.Behind, maxResponseItems),
 		textsField("notices", &m.Notices, maxResponseItems),
 		intField("under_replicated", &m.UnderReplicated, 0),
+		intField("cut_off", &m.CutOff, 0),
+		boolField("catalog_cut_off", &m.CatalogCutOff),
+		listField("broken_links", &m.BrokenLinks, maxResponseItems),
 		listField("nodes", &m.Nodes, maxResponseItems),
 	}
 }
@@ -109,6 +123,8 @@ func (m *ClusterNode) layout() []field {
 		intField("disk_total", &m.DiskTotal, 0),
 		intField("disk_reserve", &m.DiskReserve, 0),
 		intField("under_replicated", &m.UnderReplicated, -1),
+		boolField("cut_off", &m.CutOff),
+		listField("demotions", &m.Demotions, maxResponseItems),
 	}
 }
 

@@ -65,6 +65,9 @@ type DescribedPartition struct {
 	// Tier describes the records in the object store, which Bytes and Segments do not include. It is
 	// nil if no replica responded, or if the topic is not tiered and never was.
 	Tier *TierState
+	// CutOff is set if the leader is or may be behind a broken link of the responding broker. Problem
+	// then names the link.
+	CutOff bool
 }
 
 // DescribedReplica describes a replica that is assigned to a partition or is still a member of its
@@ -142,6 +145,7 @@ func (p *DescribedPartition) layout() []field {
 		intField("segments", &p.Segments, 0),
 		nodesField("replicas", &p.Replicas),
 		textField("problem", &p.Problem),
+		boolField("cut_off", &p.CutOff),
 		offsetField("assigned", &p.Assigned),
 		boolField("settled", &p.Settled),
 		listField("members", &p.Members, maxResponseItems),

@@ -2,7 +2,8 @@ package protocol
 
 import "slices"
 
-// Offline reports whether the partition has no leader that serves it.
+// Offline reports whether the partition has no leader that serves it through the responding broker.
+// If CutOff is set, it may be available through others.
 func (p *DescribedPartition) Offline() bool { return p.Leader == 0 || !p.Ready }
 
 // UnderReplicated reports whether the partition has a leader, and a voter that is unreachable or

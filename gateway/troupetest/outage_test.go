@@ -126,6 +126,8 @@ func (o *outage) brokers() {
 	o.ok(c.AssignReplicas(ctx, &client.AssignReplicasRequest{Topic: "new", Nodes: p.Replicas, If: p.Assigned}))
 	o.rejected(c.DrainNode(ctx, p.Leader, true), protocol.CodeBrokerInUse)
 	o.rejected(c.DrainNode(ctx, o.down, true), protocol.CodeBrokerInUse)
+	o.ok(c.DemoteNode(ctx, o.down, true))
+	o.ok(c.DemoteNode(ctx, o.down, false))
 	o.rejected(c.DismissNode(ctx, o.down), protocol.CodeBrokerInUse)
 	_, err := c.RecoverPartition(ctx, &client.RecoverPartitionRequest{Topic: "new", AcceptLoss: true})
 	o.rejected(err, protocol.CodeNotRecoverable) // it still has a majority

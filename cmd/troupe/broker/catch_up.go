@@ -101,9 +101,12 @@ func isAlive(view []partitions.NodeView, n id.Node) bool {
 	return slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n && v.Alive })
 }
 
-// hasReported reports whether a broker has sent this one a health report since this one started.
+// hasReported reports whether a broker has sent this one a health report since this one started, or
+// is known to run behind a broken link.
 func hasReported(view []partitions.NodeView, n id.Node) bool {
-	return slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n && v.AgeMillis >= 0 })
+	return slices.ContainsFunc(view, func(v partitions.NodeView) bool {
+		return v.Node == n && (v.AgeMillis >= 0 || v.CutOff)
+	})
 }
 
 // allConnected reports whether every live broker is registered and every active broker has

@@ -193,7 +193,8 @@ func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
 func (s *httpServer) cluster(w http.ResponseWriter, _ *http.Request) {
 	node := s.node.Load()
 	if node == nil {
-		writeJSON(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
+		writeJSON(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{},
+			BrokenLinks: []health.BrokenLink{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
 		return
 	}
 	h, status := health.Assess(gateway.DescribeCluster(node.Router())), http.StatusOK

@@ -35,6 +35,7 @@ type brokerRow struct {
 	Short, LastSeen, Sign, Word string
 	Local, Gone                 bool
 	Disk                        *health.Disk // nil if the broker has not reported it
+	Demoted                     []health.Demotion
 }
 
 func (v *visit) cluster() error {
@@ -90,10 +91,18 @@ func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 		row.Sign, row.Word = "off", "decommissioned"
 	case !n.Alive:
 		row.Sign, row.Word = "bad", "down"
+	case n.CutOff:
+		row.Sign, row.Word = "warn", "cut off"
 	case n.State == catalog.Draining.String():
 		row.Sign, row.Word = "busy", "draining"
 	case len(n.Problems) > 0:
 		row.Sign, row.Word = "warn", "alive, "+plural(len(n.Problems), "problem")
+	}
+	if row.Demoted = health.DemotionsOf(n); len(row.Demoted) > 0 {
+		row.Word += ", demoted"
+		if row.Sign == "good" {
+			row.Sign = "warn"
+		}
 	}
 	switch age := time.Duration(n.AgeMillis) * time.Millisecond; {
 	case n.AgeMillis < 0:

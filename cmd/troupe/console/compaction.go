@@ -47,6 +47,8 @@ func compactionOf(t *protocol.DescribeTopicResponse) *compactionSection {
 		}
 		row.Uncompacted, row.Why, row.Took = max(0, p.Records()-row.Records), sentence(row.Waiting), spanMillis(row.LastMillis)
 		switch {
+		case p.CutOff:
+			row.state = state{"warn", "cut off", 4}
 		case p.Offline():
 			row.state = state{"bad", "offline", 4}
 		case row.Waiting != "":

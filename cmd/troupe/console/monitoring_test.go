@@ -143,6 +143,10 @@ func TestBrokerPages(t *testing.T) {
 	expectPage(t, s+"/brokers/0", nil, 404, "not in the cluster")
 	expectPage(t, s+"/moves", nil, 200, "!unavailable")
 
+	must(t, c.Client(t).DemoteNode(t.Context(), other, true))
+	awaitPage(t, theirs, nil, "Z: an operator demoted it")
+	expectPage(t, s+"/", nil, 200, ", demoted<", "has been demoted since")
+
 	addUser(t, b, "admin", "all")
 	addUser(t, b, "viewer", "describe cluster topic:salaries")
 	addUser(t, b, "reader", "read topic:pets")

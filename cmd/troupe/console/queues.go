@@ -69,7 +69,7 @@ func (s queueSum) Failed() int64 { return s.Rejected + s.Exhausted }
 func (s queueSum) State() state {
 	switch {
 	case s.Offline > 0:
-		return state{Sign: "bad", Word: "offline", rank: 5}
+		return state{Sign: "bad", Word: "unavailable", rank: 5}
 	case s.Problem != "":
 		return state{Sign: "bad", Word: "dead letters blocked", rank: 4}
 	case s.Limit != "":

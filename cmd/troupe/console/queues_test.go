@@ -116,7 +116,7 @@ func TestQueueStateIsThatOfItsWorstPartition(t *testing.T) {
 		{protocol.QueuePartition{Locked: 1}, "working"},
 		{protocol.QueuePartition{Limit: "x"}, "at a limit"},
 		{protocol.QueuePartition{Problem: "x"}, "dead letters blocked"},
-		{protocol.QueuePartition{Err: protocol.NewError(protocol.CodeUnavailable, "x")}, "offline"},
+		{protocol.QueuePartition{Err: protocol.NewError(protocol.CodeUnavailable, "x")}, "unavailable"},
 	} {
 		partitions = append([]protocol.QueuePartition{step.QueuePartition}, partitions...)
 		if got := sumQueue(partitions, "").State().Word; got != step.want {

@@ -108,7 +108,8 @@ func shift(rows []*lagRow, by string) ([]*lagRow, error) {
 	}
 	for _, r := range rows {
 		if r.HighWatermark == protocol.NoOffset {
-			return nil, &formError{fmt.Sprintf("offsets not reset: topic %s partition %d is offline", r.Topic, r.Partition)}
+			return nil, &formError{fmt.Sprintf("offsets not reset: topic %s partition %d is unavailable",
+				r.Topic, r.Partition)}
 		}
 		r.To = position.Range{LogStart: r.LogStart, HighWatermark: r.HighWatermark}.Shift(r.Committed, n)
 	}

@@ -42,6 +42,8 @@ func tieringOf(t *protocol.DescribeTopicResponse) *tieringSection {
 			section.Bytes, section.Backlog = section.Bytes+p.Tier.Bytes, section.Backlog+p.Tier.Backlog
 		}
 		switch {
+		case p.CutOff:
+			row.state = state{"warn", "cut off", 2}
 		case !row.Led:
 			row.state = state{"bad", "offline", 2}
 		case p.Tier.Problem != "":

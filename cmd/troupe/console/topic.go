@@ -107,7 +107,7 @@ func (v *visit) topic() error {
 		one := &t.Partitions[i]
 		records := one.Records()
 		p.Records, p.Bytes, p.Max = p.Records+records, p.Bytes+one.Bytes, max(p.Max, records)
-		if one.Offline() {
+		if one.Offline() && !one.CutOff {
 			p.Offline++
 		} else if one.UnderReplicated() {
 			p.UnderReplicated++

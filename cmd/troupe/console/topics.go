@@ -183,6 +183,8 @@ func stateOf(p *protocol.DescribedPartition) state {
 		}
 	}
 	switch {
+	case p.CutOff:
+		return state{"warn", "cut off", 4}
 	case p.Leader == 0 || p.Role == "":
 		return state{"bad", "offline", 5}
 	case p.Problem != "":

@@ -32,6 +32,10 @@ type Cluster struct {
 	Problems []string `json:"problems"`
 	Notices  []string `json:"notices"` // advice that does not affect Healthy
 
+	BrokenLinks []BrokenLink `json:"broken_links"`
+	// CutOff counts the partitions whose leader is or may be behind a broken link of the queried broker.
+	CutOff int64 `json:"cut_off"`
+
 	down int // how many of Brokers are down
 }
 
@@ -55,6 +59,9 @@ type Node struct {
 
 	Disk            *Disk  `json:"disk"`             // null if unknown
 	UnderReplicated *int64 `json:"under_replicated"` // of the partitions that it leads; null if unknown
+
+	CutOff    bool       `json:"cut_off"`   // it is alive, but its link to the queried broker is broken
+	Demotions []Demotion `json:"demotions"` // the most severe first
 }
 
 func nodeOf(n protocol.ClusterNode, queried bool) Node {
@@ -62,7 +69,7 @@ func nodeOf(n protocol.ClusterNode, queried bool) Node {
 		Node: n.Node.String(), Gateway: n.Gateway, Peer: n.Peer, Kafka: n.Kafka, Version: n.Version, Alive: n.Alive, State: n.State, Rack: n.Rack, RackBase64: terminal.CodedText(n.Rack),
 		Replicas: n.Replicas, Leaders: n.Leaders, Asked: queried, Problems: append([]string{}, n.Problems...),
 	}
-	one.Disk = diskOf(n)
+	one.Disk, one.CutOff, one.Demotions = diskOf(n), n.CutOff, DemotionsOf(n)
 	if n.UnderReplicated >= 0 {
 		one.UnderReplicated = &n.UnderReplicated
 	}
@@ -83,12 +90,10 @@ func (n Node) stateText() string {
 	switch {
 	case n.gone():
 		return "gone"
-	case !n.Alive:
-		return "down"
-	case n.State == catalog.Draining.String():
-		return "alive, draining"
+	case n.Alive && n.State == catalog.Draining.String():
+		return n.Status() + ", draining"
 	}
-	return "alive"
+	return n.Status()
 }
 
 // Heard returns the age of the broker's last report as text.
@@ -109,6 +114,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		Cluster: cluster.Cluster.String(), Epoch: cluster.Epoch, Asked: cluster.Self.String(), Topics: cluster.Topics, Partitions: cluster.Partitions,
 		Leaderless: cluster.Leaderless, FeatureLevel: featureLevelOf(cluster), Nodes: []Node{}, Problems: []string{},
 		Notices: append([]string{}, cluster.Notices...), UnderReplicated: cluster.UnderReplicated,
+		BrokenLinks: brokenLinksOf(cluster), CutOff: cluster.CutOff,
 	}
 	var all []id.Node
 	others, anyReachable := false, false
@@ -121,7 +127,8 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	short := ShortNodes(all)
 	var down, reported []string
 	var damaged damageLines
-	repeatsDown := func(problem string) bool { // the problem only says that a broker known to be down does not respond
+	explained := cluster.Leaderless > 0 || len(cluster.BrokenLinks) > 0 // why a replica may know no leader
+	repeatsDown := func(problem string) bool {                          // the problem only says that a broker known to be down does not respond
 		return slices.ContainsFunc(cluster.Nodes, func(n protocol.ClusterNode) bool {
 			return !n.Alive && strings.HasPrefix(problem, "broker "+n.Node.String()+" does not answer")
 		})
@@ -140,7 +147,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 			down = append(down, downText(n, cluster, short))
 		default:
 			for _, p := range node.Problems {
-				awaitsElection := cluster.Leaderless > 0 && strings.HasSuffix(p, " until a leader is elected")
+				awaitsElection := explained && strings.HasSuffix(p, " until a leader is elected")
 				if !damaged.add(node.Node, p) && !repeatsDown(p) && !awaitsElection {
 					reported = append(reported, "broker "+node.Node+": "+p)
 				}
@@ -149,7 +156,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		h.Brokers++
 	}
 	cause := h.Cause()
-	for _, problem := range leaderless(cluster) {
+	for _, problem := range leaderless(cluster, h.down > 0 || len(damaged.all) > 0) {
 		if cause != "" {
 			problem = cause + ": " + problem
 		}
@@ -160,7 +167,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 			"either the others are down or this broker is isolated; check its log for peer connection errors, or "+
 			"query another broker with --broker")
 	}
-	for _, p := range slices.Concat(down, damaged.lines(), reported) {
+	for _, p := range slices.Concat(down, damaged.lines(), reported, cutOffLines(cluster)) {
 		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // otherwise it is already listed
 			h.Problems = append(h.Problems, p)
 		}
@@ -173,19 +180,23 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 // is.
 func (h Cluster) Cause() string { return partitions.BrokersDown(h.down, h.Brokers) }
 
-// leaderless describes what has no leader, and what is unavailable as a result.
-func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
+// leaderless describes what has no leader, and what is unavailable as a result. It mentions a recovery
+// only if replicas may be lost: otherwise an election is running, or a link has just broken.
+func leaderless(cluster *protocol.DescribeClusterResponse, mayBeLost bool) (all []string) {
+	catalogStep, partitionStep := "Run `troupe cluster partitions __catalog` for details", ""
+	if mayBeLost {
+		catalogStep = "Start the brokers listed by `troupe cluster partitions __catalog`. If a majority of those " +
+			"brokers is permanently lost, see `troupe cluster recover --help`"
+		partitionStep = ", and `troupe partition recover --all --dry-run` to see which need a recovery"
+	}
 	n := cluster.Leaderless
-	if cluster.CatalogLeader == 0 {
+	if cluster.CatalogLeader == 0 && !cluster.CatalogCutOff {
 		n-- // the catalog's partition gets its own line
-		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned. Start the "+
-			"brokers listed by `troupe cluster partitions __catalog`. If a majority of those brokers is permanently "+
-			"lost, see `troupe cluster recover --help`")
+		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned. "+catalogStep)
 	}
 	if n > 0 {
 		all = append(all, terminal.Plural(n, "partition")+" without a leader and unavailable for writes; "+
-			"run `troupe cluster partitions --unsettled` for details, and `troupe partition recover --all --dry-run` "+
-			"to see which need a recovery")
+			"run `troupe cluster partitions --unsettled` for details"+partitionStep)
 	}
 	return all
 }
@@ -242,7 +253,8 @@ func (h Cluster) Print(out io.Writer, maxProblems int) error {
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %s, %s, %s\n%s\n", name, health, brokers,
 		terminal.Plural(h.Topics, "topic"), terminal.Plural(h.Partitions, "partition"), h.FeatureLevel.text())
-	fmt.Fprintf(out, "partitions: %s under-replicated, %d offline\n\n", h.UnderReplicatedText(), h.Leaderless)
+	fmt.Fprintf(out, "partitions: %s under-replicated, %d offline%s\n\n",
+		h.UnderReplicatedText(), h.Leaderless, CutOffSuffix(h.CutOff))
 	var rows [][]string
 	for _, n := range h.Nodes {
 		if n.gone() && !n.Alive {

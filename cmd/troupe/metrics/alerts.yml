@@ -216,6 +216,34 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the limit on {{ $labels.limit }} is used"
           next: "Run `troupe cluster status`. Its notice names the place and the remedy."
 
+      - alert: TroupeBrokerSlow
+        expr: troupe_actors_demoted_since_timestamp_seconds{cause="slow"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has been demoted for slowness since {{ $value | humanizeTimestamp }}"
+          evidence: >-
+            {{ range $i, $s := printf "sort_desc(troupe_actors_demotion_latency_seconds{job=%q, instance=%q} > 0)" $labels.job $labels.instance | query -}}
+            {{ if $i }}, {{ end }}{{ $s.Labels.step }} of {{ $s.Labels.of }} {{ $s.Value | humanizeDuration }}{{ end }}
+          next: "It leads only what no other broker can, and returns automatically. Check its disk, network and CPU; see DEGRADED.md."
+
+      # A reminder: a bad disk or link has faster alerts, and an operator needs time for the work.
+      - alert: TroupeBrokerDemoted
+        expr: troupe_actors_demoted_since_timestamp_seconds{cause!="slow"} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has been demoted since {{ $value | humanizeTimestamp }} (cause: {{ $labels.cause }})"
+          next: "Run `troupe cluster status` for details. To end an operator's demotion, run `troupe cluster promote {{ $labels.broker }}`."
+
+      - alert: TroupeLinkBroken
+        expr: troupe_actors_broken_links > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot reach {{ $value }} running brokers, and is demoted"
+          next: "Run `troupe cluster status` to see the link. Check routes and firewalls between the peer ports of its ends, and do not stop another broker."
+
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m

@@ -14,6 +14,47 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeBrokerDown", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
+  - name: slow broker
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors_demoted_since_timestamp_seconds{job="troupe", instance="bad", cause="slow"}', values: '0 60x9'}
+      - {series: 'troupe_actors_demoted_since_timestamp_seconds{job="troupe", instance="good", cause="slow"}', values: '0 60 0x8'}
+      - {series: 'troupe_actors_demotion_latency_seconds{job="troupe", instance="bad", of="itself", step="write"}', values: '0 0.2x9'}
+      - {series: 'troupe_actors_demotion_latency_seconds{job="troupe", instance="bad", of="peers", step="write"}', values: '0 0.002x9'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeBrokerSlow", alertstate="firing", job="troupe", instance="bad", cause="slow", severity="warning"}', value: 1}]
+    alert_rule_test:
+      - alertname: TroupeBrokerSlow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: troupe, instance: bad, cause: slow, severity: warning}
+            exp_annotations:
+              summary: "Broker bad has been demoted for slowness since 1970-01-01 00:01:00 +0000 UTC"
+              evidence: "write of itself 200ms, write of peers 2ms"
+              next: "It leads only what no other broker can, and returns automatically. Check its disk, network and CPU; see DEGRADED.md."
+
+  - name: forgotten demotion
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors_demoted_since_timestamp_seconds{job="troupe", instance="bad", cause="operator"}', values: '0 60x70'}
+      - {series: 'troupe_actors_demoted_since_timestamp_seconds{job="troupe", instance="good", cause="operator"}', values: '0x30 1860x40'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 65m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeBrokerDemoted", alertstate="firing", job="troupe", instance="bad", cause="operator", severity="warning"}', value: 1}]
+
+  - name: broken link
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors_broken_links{job="troupe", instance="bad"}', values: '0 1x9'}
+      - {series: 'troupe_actors_broken_links{job="troupe", instance="good"}', values: '0x4 1 0x4'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeLinkBroken", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
+
   - name: persistent problems
     interval: 1m
     input_series:

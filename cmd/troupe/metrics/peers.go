@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -8,6 +9,7 @@ import (
 
 	"troupe/actors"
 	"troupe/membership"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -100,6 +102,8 @@ func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 			alive++
 		case member.Left, m.decommissioned(member.Node):
 			left++
+		case m.cutOff(member.Node):
+			alive++
 		default:
 			down++
 		}
@@ -111,6 +115,14 @@ func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	send(linksDesc, float64(len(m.up)))
+}
+
+// cutOff reports whether a broker runs behind a broken link, whatever gossip says.
+func (m *PeersMeter) cutOff(n id.Node) bool {
+	node := m.node()
+	return node != nil && slices.ContainsFunc(node.Cluster().Nodes, func(v partitions.NodeView) bool {
+		return v.Node == n && v.CutOff
+	})
 }
 
 // decommissioned reports whether a broker was permanently removed. Gossip lists such a broker as

@@ -16,8 +16,8 @@ var (
 			"aggregate with max, not sum.")
 )
 
-// replicationCollector exports the partition counts of `troupe cluster status`. It sends no
-// requests, so it works without a majority.
+// replicationCollector exports the partition counts and demotions of `troupe cluster status`. It
+// sends no requests, so it works without a majority.
 type replicationCollector struct {
 	node func() *actors.Node // returns nil until the data is open
 }
@@ -26,6 +26,9 @@ type replicationCollector struct {
 func (c *replicationCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- underReplicatedDesc
 	to <- offlineDesc
+	to <- demotedSinceDesc
+	to <- demotionLatencyDesc
+	to <- brokenLinksDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -35,8 +38,9 @@ func (c *replicationCollector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	cluster := gateway.DescribeCluster(node.Router())
+	collectDemotion(to, cluster, node.Router().Catalog())
 	offline := cluster.Leaderless
-	if cluster.CatalogLeader == 0 {
+	if cluster.CatalogLeader == 0 && !cluster.CatalogCutOff {
 		offline = max(offline, 1) // a broker that has not loaded the catalog knows no other partition
 	}
 	to <- prometheus.MustNewConstMetric(offlineDesc, prometheus.GaugeValue, float64(offline))

@@ -42,6 +42,8 @@ var unrecorded = []string{
 	"troupe_partitions_queue_limited_partitions", "troupe_partitions_limit_used", "troupe_partitions_limit_max",
 	"troupe_backup_last_success_timestamp_seconds", "troupe_backup_interval_seconds", "troupe_backup_duration_seconds",
 	"troupe_backup_prune_failing", "troupe_partitions_tier_failing_partitions", "troupe_wal_abandoned_bytes",
+	"troupe_actors_demoted_since_timestamp_seconds", "troupe_actors_demotion_latency_seconds",
+	"troupe_actors_broken_links",
 }
 
 const (

@@ -1,0 +1,13 @@
+package troupetest
+
+import "troupe/partitions/id"
+
+// CutLink rejects all further frames between two brokers.
+func CutLink(c *Cluster, a, b id.Node) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, pair := range [][2]id.Node{{a, b}, {b, a}} {
+		close(c.links[pair].closed)
+		delete(c.links, pair)
+	}
+}
