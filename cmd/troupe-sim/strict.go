@@ -23,7 +23,7 @@ func checkSkipped(out io.Writer, skipped map[string]string) error {
 		switch reason := skipped[name]; {
 		case reason == seaweed.ErrNotInstalled.Error(), strings.Contains(reason, exec.ErrNotFound.Error()):
 			return fmt.Errorf("%s was not tested: %s", name, reason)
-		case name == "cut", name == "full disk":
+		case name == "cut", name == "full disk", name == "packet delay and loss":
 			fmt.Fprintf(out, "UNSUPPORTED: the fault %q: %s\n", name, reason)
 		}
 	}

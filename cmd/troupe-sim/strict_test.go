@@ -16,6 +16,7 @@ func TestCheckSkipped(t *testing.T) {
 		{"queues", "some brokers run an earlier release", false, false},
 		{"cut", "no network namespaces: operation not permitted", true, false},
 		{"cut", "no network namespaces: " + exec.Command("no-such-tool").Run().Error(), false, true},
+		{"packet delay and loss", "open /dev/net/tun: no such device", true, false},
 		{"tiering", seaweed.ErrNotInstalled.Error(), false, true},
 	} {
 		var out strings.Builder

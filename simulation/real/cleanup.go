@@ -1,9 +1,11 @@
 package real
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 )
 
 // clean ends all processes, and removes the mounts and the network.
@@ -39,6 +41,31 @@ func (r *run) clean() {
 		_ = os.RemoveAll(r.directory)
 	}
 }
+
+// directoryPrefix and a process ID start the name of a run's directory.
+const directoryPrefix = "troupe-torture-"
+
+// sweepDisks removes the disks that killed runs have left.
+func sweepDisks() {
+	left, _ := filepath.Glob(filepath.Join(os.TempDir(), directoryPrefix+"*"))
+	for _, directory := range left {
+		var pid int
+		if n, _ := fmt.Sscanf(filepath.Base(directory), directoryPrefix+"%d-", &pid); n != 1 || running(pid) {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(directory, historyName)); err == nil {
+			continue // it was kept on purpose
+		}
+		mounts, _ := filepath.Glob(filepath.Join(directory, "*"))
+		for _, path := range mounts {
+			_ = unmountMemory(path) // most were never mounted
+		}
+		_ = os.RemoveAll(directory)
+	}
+}
+
+// running reports whether a process exists.
+func running(pid int) bool { return syscall.Kill(pid, 0) != syscall.ESRCH }
 
 // keep saves the history and data of a failed run, and records where they are.
 func (r *run) keep() error {

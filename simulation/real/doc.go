@@ -23,6 +23,9 @@
 // devices.go plans it, volume.go gives each broker a real file system on an emulated device, and
 // device_faults.go injects power cuts and write errors.
 //
+// impairment.go delays and drops packets between brokers, for the faults in link_faults.go. The
+// benchmark of slow brokers, in degraded_test.go, uses the same brokers, links and devices.
+//
 // Run and Grow also have a compacted topic: keyed_load.go has its clients, keyed_history.go checks
 // what they read, and compaction.go has its fault and its final checks.
 //

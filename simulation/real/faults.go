@@ -33,6 +33,10 @@ var faults = []fault{
 	{name: "cut what it sends", needs: "cut", strike: (*run).cutSending},
 	{name: "cut what it hears", needs: "cut", strike: (*run).cutReceiving},
 	{name: "cut from one", needs: "cut", strike: (*run).cutPair},
+	{name: "packet delay", needs: needsTunnels, strike: (*run).delayPackets},
+	{name: "packet loss", needs: needsTunnels, strike: (*run).losePackets},
+	{name: "lasting slow links", needs: needsTunnels, strike: (*run).degradeLinks},
+	{name: "lasting broken link", needs: needsTunnels, strike: (*run).breakLink},
 	{name: "full disk", needs: "full disk", strike: (*run).fillDisk},
 	{name: "wiped", damaging: true, strike: (*run).wipe},
 	{name: "flipped byte", damaging: true, strike: (*run).flip},
@@ -71,7 +75,7 @@ func (f *fault) eventKinds() (begins, ends timeline.Kind) {
 		return timeline.KindIsolate, timeline.KindRejoin
 	case f.name == "pause":
 		return timeline.KindPause, timeline.KindResume
-	case f.name == "full disk" || f.damaging:
+	case f.name == "full disk" || f.needs == needsTunnels || f.damaging:
 		return timeline.KindFault, timeline.KindInfo
 	}
 	return timeline.KindDown, timeline.KindUp

@@ -90,7 +90,9 @@ func (w *network) close(n int) {
 		return
 	}
 	for i := range n {
-		_ = ip("netns del " + w.namespace(i)) // also removes its end of the link; it may not exist
+		// The kernel removes a namespace later, when the next run may already need the link's name.
+		_ = ip(fmt.Sprintf("link del %sv%d", w.prefix, i))
+		_ = ip("netns del " + w.namespace(i)) // it may not exist
 	}
 	_ = ip("link del " + w.prefix + "b")
 }

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"troupe/gateway/client"
@@ -76,6 +75,7 @@ type shape struct {
 	queues        bool      // there are also queues with their workers; needs transactional
 	tiered        bool      // there is also a tiered topic with its own clients, and an object store
 	kafka         bool      // brokers serve Kafka's clients
+	hostDisk      bool      // brokers use the host's disk instead of a small tmpfs
 	gateways      []string  // of an existing cluster; empty if the run starts its own
 	devices       *Devices  // nil unless the brokers run on emulated devices
 }
@@ -182,19 +182,13 @@ func (c Config) both() []program {
 // run starts brokers, runs action under load, and then heals the cluster, reads everything back and
 // checks the history.
 func (c Config) run(ctx context.Context, s shape, action func(*run, context.Context)) (*Report, error) {
-	directory, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", directoryPrefix, os.Getpid()))
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r, err := c.newRun(s, cancel)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r := &run{
-		config: c, shape: s, directory: directory, random: rand.New(rand.NewPCG(c.Seed, 0)), chronicle: newChronicle(cancel),
-		report: &Report{Seed: c.Seed, Length: c.Length, replayFlags: s.replayFlags, Faults: map[string]int{}, Skipped: map[string]string{}},
-	}
 	defer r.clean()
-	sweepNetworks()
-	sweepDisks()
 	if err := r.begin(ctx); err != nil {
 		return nil, fmt.Errorf("cannot start the cluster: %w", err)
 	}
@@ -206,30 +200,20 @@ func (c Config) run(ctx context.Context, s shape, action func(*run, context.Cont
 	return r.report, nil
 }
 
-// directoryPrefix and a process ID start the name of a run's directory.
-const directoryPrefix = "troupe-torture-"
-
-// sweepDisks removes the disks that killed runs have left.
-func sweepDisks() {
-	left, _ := filepath.Glob(filepath.Join(os.TempDir(), directoryPrefix+"*"))
-	for _, directory := range left {
-		var pid int
-		if n, _ := fmt.Sscanf(filepath.Base(directory), directoryPrefix+"%d-", &pid); n != 1 || running(pid) {
-			continue
-		}
-		if _, err := os.Stat(filepath.Join(directory, historyName)); err == nil {
-			continue // it was kept on purpose
-		}
-		mounts, _ := filepath.Glob(filepath.Join(directory, "*"))
-		for _, path := range mounts {
-			_ = unmountMemory(path) // most were never mounted
-		}
-		_ = os.RemoveAll(directory)
+// newRun prepares a run, which calls violated on its first violation.
+func (c Config) newRun(s shape, violated func()) (*run, error) {
+	directory, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", directoryPrefix, os.Getpid()))
+	if err != nil {
+		return nil, err
 	}
+	r := &run{
+		config: c, shape: s, directory: directory, random: rand.New(rand.NewPCG(c.Seed, 0)), chronicle: newChronicle(violated),
+		report: &Report{Seed: c.Seed, Length: c.Length, replayFlags: s.replayFlags, Faults: map[string]int{}, Skipped: map[string]string{}},
+	}
+	sweepNetworks()
+	sweepDisks()
+	return r, nil
 }
-
-// running reports whether a process exists.
-func running(pid int) bool { return syscall.Kill(pid, 0) != syscall.ESRCH }
 
 // tracef writes a line to the trace.
 func (r *run) tracef(source, format string, arguments ...any) {
@@ -259,6 +243,9 @@ func (r *run) begin(ctx context.Context) error {
 		r.report.Devices = &DeviceReport{FileSystem: d.FileSystem, Brokers: d.Brokers}
 	} else if !r.network.namespaces {
 		r.report.Skipped["cut"] = "no network namespaces: " + r.network.why
+	}
+	if err := r.network.checkTunnels(); err != nil && r.shape.devices == nil {
+		r.report.Skipped[needsTunnels] = err.Error()
 	}
 	if r.config.Released != "" {
 		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
@@ -329,6 +316,9 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	}
 	if r.shape.devices != nil {
 		return b, r.addVolume(b)
+	}
+	if r.shape.hostDisk {
+		return b, nil
 	}
 	if err := mountMemory(b.directory, diskSize); err == nil {
 		r.mounted = append(r.mounted, b.directory)

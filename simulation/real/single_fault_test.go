@@ -27,9 +27,14 @@ func TestChosenFaults(t *testing.T) {
 		chosen = append(chosen, &faults[i])
 	}
 	runAndCheck(t, func(ctx context.Context, c Config) (*Report, error) {
+		c.Loopback = false // some faults need namespaces
 		s := shape{places: brokers + 1, partitions: 6, rate: 200, filling: 200, compacted: true}
 		return c.run(ctx, c.withKafkaClients(s), func(r *run, ctx context.Context) {
 			for _, f := range chosen {
+				if why, skipped := r.report.Skipped[f.needs]; skipped {
+					t.Errorf("cannot inject %s: %s", f.name, why)
+					return
+				}
 				if !r.injectFault(ctx, f) {
 					return
 				}
