@@ -249,7 +249,7 @@ years: ## check that memory, files, checkpoints and objects level off in five si
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 45m -run '^TestPlantedBugsAreFound$$' -v ./simulation
 
-torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions and corrupt files for MINUTES=1, then run torture-devices
+torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions, packet delay and loss, and corrupt files for MINUTES=1, then run torture-devices
 	bin/troupe-sim --real $(or $(MINUTES),1)
 	@$(MAKE) --no-print-directory torture-devices
 
@@ -283,6 +283,12 @@ bench: ## run the Go benchmarks with allocation counts; BENCH=regexp selects the
 
 bench-failover: build ## measure failover time after a leader is killed (20 times) or stopped gracefully
 	bin/troupe bench failover
+
+.PHONY: bench-degraded
+bench-degraded: bin/troupe bin/volume ## measure and check how slow brokers are demoted (35 minutes); select with ROWS=regexp, each lasts LENGTH=1m; needs root
+	@$(MAKE) --silent -C cmd/interop producers
+	go test -C simulation/real -vet=off -timeout 0 -v -run '^TestDegraded$$/^($(or $(ROWS),.*))$$' \
+	  -degraded '$(CURDIR)/bin' -length $(or $(LENGTH),1m) -baseline '$(abspath $(BASELINE))'
 
 bench-catch-up: build ## measure produce latency while a follower catches up
 	bin/troupe bench catch-up

@@ -20,6 +20,9 @@ clients: $(BIN)/java-$(KAFKA)/ShareWorker.class
 applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
 applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class franz-tests quix serdes oidc
 
+.PHONY: producers
+producers: $(BIN)/python/installed $(BIN)/java-$(KAFKA)/Client.class
+
 .PHONY: tools
 tools: $(BIN)/tools-$(KAFKA)/installed
 

@@ -38,6 +38,7 @@ var parts = []part{
 		{"growth", "make growth"},
 		{"verifiable-producer", "make verify-kafka"},
 	}},
+	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired`)},
 	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier

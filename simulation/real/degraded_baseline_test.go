@@ -1,0 +1,106 @@
+package real
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"troupe/cmd/released"
+	"troupe/simulation/tier"
+)
+
+var benchBaseline = flag.String("baseline", "", "TestDegraded's binary without demotions; by default it is built from git")
+
+// beforeDemotions is the last release that demotes no broker.
+const beforeDemotions released.Release = "680d66cabcf8c1f16256ebc3b8f433ba04b51e7f"
+
+// baselineNoise is the factor by which a figure may exceed the baseline's.
+const baselineNoise = 1.2
+
+func baselineBinary(t *testing.T) string {
+	if *benchBaseline != "" {
+		return *benchBaseline
+	}
+	path, err := beforeDemotions.Program(t.Context())
+	if err != nil {
+		tier.Missing(t, "%v", err)
+	}
+	return path
+}
+
+// countMixedElections slows a broker of a cluster in which only broker 1 is not upgraded yet.
+func countMixedElections(t *testing.T, victim int) {
+	d := slowLinks(150 * time.Millisecond)
+	c := warmCluster(t, d, currentBinary(), baselineBinary(t))
+	terms, start := c.terms(), c.chronicle.now()
+	defer d.inject(c, c.brokers[victim])()
+	sleep(c.ctx, *benchLength)
+	c.logLatency(start)
+	elections, led := c.terms()-terms, c.leaders(c.brokers[victim])
+	if t.Logf("%d elections; the slow broker leads %d partitions", elections, led); elections != 0 || led <= 0 {
+		t.Error("no leadership may move")
+	}
+}
+
+// compareFailover runs `troupe bench failover` of both binaries in turns.
+func compareFailover(t *testing.T) {
+	var took [2][]float64
+	for range 4 {
+		for i, path := range []string{currentBinary(), baselineBinary(t)} {
+			command := exec.CommandContext(t.Context(), path, "bench", "failover", "--kills=5", "--stops=0", "--output=json")
+			command.SysProcAttr = childAttributes()
+			output, err := command.Output()
+			var result struct {
+				Kills []float64 `json:"kills_ms"`
+			}
+			if err != nil || json.Unmarshal(output, &result) != nil {
+				t.Fatalf("%v: %v\n%s", command, err, output)
+			}
+			took[i] = append(took[i], result.Kills...)
+			slices.Sort(took[i])
+		}
+	}
+	compareWithBaseline(t, "median failover time in ms", took[0][len(took[0])/2], took[1][len(took[1])/2])
+}
+
+// compareIdleCPU runs a cluster of each binary at the same time.
+func compareIdleCPU(t *testing.T) {
+	current, baseline := startCluster(t, noFault, currentBinary()), startCluster(t, noFault, baselineBinary(t))
+	sleep(t.Context(), warmUp)
+	a, b := current.cpuTime(), baseline.cpuTime()
+	sleep(t.Context(), *benchLength)
+	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / brokers / benchLength.Seconds() }
+	compareWithBaseline(t, "% of a core per idle broker", percent(current.cpuTime()-a), percent(baseline.cpuTime()-b))
+}
+
+// cpuTime returns how long the brokers' threads have run.
+func (c *benchCluster) cpuTime() (sum time.Duration) {
+	for _, b := range c.brokers {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", b.process.Process.Pid))
+		if len(threads) == 0 {
+			tier.Unsupported(c.t, "the kernel has no scheduler statistics")
+		}
+		for _, path := range threads {
+			text, err := os.ReadFile(path)
+			c.must(err)
+			var ran time.Duration
+			_, err = fmt.Sscan(string(text), &ran)
+			c.must(err)
+			sum += ran
+		}
+	}
+	return sum
+}
+
+func compareWithBaseline(t *testing.T, what string, current, baseline float64) {
+	t.Logf("%s: %.4g, against the baseline's %.4g", what, current, baseline)
+	if current <= 0 || current > baselineNoise*baseline {
+		t.Errorf("it must be within %v times the baseline's", baselineNoise)
+	}
+}
