@@ -3,6 +3,7 @@ package gateway
 import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -41,6 +42,11 @@ func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, se
 			CompactedEnd: a.CompactedEnd, NextOffset: a.NextOffset, Records: a.Records, Pending: a.Pending,
 		}
 		for _, p := range a.Replicas {
+			if p.Reason != "" {
+				if link, hidden := degraded.HiddenReplica(s.broker.Cluster(), []partitions.Placed{{Node: p.Node}}); hidden {
+					p.Reason, resp.RetryAt = link.String(), s.gatewayOf(link.Via)
+				}
+			}
 			resp.Replicas = append(resp.Replicas, protocol.ComparedReplica{
 				Node: p.Node, Replica: p.Replica, Verdict: p.Verdict.String(), Index: p.Index, Offset: p.Offset, Reason: p.Reason,
 			})

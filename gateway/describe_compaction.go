@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/degraded"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -32,7 +33,8 @@ func compactionState(st partitions.Status, compacted bool) *protocol.CompactionS
 }
 
 // describeReplicas adds each member's state of compaction to a partition, and then calls done.
-func (s *Session) describeReplicas(at id.Partition, p *protocol.DescribedPartition, compacted bool, done func()) {
+func (s *Session) describeReplicas(at id.Partition, p *protocol.DescribedPartition, compacted bool,
+	view func() partitions.ClusterView, done func()) {
 	all := exchange.NewGather(len(p.Members), done)
 	for i := range p.Members {
 		m := &p.Members[i]
@@ -42,6 +44,11 @@ func (s *Session) describeReplicas(at id.Partition, p *protocol.DescribedPartiti
 		}
 		s.broker.DescribeReplica(at, partitions.Placed{Replica: m.Replica, Node: m.Node}, func(st partitions.Status) {
 			m.Compaction = compactionState(st, compacted)
+			if m.Compaction == nil {
+				if _, hidden := degraded.HiddenReplica(view(), []partitions.Placed{{Node: m.Node}}); hidden {
+					m.State = "" // unknown; clients would wait for a replica that the leader reaches
+				}
+			}
 			all.Done()
 		})
 	}

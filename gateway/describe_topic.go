@@ -75,7 +75,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 				p.Tier = tierState(st, tiered)
 			}
 			if r.Replicas && p.Compaction != nil {
-				s.describeReplicas(at, p, resp.Compacted, all.Done)
+				s.describeReplicas(at, p, resp.Compacted, view, all.Done)
 				return
 			}
 			all.Done()

@@ -101,6 +101,9 @@ func whyNotWritable(ctx context.Context, broker *client.Client, name string) str
 func leaderlessText(topic *protocol.DescribeTopicResponse, cluster *protocol.DescribeClusterResponse) string {
 	n, d := 0, downIn(cluster)
 	for i := range topic.Partitions {
+		if p := &topic.Partitions[i]; p.CutOff {
+			return fmt.Sprintf("partition %d is unavailable through this broker: %s", p.Partition, p.Problem)
+		}
 		if leader := topic.Partitions[i].Leader; leader == 0 || d[leader] {
 			n++
 		}

@@ -161,13 +161,7 @@ func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, er
 // To compare the whole log, pass 0 for end in the first call and the response's End in later calls.
 // Continue after the response's Through until Through equals End or a replica differs.
 func (c *Client) CompareReplicas(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error) {
-	request := &protocol.CompareReplicasRequest{Topic: topic, Partition: partition, From: from, End: end}
-	resp := new(protocol.CompareReplicasResponse)
-	action := fmt.Sprintf("compare replicas of %s/%d", topic, partition)
-	if err := c.cluster.query(ctx, action, request, resp); err != nil {
-		return nil, err
-	}
-	return resp, nil
+	return c.compare(ctx, &protocol.CompareReplicasRequest{Topic: topic, Partition: partition, From: from, End: end})
 }
 
 // ListTopics returns all topics except internal ones, sorted by name.

@@ -75,6 +75,9 @@ func (c *Client) CompactAndWait(ctx context.Context, topic string, report func([
 func (p *CompactionProgress) assess() {
 	if p.Now.Offline() || p.Now.Compaction == nil {
 		p.Waiting = "the partition has no leader"
+		if p.Now.CutOff {
+			p.Waiting = p.Now.Problem
+		}
 		return
 	}
 	p.Done, p.Percent = true, 100

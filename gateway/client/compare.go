@@ -34,5 +34,10 @@ func (c *Client) compare(ctx context.Context, req *protocol.CompareReplicasReque
 	if err := c.cluster.query(ctx, action, req, resp); err != nil {
 		return nil, err
 	}
+	if resp.RetryAt != "" {
+		if whole := new(CompareReplicasResponse); c.cluster.request(ctx, forCalls, resp.RetryAt, req, whole) == nil {
+			return whole, nil
+		}
+	}
 	return resp, nil
 }

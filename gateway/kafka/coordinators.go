@@ -74,7 +74,7 @@ func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.Fi
 	leader, _ := s.cfg.Broker.Leader(p)
 	b := view.broker(leader)
 	if !view.listed(leader) {
-		b = view.leastDemoted(view.broker(view.Self))
+		b = view.avoidDemoted(view.broker(view.Self))
 	}
 	result.NodeID, result.Host, result.Port = b.Number, b.Host, b.Port
 	return result

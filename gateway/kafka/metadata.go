@@ -159,7 +159,7 @@ func (s *Session) describe(c *call, r *kmsg.MetadataRequest, seen exchange.Catal
 // leader need not forward them.
 func (s *Session) controller(view View) int32 {
 	leader, _ := s.cfg.Broker.Leader(catalog.Partition())
-	return view.leastDemoted(view.broker(leader)).Number
+	return view.avoidDemoted(view.broker(leader)).Number
 }
 
 // requestedTopic describes the i-th topic of a request.

@@ -107,7 +107,7 @@ func (v View) proxy(p id.Partition, replicas []partitions.Placed) int32 {
 	if best != 0 {
 		return v.number(best)
 	}
-	return v.leastDemoted(v.Brokers[int(p.Number)%len(v.Brokers)]).Number
+	return v.avoidDemoted(v.Brokers[int(p.Number)%len(v.Brokers)]).Number
 }
 
 // broker returns a node's listed broker, or else the first one.
@@ -116,9 +116,9 @@ func (v View) broker(n id.Node) Broker {
 	return v.Brokers[max(0, slices.IndexFunc(v.Brokers, func(b Broker) bool { return b.Number == number }))]
 }
 
-// leastDemoted returns b, unless a live listed broker is less demoted. Clients may be unable to reach
+// avoidDemoted returns b, unless a live listed broker is less demoted. Clients may be unable to reach
 // a demoted broker.
-func (v View) leastDemoted(b Broker) Broker {
+func (v View) avoidDemoted(b Broker) Broker {
 	node, _ := v.node(b.Number)
 	lowest := degraded.Cause(v.ClusterView, node)
 	if lowest == partitions.NotDemoted {

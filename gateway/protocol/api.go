@@ -115,7 +115,7 @@ var apis = []struct {
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
-	{APICompareReplicas, "CompareReplicas", 1, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},
+	{APICompareReplicas, "CompareReplicas", 2, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},
 	{APIAddPartitions, "AddPartitions", 1, func() Message { return new(AddPartitionsRequest) }, func() Message { return new(AddPartitionsResponse) }},
 	{APIInitProducer, "InitProducer", 1, func() Message { return new(InitProducerRequest) }, func() Message { return new(InitProducerResponse) }},
 	{APIProduce, "Produce", 2, func() Message { return new(ProduceRequest) }, func() Message { return new(ProduceResponse) }},

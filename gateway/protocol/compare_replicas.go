@@ -39,6 +39,8 @@ type CompareReplicasResponse struct {
 	NextOffset id.Offset // end of the compared range, exclusive
 	Records    int64     // number of records in the range
 	Pending    bool      // a replica has not finished the latest compaction pass; retry the range
+	// RetryAt is set if a replica is behind a broken link. It is the address of a broker that reaches it.
+	RetryAt string
 }
 
 // ComparedReplica is the result of a comparison for one replica.
@@ -85,6 +87,7 @@ func (m *CompareReplicasResponse) layout() []field {
 		offsetField("compacted_end", &m.CompactedEnd),
 		offsetField("next_offset", &m.NextOffset),
 		intField("records", &m.Records, 0),
+		textField("retry_at", &m.RetryAt),
 		boolField("pending", &m.Pending),
 		listField("replicas", &m.Replicas, MaxReplicas),
 	}

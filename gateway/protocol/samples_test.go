@@ -125,7 +125,7 @@ func samples() []sample {
 				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423, Compaction: sampleCompaction()}}, Recoveries: []Recovery{recovery}}}}},
 		{"CompareReplicasRequest", &CompareReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, From: 5, End: 900, Scope: CompareScopeCompacted, FromOffset: 40}},
 		{"CompareReplicasResponse", &CompareReplicasResponse{TopicID: 17, From: 5, Through: 80, End: 900, LogStart: 4, HighWatermark: 890, Offset: 70, Bytes: 4096,
-			CompactedEnd: 600, NextOffset: 300, Records: 25, Pending: true,
+			CompactedEnd: 600, NextOffset: 300, Records: 25, Pending: true, RetryAt: "127.0.0.1:9742",
 			Replicas: []ComparedReplica{{Node: node, Replica: 6, Verdict: "differs", Index: 80, Offset: 70}, {Node: other, Replica: 7, Verdict: "uncompared", Offset: NoOffset, Reason: "away"}}}},
 		{"InitProducerRequest", &InitProducerRequest{}},
 		{"InitProducerResponse", &InitProducerResponse{Producer: 4000, Epoch: 1}},

@@ -22,7 +22,7 @@ import (
 func TestAdministrationAcrossABrokenLink(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cluster := troupetest.StartCluster(t, 3)
 	node := func(i int) id.Node { return cluster.Broker(i).Inside().Cluster().Self }
@@ -54,6 +54,10 @@ func TestAdministrationAcrossABrokenLink(t *testing.T) {
 		t.Errorf("%+v", view)
 	}
 	o.behindLink("single", node(0))
+	compared, err := cluster.Broker(1).Client(t).CompareReplicas(ctx, "old", 0, 0, 0) // it reaches the third broker
+	if err != nil || strings.Count(fmt.Sprint(compared.Replicas), "equal") != 3 {
+		t.Errorf("%+v, %v", compared, err)
+	}
 	o.topics()
 	o.groups()
 	o.transactions()
