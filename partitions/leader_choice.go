@@ -33,6 +33,7 @@ type leaderChoice struct {
 
 	noticed  DemotionCause // this replica's, at the last call of worsened
 	deferred bool          // a request for votes was dropped, and has not been made up for
+	supports int           // the tick until which the campaign that this replica last agreed to may take
 }
 
 // choiceHost is what leaderChoice needs of its replica.
@@ -112,30 +113,39 @@ func (c *leaderChoice) replacement() id.Replica {
 	return c.best(c.applied.configuration.Voters, able)
 }
 
-// founder returns the replica that should be a new partition's first leader, or 0. It ignores disks,
-// about which brokers disagree for minutes.
+// founder returns the replica that should be a new partition's first leader, or 0. It ignores the causes
+// about which brokers disagree, which are disks and DemotedUnsteady.
 func (c *leaderChoice) founder() id.Replica {
 	if len(c.want.Replicas) == 0 {
 		return 0
 	}
-	return slices.MinFunc(c.want.Replicas, func(a, b Placed) int {
-		return int(c.brokerCause(a.Node)) - int(c.brokerCause(b.Node))
-	}).Replica
+	rank := func(p Placed) int { return int(max(c.brokerCause(p.Node), DemotedUnsteady)) }
+	return slices.MinFunc(c.want.Replicas, func(a, b Placed) int { return rank(a) - rank(b) }).Replica
 }
 
 // withholds reports whether a message is dropped so that another replica wins the election. Slowing
 // Raft's clock instead would also delay this replica's vote for that one.
 func (c *leaderChoice) withholds(m *pb.Message) bool {
-	if m.GetType() != pb.MsgPreVote || c.peers.silentTicks >= deferElectionTicks || !c.outranked() {
+	if m.GetType() == pb.MsgPreVoteResp && !m.GetReject() {
+		c.supports = c.peers.ticks + deferElectionTicks
+	}
+	if m.GetType() != pb.MsgPreVote || !c.patient() || !c.outranked() {
 		return false
 	}
 	c.deferred = true
 	return true
 }
 
+// patient reports whether the other replicas still get time to win. A campaign extends it only up to a
+// limit, because the candidate may not receive any response.
+func (c *leaderChoice) patient() bool {
+	silent := c.peers.silentTicks
+	return silent < deferElectionTicks || silent < 2*deferElectionTicks && c.peers.ticks < c.supports
+}
+
 // campaignDue reports, once, that no other replica has used the time that withholds gave it.
 func (c *leaderChoice) campaignDue() bool {
-	if !c.deferred || c.peers.silentTicks < deferElectionTicks {
+	if !c.deferred || c.patient() {
 		return false
 	}
 	c.deferred = false
