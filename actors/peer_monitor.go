@@ -97,7 +97,7 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 		seen.Via = id.Node(p.link.via.Load())
 
 		cause := recordedCause(state, p.node)
-		if member, _ := view.Member(p.node); !member.Alive {
+		if member, _ := view.Member(p.node); !member.Alive || !connected(report, m.heard, seen.Starting) {
 			cause = max(cause, partitions.DemotedUnsteady)
 		}
 		if report != nil { // it would not keep a leadership, even if its catalog is only behind
@@ -116,6 +116,16 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 			m.next.Peers = append(m.next.Peers, seen)
 		}
 	}
+}
+
+// connected reports whether a broker suspects none of its links and, if it is starting, has reached all
+// the others. r may be nil.
+func connected(r *demotion.Report, others []*demotion.Report, starting bool) bool {
+	if r == nil || slices.ContainsFunc(r.Peers, func(p demotion.Peer) bool { return p.Via != 0 }) {
+		return false
+	}
+	unreached := func(other *demotion.Report) bool { return other.Node != r.Node && !r.Peer(other.Node).Reached }
+	return !starting || !slices.ContainsFunc(others, unreached)
 }
 
 // observeSelf updates this broker's demotion.

@@ -193,6 +193,7 @@ func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), link.String()) {
 				t.Errorf("a fetch across the link returned %v", err)
 			}
+			c.do("promote c", "restart b", "expect leader orders/1 is c for 20s")
 		})
 	}
 }
