@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"time"
 
@@ -126,7 +127,10 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 // expired, and its leader's files fit the size limit, allowing for a segment and the checkpoints.
 // The age is not checked after a large clock jump, because a leader trusts such a jump, or its
 // correction, only minutes later.
-func (w *World) withinRetention() bool {
+func (w *World) withinRetention() bool { return w.beyondRetention() == "" }
+
+// beyondRetention describes the first partition for which withinRetention does not hold, or returns "".
+func (w *World) beyondRetention() string {
 	jumped := w.clocksJumped()
 	for _, p := range w.livePartitions() {
 		kept, known := w.retentionOf(p)
@@ -135,13 +139,14 @@ func (w *World) withinRetention() bool {
 		}
 		_, newest := w.cluster.leads(p)
 		if newest == nil {
-			return false
+			return fmt.Sprintf("%v has no leader", p)
 		}
 		s := newest.owner.Status()
 		segment := int64(w.options.SegmentBytes + w.options.CompactionLimits.SegmentBytes)
+		checkpoints := maxCheckpointBytes + 2*int64(s.Producers)*maxProducerBytes
 		// Frames can double the size of small batches, and the oldest segment stays whole.
-		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+maxCheckpointBytes+newest.queueBytes() {
-			return false
+		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+checkpoints+newest.queueBytes() {
+			return fmt.Sprintf("%v has %d bytes, with retention.bytes=%d", p, s.Log.Bytes, kept.bytes)
 		}
 		first, found := w.replicas.group(p).first(s.LogStart)
 		if s.LogStart < s.Compaction.End {
@@ -150,14 +155,15 @@ func (w *World) withinRetention() bool {
 		if tiered := w.tiering.history(p).tiered(); s.LogStart < s.Tier.End {
 			first, found = tiered.firstSegment(s.LogStart)
 			if kept.bySize() && tiered.bytesAfterFirst(s.LogStart) > kept.bytes {
-				return false
+				return fmt.Sprintf("%v has more than retention.bytes=%d in the bucket", p, kept.bytes)
 			}
 		}
 		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+retentionSlackMillis {
-			return false
+			return fmt.Sprintf("%v starts with a batch that is %d ms old, with retention.ms=%d",
+				p, w.scheduler.rightNow()-first, kept.millis)
 		}
 	}
-	return true
+	return ""
 }
 
 // queueBytes returns an upper bound of what the queue entries in the log take in its files.
@@ -173,8 +179,10 @@ func (l *recordedLog) queueBytes() (bytes int64) {
 }
 
 const (
-	// maxCheckpointBytes is an upper bound of a log's checkpoints plus the last batch of a segment.
+	// maxCheckpointBytes is an upper bound of a log's two checkpoints plus the last batch of a segment,
+	// without the producers, of which a long run has hundreds.
 	maxCheckpointBytes = 64 << 10
+	maxProducerBytes   = 99
 	// retentionSlackMillis is longer than an expired record stays.
 	retentionSlackMillis = 3000
 )

@@ -284,8 +284,12 @@ func (w *World) reach(phase string, settled func() bool) bool {
 	if !w.over() && !settled() {
 		// An earlier violation may be the cause.
 		w.violate(w.checkHistory(false))
+		state := w.describe()
+		if phase == "retention" {
+			state = w.beyondRetention() + "; " + state
+		}
 		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v (%s): %s",
-			phase, settleTimeout, w.describeInjection(), w.describe()))
+			phase, settleTimeout, w.describeInjection(), state))
 	}
 	return !w.over()
 }
