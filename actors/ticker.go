@@ -27,10 +27,11 @@ type ticker struct {
 	caches        tailCaches
 	pressure      tierPressure
 	cancel        func()
-	sinceRetained int // ticks since the last retain
-	sinceTended   int // ticks since the last tendQueues
-	sinceLimits   int // ticks since the last summarizeLimits
-	sinceJournal  int // ticks since the last tickJournal
+	sinceRetained int           // ticks since the last retain
+	sinceTended   int           // ticks since the last tendQueues
+	sinceLimits   int           // ticks since the last summarizeLimits
+	sinceJournal  int           // ticks since the last tickJournal
+	last          time.Duration // the monotonic time of the last tick
 }
 
 // nextTick is the ticker's own timer.
@@ -48,6 +49,18 @@ func (t *ticker) Receive(c actor.Context) {
 	case *actor.Stopping:
 		t.cancel()
 	}
+}
+
+// replicaTicks returns how many ticks the replicas get now. Ticks that a stall has swallowed are normally
+// dropped, so that overload causes no elections. A demoted broker makes up for a few, because it would
+// otherwise notice a leader's failure many seconds late, and withhold its votes until then.
+func (t *ticker) replicaTicks() int {
+	before := t.last
+	t.last = t.seams.Clock.Now().Elapsed
+	if t.demoted(t.node) == partitions.NotDemoted {
+		return 1
+	}
+	return min(max(int((t.last-before)/tickTime), 1), 2*partitions.HeartbeatTicks)
 }
 
 // tick runs the broker's periodic work, and ticks every replica and sender that needs it.
@@ -80,10 +93,13 @@ func (t *ticker) tick() {
 	if t.sinceRetained == 0 {
 		t.pressure.check(t.shared, all)
 	}
+	ticks := t.replicaTicks()
 	for _, a := range all {
 		cached += a.cached.Load()
-		if a.ticking.Load() && !a.deferred.add() {
-			t.send(a.pid, tick{})
+		for range ticks {
+			if a.ticking.Load() && !a.deferred.add() {
+				t.send(a.pid, tick{})
+			}
 		}
 		if t.sinceRetained == 0 && a.retains.Load() && a.leads.Load() != 0 {
 			t.send(a.pid, retain{})

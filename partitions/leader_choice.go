@@ -32,14 +32,17 @@ type leaderChoice struct {
 	want  *Assignment // read only
 
 	noticed  DemotionCause // this replica's, at the last call of worsened
-	deferred bool          // a request for votes was dropped, and has not been made up for
-	supports int           // the tick until which the campaign that this replica last agreed to may take
+	deferred bool          // its campaign was held back, and has not been repeated
+	// In supportedTerm this replica agreed to another's campaign, which may take until the tick supports.
+	supportedTerm id.Term
+	supports      int
 }
 
 // choiceHost is what leaderChoice needs of its replica.
 type choiceHost interface {
 	nodeOf(id.Replica) id.Node
 	hasFreeSpace(id.Replica) bool
+	following() id.Replica
 }
 
 // cause returns why a replica should not lead.
@@ -126,21 +129,41 @@ func (c *leaderChoice) founder() id.Replica {
 // withholds reports whether a message is dropped so that another replica wins the election. Slowing
 // Raft's clock instead would also delay this replica's vote for that one.
 func (c *leaderChoice) withholds(m *pb.Message) bool {
-	if m.GetType() == pb.MsgPreVoteResp && !m.GetReject() {
-		c.supports = c.peers.ticks + deferElectionTicks
+	// A campaign gets time only once per term and outage, because its candidate may receive no responses.
+	first := c.supportedTerm != c.term || c.supports < c.peers.ticks-c.peers.silentTicks
+	if m.GetType() == pb.MsgPreVoteResp && !m.GetReject() && first {
+		c.supportedTerm, c.supports = c.term, c.peers.ticks+deferElectionTicks
 	}
-	if m.GetType() != pb.MsgPreVote || !c.patient() || !c.outranked() {
-		return false
-	}
-	c.deferred = true
-	return true
+	return m.GetType() == pb.MsgPreVote && c.defers()
 }
 
-// patient reports whether the other replicas still get time to win. A campaign extends it only up to a
-// limit, because the candidate may not receive any response.
+// admits reports whether Raft gets a message. A demoted replica gives up its campaign once it has agreed
+// to another: over a slow link, two candidates split the vote again and again.
+//
+// Raft ignores a campaign until this replica too has missed the leader for an election timeout, which a
+// slow broker does late. So a demoted follower agrees as soon as its leader is overdue. That is safe,
+// because no read relies on a leader lease.
+func (c *leaderChoice) admits(m Message) bool {
+	kind := m.raft.GetType()
+	if kind == pb.MsgPreVote && c.peers.silentTicks > overdueTicks && c.own() != NotDemoted {
+		leader, congested := c.host.following(), c.options.Congested
+		if leader != 0 && (congested == nil || !congested(c.host.nodeOf(leader))) {
+			c.node.ForgetLeader()
+		}
+	}
+	return kind != pb.MsgPreVoteResp || m.raft.GetReject() || !c.defers()
+}
+
+// defers reports whether this replica's campaign has to wait, and notes that for campaignDue.
+func (c *leaderChoice) defers() bool {
+	waits := c.patient() && c.outranked()
+	c.deferred = c.deferred || waits
+	return waits
+}
+
+// patient reports whether the other replicas still get time to win.
 func (c *leaderChoice) patient() bool {
-	silent := c.peers.silentTicks
-	return silent < deferElectionTicks || silent < 2*deferElectionTicks && c.peers.ticks < c.supports
+	return c.peers.silentTicks < deferElectionTicks || c.peers.ticks < c.supports
 }
 
 // campaignDue reports, once, that no other replica has used the time that withholds gave it.

@@ -95,6 +95,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.undrained = true
 		return
 	}
+	if !r.choice.admits(m) {
+		return
+	}
 	r.followerReads.receiving(m)
 	r.peers.probing = triggersProbe(m)
 	// The only possible error is for a response from a peer that was removed.

@@ -129,6 +129,7 @@ func (n *raftNode) Step(m *pb.Message) error {
 func (n *raftNode) Tick()                         { n.changing().Tick() }
 func (n *raftNode) Campaign() error               { return n.changing().Campaign() }
 func (n *raftNode) TransferLeader(to uint64)      { n.changing().TransferLeader(to) }
+func (n *raftNode) ForgetLeader()                 { _ = n.changing().ForgetLeader() } // it cannot fail
 func (n *raftNode) HasReady() bool                { return n.flushed().HasReady() }
 func (n *raftNode) Ready() raft.Ready             { return n.flushed().Ready() }
 func (n *raftNode) ReadIndex(context []byte)      { n.flushed().ReadIndex(context) }

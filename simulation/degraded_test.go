@@ -197,3 +197,21 @@ func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
 		})
 	}
 }
+
+func TestFailoverBesideASlowBroker(t *testing.T) {
+	tier.Long(t)
+	for _, fault := range []string{"disk 100ms", "link 300ms", "process 300ms"} {
+		for phase := range time.Duration(10) {
+			t.Run(fault, func(t *testing.T) {
+				c := newDegradedCluster(t, 3, nil)
+				c.do("slow a " + fault)
+				c.run(15*time.Second + phase*170*time.Millisecond)
+				c.do("kill b")
+				// A write then takes another round trip to the slow broker.
+				if c.run(4 * time.Second); c.leads(2) != len(c.world.livePartitions()) {
+					t.Errorf("the healthy broker leads %d partitions, and the slow one %d", c.leads(2), c.leads(0))
+				}
+			})
+		}
+	}
+}
