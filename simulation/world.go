@@ -148,8 +148,8 @@ type Options struct {
 	Schemas          SchemaOptions
 	Tiering          TieringOptions
 	Journal          JournalOptions
-	Faults           FaultSet      // the enabled kinds
 	DegradeEvery     time.Duration // the mean time between two lasting faults; 0: there are none
+	Faults           FaultSet      // the enabled kinds
 }
 
 // drawNodes draws the number of brokers.
