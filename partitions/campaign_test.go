@@ -1,6 +1,7 @@
 package partitions_test
 
 import (
+	"slices"
 	"testing"
 
 	"troupe/partitions"
@@ -63,5 +64,68 @@ func TestElectionsOfALoneReplicaTravelWithItsFirstWrite(t *testing.T) {
 	g.start(1)
 	if s := g.members[1].replica.Status(); s.Term != 3 {
 		t.Errorf("term %d after a crash, 2 was on the disk", s.Term)
+	}
+}
+
+// The other voters alone are a majority. If they elected a candidate before its term was durable, it
+// could crash, win that term again, and write different entries with the same index and term.
+func TestAReplicaLeadsOnlyInADurableTerm(t *testing.T) {
+	g := newGroup(t, 1, 3)
+	g.lead()
+	for _, r := range g.order { // no replica remembers a leader
+		g.crash(r)
+		g.start(r)
+	}
+	g.network = slices.DeleteFunc(g.network, func(s sent) bool { return s.from != 1 })
+	slow := g.members[1]
+	for range 4 * partitions.ElectionTicks {
+		g.now += partitions.TickMillis
+		slow.replica.Tick(moment(g.now).Elapsed)
+		g.collect(1)
+		for len(g.network) > 0 {
+			g.deliver(0)
+			g.persist(2)
+			g.persist(3)
+		}
+	}
+	before := slow.replica.Status()
+	if before.Role != partitions.RoleCandidate || before.Term != slow.log.durable.Term+1 {
+		t.Fatalf("role %v in term %d, with term %d on the disk", before.Role, before.Term, slow.log.durable.Term)
+	}
+	g.settle()
+	if s := slow.replica.Status(); !s.Ready || s.Term != before.Term {
+		t.Errorf("role %v in term %d once term %d is durable", s.Role, s.Term, before.Term)
+	}
+}
+
+func TestDisksSlowerThanTheElectionTimeoutElectALeader(t *testing.T) {
+	const syncTicks = 4 * partitions.ElectionTicks // an election takes three syncs, with the leader's first entry
+	g := newGroup(t, 1, 3)
+	leader := g.lead()
+	g.tick(2) // the commit index is written
+	g.crash(leader)
+	waited := map[id.Replica]int{}
+	for range 4 * syncTicks {
+		g.now += partitions.TickMillis
+		for _, r := range g.order {
+			m := g.members[r]
+			if m.replica == nil {
+				continue
+			}
+			m.replica.Tick(moment(g.now).Elapsed)
+			if g.collect(r); len(m.unsaved) > 0 {
+				waited[r]++
+			}
+			if waited[r] == syncTicks {
+				waited[r] = 0
+				g.persist(r)
+			}
+			for len(g.network) > 0 {
+				g.deliver(0)
+			}
+		}
+	}
+	if g.leader() == 0 {
+		t.Errorf("no replica leads: %s", g.describe())
 	}
 }

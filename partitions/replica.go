@@ -305,9 +305,9 @@ func (r *Replica) Tick(now time.Duration) {
 	if r.failure != nil {
 		return
 	}
-	// Restarting a campaign before its vote is durable would queue another write on a busy disk,
+	// Restarting a campaign before its votes are durable would queue another write on a busy disk,
 	// and could repeat forever.
-	if !r.electing() && !r.skipsTick() {
+	if !r.writes.awaitsVotes(r.role, r.leader) && !r.skipsTick() {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()

@@ -29,6 +29,8 @@ type writes struct {
 	withheld []Entry
 	elected  bool
 	election uint64 // the sequence of the last write that carried a withheld election
+	// voteTicks is how much longer a candidate waits for the voters' disks: see awaitsVotes.
+	voteTicks int
 }
 
 type pendingWrite struct {
@@ -163,9 +165,24 @@ func (r *Replica) submit(w Write, p pendingWrite) {
 // write. That is safe because a log stores the hard state after the entries.
 func (r *Replica) commitsAlone() bool { return r.role == RoleLeader && r.votesAlone() }
 
-// electing reports whether the replica is a candidate whose own vote is not durable yet.
-func (r *Replica) electing() bool {
-	return r.role == RoleCandidate && slices.ContainsFunc(r.writes.pending, func(p pendingWrite) bool { return p.elected })
+// maxVoteTicks bounds the time that a candidate allows for the voters' disks.
+const maxVoteTicks = 10_000 / TickMillis
+
+// awaitsVotes counts a tick, and reports whether the election timer is paused. Without a leader, it pauses
+// until this replica's vote is durable. A candidate then waits as long again, because the voters' disks
+// may be as slow.
+func (w *writes) awaitsVotes(role Role, leader id.Replica) bool {
+	voting := leader == 0 && slices.ContainsFunc(w.pending, func(p pendingWrite) bool { return p.elected })
+	switch {
+	case role != RoleCandidate:
+		w.voteTicks = 0
+	case voting:
+		w.voteTicks = min(w.voteTicks+1, maxVoteTicks)
+	case w.voteTicks > 0:
+		w.voteTicks--
+		return true
+	}
+	return voting
 }
 
 // Persisted reports that all writes up to a sequence are durable. It releases what waited for them:
@@ -223,8 +240,11 @@ func (r *Replica) drain() {
 		if ready.SoftState != nil {
 			r.setRole(ready.SoftState)
 		}
+		var voteRequests []*pb.Message
 		for _, m := range ready.Messages {
 			switch m.GetType() {
+			case pb.MsgVote:
+				voteRequests = append(voteRequests, m)
 			case pb.MsgStorageAppend:
 				r.store(m)
 			case pb.MsgStorageApply:
@@ -239,6 +259,9 @@ func (r *Replica) drain() {
 				return
 			}
 		}
+		// Raft would ask for votes before the candidate's term and log are durable. The other voters
+		// could then elect it, and after a crash elect it again in the same term, with another log.
+		r.respondAfterPending(voteRequests)
 		for _, state := range ready.ReadStates {
 			r.confirm(state)
 		}
