@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -48,10 +47,11 @@ func countMixedElections(t *testing.T, victim int) {
 	}
 }
 
-// compareFailover runs `troupe bench failover` of both binaries in turns.
+// compareFailover runs `troupe bench failover` of both binaries in turns. It compares means: the times
+// fall into clusters, between which the median of an unchanged binary jumps by 40 %.
 func compareFailover(t *testing.T) {
-	var took [2][]float64
-	for range 4 {
+	var total, kills [2]float64
+	for range 10 {
 		for i, path := range []string{currentBinary(), baselineBinary(t)} {
 			command := exec.CommandContext(t.Context(), path, "bench", "failover", "--kills=5", "--stops=0", "--output=json")
 			command.SysProcAttr = childAttributes()
@@ -62,11 +62,13 @@ func compareFailover(t *testing.T) {
 			if err != nil || json.Unmarshal(output, &result) != nil {
 				t.Fatalf("%v: %v\n%s", command, err, output)
 			}
-			took[i] = append(took[i], result.Kills...)
-			slices.Sort(took[i])
+			for _, took := range result.Kills {
+				total[i] += took
+				kills[i]++
+			}
 		}
 	}
-	compareWithBaseline(t, "median failover time in ms", took[0][len(took[0])/2], took[1][len(took[1])/2])
+	compareWithBaseline(t, "mean failover time in ms", total[0]/kills[0], total[1]/kills[1])
 }
 
 // compareIdleCPU runs a cluster of each binary at the same time.
