@@ -30,6 +30,10 @@ func (c *Cluster) wipeBefore(b *Broker, deadline time.Duration) {
 	if !w.plan.strike(FaultWipedDisk, b.name) {
 		return
 	}
+	if len(lost) == 0 {
+		// No damaged replica holds back the next loss, but a topic may still be placed on this broker.
+		w.unseenTopicUntil = w.scheduler.Now() + commandTime
+	}
 	was := b.identity
 	c.replace(b, lost)
 	w.operator.writeOff(b, was)

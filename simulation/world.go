@@ -57,7 +57,7 @@ type World struct {
 	requested     map[string]requestedCompaction // by topic name
 	keyed         keyedDigests                   // the records that were sent to topics with keys
 	loaded        time.Duration                  // when the load started
-	// until then, a topic with one replica may be created without any client knowing
+	// until then, a topic that can spare no replica may be created without any client knowing
 	unseenTopicUntil time.Duration
 	healed           time.Duration // when the faults ended, or a broker last went down after that
 	// wrongClocks lists all clock offsets that brokers have had, in the order in which they
