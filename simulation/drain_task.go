@@ -15,6 +15,8 @@ type drainTask struct {
 	node  id.Node
 	until time.Duration // when to undo the drain; 0 to decommission the broker
 	done  bool
+	// retries is set if a rejection does not end the task: the other brokers may just have restarted.
+	retries bool
 	// rejection is the reason why the catalog cannot spare the broker.
 	rejection error
 	// pending is set while a command awaits its response, which it does until deadline.
@@ -101,6 +103,9 @@ func (o *Operator) send(t *drainTask, command func(done func(error))) {
 	t.pending, t.deadline = true, o.world.scheduler.Now()+commandTimeout
 	command(func(err error) {
 		t.pending = false
+		if t.retries {
+			return
+		}
 		s := o.catalog()
 		if errors.Is(err, catalog.ErrNodeInUse) && s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State == catalog.Active {
 			t.rejection = err

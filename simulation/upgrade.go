@@ -110,7 +110,7 @@ func (w *World) unblockCompaction() bool {
 		return true
 	}
 	for _, n := range blocking {
-		w.operator.start(&drainTask{node: n})
+		w.operator.start(&drainTask{node: n, retries: true})
 	}
 	return w.reach("decommission", func() bool { return w.cluster.newestLevel() >= catalog.Compaction && w.cluster.raised() })
 }
