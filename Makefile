@@ -113,8 +113,8 @@ GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m 
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
 LONG  := cmd/nightly cmd/packages.* cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) \
-  $(addprefix cmd/troupe/internal/,migrate schemacopy) cmd/troupe-sim gateway/kafka/answers \
-  $(addprefix simulation/,real serve simtest internal/appcheck internal/stage)
+  cmd/internal/.* cmd/troupe/internal/.* cmd/troupe-sim.* gateway/kafka/answers \
+  $(addprefix simulation/,real serve simtest timeline internal/.*)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
