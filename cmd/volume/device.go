@@ -88,6 +88,8 @@ func (d *device) read(b []byte, at int64) error {
 	if err := d.admit(len(b)); err != nil {
 		return err
 	}
+	d.counters.Operations += operations(len(b))
+	d.counters.ReadBytes += int64(len(b))
 	_, err := d.medium.ReadAt(b, at)
 	return err
 }
@@ -104,6 +106,8 @@ func (d *device) write(b []byte, at int64) error {
 	}
 	if d.failing == 0 {
 		d.counters.Writes++
+		d.counters.Operations += operations(len(b))
+		d.counters.WrittenBytes += int64(len(b))
 		return d.store(b, at)
 	}
 	d.failing--

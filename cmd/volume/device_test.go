@@ -76,7 +76,8 @@ func TestCutFailsWaitingAndLaterRequests(t *testing.T) {
 			}
 			d.powerOn()
 			must(t, d.read(b, 0))
-			if c := d.status(); b[0] != '.' || c != (counters{Writes: 1, LostBlocks: 1}) {
+			want := counters{Writes: 1, LostBlocks: 1, Operations: 2, ReadBytes: blockBytes, WrittenBytes: blockBytes}
+			if c := d.status(); b[0] != '.' || c != want {
 				t.Errorf("%s: read %c, with %+v", waiting, b[0], c)
 			}
 		})

@@ -18,13 +18,15 @@ const (
 	burst = 50 * time.Millisecond
 )
 
+// operations returns how many operations a read or write of n bytes counts as.
+func operations(n int) int { return (n + operationBytes - 1) / operationBytes }
+
 // throttle enforces limits.
 type throttle struct{ bytes, operations tokenBucket }
 
 // delay returns how long a read or write of n bytes takes.
 func (t *throttle) delay(l limits, now time.Time, n int) time.Duration {
-	operations := (n + operationBytes - 1) / operationBytes
-	return max(l.latency, t.bytes.take(now, float64(n)/1e6/l.mbps), t.operations.take(now, float64(operations)/l.iops))
+	return max(l.latency, t.bytes.take(now, float64(n)/1e6/l.mbps), t.operations.take(now, float64(operations(n))/l.iops))
 }
 
 // tokenBucket measures its tokens in time.

@@ -23,6 +23,9 @@ type counters struct {
 	CachedBlocks    int // writes of a block that are not durable now
 	// LostBlocks and KeptBlocks count the cached writes of a block at all power cuts.
 	LostBlocks, KeptBlocks int
+	// Operations counts the reads and writes that succeeded, as the limit on IOPS does.
+	Operations              int
+	ReadBytes, WrittenBytes int64
 }
 
 // unsupportedError means that the kernel or the user cannot provide a volume.
