@@ -14,8 +14,8 @@ PREFIX   ?= /usr/local
 DESTDIR  ?=
 BUILT    ?= bin/troupe
 
-# .ci/install puts programs there.
-export PATH := $(PATH):$(CURDIR)/bin/tools
+# .ci/install puts programs in bin/tools. JDK=directory selects the Java that runs Kafka.
+export PATH := $(if $(JDK),$(abspath $(JDK))/bin:)$(PATH):$(CURDIR)/bin/tools
 
 .DEFAULT_GOAL := help
 .PHONY: help build install uninstall packages check-packages run demo test test-long check rest race lint released sim sim-briefly planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
@@ -339,6 +339,13 @@ bench-many: build ## measure scaling to thousands of partitions and topics and h
 
 bench-peers: build peers ## compare with Apache Kafka, using one client for both (90 minutes); results go in RESULTS=dir, flags in ARGS=
 	bin/peers kafka --out $(RESULTS) $(ARGS)
+
+.PHONY: bench-tls bench-volume
+bench-tls: bin/troupe peers ## run bench-peers with TLS; needs Java 25, in PATH or in JDK=dir
+	bin/peers kafka --tls --out $(RESULTS)/tls $(ARGS)
+
+bench-volume: bin/troupe bin/volume peers ## compare with the last release and Kafka on an emulated cloud volume; select with ROWS=a,b and FS=xfs, ext4 or local, flags in ARGS=; needs root
+	bin/peers volume --rows $(or $(ROWS),all) --fs $(or $(FS),xfs) --out $(RESULTS)/volume-$(or $(FS),xfs) $(ARGS)
 
 .PHONY: bench-nats
 bench-nats: build peers ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir

@@ -242,7 +242,7 @@ var layers = []layer{
 	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", tests: []string{"gateway/troupetest"},
-		imports: []string{"cmd/internal/launch", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
+		imports: []string{"cmd/internal/launch", "cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
 		libraries: []string{"github.com/nats-io/nats.go", "github.com/minio/minio-go/v7", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.

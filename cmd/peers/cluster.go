@@ -15,7 +15,7 @@ import (
 
 // Each cluster takes its ports from a range of its own, because a broker that accepts clients may not
 // have bound all its ports yet. The ranges are below the ephemeral ports, which connections take.
-const firstPort, portsPerCluster = 27100, 50
+const firstPort, portsPerCluster, portRanges = 27100, 50, 100
 
 var clustersStarted atomic.Int32
 
@@ -33,7 +33,8 @@ type cluster struct {
 // The caller must call close, even after an error.
 func (c *cluster) start(ctx context.Context, sys launch.System, n int) error {
 	const addressesPerBroker = 5
-	free, err := launch.FreeAddresses(n*addressesPerBroker, firstPort+portsPerCluster*int(clustersStarted.Add(1)))
+	port := firstPort + portsPerCluster*int(clustersStarted.Add(1)%portRanges)
+	free, err := launch.FreeAddresses(n*addressesPerBroker, port)
 	if err != nil {
 		return err
 	}
@@ -101,14 +102,14 @@ func (c *cluster) directories() (n int) {
 	return n
 }
 
-// startTroupe starts n brokers of Troupe with the default settings.
-func (c *cluster) startTroupe(ctx context.Context, binary string, n int, profiles bool) error {
+// startTroupe starts n brokers of Troupe with the default settings, except for flags.
+func (c *cluster) startTroupe(ctx context.Context, binary string, n int, profiles bool, flags ...string) error {
 	if err := checkBuilt(binary); err != nil {
 		return err
 	}
-	sys := launch.Troupe{Binary: binary}
+	sys := launch.Troupe{Binary: binary, Flags: flags}
 	if profiles {
-		sys.Flags = []string{"--pprof"}
+		sys.Flags = append([]string{"--pprof"}, flags...)
 	}
 	if err := c.start(ctx, sys, n); err != nil {
 		return err

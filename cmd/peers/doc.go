@@ -4,6 +4,7 @@
 //
 //	peers kafka          throughput, CPU, latency and memory against Kafka (versus.go)
 //	peers report         the table and chart of `peers kafka`, from its results files
+//	peers volume         load, background work and a cold start on an emulated cloud volume (volume.go)
 //	peers                Troupe and NATS JetStream, each with its own client (main.go)
 //	peers small          hundreds of connections with one record in flight each (small.go)
 //	peers compact        log compaction against Kafka's log cleaner (compact.go)
@@ -33,6 +34,8 @@
 // To measure a change to Troupe without Kafka, and save the brokers' CPU and allocation profiles:
 //
 //	peers kafka -systems troupe -before old/troupe -brokers 1 -workloads write-1k -profile 3s
+//
+// docs/BENCHMARKS.md describes -tls and `peers volume`.
 //
 // Brokers inherit the environment, so GOMEMLIMIT and TROUPE_ variables apply to them. CPU time and
 // memory are read from /proc, so they are reported only on Linux.

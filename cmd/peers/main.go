@@ -41,6 +41,8 @@ func main() {
 			command, arguments = tiered, arguments[1:]
 		case "kafka":
 			command, arguments = versus, arguments[1:]
+		case "volume":
+			command, arguments = onVolumes, arguments[1:]
 		case "report":
 			command, arguments = rewrite, arguments[1:]
 		case "small":

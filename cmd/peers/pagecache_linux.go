@@ -13,3 +13,13 @@ func evict(path string, offset, length int64) {
 		_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_DONTNEED)
 	}
 }
+
+// writeBack makes everything durable in the file system of a directory.
+func writeBack(directory string) error {
+	f, err := os.Open(directory)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
+}

@@ -15,7 +15,7 @@ import (
 
 // probe measures the disk once per round of the workloads whose verdict depends on it.
 func (s *suite) probe(series *results.Series) error {
-	writes := series.Kind == workload.Write || series.Kind == workload.Long
+	writes := series.Kind == workload.Write || series.Kind == workload.Long || series.Kind == workload.Follow
 	if !slices.Contains(s.systems, results.Kafka) || !writes && series.Kind != workload.Latency {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (s *suite) sample(ctx context.Context, c *contender, series *results.Series
 		sample, err := s.measure(ctx, c, d)
 		sample.PeakRSS = c.cluster.peakRSS()
 		return sample, err
-	case workload.Write:
+	case workload.Write, workload.Follow:
 		if c.name == results.Ceiling {
 			break
 		}
@@ -130,7 +130,7 @@ func (s *suite) warm(ctx context.Context, c *contender, series *results.Series) 
 		defer func() { s.warmUpLeft = max(s.warmUpLeft-time.Since(began), 0) }()
 	}
 	measure := s.measure
-	if series.Kind == workload.Write {
+	if series.Kind == workload.Write || series.Kind == workload.Follow {
 		measure = s.measureAndEvict
 	}
 	for {

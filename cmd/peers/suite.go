@@ -118,15 +118,16 @@ func (s *suite) start(ctx context.Context) (err error) {
 		s.clusters = append(s.clusters, c.cluster)
 		switch name {
 		case results.Troupe:
-			err = c.cluster.startTroupe(ctx, s.troupe, s.size, s.profile > 0)
+			err = c.cluster.startTroupe(ctx, s.troupe, s.size, s.profile > 0, s.encryption.troupeFlags...)
 		case results.Before:
-			err = c.cluster.startTroupe(ctx, s.before, s.size, s.profile > 0)
+			err = c.cluster.startTroupe(ctx, s.before, s.size, s.profile > 0, s.encryption.troupeFlags...)
 		case results.Ceiling:
-			if s.ceiling, err = ceiling.Start(); err == nil {
+			if s.ceiling, err = ceiling.StartTLS(s.encryption.server); err == nil {
 				c.cluster.seeds = []string{s.ceiling.Addr()}
 			}
 		default:
-			kafkaCluster, err = c.cluster, c.cluster.startKafka(ctx, s.cache, s.size, s.kafkaProperties)
+			kafkaCluster = c.cluster
+			err = c.cluster.startKafka(ctx, s.cache, s.size, s.kafkaProperties+s.encryption.kafkaProperties)
 		}
 		if err != nil {
 			return err
@@ -138,7 +139,7 @@ func (s *suite) start(ctx context.Context) (err error) {
 // entrants returns the contenders that run a workload. Kafka's memory is set by its heap size, and
 // fsync has no part in reading. Kafka's followers visit every partition in each fetch, so a second
 // topic with many replicated partitions would slow Kafka without fsync. The client's ceiling applies
-// only to throughput, and the long write has the same one as the short.
+// only to throughput, and the long write has the same one as the short. Its server has no groups.
 func (s *suite) entrants(w workload.Workload) []*contender {
 	crowded := s.size > 1 && w.Partitions > fewPartitions && slices.Contains(s.systems, results.Kafka)
 	return slices.DeleteFunc(slices.Clone(s.contenders), func(c *contender) bool {
@@ -148,7 +149,7 @@ func (s *suite) entrants(w workload.Workload) []*contender {
 		case results.KafkaFsync:
 			return w.Kind == workload.Memory || w.Kind == workload.Read || w.Kind == workload.Long || crowded
 		case results.Ceiling:
-			return w.Kind == workload.Memory || w.Kind == workload.Latency || w.Kind == workload.Long
+			return w.Kind == workload.Memory || w.Kind == workload.Latency || w.Kind == workload.Long || w.Kind == workload.Follow
 		}
 		return false
 	})

@@ -144,11 +144,7 @@ func (b *tieredBench) start(ctx context.Context) (err error) {
 	if b.admin, err = client.New(client.WithBroker(gateways...), client.WithRequestTimeout(5*time.Second)); err != nil {
 		return err
 	}
-	err = b.await(ctx, "setting the bucket", func() error { // the feature level must rise first
-		return b.operate(ctx, "cluster", "settings", "--set", "remote.storage.url=s3://"+seaweed.Bucket,
-			"--secret-file", filepath.Join(b.cluster.data(0), "secret"))
-	})
-	if err != nil {
+	if err := b.setBucket(ctx, b.cluster.data(0)); err != nil {
 		return err
 	}
 	b.localBytes = min(fullLocalBytes, fullLocalBytes*b.megabytes/fullTieredMB)
@@ -160,6 +156,14 @@ func (b *tieredBench) start(ctx context.Context) (err error) {
 		"segment.bytes": fmt.Sprint(b.segmentBytes),
 	}}
 	return b.topic.Create(ctx, b.cluster.seeds)
+}
+
+// setBucket makes the cluster use the store. data is the first broker's data directory.
+func (b *tieredBench) setBucket(ctx context.Context, data string) error {
+	return await(ctx, "setting the bucket", func() error { // the feature level must rise first
+		return b.operate(ctx, "cluster", "settings", "--set", "remote.storage.url=s3://"+seaweed.Bucket,
+			"--secret-file", filepath.Join(data, "secret"))
+	})
 }
 
 // close kills all processes and deletes their data. Their logs remain.
@@ -178,7 +182,7 @@ func (b *tieredBench) close() (err error) {
 }
 
 // await calls check until it returns nil, for up to tieredTimeout.
-func (b *tieredBench) await(ctx context.Context, what string, check func() error) error {
+func await(ctx context.Context, what string, check func() error) error {
 	for began := time.Now(); ; {
 		err := check()
 		switch {

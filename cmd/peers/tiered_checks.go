@@ -31,7 +31,7 @@ func objectBytes(objects ...[]seaweed.Object) (bytes int64) {
 
 // awaitUploads waits until no partition of a topic has a full segment to upload.
 func (b *tieredBench) awaitUploads(ctx context.Context, topic string, segmentBytes int64) error {
-	return b.await(ctx, "waiting for uploads", func() error {
+	return await(ctx, "waiting for uploads", func() error {
 		described, err := b.admin.DescribeTopic(ctx, topic)
 		if err != nil {
 			return err
@@ -50,7 +50,7 @@ func (b *tieredBench) awaitRest(ctx context.Context) (segments [][]seaweed.Objec
 	if err := errors.Join(b.awaitHealthy(ctx), b.awaitUploads(ctx, b.topic.Name, b.segmentBytes)); err != nil {
 		return nil, err
 	}
-	err = b.await(ctx, "waiting for trims and deletes", func() (err error) {
+	err = await(ctx, "waiting for trims and deletes", func() (err error) {
 		if bytes := b.largestDisk(); bytes > b.restBound() {
 			return fmt.Errorf("a data directory has %d MiB, and the bound is %d MiB", bytes>>20, b.restBound()>>20)
 		}
@@ -93,7 +93,7 @@ func (b *tieredBench) replaceBroker(ctx context.Context) error {
 	if err := b.cluster.startAgain(ctx, i); err != nil {
 		return err
 	}
-	if err := b.await(ctx, "replacing a broker", func() error { // the new broker must register first
+	if err := await(ctx, "replacing a broker", func() error { // the new broker must register first
 		return b.operate(ctx, "cluster", "decommission", old.Self.String())
 	}); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (b *tieredBench) deleteTopic(ctx context.Context) error {
 	if err := b.topic.Delete(ctx, b.cluster.seeds); err != nil {
 		return err
 	}
-	err = b.await(ctx, "emptying the bucket", func() error {
+	err = await(ctx, "emptying the bucket", func() error {
 		left, err := b.topicObjects(ctx)
 		if len(left) > 0 {
 			return fmt.Errorf("%d objects remain, such as %s", len(left), left[0].Key)

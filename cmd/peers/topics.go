@@ -21,6 +21,7 @@ func (s *suite) open(ctx context.Context, c *contender, w workload.Workload) err
 		s.topics++
 		c.topic = workload.Topic{
 			Name: fmt.Sprintf("%s.%s.%d", w.Topic, c.name, s.topics), Partitions: w.Partitions, Replicas: s.size,
+			TLS: s.encryption.client,
 		}
 		switch c.name {
 		case results.KafkaFsync:
@@ -35,6 +36,7 @@ func (s *suite) open(ctx context.Context, c *contender, w workload.Workload) err
 			return err
 		}
 	}
+	w.TLS = s.encryption.client
 	load, err := w.Open(ctx, c.cluster.seeds, c.topic.Name)
 	if err == nil {
 		c.workload, c.load = w, load

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -28,6 +29,8 @@ type versusPlan struct {
 	brokers                          []int
 	rounds                           int
 	duration, warmUp, profile        time.Duration
+	tls                              bool
+	encryption                       encryption
 }
 
 func parseVersus(arguments []string) (p versusPlan, err error) {
@@ -39,8 +42,9 @@ func parseVersus(arguments []string) (p versusPlan, err error) {
 	systems := flags.String("systems", "troupe,kafka,kafka-fsync,ceiling",
 		"systems to measure; ceiling is a server that only acknowledges")
 	workloads := flags.String("workloads", "all",
-		"workloads to run: all; replayed; the kinds write, long, single, read and latency; or "+workload.Names())
+		"workloads to run: all; replayed; the kinds write, long, follow, single, read and latency; or "+workload.Names())
 	brokers := flags.String("brokers", "1,3", "cluster sizes; the replication factor equals the size")
+	flags.BoolVar(&p.tls, "tls", false, "connect to all systems with TLS 1.3 and AES-128-GCM")
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
 	flags.DurationVar(&p.duration, "duration", 3*time.Second, "duration of a run; latency runs take twice as long")
 	flags.DurationVar(&p.warmUp, "warm-up", 15*time.Second,
@@ -90,6 +94,17 @@ func versus(ctx context.Context, arguments []string, out io.Writer) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	report := &results.Report{Environment: bench.Observe(p.directory), KafkaVersion: launch.KafkaVersion}
+	if slices.Contains(p.systems, results.Kafka) || slices.Contains(p.systems, results.KafkaFsync) {
+		if report.Java = javaVersion(ctx); p.tls && report.Java < minTLSJava {
+			return fmt.Errorf("-tls needs Java %d or newer first in PATH; with make, set JDK=directory", minTLSJava)
+		}
+	}
+	if p.tls {
+		report.CipherSuite = tls.CipherSuiteName(cipherSuite)
+		if p.encryption, err = newEncryption(p.directory); err != nil {
+			return err
+		}
+	}
 	path := filepath.Join(p.directory, "kafka.json")
 	for _, brokers := range p.brokers {
 		s := &suite{versusPlan: p, size: brokers, progress: os.Stderr, began: time.Now()}

@@ -3,6 +3,7 @@ package ceiling
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -29,10 +30,16 @@ type Server struct {
 }
 
 // Start starts a server on a free port.
-func Start() (*Server, error) {
+func Start() (*Server, error) { return StartTLS(nil) }
+
+// StartTLS is Start for a server that requires TLS, unless config is nil.
+func StartTLS(config *tls.Config) (*Server, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
+	}
+	if config != nil {
+		listener = tls.NewListener(listener, config)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Server{listener: listener, stop: stop, topics: map[string]*topic{}}

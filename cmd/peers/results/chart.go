@@ -82,8 +82,11 @@ func (r *Report) Chart() string {
 	fmt.Fprintf(&c, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%.0f" viewBox="0 0 %[1]d %.0[2]f" `+
 		`font-family="Helvetica, Arial, sans-serif" font-size="13" fill="%[3]s">`+"\n", width, height, textColor)
 	c.WriteString("<rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n")
-	c.text(margin, 26, `font-size="17" font-weight="bold"`,
-		fmt.Sprintf("Troupe with fsync, relative to Kafka %s with its defaults (no fsync)", r.KafkaVersion))
+	title := fmt.Sprintf("Troupe with fsync, relative to Kafka %s with its defaults (no fsync)", r.KafkaVersion)
+	if r.CipherSuite != "" {
+		title += ", over TLS"
+	}
+	c.text(margin, 26, `font-size="17" font-weight="bold"`, title)
 	c.legend(54, r.has(KafkaFsync))
 	for panel, size := range r.sizes() {
 		c.axis(panel, size, y+rowHeight/2)

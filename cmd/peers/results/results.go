@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -23,6 +24,8 @@ const (
 type Report struct {
 	Environment  bench.Environment `json:"environment"`
 	KafkaVersion string            `json:"kafka_version"`
+	Java         int               `json:"java_version,omitempty"`
+	CipherSuite  string            `json:"cipher_suite,omitempty"` // empty for plaintext
 	Series       []Series          `json:"series"`
 }
 
@@ -91,6 +94,10 @@ func Load(paths ...string) (*Report, error) {
 		if len(r.Series) == 0 {
 			return nil, fmt.Errorf("%s contains no results of `peers kafka`", path)
 		}
+		if len(merged.Series) > 0 && merged.CipherSuite != r.CipherSuite {
+			return nil, fmt.Errorf("%s: cannot merge results with and without TLS", path)
+		}
+		merged.CipherSuite, merged.Java = r.CipherSuite, cmp.Or(r.Java, merged.Java)
 		merged.Environment, merged.KafkaVersion = r.Environment, r.KafkaVersion
 		for _, s := range r.Series {
 			merged.Series = append(slices.DeleteFunc(merged.Series, func(old Series) bool {

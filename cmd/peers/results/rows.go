@@ -41,7 +41,7 @@ type measure struct {
 const latencySection = "Latency at 2,000 records/s, ms"
 
 // saturating lists the kinds of workload that run as fast as they can.
-var saturating = []workload.Kind{workload.Write, workload.Long, workload.Single, workload.Read}
+var saturating = []workload.Kind{workload.Write, workload.Long, workload.Follow, workload.Single, workload.Read}
 
 var measures = []measure{
 	{section: "Throughput, records/s", kinds: saturating, figure: Sample.Rate, higher: true, verdict: throughputVerdict},

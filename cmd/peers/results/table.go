@@ -74,6 +74,12 @@ func (r *Report) Table() string {
 	}
 	e := r.Environment
 	fmt.Fprintf(&b, "\nA ratio above 1 means that Troupe is better. Machine: %s, %d cores, %s.\n\n", e.CPU, e.Cores, e.Filesystem)
+	if r.CipherSuite != "" {
+		fmt.Fprintf(&b, "- Every client connection negotiated %s.\n", r.CipherSuite)
+	}
+	if r.Java != 0 {
+		fmt.Fprintf(&b, "- Kafka ran on Java %d.\n", r.Java)
+	}
 	for _, size := range r.sizes() {
 		fmt.Fprintf(&b, "- %s: %s.\n", sizeLabel(size), r.conditions(size))
 	}

@@ -40,7 +40,7 @@ func (t Topic) Load(ctx context.Context, seeds []string, records int64) error {
 // Await polls the sum of the topic's end offsets until reached returns true or ctx ends. It calls
 // reached with 0 while the topic does not exist.
 func (t Topic) Await(ctx context.Context, seeds []string, reached func(total int64) bool) error {
-	c, err := newAdmin(seeds)
+	c, err := newAdmin(seeds, nil)
 	if err != nil {
 		return err
 	}

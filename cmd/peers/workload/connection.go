@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ type connection struct {
 // closed when ctx ends.
 func (t *target) dialLeaders(ctx context.Context, n int) ([]*connection, error) {
 	var leaders map[string][]int32
-	err := withAdmin(ctx, t.seeds, func(ctx context.Context, c *kgo.Client) error {
+	err := withAdmin(ctx, t.seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
 		return retry(ctx, func() (err error) {
 			leaders, err = t.leaders(ctx, c)
 			return err
@@ -39,10 +40,14 @@ func (t *target) dialLeaders(ctx context.Context, n int) ([]*connection, error) 
 	if err != nil {
 		return nil, err
 	}
+	dial := new(net.Dialer).DialContext
+	if t.TLS != nil {
+		dial = (&tls.Dialer{Config: t.TLS}).DialContext
+	}
 	var all []*connection
 	for _, address := range slices.Sorted(maps.Keys(leaders)) {
 		for range n {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			conn, err := dial(ctx, "tcp", address)
 			if err != nil {
 				return nil, err
 			}

@@ -70,7 +70,7 @@ func (f *Following) Open(ctx context.Context, source, target []string) (err erro
 	if err != nil {
 		return err
 	}
-	if f.target, err = newAdmin(target); err != nil {
+	if f.target, err = newAdmin(target, nil); err != nil {
 		return err
 	}
 	err = inParallel(f.Topics, func(i int) error {

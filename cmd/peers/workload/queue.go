@@ -67,7 +67,7 @@ func SetConfigs(ctx context.Context, seeds []string, kind kmsg.ConfigResourceTyp
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
-	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+	return withAdmin(ctx, seeds, nil, func(ctx context.Context, c *kgo.Client) error {
 		response, err := request.RequestWith(ctx, c)
 		if err == nil && len(response.Resources) != 1 {
 			err = errors.New("no response for the resource")
@@ -93,7 +93,7 @@ func (t Topic) CheckLag(ctx context.Context, seeds []string, group string, finis
 	request.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{
 		{GroupID: group, Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{topic}},
 	}
-	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+	return withAdmin(ctx, seeds, nil, func(ctx context.Context, c *kgo.Client) error {
 		ends, err := endOffsets(ctx, c, t.Name, t.Partitions)
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
@@ -19,17 +20,21 @@ type Topic struct {
 	Name                 string
 	Partitions, Replicas int
 	Configs              map[string]string
+	// Broker, unless empty, is the address of the broker that gets the only replica of each partition.
+	Broker string
+	TLS    *tls.Config // for Create and Delete; nil for plaintext
 }
 
 // newAdmin returns a client that retries quickly.
-func newAdmin(seeds []string) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(50*time.Millisecond),
+func newAdmin(seeds []string, secure *tls.Config) (*kgo.Client, error) {
+	return kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.DialTLSConfig(secure), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.DisableClientMetrics())
 }
 
 // withAdmin calls do with a new client.
-func withAdmin(ctx context.Context, seeds []string, do func(context.Context, *kgo.Client) error) error {
-	c, err := newAdmin(seeds)
+func withAdmin(ctx context.Context, seeds []string, secure *tls.Config,
+	do func(context.Context, *kgo.Client) error) error {
+	c, err := newAdmin(seeds, secure)
 	if err != nil {
 		return err
 	}
@@ -64,8 +69,11 @@ func (t Topic) Create(ctx context.Context, seeds []string) error {
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, topic)
-	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+	return withAdmin(ctx, seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
 		if err := retry(ctx, func() error {
+			if err := t.place(ctx, c, &request.Topics[0]); err != nil {
+				return err
+			}
 			response, err := request.RequestWith(ctx, c)
 			if err != nil || len(response.Topics) != 1 {
 				return errors.Join(errors.New("no response for the topic"), err)
@@ -104,7 +112,7 @@ func (t Topic) checkReady(ctx context.Context, c *kgo.Client) error {
 func (t Topic) Delete(ctx context.Context, seeds []string) error {
 	request := kmsg.NewPtrDeleteTopicsRequest()
 	request.TopicNames, request.Topics = []string{t.Name}, []kmsg.DeleteTopicsRequestTopic{{Topic: &t.Name}}
-	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+	return withAdmin(ctx, seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
 		response, err := request.RequestWith(ctx, c)
 		if err != nil || len(response.Topics) != 1 {
 			return errors.Join(fmt.Errorf("delete topic %s: no response", t.Name), err)
@@ -140,7 +148,7 @@ func endOffsets(ctx context.Context, c *kgo.Client, topic string, partitions int
 
 // ends returns the topic's end offsets and their sum.
 func (t *target) ends(ctx context.Context) (offsets []int64, total int64, err error) {
-	err = withAdmin(ctx, t.seeds, func(ctx context.Context, c *kgo.Client) error {
+	err = withAdmin(ctx, t.seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
 		return retry(ctx, func() (err error) {
 			offsets, err = endOffsets(ctx, c, t.topic, t.Partitions)
 			return err

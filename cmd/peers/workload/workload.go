@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ const (
 	Latency Kind = "latency" // one producer writes at a fixed rate, and one consumer follows it
 	Memory  Kind = "memory"  // one producer writes a fixed amount to every partition
 	Long    Kind = "long"    // like Write, but more than the page cache can hold back from the disk
+	Follow  Kind = "follow"  // two producers write, and consumers follow them
 )
 
 // A Workload describes a load on one topic.
@@ -30,14 +32,20 @@ type Workload struct {
 	Kind       Kind
 	Topic      string // consecutive workloads may share a topic
 	Partitions int
-	// MaxBytes, unless 0, ends a run of replayed writes once its requests have that size in total.
+	// MaxBytes, unless 0, ends a run of replayed writes or of Follow once it has sent that much.
 	MaxBytes int64
+	TLS      *tls.Config // nil for plaintext
 
 	valueBytes int // random bytes; 0 means access log lines, compressed with lz4
 	records    int // the size of the data set of Read and Memory
 	batch      int // records per batch in replayed requests and in the data set of Read
 	// connections is the number of connections to each leader that replay writes, or 0 for franz-go.
 	connections int
+
+	// Follow only.
+	batchBytes int32   // the max size of a batch
+	groups     int     // of one consumer each; 0 means one consumer without a group
+	rate       float64 // bytes per second; 0 means as fast as possible
 }
 
 // Replayed reports whether the workload repeats encoded requests instead of using franz-go.
@@ -64,11 +72,22 @@ var All = []Workload{
 	franz("write-500", "write 100 B, 500 partitions", Write, "wide", 500, 100, 0, 0),
 	// 3 MiB per partition fills a whole segment of each of Troupe's logs.
 	franz("memory", "1,000 busy partitions", Memory, "memory", 1000, 1024, 1000*3*1024, 0),
+	// Groups leave the partitions of an internal topic behind.
+	followed("follow-1", "1 following group, large batches", 6, 1),
+	followed("follow-3", "3 following groups, large batches", 6, 3),
+	followed("follow-1-48", "1 following group, small batches, 48 partitions", 48, 1),
+	followed("follow-3-48", "3 following groups, small batches, 48 partitions", 48, 3),
 }
 
 func franz(name, title string, kind Kind, topic string, partitions, valueBytes, records, batch int) Workload {
 	return Workload{Name: name, Title: title, Kind: kind, Topic: topic, Partitions: partitions,
 		valueBytes: valueBytes, records: records, batch: batch}
+}
+
+func followed(name, title string, partitions, groups int) Workload {
+	w := Streaming(partitions, 0)
+	w.Name, w.Title, w.Topic, w.groups = name, title, name, groups
+	return w
 }
 
 // The shapes of replayed requests.
@@ -124,7 +143,7 @@ type Result struct {
 	Records  int64
 	Bytes    int64 // of the produce requests
 	Elapsed  time.Duration
-	P50, P99 time.Duration // Latency only
+	P50, P99 time.Duration // Latency and Follow only
 }
 
 // A Load is a workload's clients. Those of franz-go stay connected from run to run.
@@ -136,7 +155,7 @@ type Load interface {
 	Close()
 }
 
-// Open connects the workload's clients to an existing topic, which must be empty for Read.
+// Open connects the workload's clients to an existing topic, which must be empty for Read and Follow.
 func (w Workload) Open(ctx context.Context, seeds []string, topic string) (Load, error) {
 	t := target{Workload: w, seeds: seeds, topic: topic, values: newValues(w.valueBytes)}
 	switch {
@@ -148,6 +167,8 @@ func (w Workload) Open(ctx context.Context, seeds []string, topic string) (Load,
 		return openReader(ctx, t)
 	case w.Kind == Latency:
 		return openFollower(ctx, t)
+	case w.Kind == Follow:
+		return w.OpenStream(ctx, seeds, topic)
 	case w.Kind == Single:
 		return openSingles(ctx, t)
 	default:
@@ -169,5 +190,5 @@ func (t *target) client(options ...kgo.Opt) (*kgo.Client, error) {
 	// With franz-go's default of 5 s, one retriable error would stall a whole run. Kafka would ask
 	// for client metrics, which is work that Troupe does not do.
 	return kgo.NewClient(append(options, kgo.SeedBrokers(t.seeds...), kgo.MetadataMinAge(100*time.Millisecond),
-		kgo.DisableClientMetrics())...)
+		kgo.DisableClientMetrics(), kgo.DialTLSConfig(t.TLS))...)
 }
