@@ -32,6 +32,7 @@ func setLacking(options []Options, runs int, name string) *Set {
 func drawnOptions(c Config, seeds uint64) (all []Options) {
 	for c.Seed = range seeds {
 		w := newWorld(c)
+		w.drawRandomRunOptions()
 		all = append(all, w.options)
 		w.cluster.close()
 	}

@@ -101,12 +101,17 @@ func Run(c Config) *Report {
 		defer leave()
 	}
 	w := newWorld(c)
-	w.options.Racks = drawRacks(w.streams.Named("racks"), w.options.Nodes)
-	w.options.DegradeEvery = drawDegradeEvery(w.streams.Named("degraded brokers"))
+	w.drawRandomRunOptions()
 	defer w.cluster.close()
 	defer w.takeRandomness()()
 	w.runPhases(c.Length)
 	return w.report(c)
+}
+
+// drawRandomRunOptions draws the options that scenarios and application tests do not have.
+func (w *World) drawRandomRunOptions() {
+	w.options.Racks = drawRacks(w.streams.Named("racks"), w.options.Nodes)
+	w.options.DegradeEvery = drawDegradeEvery(w.streams.Named("degraded brokers"))
 }
 
 // takeRandomness makes raft draw from the run's stream, until the returned function restores the
