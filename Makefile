@@ -112,13 +112,12 @@ GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m 
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
-LONG  := cmd/nightly cmd/packages.* cmd/released.* $(addprefix cmd/troupe/,backup bench.* console metrics) \
-  cmd/internal/.* cmd/troupe/internal/.* cmd/troupe-sim.* gateway/kafka/answers \
+LONG  := cmd/nightly cmd/packages.* cmd/released.* cmd/internal/.* cmd/troupe/.* cmd/troupe-sim.* gateway/kafka/answers \
   $(addprefix simulation/,real serve simtest timeline internal/.*)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
-test: ## run the short tests: units, in-process clusters, the README's commands, each scenario and five seeds
+test: ## run the short tests: units, in-process clusters, the README's commands and five seeds
 	@echo "This takes under 3 minutes on 2 idle cores after make build."
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=-short
 

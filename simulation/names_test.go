@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+	"troupe/simulation/tier"
 	"troupe/simulation/timeline"
 )
 
@@ -46,6 +47,7 @@ func TestNamesReplaceIDs(t *testing.T) {
 }
 
 func TestRecordedEvents(t *testing.T) {
+	tier.Long(t)
 	var text strings.Builder
 	c := Config{Seed: 5, Nodes: 3, Length: 4 * time.Second, Compaction: CompactionNever}
 	silent := Run(c)

@@ -37,6 +37,7 @@ func readScenario(t testing.TB, file string) *Scenario {
 // TestScenarios runs each named regression twice with its own seed, which must give the same hash,
 // and once with another seed, which must pass too. The short tier runs each once.
 func TestScenarios(t *testing.T) {
+	tier.Long(t)
 	files := scenarioFiles(t)
 	for _, file := range files {
 		readScenario(t, file)

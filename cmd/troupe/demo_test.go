@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/login"
+	"troupe/simulation/tier"
 )
 
 // TestDemo runs a short demo, which checks its own results. A saved login for other brokers must
 // not redirect it to them.
 func TestDemo(t *testing.T) {
+	tier.Long(t)
 	if !besideOthers(t) {
 		return
 	}
