@@ -40,7 +40,16 @@ func (t *kafkaTranslator) listOffsets(k *call, query *protocol.OffsetPartition, 
 			default: // the record may have been appended between the two requests
 				result.Time, result.HighWatermark = id.Timestamp(second.Timestamp), max(result.HighWatermark, result.Offset+1)
 			}
-			k.end(&protocol.ListOffsetsResponse{Partitions: []protocol.ListedOffset{result}}, nil)
+			respond := func() { k.end(&protocol.ListOffsetsResponse{Partitions: []protocol.ListedOffset{result}}, nil) }
+			if query.At != protocol.OffsetEarliest || result.LogStart <= result.HighWatermark {
+				respond()
+				return
+			}
+			// Records may have been appended and deleted between the two requests.
+			t.listOffset(k, query, kafkaLatest, latest.LeaderEpoch, timeout, func(end *kmsg.ListOffsetsResponseTopicPartition) {
+				result.HighWatermark = id.Offset(end.Offset)
+				respond()
+			})
 		})
 	})
 }
