@@ -392,6 +392,7 @@ func (w *World) groupsSettled(ends *Consumer) bool {
 	if s := w.operator.catalog(); len(w.members) == 0 || s == nil || s.Level < catalog.Groups {
 		return s != nil
 	}
+	known := len(ends.positions)
 	for g := range w.options.Groups {
 		owners := map[id.Partition]int{}
 		behind, reads := false, func(t *Topic) bool { return !t.Deleted }
@@ -415,5 +416,5 @@ func (w *World) groupsSettled(ends *Consumer) bool {
 			return false
 		}
 	}
-	return true
+	return len(ends.positions) == known // else a member has a new partition, which earlier groups may lack
 }
