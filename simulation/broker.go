@@ -242,13 +242,13 @@ func (b *Broker) exit(err error) {
 		return // afterStep ends it
 	}
 	b.world.trace.event(b.name, "exit", "%v", err)
-	// a panic that was injected during startup may hit after the faults have ended
-	panickedAtStart := b.instance.panicked && !b.ready
+	// a panic or I/O error that was injected during startup may end the broker after the faults have ended
+	faultAtStart := !b.ready && (b.instance.panicked || strings.Contains(err.Error(), errInputOutput.Error()))
 	tooOld := errors.Is(err, partitions.ErrNewer) && !b.registered()
 	if tooOld {
 		b.upgrades = true // as the error message advises
 	}
-	if !b.world.injecting && !panickedAtStart && !tooOld {
+	if !b.world.injecting && !faultAtStart && !tooOld {
 		b.world.violate(oracle.NewViolation("not-live", "the broker exited although no fault was injected: %v", err))
 	}
 	b.end(false)
