@@ -33,7 +33,16 @@ func serverHandshake(socket net.Conn, peeked *bufio.Reader, config *tls.Config, 
 
 // writeAll writes the parts of frames.
 func (e *tlsConn) writeAll(parts net.Buffers) error {
-	e.records.startBuffering()
+	pool, size := &recordBuffers, 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	if size >= 2*largeRecordBuffer {
+		pool = &largeRecordBuffers
+	}
+	buffer := pool.Get().(*bufio.Writer)
+	defer pool.Put(buffer)
+	e.records.startBuffering(buffer)
 	for _, part := range parts {
 		_, _ = e.small.Write(part) // Flush returns its error
 	}
@@ -60,6 +69,12 @@ type tlsTransport struct {
 
 // recordBuffers each hold a few records of 16 KiB.
 var recordBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
+
+// largeRecordBuffers make large fetches a tenth faster. Only they get one, because a client that does not
+// read holds its buffer.
+var largeRecordBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, largeRecordBuffer) }}
+
+const largeRecordBuffer = 256 << 10
 
 // Read reads records. A handshake gives up its slot while it waits for the client.
 func (r *tlsTransport) Read(b []byte) (int, error) {
@@ -95,9 +110,8 @@ func (r *tlsTransport) writeTo(out io.Writer) {
 	r.out = out
 }
 
-// startBuffering makes Write buffer records until flush, or until the buffer is full.
-func (r *tlsTransport) startBuffering() {
-	w := recordBuffers.Get().(*bufio.Writer)
+// startBuffering makes Write buffer records in w until flush, or until w is full.
+func (r *tlsTransport) startBuffering(w *bufio.Writer) {
 	r.mu.Lock()
 	w.Reset(r.out)
 	r.buffered = w
@@ -112,6 +126,5 @@ func (r *tlsTransport) flush() error {
 	r.buffered = nil
 	err := w.Flush()
 	w.Reset(nil) // do not keep the socket alive
-	recordBuffers.Put(w)
 	return err
 }
