@@ -163,7 +163,7 @@ func (p *partition) carryOutReplica() {
 	if out.Trim != nil && out.Trim.Compacted() {
 		p.compaction.prepareTrim(out.Trim)
 	} else if out.Trim != nil {
-		p.storeTrim(out.Trim)
+		p.prepareTrim(out.Trim)
 	}
 	if p.observe != nil {
 		p.observe(p.current.replica.StateMachine())

@@ -99,3 +99,16 @@ func (p *partition) persisted(m persisted) {
 		}
 	}
 }
+
+// prepareTrim reads the entries that a trim drops, so that appends need not wait for that. After an error,
+// storage reads them again and reports it.
+func (p *partition) prepareTrim(t *partitions.Trim) {
+	p.runJob(WorkCompact, "prepare trim", func(j job) error {
+		_, err := t.Prepare(j.log)
+		return err
+	}, func(error) {
+		if p.running() {
+			p.storeTrim(t)
+		}
+	})
+}

@@ -23,8 +23,8 @@ type trimming struct {
 	compacted compactedTrim
 }
 
-// trimBytes bounds how much of the log one Trim drops. Appends wait while it reads the entries and
-// removes the files, so a large deletion is split into many trims.
+// trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
+// a large deletion is split into many trims.
 const trimBytes = 32 << 20
 
 // considerTrim requests a Trim once a checkpoint with a higher log start is durable, because a

@@ -56,14 +56,13 @@ func (t *compactedTrim) tick() bool {
 	return t.delayed
 }
 
-// Compacted reports whether the trim follows a pass or an upload. Its owner should then call Prepare
-// in the background before Run, because there may be much to read.
+// Compacted reports whether the trim follows a pass or an upload.
 func (t *Trim) Compacted() bool { return t.compacted }
 
 // Prepare does the reading for Run, and returns how many bytes it read. Unlike Run it may be called
 // while the log is written. It returns 0 if there is nothing to drop.
 func (t *Trim) Prepare(log Log) (bytes int64, err error) {
-	if store := StoreOf(log); store != nil {
+	if store := StoreOf(log); store != nil && t.compacted {
 		if err := store.Roll(t.End); err != nil {
 			return 0, err
 		}
