@@ -190,6 +190,9 @@ func (p *partition) Receive(c actor.Context) {
 		p.persisted(p.storage.commitDone())
 	case idle:
 		p.storage.idle(m)
+		if p.running() {
+			p.current.replica.LimitReplay()
+		}
 	case retryStorage:
 		p.storage.submit(m.request)
 	default:

@@ -32,6 +32,7 @@ type shared struct {
 	abandoned   *abandonedLogs
 	catchUp     *catchUpQuota
 	compactions compactionLimiter
+	checkpoints checkpointLimiter
 	router      *Router
 	throttle    moveThrottle
 	clocks      clocks

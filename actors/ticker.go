@@ -69,6 +69,7 @@ func (t *ticker) tick() {
 		t.meter.CaughtUp(read, withheld)
 	}
 	t.compactions.tick()
+	t.checkpoints.tick(t.compactions.recent.Load() > 0)
 	t.sinceJournal = (t.sinceJournal + 1) % journalTicks
 	if t.sinceJournal == 0 {
 		t.tickJournal()

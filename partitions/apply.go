@@ -217,6 +217,7 @@ type checkpointing struct {
 	pending id.Index  // index of the one being saved, or 0
 	start   id.Offset // the log start in the last one created
 	bytes   int       // payload applied since the last one was created
+	turn    checkpointTurn
 }
 
 // SaveCheckpoint requests a checkpoint of the applied state, for example before a clean stop. It
@@ -250,7 +251,7 @@ func (r *Replica) considerCheckpoint() {
 	if !c.wanted || c.pending != 0 || r.failure != nil {
 		return
 	}
-	c.wanted, c.bytes = false, 0
+	c.wanted, c.bytes, c.turn = false, 0, checkpointTurn{}
 	if r.applied.index-id.Index(len(r.writes.withheld)) == c.saved {
 		return // nothing was applied, except withheld elections
 	}

@@ -56,7 +56,7 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 // only after one has recorded the new log start.
 func (r *Replica) applyStart(e Entry, before id.Offset) {
 	if r.applied.logStart > before {
-		r.checkpoint.wanted = true
+		r.wantCheckpointSoon()
 	}
 	if len(r.starts) > 0 && r.starts[0].index == e.Index {
 		r.respondDelete(r.starts[0].request, nil)

@@ -48,6 +48,9 @@ type Options struct {
 	// Demoted returns why a broker, which may be this one, should not lead, apart from its disk. nil: all
 	// may lead.
 	Demoted func(id.Node) DemotionCause
+	// MayCheckpoint reports whether a checkpoint that is not urgent may be saved now. If not, the replica
+	// asks again at each tick, for a few seconds. nil: it may.
+	MayCheckpoint func() bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -324,6 +327,9 @@ func (r *Replica) Tick(now time.Duration) {
 	r.transactions.tick(now)
 	r.queues.tick(now)
 	r.watchSnapshots()
+	if r.checkpoint.turn.tick(r.options.MayCheckpoint) {
+		r.SaveCheckpoint()
+	}
 	if r.trimming.compacted.tick() {
 		r.considerTrim()
 	}
@@ -332,10 +338,10 @@ func (r *Replica) Tick(now time.Duration) {
 }
 
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
-// leads it, no request is waiting, no write is deferred, and the assignment is reached.
+// leads it, no request or checkpoint is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
-		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never
+		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting
 }
 
 // StateMachine returns the partition's state machine as of the last applied entry, or nil for an
