@@ -104,7 +104,7 @@ var planted = []bug{
 	},
 	{
 		name:    "wal does not sync its segments",
-		changes: []change{{"wal/log.go", "if err := l.tail.Sync(); err != nil {", "if err := error(nil); err != nil {"}},
+		changes: []change{{"wal/log.go", "if err := l.syncTail(); err != nil {", "if err := error(nil); err != nil {"}},
 		found:   []string{"ack-before-durable", "not-live"},
 		disk:    "real",
 	},

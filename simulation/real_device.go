@@ -18,9 +18,12 @@ type realDevice struct {
 	segmentBytes int64
 	// tails holds the last segment of each log that is open for appending, by directory.
 	tails map[string]*tailEnd
-	// lost holds the files whose pages a failed syncfs has dropped. Their next fsync reports the
-	// error.
+	// lost holds the files whose pages a failed syncfs or writeback has dropped. Their next fsync reports
+	// the error.
 	lost map[*inode]bool
+	// writebackFailed makes every later syncfs fail. Linux reports the error once to each descriptor, and wal
+	// uses none again after that.
+	writebackFailed bool
 	// rolled is called for each new segment.
 	rolled func()
 	// reused is called when space in the commit journal is written again.
@@ -69,6 +72,8 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 		err = d.append(s, do, err)
 	case wal.StepSyncAll:
 		err = d.syncAll(err)
+	case wal.StepWriteback:
+		d.writeBack(s, err)
 	default:
 		if err == nil {
 			err = d.pages(s)
@@ -254,6 +259,8 @@ const syncAllPercent = 10
 // syncAll models syncfs. If it fails, it drops the pages of random files without reporting which.
 func (d *realDevice) syncAll(err error) error {
 	switch {
+	case err == nil && d.writebackFailed:
+		return errInputOutput
 	case err == nil:
 		d.mirror.top.syncAll(d.mirror.path, d.lost)
 		for _, directory := range sortedKeys(d.tails) {
@@ -272,7 +279,18 @@ func (d *realDevice) syncAll(err error) error {
 	return err
 }
 
-// pages returns an error, once, to the fsync of a file whose pages a failed syncfs has dropped.
+// writeBack models sync_file_range on a file that only grows. Success changes nothing: the pages may still
+// be in the device's cache, and the file's size is not durable. A failure drops the dirty pages.
+func (d *realDevice) writeBack(s wal.Step, err error) {
+	if err == nil || d.dead {
+		return
+	}
+	if p := d.mirror.find(s.Path); p != nil && p.size() > int64(len(p.file.synced)) {
+		d.lost[p], d.writebackFailed = true, true
+	}
+}
+
+// pages returns an error, once, to the fsync of a file whose pages were dropped.
 func (d *realDevice) pages(s wal.Step) error {
 	var p *inode
 	switch s.Kind {

@@ -116,7 +116,7 @@ func (s *compactedStore) Open(segment compaction.Segment) (compaction.File, erro
 	f, err := os.Open(s.path(segment.Name()))
 	switch {
 	case err == nil:
-		return f, nil
+		return pacedFile{f, s.log.pacer}, nil
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, err
 	case s.Manifest().Lists(segment):

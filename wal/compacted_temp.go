@@ -58,6 +58,9 @@ func (t *tempFile) Append(b []byte) error {
 
 func (t *tempFile) sync() {
 	if t.failed == nil && t.synced < t.size {
+		if p := t.store.log.pacer; p.active() {
+			p.writeBack(t.store.log.sys, fileRange{t.Name(), t.synced, t.size - t.synced})
+		}
 		t.failed, t.synced = markDiskFull(t.store.log.sys.syncFile(t.File)), t.size
 	}
 }

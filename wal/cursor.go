@@ -95,7 +95,7 @@ func (c *cursor) need() int {
 func (c *cursor) fill(n int) error {
 	c.base += int64(c.at)
 	b := c.memory(int(min(int64(n), c.size-c.base)))
-	read, err := c.file.ReadAt(b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
+	read, err := c.log.pacer.readAt(c.file, b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
 	if err == nil {
 		read = len(b)
 	}

@@ -44,7 +44,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 	}
 	defer l.unlock()
 	length, small := l.recordLength(writes)
-	if !small || !l.mayDefer(length) || !l.reserveDeferred(length) {
+	if !small || l.bypassesJournal(length) || !l.mayDefer(length) || !l.reserveDeferred(length) {
 		return false
 	}
 	b := bufferPool.Get().(*buffers)
@@ -66,6 +66,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 	if !l.submit(&r, length, done, added.appendTo) {
 		return false
 	}
+	l.noteCatchUp(writes)
 	l.state = r.HardState
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,6 +159,7 @@ func (l *Log) writeBehind() error {
 		return nil
 	}
 	l.awake.enter(l) // does not wait: the log has open files
+	defer l.startWriteback()
 	return l.writeDeferred()
 }
 
@@ -193,7 +195,7 @@ func (l *Log) readDeferred(segment id.Index, b []byte, at int64) (inFile int) {
 func (l *Log) readStart(v view, buffer []byte) ([]byte, error) {
 	buffer = slices.Grow(buffer[:0], int(v.size))[:v.size]
 	inFile := l.readDeferred(v.first, buffer, 0)
-	read, err := readStart(l.directory, v.first, int64(inFile), buffer)
+	read, err := readStart(l.pacer, l.directory, v.first, int64(inFile), buffer)
 	if len(read) < inFile || err != nil {
 		return read, err
 	}

@@ -19,7 +19,8 @@ import (
 
 // Options configure a Directory. Zero fields take their defaults.
 type Options struct {
-	// SegmentBytes is the size at which a log begins a new segment file: 1 to 4 MiB, by default 2 MiB.
+	// SegmentBytes is the size at which a log begins a new segment file: 1 to 4 MiB. By default it
+	// is 1.75 to 2 MiB, depending on the replica.
 	SegmentBytes int
 	// AwakeLogs returns how many logs may currently have files open, two files each. Above that,
 	// the least recently written logs close theirs. If it is nil, there is no limit.
@@ -59,11 +60,26 @@ type Options struct {
 	Steps Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
 	Measure func() partitions.Space
+	// Saturated, if it is set, decides at each TickJournal whether the device lacks bandwidth. It is for
+	// simulations.
+	Saturated func() bool
 
 	system system // nil for the real one
 }
 
 const defaultSegmentBytes = 2 << 20
+
+// segmentBytes returns the segment size of a replica. The partitions of a topic often grow at one rate.
+// With one size, they would all sync a full segment at the same moment, and queue at the device.
+func (d *Directory) segmentBytes(r id.Replica) int {
+	if !d.staggered {
+		return d.options.SegmentBytes
+	}
+	return defaultSegmentBytes - int(spread(r)*defaultSegmentBytes/8)
+}
+
+// spread maps consecutive ids evenly to [0, 1), by Fibonacci hashing.
+func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 << 32) }
 
 // Directory is a broker's data directory:
 //
@@ -98,6 +114,9 @@ type Directory struct {
 	creations    *creations
 	level        featureLevel
 	journal      *journal
+	pacer        *pacer
+	device       deviceMonitor
+	staggered    bool // logs have different segment sizes
 	namesDurable bool // all names that an earlier process created are durable
 	// journalDamage and replayErrors are set while the directory is opened: see JournalDamage and ReplayErrors.
 	journalDamage error
@@ -129,7 +148,8 @@ type Directory struct {
 // the identity or the register is missing or unreadable, and to partitions.ErrNewer if a newer
 // version wrote it.
 func OpenDirectory(path string, options Options) (*Directory, error) {
-	if options.SegmentBytes == 0 {
+	staggered := options.SegmentBytes == 0
+	if staggered {
 		options.SegmentBytes = defaultSegmentBytes
 	}
 	switch {
@@ -148,6 +168,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
 	}
+	d.pacer, d.staggered = newPacer(), staggered
 	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
 	var err error
 	if d.lock, err = lockDirectory(path, options.Holder); err != nil {
@@ -164,6 +185,9 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	d.options.system = sys
 	space, err := d.measure()
 	d.journal = newJournal(d, options.system, space.Total)
+	if options.system == (disk{}) {
+		d.device.path = deviceStatPath(d.lock)
+	}
 	if err == nil && space.Free < startBytes {
 		d.spare.release(startBytes, spareBytes/2)
 	}

@@ -317,12 +317,27 @@
 // The journal alternates between two files, one generation each. The identity file names the oldest
 // generation that is needed. It names the next one only after every log with records in the old one
 // has synced its segment, and has its durable index in a synced slot or in a later record. Only
-// then is the old file reused.
+// then is the old file reused. A log that has synced itself for another reason is not synced again.
 //
 // Each group of records has the journal's random id, its generation and its position under a
 // checksum, so stale data in reused space is never replayed.
 //
 // Each group starts at a new block, so writing it cannot tear an earlier group.
+//
+// # Sharing a slow device
+//
+// These mechanisms decide when bytes reach the device. None of them makes anything durable, so a wrong
+// decision costs only time.
+//
+//   - Segments are written back while they grow (journal_writeback.go), as the kernel may do at any
+//     time. That uses a descriptor of its own. The descriptor that dirtied the pages stays open until
+//     they are synced, so its fsync, or a syncfs, still reports any error.
+//   - Large reads, compaction and replicas that catch up (catch_up.go) keep few bytes in flight while
+//     other logs commit (pacer.go). They write back in the same way, and then fsync as usual.
+//   - On a saturated device, more commits bypass the journal (journal_saturation.go), and their fsyncs
+//     are ordered in rounds (sync_rounds.go). Each log still waits for its own fsync.
+//   - Commits may wait for space in a full journal (journal_stall.go). They are not acknowledged
+//     meanwhile. If a release syncs their log, their records are obsolete before they are written.
 //
 // # Damage to the journal
 //

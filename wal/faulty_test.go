@@ -50,6 +50,8 @@ func (f *faulty) syncFile(*os.File) error {
 
 func (f *faulty) syncBytes(file *os.File) error { return f.syncFile(file) }
 
+func (f *faulty) writeBack(*os.File, int64, int64) error { return nil }
+
 func (f *faulty) syncDirectory(string) error {
 	return f.step("fsync directory", func() error { return nil })
 }

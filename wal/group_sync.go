@@ -23,6 +23,7 @@ import (
 type groupSync struct {
 	maxSyncs    int // max concurrent fsyncs
 	syncAllFrom int // number of waiting files from which one syncfs is faster than their fsyncs
+	rounds      syncRounds
 
 	mu      sync.Mutex
 	all     func() error  // calls syncfs; nil if that is not trusted, or has failed

@@ -65,11 +65,15 @@ type journal struct {
 	closed    bool
 	// members are the replicas with records that may still be needed.
 	members map[id.Replica]*journalMember
-	// waiting is the next group. If it has commits, a writeGroups job is scheduled or running.
+	// waiting is the next group. If it has commits, a writeGroups job is scheduled or running, unless
+	// the journal is stalled.
 	waiting, idle *journalGroup
 	committing    bool
+	stalled       atomic.Bool // may be read without mu; set only while flusher.busy is
 	flusher       journalFlusher
 	behind        writeBehind
+	writeback     writeback
+	saturation    saturation
 	stats         JournalStats
 }
 
@@ -81,6 +85,16 @@ type journalMember struct {
 	// oldest is the generation that cannot be released before the member is flushed. newest is the
 	// generation of its newest durable record.
 	oldest, newest uint64
+	durable        uint64 // the sequence of that record
+}
+
+// recorded notes that a record has become durable. A new sequence shows that the log has synced its own
+// files since the previous record, so it needs no earlier generation.
+func (m *journalMember) recorded(generation, sequence uint64) {
+	if sequence > m.durable {
+		m.oldest = generation
+	}
+	m.newest, m.durable = generation, sequence
 }
 
 // journalGroup is the commits that share one write and one fdatasync.
@@ -156,7 +170,8 @@ func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBy
 	}
 	g := j.waiting
 	// An empty file has space for any group, together with the headers that it repeats.
-	if j.full || int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
+	if j.full && !j.mayStall() ||
+		int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
 		len(j.members)+len(g.commits) >= j.maxMembers && j.members[r.Replica] == nil {
 		j.stats.Overflows++
 		return false
@@ -193,7 +208,8 @@ func (j *journal) writeGroups() {
 	}
 }
 
-// writeGroup takes the waiting group and tries to make it durable. It returns nil if none waits.
+// writeGroup takes the waiting group and tries to make it durable. It returns nil if none waits, or if
+// the journal stalls.
 func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	j.writing.Lock()
 	defer j.writing.Unlock()
@@ -202,6 +218,10 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	g = j.waiting
 	if len(g.commits) == 0 {
 		j.committing = false
+		j.saturation.pauses++
+		return nil, false
+	}
+	if j.stall(g) {
 		return nil, false
 	}
 	j.waiting, j.idle = j.idle, g
@@ -209,7 +229,10 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 		return g, false
 	}
 	j.mu.Unlock()
+	bytes := int64(len(g.bytes))
+	j.dir.pacer.beginSync(bytes)
 	err := j.writer.write(g)
+	j.dir.pacer.endSync(bytes)
 	j.mu.Lock()
 	if err != nil {
 		// The group may be on the disk in part or whole. No group may follow it.
@@ -219,8 +242,10 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 		return g, false
 	}
 	for i := range g.commits {
-		g.commits[i].member.newest = j.current
+		g.commits[i].member.recorded(j.current, g.commits[i].sequence)
 	}
+	j.saturation.groups++
+	j.saturation.bytes += bytes
 	j.stats.Syncs++
 	j.stats.Commits += int64(len(g.commits))
 	j.stats.Bytes += wholeBlocks(int64(len(g.bytes)))
@@ -234,7 +259,6 @@ func (j *journal) admit(g *journalGroup) bool {
 	}
 	if !j.writer.fits(g) {
 		if j.current != j.state.Generation {
-			j.full = true
 			j.stats.Overflows += int64(len(g.commits))
 			return false
 		}

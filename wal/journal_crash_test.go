@@ -166,7 +166,7 @@ func (w *journalWorkload) crashNow(r *journalRig, again bool) {
 }
 
 func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			const logs = 3
 			r := newJournalRig(t, logs, Options{SegmentBytes: 16 << 10, JournalRecordBytes: 2000, SyncAllFrom: 2 * int(seed%2)})
@@ -185,6 +185,7 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 				return nil
 			}
 			for range 300 {
+				r.directory.journal.saturation.on.Store(seed >= 4)
 				w.step()
 			}
 			if stats := r.directory.JournalStats(); stats.Commits == 0 || w.deferred == 0 {

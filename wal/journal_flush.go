@@ -21,8 +21,14 @@ import (
 //
 // Each step is a job. Commits continue meanwhile, except to the log that is being synced.
 
-// flushJobs is how many logs are synced at a time. More would delay the journal's own fdatasync.
-const flushJobs = 4
+// A release syncs one log at a time for every logsPerFlushJob that it has to sync, within these bounds. More
+// would delay the journal's own fdatasync, which does not matter while the journal is stalled.
+const (
+	logsPerFlushJob  = 64
+	minFlushJobs     = 2
+	maxFlushJobs     = 8
+	stalledFlushJobs = 32
+)
 
 // journalFlusher is the state of the journal's background work. journal.mu guards it.
 type journalFlusher struct {
@@ -31,18 +37,26 @@ type journalFlusher struct {
 	logs    []*Log // that still have to be synced
 	jobs    int    // of flushNext
 	// now is the time of the last tick. After an error, ticks start nothing before retryAt.
-	now, rotatedAt, retryAt time.Duration
+	now, rotatedAt, fullAt, retryAt time.Duration
 }
 
 // TickJournal lets the commit journal write what Log.TryCommit has deferred, flush logs whose records
 // are old, and retry what has failed. Call it about twice a second, with a reading of a monotonic
 // clock. It does not block.
 func (d *Directory) TickJournal(now time.Duration) {
-	j := d.journal
+	j, load := d.journal, d.device.load(now)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f := &j.flusher
 	f.now = now
+	d.pacer.tick(load)
+	j.saturation.tick(now, load, j.recordBytes)
+	if d.options.Saturated != nil {
+		j.saturation.on.Store(d.options.Saturated())
+	}
+	if !j.mayStall() {
+		j.resume()
+	}
 	j.startWriteBehind()
 	if len(j.members) == 0 {
 		f.rotatedAt = now
@@ -107,8 +121,18 @@ func (j *journal) maintain() {
 			f.logs = append(f.logs, m.log)
 		}
 	}
-	f.jobs = max(min(len(f.logs), flushJobs), 1)
-	for range f.jobs {
+	j.startFlushJobs()
+}
+
+// startFlushJobs raises the number of flushNext jobs to what the remaining logs need, and at least to one.
+// mu is held.
+func (j *journal) startFlushJobs() {
+	f := &j.flusher
+	limit := min(max(len(f.logs)/logsPerFlushJob, minFlushJobs), maxFlushJobs)
+	if j.stalled.Load() {
+		limit = stalledFlushJobs
+	}
+	for ; f.jobs < max(min(len(f.logs), limit), 1); f.jobs++ {
 		j.run(j.flushNext)
 	}
 }
@@ -118,6 +142,7 @@ func (j *journal) finish(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.flusher.busy = false
+	j.resume()
 	if err != nil {
 		j.failed(err)
 	} else if j.accepting && j.current != j.state.Generation && j.flusher.through < j.state.Generation {
@@ -150,6 +175,9 @@ func (j *journal) create() error {
 func (j *journal) flushNext() {
 	j.mu.Lock()
 	f := &j.flusher
+	for len(f.logs) > 0 && !j.holdsBack(f.logs[0]) {
+		f.logs[0], f.logs = nil, f.logs[1:]
+	}
 	if len(f.logs) == 0 {
 		f.jobs--
 		last := f.jobs == 0
@@ -170,6 +198,22 @@ func (j *journal) flushNext() {
 		j.report(err) // the log is poisoned: it stays a member until it is closed and replayed
 	}
 	j.run(j.flushNext)
+}
+
+// holdsBack reports whether a log still needs the generation that is being released. mu is held.
+func (j *journal) holdsBack(l *Log) bool {
+	m := j.members[l.owner]
+	return m != nil && m.oldest <= j.flusher.through
+}
+
+// synced records that a log's own files hold all its entries. It still needs its newest record, which has
+// its durable index.
+func (j *journal) synced(r id.Replica) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if m := j.members[r]; m != nil {
+		m.oldest = max(m.oldest, m.newest)
+	}
 }
 
 // advance moves a member past a generation if it has a durable record in a later one, and reports

@@ -28,6 +28,10 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 	l.writing.Lock()
 	defer l.unlock()
 	length, small := l.recordLength(writes)
+	if small && l.bypassesJournal(length) {
+		small = false
+		l.journal.saturation.bypassed.Add(int64(length))
+	}
 	if err := l.append(writes); err != nil {
 		return false, err
 	}
@@ -35,6 +39,7 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 	case !small || l.needsDirSync:
 	case length > 0 || l.hasNewVote():
 		if l.submitAppended(writes, length, done) {
+			l.startWriteback()
 			return true, nil
 		}
 	case l.needsJournal():

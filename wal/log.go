@@ -24,6 +24,7 @@ type Log struct {
 	segmentBytes int
 	level        *featureLevel
 	journal      *journal // nil for the catalog, and for a log that is opened offline
+	pacer        *pacer   // nil for a log that is opened offline
 	recovered    partitions.Recovered
 	// onRelease is called once, when the log is closed, with the error that poisoned it, if any,
 	// and its durable index.
@@ -53,6 +54,9 @@ type Log struct {
 	// while the journal lists the log for a write of its deferred frames.
 	lastDeferred int
 	listedBehind bool
+	// catchingUp is set if the last append was large and had only committed entries. It stays clear once
+	// caughtUp is set, so that a follower that is merely the slowest does not fall further behind.
+	catchingUp, caughtUp bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
 	needsDirSync bool
 	phase        Phase
@@ -134,6 +138,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			return err
 		}
 	}
+	l.noteCatchUp(writes)
 	defer l.index.store()
 	b := bufferPool.Get().(*buffers)
 	b.reset() // a panic may have left it half-filled
@@ -168,7 +173,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			next++
 			b.places = append(b.places, l.encode(&b.batch, e))
 			b.bytes += FrameOverhead + len(e.Payload)
-			if b.bytes >= flushBytes {
+			if b.bytes >= flushBytes || b.bytes >= bulkBytes && l.isPaced() {
 				if err := l.flush(b); err != nil {
 					return err
 				}
@@ -220,6 +225,13 @@ func (l *Log) flush(b *buffers) error {
 	if err := l.wake(); err != nil {
 		return l.poisoned("write", err)
 	}
+	if l.isPaced() {
+		return l.flushPaced(b)
+	}
+	return l.writeStaged(b)
+}
+
+func (l *Log) writeStaged(b *buffers) error {
 	if err := l.tail.WriteBatch(&b.batch); err != nil {
 		return l.poisoned("write", err)
 	}
@@ -288,7 +300,7 @@ func (l *Log) sync() error {
 			return l.poisoned("fsync", err)
 		}
 	}
-	s := l.slot()
+	s, journaled := l.slot(), l.needsJournal()
 	var err error
 	switch {
 	case l.voteChanged():
@@ -303,6 +315,9 @@ func (l *Log) sync() error {
 	if err != nil {
 		return l.poisoned("hard state write", err)
 	}
+	if journaled {
+		l.journal.synced(l.owner)
+	}
 	return nil
 }
 
@@ -315,7 +330,7 @@ func (l *Log) slot() Slot {
 // earlier segment when it rolled.
 func (l *Log) syncSegments() error {
 	if l.tail != nil { // a resting log has at most a name to fsync
-		if err := l.tail.Sync(); err != nil {
+		if err := l.syncTail(); err != nil {
 			return err
 		}
 	}
@@ -341,6 +356,8 @@ func (l *Log) syncSegments() error {
 		l.needsDirSync = false
 	}
 	l.durable = l.last
+	s := l.segments[len(l.segments)-1]
+	s.clean = s.size
 	return nil
 }
 

@@ -30,6 +30,7 @@ type opening struct {
 	level        *featureLevel
 	indexCache   *indexCache
 	journal      *journal // nil: none
+	pacer        *pacer   // nil: none
 	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
 	// raised to what the survey finds, so that it is remembered if this open fails too.
 	hasFailure bool
@@ -321,7 +322,7 @@ func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
-		phase: o.slot.Phase, level: o.level, journal: o.journal,
+		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer,
 		last: o.verdict.Last, durable: o.verdict.Last,
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd
@@ -377,6 +378,7 @@ func (o *opening) writable() (*Log, error) {
 	}
 	l := o.log()
 	end := l.segments[len(l.segments)-1]
+	end.clean = end.size
 	tailBytes := o.segments[o.verdict.Segment]
 	tailBytes.Bytes = tailBytes.Bytes[:o.verdict.At]
 	if end.index, err = scan(o.owner, tailBytes, l.last+1); err != nil {

@@ -154,8 +154,8 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 		return nil, err
 	}
 	o := &opening{
-		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.options.SegmentBytes, spare: &d.spare, awake: d.awake,
-		level: &d.level, indexCache: &d.indexCache, journal: d.journal,
+		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.segmentBytes(r), spare: &d.spare, awake: d.awake,
+		level: &d.level, indexCache: &d.indexCache, journal: d.journal, pacer: d.pacer,
 	}
 	o.failure, o.hasFailure = d.failures[r]
 	o.namesDurable = d.fresh[r] || d.namesDurable

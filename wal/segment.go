@@ -18,6 +18,9 @@ type segment struct {
 	first id.Index
 	// size grows while the segment is the last one, and shrinks on truncation. Guarded by Log.mu.
 	size int64
+	// clean is where the pages begin that are neither on the device nor queued for writeback. It is only
+	// a hint. Guarded by Log.writing.
+	clean int64
 	// bytesBefore and batchBytesBefore are running totals over the earlier segments, including dropped ones.
 	// Guarded by Log.mu.
 	bytesBefore, batchBytesBefore int64
@@ -77,14 +80,14 @@ func readSegment(directory string, first id.Index) (SegmentBytes, error) {
 }
 
 // readStart reads up to n bytes from the start of a segment file. It uses buffer if that is large enough.
-func readStart(directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
+func readStart(p *pacer, directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
 	f, err := os.Open(filepath.Join(directory, segmentName(first)))
 	if err != nil {
 		return buffer[:0], err
 	}
 	defer f.Close()
 	buffer = slices.Grow(buffer[:0], int(n))[:n]
-	read, err := f.ReadAt(buffer, 0)
+	read, err := p.readAt(f, buffer, 0)
 	if err == io.EOF {
 		err = nil
 	}

@@ -46,9 +46,10 @@ const (
 	StepAppend                        // to the last segment; fsyncs full segments and starts new ones
 	StepSyncTail                      // of the last segment
 	StepCloseTail                     // fsyncs the last segment once more; do must be called, or its descriptor stays open
+	StepWriteback                     // of a file's dirty pages from At; makes nothing durable, and the next fsync must repeat its error
 )
 
-var stepNames = [...]string{"write", "sync", "sync directory", "sync all", "rename", "remove", "truncate", "open tail", "append", "sync tail", "close tail"}
+var stepNames = [...]string{"write", "sync", "sync directory", "sync all", "rename", "remove", "truncate", "open tail", "append", "sync tail", "close tail", "writeback"}
 
 // String returns the kind's name.
 func (k StepKind) String() string { return stepNames[k] }
@@ -65,6 +66,10 @@ func (s stepwise) syncFile(f *os.File) error {
 }
 
 func (s stepwise) syncBytes(f *os.File) error { return s.syncFile(f) }
+
+func (s stepwise) writeBack(f *os.File, at, _ int64) error {
+	return s.steps.Do(Step{Kind: StepWriteback, Path: f.Name(), At: at}, func() error { return nil })
+}
 
 func (s stepwise) syncDirectory(path string) error {
 	return s.steps.Do(Step{Kind: StepSyncDirectory, Path: path}, func() error { return disk{}.syncDirectory(path) })

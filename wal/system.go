@@ -24,6 +24,8 @@ type system interface {
 	// syncBytes is syncFile for a file that was only overwritten in place, which needs no commit of
 	// the file system's journal.
 	syncBytes(f *os.File) error
+	// writeBack sends the dirty pages among n bytes of a file to the device. It makes nothing durable.
+	writeBack(f *os.File, at, n int64) error
 	// syncDirectory makes creations, renames and removals within a directory durable.
 	syncDirectory(path string) error
 	// syncAll makes everything durable that was written to f's file system. It returns ErrAlone to
@@ -58,6 +60,8 @@ func (disk) writeAt(f *os.File, b []byte, at int64) error {
 func (disk) syncFile(f *os.File) error { return f.Sync() }
 
 func (disk) syncBytes(f *os.File) error { return syncData(f) }
+
+func (disk) writeBack(f *os.File, at, n int64) error { return writeRange(f, at, n) }
 
 func (disk) syncDirectory(path string) error {
 	d, err := os.Open(path)

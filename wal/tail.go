@@ -5,6 +5,7 @@ package wal
 import (
 	"encoding/binary"
 	"errors"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -237,7 +238,7 @@ func (t *tidwallTail) writeLarge(l *loan, b tidwallBatch) (rest tidwallBatch, er
 // write appends l.part, which has the given number of entries and size on disk.
 func (t *tidwallTail) write(l *loan, entries, encoded int) error {
 	// New bytes always begin at the same position of the buffer, which stays in the CPU's cache.
-	at := max(t.segmentBytes, t.size)
+	at := max(1<<bits.Len(uint(t.segmentBytes-1)), t.size)
 	if cap(l.bytes) < at+encoded {
 		l.bytes = make([]byte, at+2*encoded)
 	}

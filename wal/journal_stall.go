@@ -1,0 +1,42 @@
+package wal
+
+import "time"
+
+// When the journal of a congested device is full, commits wait for the release that is in progress. If each
+// synced its own log instead, they would use up the device's operations, and the release would take many
+// times as long. On a device with capacity to spare, those fsyncs are faster than waiting.
+
+// maxStall is how long commits wait for a release before they sync their own logs after all.
+const maxStall = 3 * time.Second
+
+// mayStall reports whether commits should wait while the journal is full. mu is held.
+func (j *journal) mayStall() bool {
+	f := &j.flusher
+	return f.busy && f.now-f.fullAt < maxStall && (j.saturation.on.Load() || f.now < j.saturation.congestedUntil)
+}
+
+// stall reports whether a group has to wait for space. resume then restarts writeGroups. writing and mu
+// are held.
+func (j *journal) stall(g *journalGroup) bool {
+	if !j.accepting || j.current == j.state.Generation || j.writer.fits(g) {
+		return false
+	}
+	if !j.full {
+		j.full, j.flusher.fullAt = true, j.flusher.now
+	}
+	if !j.mayStall() {
+		return false
+	}
+	j.stalled.Store(true)
+	if j.flusher.jobs > 0 {
+		j.startFlushJobs()
+	}
+	return true
+}
+
+// resume ends a stall, if there is one. mu is held.
+func (j *journal) resume() {
+	if j.stalled.Swap(false) {
+		j.run(j.writeGroups)
+	}
+}

@@ -1,0 +1,131 @@
+package wal
+
+import (
+	"context"
+	"os"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+)
+
+const (
+	// bulkBytes is how much paced I/O may be in flight at first. Cloud volumes count that much as one
+	// operation, and transfer it in about 2 ms.
+	bulkBytes = 256 << 10
+	// minPacedReadBytes exempts reads that cost a device little more than any operation.
+	minPacedReadBytes = 64 << 10
+	// pacedTicks is for how many calls of TickJournal after a commit I/O stays paced.
+	pacedTicks = 4
+	// overloadBytes is how much commits must be writing for pacing to pause.
+	overloadBytes = 2 << 20
+)
+
+// pacer keeps the I/O that no acknowledgement waits for from filling the device's queue, where commits
+// would wait behind it. It limits the bytes in flight and not their rate, so that such work still gets
+// whatever the commits leave, on any device.
+//
+// Nothing is paced while no log commits. Nor is it while commits fill the queue themselves, because
+// that would starve trims and compaction.
+type pacer struct {
+	inFlight   *semaphore.Weighted // in bytes >> doublings; a holder waits only for the device
+	window     pacerWindow         // only tick uses it
+	doublings  atomic.Int32        // a copy of the window's
+	used       atomic.Bool         // since the last tick
+	ticksLeft  atomic.Int32
+	committing atomic.Int64 // bytes that are being synced
+}
+
+// unpaced is a pacer that paces nothing.
+var unpaced *pacer
+
+func newPacer() *pacer { return &pacer{inFlight: semaphore.NewWeighted(bulkBytes)} }
+
+// beginSync records that n bytes are being made durable, until endSync.
+func (p *pacer) beginSync(n int64) {
+	if p != nil {
+		p.ticksLeft.Store(pacedTicks)
+		p.committing.Add(n)
+	}
+}
+
+func (p *pacer) endSync(n int64) {
+	if p != nil {
+		p.committing.Add(-n)
+	}
+}
+
+// tick must not be called concurrently with itself.
+func (p *pacer) tick(load deviceLoad) {
+	if p.ticksLeft.Load() > 0 {
+		p.ticksLeft.Add(-1)
+	}
+	p.window.tick(load.writeLatency, p.used.Swap(false))
+	p.doublings.Store(int32(p.window.doublings))
+}
+
+func (p *pacer) active() bool {
+	return p != nil && p.ticksLeft.Load() > 0 && p.committing.Load() < overloadBytes
+}
+
+// request waits until n more bytes may be in flight, and calls do. A request above the limit runs alone.
+func (p *pacer) request(n int64, do func() error) error {
+	p.used.Store(true)
+	n = min(n>>p.doublings.Load(), bulkBytes)
+	_ = p.inFlight.Acquire(context.Background(), n) // fails only if the context ends
+	defer p.inFlight.Release(n)
+	return do()
+}
+
+// transfer splits n bytes of I/O into requests. It stops at the first error.
+func (p *pacer) transfer(n int64, do func(from, to int64) error) error {
+	for from, to := int64(0), int64(0); from < n; from = to {
+		if !p.active() {
+			return do(from, n)
+		}
+		to = min(from+bulkBytes<<p.doublings.Load(), n)
+		if err := p.request(to-from, func() error { return do(from, to) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readAt is f.ReadAt. It is paced unless the page cache has the bytes.
+func (p *pacer) readAt(f *os.File, b []byte, at int64) (read int, err error) {
+	if len(b) < minPacedReadBytes || !p.active() || isCached(f, b[len(b)-1:], at+int64(len(b))-1) {
+		return f.ReadAt(b, at)
+	}
+	disableReadahead(f)
+	err = p.transfer(int64(len(b)), func(from, to int64) error {
+		n, err := f.ReadAt(b[from:to], at+from)
+		read += n
+		return err
+	})
+	return read, err
+}
+
+// fileRange is n bytes of a file, from position at.
+type fileRange struct {
+	path  string
+	at, n int64
+}
+
+// writeBack writes a range's dirty pages to the device, so that a later fsync has little to do. Like
+// the kernel's own writeback, it makes nothing durable, and leaves errors for that fsync to report. So
+// it needs its own descriptor: each learns of an error only once.
+func (p *pacer) writeBack(sys system, r fileRange) {
+	f, err := openForReading(r.path)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	_ = p.transfer(r.n, func(from, to int64) error { return sys.writeBack(f, r.at+from, to-from) })
+}
+
+// pacedFile is a file whose ReadAt is paced.
+type pacedFile struct {
+	*os.File
+	pacer *pacer
+}
+
+func (f pacedFile) ReadAt(b []byte, at int64) (int, error) { return f.pacer.readAt(f.File, b, at) }

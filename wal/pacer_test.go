@@ -1,0 +1,101 @@
+package wal
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPacerLimitsBytesInFlight(t *testing.T) {
+	const readers, each = 5, 3*bulkBytes + 1
+	for _, c := range []struct {
+		name       string
+		committing int64
+		ticks      int
+		want       int64
+	}{
+		{"commits", 1, pacedTicks - 1, bulkBytes},
+		{"no recent commit", 0, pacedTicks, readers * each},
+		{"overload", overloadBytes, 0, readers * each},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, device := newPacer(), make(chan error)
+			p.beginSync(c.committing)
+			for range c.ticks {
+				p.tick(deviceLoad{})
+			}
+			var requested atomic.Int64
+			for range readers {
+				go p.transfer(each, func(from, to int64) error {
+					requested.Add(to - from)
+					return <-device
+				})
+			}
+			if synctest.Wait(); requested.Load() != c.want {
+				t.Errorf("%s: %d bytes are in flight, want %d", c.name, requested.Load(), c.want)
+			}
+			close(device)
+			if synctest.Wait(); requested.Load() != readers*each {
+				t.Errorf("%s: %d bytes were transferred, want %d", c.name, requested.Load(), readers*each)
+			}
+		})
+	}
+}
+
+func TestPacerWindowFitsTheDevice(t *testing.T) {
+	for _, c := range []struct {
+		latency       time.Duration
+		mbps, wantKiB int
+	}{
+		{time.Millisecond, 125, 256},
+		{4 * time.Millisecond, 500, 2048},
+		{100 * time.Microsecond, 3000, 4096},
+	} {
+		var w pacerWindow
+		w.tick(c.latency, false)
+		fitting := 0
+		for range 6000 {
+			bytes := bulkBytes << w.doublings
+			if bytes == c.wantKiB<<10 {
+				fitting++
+			}
+			w.tick(max(c.latency, time.Duration(bytes/c.mbps)*time.Microsecond), true)
+		}
+		if fitting < 5850 {
+			t.Errorf("%+v: the window fits in %d of 6000 ticks", c, fitting)
+		}
+		for range maxDoublings {
+			w.tick(c.latency, false)
+		}
+		if w.doublings != 0 {
+			t.Errorf("%+v: %d doublings remain after the work", c, w.doublings)
+		}
+	}
+}
+
+func TestSyncRoundsRunEveryFsync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var rounds syncRounds
+		var started atomic.Int32
+		device := make(chan struct{})
+		round, _ := rounds.join()
+		for range 3 {
+			go func() {
+				own := errors.New("input/output error")
+				if err := rounds.sync(func() error { started.Add(1); <-device; return own }); err != own {
+					t.Errorf("got %v, want the result of the caller's own fsync", err)
+				}
+			}()
+		}
+		if synctest.Wait(); started.Load() != 0 {
+			t.Error("an fsync started before the round's first had ended")
+		}
+		close(round)
+		if synctest.Wait(); started.Load() != 3 {
+			t.Errorf("%d fsyncs are running, want 3", started.Load())
+		}
+		close(device)
+	})
+}

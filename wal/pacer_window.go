@@ -1,0 +1,42 @@
+package wal
+
+import "time"
+
+const (
+	// maxDoublings lets the window reach 8 MiB.
+	maxDoublings = 5
+	// fastLatency is a write latency that is always acceptable.
+	fastLatency = 1500 * time.Microsecond
+	// On a slower device, trying a larger window delays commits for a tick, so only long work does it:
+	// first after probeTicks, and then stepTicks after a success or retryTicks after a failure.
+	probeTicks = 60
+	stepTicks  = 10
+	retryTicks = 240
+)
+
+// pacerWindow chooses how many bytes the pacer allows in flight: bulkBytes, doubled for as long as that
+// makes the device's writes less than a quarter slower. A device with much bandwidth or a high latency
+// needs a large window, or background work would fall behind the producers for ever. Without the kernel's
+// counters, the window grows to its maximum.
+type pacerWindow struct {
+	doublings int
+	reference time.Duration // the moving average of the write latency with the smallest window
+	holdTicks int           // until it may grow if twice the latency would not be fast
+}
+
+// tick takes the mean write latency since the last tick, and whether any I/O was paced.
+func (w *pacerWindow) tick(latency time.Duration, used bool) {
+	if w.doublings == 0 {
+		w.reference += (latency - w.reference) / 8
+	}
+	switch {
+	case !used:
+		w.doublings, w.holdTicks = max(w.doublings-1, 0), probeTicks
+	case w.doublings > 0 && latency > max(fastLatency, w.reference+w.reference/4):
+		w.doublings, w.holdTicks = w.doublings-1, retryTicks
+	case w.holdTicks > 0 && 2*latency > fastLatency:
+		w.holdTicks--
+	default:
+		w.doublings, w.holdTicks = min(w.doublings+1, maxDoublings), stepTicks
+	}
+}

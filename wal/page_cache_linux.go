@@ -1,0 +1,29 @@
+package wal
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// writeRange writes the dirty pages among n bytes of a file to the device, and waits for that.
+func writeRange(f *os.File, at, n int64) error {
+	return unix.SyncFileRange(int(f.Fd()), at, n, unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
+}
+
+// isCached tries to read b without waiting for the device. It returns true if the file system cannot tell.
+func isCached(f *os.File, b []byte, at int64) bool {
+	_, err := unix.Preadv2(int(f.Fd()), [][]byte{b}, at, unix.RWF_NOWAIT)
+	return err != unix.EAGAIN
+}
+
+// disableReadahead makes reads through f ask the device for no more than they need.
+func disableReadahead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) }
+
+// startRead asks the kernel to read a range into the page cache, and does not wait for that.
+func startRead(r fileRange) {
+	if f, err := openForReading(r.path); err == nil {
+		_ = unix.Fadvise(int(f.Fd()), r.at, r.n, unix.FADV_WILLNEED)
+		f.Close()
+	}
+}
