@@ -68,6 +68,9 @@ func (v *journalRecovery) run() (failed []*redo, err error) {
 
 // replay replays replicas in batches.
 func (v *journalRecovery) replay(all []*redo) {
+	for _, r := range all {
+		r.prefetch()
+	}
 	for len(all) > 0 {
 		n := 0
 		for bytes := 0; n < len(all) && bytes < replayBatchBytes; n++ {

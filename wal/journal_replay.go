@@ -62,6 +62,16 @@ func newRedo(r id.Replica, directory string, c *JournalContents, measure func() 
 	return todo
 }
 
+// prefetch starts to read the pages that the replay needs: the hard state, and those of the segment that it
+// overwrites in part. After a reboot, waiting for each in turn would take most of the replay's time.
+func (r *redo) prefetch() {
+	first, last := r.records[0], r.records[len(r.records)-1]
+	segment := filepath.Join(r.directory, segmentName(first.Segment))
+	startRead(fileRange{filepath.Join(r.directory, hardStateName), 0, HardStateBytes})
+	startRead(fileRange{segment, first.At, 1})
+	startRead(fileRange{segment, last.At + int64(len(last.Bytes)), 1})
+}
+
 // run replays the records. Between its steps sys must make each file durable.
 func (r *redo) run(sys system) {
 	r.err = r.writeEntries(sys)
