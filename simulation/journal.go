@@ -20,6 +20,9 @@ type JournalOptions struct {
 	Damage      int           // the percentage of power losses that damage the journal
 }
 
+// saturatedPercent is the share of the time in which wal is told that its device lacks bandwidth.
+const saturatedPercent = 25
+
 func drawJournal(r *rand.Rand) JournalOptions {
 	o := JournalOptions{
 		Bytes: 1 << between(r, 16, 19), RecordBytes: 1 << between(r, 9, 14),

@@ -17,6 +17,38 @@ var plantedInJournal = []bug{
 		nodes: "1", disk: "real",
 	},
 	{
+		name:    "any later record frees a log's earlier ones",
+		changes: []change{{"wal/journal.go", "if sequence > m.durable {", "if true {"}},
+		found:   []string{"entry-forgotten", "false-damage"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name:    "a round of fsyncs relies on the writeback before it",
+		changes: []change{{"wal/sync_rounds.go", "return t.group.rounds.sync(t.tail.Sync)", "return nil"}},
+		found:   []string{"ack-before-durable"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name: "early writeback counts as durable",
+		changes: []change{{"wal/journal_writeback.go", "if l.journal.queueWriteback(r) {",
+			"if l.journal.queueWriteback(r) {\nl.durable = l.last"}},
+		found: []string{"false-damage", "entry-forgotten", "ack-before-durable"},
+		nodes: "1", disk: "real",
+	},
+	{
+		name:    "a replica that catches up relies on writeback",
+		changes: []change{{"wal/catch_up.go", "l.pacer.writeBack(l.sys, r)", "l.pacer.writeBack(l.sys, r)\nl.durable = l.last"}},
+		found:   []string{"false-damage", "entry-forgotten", "ack-before-durable"},
+		nodes:   "3", disk: "real",
+	},
+	{
+		name: "acknowledge the commits that wait for a full journal",
+		changes: []change{{"wal/journal.go", "if j.stall(g) {\n\t\treturn nil, false",
+			"if j.stall(g) {\nj.stalled.Store(false)\nj.waiting, j.idle = j.idle, g\nreturn g, true"}},
+		found: []string{"ack-before-durable"},
+		nodes: "1", disk: "real",
+	},
+	{
 		name: "a replay undoes a truncation",
 		changes: []change{
 			{"wal/journal_format.go", "known[0].Sequence != r.Sequence", "known[0].Segment != r.Segment"},

@@ -44,11 +44,12 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, name string) (*RealD
 		awake = func() int { return w.options.AwakeLogs }
 	}
 	replays, journal := mirror.markReplay(&w.marks), w.options.Journal
+	saturation := w.streams.Named("saturation of " + name)
 	var err error
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
 		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + name), Steps: d.device, SyncAllFrom: 1,
 		JournalBytes: journal.Bytes, JournalRecordBytes: journal.RecordBytes, JournalAge: journal.Age, Measure: device.space,
-		IndexCacheBytes: w.indexCacheBytes,
+		IndexCacheBytes: w.indexCacheBytes, Saturated: func() bool { return chance(saturation, saturatedPercent) },
 	})
 	if replays && device.dead {
 		w.marks.count(MarkJournalCrash)
