@@ -73,6 +73,12 @@ func (s *saturation) tick(now time.Duration, load deviceLoad, recordBytes int) {
 func (l *Log) saturated() bool { return l.journal != nil && l.journal.saturation.on.Load() }
 
 // bypassesJournal reports whether a small commit of length bytes syncs the log's own files, to save bandwidth.
+// It also does if it alone has two thirds of the largest record: a small cloud volume transfers that much
+// in the time of one operation.
 func (l *Log) bypassesJournal(length int) bool {
-	return length > 0 && l.saturated() && l.dirtyBytes()+int64(length) >= int64(l.journal.recordBytes)
+	if length == 0 || !l.saturated() {
+		return false
+	}
+	largest := l.journal.recordBytes
+	return 3*length >= 2*largest || l.dirtyBytes()+int64(length) >= int64(largest)
 }

@@ -62,6 +62,8 @@ func TestSaturatedLogSyncsWhatItHasCollected(t *testing.T) {
 		r.commit(1, 900)
 		r.wantSyncs(map[string]int{"segment": 1})
 	}
+	r.commit(1, 1700)
+	r.wantSyncs(map[string]int{"segment": 1})
 	r.powerLoss().verify()
 }
 
