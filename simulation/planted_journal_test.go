@@ -18,7 +18,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "any later record frees a log's earlier ones",
-		changes: []change{{"wal/journal.go", "if sequence > m.durable {", "if true {"}},
+		changes: []change{{"wal/journal.go", "if hurry && sequence > m.durable {", "if hurry {"}},
 		found:   []string{"entry-forgotten", "false-damage"},
 		nodes:   "1", disk: "real",
 	},

@@ -317,7 +317,7 @@
 // The journal alternates between two files, one generation each. The identity file names the oldest
 // generation that is needed. It names the next one only after every log with records in the old one
 // has synced its segment, and has its durable index in a synced slot or in a later record. Only
-// then is the old file reused. A log that has synced itself for another reason is not synced again.
+// then is the old file reused. A log that has synced itself for another reason need not sync again.
 //
 // Each group of records has the journal's random id, its generation and its position under a
 // checksum, so stale data in reused space is never replayed.

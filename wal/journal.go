@@ -89,9 +89,9 @@ type journalMember struct {
 }
 
 // recorded notes that a record has become durable. A new sequence shows that the log has synced its own
-// files since the previous record, so it needs no earlier generation.
-func (m *journalMember) recorded(generation, sequence uint64) {
-	if sequence > m.durable {
+// files since the previous record, so it needs no earlier generation. hurry is as in journal.hurries.
+func (m *journalMember) recorded(generation, sequence uint64, hurry bool) {
+	if hurry && sequence > m.durable {
 		m.oldest = generation
 	}
 	m.newest, m.durable = generation, sequence
@@ -242,7 +242,7 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 		return g, false
 	}
 	for i := range g.commits {
-		g.commits[i].member.recorded(j.current, g.commits[i].sequence)
+		g.commits[i].member.recorded(j.current, g.commits[i].sequence, j.hurries())
 	}
 	j.saturation.groups++
 	j.saturation.bytes += bytes

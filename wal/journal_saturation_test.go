@@ -70,7 +70,7 @@ func TestSaturatedLogSyncsWhatItHasCollected(t *testing.T) {
 func TestReleaseSkipsALogThatHasSyncedItself(t *testing.T) {
 	for name, sizes := range map[string][]int{"before its next record": {2000, 100}, "after it": {100, 2000}} {
 		t.Run(name, func(t *testing.T) {
-			r := newJournalRig(t, 1, Options{JournalRecordBytes: 1000})
+			r := newJournalRig(t, 1, Options{JournalRecordBytes: 1000, Saturated: func() bool { return true }})
 			r.commit(0, 100)
 			r.directory.TickJournal(defaultJournalAge)
 			r.runJob(0) // starts the next generation
