@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -36,12 +37,17 @@ func TestDeleteRecords(t *testing.T) {
 		t.Fatalf("beyond the end: %v", err)
 	}
 	broker.Restart(t)
-	after, err := c.DescribeTopic(t.Context(), "events")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if was, is := before.Partitions[1], after.Partitions[1]; is.Segments > 2 || is.Bytes > was.Bytes/3 || is.LogStart != 90 {
-		t.Fatalf("before: %+v\nafter: %+v", was, is)
+	// Files are removed in the background, so the restart may have come first.
+	for deadline, freed := time.Now().Add(30*time.Second), false; !freed; {
+		after, err := c.DescribeTopic(t.Context(), "events")
+		if err != nil {
+			t.Fatal(err)
+		}
+		was, is := before.Partitions[1], after.Partitions[1]
+		freed = is.Segments <= 2 && is.Bytes <= was.Bytes/3
+		if is.LogStart != 90 || !freed && time.Now().After(deadline) {
+			t.Fatalf("before: %+v\nafter: %+v", was, is)
+		}
 	}
 	if err := c.Consume(t.Context(), "events", client.FromStart()); err != nil {
 		t.Fatal(err)
