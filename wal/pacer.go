@@ -1,11 +1,9 @@
 package wal
 
 import (
-	"context"
 	"os"
+	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/semaphore"
 )
 
 const (
@@ -27,10 +25,13 @@ const (
 // Nothing is paced while no log commits. Nor is it while commits fill the queue themselves, because
 // that would starve trims and compaction.
 type pacer struct {
-	inFlight   *semaphore.Weighted // in bytes >> doublings; a holder waits only for the device
-	window     pacerWindow         // only tick uses it
-	doublings  atomic.Int32        // a copy of the window's
-	used       atomic.Bool         // since the last tick
+	turn     chan struct{} // held by the next request to start, so that small ones cannot starve a large one
+	room     *sync.Cond    // its lock guards inFlight
+	inFlight int64         // in bytes >> doublings; a holder waits only for the device
+
+	window     pacerWindow  // only tick uses it
+	doublings  atomic.Int32 // a copy of the window's
+	used       atomic.Bool  // since the last tick
 	ticksLeft  atomic.Int32
 	committing atomic.Int64 // bytes that are being synced
 }
@@ -38,7 +39,9 @@ type pacer struct {
 // unpaced is a pacer that paces nothing.
 var unpaced *pacer
 
-func newPacer() *pacer { return &pacer{inFlight: semaphore.NewWeighted(bulkBytes)} }
+func newPacer() *pacer {
+	return &pacer{turn: make(chan struct{}, 1), room: sync.NewCond(new(sync.Mutex))}
+}
 
 // beginSync records that n bytes are being made durable, until endSync.
 func (p *pacer) beginSync(n int64) {
@@ -71,9 +74,27 @@ func (p *pacer) active() bool {
 func (p *pacer) request(n int64, do func() error) error {
 	p.used.Store(true)
 	n = min(n>>p.doublings.Load(), bulkBytes)
-	_ = p.inFlight.Acquire(context.Background(), n) // fails only if the context ends
-	defer p.inFlight.Release(n)
+	p.acquire(n)
+	defer p.release(n)
 	return do()
+}
+
+func (p *pacer) acquire(n int64) {
+	p.turn <- struct{}{}
+	p.room.L.Lock()
+	defer p.room.L.Unlock()
+	for p.inFlight+n > bulkBytes {
+		p.room.Wait()
+	}
+	p.inFlight += n
+	<-p.turn
+}
+
+func (p *pacer) release(n int64) {
+	p.room.L.Lock()
+	defer p.room.L.Unlock()
+	p.inFlight -= n
+	p.room.Signal()
 }
 
 // transfer splits n bytes of I/O into requests. It stops at the first error.

@@ -76,7 +76,7 @@ var layers = []layer{
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
-		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sync/semaphore", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
+		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
 		clockless: true, sequential: true},
 	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
