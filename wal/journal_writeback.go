@@ -31,11 +31,13 @@ func (l *Log) dirtyRange() fileRange {
 // startWriteback queues the last segment's whole dirty pages, if there are enough. The caller holds
 // l.writing, and has written the deferred frames.
 func (l *Log) startWriteback() {
-	if l.dirtyBytes() < max(writebackRecords*int64(l.journal.recordBytes), journalBlock) {
+	// The second bound applies only to the simulator's small segments.
+	enough := int64(max(min(writebackRecords*l.journal.recordBytes, l.segmentBytes/8), 1))
+	if l.dirtyBytes() < enough {
 		return
 	}
 	r := l.dirtyRange()
-	r.n -= (r.at + r.n) % journalBlock
+	r.n -= (r.at + r.n) % min(journalBlock, enough)
 	if l.journal.queueWriteback(r) {
 		l.segments[len(l.segments)-1].clean += r.n
 	}
