@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +20,6 @@ import (
 // only replica is on the other end.
 func TestAdministrationAcrossABrokenLink(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cluster := troupetest.StartCluster(t, 3)
@@ -58,15 +56,11 @@ func TestAdministrationAcrossABrokenLink(t *testing.T) {
 	if err != nil || strings.Count(fmt.Sprint(compared.Replicas), "equal") != 3 {
 		t.Errorf("%+v, %v", compared, err)
 	}
-	o.topics()
-	o.groups()
-	o.transactions()
-	o.queues()
-	o.security()
-	o.restore()
-	status, body, err := c.CallRegistry(ctx, http.MethodPost, "/subjects/s/versions", []byte(`{"schema":"\"int\""}`))
-	if err != nil || status != http.StatusOK {
-		t.Errorf("the first schema: %d %s, %v", status, body, err)
+	// The deadline detects a hang. One for all parts would limit their total CPU time instead.
+	for _, part := range []func(){o.topics, o.groups, o.transactions, o.queues, o.security, o.restore, o.schemas} {
+		o.ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
+		part()
+		cancel()
 	}
 }
 

@@ -42,10 +42,7 @@ func TestAdministrationInAnOutage(t *testing.T) {
 	o.security()
 	o.restore()
 	o.tiering(cluster.Broker(0).Client(t, client.WithDialer(o.dial), cluster.Broker(0).AsOperator()))
-	status, body, err := o.c.CallRegistry(ctx, http.MethodPost, "/subjects/s/versions", []byte(`{"schema":"\"int\""}`))
-	if err != nil || status != http.StatusOK {
-		t.Fatalf("the first schema: %d %s, %v", status, body, err)
-	}
+	o.schemas()
 
 	for topic := range cluster.Broker(0).Inside().Catalog().Topics.Values() { // including the internal ones
 		for n, a := range topic.Partitions {
@@ -224,6 +221,13 @@ func (o *outage) restore() {
 		o.ok(c.AdvanceRestore(ctx, topic.Topic, made.TopicID, protocol.RestoreLoaded))
 	}
 	o.ok(c.CopyOffsets(ctx, client.CopyOffsetsRequest{Group: "h", Offsets: []client.OffsetCommit{{Topic: "mirrored"}}}))
+}
+
+func (o *outage) schemas() {
+	status, body, err := o.c.CallRegistry(o.ctx, http.MethodPost, "/subjects/s/versions", []byte(`{"schema":"\"int\""}`))
+	if err != nil || status != http.StatusOK {
+		o.Fatalf("the first schema: %d %s, %v", status, body, err)
+	}
 }
 
 func (o *outage) tiering(operator *client.Client) {
