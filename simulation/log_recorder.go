@@ -208,7 +208,7 @@ func (l *recordedLog) Append(writes []partitions.Write) error {
 // appending records writes that may reach the disk from now on.
 func (l *recordedLog) appending(writes []partitions.Write) {
 	l.checker.world.compaction.appending(l, writes)
-	l.checker.appending(l.partition, writes)
+	l.checker.appending(l.partition, l.replica, writes)
 	l.checker.replacing(l, writes)
 	if h := l.checker.world.host; h != nil {
 		h.feed.appending(l.partition, writes)

@@ -241,7 +241,7 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 		g.entries[key] = was
 	}
 	switch {
-	case !known, was.sum != sum.sum && !was.synced && (g.replicas <= 1 || g.voters == 1 && was.only == r):
+	case !known, was.sum != sum.sum && g.mayRewrite(was, r):
 		sum.only = r
 		if e.Type == partitions.EntryBatch {
 			sum.header, _ = batch.ParseHeader(e.Payload)
@@ -268,6 +268,11 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 				"but term %d on another",
 			r, p, e.Index, e.Term, before, was.before))
 	}
+}
+
+// mayRewrite reports whether replica r may have lost an entry, and write another with its index and term.
+func (g *group) mayRewrite(was entrySum, r id.Replica) bool {
+	return !was.synced && (g.replicas <= 1 || g.voters == 1 && was.only == r)
 }
 
 // durable records that an entry must survive any crash, and reports whether that was known.

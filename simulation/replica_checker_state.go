@@ -145,7 +145,7 @@ func (l *ReplicaChecker) checkSurvivingStarts(log *recordedLog) {
 
 // appending records when entries first go to a log. An entry can survive a crash during its append,
 // and its age then counts from here.
-func (l *ReplicaChecker) appending(p id.Partition, writes []partitions.Write) {
+func (l *ReplicaChecker) appending(p id.Partition, r id.Replica, writes []partitions.Write) {
 	g := l.group(p)
 	if g.appending == nil {
 		g.appending = map[attempt]time.Duration{}
@@ -153,6 +153,10 @@ func (l *ReplicaChecker) appending(p id.Partition, writes []partitions.Write) {
 	for i := range writes {
 		for _, e := range writes[i].Entries {
 			a := attempt{entryKey{e.Index, e.Term}, e.AppendTime}
+			// This append may fail and still survive, so the entry that was lost must not stand for it.
+			if was, known := g.entries[a.entryKey]; known && was.time != a.time && g.mayRewrite(was, r) {
+				delete(g.entries, a.entryKey)
+			}
 			if _, begun := g.appending[a]; !begun {
 				g.appending[a] = l.world.scheduler.Now()
 				if e.Type == partitions.EntryLogStart {

@@ -156,6 +156,26 @@ func TestLedgerNamesEachBrokenPromise(t *testing.T) {
 	}
 }
 
+// A sole voter loses a term in a power cut and begins it again. One of the new appends fails, but survives.
+func TestFailedAppendReplacesALostEntry(t *testing.T) {
+	stamped := func(index id.Index, time id.Timestamp) partitions.Entry {
+		e := batched(index, 2, id.Offset(index-2), 7, int32(index-2))
+		e.AppendTime = time
+		return e
+	}
+	for next, wrong := range map[id.Timestamp]bool{30: false, 5: true} {
+		s := newCheckerFixture()
+		s.group(somewhere).voters = 1
+		s.write(1, stamped(2, 10), stamped(3, 900))
+		s.logs[1].appending([]partitions.Write{{Entries: []partitions.Entry{stamped(3, 20)}}})
+		s.write(1, stamped(4, next))
+		s.applied(s.logs[1], 4)
+		if (s.world.broken != nil) != wrong {
+			t.Errorf("timestamps 10, 20 and %d: got the violation %v", next, s.world.broken)
+		}
+	}
+}
+
 // A leader may die while only it knows that a change of voters is complete. Until the change is
 // sealed, the old voters may be asked for votes, so no replica may be damaged.
 func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
