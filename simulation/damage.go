@@ -87,6 +87,7 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 		w.replicas.forgetVote(v.owner)
 	}
 	if lost {
+		h.undetectable = true
 		w.replicas.forget(v.partition)
 		w.trace.storageEvent(b.name, "damage", "undetectable", "%v from offset %d: no evidence remains that the damaged data was "+
 			"ever fsynced",

@@ -24,6 +24,8 @@ type damagedReplica struct {
 	metadataHit bool
 	// compacted is set if a compacted segment or the manifest was damaged and is not repaired yet.
 	compacted bool
+	// undetectable is set if damage has looked like a torn write, whether or not it hit records.
+	undetectable bool
 }
 
 // checkPartitionError checks the error of one partition in a response.

@@ -62,7 +62,10 @@ func (c *tieringChecker) whyUnfinished() string {
 	if w.store.unsettled > 0 {
 		return "an upload is in progress"
 	}
-	if o := c.catalog.Ownership; o.Last().Owner > 1 || o.Outdated {
+	switch o := c.catalog.Ownership; {
+	case o.Last().Owner <= 1 && o.Outdated && c.mayBeBehindBucket():
+		return "" // all uploads and deletes wait for an operator
+	case o.Last().Owner > 1 || o.Outdated:
 		return fmt.Sprintf("the cluster has mistaken itself for a copy: %+v", o)
 	}
 	orphans := slices.DeleteFunc(slices.DeleteFunc(w.store.keys(""), tier.IsOwnerKey), c.outlivedPurge)
@@ -90,6 +93,19 @@ func (c *tieringChecker) whyUnfinished() string {
 		}
 	}
 	return ""
+}
+
+// mayBeBehindBucket reports whether undetectable damage has shortened the only log of a tiered partition.
+// The bucket can then really be newer than the data directory.
+func (c *tieringChecker) mayBeBehindBucket() bool {
+	for _, h := range c.world.damageMap.byReplica { // any order: one is enough
+		t := c.catalog.Topics.At(h.partition.Topic)
+		purging := func(p catalog.Purge) bool { return p.Topic == h.partition.Topic }
+		if h.undetectable && (t != nil && t.Tiered || slices.ContainsFunc(c.catalog.Purging, purging)) {
+			return true
+		}
+	}
+	return false
 }
 
 // outlivedPurge reports whether an object appeared after its deleted topic's prefix was empty, and the

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/tier"
 )
@@ -28,6 +29,22 @@ func TestTieredSeeds(t *testing.T) {
 			if set.Marks[mark] == 0 {
 				t.Errorf("real disk %t: the mark %v was never reached", realDisk, mark)
 			}
+		}
+	}
+}
+
+func TestOnlyLostEntriesOfATieredTopicExcuseAnOutdatedCluster(t *testing.T) {
+	for _, c := range []struct{ undetectable, tiered bool }{{true, true}, {true, false}, {false, true}} {
+		w := newCheckerFixture().world
+		w.store, w.damageMap = &objectStore{}, newDamageMap(w)
+		w.damageMap.markDamaged(somewhere, 1).undetectable = c.undetectable
+		w.tiering.catalog = &catalog.State{}
+		w.tiering.catalog.Ownership.Outdated = true
+		if c.tiered {
+			w.tiering.catalog.Purging = []catalog.Purge{{Topic: somewhere.Topic}}
+		}
+		if why := w.tiering.whyUnfinished(); (why == "") != (c.undetectable && c.tiered) {
+			t.Errorf("%+v: got %q", c, why)
 		}
 	}
 }
