@@ -92,3 +92,17 @@ func TestReleaseSkipsALogThatHasSyncedItself(t *testing.T) {
 		})
 	}
 }
+
+func TestReleaseDoesNotHurryOnAnIdleDevice(t *testing.T) {
+	r := newJournalRig(t, 1, Options{JournalRecordBytes: 1000})
+	r.commit(0, 100)
+	r.directory.TickJournal(defaultJournalAge)
+	r.runJob(0) // starts the next generation
+	r.jobs = nil
+	for _, size := range []int{2000, 100, 2000} {
+		r.commit(0, size)
+	}
+	if !r.directory.journal.holdsBack(r.logs[0]) {
+		t.Error("the release skips the log")
+	}
+}
