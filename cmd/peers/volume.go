@@ -25,6 +25,8 @@ const loadRows, backgroundRows, startRows = "load", "background", "start"
 
 const (
 	localDisk = "local"
+	// unlimitedSystem is Troupe on a volume that keeps only its latency. It shows what the CPUs allow.
+	unlimitedSystem = "unlimited"
 	// maxLoadTime is how long the volume has space for writes at its full bandwidth.
 	maxLoadTime = 55 * time.Second
 )
@@ -76,7 +78,8 @@ func parseVolume(arguments []string) (p volumePlan, err error) {
 	flags.StringVar(&p.cache, "cache", "bin", "cache directory for Kafka jars")
 	flags.StringVar(&p.directory, "out", "", "directory for results and logs (default: a new temporary directory)")
 	systems := flags.String("systems", "troupe,release,kafka", "systems to measure: troupe (bin/troupe), release (the "+
-		"last one, built from git), kafka, or NAME=PATH of a troupe binary; the first is compared with the others")
+		"last one, built from git), kafka, unlimited (bin/troupe, without limits on bandwidth and IOPS), or NAME=PATH "+
+		"of a troupe binary; the first is compared with the others")
 	rows := flags.String("rows", loadRows, "rows to run: "+volumeRowNames())
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
 	flags.DurationVar(&p.duration, "duration", 30*time.Second, "duration of a measurement")
@@ -115,7 +118,7 @@ func (p *volumePlan) warmUpOf(s volumeSystem) time.Duration {
 	return p.warmUp
 }
 
-var systemSyntax = regexp.MustCompile(`^(troupe|release|kafka|[\w-]+=.+)$`)
+var systemSyntax = regexp.MustCompile(`^(troupe|release|kafka|unlimited|[\w-]+=.+)$`)
 
 func (p *volumePlan) selectSystems(list string) error {
 	for word := range strings.SplitSeq(list, ",") {
@@ -123,12 +126,15 @@ func (p *volumePlan) selectSystems(list string) error {
 		s.name, s.binary, _ = strings.Cut(word, "=")
 		if !systemSyntax.MatchString(word) || s.isKafka() && s.binary != "" ||
 			slices.ContainsFunc(p.systems, func(other volumeSystem) bool { return other.name == s.name }) {
-			return fmt.Errorf("unknown or repeated system %q; use troupe, release, kafka or NAME=PATH", word)
+			return fmt.Errorf("unknown or repeated system %q; use troupe, release, kafka, unlimited or NAME=PATH", word)
 		}
 		if p.duration+p.warmUpOf(s) > maxLoadTime {
 			return fmt.Errorf("-duration and the warm-up of %s exceed %v, which could fill the volume", s.name, maxLoadTime)
 		}
-		if word == results.Troupe {
+		if s.name == unlimitedSystem && p.fileSystem == localDisk {
+			return errors.New("the system unlimited needs the emulated volume")
+		}
+		if word == results.Troupe || word == unlimitedSystem {
 			s.binary = "bin/troupe"
 		}
 		p.systems = append(p.systems, s)

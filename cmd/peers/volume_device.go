@@ -30,7 +30,7 @@ func (c deviceCounters) since(old deviceCounters) deviceCounters {
 type volume struct {
 	launch.System
 	program, fileSystem string
-	volatile            bool
+	volatile, unlimited bool
 
 	path      string // of the data directory, from outside the namespace
 	process   *exec.Cmd
@@ -52,8 +52,12 @@ func (v *volume) Prepare(ctx context.Context, brokers []launch.Broker, i int) (e
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return err
 	}
-	process := exec.Command(v.program, "-fs", v.fileSystem, "-gb", "8", "-mbps", fmt.Sprint(volumeBytesPerSecond/1e6),
-		"-iops", "3000", "-latency", "1ms", fmt.Sprint("-volatile=", v.volatile), data)
+	mbps, iops := fmt.Sprint(volumeBytesPerSecond/1e6), "3000"
+	if v.unlimited {
+		mbps, iops = "1000000", "1000000000"
+	}
+	process := exec.Command(v.program, "-fs", v.fileSystem, "-gb", "8", "-mbps", mbps,
+		"-iops", iops, "-latency", "1ms", fmt.Sprint("-volatile=", v.volatile), data)
 	process.Stderr = os.Stderr
 	if v.requests, err = process.StdinPipe(); err != nil {
 		return err

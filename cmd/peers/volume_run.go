@@ -68,6 +68,7 @@ func (r *volumeRun) start(ctx context.Context, brokers int, env ...string) error
 	if r.plan.fileSystem != localDisk {
 		r.volume = &volume{
 			System: sys, program: r.plan.program, fileSystem: r.plan.fileSystem, volatile: r.row.group == startRows,
+			unlimited: r.system.name == unlimitedSystem,
 		}
 		sys = r.volume
 	} else if err := checkFreeSpace(r.plan.directory); err != nil {

@@ -8,7 +8,7 @@ import (
 func TestVolumeFlags(t *testing.T) {
 	for _, flags := range []string{"-rounds 0", "-duration 0s", "-duration 40s", "-warm-up -1s", "-profile 1500ms",
 		"-systems other", "-systems a=x,a=y", "-systems kafka=x", "-systems a=", "-rows max-6,", "-fs zfs", "-backlog 1",
-		"-fs local -rows trim", "-systems kafka -rows cold-start", "extra"} {
+		"-fs local -rows trim", "-fs local -systems unlimited", "-systems kafka -rows cold-start", "extra"} {
 		if _, err := parseVolume(strings.Fields(flags)); err == nil {
 			t.Errorf("parseVolume accepted %q", flags)
 		}
