@@ -83,6 +83,9 @@ func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permit
 			return nil, false // no client has seen this topic's creation yet
 		}
 	}
+	if c.assignedUnseen(node, live) {
+		return nil, false
+	}
 	for _, p := range live {
 		members := c.voters(p)
 		if members == nil {
@@ -102,4 +105,20 @@ func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permit
 		lost[p] = members[i].Replica
 	}
 	return lost, true
+}
+
+// assignedUnseen reports whether the committed catalog assigns a node a partition of an internal topic that
+// is not in live. That list omits them while the catalogs of the running brokers lag, and the node may be their
+// only voter before it has created their replicas.
+func (c *Cluster) assignedUnseen(node id.Node, live []id.Partition) bool {
+	on := func(m partitions.Placed) bool { return m.Node == node }
+	for t := range c.world.replicas.placements.machine.State().Topics.Values() {
+		for n := 0; t.ID < catalog.FirstUserTopic && n < len(t.Partitions); n++ {
+			p := id.Partition{Topic: t.ID, Number: int32(n)}
+			if !slices.Contains(live, p) && slices.ContainsFunc(t.Partitions[n].Replicas, on) {
+				return true
+			}
+		}
+	}
+	return false
 }
