@@ -7,23 +7,43 @@ import "troupe/partitions"
 
 // noteCatchUp sets l.catchingUp for the writes that are about to be appended.
 func (l *Log) noteCatchUp(writes []partitions.Write) {
-	state, last, bytes := l.state, l.last, 0
-	for i := 0; i < len(writes) && !l.caughtUp; i++ {
-		w := &writes[i]
-		if w.Changed {
-			state = w.HardState
-		}
-		for k := range w.Entries {
-			last, bytes = w.Entries[k].Index, bytes+len(w.Entries[k].Payload)
+	if l.catchingUp = false; l.caughtUp {
+		return
+	}
+	state, committed := l.state, 0
+	for i := range writes {
+		if writes[i].Changed {
+			state = writes[i].HardState
 		}
 	}
-	// A sole voter commits its entries as it writes them. It has voted for itself.
-	l.caughtUp = l.caughtUp || bytes > 0 && (last > state.Commit || state.Vote == l.owner)
-	l.catchingUp = !l.caughtUp && l.journal != nil && bytes > l.journal.recordBytes
+	for i := range writes {
+		for k := range writes[i].Entries {
+			// A sole voter commits its entries as it writes them. It has voted for itself.
+			if e := &writes[i].Entries[k]; e.Index <= state.Commit && state.Vote != l.owner {
+				committed += len(e.Payload)
+			} else if len(e.Payload) > 0 {
+				l.caughtUp = true
+			}
+		}
+	}
+	l.catchingUp = l.journal != nil && committed > l.journal.recordBytes
 }
 
 // isPaced reports whether the current append yields to the commits of other logs.
 func (l *Log) isPaced() bool { return l.catchingUp && l.pacer.active() }
+
+// leaveJournalIfPaced makes the log independent of the journal. A paced append holds the log's lock for up to
+// seconds, and a release that waited for it would let the journal overflow.
+func (l *Log) leaveJournalIfPaced() error {
+	if !l.isPaced() {
+		return nil
+	}
+	if err := l.fenceJournal(); err != nil {
+		return err
+	}
+	l.leaveJournal()
+	return nil
+}
 
 // flushPaced is flush for an append that is paced. It leaves no dirty pages for the fsync.
 func (l *Log) flushPaced(b *buffers) error {

@@ -62,6 +62,8 @@ func (j *journal) queueWriteback(r fileRange) bool {
 // writeQueued writes back ranges until none is queued. It locks no log. One range at a time is already little,
 // and behind the pacer's other work the queue would never drain.
 func (j *journal) writeQueued() {
+	j.dir.pacer.beginPriority()
+	defer j.dir.pacer.endPriority()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w := &j.writeback
@@ -70,6 +72,7 @@ func (j *journal) writeQueued() {
 		w.queue = w.queue[1:]
 		j.mu.Unlock()
 		unpaced.writeBack(j.sys, r)
+		j.dir.pacer.continuePriority()
 		j.mu.Lock()
 	}
 	*w = writeback{}

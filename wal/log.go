@@ -54,7 +54,7 @@ type Log struct {
 	// while the journal lists the log for a write of its deferred frames.
 	lastDeferred int
 	listedBehind bool
-	// catchingUp is set if the last append was large and had only committed entries. It stays clear once
+	// catchingUp is set if the last append had many bytes of committed entries. It stays clear once
 	// caughtUp is set, so that a follower that is merely the slowest does not fall further behind.
 	catchingUp, caughtUp bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
@@ -139,6 +139,9 @@ func (l *Log) append(writes []partitions.Write) error {
 		}
 	}
 	l.noteCatchUp(writes)
+	if err := l.leaveJournalIfPaced(); err != nil {
+		return err
+	}
 	defer l.index.store()
 	b := bufferPool.Get().(*buffers)
 	b.reset() // a panic may have left it half-filled

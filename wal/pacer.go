@@ -16,24 +16,33 @@ const (
 	pacedTicks = 4
 	// overloadBytes is how much commits must be writing for pacing to pause.
 	overloadBytes = 2 << 20
+	// overloadTicks is in how many consecutive ticks they must have reached that. After a mere burst,
+	// unpaced work would keep them from draining, and so keep itself unpaced.
+	overloadTicks = 4
+	// maxYields is how many priority writes a paced request lets pass.
+	maxYields = 6
 )
 
 // pacer keeps the I/O that no acknowledgement waits for from filling the device's queue, where commits
 // would wait behind it. It limits the bytes in flight and not their rate, so that such work still gets
 // whatever the commits leave, on any device.
 //
-// Nothing is paced while no log commits. Nor is it while commits fill the queue themselves, because
+// Nothing is paced while no log commits. Nor is it while commits keep filling the queue, because
 // that would starve trims and compaction.
 type pacer struct {
 	turn     chan struct{} // held by the next request to start, so that small ones cannot starve a large one
-	room     *sync.Cond    // its lock guards inFlight
+	room     *sync.Cond    // its lock guards the next three fields
 	inFlight int64         // in bytes >> doublings; a holder waits only for the device
+	priority int           // callers between beginPriority and endPriority; they too wait only for the device
+	yields   int           // priority writes since the last request started
 
 	window     pacerWindow  // only tick uses it
 	doublings  atomic.Int32 // a copy of the window's
 	used       atomic.Bool  // since the last tick
 	ticksLeft  atomic.Int32
 	committing atomic.Int64 // bytes that are being synced
+	peaked     atomic.Bool  // committing has reached overloadBytes since the last tick
+	peakTicks  atomic.Int32 // consecutive ticks with peaked set; at most overloadTicks
 }
 
 // unpaced is a pacer that paces nothing.
@@ -47,7 +56,9 @@ func newPacer() *pacer {
 func (p *pacer) beginSync(n int64) {
 	if p != nil {
 		p.ticksLeft.Store(pacedTicks)
-		p.committing.Add(n)
+		if p.committing.Add(n) >= overloadBytes {
+			p.peaked.Store(true)
+		}
 	}
 }
 
@@ -57,17 +68,42 @@ func (p *pacer) endSync(n int64) {
 	}
 }
 
+// beginPriority makes requests on a slow device wait until endPriority, or for maxYields writes. The segments
+// of producers are written in bursts, and a device that is already full would delay commits behind them.
+func (p *pacer) beginPriority() { p.addPriority(1, 0) }
+
+// continuePriority counts a write that another one follows.
+func (p *pacer) continuePriority() { p.addPriority(0, 1) }
+
+func (p *pacer) endPriority() { p.addPriority(-1, 1) }
+
+func (p *pacer) addPriority(callers, writes int) {
+	if p == nil {
+		return
+	}
+	p.room.L.Lock()
+	defer p.room.L.Unlock()
+	p.priority, p.yields = p.priority+callers, min(p.yields+writes, maxYields)
+	p.room.Signal()
+}
+
 // tick must not be called concurrently with itself.
 func (p *pacer) tick(load deviceLoad) {
 	if p.ticksLeft.Load() > 0 {
 		p.ticksLeft.Add(-1)
+	}
+	if p.peaked.Swap(p.committing.Load() >= overloadBytes) {
+		p.peakTicks.Store(min(p.peakTicks.Load()+1, overloadTicks))
+	} else {
+		p.peakTicks.Store(0)
 	}
 	p.window.tick(load.writeLatency, p.used.Swap(false))
 	p.doublings.Store(int32(p.window.doublings))
 }
 
 func (p *pacer) active() bool {
-	return p != nil && p.ticksLeft.Load() > 0 && p.committing.Load() < overloadBytes
+	return p != nil && p.ticksLeft.Load() > 0 &&
+		(p.committing.Load() < overloadBytes || p.peakTicks.Load() < overloadTicks)
 }
 
 // request waits until n more bytes may be in flight, and calls do. A request above the limit runs alone.
@@ -83,10 +119,10 @@ func (p *pacer) acquire(n int64) {
 	p.turn <- struct{}{}
 	p.room.L.Lock()
 	defer p.room.L.Unlock()
-	for p.inFlight+n > bulkBytes {
+	for p.inFlight+n > bulkBytes || p.priority > 0 && p.yields < maxYields && p.doublings.Load() == 0 {
 		p.room.Wait()
 	}
-	p.inFlight += n
+	p.inFlight, p.yields = p.inFlight+n, 0
 	<-p.turn
 }
 

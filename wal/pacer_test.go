@@ -18,13 +18,17 @@ func TestPacerLimitsBytesInFlight(t *testing.T) {
 	}{
 		{"commits", 1, pacedTicks - 1, bulkBytes},
 		{"no recent commit", 0, pacedTicks, readers * each},
-		{"overload", overloadBytes, 0, readers * each},
+		{"burst", overloadBytes, overloadTicks - 1, bulkBytes},
+		{"overload", overloadBytes, overloadTicks, readers * each},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, device := newPacer(), make(chan error)
 			p.beginSync(c.committing)
 			for range c.ticks {
 				p.tick(deviceLoad{})
+			}
+			if c.committing >= overloadBytes {
+				p.beginSync(1) // commits go on
 			}
 			var requested atomic.Int64
 			for range readers {
@@ -42,6 +46,26 @@ func TestPacerLimitsBytesInFlight(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPacedWorkYieldsButDoesNotStarve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPacer()
+		p.beginSync(1)
+		p.beginPriority()
+		var requests atomic.Int64
+		go p.transfer(5*bulkBytes, func(_, _ int64) error { requests.Add(1); return nil })
+		for writes := range int64(2*maxYields + 1) {
+			if synctest.Wait(); requests.Load() != writes/maxYields {
+				t.Errorf("%d requests after %d priority writes", requests.Load(), writes)
+			}
+			p.continuePriority()
+		}
+		p.endPriority()
+		if synctest.Wait(); requests.Load() != 5 {
+			t.Errorf("%d of 5 requests ran on an idle device", requests.Load())
+		}
+	})
 }
 
 func TestPacerWindowFitsTheDevice(t *testing.T) {

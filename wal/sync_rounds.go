@@ -45,6 +45,8 @@ func (l *Log) syncTail() error {
 	if dirty := l.dirtyBytes(); !l.catchingUp {
 		l.pacer.beginSync(dirty)
 		defer l.pacer.endSync(dirty)
+		l.pacer.beginPriority()
+		defer l.pacer.endPriority()
 	}
 	t, grouped := l.tail.(*groupedTail)
 	if !grouped || !t.covered || l.journal == nil || !l.saturated() && !l.journal.stalled.Load() {

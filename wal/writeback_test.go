@@ -42,7 +42,7 @@ func TestOnlyAReplicaThatCatchesUpIsPaced(t *testing.T) {
 		r.logs[i].Commit([]partitions.Write{w}, func(err error) { must(t, err) })
 		return len(*positions) > 0
 	}
-	if got := []bool{paced(1, 0, 0), paced(1, 0, 0), paced(1, 1, 0), paced(1, 0, 0)}; !slices.Equal(got, []bool{true, true, false, false}) {
+	if got := []bool{paced(1, 0, 0), paced(1, 0, 0), paced(1, 1, 0), paced(1, 0, 0)}; !slices.Equal(got, []bool{true, true, true, false}) {
 		t.Errorf("a follower that catches up with its third write: %v", got)
 	}
 	if paced(2, 0, r.logs[2].owner) {
@@ -53,6 +53,22 @@ func TestOnlyAReplicaThatCatchesUpIsPaced(t *testing.T) {
 	}
 	if got := []bool{paced(3, 0, 0), paced(3, 0, 0)}; slices.Contains(got, true) {
 		t.Errorf("without other commits: %v", got)
+	}
+	r.powerLoss().verify()
+}
+
+func TestAPacedReplicaLeavesTheJournal(t *testing.T) {
+	r := newJournalRig(t, 2, Options{JournalRecordBytes: 1000})
+	s, l := r.stories[1], r.logs[1]
+	for _, size := range []int{100, 4000, 100, 4000} {
+		w := partitions.Write{Entries: s.batches(1, size), Changed: true}
+		w.HardState = s.state(s.next - 1)
+		w.HardState.Vote = 0
+		l.Commit([]partitions.Write{w}, func(err error) { must(t, err) })
+		r.runJobs()
+		if _, member := r.directory.journal.members[l.owner]; member != (size == 100) || member != l.mayBeReplayed() {
+			t.Errorf("after %d bytes: member %v, may be replayed %v", size, member, l.mayBeReplayed())
+		}
 	}
 	r.powerLoss().verify()
 }
