@@ -16,9 +16,12 @@ const (
 	pacedTicks = 4
 	// overloadBytes is how much commits must be writing for pacing to pause.
 	overloadBytes = 2 << 20
-	// overloadTicks is in how many consecutive ticks they must have reached that. After a mere burst,
-	// unpaced work would keep them from draining, and so keep itself unpaced.
+	// overloadTicks is in how many consecutive ticks they must have reached that, and how long a pause lasts at
+	// most. Unpaced work keeps commits from draining, and would so keep itself unpaced after a mere burst.
 	overloadTicks = 4
+	// usedWindows is how many windows of bytes a tick must have had for the window to count as used. A trickle,
+	// such as the scrubber's, shows nothing about the device, and would let the window grow without limit.
+	usedWindows = 24
 	// maxYields is how many priority writes a paced request lets pass.
 	maxYields = 6
 )
@@ -27,8 +30,8 @@ const (
 // would wait behind it. It limits the bytes in flight and not their rate, so that such work still gets
 // whatever the commits leave, on any device.
 //
-// Nothing is paced while no log commits. Nor is it while commits keep filling the queue, because
-// that would starve trims and compaction.
+// Nothing is paced while no log commits. While commits keep filling the queue, pacing pauses half of the
+// time, so that trims and compaction do not starve.
 type pacer struct {
 	turn     chan struct{} // held by the next request to start, so that small ones cannot starve a large one
 	room     *sync.Cond    // its lock guards the next three fields
@@ -38,11 +41,11 @@ type pacer struct {
 
 	window     pacerWindow  // only tick uses it
 	doublings  atomic.Int32 // a copy of the window's
-	used       atomic.Bool  // since the last tick
+	used       atomic.Int64 // the sum of what inFlight has gained since the last tick
 	ticksLeft  atomic.Int32
 	committing atomic.Int64 // bytes that are being synced
 	peaked     atomic.Bool  // committing has reached overloadBytes since the last tick
-	peakTicks  atomic.Int32 // consecutive ticks with peaked set; at most overloadTicks
+	peakTicks  atomic.Int32 // consecutive ticks with peaked set, modulo 2*overloadTicks
 }
 
 // unpaced is a pacer that paces nothing.
@@ -93,11 +96,11 @@ func (p *pacer) tick(load deviceLoad) {
 		p.ticksLeft.Add(-1)
 	}
 	if p.peaked.Swap(p.committing.Load() >= overloadBytes) {
-		p.peakTicks.Store(min(p.peakTicks.Load()+1, overloadTicks))
+		p.peakTicks.Store((p.peakTicks.Load() + 1) % (2 * overloadTicks))
 	} else {
 		p.peakTicks.Store(0)
 	}
-	p.window.tick(load.writeLatency, p.used.Swap(false))
+	p.window.tick(load.writeLatency, p.used.Swap(0) >= usedWindows*bulkBytes)
 	p.doublings.Store(int32(p.window.doublings))
 }
 
@@ -108,8 +111,8 @@ func (p *pacer) active() bool {
 
 // request waits until n more bytes may be in flight, and calls do. A request above the limit runs alone.
 func (p *pacer) request(n int64, do func() error) error {
-	p.used.Store(true)
 	n = min(n>>p.doublings.Load(), bulkBytes)
+	p.used.Add(n)
 	p.acquire(n)
 	defer p.release(n)
 	return do()

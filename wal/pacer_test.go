@@ -20,6 +20,7 @@ func TestPacerLimitsBytesInFlight(t *testing.T) {
 		{"no recent commit", 0, pacedTicks, readers * each},
 		{"burst", overloadBytes, overloadTicks - 1, bulkBytes},
 		{"overload", overloadBytes, overloadTicks, readers * each},
+		{"after a pause", overloadBytes, 2 * overloadTicks, bulkBytes},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, device := newPacer(), make(chan error)
@@ -66,6 +67,20 @@ func TestPacedWorkYieldsButDoesNotStarve(t *testing.T) {
 			t.Errorf("%d of 5 requests ran on an idle device", requests.Load())
 		}
 	})
+}
+
+func TestOnlyAWindowThatIsUsedGrows(t *testing.T) {
+	for perTick, want := range map[int64]int32{4 << 20: 0, 256 << 20: maxDoublings} {
+		p := newPacer()
+		for range 200 {
+			p.beginSync(1)
+			must(t, p.transfer(perTick, func(_, _ int64) error { return nil }))
+			p.tick(deviceLoad{})
+		}
+		if got := p.doublings.Load(); got != want {
+			t.Errorf("%d bytes per tick: %d doublings, want %d", perTick, got, want)
+		}
+	}
 }
 
 func TestPacerWindowFitsTheDevice(t *testing.T) {

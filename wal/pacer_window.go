@@ -17,14 +17,14 @@ const (
 // pacerWindow chooses how many bytes the pacer allows in flight: bulkBytes, doubled for as long as that
 // makes the device's writes less than a quarter slower. A device with much bandwidth or a high latency
 // needs a large window, or background work would fall behind the producers for ever. Without the kernel's
-// counters, the window grows to its maximum.
+// counters, the window grows as far as it is used.
 type pacerWindow struct {
 	doublings int
 	reference time.Duration // the moving average of the write latency with the smallest window
 	holdTicks int           // until it may grow if twice the latency would not be fast
 }
 
-// tick takes the mean write latency since the last tick, and whether any I/O was paced.
+// tick takes the mean write latency since the last tick, and whether paced I/O has used the window.
 func (w *pacerWindow) tick(latency time.Duration, used bool) {
 	if w.doublings == 0 {
 		w.reference += (latency - w.reference) / 8
