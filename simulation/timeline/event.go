@@ -43,6 +43,8 @@ const (
 	// KindViolation is a failed check. If it concerns one record, Partition and Offset identify the
 	// record and Count is 1. Group is optional.
 	KindViolation Kind = "violation"
+	// KindError is an error response to Source, or a failure of one of its connections.
+	KindError Kind = "error"
 )
 
 // Event is something that happened in a run. All its text may come from users.
@@ -73,6 +75,10 @@ func (e *Event) label() string {
 		return string(e.Kind)
 	}
 	return e.What
+}
+
+func (e *Event) isFault() bool {
+	return e.Kind == KindDown || e.Kind == KindPause || e.Kind == KindIsolate || e.Kind == KindFault
 }
 
 // hasOffset reports whether Offset is meaningful.

@@ -43,7 +43,7 @@ func (e *Event) size() int {
 // states that lanes show, so they are kept longer.
 func (e *Event) frequent() bool {
 	switch e.Kind {
-	case KindAppend, KindProduce, KindFetch, KindProcess, KindCommit, KindTransaction, KindLog, KindInfo:
+	case KindAppend, KindProduce, KindFetch, KindProcess, KindCommit, KindTransaction, KindLog, KindInfo, KindError:
 		return true
 	}
 	return false

@@ -9,11 +9,12 @@ import (
 // The limits of a story.
 const (
 	maxStoryEvents = 12
-	maxStoryReads  = 3 // fetches of the record, and times that it was processed
+	maxStoryReads  = 3 // fetches of the record, and times that it was acknowledged or processed
+	maxStoryFaults = 6
 )
 
-// story holds what happened to the record that the first violation names. All its numbers are
-// indexes of events.
+// story holds what happened to the record that the first violation names, or else the faults that
+// preceded it. All its numbers are indexes of events.
 type story struct {
 	Violation int    `json:"violation"` // -1 if there is none
 	Partition string `json:"partition"` // empty if the violation names none
@@ -45,7 +46,31 @@ func newStory(events []Event) story {
 	if s.Offset >= 0 {
 		s.collect(events)
 	}
+	if len(s.Events) == 0 {
+		s.Offset = -1
+		s.collectFaults(events)
+	}
 	return s
+}
+
+// collectFaults adds the last faults before the violation, each with the first error that followed it.
+func (s *story) collectFaults(events []Event) {
+	firstError := -1
+	for i, faults := s.Violation-1, 0; i >= 0 && faults < maxStoryFaults; i-- {
+		switch e := &events[i]; {
+		case e.Kind == KindError:
+			firstError = i
+		case e.isFault():
+			if firstError >= 0 {
+				s.Events = append(s.Events, firstError)
+			}
+			s.Events, faults, firstError = append(s.Events, i), faults+1, -1
+		}
+	}
+	if len(s.Events) == 0 && firstError >= 0 {
+		s.Events = append(s.Events, firstError)
+	}
+	slices.Reverse(s.Events)
 }
 
 // namedRecord returns the record that a message names.
@@ -81,7 +106,7 @@ func (s *story) find(events []Event, kind Kind, limit int) (found []int) {
 }
 
 func (s *story) collect(events []Event) {
-	produced := s.find(events, KindProduce, 1)
+	produced := s.find(events, KindProduce, maxStoryReads)
 	if produced == nil {
 		produced = s.find(events, KindAppend, 1)
 	}
@@ -131,15 +156,15 @@ func firstAfter(indexes []int, i, otherwise int) int {
 	return otherwise
 }
 
-// interruption returns the first event after a fetch at which its consumer crashes, is paused or
-// isolated, or loses the partition. It returns -1 if there is none.
+// interruption returns the first event after a fetch at which its consumer crashes, is stopped, paused
+// or isolated, or loses the partition. It returns -1 if there is none.
 func (s *story) interruption(events []Event, fetch int) int {
 	for i := fetch + 1; i < len(events); i++ {
 		e := &events[i]
 		if e.Source != events[fetch].Source {
 			continue
 		}
-		if e.Kind == KindDown || e.Kind == KindPause || e.Kind == KindIsolate || e.Kind == KindRevoke && s.concerns(e) {
+		if e.isFault() || e.Kind == KindRevoke && s.concerns(e) {
 			return i
 		}
 	}

@@ -200,12 +200,19 @@ func TestStory(t *testing.T) {
 		{Event{Detail: "order 9 (orders/0 offset 5) was billed twice"}, twice},
 		{Event{Detail: "value 3 is duplicated at offsets 5 and 6 of orders/0"}, twice},
 		{Event{Detail: "orders/0@6 is lost"}, []int{1, 5, 9, 10, 13}},
-		{Event{Partition: "orders/0", Detail: "it never caught up"}, nil},
+		{Event{Partition: "orders/0", Detail: "it never caught up"}, []int{2, 8, 9, 13}},
 	} {
 		c.violation.Kind, c.violation.Group = KindViolation, "billing"
 		if got := newStory(append(slices.Clone(run), c.violation)); !slices.Equal(got.Events, c.want) || got.Violation != len(run) {
 			t.Errorf("%v: the story is %+v, want events %v", c.violation, got, c.want)
 		}
+	}
+}
+
+func TestStoryWithoutARecordHasTheFaultAndItsFirstError(t *testing.T) {
+	run := []Event{{Kind: KindError}, {Kind: KindDown}, {Kind: KindLog}, {Kind: KindError}, {Kind: KindError}, {Kind: KindViolation}}
+	if got := newStory(run).Events; !slices.Equal(got, []int{1, 3}) {
+		t.Errorf("the story has events %v", got)
 	}
 }
 

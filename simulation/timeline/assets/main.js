@@ -26,7 +26,7 @@ function goTo(e) {
 }
 
 function storyPhrase(e) {
-  const range = e.count > 1 ? `${e.offset} to ${e.offset + e.count - 1}` : e.offset;
+  const range = e.count > 1 ? `offsets ${e.offset} to ${e.offset + e.count - 1}` : `offset ${e.offset}`;
   switch (e.kind) {
     case "produce": case "append": return `produced ${range}`;
     case "fetch": return `fetched ${range}`;
@@ -39,7 +39,8 @@ function storyPhrase(e) {
 function setUpStory() {
   if (!story.length) return;
   byID("story").hidden = false;
-  byID("story-title").textContent = `What happened to offset ${input.story.offset} of ${input.story.partition}`;
+  byID("story-title").textContent = input.story.offset < 0 ? "The last faults and errors before the failure"
+    : `What happened to offset ${input.story.offset} of ${input.story.partition}`;
   for (const e of [...badges.keys()].sort((a, b) => a.index - b.index)) {
     const button = html(html(byID("story-steps"), "li"), "button");
     html(button, "span", notableKinds.has(e.kind) ? "number bad" : "number", badges.get(e));

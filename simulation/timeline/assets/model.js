@@ -7,7 +7,7 @@ const events = input.rows.map(([at, kind, source, what, partition, group, offset
   partition: input.texts[partition], group: input.texts[group], offset, count, detail: input.texts[detail],
 }));
 const violation = events[input.story.violation];
-// story lists what happened to the violation's record, in time order.
+// story lists what happened to the violation's record, or else the faults before it, in time order.
 const story = input.story.events.map(i => events[i]);
 const runStart = Math.min(0, events[0]?.at ?? 0);
 const runEnd = Math.max(runStart + 0.1, events.at(-1)?.at ?? 0);
@@ -85,7 +85,7 @@ const isBroker = name => /^broker-[a-z]$/.test(name);
 const processKinds = new Set(["up", "down", "exit", "pause", "isolate", "produce", "fetch", "process", "commit", "assign"]);
 const markOfKind = new Map([
   ["election", "election"], ["rebalance", "rebalance"], ["assign", "rebalance"], ["revoke", "rebalance"],
-  ["fault", "fault"], ["step", "step"], ["violation", "violation"],
+  ["fault", "fault"], ["error", "error"], ["step", "step"], ["violation", "violation"],
 ]);
 
 // A source lane belongs to a broker, a process, or the run as a whole.

@@ -48,6 +48,7 @@ const markPaths = new Map([
   ["election", "m0 -6l6 6l-6 6l-6 -6z"],
   ["rebalance", "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"],
   ["fault", "m0 -6l6 11h-12z"],
+  ["error", "m-3 -3h6v6h-6z"],
   ["step", "m-1 -7h8l-2 3.5l2 3.5h-5.5v7h-2.5z"],
   ["violation", "m-7 -4l3 -3l4 4l4 -4l3 3l-4 4l4 4l-3 3l-4 -4l-4 4l-3 -3l4 -4z"],
 ]);
@@ -75,12 +76,13 @@ class Scale {
   }
 }
 
-// drawFlow draws a bar for each bucket. Where buckets share a pixel, it draws the highest.
+// drawFlow draws a bar for each bucket, thin so that a steady rate does not look like a span.
+// Where buckets share a pixel, it draws the highest.
 function drawFlow(parent, scale, flow, bottom, height) {
   const columns = new Map(), gap = scale.pixelsPerSecond * bucketSeconds > 4 ? 1 : 0;
   for (const bucket of between(flow.items, scale.from - bucketSeconds, scale.to)) {
     const left = Math.floor(scale.clampedX(bucket.at)), right = Math.floor(scale.clampedX(bucket.at + bucketSeconds));
-    const width = gap ? right - left - gap : Math.max(1, right - left);
+    const width = gap ? Math.min(right - left - gap, 3) : Math.max(1, right - left);
     if (width > 0 && bucket.value > (columns.get(left)?.value ?? 0)) columns.set(left, {width, value: bucket.value});
   }
   let d = "";
@@ -129,10 +131,10 @@ function drawLegend(list) {
     html(entry, "span", "", text);
   };
   for (const bar of ["down", "paused", "isolated"]) item(bar, 24, s => rect(s, `bar ${bar}`, 1, 2, 22, 12, 2));
-  for (const [shape, text] of [["election", "election"], ["rebalance", "rebalance"], ["fault", "other fault"], ["step", "step"]]) {
-    item(text, 15, s => mark(s, shape, 7, 8));
+  for (const shape of ["election", "rebalance", "fault", "error", "step"]) {
+    item(shape === "fault" ? "other fault" : shape, 15, s => mark(s, shape, 7, 8));
   }
-  item("throughput", 17, s => svg(s, "path", "flow", {d: "M0 15h5v-7h-5zM6 15h5v-13h-5zM12 15h5v-10h-5z"}));
+  item("records per 100 ms", 17, s => svg(s, "path", "flow", {d: "M0 15h3v-7h-3zM6 15h3v-13h-3zM12 15h3v-10h-3z"}));
   for (const series of ["end", "committed", "processed"]) {
     item(series === "processed" ? "processed offset" : series, 24, s => line(s, `series ${series}`, 0, 8, 24, 8));
   }

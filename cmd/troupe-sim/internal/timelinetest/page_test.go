@@ -158,7 +158,7 @@ func openBilling(t *testing.T, b *browsertest.Browser) page {
 func opensAtTheViolation(t *testing.T, b *browsertest.Browser) {
 	p := openBilling(t, b)
 	p.want(".verdict, #check, #failure, #replay, #scenario", "✕ Failed|lost|it was never billed|troupe-sim test --seed 3|4s crash billing for 2s")
-	p.want("#story strong", "produced 40|fetched 40|committed offset 41|crash|lost")
+	p.want("#story strong", "produced offset 40|fetched offset 40|committed offset 41|crash|lost")
 	if from, to := p.visible(); from > 4.01 || to < 4.04 || to-from > 1 {
 		t.Errorf("the page opens at %v to %v s, but the record's events are at 4.01 to 4.04 s", from, to)
 	}
