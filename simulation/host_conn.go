@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"troupe/gateway"
+	"troupe/gateway/protocol"
 	"troupe/simulation/internal/hosting"
 )
 
@@ -139,12 +140,25 @@ func (c *hostedConn) connect() {
 	h := c.host
 	c.wire = c.broker.accept(c, c.machine.Name, h.scope, true, func(send func(gateway.Reply), hangUp func(error)) session {
 		return h.gateway.begin(c, func(r gateway.Reply) {
-			send(r)
+			send(c.watched(r))
 			c.answered()
 		}, hangUp)
 	})
 	c.wire.random = h.world.streams.Named("connection " + c.name)
 	c.handler.Opened()
+}
+
+// watched returns a reply that reports its errors to the handler.
+func (c *hostedConn) watched(r gateway.Reply) gateway.Reply {
+	encode, api := r.Encode, r.API
+	r.Encode = func() (protocol.Frame, []protocol.Code) {
+		frame, codes := encode()
+		if len(codes) > 0 && !c.closing && !c.done {
+			c.handler.Rejected(api, codes)
+		}
+		return frame, codes
+	}
+	return r
 }
 
 // send passes frames to the wire while the broker would read them. Like gateway.Server, it stops at

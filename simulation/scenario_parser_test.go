@@ -146,9 +146,13 @@ topic t
 }
 
 func TestHostedScenario(t *testing.T) {
-	s, err := ParseHostedScenario("x", "brokers 3\n1s CRASH Billing for 2s\n1s crash a for 1s\n2s isolate leaderboard for 1s")
+	s, err := ParseHostedScenario("x", "brokers 3\n1s CRASH Billing for 2s\n1s crash a for 1s\n2s isolate leaderboard for 1s\n"+
+		"3s stop a for 1s\n3s stop x for 1s\n5s crash x after 2 effects for 1s")
 	must(t, err)
-	want := []*ProcessFault{{"crash", "Billing", 2 * time.Second}, nil, {"isolate", "leaderboard", time.Second}}
+	want := []*ProcessFault{
+		{"crash", "Billing", 2 * time.Second, 0}, nil, {"isolate", "leaderboard", time.Second, 0},
+		nil, {"stop", "x", time.Second, 0}, {"crash", "x", time.Second, 2},
+	}
 	for i, step := range s.Steps() {
 		if diff := cmp.Diff(want[i], step.Process); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", step, diff)
@@ -156,6 +160,7 @@ func TestHostedScenario(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"1s crash billing": `missing "for DURATION"`, "topic t\n0s consume t": "built-in clients", "random 1s": "built-in clients",
+		"1s crash x after 0 effects for 1s": "from 1 to 1000", "1s crash x after 2 for 1s": `missing "effects"`,
 		"1s lose-responses a for 1s": "refers to a broker", "1s lose-response x for 1s": "closest match: lose-responses",
 	} {
 		if _, err := ParseHostedScenario("x", text); !errors.Is(err, ErrScenario) || !strings.Contains(err.Error(), want) {

@@ -10,14 +10,20 @@ import (
 
 // ProcessFault is a fault of one of an application's processes.
 type ProcessFault struct {
-	Kind    string // crash, isolate, lose-responses or move-partitions
+	Kind    string // crash, stop, isolate, lose-responses or move-partitions
 	Process string
 	For     time.Duration
+	// Effects delays a crash until the process has had that many more effects.
+	Effects int `json:",omitempty"`
 }
+
+// maxEffects limits ProcessFault.Effects.
+const maxEffects = 1000
 
 // processActions describes each action of the form "NAME PROCESS for DURATION".
 var processActions = map[string]string{
-	"crash":           "kill a process and restart it later",
+	"crash":           `kill a process and restart it later; "PROCESS after N effects" aims it between two effects`,
+	"stop":            "ask a process to shut down, and restart it DURATION after it has exited",
 	"isolate":         "hold back a process's network traffic in both directions",
 	"lose-responses":  "let a process's requests take effect, drop the responses, then break its connections",
 	"move-partitions": "isolate a consumer until its group reassigns its partitions; it rejoins DURATION later",
@@ -39,7 +45,7 @@ func isBrokerName(word string) bool {
 }
 
 // targetsProcess reports whether the action with this name, whose arguments come next, is a process
-// fault. Brokers can crash and be isolated too.
+// fault. Brokers can crash, stop and be isolated too.
 func (w *words) targetsProcess(name string) bool {
 	if processActions[name] == "" {
 		return false
@@ -58,14 +64,20 @@ func (w *words) processFault(kind string) (*ProcessFault, error) {
 			"`troupe-sim serve`", kind)
 	}
 	name := w.next()
-	err := CheckProcessName(name)
+	effects, usage, err := 0, kind+" PROCESS for DURATION", CheckProcessName(name)
+	if err == nil && kind == "crash" && w.word("after") {
+		usage = "crash PROCESS after NUMBER effects for DURATION"
+		if effects, err = w.number("effects", 1, maxEffects); err == nil && !w.word("effects", "effect") {
+			err = errors.New(`missing "effects"`)
+		}
+	}
 	if err == nil {
 		err = w.lasting()
 	}
 	if err == nil && w.lasts == 0 {
 		err = errors.New(`missing "for DURATION"`)
 	}
-	return &ProcessFault{kind, name, w.lasts}, w.finish(kind+" PROCESS for DURATION", err)
+	return &ProcessFault{kind, name, w.lasts, effects}, w.finish(usage, err)
 }
 
 // action rejects the fault, because a script has no processes. Package stage injects these faults.

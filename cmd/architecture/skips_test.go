@@ -12,6 +12,7 @@ var maySkip = []string{
 	testTiers,
 	"cmd/troupe/network_linux_test.go", // passes on a child's skip
 	"simulation/simtest/child.go",      // ends a child that has reported its result
+	"simulation/simtest/run.go",        // skips an application's test that needs the overlay
 	"simulation/examples",              // runs outside the checkout too
 }
 

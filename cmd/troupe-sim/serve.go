@@ -28,9 +28,9 @@ consumer groups to catch up, and prints a verdict. The same seed gives the same 
 timing of the programs differs from run to run.
 
 Each command finds the brokers in $KAFKA_BOOTSTRAP_SERVERS, and its own name in
-$TROUPE_SIM_PROCESS. COMMAND is named app. A crash kills its process group with SIGKILL. It is
-restarted after a crash, and after an exit with a status other than 0. Without any command, serve
-prints its address and waits for clients that you start yourself.
+$TROUPE_SIM_PROCESS. COMMAND is named app. A crash kills its process group with SIGKILL, and a stop
+sends SIGTERM 10 s before that. It is restarted after both, and after an exit with a status other
+than 0. Without any command, serve prints its address and waits for clients that you start yourself.
 
 To find lost and duplicated records, print a line to standard output after the work on each record
 and before its commit, and flush it:
@@ -232,6 +232,7 @@ func (f *serveFlags) checkHTML() error {
 
 func (f *serveFlags) printVerdict(p printer, r *serve.Result) {
 	p.line("seed", "%d", r.Scenario.Seed)
+	p.line("records", "%d produced, %d processed, %d committed", r.Produced, r.Reports, r.Committed)
 	switch {
 	case r.Reports > 0:
 		p.line("reports", "%d", r.Reports)

@@ -74,7 +74,8 @@ type Command struct {
 	// Args are the program and its arguments. No shell interprets them.
 	Args []string
 	// Job marks a command that runs once, and must exit with status 0. The seed draws only network
-	// faults for it. Any other command is also killed, and is restarted unless it exits with status 0.
+	// faults for it. Any other command is also killed and stopped, and is restarted unless it exits by itself
+	// with status 0.
 	Job bool
 }
 
@@ -157,8 +158,8 @@ func (c *Config) validateSteps() error {
 		case fault == nil:
 		case !slices.Contains(c.names(), fault.Process):
 			return fmt.Errorf("%s: unknown process %q; the processes are: %s", at, fault.Process, strings.Join(c.names(), ", "))
-		case len(c.Commands) == 0 && fault.Kind == "crash":
-			return fmt.Errorf("%s: only a command that troupe-sim has started can crash", at)
+		case len(c.Commands) == 0 && (fault.Kind == "crash" || fault.Kind == "stop"):
+			return fmt.Errorf("%s: only a command that troupe-sim has started can %s", at, fault.Kind)
 		}
 	}
 	return nil

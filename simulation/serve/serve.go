@@ -31,6 +31,8 @@ type Result struct {
 	Notes []string
 	// Reports is the number of processed records that the commands have reported.
 	Reports int64
+	// Produced counts the records in all topics, and Committed those that each group or queue has committed.
+	Produced, Committed int
 	// Scenario has the faults, whether they were scripted or drawn.
 	Scenario *simulation.Scenario
 }
@@ -60,7 +62,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	}
 	s := &server{config: c}
 	s.stage, err = stage.Open(stage.Config{
-		Scenario: c.Scenario, Recorder: c.Recorder, RealTime: true, Address: internalAddress,
+		Scenario: c.Scenario, Recorder: c.Recorder, RealTime: true, Address: internalAddress, OptOut: "pass --allow %s",
 	})
 	if err != nil {
 		return nil, err
@@ -180,6 +182,11 @@ func (s *server) result(interrupted bool) *Result {
 		s.stage.Fail(&stage.Failure{Check: CheckCommand, Message: *message})
 	}
 	failure, notes := s.stage.Verdict(!interrupted)
+	if failure == nil && !interrupted {
+		failure = s.stage.Idle()
+	}
+	totals := s.stage.Totals()
+	r.Produced, r.Committed = totals.Produced, totals.Committed
 	if failure != nil {
 		r.Check, r.Message = failure.Check, failure.Message
 	}

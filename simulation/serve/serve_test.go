@@ -113,8 +113,9 @@ func expect(t *testing.T, ctx context.Context, c Config, check, message string) 
 
 func TestReportsAreChecked(t *testing.T) {
 	r := expect(t, t.Context(), config(t, "", role("app", "careful"), role("other", "idle")), "", "")
-	if r.Reports != 3 || len(r.Notes) > 0 {
-		t.Errorf("got %d reports and the notes %q, want 3 and none", r.Reports, r.Notes)
+	if r.Reports != 3 || r.Produced != 3 || r.Committed != 3 ||
+		!slices.Equal(r.Notes, []string{"idle: other wrote and received no record"}) {
+		t.Errorf("got %+v, want 3 records and a note about the idle command", r)
 	}
 	expect(t, t.Context(), config(t, "", role("other", "idle"), role("app", "careless")),
 		"lost", `orders/0 offset 2 (key "c") was never processed: app committed offset 3`)
@@ -129,7 +130,20 @@ func TestCrashKillsAndRestarts(t *testing.T) {
 		fi
 		echo $$ >"$0"; "$1" role idle; exec sleep 600`)
 	app.Args = append(app.Args, t.TempDir()+"/started", os.Args[0])
-	expect(t, t.Context(), config(t, "0s crash app for 10ms", app), "", "")
+	expect(t, t.Context(), config(t, "0s crash app for 10ms", app), "idle", "pass --allow idle")
+}
+
+func TestStopSendsSIGTERMAndRestarts(t *testing.T) {
+	// The first instance works only during its shutdown. Its exit with 0 does not end the command.
+	app := shell("app", `
+		if test -e "$0"; then echo processed again; exit 0; fi
+		trap '"$1" role careful; touch "$0"; exit 0' TERM
+		sleep 600 & "$1" role idle; wait`)
+	app.Args = append(app.Args, t.TempDir()+"/stopped", os.Args[0])
+	r := expect(t, t.Context(), config(t, "0s stop app for 10ms", app), "", "")
+	if r.Committed != 3 || !strings.Contains(fmt.Sprint(r.Notes), "processed again") {
+		t.Errorf("got %+v", r)
+	}
 }
 
 func TestCommandsThatFail(t *testing.T) {

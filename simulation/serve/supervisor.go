@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"troupe/simulation/internal/stage"
@@ -91,14 +92,31 @@ func (s *supervisor) run(p *stage.Process) {
 	if c == nil {
 		return
 	}
-	<-c.exited
+	select {
+	case <-c.exited:
+	case <-p.Shutdown().Done():
+		s.terminate(p, c)
+	}
 	s.mu.Lock()
 	killed := s.crashed == p || s.closed
 	s.mu.Unlock()
 	if !killed {
 		c.kill() // what it has left behind
+	}
+	if !killed && !p.Interrupted() {
 		s.exited(p, c.command.ProcessState)
 	}
+}
+
+// terminate sends SIGTERM to an instance, and waits until it has exited or was killed.
+func (s *supervisor) terminate(p *stage.Process, c *child) {
+	s.mu.Lock()
+	if s.current == p && s.crashed != p && !s.closed {
+		c.signal(syscall.SIGTERM)
+	}
+	s.mu.Unlock()
+	<-c.exited
+	<-c.stdout.ended // a shell exits before its children do
 }
 
 // start returns nil without an error if the instance has already crashed, or the run is over.

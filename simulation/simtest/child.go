@@ -94,7 +94,7 @@ func (r request) execute(t *testing.T, test func(*Sim) error, c stage.Config) *o
 	}
 	c.Scenario, c.Scripted, c.Recorder = scenario, r.Scripted, timeline.NewRecorder(recording)
 	o := (&bubble{config: c, test: test}).watch(t, 0)
-	if o.Failure != nil || r.Events {
+	if o.Failure != nil || o.Idle != nil || r.Events {
 		o.Events, o.Dropped = c.Recorder.Events(), c.Recorder.Notice()
 	}
 	return o

@@ -22,8 +22,8 @@
 // The test runs in a [testing/synctest] bubble, whose clock moves only while all its goroutines are
 // blocked on each other. The application must not use real sockets, cgo or external databases, and
 // must create its clients, channels and timers inside the test function. With plain `go test`,
-// waiting for a mutex stops the clock too. That rules out Sarama and kafka-go, and franz-go needs
-// `-tags synctests`. The simulated brokers do not support TLS.
+// waiting for a mutex stops the clock too, and the test is skipped. That affects Sarama and kafka-go, and
+// franz-go without `-tags synctests`. The simulated brokers do not support TLS.
 //
 // # Environment
 //

@@ -248,7 +248,7 @@ func TestFailuresAreNamed(t *testing.T) {
 		{"2s crash app for 1s", faults, "invalid", "never ran"},
 		{"", func(s *Sim) error { s.Go("app", idle); s.Go("app", idle); panic("unreachable") }, "invalid", "two processes"},
 		{"", func(s *Sim) error { s.Go("my app", idle); return nil }, "invalid", "one word"},
-		{"", func(s *Sim) error { s.Allow("lots"); return nil }, "invalid", "must be one of lost"},
+		{"", func(s *Sim) error { s.Allow("lots"); return nil }, "invalid", "must be one of acknowledged-lost"},
 		{"", func(s *Sim) error { s.Faults(-1); return nil }, "invalid", "negative"},
 		{"", await(0, func(p *Process) error { p.Processed("nothing", 0, 0); return nil }), "invalid", "nothing"},
 		{"", await(0, func(*Process) error { panic("boom") }), "panic", "app panicked: boom\ntroupe/simulation/simtest.TestF"},

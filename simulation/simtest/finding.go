@@ -33,7 +33,7 @@ type finding struct {
 // investigate shrinks and repeats the run, writes its files, and returns the report.
 func (f *finding) investigate() string {
 	line, title := newResultLine(f.campaign, f.trial, f.outcome), f.title(f.trial)
-	if check := f.outcome.Failure.Check; check != stage.CheckInvalid && check != checkStopped && !f.inProcess {
+	if check := f.outcome.Failure.Check; check != stage.CheckInvalid && check != checkStopped && !f.inProcess && !f.idle() {
 		if f.trial.file == "" && !f.replaying() && f.shrink > 0 {
 			f.minimize()
 		}
@@ -53,6 +53,9 @@ func (f *finding) investigate() string {
 	}
 	return f.report(title, line.Timeline)
 }
+
+// idle reports whether the failure is that no run did any work.
+func (f *finding) idle() bool { return f.outcome.Failure == f.outcome.Idle }
 
 // outOfTime reports whether the test's timeout is so near that only the report should follow.
 func (f *finding) outOfTime() bool {

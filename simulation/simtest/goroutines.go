@@ -17,6 +17,9 @@ const (
 	checkStopped = "stopped-clock"
 )
 
+// causeMutex marks a clock that has stopped only because the runtime lacks the overlay.
+const causeMutex = "mutex"
+
 // A goroutine is an entry of a stack dump.
 type goroutine struct {
 	state  string   // such as "chan receive (durable)"
@@ -115,7 +118,8 @@ func describeGoroutines(all []goroutine) string {
 func leaked(left []goroutine) *stage.Failure {
 	return &stage.Failure{Check: checkLeak, Message: fmt.Sprintf(
 		"%s had not ended %v after the run\nEvery goroutine must end once its process's context is canceled, and "+
-			"every client must be closed.\nIf the leak is in a library, call Allow(%q) on the Sim.%s",
+			"every client must be closed.\nClose what processes share with Sim.Cleanup. "+
+			"If the leak is in a library, call Allow(%q) on the Sim.%s",
 		count(len(left), "goroutine"), exitLimit, checkLeak, describeGoroutines(left))}
 }
 
@@ -140,20 +144,24 @@ func stoppedClock(all []goroutine) *stage.Failure {
 			return slices.ContainsFunc(states, func(s string) bool { return strings.HasPrefix(g.state, s) })
 		})
 	}
+	cause := ""
 	advice := "A goroutine runs without blocking. Make loops end when the context is canceled, and let them sleep\n" +
 		"after an error. If the work is only slow, raise TROUPE_SIM_STALL (--stall)."
 	switch {
 	case waiting("IO wait", "syscall"):
 		advice = "A goroutine waits for a real socket, file or program. Give every client Process.Dial as its dial\n" +
-			"function, and replace databases and other services with fakes."
+			"function, give servers Process.Listen, and keep databases in memory."
 	case waiting("chan ", "select", "sync.WaitGroup"):
 		advice = "A goroutine waits for a channel, context or WaitGroup from outside the test function. Create it\n" +
 			"inside, and use Process.Context instead of t.Context."
 	case slices.ContainsFunc(all, mutex):
+		cause = causeMutex
 		advice = "A goroutine waits for a mutex, which stops the clock under plain `go test`. Run the test with\n" +
 			"`troupe-sim test`. For franz-go, `go test -tags synctests` also works."
 	}
-	return &stage.Failure{Check: checkStopped, Message: "virtual time has stopped\n" + advice + describeGoroutines(all)}
+	return &stage.Failure{
+		Check: checkStopped, Cause: cause, Message: "virtual time has stopped\n" + advice + describeGoroutines(all),
+	}
 }
 
 // count returns a number and a noun in the matching form.

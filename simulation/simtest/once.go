@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"troupe/simulation"
+	"troupe/simulation/internal/appcheck"
 	"troupe/simulation/internal/overlay"
 	"troupe/simulation/internal/stage"
 	"troupe/simulation/timeline"
@@ -45,6 +46,9 @@ type Result struct {
 	Scenario string
 	// Simulated is the virtual time that the run took.
 	Simulated time.Duration
+	// Produced counts the records in all topics, Processed the calls of [Process.Processed], and Committed
+	// the records that each group or queue has committed or accepted.
+	Produced, Processed, Committed int
 }
 
 // Once runs test once, in this process, and returns the result instead of failing t. Most tests
@@ -73,8 +77,10 @@ func Once(t *testing.T, c Config, test func(*Sim) error) Result {
 // An outcome is the result of one run.
 type outcome struct {
 	Failure   *stage.Failure `json:",omitempty"`
-	Notes     []string       `json:",omitempty"`
-	Hash      string         // empty if the run did not end normally
+	Idle      *stage.Failure `json:",omitempty"` // applies if every run of the test has it
+	Totals    appcheck.Totals
+	Notes     []string `json:",omitempty"`
+	Hash      string   // empty if the run did not end normally
 	Scenario  string
 	Simulated time.Duration
 	Events    []timeline.Event `json:",omitempty"`
@@ -91,6 +97,7 @@ func invalid(err error) *outcome {
 
 func (o *outcome) result() Result {
 	r := Result{Notes: o.Notes, Hash: o.Hash, Scenario: o.Scenario, Simulated: o.Simulated}
+	r.Produced, r.Processed, r.Committed = o.Totals.Produced, o.Totals.Processed, o.Totals.Committed
 	if o.Failure != nil {
 		r.Err, r.Check = o.Failure, o.Failure.Check
 	}
@@ -187,7 +194,7 @@ func (b *bubble) run(t *testing.T) (o *outcome) {
 
 func (b *bubble) simulate() *outcome {
 	c := b.config
-	c.Wait, c.Collect = synctest.Wait, overlay.Active()
+	c.Wait, c.Collect, c.OptOut = synctest.Wait, overlay.Active(), `call s.Allow("%s")`
 	if c.Progress == nil {
 		c.Progress = func() {}
 	}
@@ -203,13 +210,16 @@ func (b *bubble) simulate() *outcome {
 	st.Settle(settleLimit)
 	failure, notes := st.Verdict(true)
 	o := &outcome{Failure: failure, Hash: st.Hash(), Scenario: st.Scenario().String(), Simulated: st.Now()}
+	o.Totals, o.Idle = st.Totals(), st.Idle()
 	for _, n := range notes {
 		o.Notes = append(o.Notes, n.String())
 	}
 	o.Notes = append(o.Notes, st.Warnings()...)
 	close(s.over)
 	st.Close()
-	if left := awaitGoroutines(c.Progress); len(left) > 0 && !s.allowLeaks && o.Failure == nil {
+	synctest.Wait()
+	go s.cleanUp()
+	if left := awaitGoroutines(c.Progress); len(left) > 0 && !s.allowLeaks && !s.aborted.Load() && o.Failure == nil {
 		o.Failure = leaked(left)
 	}
 	if err := c.Recorder.Flush(); err != nil {

@@ -30,6 +30,8 @@ type options struct {
 	userDir string
 	// packageDir holds testdata/sim.
 	packageDir string
+	// skip, if set, ends a test that needs `troupe-sim test`.
+	skip func(...any)
 }
 
 // The defaults and limits of the options.

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"troupe/simulation/internal/overlay"
 	"troupe/simulation/internal/stage"
 )
 
@@ -152,6 +153,9 @@ func (o *outcome) explainExit(begun, stalled bool, err error) {
 	default:
 		o.Failure = stage.Failed(stage.CheckPanic, fmt.Sprintf(
 			"the process ended during the run, as with os.Exit or log.Fatal (%v)", cmp.Or(err, errNoStatus)))
+	}
+	if o.Failure.Check == stage.CheckPanic && !overlay.Active() {
+		o.Notes = append(o.Notes, "if that code ran after its process had crashed or was stopped, `troupe-sim test` ignores it")
 	}
 }
 

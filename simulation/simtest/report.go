@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"troupe/simulation"
 	"troupe/simulation/internal/stage"
@@ -25,10 +24,15 @@ func (f *finding) report(title, timelinePath string) string {
 		}
 	}
 	b.WriteString(title + " failed")
-	if f.passed > 0 {
+	if f.passed > 0 && f.idle() {
+		fmt.Fprintf(&b, ", like the %s before it", count(f.passed, "run"))
+	} else if f.passed > 0 {
 		fmt.Fprintf(&b, ", after %s had passed", count(f.passed, "run"))
 	}
 	field("violation", f.outcome.Failure.Error())
+	if f.outcome.Hash != "" {
+		field("records", f.outcome.Totals.Describe())
+	}
 	for _, note := range f.outcome.Notes {
 		field("note", note)
 	}
@@ -165,44 +169,4 @@ func (c *campaign) writePage(path string, t trial, o *outcome, note string) erro
 		page.Failure = o.Failure.Error()
 	}
 	return recorder.WriteFile(path, page)
-}
-
-// A summary adds up the runs that passed.
-type summary struct {
-	runs, files int // files counts the runs of scenario files
-	simulated   time.Duration
-	last        trial
-	lastOutcome *outcome
-	timeline    string // the path of the last run's timeline, if it was written
-}
-
-func (s *summary) add(t trial, o *outcome) {
-	s.runs, s.simulated, s.last, s.lastOutcome = s.runs+1, s.simulated+o.Simulated, t, o
-	if t.file != "" {
-		s.files++
-	}
-}
-
-// String describes the runs. For a single run, it adds the details.
-func (s *summary) String() string {
-	text := count(s.runs-s.files, "seed")
-	if s.files == s.runs && s.files > 0 {
-		text = count(s.files, "scenario run")
-	} else if s.files > 0 {
-		text = count(s.files, "scenario run") + " and " + text
-	}
-	text += fmt.Sprintf(" passed in %v of virtual time", s.simulated.Round(time.Second))
-	if s.runs == 1 {
-		text += "; hash " + s.lastOutcome.Hash
-		for _, note := range s.lastOutcome.Notes {
-			text += "\nnote: " + note
-		}
-		if output := lastLines(s.lastOutcome.output, maxOutputLines); output != "" {
-			text += "\n" + output
-		}
-	}
-	if s.timeline != "" {
-		text += "\ntimeline: " + s.timeline
-	}
-	return text
 }

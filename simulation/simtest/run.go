@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"troupe/simulation"
+	"troupe/simulation/internal/appcheck"
 	"troupe/simulation/internal/stage"
 )
 
@@ -23,7 +24,8 @@ import (
 //
 // A run fails if test returns an error, the application panics or leaks a goroutine, or a built-in
 // check finds a lost record or the like. After test has returned nil, consumer groups have two more
-// minutes of virtual time to catch up.
+// minutes of virtual time to catch up. The test also fails if no service has done any work in any run.
+// Under plain `go test`, it is skipped if a mutex stops the clock.
 //
 // Run shrinks the faults of a failed run, and saves them as testdata/sim/TEST-SEED.txt. It runs such
 // files before the seeds, each with five seeds. A file there whose name does not start with "Test"
@@ -37,6 +39,7 @@ func Run(t *testing.T, settings string, test func(*Sim) error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	o.skip = t.Skip
 	if report, failed := explore(t, o, settings, test); failed {
 		t.Fatal(report)
 	} else if report != "" {
@@ -162,13 +165,23 @@ func (c *campaign) run(files []trial) (report string, failed bool) {
 	var total summary
 	var failure *finding
 	var err error
+	left := 0
+	for range c.trials(files) {
+		left++
+	}
 	for t, o := range c.execute(c.trials(files), request{Trace: c.trace, Events: c.html != ""}) {
+		if left--; left == 0 && o.Failure == nil && !total.worked {
+			o.Failure = o.Idle
+		}
 		if o.Failure != nil {
 			failure = &finding{campaign: c, trial: t, outcome: o, passed: total.runs}
 			break
 		}
 		total.add(t, o)
 		err = errors.Join(err, c.appendResult(newResultLine(c, t, o)))
+	}
+	if failure != nil && c.skip != nil && failure.outcome.Failure.Same(&stage.Failure{Check: checkStopped, Cause: causeMutex}) {
+		c.skip("run this test with `troupe-sim test`: under plain `go test`, waiting for a mutex stops virtual time")
 	}
 	if failure != nil {
 		report, failed = failure.investigate(), true
@@ -226,6 +239,8 @@ type resultLine struct {
 	File           string `json:",omitempty"`
 	Hash           string
 	Simulated, CPU time.Duration
+	appcheck.Totals
+	Notes []string `json:",omitempty"`
 	// The rest is set only for a failure.
 	Check     string   `json:",omitempty"`
 	Violation string   `json:",omitempty"`
@@ -238,6 +253,7 @@ type resultLine struct {
 func newResultLine(c *campaign, t trial, o *outcome) resultLine {
 	line := resultLine{
 		Test: c.t.Name(), Seed: t.scenario.Seed, File: t.file, Hash: o.Hash, Simulated: o.Simulated, CPU: o.cpu,
+		Totals: o.Totals, Notes: o.Notes,
 	}
 	if c.call > 1 {
 		line.Test += fmt.Sprintf(" (call %d)", c.call)

@@ -67,7 +67,7 @@ func TestRunShrinksSavesAndReplays(t *testing.T) {
 	o := testOptions(t)
 	o.command = "troupe-sim test ."
 	first, failed := explore(t, o, "", fragile)
-	wantReport(t, first, "violation  test: started 2 times", " crash worker for 1", "replays exactly", ".html",
+	wantReport(t, first, "violation  test: started 2 times", " stop worker for 1", "replays exactly", ".html",
 		"troupe-sim test . -run '^"+t.Name()+"$' --scenario testdata/sim/"+t.Name()+"-")
 	saved := must(filepath.Glob(filepath.Join(o.packageDir, savedDir, "*")))
 	if !failed || len(saved) != 1 {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe/simulation/internal/appcheck"
 	"troupe/simulation/internal/hosting"
+	"troupe/simulation/internal/overlay"
 	"troupe/simulation/internal/stage"
 )
 
@@ -23,11 +26,14 @@ type Sim struct {
 	over  chan struct{} // closed when the run has ended
 	// effects serializes the functions that are passed to Process.Effect.
 	effects sync.Mutex
+	// aborted is set once a panic or os.Exit has ended a single goroutine. Others may wait for it for ever.
+	aborted atomic.Bool
 
 	// Only the simulator's goroutine uses these.
 	calls      []call
 	returned   bool // the test function has ended
 	allowLeaks bool
+	cleanups   []func()
 }
 
 // A call is a method's work for the simulator's goroutine.
@@ -114,14 +120,21 @@ func (s *Sim) NativeBrokers() []string { return s.stage.Addresses(hosting.Native
 // a network partition puts a process on its broker's side.
 func (s *Sim) Go(name string, main func(*Process)) { s.start(stage.Program{Name: name}, main) }
 
-// Service is like [Sim.Go], but seeds also crash the process and move its partitions to other
-// consumers. After a crash, or a second after main has returned, main runs again with a new Process.
+// Service is like [Sim.Go], but seeds also crash the process, stop it gracefully, and move its partitions
+// to other consumers. After a crash or a stop, or a second after main has returned, main runs again with
+// a new Process. [Run] fails if no service does any work with any seed.
 func (s *Sim) Service(name string, main func(*Process)) {
 	s.start(stage.Program{Name: name, Crashes: true, Supervised: true}, main)
 }
 
 func (s *Sim) start(program stage.Program, main func(*Process)) {
-	program.Main = func(p *stage.Process) { main(&Process{sim: s, process: p}) }
+	program.Main = func(p *stage.Process) {
+		overlay.OnFatal(p.Name(), func(reason any) bool {
+			s.aborted.Store(true)
+			return p.Abort(reason)
+		})
+		main(&Process{sim: s, process: p})
+	}
 	s.do(func() { s.stage.Add(program) })
 }
 
@@ -143,6 +156,24 @@ func (s *Sim) Eventually(limit time.Duration, check func() error) error {
 			return fmt.Errorf("still after %v: %w", limit, err)
 		}
 	}
+}
+
+// Cleanup registers a function that releases what the processes share, such as a database. It runs after
+// the groups have caught up and all contexts are canceled, and before the check for leaked goroutines.
+// Functions run in the reverse order of their registration.
+func (s *Sim) Cleanup(f func()) { s.do(func() { s.cleanups = append(s.cleanups, f) }) }
+
+func (s *Sim) cleanUp() {
+	for _, f := range slices.Backward(s.cleanups) {
+		f()
+	}
+}
+
+// RequireOrder fails the run unless the records of each key reach their partition of a topic in the order
+// of their numbers. Gaps and repeats are allowed. number extracts one from a record's value, and must not
+// block. Call RequireOrder before the producers start.
+func (s *Sim) RequireOrder(topic string, number func(value []byte) int) {
+	s.do(func() { s.stage.RequireOrder(topic, number) })
 }
 
 // ExactlyOnce makes duplicates fail the run: a record that a group processes twice, or that a

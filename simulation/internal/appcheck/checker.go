@@ -1,6 +1,7 @@
 package appcheck
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -35,6 +36,7 @@ type Checker struct {
 	groupsByName map[groupKey]*group
 	works        []*work
 	transactions []*transaction
+	orders       []*order
 
 	// coordinators replay the partitions of the groups' topic.
 	coordinators [groups.Partitions]*groups.StateMachine
@@ -58,16 +60,24 @@ func (c *Checker) Findings(rules Rules, final bool) []Finding {
 	for _, p := range l.checked {
 		c.checkCommits(r, p)
 		c.checkCommittedWork(r, p, l)
+		c.checkSkips(r, p, l)
 		checkRepeatedWork(r, p, l)
 	}
 	l.checkAttribution(r)
 	for _, log := range c.logs {
+		log.checkWrites(r, final)
 		log.checkRetries(r)
+		log.checkNumbers(r)
+		log.checkSendOrder(r)
+	}
+	for _, p := range c.processes {
+		p.checkProducer(r)
 	}
 	if final {
 		c.setGoal()
 		c.checkTransactions(r)
 		c.checkLag(r, l)
+		c.checkActivity(r)
 	}
 	return r.sorted()
 }
@@ -84,7 +94,7 @@ func (c *Checker) Pending() string {
 		}
 	}
 	for _, behind := range c.lags(l) {
-		if behind.progress.group.active() {
+		if behind.progress.group.active() || behind.progress.quitter() != nil {
 			return fmt.Sprintf("%v has not consumed %s", behind.progress.group, behind.progress.log.describe(behind.first))
 		}
 	}
@@ -95,7 +105,10 @@ func (c *Checker) Pending() string {
 			}
 		}
 	}
-	return ""
+	if stalled := c.stalledReaders(l); len(stalled) > 0 {
+		return stalled[0].message()
+	}
+	return cmp.Or(c.pendingWrite(), c.pendingProducer())
 }
 
 // An instant is a point in the history. The zero value means never.

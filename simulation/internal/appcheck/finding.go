@@ -36,12 +36,29 @@ const (
 	NeverCaughtUp Kind = "never-caught-up"
 	// AmbiguousGroup is a report of work that cannot be attributed to one group, and is not checked.
 	AmbiguousGroup Kind = "ambiguous-group"
+	// AcknowledgedLost is a record that a broker acknowledged, and that is not in the log.
+	AcknowledgedLost Kind = "acknowledged-lost"
+	// Skipped is a record that a group passed over after it had begun to read the partition.
+	Skipped Kind = "skipped"
+	// Reordered is a record that a later one with the same key has overtaken.
+	Reordered Kind = "reordered"
+	// ProducerNeverRecovered is a process whose writes no longer succeed after an error.
+	ProducerNeverRecovered Kind = "producer-never-recovered"
+	// ConsumerGaveUp is a record that was not consumed because a running service has stopped reading.
+	ConsumerGaveUp Kind = "consumer-gave-up"
+	// WriteFailed is a record that a broker rejected, and that was not written later.
+	WriteFailed Kind = "write-failed"
+	// NeverCommitted is a group that received records and committed no offset.
+	NeverCommitted Kind = "never-committed"
+	// Idle is a service that wrote and received no record.
+	Idle Kind = "idle"
 )
 
 // Kinds lists the checks in the order of Findings, with causes before their effects.
 var Kinds = []Kind{
-	Lost, CommittedBeforeProcessed, CommitBeyondFetched, ProcessedTwice, ProcessedAfterRevocation, AppendedTwice,
-	CommitWentBack, TransactionLeftOpen, NeverCaughtUp, AmbiguousGroup,
+	AcknowledgedLost, ProducerNeverRecovered, Lost, Skipped, CommittedBeforeProcessed, CommitBeyondFetched, Reordered,
+	ProcessedTwice, ProcessedAfterRevocation, AppendedTwice, CommitWentBack, TransactionLeftOpen, ConsumerGaveUp,
+	NeverCaughtUp, WriteFailed, NeverCommitted, Idle, AmbiguousGroup,
 }
 
 // ParseKind returns the check with a name. Its error lists the valid names.
@@ -76,6 +93,9 @@ const (
 )
 
 func (r Rules) fails(k Kind, s severity) bool {
+	if k == ConsumerGaveUp && slices.Contains(r.Allow, NeverCaughtUp) { // a special case of it
+		s = tolerated
+	}
 	return !slices.Contains(r.Allow, k) && (s == broken || s == duplicates && r.ExactlyOnce || slices.Contains(r.Forbid, k))
 }
 

@@ -44,6 +44,8 @@ type progress struct {
 	// readers are the processes that it was assigned or delivered to, and those that have committed.
 	readers []*Process
 	tenures []*tenure // in order of assignment
+	// reporter is the last process that has reported work. It is set only in a group without a name.
+	reporter *Process
 	offsets
 	deliveries
 }

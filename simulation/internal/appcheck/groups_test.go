@@ -28,7 +28,7 @@ func TestCommitBeforeCrashLosesRecords(t *testing.T) {
 		t.Errorf("the violation does not identify the record: %+v", e)
 	}
 	for _, want := range []timeline.Event{
-		{Kind: timeline.KindProduce, Source: "shop", Partition: "orders/0", Count: 5},
+		{Kind: timeline.KindProduce, Source: "shop", Partition: "orders/0", Count: 5, Detail: `key "a"`},
 		{Kind: timeline.KindRebalance, Source: "worker", What: "joins", Group: "billing"},
 		{Kind: timeline.KindAssign, Source: "worker", Partition: "orders/0", Group: "billing"},
 		{Kind: timeline.KindFetch, Source: "worker", Partition: "orders/0", Count: 5},
@@ -84,7 +84,7 @@ func TestUnnoticedExpiryIsNoRevocation(t *testing.T) {
 	next := w.successor("other", c, 0)
 	next.process(0, 1, 2, 3, 4)
 	c.process(0)
-	w.expect(appcheck.Rules{Forbid: []appcheck.Kind{appcheck.ProcessedAfterRevocation}}, "(processed-twice)")
+	w.expect(appcheck.Rules{Forbid: []appcheck.Kind{appcheck.ProcessedAfterRevocation}}, "(processed-twice)", neverCommitted)
 }
 
 func TestWorkAfterRevocation(t *testing.T) {
@@ -100,11 +100,11 @@ func TestWorkAfterRevocation(t *testing.T) {
 			join(next)
 			next.fetch(0)
 			c.process(1)
-			w.expect(exactlyOnce, "(processed-after-revocation)")
+			w.expect(exactlyOnce, "(processed-after-revocation)", neverCommitted)
 			w.expect(appcheck.Rules{Forbid: []appcheck.Kind{appcheck.ProcessedAfterRevocation}},
-				`processed-after-revocation: orders/0 offset 1 (key "b") was processed by worker at ...assigned it to other`)
+				`processed-after-revocation: orders/0 offset 1 (key "b") was processed by worker at ...assigned it to other`, neverCommitted)
 			next.process(1)
-			w.expect(exactlyOnce, "processed-twice", "processed-after-revocation")
+			w.expect(exactlyOnce, "processed-twice", "processed-after-revocation", neverCommitted)
 		})
 	}
 }
@@ -156,7 +156,7 @@ func TestWorkOutlivesItsTopic(t *testing.T) {
 	w.must(await(w, func(done func(error)) { c.broker.DeleteTopic(c.partition("orders").Topic, done) }))
 	c.connect()
 	c.process(0)
-	w.expect(exactlyOnce)
+	w.expect(exactlyOnce, neverCommitted)
 }
 
 func TestStaleCommitIsHarmless(t *testing.T) {
@@ -187,9 +187,10 @@ func TestStartAtLatestOffset(t *testing.T) {
 	next.fetch(4)
 	next.process(4)
 	next.commit(5)
-	w.expect(exactlyOnce)
+	const skipped = `skipped: orders/0 offset 3 (key "d")...began to read at offset 2...started again at offset 4`
+	w.expect(exactlyOnce, skipped)
 	next.commit(6)
-	w.expect(exactlyOnce, "lost: orders/0 offset 5")
+	w.expect(exactlyOnce, "lost: orders/0 offset 5", skipped)
 }
 
 func TestToolMovesOffsets(t *testing.T) {
@@ -286,6 +287,7 @@ func TestGroupsThatNeedNotCatchUp(t *testing.T) {
 			next := w.start("worker").inGroup("new")
 			next.join()
 			next.fetch(0)
+			next.commit(5)
 		}, "(never-caught-up)"},
 	} {
 		t.Run(name, func(t *testing.T) {

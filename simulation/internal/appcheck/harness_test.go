@@ -103,6 +103,8 @@ func matches(text, pattern string) bool {
 	return true
 }
 
+const neverCommitted = `(never-committed): group "billing"`
+
 var (
 	atLeastOnce = appcheck.Rules{}
 	exactlyOnce = appcheck.Rules{ExactlyOnce: true}

@@ -125,6 +125,8 @@ func (c *Checker) checkLag(r *report, l *ledger) {
 		a := anomaly{kind: NeverCaughtUp, at: now.at, group: p.group.name, log: p.log, offset: behind.first}
 		if p.group.active() {
 			a.severity = broken
+		} else if p.quitter() != nil {
+			a.kind, a.severity = ConsumerGaveUp, broken
 		}
 		a.message = func() string {
 			return fmt.Sprintf("%s was not consumed by %v at %v, with a lag of %d: %s",
@@ -132,12 +134,17 @@ func (c *Checker) checkLag(r *report, l *ledger) {
 		}
 		r.add(a)
 	}
+	for _, a := range c.stalledReaders(l) {
+		r.add(a)
+	}
 }
 
 // status describes the consumer that is responsible for a partition.
 func (p *progress) status() string {
-	owner := p.owner()
+	owner, quitter := p.owner(), p.quitter()
 	switch {
+	case !p.group.active() && quitter != nil:
+		return fmt.Sprintf("%s left at %v, and is still running", quitter.name, quitter.groups[p.group])
 	case !p.group.active():
 		return "all its consumers have left or exited"
 	case owner != nil && len(p.commits) > 0:

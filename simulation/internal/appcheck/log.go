@@ -6,6 +6,7 @@ import (
 	"iter"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -45,13 +46,17 @@ type partitionLog struct {
 	open map[id.Producer][]int
 
 	progress []*progress
-	// sends has the requests that carried each record, by digest.
+	// sends has the requests outside transactions that carried each record, by digest.
 	sends map[uint64][]*send
+	// unresolved includes every request with a record whose digest is not in digests, which has those of records.
+	unresolved []*send
+	digests    map[uint64]bool
 }
 
 type record struct {
-	offset id.Offset
-	digest uint64
+	offset   id.Offset
+	appended time.Duration
+	digest   uint64
 	// key is truncated to one byte more than maxKeyBytes.
 	key       string
 	keyHash   uint64
@@ -59,6 +64,16 @@ type record struct {
 	tombstone bool
 	// hidden is set while its transaction is open, and stays set if that aborts.
 	hidden bool
+	// number is its place in the order that the test requires, if numbered is set.
+	numbered bool
+	number   int
+}
+
+func newRecord(r *batch.Record) record {
+	return record{
+		offset: r.Offset, digest: digest(r), key: string(r.Key[:min(len(r.Key), maxKeyBytes+1)]),
+		keyHash: xxhash.Sum64(r.Key), keyless: r.Key == nil, tombstone: r.Value == nil, hidden: true,
+	}
 }
 
 func (c *Checker) log(p id.Partition) *partitionLog {
@@ -66,6 +81,7 @@ func (c *Checker) log(p id.Partition) *partitionLog {
 	if log == nil {
 		log = &partitionLog{
 			checker: c, id: p, newest: map[uint64]id.Offset{}, open: map[id.Producer][]int{}, sends: map[uint64][]*send{},
+			digests: map[uint64]bool{},
 		}
 		c.logsByID[p], c.logs = log, append(c.logs, log)
 	}
@@ -115,11 +131,10 @@ func (l *partitionLog) append(header batch.Header, b []byte) {
 	}
 	records, _ := l.checker.decompressor.Decode(nil, b, maxBatchBytes)
 	for i := range records {
-		r := &records[i]
-		l.records = append(l.records, record{
-			offset: r.Offset, digest: digest(r), key: string(r.Key[:min(len(r.Key), maxKeyBytes+1)]),
-			keyHash: xxhash.Sum64(r.Key), keyless: r.Key == nil, tombstone: r.Value == nil, hidden: true,
-		})
+		r := newRecord(&records[i])
+		r.appended = l.checker.config.Now()
+		r.number, r.numbered = l.numberOf(&records[i])
+		l.records, l.digests[r.digest] = append(l.records, r), true
 		if header.Transactional() {
 			l.open[header.Producer] = append(l.open[header.Producer], len(l.records)-1)
 		} else {
@@ -160,14 +175,24 @@ func (l *partitionLog) search(offset id.Offset) int {
 	return sort.Search(len(l.records), func(i int) bool { return l.records[i].offset >= offset })
 }
 
+// visible yields the records from first to below next, without open and aborted transactions.
+func (l *partitionLog) visible(first, next id.Offset) iter.Seq[*record] {
+	return func(yield func(*record) bool) {
+		for i := l.search(first); i < len(l.records) && l.records[i].offset < next; i++ {
+			if r := &l.records[i]; !r.hidden && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
 // required yields the offsets from first to below next that every consumer must receive. It omits
 // control records, open and aborted transactions, and records that may have been deleted or compacted.
 func (l *partitionLog) required(first, next id.Offset) iter.Seq[id.Offset] {
 	return func(yield func(id.Offset) bool) {
-		for i := l.search(max(first, l.start)); i < len(l.records) && l.records[i].offset < next; i++ {
-			r := &l.records[i]
+		for r := range l.visible(max(first, l.start), next) {
 			removable := l.compacted && (r.keyless || r.tombstone || l.newest[r.keyHash] > r.offset)
-			if !r.hidden && !removable && !yield(r.offset) {
+			if !removable && !yield(r.offset) {
 				return
 			}
 		}
@@ -197,9 +222,15 @@ func (l *partitionLog) describe(offset id.Offset) string {
 	if i == len(l.records) || l.records[i].offset != offset || l.records[i].keyless {
 		return text
 	}
-	key := l.records[i].key
-	if len(key) > maxKeyBytes {
-		return fmt.Sprintf("%s (key %q...)", text, strings.ToValidUTF8(key[:maxKeyBytes], ""))
+	return fmt.Sprintf("%s (%s)", text, l.records[i].describeKey())
+}
+
+func (r *record) describeKey() string {
+	switch {
+	case r.keyless:
+		return "no key"
+	case len(r.key) > maxKeyBytes:
+		return fmt.Sprintf("key %q...", strings.ToValidUTF8(r.key[:maxKeyBytes], ""))
 	}
-	return fmt.Sprintf("%s (key %q)", text, key)
+	return fmt.Sprintf("key %q", r.key)
 }

@@ -46,30 +46,9 @@ func (o *observer) Produce(p id.Partition, q partitions.Produce, done func(parti
 // produce records a request, and returns done with a call that records the response.
 func (o *observer) produce(p id.Partition, q *partitions.Produce,
 	done func(partitions.ProduceAnswer)) func(partitions.ProduceAnswer) {
-	c := o.checker()
-	log := c.log(p)
-	header, _ := batch.ParseHeader(q.Batch) // the session has validated it
-	var (
-		t *transaction
-		s *send
-	)
-	if header.Transactional() {
-		t = o.process.transaction(q.Transaction.ID)
-	} else {
-		s = log.sent(o, q.Batch, header.Idempotent())
-	}
+	s := o.checker().log(p).sent(o, q)
 	return func(a partitions.ProduceAnswer) {
-		if s != nil {
-			s.answered(c.now(), &a)
-		}
-		if a.Err == nil && !a.Duplicate && t != nil {
-			t.wrote(log, a.Base)
-		}
-		if a.Err == nil && q.Acks != partitions.AcksNone {
-			c.record(o.process, log, timeline.Event{
-				Kind: timeline.KindProduce, Offset: int64(a.Base), Count: int64(header.Records),
-			})
-		}
+		s.answered(&a)
 		done(a)
 	}
 }
@@ -87,7 +66,7 @@ func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partition
 		next := max(q.Offset, a.Skip)
 		if n := len(a.Batches); n > 0 {
 			last, _ := batch.ParseHeader(a.Batches[n-1])
-			next = max(next, last.NextOffset())
+			next, o.process.received = max(next, last.NextOffset()), true
 			c.record(o.process, log, timeline.Event{
 				Kind: timeline.KindFetch, Offset: int64(q.Offset), Count: int64(next - q.Offset),
 			})
@@ -109,6 +88,9 @@ func (o *observer) ListOffsets(p id.Partition, q partitions.ListOffsets, done fu
 			s := o.process.position(log)
 			if s.listed = max(s.listed, a.Offset); !s.listedAt.happened() {
 				s.listedAt = c.now()
+			}
+			if q.At == partitions.OffsetLatest {
+				s.ends = append(s.ends, run{a.Offset, a.Offset, c.now()})
 			}
 		}
 		done(a)

@@ -9,13 +9,19 @@ import (
 
 // A Process is one instance of a program, from its start until it crashes or exits.
 type Process struct {
+	// Service marks a program that is expected to work for as long as it runs.
+	Service bool
+
 	checker *Checker
 	name    string // shared by all instances
 	ended   instant
 	crashed bool
 	// restarts is set if it has ended and another instance will follow.
 	restarts bool
+	// received and affected are set by its first record from a broker, and its first effect.
+	received, affected bool
 
+	producer  producer
 	positions map[*partitionLog]*position
 	// groups has an entry for each group or queue that it has used: when it left, unless it has not.
 	groups map[*group]instant
@@ -31,6 +37,7 @@ func (c *Checker) Start(name string) *Process {
 	p := &Process{
 		checker: c, name: name, positions: map[*partitionLog]*position{},
 		groups: map[*group]instant{}, transactions: map[string]*transaction{},
+		producer: producer{rejected: map[*partitionLog][]*send{}},
 	}
 	c.processes = append(c.processes, p)
 	return p
@@ -98,6 +105,8 @@ type position struct {
 	// listed is the highest offset that a query has returned, first at listedAt.
 	listed   id.Offset
 	listedAt instant
+	// ends has an empty run for each query of the partition's end.
+	ends []run
 }
 
 // run is the offsets from first to below next.
@@ -131,12 +140,13 @@ func (s *position) fetched(offset id.Offset) bool {
 }
 
 // reach returns the highest offset from which the process has a reason to continue.
-func (s *position) reach() id.Offset {
-	reach := s.listed
+func (s *position) reach() id.Offset { return max(s.listed, s.fetchedTo()) }
+
+func (s *position) fetchedTo() (next id.Offset) {
 	for _, r := range s.runs {
-		reach = max(reach, r.next)
+		next = max(next, r.next)
 	}
-	return reach
+	return next
 }
 
 // start returns the highest offset at which the process chose to start reading before an instant.

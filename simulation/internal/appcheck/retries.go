@@ -1,54 +1,19 @@
 package appcheck
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"time"
-
-	"troupe/gateway/exchange"
-	"troupe/partitions"
 )
-
-// promptResponse is less than the request timeout of any client.
-const promptResponse = time.Second
-
-// A send is a request to append a batch outside a transaction.
-type send struct {
-	connection *observer
-	received   instant
-	idempotent bool
-	// confirmed is set if it succeeded promptly. The client retries it only if the connection breaks.
-	confirmed bool
-	// void is set if it has appended nothing: it was redirected, or recognized as a retry.
-	void bool
-}
-
-// sent records a request to append a batch.
-func (l *partitionLog) sent(connection *observer, b []byte, idempotent bool) *send {
-	s := &send{connection: connection, received: l.checker.now(), idempotent: idempotent}
-	records, _ := l.checker.decompressor.Decode(nil, b, maxBatchBytes)
-	for i := range records {
-		d := digest(&records[i])
-		l.sends[d] = append(l.sends[d], s)
-	}
-	return s
-}
-
-func (s *send) answered(now instant, a *partitions.ProduceAnswer) {
-	s.confirmed = a.Err == nil && now.at-s.received.at < promptResponse
-	s.void = a.Duplicate || errors.Is(a.Err, exchange.ErrRedirect)
-}
 
 // retriedBy reports whether a later send of an equal record can be a retry of s.
 func (s *send) retriedBy(later *send) bool {
 	return s != later && s.connection.process == later.connection.process &&
-		(!s.confirmed || s.connection != later.connection)
+		(!s.confirmed() || s.connection != later.connection)
 }
 
 // attempts returns the sends of a record that can have appended it.
 func (l *partitionLog) attempts(digest uint64) []*send {
-	return slices.DeleteFunc(slices.Clone(l.sends[digest]), func(s *send) bool { return s.void })
+	return slices.DeleteFunc(slices.Clone(l.sends[digest]), (*send).void)
 }
 
 // repeaters returns the programs that have sent equal records to a partition on purpose. Their
@@ -88,11 +53,14 @@ func (l *partitionLog) checkRetries(r *report) {
 			continue
 		}
 		retry := sends[len(sends)-1]
+		if copied.tombstone && retry.follows(sends[0]) {
+			continue // the same key was deleted again
+		}
 		r.add(anomaly{
 			kind: AppendedTwice, severity: duplicates, at: retry.received.at, log: l, offset: copied.offset,
 			message: func() string {
 				how := "without idempotence"
-				if retry.idempotent {
+				if retry.header.Idempotent() {
 					how = "with a new producer ID or sequence number"
 				}
 				return fmt.Sprintf("%s is a copy of offset %d: %s sent the record at %v, and retried at %v %s",

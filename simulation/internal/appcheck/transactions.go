@@ -17,6 +17,8 @@ type transaction struct {
 	began, ended instant
 	// disturbed is set if a network fault may have kept its end from the broker.
 	disturbed bool
+	// committed is set if its producer has certainly committed it.
+	committed bool
 	// log and offset locate its first record. log is nil if it has only offsets.
 	log    *partitionLog
 	offset id.Offset
@@ -88,7 +90,9 @@ func (c *Checker) endRequest(p *Process, q *transactions.End) (succeeded func())
 	return func() {
 		what := "aborts"
 		if q.Commit {
-			what = "commits"
+			if what = "commits"; t != nil {
+				t.committed = true
+			}
 			for _, w := range latestWork(works) {
 				w.outputCommitted = true
 			}

@@ -130,6 +130,7 @@ func (c *Checker) attributeWork() *ledger {
 				solitary[key] = &progress{group: &group{}, log: w.log}
 				l.checked = append(l.checked, solitary[key])
 			}
+			solitary[key].reporter = w.process
 			l.add(solitary[key], w)
 		}
 		if len(candidates) > 1 || len(candidates) == 0 && w.group != "" {

@@ -94,11 +94,11 @@ func TestOutputInTransactionWithPlainCommit(t *testing.T) {
 		c.write("invoices", "x")
 		c.end(outcome)
 	}
-	w.expect(exactlyOnce)
+	w.expect(exactlyOnce, neverCommitted)
 	c.process(4)
 	c.write("invoices", "x")
 	c.end(commit)
-	w.expect(exactlyOnce, "processed-twice: orders/0 offset 4")
+	w.expect(exactlyOnce, "processed-twice: orders/0 offset 4", neverCommitted)
 }
 
 func TestMarkersAndAbortedRecordsNeedNoWork(t *testing.T) {

@@ -5,7 +5,10 @@ import (
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/schemas"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
@@ -70,6 +73,10 @@ type Cluster interface {
 	Do(action string) error
 	// Evict removes a machine's members from their consumer groups, as if their sessions had expired.
 	Evict(*Machine)
+	// Catalog returns the newest catalog of the running brokers, or nil if none is running.
+	Catalog() *catalog.State
+	// Schemas passes a request to the schema coordinator through a running broker. It calls done exactly once.
+	Schemas(req schemas.Request, done func(schemas.Response))
 	// Heal ends the faults of all brokers and of the network between them.
 	Heal()
 	// Close releases the cluster's files, and restores crypto/rand.Reader.
@@ -109,6 +116,8 @@ type Handler interface {
 	Full() bool
 	// Received delivers a frame.
 	Received(frame []byte)
+	// Rejected is called when the broker sends a response with errors.
+	Rejected(api string, codes []protocol.Code)
 	// Closed is the last call. Before Opened, it means that the connection was refused.
 	Closed()
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	_ "unsafe" // for go:linkname
+	"unsafe"
 )
 
 // version identifies what troupe-sim and a test binary must agree on: the layout of state and the
@@ -51,10 +51,11 @@ func Seed(seed uint64) (restore func()) {
 		return func() {}
 	}
 	procs := runtime.GOMAXPROCS(1)
+	fatal, handlers = handleFatal, map[unsafe.Pointer]func(any) bool{}
 	// The runtime combines the seed with the time by XOR, so consecutive seeds must be far apart.
 	state.seed, state.now, state.draws, state.on = seed*0x9e3779b97f4a7c15, 0, [4]uint64{}, true
 	return func() {
-		state.on = false
+		state.on, handlers = false, nil
 		runtime.GOMAXPROCS(procs)
 	}
 }

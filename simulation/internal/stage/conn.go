@@ -8,12 +8,12 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
 	"troupe/simulation/internal/hosting"
 )
 
@@ -37,8 +37,9 @@ type conn struct {
 	remote  address
 
 	// Only the simulator's goroutine uses these.
-	link hosting.Conn
-	lost bool // a response was dropped, so no later one may arrive
+	link     hosting.Conn
+	accepted bool
+	lost     bool // a response was dropped, so no later one may arrive
 
 	mu      sync.Mutex // guards the fields below
 	open    bool
@@ -51,23 +52,20 @@ type conn struct {
 	changed chan struct{} // closed on any change; nil if no goroutine is waiting
 }
 
-// Dial connects to a simulated broker. It has the signature of net.Dialer.DialContext.
+// Dial connects to a simulated broker, or to a process that listens. It has the signature of net.Dialer.DialContext.
 func (p *Process) Dial(ctx context.Context, _, to string) (net.Conn, error) {
 	s := p.stage
 	c := &conn{process: p, remote: address(to)}
 	target, known := s.listeners[to]
 	if !known {
-		s.bridge.note(func() {
-			s.warn("%s dialed %q, where no simulated broker listens; the Kafka addresses are %s",
-				p.Name(), to, strings.Join(s.Addresses(hosting.Kafka), ", "))
-		})
+		return p.dialLocal(ctx, to)
 	}
 	p.mu.Lock()
 	p.dials[to]++
 	c.key = fmt.Sprintf("%s %s #%d", p.key, to, p.dials[to])
 	dead := p.dead
 	p.mu.Unlock()
-	if dead || !known {
+	if dead {
 		time.Sleep(refusalDelay)
 		return nil, c.failure("dial", syscall.ECONNREFUSED)
 	}
@@ -173,6 +171,9 @@ func (c *conn) Write(b []byte) (int, error) {
 	} else if passed(c.writeBy) {
 		return 0, c.failure("write", os.ErrDeadlineExceeded)
 	}
+	if c.process.cutOff.Load() {
+		return len(b), nil
+	}
 	s := c.process.stage
 	for c.partial = append(c.partial, b...); len(c.partial) >= lengthBytes; {
 		size := binary.BigEndian.Uint32(c.partial)
@@ -273,7 +274,10 @@ func (h *handler) Observe(b exchange.FullBroker) exchange.FullBroker {
 }
 
 // Opened implements hosting.Handler.
-func (h *handler) Opened() { h.change(func() { h.open = true }) }
+func (h *handler) Opened() {
+	h.accepted = true
+	h.change(func() { h.open = true })
+}
 
 // Sent implements hosting.Handler.
 func (h *handler) Sent(size int) {
@@ -297,6 +301,7 @@ func (h *handler) Full() bool {
 // Received implements hosting.Handler.
 func (h *handler) Received(frame []byte) {
 	if h.lost = h.lost || h.process.program.deaf > 0; h.lost {
+		h.process.observer.ConnectionFailed("response lost", string(h.remote))
 		return
 	}
 	h.process.stage.bridge.collector.count(len(frame))
@@ -308,7 +313,17 @@ func (h *handler) Received(frame []byte) {
 	})
 }
 
+// Rejected implements hosting.Handler.
+func (h *handler) Rejected(api string, codes []protocol.Code) {
+	h.process.observer.Rejected(string(h.remote), api, codes)
+}
+
 // Closed implements hosting.Handler.
 func (h *handler) Closed() {
+	what := "dial refused"
+	if h.accepted {
+		what = "disconnected"
+	}
+	h.process.observer.ConnectionFailed(what, string(h.remote))
 	h.process.stage.bridge.wake(func() { (*conn)(h).fail(syscall.ECONNRESET) })
 }

@@ -13,6 +13,7 @@ import (
 // The actions on processes.
 const (
 	actionCrash         = "crash"
+	actionStop          = "stop"
 	actionIsolate       = "isolate"
 	actionLoseResponses = "lose-responses"
 	actionMove          = "move-partitions"
@@ -25,7 +26,8 @@ const (
 	anyBroker target = iota
 	network
 	anyProcess
-	service // a process whose Program has Crashes set
+	service     // a process whose Program has Crashes set
+	eachService // one after another, as in a rolling deployment
 )
 
 // faultKind is a kind of fault that a seed can draw.
@@ -43,13 +45,19 @@ var faultKinds = []faultKind{
 	{anyBroker, "stop %s", 1, 500 * time.Millisecond, 5 * time.Second},
 	{anyBroker, "pause %s", 1, 500 * time.Millisecond, 5 * time.Second},
 	{network, "partition %s from rest", 2, 500 * time.Millisecond, 5 * time.Second},
-	{service, actionCrash + " %s", 5, 100 * time.Millisecond, 4 * time.Second},
+	{service, actionCrash + " %s", 3, 100 * time.Millisecond, 4 * time.Second},
+	{service, aimedCrash, 3, 100 * time.Millisecond, 2 * time.Second},
+	{service, actionStop + " %s", 2, 100 * time.Millisecond, 2 * time.Second},
+	{eachService, actionStop + " %s", 1, 100 * time.Millisecond, time.Second},
 	{service, actionMove + " %s", 5, 1500 * time.Millisecond, 7 * time.Second},
 	{anyProcess, actionIsolate + " %s", 2, time.Second, 15 * time.Second},
 	{anyProcess, actionLoseResponses + " %s", 4, 50 * time.Millisecond, time.Second},
 }
 
 const (
+	// aimedCrash is an action whose target is followed by a number up to maxDrawnEffects.
+	aimedCrash      = actionCrash + " %s effects"
+	maxDrawnEffects = 5
 	// tick is the resolution of drawn times.
 	tick = 10 * time.Millisecond
 	// meanGap is the usual time between two faults.
@@ -64,8 +72,8 @@ const (
 // drawing draws the steps for one call of Faults.
 type drawing struct {
 	random *rand.Rand
-	names  [service + 1][]string // the possible targets
-	room   int                   // the number of steps that may still be added
+	names  [eachService + 1][]string // the possible targets
+	room   int                       // the number of steps that may still be added
 	// busy is the time until which each broker, each process and the network has a fault.
 	busy map[string]time.Duration
 }
@@ -87,23 +95,36 @@ func (s *Stage) newDrawing(earlier int) *drawing {
 			d.names[service] = append(d.names[service], p.Name)
 		}
 	}
+	d.names[eachService] = d.names[service]
 	return d
 }
 
 // steps draws the faults from start until start+length.
 func (d *drawing) steps(start, length time.Duration) (steps []simulation.Step) {
 	kinds, end := d.kinds(), start+length
+	// add returns when the fault ends.
+	add := func(kind *faultKind, name string, at time.Duration) time.Duration {
+		lasts := min(d.between(kind.shortest, kind.longest), (end - at).Truncate(tick))
+		key := map[target]string{anyBroker: "broker " + name, anyProcess: name, service: name, eachService: name}[kind.target]
+		if at <= d.busy[key] || lasts <= 0 || len(steps) >= d.room {
+			return at
+		}
+		if d.busy[key] = at + lasts; kind.action == aimedCrash {
+			name += fmt.Sprint(" after ", 1+d.random.IntN(maxDrawnEffects))
+		}
+		steps = append(steps, simulation.Step{At: at, Action: fmt.Sprintf(kind.action+" for %v", name, lasts)})
+		return at + lasts
+	}
 	gap := max(min(meanGap, length/3), 2*length/maxDrawnSteps, 2*tick)
 	for at := start + d.between(gap/3, 2*gap); at+tick < end && len(steps) < d.room; at += d.between(gap/5, 9*gap/5) {
 		kind := kinds[d.random.IntN(len(kinds))]
-		name := d.names[kind.target][d.random.IntN(len(d.names[kind.target]))]
-		lasts := min(d.between(kind.shortest, kind.longest), (end - at).Truncate(tick))
-		key := map[target]string{anyBroker: "broker " + name, anyProcess: name, service: name}[kind.target]
-		if at <= d.busy[key] {
-			continue
+		names, next := d.names[kind.target], at
+		if kind.target != eachService {
+			names = names[d.random.IntN(len(names)):][:1]
 		}
-		d.busy[key] = at + lasts
-		steps = append(steps, simulation.Step{At: at, Action: fmt.Sprintf(kind.action+" for %v", name, lasts)})
+		for _, name := range names {
+			next = add(kind, name, next) + d.between(meanGap/3, meanGap)
+		}
 	}
 	return steps
 }

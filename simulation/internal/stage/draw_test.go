@@ -1,7 +1,9 @@
 package stage
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +25,10 @@ func TestDrawnStepsAreValidAndRoundTrip(t *testing.T) {
 		for _, length := range lengths {
 			brokers := []string{"a", "b"}
 			d := &drawing{random: rand.New(seeded(seed, "")), room: maxDrawnSteps, busy: map[string]time.Duration{}}
-			d.names = [...][]string{anyBroker: brokers, network: brokers, anyProcess: {"shop", "billing"}, service: {"billing"}}
+			d.names = [...][]string{
+				anyBroker: brokers, network: brokers, anyProcess: {"shop", "billing"}, service: {"billing"},
+				eachService: {"old", "new"},
+			}
 			steps := d.steps(time.Minute, length)
 			text := settings.WithSteps(steps).String()
 			parsed, err := simulation.ParseHostedScenario("drawn", text)
@@ -32,7 +37,11 @@ func TestDrawnStepsAreValidAndRoundTrip(t *testing.T) {
 			}
 			for _, step := range steps {
 				words := strings.Fields(step.Action)
-				drawn[words[0]]++
+				kind := fmt.Sprint(words[0], len(words))
+				if words[0] == actionStop {
+					kind += fmt.Sprint(slices.IndexFunc(d.names[:], func(all []string) bool { return slices.Contains(all, words[1]) }))
+				}
+				drawn[kind]++
 				if lasts, _ := time.ParseDuration(words[len(words)-1]); step.At < time.Minute || step.At+lasts > time.Minute+length {
 					t.Errorf("%v is not within %v from 1m", step, length)
 				}

@@ -66,6 +66,7 @@ func (s *Stage) heal() {
 	}
 	s.schedule.ongoing = nil
 	s.cluster.Heal()
+	s.awaitShutdowns()
 }
 
 func (s *Stage) execute(step simulation.Step) {
@@ -83,7 +84,9 @@ func (s *Stage) execute(step simulation.Step) {
 	// A fault may be impossible with one seed only, but an expectation must never be skipped.
 	if errors.Is(err, hosting.ErrImpossible) && !strings.HasPrefix(strings.ToLower(step.Action), "expect") {
 		s.record(timeline.Event{Kind: timeline.KindInfo, Source: "scenario", What: "skipped", Detail: err.Error()})
-		s.warn("skipped the scenario line %q: %v", line, err)
+		if s.schedule.scripted {
+			s.warn("skipped the scenario line %q: %v", line, err)
+		}
 	} else if err != nil {
 		s.Fail(&Failure{Check: CheckScenario, Message: fmt.Sprintf("%s: %v", line, err)})
 	}
@@ -104,12 +107,12 @@ func (s *Stage) processNames() string {
 func (s *Stage) strike(p *program, f simulation.ProcessFault) error {
 	var undo func()
 	switch f.Kind {
-	case actionCrash:
+	case actionCrash, actionStop:
 		if p.current.ended {
 			return fmt.Errorf("%w: %s is not running", hosting.ErrImpossible, p.Name)
 		}
-		p.current.crash()
-		undo = func() { s.start(p) }
+		p.current.interrupt(f)
+		return nil
 	case actionIsolate:
 		undo = s.disturb(p, f.Kind, &p.machine.Isolated)
 	case actionMove:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,8 +22,8 @@ type Program struct {
 	Name string
 	// Main runs on a new goroutine at every start. When it returns, the process has exited.
 	Main func(*Process)
-	// Crashes lets the seed draw crashes for the process, and move its partitions. A scenario can do
-	// that to any process.
+	// Crashes lets the seed draw crashes and stops for the process, and move its partitions. A scenario can do
+	// that to any process. The checks expect such a service to work for as long as it runs.
 	Crashes bool
 	// Supervised restarts the process after it exits.
 	Supervised bool
@@ -59,10 +60,17 @@ type Process struct {
 	cancel  context.CancelFunc
 	retired atomic.Bool
 
+	shutdown        context.Context // derived from ctx
+	requestShutdown context.CancelFunc
+	interrupted     atomic.Bool  // a crash or a stop has begun
+	countdown       atomic.Int64 // effects until an aimed crash, if positive
+	cutOff          atomic.Bool  // it ends in this instant, and can have no more effects and write no more bytes
+
 	// Only the simulator's goroutine uses these.
 	observer *appcheck.Process
 	conns    []*conn
 	ended    bool
+	onEnd    func() // schedules the restart; set before interrupted
 
 	mu    sync.Mutex // guards the fields below
 	dead  bool       // as ended, and also set when the stage is closed
@@ -120,7 +128,9 @@ func (s *Stage) start(of *program) {
 		stage: s, program: of, key: fmt.Sprintf("%s %d", of.Name, of.starts), observer: s.checker.Start(of.Name),
 		dials: map[string]int{},
 	}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.ctx, p.cancel = context.WithCancel(context.WithValue(context.Background(), stageKey{}, s))
+	p.shutdown, p.requestShutdown = context.WithCancel(p.ctx)
+	p.observer.Service = of.Crashes
 	s.mu.Lock()
 	of.current = p
 	s.mu.Unlock()
@@ -136,10 +146,14 @@ func (p *Process) run() {
 		if reason := recover(); reason != nil {
 			failure = Panicked(p.Name(), reason, debug.Stack())
 		}
-		// The key sorts after those of its connections, so that its last writes come first.
-		p.stage.bridge.post(p.key+"~", func() { p.exit(failure) })
+		p.postExit(failure)
 	}()
 	p.program.Main(p)
+}
+
+func (p *Process) postExit(failure *Failure) {
+	// The key sorts after those of its connections, so that its last writes come first.
+	p.stage.bridge.post(p.key+"~", func() { p.exit(failure) })
 }
 
 // exit handles the return of Main. After a crash it does nothing, even for a panic: a real process
@@ -151,6 +165,15 @@ func (p *Process) exit(failure *Failure) {
 	s := p.stage
 	p.end()
 	s.record(timeline.Event{Kind: timeline.KindExit, Source: p.Name()})
+	if p.Interrupted() && !p.retired.Load() {
+		if failure != nil { // many programs treat a canceled context like any other fatal error
+			headline, _, _ := strings.Cut(failure.Message, "\n")
+			s.warn("after it was asked to stop, %s", headline)
+		}
+		p.observer.ExitForRestart()
+		p.onEnd()
+		return
+	}
 	s.Fail(failure)
 	if !p.program.Supervised || p.retired.Load() {
 		p.observer.Exit()
@@ -165,16 +188,6 @@ func (p *Process) exit(failure *Failure) {
 func (p *Process) Retire() {
 	p.retired.Store(true)
 	p.observe(p.observer.Exit)
-}
-
-// crash cuts the process off for good, so that its shutdown code cannot commit or leave a group.
-func (p *Process) crash() {
-	if before := p.program.BeforeCrash; before != nil {
-		before(p)
-	}
-	p.end()
-	p.observer.Crash()
-	p.stage.record(timeline.Event{Kind: timeline.KindDown, Source: p.Name(), What: "crash"})
 }
 
 // end closes the process's connections, as its operating system would, and cancels its context.
@@ -212,9 +225,17 @@ func (p *Process) Context() context.Context { return p.ctx }
 
 // Effect records an effect outside the cluster. It reports whether the process is still running.
 func (p *Process) Effect(what string) bool {
-	return p.observe(func() {
+	if p.cutOff.Load() {
+		p.markDead()
+	}
+	running := p.observe(func() {
+		p.observer.Affected()
 		p.stage.record(timeline.Event{Kind: timeline.KindInfo, Source: p.Name(), What: "effect", Detail: what})
 	})
+	if running {
+		p.countEffect(what)
+	}
+	return running
 }
 
 // Processed reports that the process has handled a record. If group is empty, it is inferred. A

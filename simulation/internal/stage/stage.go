@@ -32,6 +32,8 @@ type Config struct {
 	Planned func(*simulation.Scenario)
 	// Progress, if set, is called regularly while time passes.
 	Progress func()
+	// OptOut says how the user allows a check, whose name replaces %s. It may be empty.
+	OptOut string
 
 	// RealTime makes the cluster follow the real clock. Otherwise, Open must be called in a synctest
 	// bubble, and Wait must be synctest.Wait.
@@ -59,8 +61,9 @@ type Stage struct {
 	warnings []string
 	stopped  atomic.Bool
 
-	mu       sync.Mutex // guards writes to programs and their current processes
+	mu       sync.Mutex // guards local, and writes to programs and their current processes
 	programs []*program
+	local    map[string]*localListener // the newest at each address
 }
 
 type listener struct {
@@ -74,7 +77,7 @@ const maxWarnings = 10
 // Open starts a cluster. The caller must call Close.
 func Open(c Config) (*Stage, error) {
 	s := &Stage{
-		config: c, listeners: map[string]listener{}, hash: fnv.New64a(),
+		config: c, listeners: map[string]listener{}, local: map[string]*localListener{}, hash: fnv.New64a(),
 		schedule: schedule{scenario: c.Scenario, scripted: c.Scripted || len(c.Scenario.Steps()) > 0},
 	}
 	b := &s.bridge

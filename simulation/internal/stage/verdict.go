@@ -3,6 +3,8 @@ package stage
 import (
 	"fmt"
 	"regexp"
+	"runtime/debug"
+	"slices"
 	"strings"
 
 	"troupe/simulation/internal/appcheck"
@@ -66,6 +68,37 @@ func (s *Stage) Findings(final bool) []appcheck.Finding {
 	return s.checker.Findings(s.Rules, final)
 }
 
+// RequireOrder is appcheck.Checker.RequireOrder. A panic of number fails the run.
+func (s *Stage) RequireOrder(topic string, number func(value []byte) int) {
+	s.checker.RequireOrder(topic, func(value []byte) int {
+		defer func() {
+			if reason := recover(); reason != nil {
+				s.Fail(Panicked("the function of RequireOrder", reason, debug.Stack()))
+			}
+		}()
+		return number(value)
+	})
+}
+
+// Totals counts the records so far.
+func (s *Stage) Totals() appcheck.Totals { return s.checker.Totals() }
+
+// Idle returns a failure if no service has done any work and the rules do not allow that, or else nil.
+func (s *Stage) Idle() *Failure {
+	if !s.checker.Idle() || slices.Contains(s.Rules.Allow, appcheck.Idle) {
+		return nil
+	}
+	return &Failure{Check: string(appcheck.Idle), Message: "no service wrote or received a record, so nothing was tested; " +
+		"check the topics and addresses, and whether the services exit early" + s.optOut(appcheck.Idle)}
+}
+
+func (s *Stage) optOut(check appcheck.Kind) string {
+	if s.config.OptOut == "" || slices.Contains(s.Rules.Forbid, check) {
+		return ""
+	}
+	return "\nif this is intended, " + fmt.Sprintf(s.config.OptOut, check)
+}
+
 // Verdict returns why the run failed, or nil, and the findings that the rules permit. It adds both to
 // the timeline, so call it once. Set final after Settle.
 //
@@ -83,9 +116,9 @@ func (s *Stage) Verdict(final bool) (failure *Failure, notes []appcheck.Finding)
 		case !f.Fails:
 			notes = append(notes, f)
 		case failure == nil:
-			failure = &Failure{Check: string(f.Kind), Message: f.Detail()}
+			failure = &Failure{Check: string(f.Kind), Message: f.Detail() + s.optOut(f.Kind)}
 		default:
-			failure.Message += "\nalso " + f.String()
+			failure.Message += "\nalso " + f.String() + s.optOut(f.Kind)
 		}
 	}
 	own := s.failure
