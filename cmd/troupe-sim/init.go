@@ -11,7 +11,8 @@ import (
 
 const initManual = `Make the Go module of the current directory use Troupe's source, so that its tests can import
 troupe/simulation/simtest. Troupe's module is not on a module proxy, so go.mod needs a replace directive. This
-command adds it and runs "go mod tidy". Run it after you have written a test.
+command adds it and runs "go mod tidy". Run it after you have written a test. If Troupe needs a newer version of a
+module that you use, Go upgrades it; the command prints each change, and how to undo it.
 
 SOURCE is a checkout of Troupe. The default is the source that came with this program: share/troupe/src below the
 prefix that it was installed in, or the checkout that it was built in. A relative path stays relative in go.mod.

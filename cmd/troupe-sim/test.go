@@ -36,8 +36,8 @@ Each test runs its saved scenarios in testdata/sim first, and then its seeds, ea
 failure is run again to check that it replays, shrunk to the faults that it needs, saved, and drawn as a timeline.
 
 The tests are built with an edited copy of a few files of the Go runtime, which is kept in your cache directory
-or in $TROUPE_SIM_CACHE. The installed toolchain is not changed. Only Go 1.26 is supported. Plain "go test" needs
-no edits and injects the same faults, but its histories differ from run to run.
+or in $TROUPE_SIM_CACHE. The installed toolchain is not changed. Go 1.26 and 1.27 are supported. Plain "go test"
+needs no edits and injects the same faults, but its histories differ from run to run.
 
 Exit codes: 0 all tests passed, 1 a test failed or could not run, 2 invalid command line.`
 
@@ -118,7 +118,7 @@ func (f *testFlags) run(c *cobra.Command, packages []string) error {
 	if f.json {
 		o.JSON, o.Out = o.Out, o.Progress
 	}
-	// A test that passes prints its hash, notes and timeline only with -v.
+	// A test that passes prints its hash and timeline only with -v.
 	o.Verbose = o.Verbose || f.trace || f.html != "" || c.Flags().Changed("seed") && !c.Flags().Changed("seeds")
 	err := interruptibly(c, func(ctx context.Context) error { return gotest.Run(ctx, o) })
 	if errors.Is(err, gotest.ErrFailed) {

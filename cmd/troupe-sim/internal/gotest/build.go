@@ -76,8 +76,12 @@ func (s *session) build(ctx context.Context, p testPackage) (string, error) {
 	if !strings.Contains(s.toolchain.GOFLAGS, "-ldflags") {
 		args = append(args, "-ldflags=-s -w") // as `go test` does; it halves the time to link
 	}
-	cmd := command(ctx, "go", append(args, p.ImportPath)...)
-	cmd.Env = append(os.Environ(), "GOTMPDIR="+s.temp) // a killed go command leaves its files behind
+	program, env := "go", append(os.Environ(), "GOTMPDIR="+s.temp) // a killed go command leaves its files behind
+	if root := s.overlay.goroot; root != s.toolchain.GOROOT {
+		program, env = filepath.Join(root, "bin", "go"), append(env, "GOROOT="+root, "GOTOOLCHAIN=local")
+	}
+	cmd := command(ctx, program, append(args, p.ImportPath)...)
+	cmd.Env = env
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if len(out) == 0 {
 			out = []byte(err.Error())

@@ -2,7 +2,7 @@ package gotest
 
 // releases lists the Go releases whose runtime the edits are known to fit. To add one, compare the
 // edited functions with those of a listed release, and run `make sim-examples` with it.
-var releases = []string{"go1.26"}
+var releases = []string{"go1.26", "go1.27"}
 
 // An edit replaces text that occurs exactly once in a file of package runtime. In replacement, @
 // stands for that text.
@@ -21,6 +21,17 @@ var edits = []edit{
 		"@ if simSeeded() { return simMix(simState.seed ^ uint64(getg().bubble.now)) };"},
 	{"select.go", "cheaprandn(uint32(norder + 1))", "simPick(simSelect, uint32(norder+1))"},
 	{"time.go", "t.rand = cheaprand()", "t.rand = simPick(simTimers, 1<<31)"},
+	// It also decides crypto/rand on Linux, beneath the variable Reader, which libraries copy.
+	{"vgetrandom_linux.go", "func vgetrandom(p []byte, flags uint32) (ret int, supported bool) {",
+		"@ if simFill(p) { return len(p), true };"},
+	// Packages that seed a generator from the clock as they are initialized see the start of virtual time.
+	{"time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
+		"@ if simInitializing() { return 946684800, 0, nanotime() };"},
+	// A loop around a select that is always ready lets other goroutines run.
+	{"select.go", "nsends, nrecvs int, block bool) (int, bool) {", "@ simYield();"},
+	// A panic or os.Exit in a simulated process that has crashed ends only its goroutine.
+	{"panic.go", "preprintpanics(&p)", "if simSurvives(e) { runningPanicDefers.Add(-1); gp._panic = nil; goexit1() }; @"},
+	{"proc.go", "func os_beforeExit(exitCode int) {", "@ if simSurvives(nil) { Goexit() };"},
 	// A goroutine runs until it blocks, and goroutines outside the bubble do not reorder the run queue.
 	{"proc.go", "func retake(now int64) uint32 {", "@ if simState.on { return 0 };"},
 	{"proc.go", "pp.schedtick%61 == 0", "!simState.on && @"},
@@ -38,8 +49,8 @@ var edits = []edit{
 const additionsFile = "write_err.go"
 
 // additions is appended to additionsFile. That position and the linkname directives keep the
-// indexes of the runtime's symbols, which are part of its export data. simVersion and simState must
-// match simulation/internal/overlay/seed.go.
+// indexes of the runtime's symbols, which are part of its export data. simVersion, simState and simFatal
+// must match package simulation/internal/overlay.
 const additions = `
 const simVersion = 1
 
@@ -105,4 +116,43 @@ func simPick(stream int, n uint32) uint32 {
 	}
 	return uint32(simDraw(stream) % uint64(n))
 }
+
+//go:linkname simYield
+func simYield() {
+	if simSeeded() && simState.now == getg().bubble.now && simState.draws[simSelect] > 10000 {
+		Gosched()
+	}
+}
+
+// The main goroutine is locked to its thread while packages are initialized. Ordinary tests run only in the
+// parent process, which keeps the real clock.
+//
+//go:linkname simInitializing
+func simInitializing() bool {
+	gp := getg()
+	return gp.goid == 1 && gp.m.lockedInt > 0 && gogetenv("TROUPE_SIM_CHILD") != ""
+}
+
+//go:linkname simFill
+func simFill(p []byte) bool {
+	seeded := simSeeded()
+	if !seeded && !simInitializing() {
+		return false
+	}
+	for i := range p {
+		if seeded {
+			p[i] = byte(simDraw(simRandStream()))
+		} else {
+			simState.seed++ // it is not in use yet
+			p[i] = byte(simMix(simState.seed))
+		}
+	}
+	return true
+}
+
+//go:linkname simFatal
+var simFatal func(reason any) bool
+
+//go:linkname simSurvives
+func simSurvives(reason any) bool { return simSeeded() && simFatal != nil && simFatal(reason) }
 `

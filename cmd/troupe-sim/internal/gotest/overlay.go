@@ -28,12 +28,24 @@ func (t toolchain) check() error {
 		return fmt.Errorf("%s is not supported: troupe-sim edits a copy of the Go runtime, and knows only %s\n"+
 			"Install that from https://go.dev/dl and put it first in PATH, %s", t.GOVERSION, supported, withoutOverlay)
 	}
-	if below, err := filepath.Rel(t.GOMODCACHE, t.GOROOT); err == nil && filepath.IsLocal(below) {
-		return fmt.Errorf("the go command downloaded %s into the module cache (%s), where Go allows no build overlay\n"+
-			"Install %s from https://go.dev/dl, put it first in PATH and set GOTOOLCHAIN=local, %s",
-			name, t.GOROOT, name, withoutOverlay)
-	}
 	return nil
+}
+
+// outsideModuleCache returns a path of GOROOT that is not in the module cache, where Go allows no overlay. For a
+// toolchain that the go command has downloaded, that is a symbolic link in cache.
+func (t toolchain) outsideModuleCache(cache string) (string, error) {
+	if below, err := filepath.Rel(t.GOMODCACHE, t.GOROOT); err != nil || !filepath.IsLocal(below) {
+		return t.GOROOT, nil
+	}
+	link := filepath.Join(cache, fmt.Sprintf("goroot-%.8x", sha256.Sum256([]byte(t.GOROOT))))
+	err := os.MkdirAll(cache, 0o755)
+	if err == nil {
+		err = os.Symlink(t.GOROOT, link)
+	}
+	if err != nil && !errors.Is(err, os.ErrExist) {
+		return "", fmt.Errorf("cannot link the toolchain: %w\nSet %s to a writable directory", err, cacheVariable)
+	}
+	return link, nil
 }
 
 func (t toolchain) runtimeDir() string { return filepath.Join(t.GOROOT, "src", "runtime") }
@@ -64,7 +76,8 @@ func (t toolchain) editRuntime() (map[string]string, error) {
 // An overlay is a directory with the edited files and their index.
 type overlay struct {
 	dir     string
-	created bool // the directory did not exist, so Go's build cache has nothing for it yet
+	goroot  string // the path under which the toolchain must run
+	created bool   // the directory did not exist, so Go's build cache has nothing for it yet
 }
 
 const overlayIndex = "overlay.json"
@@ -79,9 +92,12 @@ func writeOverlay(t toolchain, cache string) (overlay, error) {
 	if err != nil {
 		return overlay{}, err
 	}
+	if t.GOROOT, err = t.outsideModuleCache(cache); err != nil {
+		return overlay{}, err
+	}
 	// fmt prints a map in the order of its keys.
 	sum := sha256.Sum256(fmt.Append(nil, t.GOROOT, files))
-	o := overlay{dir: filepath.Join(cache, fmt.Sprintf("overlay-%x", sum[:8]))}
+	o := overlay{dir: filepath.Join(cache, fmt.Sprintf("overlay-%x", sum[:8])), goroot: t.GOROOT}
 	_, err = os.Stat(o.dir)
 	o.created = err != nil
 	replace := map[string]string{}

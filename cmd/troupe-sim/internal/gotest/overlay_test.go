@@ -100,21 +100,27 @@ func TestOverlayHasAStablePathAndRepairsItself(t *testing.T) {
 }
 
 func TestOverlayRefusesUnknownVersions(t *testing.T) {
-	for _, v := range []string{"go1.25.9", "go1.27.0", "go1.26rc1", "go1.260.0", "devel go1.27-abcdef", ""} {
+	for _, v := range []string{"go1.25.9", "go1.28.0", "go1.26rc1", "go1.260.0", "devel go1.27-abcdef", ""} {
 		wantError(t, toolchain{GOVERSION: v}.check(), v+" is not supported", "go1.26.x", "plain `go test`")
 	}
-	for _, v := range []string{"go1.26.0", "go1.26.8 X:nogreenteagc", "go1.26.8-X:nodwarf5"} {
+	for _, v := range []string{"go1.26.0", "go1.27.3", "go1.26.8 X:nogreenteagc", "go1.26.8-X:nodwarf5"} {
 		if err := (toolchain{GOVERSION: v, GOROOT: "/home/go/pkg/modern", GOMODCACHE: "/home/go/pkg/mod"}).check(); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-func TestOverlayRefusesAToolchainInTheModuleCache(t *testing.T) {
+func TestOverlayLinksAToolchainInTheModuleCache(t *testing.T) {
 	tools := copyToolchain(t)
 	tools.GOMODCACHE = filepath.Dir(tools.GOROOT)
-	_, err := writeOverlay(tools, t.TempDir())
-	wantError(t, err, "module cache", "GOTOOLCHAIN=local")
+	cache := t.TempDir()
+	for range 2 {
+		o, err := writeOverlay(tools, cache)
+		if err != nil || !sameFile(o.goroot, tools.GOROOT) ||
+			!strings.Contains(read(t, filepath.Join(o.dir, overlayIndex)), filepath.Join(cache, "goroot-")) {
+			t.Errorf("got %+v, %v", o, err)
+		}
+	}
 }
 
 func TestOverlayRefusesChangedSource(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -13,10 +15,12 @@ import (
 // one seed, or of one run of a scenario file.
 type result struct {
 	runID
-	Hash           string
-	Simulated, CPU time.Duration
-	Check          string // the name of the failed check, or empty
-	line           []byte
+	Hash                           string
+	Simulated, CPU                 time.Duration
+	Check                          string // the name of the failed check, or empty
+	Produced, Processed, Committed int
+	Notes                          []string
+	line                           []byte
 }
 
 // A runID identifies a run within a package.
@@ -89,6 +93,34 @@ type total struct {
 	seeds, scenarios int
 	simulated, cpu   time.Duration
 	failed           bool
+
+	produced, processed, committed int
+	notes                          []note
+}
+
+// A note is the first of its kind in a test's runs.
+type note struct {
+	kind, text string
+	seed       uint64
+	runs       int // that have this kind
+}
+
+func (t *total) add(r result) {
+	if r.File == "" {
+		t.seeds++
+	} else {
+		t.scenarios++
+	}
+	t.simulated, t.cpu, t.failed = t.simulated+r.Simulated, t.cpu+r.CPU, t.failed || r.Check != ""
+	t.produced, t.processed, t.committed = t.produced+r.Produced, t.processed+r.Processed, t.committed+r.Committed
+	for _, text := range r.Notes {
+		kind, _, _ := strings.Cut(text, ": ")
+		if i := slices.IndexFunc(t.notes, func(n note) bool { return n.kind == kind }); i >= 0 {
+			t.notes[i].runs++
+		} else {
+			t.notes = append(t.notes, note{kind, text, r.Seed, 1})
+		}
+	}
 }
 
 func (t *total) String() string {
@@ -101,7 +133,12 @@ func (t *total) String() string {
 	default:
 		runs = count(t.scenarios, "scenario run") + " and " + count(t.seeds, "seed")
 	}
-	return fmt.Sprintf("%s: %s, %.0f s simulated in %.1f s of CPU time", t.test, runs, t.simulated.Seconds(), t.cpu.Seconds())
+	text := fmt.Sprintf("%s: %s, %.0f s simulated in %.1f s of CPU time; records: %d produced, %d processed, %d committed",
+		t.test, runs, t.simulated.Seconds(), t.cpu.Seconds(), t.produced, t.processed, t.committed)
+	for _, n := range t.notes {
+		text += fmt.Sprintf("\nnote    in %s, first with seed %d: %s", count(n.runs, "run"), n.seed, n.text)
+	}
+	return text
 }
 
 func count(n int, noun string) string {
@@ -121,12 +158,7 @@ func summarize(out io.Writer, importPath string, results []result, passed, compa
 			t = &total{test: r.Test}
 			byTest[r.Test], totals = t, append(totals, t)
 		}
-		if r.File == "" {
-			t.seeds++
-		} else {
-			t.scenarios++
-		}
-		t.simulated, t.cpu, t.failed = t.simulated+r.Simulated, t.cpu+r.CPU, t.failed || r.Check != ""
+		t.add(r)
 	}
 	for _, t := range totals {
 		if !t.failed {

@@ -37,9 +37,22 @@ printf 'seeds %s\nFAIL\nno newline' "$TROUPE_SIM_SEEDS"; exit 1`)
 		t.Errorf("the error is %v", err)
 	}
 	summarize(&out, p.ImportPath, results, false, false)
-	want := "seeds 7\nno newline\npassed  TestA: 1 seed, 30 s simulated in 0.5 s of CPU time\nFAIL    example.com/shop\n"
+	want := "seeds 7\nno newline\npassed  TestA: 1 seed, 30 s simulated in 0.5 s of CPU time; " +
+		"records: 0 produced, 0 processed, 0 committed\nFAIL    example.com/shop\n"
 	if out.String() != want {
 		t.Errorf("the output is\n%s\nwant\n%s", &out, want)
+	}
+}
+
+func TestSummaryHasEachKindOfNoteOnce(t *testing.T) {
+	var sum total
+	for seed, notes := range [][]string{nil, {"idle: a"}, {"idle: b", "skipped: c"}} {
+		sum.add(result{runID: runID{Seed: uint64(seed)}, Produced: 3, Processed: 2, Committed: 1, Notes: notes})
+	}
+	want := "9 produced, 6 processed, 3 committed\nnote    in 2 runs, first with seed 1: idle: a\n" +
+		"note    in 1 run, first with seed 2: skipped: c"
+	if !strings.HasSuffix(sum.String(), want) {
+		t.Error(&sum)
 	}
 }
 

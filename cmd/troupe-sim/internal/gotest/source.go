@@ -53,6 +53,10 @@ func Init(ctx context.Context, source string, out io.Writer) error {
 	if source, err = replacementPath(module, source); err != nil {
 		return err
 	}
+	before, err := readModuleFile(ctx)
+	if err != nil {
+		return err
+	}
 	if _, err := goOutput(ctx, "mod", "edit", "-require=troupe@v0.0.0", "-replace=troupe="+source); err != nil {
 		return err
 	}
@@ -66,6 +70,12 @@ func Init(ctx context.Context, source string, out io.Writer) error {
 			return fmt.Errorf("go mod %s failed; fix the cause and run it again:\n%w", step, err)
 		}
 		fmt.Fprintln(out, "ran go mod", step)
+		after, err := readModuleFile(ctx)
+		if err != nil {
+			return err
+		}
+		after.printChanges(out, before)
+		before = after
 	}
 	return nil
 }
