@@ -3,6 +3,7 @@
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 AXE         := axe-core@4.14.1
 NATS_SERVER := github.com/nats-io/nats-server/v2@v2.15.2
+NEXT_GO     := go1.27.3
 
 SEEDS    ?= 500
 MINUTES  ?=
@@ -113,7 +114,7 @@ GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m 
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
 LONG  := cmd/nightly cmd/packages.* cmd/released.* cmd/internal/.* cmd/troupe/.* cmd/troupe-sim.* gateway/kafka/answers \
-  $(addprefix simulation/,real serve simtest timeline internal/.*)
+  $(addprefix simulation/,real serve simtest.* timeline internal/.*)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
 
@@ -235,11 +236,23 @@ sim-examples: sim-examples-install ## use troupe-sim test as an application does
 sim-examples-seeds: sim-examples-install
 	$(ACCEPTANCE) -run 'TestCorrectVersionsPass|TestClientsReplay'
 
+.PHONY: sim-applications sim-reported sim-next-go
+sim-applications: sim-examples-install tools ## run SEEDS=500 with the current Go clients, and test a service with SQLite and an outbox
+	$(call lint-module,simulation/examples/outbox,-tags planted)
+	go -C simulation/examples/outbox test -short -vet=off -tags synctests ./...
+	$(ACCEPTANCE) -tags nightly -run 'TestCurrentClientsPass|TestOutbox'
+
+sim-reported: sim-examples-install ## search old versions of Go clients for their publicly reported bugs
+	$(ACCEPTANCE) -tags nightly -run TestReportedBugsAreFound
+
+sim-next-go: sim-examples-install
+	GOTOOLCHAIN=$(NEXT_GO) $(ACCEPTANCE) -run 'TestClientsReplay|TestMistakes|TestOnlyARunning'
+
 sim-examples-install:
 	@$(MAKE) --no-print-directory install DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
 
 sim-examples-lint: tools
-	$(call lint-module,simulation/examples,-tags planted)
+	$(call lint-module,simulation/examples,-tags 'planted nightly')
 
 .PHONY: years
 years: ## check that memory, files, checkpoints and objects level off in five simulated years, from SEED=1

@@ -28,6 +28,11 @@ var parts = []part{
 		{"every-workload", "bin/troupe-sim --seed $SEED --seeds 40 --disk real " + everyWorkload},
 		{"examples", "make sim-examples-seeds SEED=$SEED SEEDS=50"},
 	}},
+	{"simtest", []check{
+		{"current-clients", "make sim-applications SEED=$SEED"},
+		{"reported-bugs", "make sim-reported"},
+		{"next-go", "make sim-next-go SEED=$SEED SEEDS=50"},
+	}},
 	{"hours", []check{{"hours", "bin/troupe-sim --seed $SEED --seeds 10 --length 1h --shrink 0"}}},
 	{"years", []check{{"years", "make years SEED=$SEED"}}},
 	{"planted", []check{{"planted", "make planted"}}},

@@ -15,6 +15,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		"TestPlantedCommitBeforeWork":        "is missing",
 		"TestPlantedRetryWithoutIdempotence": "appended-twice",
 		"TestPlantedCopyWithoutTransaction":  "processed-twice",
+		"TestPlantedShutdownCommitsTooMuch":  "never processed",
 		"TestPlantedCacheSurvivesRevocation": "counted",
 	} {
 		runs := results[test]
@@ -37,7 +38,7 @@ func TestCorrectVersionsPass(t *testing.T) {
 	results := m.results("./bugs ./orders "+seedFlags(n), 0)
 	for _, test := range []string{
 		"TestCommitAfterWork", "TestRetryWithIdempotence", "TestCopyInTransaction", "TestCacheDroppedOnRevocation",
-		"TestBilling",
+		"TestShutdownCommitsFinishedWork", "TestBilling",
 	} {
 		if len(results[test]) != n {
 			t.Errorf("%s ran %d seeds; want %d", test, len(results[test]), n)
@@ -53,7 +54,7 @@ func TestClientsReplay(t *testing.T) {
 	second := m.results("./clients --jobs 3 --html run.html "+seedFlags(n), 0)
 	for _, test := range []string{
 		"TestFranzGo", "TestSarama", "TestKafkaGo", "TestNative", "TestConsumerProtocol", "TestQueue", "TestShareGroup",
-		"TestCompactedTopic",
+		"TestCompactedTopic", "TestWatermill",
 	} {
 		if len(first[test]) != n || len(second[test]) != n {
 			t.Fatalf("%s ran %d and %d seeds; want %d", test, len(first[test]), len(second[test]), n)

@@ -36,6 +36,22 @@ func TestMistakesHaveClearMessages(t *testing.T) {
 	m.fail("troupe-sim test ./...", "cannot build the tests of example.com/mistakes/sub", "undefined: missing")
 }
 
+func TestOnlyARunningProcessCanFail(t *testing.T) {
+	results := mistakes(t).results("./sub -run Fatal --seed 1", 1)
+	for test, runs := range results {
+		if failed := runs[0].Check != ""; failed != strings.Contains(test, "isolate") || len(results) != 6 {
+			t.Errorf("%s, one of %d tests: %+v", test, len(results), runs[0])
+		}
+	}
+}
+
+func TestPlainGoTestSkipsWhatItCannotRun(t *testing.T) {
+	m := mistakes(t)
+	if out := m.succeed("TROUPE_SIM_SEED=1 go test -vet=off -v ./sub -run Runtime"); !strings.Contains(out, "--- SKIP") {
+		t.Error(out)
+	}
+}
+
 func TestPrintedReplayCommandWorks(t *testing.T) {
 	m := mistakes(t)
 	out := m.fail("troupe-sim test ./sub -run Quoting", "replays exactly")

@@ -50,15 +50,21 @@ func emptyModule(t testing.TB) module {
 // exampleModule returns a copy of the examples, set up like an application that adopts simtest. It
 // keeps their go.mod, so that the clients' versions are fixed.
 func exampleModule(t testing.TB) module {
+	m := copyExamples(t, "bugs", "clients", "fixture", "orders")
+	m.succeed("troupe-sim init")
+	return m
+}
+
+func copyExamples(t testing.TB, dirs ...string) module {
 	m := emptyModule(t)
-	for _, dir := range []string{"bugs", "clients", "fixture", "orders"} {
+	for _, dir := range dirs {
 		m.check(os.CopyFS(filepath.Join(m.dir, dir), os.DirFS(filepath.Join("..", dir))))
 		m.check(os.RemoveAll(filepath.Join(m.dir, dir, "testdata")))
 	}
 	for _, name := range []string{"go.mod", "go.sum"} {
 		m.write(name, m.read(filepath.Join("..", name)))
 	}
-	m.succeed("go mod edit -droprequire troupe -dropreplace troupe && troupe-sim init")
+	m.succeed("go mod edit -droprequire troupe -dropreplace troupe")
 	return m
 }
 
@@ -128,16 +134,19 @@ type result struct {
 	Test, Hash, Check, Violation string
 	Seed                         uint64
 	Simulated, CPU               time.Duration
-	Shrunk                       []string
+	Shrunk, Notes                []string
 	Exact                        bool
 	Saved, Timeline              string
 }
+
+// anyCode makes results accept every exit code.
+const anyCode = -1
 
 // results runs `troupe-sim test`, requires an exit code, and returns the runs of each test.
 func (m module) results(arguments string, wantCode int) map[string][]result {
 	m.Helper()
 	out, code := m.run("troupe-sim test " + arguments + " --json >results.json")
-	if code != wantCode {
+	if code != wantCode && wantCode != anyCode {
 		m.Fatalf("troupe-sim test %s exited with %d; want %d:\n%s", arguments, code, wantCode, out)
 	}
 	byTest := map[string][]result{}

@@ -1,4 +1,4 @@
-// Package bugs shows four common bugs of Kafka applications, each beside its correct version. The
+// Package bugs shows five common bugs of Kafka applications, each beside its correct version. The
 // correct versions pass. The build tag "planted" adds the tests with the bugs, which fail:
 //
 //	troupe-sim test ./bugs

@@ -1,6 +1,7 @@
 package mistakes
 
 import (
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -31,6 +32,9 @@ func TestProcessID(t *testing.T) {
 	simtest.Run(t, "brokers 1", func(s *simtest.Sim) error { return publish(s, fmt.Sprint(os.Getpid())) })
 }
 
+// Libraries keep such values from their initialization on.
+var started, instance, reader = time.Now().UnixNano(), cryptorand.Text(), cryptorand.Reader
+
 // TestRuntime depends on everything that the overlay makes deterministic.
 func TestRuntime(t *testing.T) {
 	simtest.Run(t, "brokers 1", func(s *simtest.Sim) error {
@@ -57,8 +61,37 @@ func TestRuntime(t *testing.T) {
 			})
 		}
 		all.Wait()
-		return publish(s, fmt.Sprint(history))
+		done := make(chan int, 1)
+		go func() { done <- 0 }()
+		for len(done) == 0 { // it never blocks
+			select {
+			case <-ready:
+			case <-ready:
+			}
+		}
+		id := make([]byte, 16)
+		reader.Read(id)
+		return publish(s, fmt.Sprint(history, started, instance, id))
 	})
+}
+
+// TestFatal ends the program from a service's goroutine: after a fault, or without one.
+func TestFatal(t *testing.T) {
+	for _, fault := range []string{"crash", "stop", "isolate"} {
+		for name, end := range map[string]func(){"exit": func() { os.Exit(1) }, "panic": func() { panic("canceled") }} {
+			t.Run(fault+"-"+name, func(t *testing.T) {
+				simtest.Run(t, "1s "+fault+" app for 2s", func(s *simtest.Sim) error {
+					s.Allow("idle")
+					s.Service("app", func(*simtest.Process) {
+						go func() { time.Sleep(2 * time.Second); end() }()
+						select {}
+					})
+					s.Faults(3 * time.Second)
+					return nil
+				})
+			})
+		}
+	}
 }
 
 // TestSpins holds a FIFO open in each of its processes, and never ends.
