@@ -165,3 +165,16 @@ func TestTraceShowsErrors(t *testing.T) {
 	}))
 	wantReport(t, trace.String(), "at broker-a:9642: UNKNOWN_GROUP", "disconnected   broker-a:9642", "dial refused   broker-a:9092")
 }
+
+func TestSpinningOnAConnectionLetsTimePass(t *testing.T) {
+	pass(t, "", await(0, func(p *Process) error {
+		c, start := must(p.Dial(p.Context(), "tcp", p.Brokers()[0])), time.Now()
+		for range 10_000 {
+			_ = c.SetReadDeadline(time.Time{})
+		}
+		if time.Since(start) == 0 {
+			return errors.New("the clock stood still")
+		}
+		return c.Close()
+	}))
+}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,10 @@ const (
 	// refusalDelay is how long a dial takes that cannot reach the cluster. Without it, a retry loop
 	// that has no backoff would stop the clock.
 	refusalDelay = 100 * time.Millisecond
+	// kafka-go spins on a mutex, and sets the read deadline each time, until another goroutine has taken its
+	// response. Every maxSpins deadlines without a read therefore take spinDelay, after which a mutex is fair.
+	maxSpins  = 1000
+	spinDelay = 2 * time.Millisecond
 )
 
 // maxFrameBytes is the size of the largest frame that a broker reads.
@@ -35,6 +40,7 @@ type conn struct {
 	process *Process
 	key     string // unique in the run
 	remote  address
+	spins   atomic.Int64 // calls of SetReadDeadline since the last Read
 
 	// Only the simulator's goroutine uses these.
 	link     hosting.Conn
@@ -142,6 +148,7 @@ func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().
 
 // Read implements net.Conn.
 func (c *conn) Read(b []byte) (int, error) {
+	c.spins.Store(0)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -236,6 +243,9 @@ func (c *conn) SetDeadline(t time.Time) error {
 // SetReadDeadline implements net.Conn.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.change(func() { c.readBy = t })
+	if c.spins.Add(1)%maxSpins == 0 {
+		time.Sleep(spinDelay)
+	}
 	return nil
 }
 
