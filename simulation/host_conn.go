@@ -153,8 +153,8 @@ func (c *hostedConn) watched(r gateway.Reply) gateway.Reply {
 	encode, api := r.Encode, r.API
 	r.Encode = func() (protocol.Frame, []protocol.Code) {
 		frame, codes := encode()
-		if len(codes) > 0 && !c.closing && !c.done {
-			c.handler.Rejected(api, codes)
+		if h, ok := c.handler.(hosting.ErrorHandler); ok && len(codes) > 0 && !c.closing && !c.done {
+			h.Rejected(api, codes)
 		}
 		return frame, codes
 	}

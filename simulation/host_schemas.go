@@ -11,10 +11,10 @@ import (
 // hostedSchemaTimeout ends a request whose broker has gone down.
 const hostedSchemaTimeout = 10 * time.Second
 
-// Catalog implements hosting.Cluster.
+// Catalog implements hosting.SchemaHost.
 func (h *host) Catalog() *catalog.State { return h.world.operator.catalog() }
 
-// Schemas implements hosting.Cluster.
+// Schemas implements hosting.SchemaHost.
 func (h *host) Schemas(req schemas.Request, done func(schemas.Response)) {
 	answered := false
 	once := func(resp schemas.Response) {

@@ -73,14 +73,18 @@ type Cluster interface {
 	Do(action string) error
 	// Evict removes a machine's members from their consumer groups, as if their sessions had expired.
 	Evict(*Machine)
-	// Catalog returns the newest catalog of the running brokers, or nil if none is running.
-	Catalog() *catalog.State
-	// Schemas passes a request to the schema coordinator through a running broker. It calls done exactly once.
-	Schemas(req schemas.Request, done func(schemas.Response))
 	// Heal ends the faults of all brokers and of the network between them.
 	Heal()
 	// Close releases the cluster's files, and restores crypto/rand.Reader.
 	Close()
+}
+
+// A SchemaHost is what a schema registry needs of a cluster. The simulator's Cluster implements it.
+type SchemaHost interface {
+	// Catalog returns the newest catalog of the running brokers, or nil if none is running.
+	Catalog() *catalog.State
+	// Schemas passes a request to the schema coordinator through a running broker. It calls done exactly once.
+	Schemas(req schemas.Request, done func(schemas.Response))
 }
 
 // A Machine is where a client runs.
@@ -116,10 +120,14 @@ type Handler interface {
 	Full() bool
 	// Received delivers a frame.
 	Received(frame []byte)
-	// Rejected is called when the broker sends a response with errors.
-	Rejected(api string, codes []protocol.Code)
 	// Closed is the last call. Before Opened, it means that the connection was refused.
 	Closed()
+}
+
+// An ErrorHandler is a Handler that also learns of error responses.
+type ErrorHandler interface {
+	// Rejected is called when the broker sends a response with errors.
+	Rejected(api string, codes []protocol.Code)
 }
 
 // ErrImpossible marks an action that cannot happen now, such as killing a broker that is down.

@@ -323,7 +323,7 @@ func (h *handler) Received(frame []byte) {
 	})
 }
 
-// Rejected implements hosting.Handler.
+// Rejected implements hosting.ErrorHandler.
 func (h *handler) Rejected(api string, codes []protocol.Code) {
 	h.process.observer.Rejected(string(h.remote), api, codes)
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
+	"troupe/simulation/internal/hosting"
 )
 
 // stageKey finds the stage in the context of a process.
@@ -19,13 +20,15 @@ type stageKey struct{}
 // may call its methods.
 type SchemaBroker struct {
 	stage   *Stage
+	host    hosting.SchemaHost
 	catalog atomic.Pointer[catalog.State] // as of the last request
 }
 
 // NewSchemaBroker takes the context of a process. It waits for a running broker, and returns nil if the
 // context ends first.
 func NewSchemaBroker(ctx context.Context) *SchemaBroker {
-	b := &SchemaBroker{stage: ctx.Value(stageKey{}).(*Stage)}
+	s := ctx.Value(stageKey{}).(*Stage)
+	b := &SchemaBroker{stage: s, host: s.cluster.(hosting.SchemaHost)}
 	for ; b.Catalog() == nil; time.Sleep(time.Millisecond) {
 		if ctx.Err() != nil {
 			return nil
@@ -35,7 +38,7 @@ func NewSchemaBroker(ctx context.Context) *SchemaBroker {
 	return b
 }
 
-func (b *SchemaBroker) refresh() { b.catalog.Store(cmp.Or(b.stage.cluster.Catalog(), b.Catalog())) }
+func (b *SchemaBroker) refresh() { b.catalog.Store(cmp.Or(b.host.Catalog(), b.Catalog())) }
 
 // Catalog returns a recent catalog.
 func (b *SchemaBroker) Catalog() *catalog.State { return b.catalog.Load() }
@@ -49,6 +52,6 @@ func (b *SchemaBroker) Now() partitions.Moment {
 func (b *SchemaBroker) Schemas(req schemas.Request, done func(schemas.Response)) {
 	b.stage.Post(func() {
 		b.refresh()
-		b.stage.cluster.Schemas(req, func(resp schemas.Response) { b.stage.Wake(func() { done(resp) }) })
+		b.host.Schemas(req, func(resp schemas.Response) { b.stage.Wake(func() { done(resp) }) })
 	})
 }
