@@ -24,6 +24,9 @@ type realDevice struct {
 	// writebackFailed makes every later syncfs fail. Linux reports the error once to each descriptor, and wal
 	// uses none again after that.
 	writebackFailed bool
+	// syncAllFailed makes the next syncfs fail too. Linux reports a lost page once to each descriptor, and a
+	// broker has two.
+	syncAllFailed bool
 	// rolled is called for each new segment.
 	rolled func()
 	// reused is called when space in the commit journal is written again.
@@ -259,7 +262,8 @@ const syncAllPercent = 10
 // syncAll models syncfs. If it fails, it drops the pages of random files without reporting which.
 func (d *realDevice) syncAll(err error) error {
 	switch {
-	case err == nil && d.writebackFailed:
+	case err == nil && (d.writebackFailed || d.syncAllFailed):
+		d.syncAllFailed = false
 		return errInputOutput
 	case err == nil:
 		d.mirror.top.syncAll(d.mirror.path, d.lost)
@@ -272,7 +276,7 @@ func (d *realDevice) syncAll(err error) error {
 		d.mirror.capture()
 		d.mirror.top.eachFile(func(p *inode) {
 			if len(p.file.dirty) > 0 && chance(d.random, 50) {
-				d.lost[p] = true
+				d.lost[p], d.syncAllFailed = true, true
 			}
 		})
 	}
