@@ -51,7 +51,22 @@ func (c *Checker) Totals() Totals {
 // Affected records that the process has had an effect outside the cluster.
 func (p *Process) Affected() { p.affected = true }
 
-func (p *Process) usedRecords() bool { return p.received || p.producer.succeeded }
+func (p *Process) receivedRecords() {
+	if !p.received.happened() {
+		p.received = p.checker.now()
+	}
+}
+
+func (p *Process) usedRecords() bool { return p.received.happened() || p.producer.succeeded }
+
+// hadTimeToCommit reports whether it received records, and no crash came before an automatic commit was due.
+func (p *Process) hadTimeToCommit() bool {
+	until := p.checker.now()
+	if p.crashed {
+		until = p.ended
+	}
+	return p.received.happened() && p.received.longBefore(until, commitTime)
+}
 
 // Idle reports whether the run has services, and none has written or received a record, or had an effect.
 func (c *Checker) Idle() bool {
@@ -80,9 +95,8 @@ func (c *Checker) checkActivity(r *report) {
 	}
 	for _, g := range c.groups {
 		overdue := func(p *progress) bool {
-			reader, first := p.firstRead()
-			return reader != nil && first.began.longBefore(now, commitTime) &&
-				slices.ContainsFunc(p.readers, func(r *Process) bool { return r.received })
+			reader, _ := p.firstRead()
+			return reader != nil && slices.ContainsFunc(p.readers, (*Process).hadTimeToCommit)
 		}
 		if !g.commits && slices.ContainsFunc(g.progress, overdue) {
 			r.add(anomaly{kind: NeverCommitted, at: now.at, group: g.name, message: func() string {

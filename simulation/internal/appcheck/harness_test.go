@@ -110,13 +110,14 @@ var (
 	exactlyOnce = appcheck.Rules{ExactlyOnce: true}
 )
 
-// client is an instance of a program. Its methods use partition 0, and the group "billing".
+// client is an instance of a program. By default, its methods use partition 0 and the group "billing".
 type client struct {
 	*appcheck.Process
 	w      *world
 	name   string
 	broker exchange.FullBroker
 
+	index         int32
 	group, member string
 	epoch         int32
 	writer        transactions.Writer
@@ -153,7 +154,7 @@ func (c *client) connect() {
 }
 
 func (c *client) partition(topic string) id.Partition {
-	return id.Partition{Topic: c.broker.Catalog().Topic(id.Topic(topic)).ID}
+	return id.Partition{Topic: c.broker.Catalog().Topic(id.Topic(topic)).ID, Number: c.index}
 }
 
 // send appends a batch with a record for each letter, which is its key and value.

@@ -66,7 +66,8 @@ func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partition
 		next := max(q.Offset, a.Skip)
 		if n := len(a.Batches); n > 0 {
 			last, _ := batch.ParseHeader(a.Batches[n-1])
-			next, o.process.received = max(next, last.NextOffset()), true
+			next = max(next, last.NextOffset())
+			o.process.receivedRecords()
 			c.record(o.process, log, timeline.Event{
 				Kind: timeline.KindFetch, Offset: int64(q.Offset), Count: int64(next - q.Offset),
 			})

@@ -18,8 +18,10 @@ type Process struct {
 	crashed bool
 	// restarts is set if it has ended and another instance will follow.
 	restarts bool
-	// received and affected are set by its first record from a broker, and its first effect.
-	received, affected bool
+	// received is when it got its first record from a broker.
+	received instant
+	// affected is set by its first effect.
+	affected bool
 
 	producer  producer
 	positions map[*partitionLog]*position

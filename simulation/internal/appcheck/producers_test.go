@@ -118,3 +118,13 @@ func TestRequiredOrder(t *testing.T) {
 	c.attempt("2", batch.NoSequence)
 	w.expect(atLeastOnce, "reordered: orders/0 offset 5...number 2, but offset 3 already has number 4")
 }
+
+func TestRetryInAnotherPartition(t *testing.T) {
+	w := newWorldWith(t, "topic orders partitions 2")
+	c := w.start("shop")
+	c.atDeposedLeader(partitions.ErrNotLeader).attempt("1", batch.NoSequence)
+	w.expect(atLeastOnce, "(write-failed)")
+	c.index = 1
+	c.attempt("1", batch.NoSequence)
+	w.expect(atLeastOnce)
+}

@@ -56,7 +56,7 @@ func (c *Checker) queueRequest(process *Process, partition id.Partition, q *queu
 			p.start, p.started, p.log.start = s.Start, true, max(p.log.start, s.LogStart)
 		}
 		for _, acquired := range a.Acquired {
-			process.received = true
+			process.receivedRecords()
 			p.delivered(acquired, config.DeliveryLimit)
 			c.record(process, p.log, timeline.Event{
 				Kind: timeline.KindFetch, Group: config.Name, Offset: int64(acquired.First), Count: int64(acquired.Len()),

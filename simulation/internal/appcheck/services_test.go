@@ -50,3 +50,14 @@ func TestSkipAfterWaitingAtTheEnd(t *testing.T) {
 		w.expect(atLeastOnce, want...)
 	}
 }
+
+func TestCrashBeforeTheFirstCommit(t *testing.T) {
+	for wait, want := range map[time.Duration][]string{time.Second: nil, 7 * time.Second: {neverCommitted}} {
+		w := newWorld(t)
+		c := w.consumer()
+		c.process(0, 1, 2, 3, 4)
+		w.sleep(wait)
+		c.Crash()
+		w.expect(atLeastOnce, want...)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -115,7 +116,7 @@ func (l *partitionLog) missing() iter.Seq2[*send, int] {
 		for _, s := range l.unresolved {
 			complete := true
 			for i := range s.records {
-				if l.digests[s.records[i].digest] {
+				if digest := s.records[i].digest; l.digests[digest] || s.err != nil && l.topicHas(digest) {
 					continue
 				}
 				if complete = false; (s.transaction == nil || s.transaction.committed) && l.refresh() && !yield(s, i) {
@@ -128,6 +129,13 @@ func (l *partitionLog) missing() iter.Seq2[*send, int] {
 		}
 		l.unresolved = unresolved
 	}
+}
+
+// topicHas reports whether any partition of the topic has a record. A retry may choose another partition.
+func (l *partitionLog) topicHas(digest uint64) bool {
+	return slices.ContainsFunc(l.checker.logs, func(other *partitionLog) bool {
+		return other.id.Topic == l.id.Topic && other.digests[digest]
+	})
 }
 
 // pendingWrite describes a write from before the goal whose fate is still open, or returns "".
