@@ -228,7 +228,7 @@ func aclListCommand(s *session) *cobra.Command {
 		Short: "List ACLs",
 		Long: `Lists all ACLs. With USER, lists only the ACLs for that user and for all users ('*'). An operation
 that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
-		ValidArgsFunction: s.userNames,
+		ValidArgsFunction: userNames(s),
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -307,11 +307,11 @@ func (s *session) printChangedRules(changed []client.Rule, before string) error 
 func (s *session) aclArguments(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	switch len(arguments) {
 	case 0:
-		return s.userNames(c, arguments, prefix)
+		return userNames(s)(c, arguments, prefix)
 	case 1:
 		return []string{"read", "write", "read,write", "create", "delete", "alter", "describe", "all"}, cobra.ShellCompDirectiveNoFileComp
 	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) ([]string, error) {
+	list := func(ctx context.Context, broker *client.Client) ([]string, error) {
 		names := []string{"cluster"}
 		topics, err := broker.ListTopics(ctx)
 		for _, t := range topics {
@@ -322,5 +322,6 @@ func (s *session) aclArguments(c *cobra.Command, arguments []string, prefix stri
 			names = append(names, "group:"+g.Group)
 		}
 		return names, errors.Join(err, more)
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveNoFileComp)(c, nil, prefix)
 }

@@ -76,23 +76,16 @@ func (b backupSummary) status() string {
 	return "complete"
 }
 
-// err returns an *incompleteError if the backup lacks acknowledged records.
+// err returns an error if the backup lacks acknowledged records.
 func (b backupSummary) err() error {
-	if b.Incomplete {
-		return &incompleteError{b}
+	if !b.Incomplete {
+		return nil
 	}
-	return nil
-}
-
-// incompleteError reports a backup that lacks acknowledged records.
-type incompleteError struct{ backupSummary }
-
-func (e *incompleteError) Error() string {
-	text := fmt.Sprintf("backup %d is incomplete: it can be restored, but it lacks acknowledged records", e.Number)
-	for _, o := range e.Omissions {
+	text := fmt.Sprintf("backup %d is incomplete: it can be restored, but it lacks acknowledged records", b.Number)
+	for _, o := range b.Omissions {
 		text += "\n  " + o.String()
 	}
-	return text
+	return exitf(exitIncomplete, "%s", text)
 }
 
 func summarizeBackup(m *backup.Manifest) backupSummary {
@@ -131,7 +124,7 @@ func andSchemas(versions int) string {
 }
 
 // showBackup prints a backup's contents, and the work that the command did. It returns an
-// *incompleteError if the backup lacks acknowledged records.
+// error if the backup lacks acknowledged records.
 func (s *session) showBackup(m *backup.Manifest, directory, verb, work string, done transferred,
 	pruned *backup.Pruned) error {
 	b := summarizeBackup(m)
@@ -172,7 +165,7 @@ acknowledged records.`,
 		Example: "  troupe backup verify /mnt/backups/prod",
 		Args:    oneBackupDirectory,
 		RunE: func(c *cobra.Command, arguments []string) error {
-			l, err := bucket.locate(c, arguments[0])
+			l, err := locate(c, &bucket, arguments[0])
 			if err != nil {
 				return err
 			}
@@ -201,7 +194,7 @@ func backupListCommand(s *session) *cobra.Command {
 		Example: "  troupe backup list /mnt/backups/prod\n  troupe backup list s3://backups/prod",
 		Args:    oneBackupDirectory,
 		RunE: func(c *cobra.Command, arguments []string) error {
-			d, err := bucket.open(c, arguments[0])
+			d, err := openDirectory(c, &bucket, arguments[0])
 			if err != nil {
 				return err
 			}
@@ -247,7 +240,7 @@ DIR is a directory or s3://BUCKET/PREFIX.`,
 			if keep < 1 {
 				return terminal.Usagef("--keep is required and must be at least 1")
 			}
-			d, err := bucket.open(c, arguments[0])
+			d, err := openDirectory(c, &bucket, arguments[0])
 			if err != nil {
 				return err
 			}

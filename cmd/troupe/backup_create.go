@@ -62,7 +62,7 @@ func backupCommand(s *session) *cobra.Command {
 				return terminal.Usagef("invalid value %d for --keep: must be at least 1; omit it to keep all backups",
 					job.keep)
 			}
-			if job.location, err = bucket.locate(c, arguments[0]); err != nil {
+			if job.location, err = locate(c, &bucket, arguments[0]); err != nil {
 				return err
 			}
 			job.directory = job.location.destination()

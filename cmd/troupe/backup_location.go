@@ -53,7 +53,7 @@ type location struct {
 }
 
 // locate resolves a command's argument, without contacting a bucket.
-func (f *bucketFlags) locate(c *cobra.Command, argument string) (l location, err error) {
+func locate(c *cobra.Command, f *bucketFlags, argument string) (l location, err error) {
 	isBucket := objectstore.IsURL(argument)
 	for _, name := range bucketFlagNames {
 		flag := c.Flags().Lookup(name)
@@ -108,9 +108,9 @@ func (l location) openBackup(ctx context.Context, number int, o backup.Observer)
 	return d, m, err
 }
 
-// open is locate followed by location.open.
-func (f *bucketFlags) open(c *cobra.Command, argument string) (*backup.Directory, error) {
-	l, err := f.locate(c, argument)
+// openDirectory is locate followed by location.open.
+func openDirectory(c *cobra.Command, f *bucketFlags, argument string) (*backup.Directory, error) {
+	l, err := locate(c, f, argument)
 	if err != nil {
 		return nil, err
 	}

@@ -27,11 +27,6 @@ func TestBackupArguments(t *testing.T) {
 	for _, line := range []string{"backup ls", "backup ls /tmp", "backup verfiy", "backup prun", "restore confrim"} {
 		wantExit(t, exitUsage, "unknown command", strings.Fields(line)...)
 	}
-	for _, directory := range []string{"prod", "test", "./ls", "list2", "b"} {
-		if looksLikeCommand(backupCommand(&session{}), directory) {
-			t.Errorf("the directory %s is taken for a command", directory)
-		}
-	}
 	dir := t.TempDir()
 	wantExit(t, exitUsage, "--topic is empty", "backup", dir, "--topic", "")
 	wantExit(t, exitUsage, "--topic is empty", "restore", dir, "--topic", "")
@@ -93,4 +88,12 @@ func TestIncompleteBackupAndItsMetrics(t *testing.T) {
 	}
 	wantMetrics(1)
 	wantExit(t, exitFailed, "backup 3 was created, but", "backup", dir, "--broker", broker, "--metrics-file", file+"/x")
+}
+
+func TestDirectoriesAreNotTakenForCommands(t *testing.T) {
+	for _, directory := range []string{"prod", "test", "./ls", "list2", "b"} {
+		if looksLikeCommand(backupCommand(&session{}), directory) {
+			t.Errorf("the directory %s is taken for a command", directory)
+		}
+	}
 }

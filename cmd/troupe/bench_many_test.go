@@ -103,11 +103,14 @@ func TestBenchManyRefuses(t *testing.T) {
 			t.Errorf("%s: exit %d\n%s%s", line, got.code, got.out, got.problems)
 		}
 	}
+	if got := troupe(t, "", "bench", "many", "requests", "--in", "/nowhere/at/all"); got.code != exitFailed || !strings.Contains(got.problems, "--in") {
+		t.Errorf("no directory: exit %d\n%s", got.code, got.problems)
+	}
+}
+
+func TestManyChecksTheFileLimit(t *testing.T) {
 	flags := manyFlags{recordSize: "100", Many: experiment.Many{Topics: 1, Brokers: 1, Clients: 500}}
 	if err := flags.check(nil, 512); err == nil || !strings.Contains(err.Error(), "ulimit -n") {
 		t.Errorf("500 connections of 512 files: %v", err)
-	}
-	if got := troupe(t, "", "bench", "many", "requests", "--in", "/nowhere/at/all"); got.code != exitFailed || !strings.Contains(got.problems, "--in") {
-		t.Errorf("no directory: exit %d\n%s", got.code, got.problems)
 	}
 }

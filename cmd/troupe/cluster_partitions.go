@@ -44,7 +44,7 @@ their progress.`,
   troupe cluster partitions orders --unsettled
   troupe cluster partitions --unsettled --watch
   troupe cluster partitions --output json`,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, names []string) error {
 			show := func(ctx context.Context, out, notes io.Writer) error {
 				return s.with(ctx, func(broker *client.Client) error {

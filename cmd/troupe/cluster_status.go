@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// clusterStatus prints a cluster's status, and returns an *unhealthyError if it has problems.
+// clusterStatus prints a cluster's status, and returns an error if it has problems.
 // Having fewer brokers than wanted is a problem, and so is each string in more.
 func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeClusterResponse, wanted int, more ...string) error {
 	h := health.Assess(cluster)
@@ -27,7 +26,11 @@ func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeCluster
 		err = h.Print(out, s.Rows())
 	}
 	if err == nil && !h.Healthy {
-		return &unhealthyError{cause: h.Cause(), problems: h.Problems}
+		text := "the cluster is not healthy: " + terminal.Plural(int64(len(h.Problems)), "problem")
+		if cause := h.Cause(); cause != "" {
+			text = cause + ": " + text
+		}
+		return exitf(exitUnhealthy, "%s", text)
 	}
 	return err
 }
@@ -88,22 +91,7 @@ this flag they are shown as notices.`,
 	return command
 }
 
-// unhealthyError lists the problems of a reachable cluster.
-type unhealthyError struct {
-	cause    string // how many brokers are down; "" if none is
-	problems []string
-}
-
-// Error returns only the number of problems, since the status output lists them.
-func (e *unhealthyError) Error() string {
-	text := "the cluster is not healthy: " + terminal.Plural(int64(len(e.problems)), "problem")
-	if e.cause != "" {
-		return e.cause + ": " + text
-	}
-	return text
-}
-
-// showCluster prints the cluster once. It returns an *unhealthyError if the cluster has problems,
+// showCluster prints the cluster once. It returns an error if the cluster has problems,
 // or fewer brokers than wanted.
 func (s *session) showCluster(ctx context.Context, out io.Writer, wanted int) error {
 	return s.with(ctx, func(broker *client.Client) error {
@@ -140,17 +128,6 @@ func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 	case ctx.Err() != nil:
 		return nil // an interrupt is the normal end of --watch
 	}
-	return &timeoutError{flags.timeout, s.broker}
-}
-
-// timeoutError reports that a cluster did not become healthy in time.
-type timeoutError struct {
-	after  time.Duration
-	broker string
-}
-
-// Error includes how long the command waited.
-func (e *timeoutError) Error() string {
-	return fmt.Sprintf("the cluster at %s is not healthy after %v; run `troupe cluster status` for details",
-		e.broker, e.after)
+	return exitf(exitUnhealthy,
+		"the cluster at %s is not healthy after %v; run `troupe cluster status` for details", s.broker, flags.timeout)
 }

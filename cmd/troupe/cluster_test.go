@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,7 +53,9 @@ func TestUnhealthy(t *testing.T) {
 		t.Error("a program is told that all is well")
 	}
 	var reported health.Cluster
-	decode(t, out.String(), &reported)
+	if err := json.Unmarshal(out.Bytes(), &reported); err != nil {
+		t.Fatal(err)
+	}
 	if reported.Healthy || len(reported.Nodes) != 5 || len(reported.Problems) != 4 || reported.Nodes[1].AgeSeconds != nil || *reported.Nodes[0].AgeSeconds != 1.234 {
 		t.Errorf("%+v", reported)
 	}
@@ -72,15 +75,6 @@ func TestUnhealthy(t *testing.T) {
 
 // TestFewerBrokersThanWanted expects more brokers than are up.
 func TestFewerBrokersThanWanted(t *testing.T) {
-	alone := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{{Node: 1, Alive: true, State: "active"}}}
-	s := &session{Session: terminal.Session{Output: "table"}}
-	var out bytes.Buffer
-	if err := s.clusterStatus(&out, alone, 1); err != nil {
-		t.Errorf("one of one: %v\n%s", err, &out)
-	}
-	if err := s.clusterStatus(&out, alone, 3); err == nil || !strings.Contains(out.String(), "\nonly 1 of 3 expected brokers are up; start the others") {
-		t.Errorf("one of three: %v\n%s", err, &out)
-	}
 	broker, _ := serving(t)
 	got := troupe(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "1ms", "--timeout", "50ms", "--broker", broker.Gateway)
 	if got.code != exitUnhealthy || !strings.Contains(got.out, "1 of 3 expected brokers") || strings.Count(got.out, "\nfeature level ") > 2 {
@@ -157,5 +151,17 @@ func TestExitCodes(t *testing.T) {
 		if !strings.Contains(page, code) {
 			t.Errorf("%q is not in\n%s", code, page)
 		}
+	}
+}
+
+func TestStatusCountsWantedBrokers(t *testing.T) {
+	alone := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{{Node: 1, Alive: true, State: "active"}}}
+	s := &session{Session: terminal.Session{Output: "table"}}
+	var out bytes.Buffer
+	if err := s.clusterStatus(&out, alone, 1); err != nil {
+		t.Errorf("one of one: %v\n%s", err, &out)
+	}
+	if err := s.clusterStatus(&out, alone, 3); err == nil || !strings.Contains(out.String(), "\nonly 1 of 3 expected brokers are up; start the others") {
+		t.Errorf("one of three: %v\n%s", err, &out)
 	}
 }

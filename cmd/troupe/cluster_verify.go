@@ -42,7 +42,7 @@ Exits with status 10 if any replica differs or could not be compared.`,
 		Example: `  troupe cluster verify
   troupe cluster verify orders events/3 --rate 4MiB
   troupe cluster verify --output json`,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, names []string) error {
 			bytes, err := config.ParseBytes(rate)
 			if err != nil || bytes == 0 {
@@ -125,14 +125,6 @@ type verifiedReplica struct {
 	Reason  string     `json:"reason,omitempty"`
 }
 
-// differingError reports that replicas differ or could not be compared.
-type differingError struct{ bad, all int }
-
-// Error returns only the number of partitions, since the table lists them.
-func (e *differingError) Error() string {
-	return fmt.Sprintf("%d of %s differ or could not be compared", e.bad, terminal.Plural(int64(e.all), "partition"))
-}
-
 // replicaComparer is the part of the client that a verifier uses.
 type replicaComparer interface {
 	CompareLog(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error)
@@ -178,7 +170,7 @@ func (s *session) verify(ctx context.Context, r *verifier, names []partitionName
 		return err
 	}
 	if bad > 0 {
-		return &differingError{bad, len(all)}
+		return differingError(bad, len(all))
 	}
 	return nil
 }
@@ -289,4 +281,9 @@ func (s *session) showVerified(all []verified, summary string) error {
 	}
 	_, err := fmt.Fprintf(s.Problems, "compared %s\n", summary)
 	return err
+}
+
+// differingError gives only the number of partitions, since the table lists them.
+func differingError(bad, all int) error {
+	return exitf(exitUnhealthy, "%d of %s differ or could not be compared", bad, terminal.Plural(int64(all), "partition"))
 }

@@ -72,7 +72,7 @@ func TestVerifyShows(t *testing.T) {
 	if !all[0].ok() || all[1].ok() || all[2].ok() || !all[3].ok() {
 		t.Errorf("%+v", all)
 	}
-	if err := (&differingError{2, 4}); err.Error() != "2 of 4 partitions differ or could not be compared" {
+	if err := differingError(2, 4); err.Error() != "2 of 4 partitions differ or could not be compared" {
 		t.Error(err)
 	}
 }

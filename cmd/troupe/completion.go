@@ -27,32 +27,36 @@ func rejectUnknownShells(root *cobra.Command) {
 }
 
 // topicNames completes a topic name. It offers nothing if no broker is reachable.
-func (s *session) topicNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveDefault // produce takes file names here
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+func topicNames(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		topics, err := broker.ListTopics(ctx)
 		for _, t := range topics {
 			names = append(names, t.Topic)
 		}
 		return names, err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveDefault) // produce takes file names here
 }
 
-// complete offers the names from list that start with prefix.
-func (s *session) complete(ctx context.Context, prefix string, list func(context.Context, *client.Client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
-	defer cancel()
-	s.prompt = nil // never prompt during completion
-	var names []string
-	err := s.with(ctx, func(broker *client.Client) (err error) {
-		names, err = list(ctx, broker)
-		return err
-	})
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+// complete offers the names from list for the first argument. rest applies to later arguments.
+func (s *session) complete(list func(context.Context, *client.Client) ([]string, error),
+	rest cobra.ShellCompDirective) cobra.CompletionFunc {
+	return func(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if len(arguments) > 0 {
+			return nil, rest
+		}
+		ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
+		defer cancel()
+		s.prompt = nil // never prompt during completion
+		var names []string
+		err := s.with(ctx, func(broker *client.Client) (err error) {
+			names, err = list(ctx, broker)
+			return err
+		})
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
+		return names, cobra.ShellCompDirectiveNoFileComp
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
-	return names, cobra.ShellCompDirectiveNoFileComp
 }

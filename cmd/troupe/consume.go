@@ -75,7 +75,7 @@ func consumeCommand(s *session) *cobra.Command {
 			}
 			return oneTopic(c, arguments)
 		},
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if s.Output == "json" && !c.Flags().Changed("format") {
 				flags.format = "json"

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/dustin/go-humanize"
@@ -16,13 +15,7 @@ func groupCommand(s *session) *cobra.Command {
 		groupListCommand(s), groupDescribeCommand(s), groupMembersCommand(s), groupResetCommand(s), groupDeleteCommand(s))
 }
 
-// oneGroup requires exactly one argument, a group name.
-func oneGroup(c *cobra.Command, arguments []string) error {
-	if len(arguments) != 1 {
-		return fmt.Errorf("expected one group name, got %d arguments; usage: %s", len(arguments), c.UseLine())
-	}
-	return nil
-}
+var oneGroup = oneArgument("group name")
 
 // printable quotes client-supplied text if it could control a terminal or break a table. It returns
 // "-" for empty text.
@@ -37,17 +30,15 @@ func printable(text string) string {
 }
 
 // groupNames completes the name of a group.
-func (s *session) groupNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+func groupNames(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		listed, err := broker.ListGroups(ctx)
 		for _, g := range listed {
 			names = append(names, g.Group)
 		}
 		return names, err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveNoFileComp)
 }
 
 // lagText formats a lag in records, or returns "-" if it is unknown.

@@ -27,7 +27,7 @@ members, as long as none of them subscribes to the topic.`,
 		Example: `  troupe group delete billing
   troupe group delete billing --topic refunds`,
 		Args:              oneGroup,
-		ValidArgsFunction: s.groupNames,
+		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if c.Flags().Changed("topic") && (len(topics) == 0 || slices.Contains(topics, "")) {
 				return terminal.Usagef("--topic is empty; omit it to delete the whole group")

@@ -35,7 +35,7 @@ offset, all records count as lag. Records that retention has deleted do not coun
 As in Kafka, LAG counts offsets. In a compacted topic, it includes the offsets of records that
 compaction has removed, so the group may have fewer records left to read than LAG shows.`,
 		Args:              oneGroup,
-		ValidArgsFunction: s.groupNames,
+		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			// One batch is enough to get a record's age.
 			return s.with(c.Context(), func(broker *client.Client) error {

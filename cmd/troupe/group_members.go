@@ -20,7 +20,7 @@ func groupMembersCommand(s *session) *cobra.Command {
 		Use:               "members GROUP",
 		Short:             "List a consumer group's members and their assigned partitions",
 		Args:              oneGroup,
-		ValidArgsFunction: s.groupNames,
+		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				described, err := broker.DescribeGroup(c.Context(), arguments[0])

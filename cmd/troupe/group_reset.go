@@ -39,7 +39,7 @@ If the new offset is outside a partition's range, the partition's start or end o
   troupe group reset billing --to 2015-05-18 --topic orders
   troupe group reset billing --shift -100            # rewind each partition by 100 offsets`,
 		Args:              oneGroup,
-		ValidArgsFunction: s.groupNames,
+		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			shifts := c.Flags().Changed("shift")
 			if shifts == (r.to != "") {

@@ -61,12 +61,6 @@ logs could not be checked.`,
 	return command
 }
 
-// damagedError reports that logs were checked and are damaged.
-type damagedError struct{ message string }
-
-// Error returns the message.
-func (e *damagedError) Error() string { return e.message }
-
 // verifiedLog is one log in JSON output.
 type verifiedLog struct {
 	Partition  string     `json:"partition"`
@@ -141,13 +135,13 @@ func (s *session) verifyLogs(l *logs) error {
 		return fmt.Errorf("cannot verify logs written by a newer version of Troupe (this is %s); nothing was changed",
 			terminal.Version())
 	case problem != nil:
-		return &damagedError{fmt.Sprintf(
-			"%s: %v; a broker cannot start on this directory until you restore that file from a backup", l.Data, problem)}
+		return exitf(exitUnhealthy,
+			"%s: %v; a broker cannot start on this directory until you restore that file from a backup", l.Data, problem)
 	case journalLost:
-		return &damagedError{fmt.Sprintf("found damage in %d of %s: the commit journal was missing or corrupt after a "+
-			"crash; see --accept-journal-loss in `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
+		return exitf(exitUnhealthy, "found damage in %d of %s: the commit journal was missing or corrupt after a "+
+			"crash; see --accept-journal-loss in `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))
 	case damaged > 0:
-		return &damagedError{fmt.Sprintf("found damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
+		return exitf(exitUnhealthy, "found damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))
 	}
 	return nil
 }

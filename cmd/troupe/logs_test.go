@@ -311,7 +311,7 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := troupe(t, "", "log", "repair", log, "--accept-loss", "--output", "json")
-	var report struct{ Logs []repairedLog }
+	var report struct{ Logs []struct{ Repaired bool } }
 	if err := json.Unmarshal([]byte(r.out), &report); err != nil || r.code != exitOK || len(report.Logs) != 1 || !report.Logs[0].Repaired {
 		t.Errorf("exit %d, %v\n%s%s", r.code, err, r.out, r.problems)
 	}

@@ -38,6 +38,20 @@ const (
 // write may never come.
 const exitUnread = 128 + 13
 
+// exitError is a result with its own exit code. It is printed without advice.
+type exitError struct {
+	code    int
+	message string
+}
+
+// Error returns the message.
+func (e *exitError) Error() string { return e.message }
+
+// exitf returns an *ExitError with a formatted message.
+func exitf(code int, format string, values ...any) error {
+	return &exitError{code: code, message: fmt.Sprintf(format, values...)}
+}
+
 func main() { os.Exit(run(untilSignalled(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
 // untilSignalled returns a context that the first signal cancels. The command then stops
@@ -68,11 +82,7 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	rejectUnknownShells(root)
 	command, err := root.ExecuteContextC(ctx)
 	var usage *terminal.UsageError
-	var unhealthy *unhealthyError
-	var timedOut *timeoutError
-	var damaged *damagedError
-	var differing *differingError
-	var absent *absentKeyError
+	var exit *exitError
 	switch {
 	case err == nil:
 		return exitOK
@@ -81,16 +91,15 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	case !s.started || errors.As(err, &usage):
 		fmt.Fprintf(problems, "troupe: %s\nSee `%s --help`.\n", usageText(err), command.CommandPath())
 		return exitUsage
-	case errors.As(err, &unhealthy), errors.As(err, &timedOut), errors.As(err, &damaged), errors.As(err, &differing),
-		errors.As(err, new(*backup.DamageError)):
+	case errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitUnhealthy
-	case errors.As(err, new(*incompleteError)), errors.As(err, new(*migrate.LossError)):
+	case errors.As(err, new(*migrate.LossError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitIncomplete
-	case errors.As(err, &absent):
+	case errors.As(err, &exit):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
-		return absent.code
+		return exit.code
 	default:
 		fmt.Fprintf(problems, "troupe: %v\n", explain(err, s.broker))
 		return exitFailed

@@ -29,3 +29,13 @@ func parsePartition(text string) (topic string, number int32, err error) {
 	}
 	return "", 0, terminal.Usagef("invalid partition %q: must be TOPIC/N, such as orders/3", text)
 }
+
+// oneArgument requires exactly one argument, such as a "topic name".
+func oneArgument(what string) cobra.PositionalArgs {
+	return func(c *cobra.Command, arguments []string) error {
+		if len(arguments) != 1 {
+			return fmt.Errorf("expected one %s, got %d arguments; usage: %s", what, len(arguments), c.UseLine())
+		}
+		return nil
+	}
+}

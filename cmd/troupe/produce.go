@@ -76,7 +76,7 @@ func produceCommand(s *session) *cobra.Command {
 		Short:             "Produce records to a topic, one per input line",
 		Long:              produceHelp,
 		Example:           produceExamples,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		Args: func(c *cobra.Command, arguments []string) error {
 			return oneTopic(c, arguments[:min(1, len(arguments))])
 		},

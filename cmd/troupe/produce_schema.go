@@ -37,7 +37,7 @@ func (e *partEncoder) register(s *session, command *cobra.Command, part schemacl
 	command.Flags().StringVar(&e.message, e.flag("message"), "",
 		fmt.Sprintf("Protobuf message of --%s (default: the first one)", e.flag("schema")))
 	complete := func(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		return s.subjectNames(c, nil, prefix)
+		return subjectNames(s)(c, nil, prefix)
 	}
 	_ = command.RegisterFlagCompletionFunc(e.flag("schema"), complete) // fails only for a flag that does not exist
 }

@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/troupetest"
 )
 
 // TestProduceOutcome distinguishes records that were certainly not written from those with an
@@ -46,9 +47,8 @@ func TestProduceOutcome(t *testing.T) {
 // An interrupt after all lines are read prints a notice, because the command may still wait for
 // responses.
 func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
-	server := startBroker(t)
-	must(t, "", "topic", "create", "pets", "--broker", server.Gateway)
-	broker, err := client.New(client.WithBroker(server.Gateway))
+	server := troupetest.StartCluster(t, 1, troupetest.WithTopic("pets", 1))
+	broker, err := client.New(client.WithBroker(server.Addrs()...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
 	if err := broker.ProduceSync(t.Context(), &client.Record{Topic: "pets", Value: []byte("cat")}); err != nil {
 		t.Fatal(err)
 	}
-	server.Kill()
+	server.Kill(t, 0)
 	if err := broker.Produce(t.Context(), &client.Record{Topic: "pets", Value: []byte("dog")}, func(*client.Record, error) {}); err != nil {
 		t.Fatal(err)
 	}

@@ -24,20 +24,11 @@ Kafka calls a queue a share group.`
 	return command
 }
 
-// oneQueue requires the name of a queue as the only argument.
-func oneQueue(c *cobra.Command, arguments []string) error {
-	if len(arguments) != 1 {
-		return fmt.Errorf("expected one queue name, got %d arguments; usage: %s", len(arguments), c.UseLine())
-	}
-	return nil
-}
+var oneQueue = oneArgument("queue name")
 
 // queueNames completes the name of a queue.
-func (s *session) queueNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveDefault // work takes a program there
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+func queueNames(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		listed, err := broker.ListQueues(ctx)
 		for _, q := range listed {
 			if printable(q.Queue) == q.Queue {
@@ -45,13 +36,14 @@ func (s *session) queueNames(c *cobra.Command, arguments []string, prefix string
 			}
 		}
 		return names, err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveDefault) // work takes a program there
 }
 
 // completeTopicFlag makes a flag complete the names of topics.
 func (s *session) completeTopicFlag(command *cobra.Command, flag string) {
 	complete := func(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		return s.topicNames(c, nil, prefix)
+		return topicNames(s)(c, nil, prefix)
 	}
 	_ = command.RegisterFlagCompletionFunc(flag, complete) // fails only for a flag that does not exist
 }

@@ -26,7 +26,7 @@ values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
   troupe queue alter mail --add-topic reminders
   troupe queue alter mail --unset share.retry.backoff.ms`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) (err error) {
 			req.Queue = arguments[0]
 			if req.Settings, err = queueSettingsOf(c); err != nil {

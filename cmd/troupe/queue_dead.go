@@ -34,7 +34,7 @@ With --output json, the command prints one line for each record, with up to 1 Mi
 		Example: `  troupe queue dead mail
   troupe queue dead mail --reason timeout --output json`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if err := filter.parse(c); err != nil {
 				return err

@@ -28,7 +28,7 @@ Stop the workers first. The command fails while the queue has members (Kafka sha
 		Example: `  troupe queue delete mail --dry-run   # preview the deletion
   troupe queue delete mail --topic reminders`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			req.Queue = arguments[0]
 			if c.Flags().Changed("topic") && len(req.Topics) == 0 {

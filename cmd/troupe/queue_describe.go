@@ -31,7 +31,7 @@ Only Kafka share consumers are listed as members. Workers that use "troupe queue
 are not listed.`,
 		Example:           "  troupe queue describe mail",
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				return s.describeQueue(c.Context(), broker, arguments[0])

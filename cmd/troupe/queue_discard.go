@@ -21,7 +21,7 @@ This cannot be undone, but their dead letters stay in the dead-letter topic.`,
 		Example: `  troupe queue discard mail --record jobs/0@17
   troupe queue discard mail --reason 'no address' --dry-run`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if err := filter.parse(c); err != nil {
 				return err

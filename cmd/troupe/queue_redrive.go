@@ -34,7 +34,7 @@ compacted topic, where a copy could replace a newer value or restore a deleted k
   troupe queue redrive mail --record jobs/0@17
   troupe queue redrive mail`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if err := filter.parse(c); err != nil {
 				return err

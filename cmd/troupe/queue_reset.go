@@ -30,7 +30,7 @@ An offset outside a partition's range is replaced by the partition's start or en
   troupe queue reset mail --to -1h             # repeat the last hour
   troupe queue reset mail --to 42 --topic jobs --partition 0`,
 		Args:              oneQueue,
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			switch {
 			case to == "":

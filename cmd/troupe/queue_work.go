@@ -79,7 +79,7 @@ func queueWorkCommand(s *session) *cobra.Command {
 			}
 			return nil
 		},
-		ValidArgsFunction: s.queueNames,
+		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if err := flags.check(c); err != nil {
 				return err

@@ -30,7 +30,7 @@ type restartGate struct {
 // plus a margin for late ticks.
 const staleTime = (partitions.ElectionTicks + 5) * partitions.TickMillis * time.Millisecond
 
-// check prints the cluster once. It returns an *unhealthyError unless the next broker may be
+// check prints the cluster once. It returns an error unless the next broker may be
 // stopped.
 func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) error {
 	return g.session.with(ctx, func(broker *client.Client) error {

@@ -57,7 +57,7 @@ func restoreCommand(s *session) *cobra.Command {
 			if o.As != "" && len(o.Topics) != 1 {
 				return terminal.Usagef("--as requires exactly one --topic")
 			}
-			l, err := bucket.locate(c, arguments[0])
+			l, err := locate(c, &bucket, arguments[0])
 			if err != nil {
 				return err
 			}
@@ -139,7 +139,7 @@ Once retention resumes, records that are older than the topic's retention.ms are
 minutes. To keep them, first raise retention.ms with "troupe topic alter".`,
 		Example: `  troupe restore confirm
   troupe restore confirm orders`,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, topics []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				confirmed, err := backup.Confirm(c.Context(), broker, topics)

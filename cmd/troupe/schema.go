@@ -57,14 +57,12 @@ func subjectArguments(minCount, maxCount int) cobra.PositionalArgs {
 }
 
 // subjectNames completes the name of a subject, and then that of a file.
-func (s *session) subjectNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveDefault
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) ([]string, error) {
+func subjectNames(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) ([]string, error) {
 		names, err := schemaclient.New(broker.CallRegistry).Subjects(ctx, false)
 		return slices.DeleteFunc(names, func(name string) bool { return printable(name) != name }), err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveDefault)
 }
 
 // parseVersion parses a version number, or "latest".

@@ -24,7 +24,7 @@ written with them can then no longer be decoded.`,
 		Example: `  troupe schema delete orders-value --version 3
   troupe schema delete orders-value --version 3 --permanent`,
 		Args:              subjectArguments(1, 1),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) (err error) {
 			version := 0
 			if c.Flags().Changed("version") {

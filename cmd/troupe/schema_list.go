@@ -20,7 +20,7 @@ func schemaListCommand(s *session) *cobra.Command {
 		Example: `  troupe schema list
   troupe schema list orders --deleted`,
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.withRegistry(c.Context(), func(registry *schemaclient.Client) error {
 				all, err := registry.LatestVersions(c.Context(), strings.Join(arguments, ""), deleted)
@@ -47,7 +47,7 @@ func schemaVersionsCommand(s *session) *cobra.Command {
 		Short:             "List the versions of a subject",
 		Example:           "  troupe schema versions orders-value",
 		Args:              subjectArguments(1, 1),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.withRegistry(c.Context(), func(registry *schemaclient.Client) error {
 				numbers, err := registry.Versions(c.Context(), arguments[0], deleted)

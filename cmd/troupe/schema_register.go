@@ -104,7 +104,7 @@ the schema already, nothing changes.
 		Example: `  troupe schema register orders-value order.avsc
   troupe schema register orders-value order.proto --reference money.proto=money@1`,
 		Args:              subjectArguments(2, 2),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return flags.with(c.Context(), s, arguments, func(registry *schemaclient.Client, file schemaclient.Schema) error {
 				return s.registerSchema(c.Context(), registry, arguments[0], file, flags.normalize)
@@ -165,7 +165,7 @@ Nothing is registered. The exit code is 1 if it is not, and each problem names i
 ` + schemaFileHelp,
 		Example:           "  troupe schema check orders-value order.avsc",
 		Args:              subjectArguments(2, 2),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return flags.with(c.Context(), s, arguments, func(registry *schemaclient.Client, file schemaclient.Schema) error {
 				return s.checkSchema(c.Context(), registry, arguments[0], file, flags.normalize)

@@ -67,7 +67,7 @@ func (setting registrySetting) command(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:               setting.name + " [SUBJECT]",
 		Args:              subjectArguments(0, 1),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			subject, wanted := strings.Join(arguments, ""), strings.ToUpper(strings.ReplaceAll(value, "-", "_"))
 			switch {

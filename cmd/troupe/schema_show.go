@@ -27,7 +27,7 @@ saved to a file. Its ID and references go to standard error.`,
   troupe schema show orders-value --version 1 > order.avsc
   troupe schema show --id 17 --output json`,
 		Args:              subjectArguments(0, 1),
-		ValidArgsFunction: s.subjectNames,
+		ValidArgsFunction: subjectNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			version, err := parseVersionFlag(versionText)
 			switch {

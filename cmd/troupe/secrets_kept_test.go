@@ -132,7 +132,7 @@ func learnFile(name string) {
 
 // learnKeys records the stored credentials of a stopped broker's users.
 func learnKeys(data string) {
-	l, err := openLogs("dump", data, "")
+	l, err := wal.OpenReadOnly(data)
 	if err != nil {
 		return // the test has damaged it, or runs a broker on it again
 	}
@@ -142,7 +142,7 @@ func learnKeys(data string) {
 			continue
 		}
 		_ = l.Frames(s, 0, func(f wal.Stretch) (bool, error) {
-			records, _ := batch.Decode(nil, f.Frame.Entry.Payload, commandBytes)
+			records, _ := batch.Decode(nil, f.Frame.Entry.Payload, 4<<20)
 			for _, r := range records {
 				if c, err := catalog.Decode(r.Value); err == nil {
 					if put, ok := c.(catalog.PutCredentials); ok {

@@ -31,7 +31,7 @@ func clusterBucket(ctx context.Context, broker *client.Client) (string, error) {
 }
 
 // openProber returns the bucket at a URL, without contacting it.
-func (f *bucketFlags) openProber(c *cobra.Command, url string) (objectstore.Prober, error) {
+func openProber(c *cobra.Command, f *bucketFlags, url string) (objectstore.Prober, error) {
 	for _, name := range bucketFlagNames {
 		if err := rejectEmpty(c.Flags().Lookup(name)); err != nil {
 			return nil, err

@@ -43,7 +43,7 @@ Exits with status 1 if a check failed. Warnings do not change the status.`,
 					return err
 				}
 			}
-			store, err := bucket.openProber(c, arguments[0])
+			store, err := openProber(c, &bucket, arguments[0])
 			if err != nil {
 				return err
 			}

@@ -32,7 +32,7 @@ Exits with status 10 if a partition still has a problem.`,
 		Example: `  troupe tier repair orders
   troupe tier repair orders/3 --accept-loss`,
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if acceptLoss {
 				return repairTiered(c.Context(), s, protocol.TierRecordGaps, arguments)
@@ -56,7 +56,7 @@ A partition with missing objects is left unchanged, and so are objects with othe
 Exits with status 10 if a partition could not be cleaned.`,
 		Example:           "  troupe tier clean orders --accept-loss",
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if !acceptLoss {
 				return terminal.Usagef("orphans may hold the only copy of records; list them with `troupe tier verify`, " +
@@ -141,7 +141,7 @@ func printRepairedTiers(s *session, all []repairedTier) (err error) {
 		_, err = fmt.Fprintf(s.Out, "%schecked %s, changed %d\n", &lines, terminal.Plural(int64(len(all)), "partition"), changed)
 	}
 	if failed > 0 {
-		return &damagedError{"a problem remains in " + terminal.Plural(failed, "partition")}
+		return exitf(exitUnhealthy, "a problem remains in %s", terminal.Plural(failed, "partition"))
 	}
 	return err
 }

@@ -36,7 +36,7 @@ be checked. Orphans do not change the status.`,
 		Example: `  troupe tier verify orders
   troupe tier verify orders/3 --s3-endpoint http://127.0.0.1:8333 --output json`,
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			ctx := c.Context()
 			return s.with(ctx, func(broker *client.Client) error {
@@ -48,7 +48,7 @@ be checked. Orphans do not change the status.`,
 				if err != nil {
 					return err
 				}
-				store, err := bucket.openProber(c, url)
+				store, err := openProber(c, &bucket, url)
 				if err != nil {
 					return err
 				}
@@ -142,9 +142,9 @@ func (s *session) verifyTiered(ctx context.Context, broker *client.Client, store
 	case stopped != nil:
 		return stopped
 	case damaged > 0:
-		return &damagedError{fmt.Sprintf("found %s; check the endpoint, and restore from a copy of the bucket, or see "+
+		return exitf(exitUnhealthy, "found %s; check the endpoint, and restore from a copy of the bucket, or see "+
 			"`troupe tier repair --help`",
-			terminal.Plural(int64(damaged), "missing or corrupt object"))}
+			terminal.Plural(int64(damaged), "missing or corrupt object"))
 	}
 	return err
 }

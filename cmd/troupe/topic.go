@@ -61,13 +61,8 @@ func parseSettings(pairs []string) (map[string]string, error) {
 	return settings, nil
 }
 
-// oneTopic requires exactly one argument, a topic name.
-func oneTopic(c *cobra.Command, arguments []string) error {
-	if len(arguments) != 1 {
-		return fmt.Errorf("expected one topic name, got %d arguments; usage: %s", len(arguments), c.UseLine())
-	}
-	return nil
-}
+// oneTopic requires exactly one argument, a topic.
+var oneTopic = oneArgument("topic name")
 
 // describeClusterIfAllowed describes the cluster, or returns an empty description if the user lacks
 // that permission. Topic commands work without it.

@@ -34,7 +34,7 @@ Settings:
   troupe topic alter hello --partitions 12                       # increase to 12 partitions
   troupe topic alter hello --unset max.message.bytes --dry-run   # preview the change`,
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			chosen, err := parseSettings(settings)
 			if err != nil {

@@ -37,7 +37,7 @@ later if a replica is unreachable or lagging.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			chosen, err := chosenPartition(partition)
 			if err != nil {

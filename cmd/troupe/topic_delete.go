@@ -19,7 +19,7 @@ func topicDeleteCommand(s *session) *cobra.Command {
 		Short:             "Delete a topic and all its records",
 		Example:           "  troupe topic delete hello --dry-run   # preview the deletion",
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				return s.deleteTopic(c.Context(), broker, arguments[0], ifExists, dryRun)

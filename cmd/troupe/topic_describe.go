@@ -44,7 +44,7 @@ If transactions are open, another table shows the partitions where they block re
 The number of records includes transaction markers and aborted records.`,
 		Example:           "  troupe topic describe hello",
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				topic, err := broker.DescribeCompaction(c.Context(), arguments[0])

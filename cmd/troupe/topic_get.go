@@ -51,7 +51,7 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 			}
 			return nil
 		},
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if s.Output == "json" && c.Flags().Changed("format") {
 				return terminal.Usagef("--format cannot be combined with --output json")
@@ -65,14 +65,6 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 	f.StringVar(&flags.format, "format", `%v\n`, formatHelp)
 	return command
 }
-
-// absentKeyError reports that a key has no value. It has its own exit codes.
-type absentKeyError struct {
-	message string
-	code    int // exitKeyMissing or exitKeyDeleted
-}
-
-func (e *absentKeyError) Error() string { return e.message }
 
 // decodeKey returns the bytes of a key on the command line.
 func decodeKey(text, encoding string) (key []byte, err error) {
@@ -145,7 +137,7 @@ func (s *session) getKey(ctx context.Context, topic, keyText string, flags getFl
 	return absent
 }
 
-// keyStatus returns "found", "deleted" or "missing", and an *absentKeyError for the last two.
+// keyStatus returns "found", "deleted" or "missing", and an error for the last two.
 func keyStatus(topic, key string, chosen []int32, found []client.Record) (string, error) {
 	switch {
 	case len(found) == 0:
@@ -153,11 +145,11 @@ func keyStatus(topic, key string, chosen []int32, found []client.Record) (string
 		if chosen != nil {
 			where = fmt.Sprintf("partition %d of %s", chosen[0], where)
 		}
-		return "missing", &absentKeyError{fmt.Sprintf("key %q not found in %s", key, where), exitKeyMissing}
+		return "missing", exitf(exitKeyMissing, "key %q not found in %s", key, where)
 	case found[0].Value == nil:
 		r := &found[0]
-		return "deleted", &absentKeyError{fmt.Sprintf("key %q was deleted from topic %s at %s (partition %d, offset %d)",
-			key, topic, recordjson.Time(r), r.Partition, r.Offset), exitKeyDeleted}
+		return "deleted", exitf(exitKeyDeleted, "key %q was deleted from topic %s at %s (partition %d, offset %d)",
+			key, topic, recordjson.Time(r), r.Partition, r.Offset)
 	}
 	return "found", nil
 }

@@ -37,7 +37,7 @@ to free space.`,
   troupe topic trim events --before 2015-05-18
   troupe topic trim events --before 1000 --partition 3`,
 		Args:              oneTopic,
-		ValidArgsFunction: s.topicNames,
+		ValidArgsFunction: topicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if t.before == "" {
 				return terminal.Usagef("--before is required: give an offset (42), a time (2015-05-17), " +

@@ -27,26 +27,18 @@ var openStates = []string{
 	transactions.Ongoing.String(), transactions.PrepareCommit.String(), transactions.PrepareAbort.String(),
 }
 
-func oneTransactionalID(c *cobra.Command, arguments []string) error {
-	if len(arguments) != 1 {
-		return fmt.Errorf("expected one transactional id, got %d arguments; usage: %s", len(arguments), c.UseLine())
-	}
-	return nil
-}
+var oneTransactionalID = oneArgument("transactional id")
 
 // openTransactionalIDs completes the id of an open transaction.
-func (s *session) openTransactionalIDs(c *cobra.Command, arguments []string,
-	prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (ids []string, err error) {
+func openTransactionalIDs(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) (ids []string, err error) {
 		listed, err := broker.ListTransactions(ctx, openStates...)
 		for _, t := range listed {
 			ids = append(ids, t.ID)
 		}
 		return ids, err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveNoFileComp)
 }
 
 // jsonTransaction is a transactional id with its current or last transaction.

@@ -43,7 +43,7 @@ Do not abort the transaction of a Flink job that will resume from a checkpoint: 
 			}
 			return nil
 		},
-		ValidArgsFunction: s.openTransactionalIDs,
+		ValidArgsFunction: openTransactionalIDs(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.abortTransaction(c.Context(), arguments, flags)
 		},

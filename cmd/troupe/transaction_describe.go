@@ -23,7 +23,7 @@ marker. If a partition of __groups is listed, the transaction includes consumer 
 To find the transaction that blocks a partition's read_committed consumers, use "troupe topic describe".`,
 		Example:           "  troupe transaction describe payments-1",
 		Args:              oneTransactionalID,
-		ValidArgsFunction: s.openTransactionalIDs,
+		ValidArgsFunction: openTransactionalIDs(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				t, err := broker.DescribeTransaction(c.Context(), arguments[0])

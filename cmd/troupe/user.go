@@ -121,7 +121,7 @@ connections, delete the user, then create the user and its ACLs again.`,
 		Example: `  troupe user password ann
   troupe user password ann --new-password-file ann.txt`,
 		Args:              oneUser,
-		ValidArgsFunction: s.userNames,
+		ValidArgsFunction: userNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				users, err := broker.ListUsers(c.Context())
@@ -252,15 +252,13 @@ func rulesAbout(ctx context.Context, broker *client.Client, name string) ([]clie
 }
 
 // userNames completes the name of a user.
-func (s *session) userNames(c *cobra.Command, arguments []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(arguments) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return s.complete(c.Context(), prefix, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+func userNames(s *session) cobra.CompletionFunc {
+	list := func(ctx context.Context, broker *client.Client) (names []string, err error) {
 		users, err := broker.ListUsers(ctx)
 		for _, u := range users {
 			names = append(names, u.User)
 		}
 		return names, err
-	})
+	}
+	return s.complete(list, cobra.ShellCompDirectiveNoFileComp)
 }

@@ -26,7 +26,7 @@ run ` + "`troupe cert revoke --name NAME`" + `.
 
 OIDC tokens with the user's name also stay valid. They lose the user's own ACLs, and keep those of their groups. If the
 user has moved from a password to tokens or certificates, pass --password-only.`,
-		Args: oneUser, ValidArgsFunction: s.userNames,
+		Args: oneUser, ValidArgsFunction: userNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				return s.deleteUser(c.Context(), broker, arguments[0], passwordOnly)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
@@ -19,7 +20,11 @@ func (lateTimer) Deadline() (time.Time, bool) { return time.Now().Add(-time.Mill
 
 // The last poll of --exit-when-healthy begins at the deadline if --timeout is a multiple of --interval.
 func TestPollAtDeadlineDoesNotBlameBrokers(t *testing.T) {
-	broker, err := client.New(client.WithBroker(freeAddress(t), freeAddress(t)))
+	free, err := local.FreeAddresses(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	broker, err := client.New(client.WithBroker(free...))
 	if err != nil {
 		t.Fatal(err)
 	}
