@@ -17,6 +17,7 @@ func TestGuardsBite(t *testing.T) {
 		{"arrow against the picture", "partitions/x.go", "package p\nimport _ \"troupe/wal\"", wrongImports, "partitions ──► troupe/wal"},
 		{"arrow of the picture", "wal/x.go", "package p\nimport _ \"troupe/partitions\"", wrongImports, ""},
 		{"the client stays light", "gateway/client/x.go", "package p\nimport _ \"troupe/partitions\"", wrongImports, "gateway/client ──► troupe/partitions"},
+		{"another command", commands + "/topic/x.go", "package p\nimport _ \"troupe/" + commands + "/queue\"", wrongImports, "command/queue"},
 		{"foreign door", "gateway/exchange/x.go", "package p\nimport _ \"go.etcd.io/raft/v3\"", wrongImports, "third parties {}"},
 		{"own door", "partitions/x.go", "package p\nimport _ \"go.etcd.io/raft/v3/raftpb\"", wrongImports, ""},
 		{"banned package", "partitions/x.go", "package p\nimport _ \"sync/atomic\"", wrongImports, "sync/atomic"},

@@ -3,7 +3,6 @@ package architecture
 import "strings"
 
 // layer states what a folder and its subfolders may import. The longest matching folder applies.
-// Packages within one layer may import each other.
 type layer struct {
 	folder string
 	// imports lists the other folders of this module that it may import.
@@ -22,6 +21,8 @@ type layer struct {
 	// An ordered layer ranges over a map only with a comment that says why the order does not
 	// matter.
 	ordered bool
+	// The packages of a separate layer do not import each other.
+	separate bool
 }
 
 const (
@@ -33,6 +34,25 @@ var brokerPackages = []string{
 	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sorted", "partitions/tier", "wal", "membership", "actors",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
+
+// commands has one package for each group of troupe's commands.
+const commands = "cmd/troupe/internal/command"
+
+var commandImports = []string{
+	"actors", "actors/remote", "cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench",
+	"cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config",
+	"cmd/troupe/health", "cmd/troupe/internal/cli", "cmd/troupe/internal/clientconfig",
+	"cmd/troupe/internal/delivery", "cmd/troupe/internal/migrate", "cmd/troupe/internal/mirror",
+	"cmd/troupe/internal/objectstore", "cmd/troupe/internal/offline", "cmd/troupe/internal/oidc",
+	"cmd/troupe/internal/position", "cmd/troupe/internal/quotatext", "cmd/troupe/internal/recordjson",
+	"cmd/troupe/internal/schedule", "cmd/troupe/internal/schemaclient", "cmd/troupe/internal/schemacopy",
+	"cmd/troupe/internal/tiercheck", "cmd/troupe/local", "cmd/troupe/login", "cmd/troupe/rules",
+	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
+	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
+	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
+}
+
+var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
 
 var layers = []layer{
 	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"}, libraries: []string{raft, "google.golang.org/protobuf/proto", "google.golang.org/protobuf/runtime/protoiface"},
@@ -163,14 +183,12 @@ var layers = []layer{
 	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "simulation/seaweed", "simulation/timeline", "actors/remote"}, brokerPackages...),
 		libraries: []string{"github.com/twmb/franz-go", "golang.org/x/sys/unix"}, tests: []string{"cmd/released"}},
 	{folder: "simulation/seaweed"},
-	{folder: "cmd/troupe",
-		imports: []string{"cmd/internal/manual", "cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/local", "cmd/troupe/login",
-			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
-			"cmd/troupe/internal/quotatext", "cmd/troupe/internal/recordjson", "cmd/troupe/internal/schemaclient", "gateway/schema",
-			"cmd/troupe/internal/clientconfig", "cmd/troupe/internal/migrate", "cmd/troupe/internal/oidc", "cmd/troupe/internal/schemacopy",
-			"cmd/troupe/internal/objectstore", "cmd/troupe/internal/schedule", "cmd/troupe/internal/tiercheck", "partitions/tier",
-			"partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/id", "wal"},
-		libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/internal/browsertest", "cmd/troupe/internal/objectstore/s3test", "cmd/troupe/internal/oidctest", "cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+	{folder: "cmd/troupe", imports: append([]string{"cmd/internal/manual", commands}, commandImports...), libraries: commandLibraries,
+		tests: []string{"cmd/internal/browsertest", "cmd/troupe/internal/objectstore/s3test", "cmd/troupe/internal/oidctest", "cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+	{folder: commands, imports: commandImports, libraries: commandLibraries, tests: []string{"gateway/troupetest"}, separate: true},
+	{folder: "cmd/troupe/internal/cli", imports: commandImports, libraries: commandLibraries},
+	{folder: "cmd/troupe/internal/delivery", imports: []string{"gateway/client", "partitions/id"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/offline", imports: append([]string{"cmd/troupe/broker", "cmd/troupe/terminal"}, brokerPackages...), banned: []string{"net"}},
 	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/backup", imports: []string{"cmd/troupe/internal/objectstore", "cmd/troupe/internal/schemaclient", "gateway/access", "partitions/catalog", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test", "gateway/troupetest", "github.com/twmb/franz-go"}},

@@ -128,6 +128,22 @@ func oversized(f *file) []string {
 	return problems
 }
 
+// TestCommandSizes keeps commands out of package main, and each group of them readable.
+func TestCommandSizes(t *testing.T) {
+	const maxMainLines, maxGroupLines = 399, 3500
+	lines := map[string]int{}
+	for _, f := range moduleFiles(t) {
+		if !f.isTest() {
+			lines[f.folder()] += f.lines()
+		}
+	}
+	for folder, n := range lines {
+		if folder == "cmd/troupe" && n > maxMainLines || within(folder, commands) && n > maxGroupLines {
+			t.Errorf("%s has %d lines of source; move commands to a new package in %s", folder, n, commands)
+		}
+	}
+}
+
 // TestNames finds files and packages whose names say nothing.
 func TestNames(t *testing.T) { checkAll(t, badNames) }
 

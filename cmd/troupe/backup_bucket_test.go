@@ -22,6 +22,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"troupe/cmd/troupe/internal/cli"
+	backupcmd "troupe/cmd/troupe/internal/command/backup"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
@@ -34,25 +36,25 @@ func TestBucketArguments(t *testing.T) {
 	dir, endpoint := t.TempDir(), "--s3-endpoint=http://"+freeAddress(t)
 	for _, command := range []string{"backup", "backup list", "backup verify", "backup prune --keep 1", "restore"} {
 		line := func(more ...string) []string { return append(strings.Fields(command), more...) }
-		wantExit(t, exitUsage, "names no bucket", line("s3://", endpoint)...)
-		wantExit(t, exitUsage, "must be https://", line("s3://bucket", "--s3-endpoint=localhost:9000")...)
-		wantExit(t, exitUsage, "--s3-region is empty", line("s3://bucket", endpoint, "--s3-region=")...)
-		wantExit(t, exitUsage, "--s3-endpoint is for a bucket", line(dir, endpoint)...)
+		wantExit(t, cli.ExitUsage, "names no bucket", line("s3://", endpoint)...)
+		wantExit(t, cli.ExitUsage, "must be https://", line("s3://bucket", "--s3-endpoint=localhost:9000")...)
+		wantExit(t, cli.ExitUsage, "--s3-region is empty", line("s3://bucket", endpoint, "--s3-region=")...)
+		wantExit(t, cli.ExitUsage, "--s3-endpoint is for a bucket", line(dir, endpoint)...)
 	}
-	wantExit(t, exitUsage, " https://host/bucket is a URL", "backup", "https://id:sec/ret@host/bucket")
-	wantExit(t, exitUsage, `["s3://bucket/a?" "s3://bucket"]`, "backup", "s3://bucket/a?key=secret", "s3://id:secret@bucket")
+	wantExit(t, cli.ExitUsage, " https://host/bucket is a URL", "backup", "https://id:sec/ret@host/bucket")
+	wantExit(t, cli.ExitUsage, `["s3://bucket/a?" "s3://bucket"]`, "backup", "s3://bucket/a?key=secret", "s3://id:secret@bucket")
 	for _, every := range []string{"", "5", "10ms", "-1h"} {
-		wantExit(t, exitUsage, "for --every", "backup", dir, "--every="+every)
+		wantExit(t, cli.ExitUsage, "for --every", "backup", dir, "--every="+every)
 	}
-	wantExit(t, exitUsage, "for --keep", "backup", dir, "--keep=0")
-	wantExit(t, exitUsage, "--metrics requires --every", "backup", dir, "--metrics=127.0.0.1:0")
-	wantExit(t, exitUsage, "for --metrics", "backup", dir, "--every=1h", "--metrics=9651")
-	wantExit(t, exitUsage, "invalid address", "backup", dir, "--every=1h", "--broker=nowhere")
+	wantExit(t, cli.ExitUsage, "for --keep", "backup", dir, "--keep=0")
+	wantExit(t, cli.ExitUsage, "--metrics requires --every", "backup", dir, "--metrics=127.0.0.1:0")
+	wantExit(t, cli.ExitUsage, "for --metrics", "backup", dir, "--every=1h", "--metrics=9651")
+	wantExit(t, cli.ExitUsage, "invalid address", "backup", dir, "--every=1h", "--broker=nowhere")
 }
 
 // firstEvent runs a scheduled backup until its first run has ended. It returns that run, and the
 // metrics after it.
-func firstEvent(t *testing.T, arguments ...string) (e backupEvent, metrics string) {
+func firstEvent(t *testing.T, arguments ...string) (e backupcmd.Event, metrics string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -68,7 +70,7 @@ func firstEvent(t *testing.T, arguments ...string) (e backupEvent, metrics strin
 	metrics = scrapeBackup(address)
 	cancel()
 	events.Close()
-	if code := <-code; code != exitOK {
+	if code := <-code; code != cli.ExitOK {
 		t.Errorf("exit %d after an interrupt", code)
 	}
 	return e, metrics
@@ -99,7 +101,7 @@ func TestScheduledBackupToDirectory(t *testing.T) {
 	t.Parallel()
 	broker, dir := "--broker="+troupetest.Start(t).Addr(), t.TempDir()
 	must(t, "", "backup", dir, broker)
-	wantExit(t, exitOK, "deleted 1 backup", "backup", dir, broker, "--keep=1")
+	wantExit(t, cli.ExitOK, "deleted 1 backup", "backup", dir, broker, "--keep=1")
 
 	e, _ := firstEvent(t, "backup", dir, broker, "--keep=1")
 	if e.Result != "complete" || e.Backup.Number != 3 || e.Pruned.Backups != 1 {
@@ -217,7 +219,7 @@ func TestClusterIsRestoredFromBucket(t *testing.T) {
 	}
 
 	// A backup can finish just before the signal, and leave a third one unpruned.
-	var kept []backupSummary
+	var kept []backupcmd.Summary
 	if err := json.Unmarshal([]byte(must(t, "", bucket("backup", "list", "--output=json")...)), &kept); err != nil ||
 		len(kept) < 2 || len(kept) > 3 {
 		t.Errorf("%d backups were kept: %v", len(kept), err)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	benchcmd "troupe/cmd/troupe/internal/command/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/simulation/tier"
@@ -179,7 +180,7 @@ func readRestored(t *testing.T, k *kgo.Client, want map[place]string, from int64
 func TestBenchBackup(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	var r backupResults
+	var r benchcmd.BackupResults
 	out := must(t, "", "bench", "backup", "--bytes", "1MB", "--rounds", "1", "--in", t.TempDir(), "--output", "json")
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/backup"
+	"troupe/cmd/troupe/internal/cli"
+	backupcmd "troupe/cmd/troupe/internal/command/backup"
 	"troupe/gateway/troupetest"
 )
 
@@ -22,30 +24,30 @@ func wantExit(t *testing.T, code int, want string, arguments ...string) {
 func TestBackupArguments(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"backup", "backup list", "backup verify", "backup prune --keep 1", "restore"} {
-		wantExit(t, exitUsage, "is a URL", append(strings.Fields(command), "nosuch://bucket/prod")...)
+		wantExit(t, cli.ExitUsage, "is a URL", append(strings.Fields(command), "nosuch://bucket/prod")...)
 	}
 	for _, line := range []string{"backup ls", "backup ls /tmp", "backup verfiy", "backup prun", "restore confrim"} {
-		wantExit(t, exitUsage, "unknown command", strings.Fields(line)...)
+		wantExit(t, cli.ExitUsage, "unknown command", strings.Fields(line)...)
 	}
 	dir := t.TempDir()
-	wantExit(t, exitUsage, "--topic is empty", "backup", dir, "--topic", "")
-	wantExit(t, exitUsage, "--topic is empty", "restore", dir, "--topic", "")
-	wantExit(t, exitUsage, "exactly one --topic", "restore", dir, "--as", "old")
-	wantExit(t, exitUsage, "--as is empty", "restore", dir, "--topic", "t", "--as", "")
-	wantExit(t, exitFailed, "does not exist", "restore", filepath.Join(dir, "missing"))
+	wantExit(t, cli.ExitUsage, "--topic is empty", "backup", dir, "--topic", "")
+	wantExit(t, cli.ExitUsage, "--topic is empty", "restore", dir, "--topic", "")
+	wantExit(t, cli.ExitUsage, "exactly one --topic", "restore", dir, "--as", "old")
+	wantExit(t, cli.ExitUsage, "--as is empty", "restore", dir, "--topic", "t", "--as", "")
+	wantExit(t, cli.ExitFailed, "does not exist", "restore", filepath.Join(dir, "missing"))
 	archive := filepath.Join(dir, "backup.tgz")
 	if err := os.WriteFile(archive, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantExit(t, exitFailed, "extract it first", "restore", archive)
+	wantExit(t, cli.ExitFailed, "extract it first", "restore", archive)
 }
 
 func TestIncompleteBackupAndItsMetrics(t *testing.T) {
 	t.Parallel()
 	broker, dir := troupetest.Start(t).Addr(), filepath.Join(t.TempDir(), `a"b`)
 	file := filepath.Join(t.TempDir(), "troupe.prom")
-	wantExit(t, exitOK, "directory: "+dir, "backup", dir, "--broker", broker, "--metrics-file", file)
-	wantExit(t, exitFailed, "does not exist", "backup", dir, "--broker", broker, "--metrics-file", file, "--topic", "typo")
+	wantExit(t, cli.ExitOK, "directory: "+dir, "backup", dir, "--broker", broker, "--metrics-file", file)
+	wantExit(t, cli.ExitFailed, "does not exist", "backup", dir, "--broker", broker, "--metrics-file", file, "--topic", "typo")
 	d, err := backup.Open(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -77,23 +79,15 @@ func TestIncompleteBackupAndItsMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	const omission = "t/0 lacks offsets 0 to 8"
-	wantExit(t, exitIncomplete, omission, "backup", "verify", dir)
-	wantExit(t, exitOK, "incomplete", "backup", "list", dir)
-	wantExit(t, exitOK, `"incomplete": true`, "backup", "list", dir, "--output", "json")
-	wantExit(t, exitOK, omission, "restore", dir, "--broker", broker, "--topic", "t")
-	wantExit(t, exitOK, "topic t as old", "restore", dir, "--broker", broker, "--topic", "t", "--as", "old")
+	wantExit(t, cli.ExitIncomplete, omission, "backup", "verify", dir)
+	wantExit(t, cli.ExitOK, "incomplete", "backup", "list", dir)
+	wantExit(t, cli.ExitOK, `"incomplete": true`, "backup", "list", dir, "--output", "json")
+	wantExit(t, cli.ExitOK, omission, "restore", dir, "--broker", broker, "--topic", "t")
+	wantExit(t, cli.ExitOK, "topic t as old", "restore", dir, "--broker", broker, "--topic", "t", "--as", "old")
 	second, _ := d.Manifest(2)
-	if err := writeBackupMetrics(t.Context(), file, dir, d, second); err != nil {
+	if err := backupcmd.WriteMetrics(t.Context(), file, dir, d, second); err != nil {
 		t.Fatal(err)
 	}
 	wantMetrics(1)
-	wantExit(t, exitFailed, "backup 3 was created, but", "backup", dir, "--broker", broker, "--metrics-file", file+"/x")
-}
-
-func TestDirectoriesAreNotTakenForCommands(t *testing.T) {
-	for _, directory := range []string{"prod", "test", "./ls", "list2", "b"} {
-		if looksLikeCommand(backupCommand(&session{}), directory) {
-			t.Errorf("the directory %s is taken for a command", directory)
-		}
-	}
+	wantExit(t, cli.ExitFailed, "backup 3 was created, but", "backup", dir, "--broker", broker, "--metrics-file", file+"/x")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -25,8 +26,8 @@ func TestBenchCompact(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 	for _, arguments := range [][]string{{"fast"}, {"--keys", "0"}, {"--bytes", "1MB"}, {"--batches", "5"}, {"--rate", "0"}} {
-		if got := troupe(t, "", append([]string{"bench", "compact"}, arguments...)...); got.code != exitUsage {
-			t.Errorf("%v: exit %d, want %d\n%s", arguments, got.code, exitUsage, got.problems)
+		if got := troupe(t, "", append([]string{"bench", "compact"}, arguments...)...); got.code != cli.ExitUsage {
+			t.Errorf("%v: exit %d, want %d\n%s", arguments, got.code, cli.ExitUsage, got.problems)
 		}
 	}
 }

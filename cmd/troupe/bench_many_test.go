@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -99,18 +100,11 @@ func TestBenchManyRefuses(t *testing.T) {
 		"--record-bytes many": "--record-bytes",
 	} {
 		got := troupe(t, "", append([]string{"bench", "many"}, strings.Fields(line)...)...)
-		if got.code != exitUsage || !strings.Contains(got.problems, want) || got.out != "" {
+		if got.code != cli.ExitUsage || !strings.Contains(got.problems, want) || got.out != "" {
 			t.Errorf("%s: exit %d\n%s%s", line, got.code, got.out, got.problems)
 		}
 	}
-	if got := troupe(t, "", "bench", "many", "requests", "--in", "/nowhere/at/all"); got.code != exitFailed || !strings.Contains(got.problems, "--in") {
+	if got := troupe(t, "", "bench", "many", "requests", "--in", "/nowhere/at/all"); got.code != cli.ExitFailed || !strings.Contains(got.problems, "--in") {
 		t.Errorf("no directory: exit %d\n%s", got.code, got.problems)
-	}
-}
-
-func TestManyChecksTheFileLimit(t *testing.T) {
-	flags := manyFlags{recordSize: "100", Many: experiment.Many{Topics: 1, Brokers: 1, Clients: 500}}
-	if err := flags.check(nil, 512); err == nil || !strings.Contains(err.Error(), "ulimit -n") {
-		t.Errorf("500 connections of 512 files: %v", err)
 	}
 }

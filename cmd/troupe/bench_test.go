@@ -7,6 +7,7 @@ import (
 
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -22,17 +23,17 @@ func TestBenchCommands(t *testing.T) {
 		results        int
 		medianInFsyncs bool
 	}{
-		{"produce", "produce --warmup 0s --keys 3 " + quick, exitOK, "", "", 1, true},
-		{"produce at a rate", "produce --rate 1000 --linger 0s --warmup 10ms " + quick, exitOK, "", "", 1, true},
-		{"sweep", "produce --sweep --warmup 0s --records 200", exitOK, "", "", 4, true},
-		{"consume", "consume --passes 2 " + quick, exitOK, "", "", 2, false},
-		{"end to end", "end-to-end --rate 5000 --warmup 0s " + quick, exitOK, "", "", 1, true},
-		{"two ways at once", "produce --sweep --find-rate", exitUsage, "", "cannot be used together", 0, false},
-		{"no payload", "produce --payload noise", exitUsage, "", "random or zero", 0, false},
-		{"no size", "produce --record-bytes many", exitUsage, "", "--record-bytes", 0, false},
-		{"no number of clients", "produce --clients 0", exitUsage, "", "invalid value 0 for clients", 0, false},
-		{"no directory", "produce --fsync-dir /nowhere/at/all", exitFailed, "", "--fsync-dir", 0, false},
-		{"no kind", "prduce", exitUsage, "", "did you mean produce", 0, false},
+		{"produce", "produce --warmup 0s --keys 3 " + quick, cli.ExitOK, "", "", 1, true},
+		{"produce at a rate", "produce --rate 1000 --linger 0s --warmup 10ms " + quick, cli.ExitOK, "", "", 1, true},
+		{"sweep", "produce --sweep --warmup 0s --records 200", cli.ExitOK, "", "", 4, true},
+		{"consume", "consume --passes 2 " + quick, cli.ExitOK, "", "", 2, false},
+		{"end to end", "end-to-end --rate 5000 --warmup 0s " + quick, cli.ExitOK, "", "", 1, true},
+		{"two ways at once", "produce --sweep --find-rate", cli.ExitUsage, "", "cannot be used together", 0, false},
+		{"no payload", "produce --payload noise", cli.ExitUsage, "", "random or zero", 0, false},
+		{"no size", "produce --record-bytes many", cli.ExitUsage, "", "--record-bytes", 0, false},
+		{"no number of clients", "produce --clients 0", cli.ExitUsage, "", "invalid value 0 for clients", 0, false},
+		{"no directory", "produce --fsync-dir /nowhere/at/all", cli.ExitFailed, "", "--fsync-dir", 0, false},
+		{"no kind", "prduce", cli.ExitUsage, "", "did you mean produce", 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			arguments := append([]string{"bench"}, append(strings.Fields(c.line), at)...)

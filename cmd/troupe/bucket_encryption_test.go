@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -17,12 +18,12 @@ func TestEncryptionArguments(t *testing.T) {
 	endpoint := "--s3-endpoint=http://" + freeAddress(t)
 	for _, command := range [][]string{{"backup", "s3://bucket"}, {"tier", "check", "s3://bucket"}, {"config", "show"}} {
 		line := func(flags ...string) []string { return append(append(command, endpoint), flags...) }
-		wantExit(t, exitUsage, "must be AES256, aws:kms or", line("--s3-sse=kms")...)
-		wantExit(t, exitUsage, "requires --s3-sse aws:kms", line("--s3-sse=AES256", "--s3-sse-kms-key-id=k")...)
-		wantExit(t, exitUsage, "without spaces", line("--s3-sse=aws:kms", "--s3-sse-kms-key-id=a\nb")...)
+		wantExit(t, cli.ExitUsage, "must be AES256, aws:kms or", line("--s3-sse=kms")...)
+		wantExit(t, cli.ExitUsage, "requires --s3-sse aws:kms", line("--s3-sse=AES256", "--s3-sse-kms-key-id=k")...)
+		wantExit(t, cli.ExitUsage, "without spaces", line("--s3-sse=aws:kms", "--s3-sse-kms-key-id=a\nb")...)
 	}
-	wantExit(t, exitUsage, "--s3-sse is empty", "backup", "s3://bucket", endpoint, "--s3-sse=")
-	wantExit(t, exitUsage, "--s3-sse is for a bucket", "backup", t.TempDir(), "--s3-sse=AES256")
+	wantExit(t, cli.ExitUsage, "--s3-sse is empty", "backup", "s3://bucket", endpoint, "--s3-sse=")
+	wantExit(t, cli.ExitUsage, "--s3-sse is for a bucket", "backup", t.TempDir(), "--s3-sse=AES256")
 }
 
 func TestTieringAndBackupWithRequiredEncryption(t *testing.T) {
@@ -49,7 +50,7 @@ func TestTieringAndBackupWithRequiredEncryption(t *testing.T) {
 	t.Cleanup(policy.Close)
 	endpoint, sse, key := "--s3-endpoint="+policy.URL, "--s3-sse=aws:kms", "--s3-sse-kms-key-id="+s3test.KMSKey
 
-	wantExit(t, exitFailed, "set --s3-sse", "tier", "check", server.URL("tier"), endpoint)
+	wantExit(t, cli.ExitFailed, "set --s3-sse", "tier", "check", server.URL("tier"), endpoint)
 	must(t, "", "tier", "check", server.URL("tier"), endpoint, sse, key)
 
 	c := newSecuredCluster(t, endpoint, sse, key)
@@ -62,7 +63,7 @@ func TestTieringAndBackupWithRequiredEncryption(t *testing.T) {
 	})
 	must(t, "", c.line("tier", "verify", "orders", endpoint)...)
 
-	wantExit(t, exitFailed, "set --s3-sse", c.line("backup", server.URL("backups"), endpoint)...)
+	wantExit(t, cli.ExitFailed, "set --s3-sse", c.line("backup", server.URL("backups"), endpoint)...)
 	must(t, "", c.line("backup", server.URL("backups"), endpoint, sse, key)...)
 	must(t, "", "backup", "verify", server.URL("backups"), endpoint)
 }

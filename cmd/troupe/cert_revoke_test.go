@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/actors/remote"
+	securitycmd "troupe/cmd/troupe/internal/command/security"
 	"troupe/simulation/tier"
 )
 
@@ -211,7 +212,7 @@ func TestCertificateRevocation(t *testing.T) {
 	use(first, false)
 	admin("cert unrevoke --name billing --expired", true, "CN=ben")
 	use(first, true)
-	var left jsonRevocations
+	var left securitycmd.JSONRevocations
 	if err := json.Unmarshal([]byte(admin("cert revoked --output json", true).out), &left); err != nil {
 		t.Fatal(err)
 	}
@@ -238,13 +239,5 @@ func TestCertRevokeRejectsBadInput(t *testing.T) {
 		publicFile(t, "cut.pem", []byte(string(good)+string(good[:len(good)/2]))): "damaged",
 	} {
 		expectOutput(t, "cert revoke --broker "+freeAddress(t)+" "+arguments, false, want)
-	}
-}
-
-func TestParseSerial(t *testing.T) {
-	for text, want := range map[string]string{"a": "0A", "0x00FF": "FF", "serial=01AB": "01AB", "00:8f:10": "8F10", "0": "00"} {
-		if got, err := parseSerial(text); got != want {
-			t.Errorf("parseSerial(%q) = %q, %v; want %q", text, got, err, want)
-		}
 	}
 }

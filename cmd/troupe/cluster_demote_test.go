@@ -4,8 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/gateway/protocol"
-	"troupe/partitions/id"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -26,44 +25,15 @@ func TestDemoteAndPromote(t *testing.T) {
 	}
 	first := members[0].Node
 	awaitTopic(t, members[1].Gateway, "__catalog", "settled", fullyInSync)
-	expect("cluster settings --set auto.demotion.enable=false", exitOK, "auto.demotion.enable")
-	expect("topic create pets --replicas 3 --partitions 3", exitOK, "created")
-	expect("cluster demote "+first, exitOK, "leads no partitions")
-	expect("cluster status --exit-when-healthy --interval 100ms --timeout 1m", exitOK,
+	expect("cluster settings --set auto.demotion.enable=false", cli.ExitOK, "auto.demotion.enable")
+	expect("topic create pets --replicas 3 --partitions 3", cli.ExitOK, "created")
+	expect("cluster demote "+first, cli.ExitOK, "leads no partitions")
+	expect("cluster status --exit-when-healthy --interval 100ms --timeout 1m", cli.ExitOK,
 		"alive, demoted", "notice: broker "+first+" has been demoted since")
-	expect("cluster nodes --output json", exitOK, `"operator"`)
-	expect("cluster transfer pets/0 --to "+first, exitOK, "will not take over")
-	expect("cluster demote "+members[1].Node, exitOK, "leads no partitions")
-	expect("cluster demote "+members[2].Node, exitFailed, "only broker that is not demoted")
-	expect("cluster promote "+first, exitOK, "may lead again")
-	expect("cluster demote "+members[2].Node, exitOK, "leads no partitions")
-}
-
-func TestHandover(t *testing.T) {
-	for reason, c := range map[string]struct {
-		other    id.Node
-		state    string
-		leaders  int64
-		complete bool
-	}{
-		onlyReplica:             {leaders: 1, complete: true},
-		"only replica":          {leaders: 2}, // the user may not describe the second partition
-		"is down":               {other: 2, state: "away", leaders: 1},
-		"is not in sync":        {other: 3, state: "behind", leaders: 1},
-		"is demoted too (disk)": {other: 3, state: "replicate", leaders: 1},
-	} {
-		cluster := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{
-			{Node: 1, Alive: true, Leaders: c.leaders}, {Node: 2},
-			{Node: 3, Alive: true, Demotions: []protocol.Demotion{{Cause: "disk"}}},
-		}}
-		p := protocol.DescribedPartition{Leader: 1, Members: []protocol.DescribedReplica{{Node: 1}}}
-		if c.other != 0 {
-			p.Members = append(p.Members, protocol.DescribedReplica{Node: c.other, Role: "voter", State: c.state})
-		}
-		topic := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{p, {Leader: 3}}}
-		h := handoverOf(cluster, 1, []*protocol.DescribeTopicResponse{topic})
-		if h.Complete != c.complete || len(h.Leads) != 1 || !strings.HasSuffix(h.Leads[0].Reason, reason) {
-			t.Errorf("%s: %+v", reason, h)
-		}
-	}
+	expect("cluster nodes --output json", cli.ExitOK, `"operator"`)
+	expect("cluster transfer pets/0 --to "+first, cli.ExitOK, "will not take over")
+	expect("cluster demote "+members[1].Node, cli.ExitOK, "leads no partitions")
+	expect("cluster demote "+members[2].Node, cli.ExitFailed, "only broker that is not demoted")
+	expect("cluster promote "+first, cli.ExitOK, "may lead again")
+	expect("cluster demote "+members[2].Node, cli.ExitOK, "leads no partitions")
 }

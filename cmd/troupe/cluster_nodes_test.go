@@ -4,10 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/google/go-cmp/cmp"
-
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -39,50 +37,6 @@ func TestTransfer(t *testing.T) {
 	t.Fatal("there is no third broker")
 }
 
-// TestStillness checks that a stall is reported after stallTime, and again at that interval.
-func TestStillness(t *testing.T) {
-	now := time.Unix(0, 0)
-	s := stallWatch{now: func() time.Time { return now }}
-	var reported []int
-	for second := range 60 {
-		now = time.Unix(int64(second), 0)
-		left := int64(2)
-		if second >= 40 {
-			left = 1
-		}
-		if s.stalled(left) {
-			reported = append(reported, second)
-		}
-	}
-	if diff := cmp.Diff([]int{15, 30, 55}, reported); diff != "" {
-		t.Error(diff)
-	}
-}
-
-// TestRemains checks the advice after a decommission, also when another broker has the same
-// address.
-func TestRemains(t *testing.T) {
-	cluster := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{
-		{Node: 1, Gateway: "10.0.0.1:9642", Alive: true}, {Node: 2, Gateway: "10.0.0.2:9642"}, {Node: 3, Gateway: "10.0.0.1:9642"}, {Node: 4},
-		{Node: 5, Alive: true}, {Node: 6, Gateway: "10.0.0.6:9642", Alive: true}, {Node: 7, Gateway: "10.0.0.6:9642", Alive: true},
-	}}
-	down := "it was already down; you can delete its data directory if it still exists"
-	want := map[id.Node]string{
-		1: "stop its process and delete its data directory", 2: down, 4: down, 5: "stop its process and delete its data directory",
-		3: "the removed broker was already down. Another broker, 0000000000000001, now has the same address: " +
-			"do not stop that broker or delete its data directory",
-		6: "stop its process if it is still running, and delete its data directory. Take care not to stop broker " +
-			"0000000000000007, which has the same address",
-	}
-	got := map[id.Node]string{}
-	for node := range want {
-		got[node] = afterDecommission(cluster, node)
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
-}
-
 // TestNodeOperations drains a broker, undoes the drain, and decommissions a broker, all under load.
 func TestNodeOperations(t *testing.T) {
 	tier.Long(t)
@@ -101,7 +55,7 @@ func TestNodeOperations(t *testing.T) {
 		t.Error(out)
 	}
 	w.awaitAcknowledged(t, 500)
-	if got := troupe(t, "", "cluster", "drain", members[2].Node, at); got.code != exitFailed || !strings.Contains(got.problems, "crash") {
+	if got := troupe(t, "", "cluster", "drain", members[2].Node, at); got.code != cli.ExitFailed || !strings.Contains(got.problems, "crash") {
 		t.Errorf("too few are left: exit %d, %s", got.code, got.problems)
 	}
 	must(t, "", "cluster", "drain", last.Node, "--undo", at)
@@ -113,7 +67,7 @@ func TestNodeOperations(t *testing.T) {
 	if err := last.Drain(); err != nil {
 		t.Errorf("SIGTERM: %v", err)
 	}
-	if got := troupe(t, "", "cluster", "decommission", last.Node, at); got.code == exitOK {
+	if got := troupe(t, "", "cluster", "decommission", last.Node, at); got.code == cli.ExitOK {
 		t.Error("who is gone is let go again")
 	}
 	last.restart(t)

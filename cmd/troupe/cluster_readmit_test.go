@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"troupe/cmd/troupe/internal/offline"
 	"troupe/simulation/tier"
 )
 
@@ -24,7 +25,7 @@ func TestReadmitSameSnapshotTwice(t *testing.T) {
 			t.Fatal(err)
 		}
 		must(t, "", "cluster", "readmit", copied, "--accept-loss")
-		d, err := openStoppedDirectory("test", copied)
+		d, err := offline.OpenDirectory("test", copied)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
+	clustercmd "troupe/cmd/troupe/internal/command/cluster"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -22,43 +24,12 @@ func TestRebalanceAlone(t *testing.T) {
 	for _, arguments := range [][]string{{"--dry-run"}, nil, {"--wait=false", "--output", "json"}} {
 		got := troupe(t, "", append([]string{"cluster", "rebalance", "--broker", broker.Gateway}, arguments...)...)
 		idle := strings.Contains(strings.ToLower(got.out+got.problems), "no reassignments")
-		if got.code != exitOK || !idle && !strings.Contains(got.out, `"ordered": 0`) {
+		if got.code != cli.ExitOK || !idle && !strings.Contains(got.out, `"ordered": 0`) {
 			t.Errorf("%v: exit %d\n%s%s", arguments, got.code, got.out, got.problems)
 		}
 	}
-	if got := troupe(t, "", "cluster", "rebalance", "--moves", "0", "--broker", broker.Gateway); got.code != exitUsage {
+	if got := troupe(t, "", "cluster", "rebalance", "--moves", "0", "--broker", broker.Gateway); got.code != cli.ExitUsage {
 		t.Errorf("exit %d\n%s", got.code, got.problems)
-	}
-}
-
-// TestPlanIsShown prints running, pending and deferred reassignments.
-func TestPlanIsShown(t *testing.T) {
-	move := func(topic string) []protocol.PlannedMove {
-		return []protocol.PlannedMove{{Topic: topic, From: []id.Node{0xa << 60}, To: []id.Node{0xb << 60}, Why: "balance"}}
-	}
-	var out, problems bytes.Buffer
-	s := &session{Session: terminal.Session{Output: "table", Out: &out, Problems: &problems}}
-	plan := &protocol.PlanMovesResponse{Moving: move("one"), Next: move("two"), Held: move("three"), Away: []id.Node{0xc << 60}}
-	if err := s.showPlan(plan, &protocol.DescribeClusterResponse{}); err != nil {
-		t.Fatal(err)
-	}
-	for _, w := range []string{"one    0          moving  a000  b000  balance", "two    0          next ", "three  0          held "} {
-		if !strings.Contains(out.String(), w) {
-			t.Errorf("%q is not in\n%s", w, &out)
-		}
-	}
-	if !strings.Contains(problems.String(), "c000000000000000") {
-		t.Error(problems.String())
-	}
-	problems.Reset()
-	stuck := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{
-		{Node: 0xa << 60, Alive: true, State: "draining", Replicas: 2}, {Node: 0xb << 60, State: "active"}, {Node: 0xc << 60, State: "gone"}}}
-	if err := s.showPlan(&protocol.PlanMovesResponse{}, stuck); err != nil {
-		t.Fatal(err)
-	}
-	if got := problems.String(); !strings.Contains(got, "draining broker a000000000000000 still has 2 replicas: "+
-		"the replicas need to move to broker b000000000000000, which is down;") {
-		t.Error(got)
 	}
 }
 
@@ -101,12 +72,12 @@ func TestMovesAreTakenBack(t *testing.T) {
 		t.Errorf("what moves is not shown:\n%s", moving)
 	}
 	var problems bytes.Buffer
-	r := &rebalancing{session: &session{Session: terminal.Session{Problems: &problems}}, broker: c, started: map[partitionName]startedMove{
-		{"pets", 0}: {[]id.Node{from}, assigned.Assigned}, {"dogs", 0}: {[]id.Node{from}, assigned.Assigned},
+	r := &clustercmd.Rebalancing{Session: &cli.Session{Session: terminal.Session{Problems: &problems}}, Broker: c, Started: map[clustercmd.PartitionName]clustercmd.StartedMove{
+		{Topic: "pets", Number: 0}: {From: []id.Node{from}, Assigned: assigned.Assigned}, {Topic: "dogs", Number: 0}: {From: []id.Node{from}, Assigned: assigned.Assigned},
 	}}
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.cancelMoves(interrupted, interrupted.Err()); !errors.Is(err, context.Canceled) {
+	if err := r.CancelMoves(interrupted, interrupted.Err()); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 	for _, w := range []string{"cancelled the reassignment of pets/0", "cannot cancel the reassignment of dogs/0: "} {

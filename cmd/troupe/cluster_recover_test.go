@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -59,7 +60,7 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 		}
 		return got.out
 	}
-	if has := refused(exitUsage, "--accept-loss"); !strings.Contains(has, "1 topic, 2 partitions, 3 brokers") || strings.Count(has, "on broker") != 3 {
+	if has := refused(cli.ExitUsage, "--accept-loss"); !strings.Contains(has, "1 topic, 2 partitions, 3 brokers") || strings.Count(has, "on broker") != 3 {
 		t.Fatalf("it has:\n%s", has)
 	}
 	done := must(t, "", append(from, "--accept-loss")...)
@@ -119,7 +120,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 		return p.Ready && p.Leader.String() == survivor.Node && len(p.Recoveries) == 1
 	})
 	for _, line := range [][]string{{"cluster", "recover", "--from", survivor.data()}, {"cluster", "adopt", survivor.data(), "--epoch", epoch}} {
-		if got := troupe(t, "", line...); got.code != exitFailed || !strings.Contains(got.problems, "in use") {
+		if got := troupe(t, "", line...); got.code != cli.ExitFailed || !strings.Contains(got.problems, "in use") {
 			t.Errorf("%v while a broker runs: exit %d\n%s%s", line, got.code, got.out, got.problems)
 		}
 	}
@@ -128,7 +129,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	awaitCluster(t, survivor.Gateway, "without the old broker", func(c *protocol.DescribeClusterResponse) bool {
 		return c.Epoch == epoch && !slices.ContainsFunc(c.Nodes, func(n protocol.ClusterNode) bool { return n.Alive && n.Node.String() == back.Node })
 	})
-	if got := troupe(t, "", "cluster", "adopt", back.data(), "--epoch", epoch[:len(epoch)-1]+"z"); got.code != exitUsage {
+	if got := troupe(t, "", "cluster", "adopt", back.data(), "--epoch", epoch[:len(epoch)-1]+"z"); got.code != cli.ExitUsage {
 		t.Errorf("a mistyped epoch: exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 	adopted := must(t, "", "cluster", "adopt", back.data(), "--epoch", epoch)
@@ -174,7 +175,7 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	survivor.Kill()
 	await(t, others[0].Gateway, "a topic that the survivor never hears of", func(*client.Client) (bool, error) {
 		got := troupe(t, "", "topic", "create", "late", "--partitions", "6", "--replicas", "1", "--if-not-exists", "--broker", others[0].Gateway)
-		return got.code == exitOK, errors.New(got.problems)
+		return got.code == cli.ExitOK, errors.New(got.problems)
 	})
 	for _, m := range others {
 		m.Kill()
@@ -231,7 +232,7 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	for _, node := range lost {
 		await(t, survivor.Gateway, "let go of "+node, func(*client.Client) (bool, error) {
 			got := troupe(t, "", "cluster", "decommission", node, "--broker", survivor.Gateway)
-			return got.code == exitOK, errors.New(got.problems)
+			return got.code == cli.ExitOK, errors.New(got.problems)
 		})
 	}
 	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", fullyInSync)

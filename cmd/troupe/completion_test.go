@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"troupe/cmd/troupe/internal/cli"
 )
 
 // TestFlagsTakeOneWord checks that every flag's placeholder is one word. pflag uses any backquoted
@@ -22,7 +24,7 @@ func TestFlagsTakeOneWord(t *testing.T) {
 			look(verb)
 		}
 	}
-	look(rootCommand(&session{}))
+	look(rootCommand(&cli.Session{}))
 }
 
 // TestCompletion generates the shell scripts, and completes the names of existing topics.
@@ -32,7 +34,7 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("%s gets %q", shell, script)
 		}
 	}
-	if got := troupe(t, "", "completion", "bahs"); got.code != exitUsage || got.out != "" || !strings.Contains(got.problems, "did you mean bash?") {
+	if got := troupe(t, "", "completion", "bahs"); got.code != cli.ExitUsage || got.out != "" || !strings.Contains(got.problems, "did you mean bash?") {
 		t.Errorf("a typing error: exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 	at := "--broker=" + startBroker(t).Gateway

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/cmd/troupe/internal/cli"
 )
 
 func TestConfigRack(t *testing.T) {
@@ -52,7 +54,7 @@ func TestConfigRack(t *testing.T) {
 		"--node other":               "invalid response",
 	} {
 		got := rack(flags)
-		if got.code == exitOK || !strings.Contains(got.problems, want) || strings.Contains(got.problems, token) {
+		if got.code == cli.ExitOK || !strings.Contains(got.problems, want) || strings.Contains(got.problems, token) {
 			t.Errorf("%s: exit %d, %q; want %q", flags, got.code, got.problems, want)
 		}
 		if _, err := os.Stat(file); err == nil {
@@ -61,7 +63,7 @@ func TestConfigRack(t *testing.T) {
 	}
 	// YAML would not read these values as text without quotes.
 	for flags, want := range map[string]string{"--node worker": "null", "--node worker --label row": "007"} {
-		if got := rack(flags); got.code != exitOK {
+		if got := rack(flags); got.code != cli.ExitOK {
 			t.Fatalf("%s: exit %d, %s", flags, got.code, got.problems)
 		}
 		_, shown, _ := strings.Cut(must(t, "", "config", "show", "--config", file), "\ncluster.rack ")
@@ -70,7 +72,7 @@ func TestConfigRack(t *testing.T) {
 		}
 	}
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
-	if got := rack("--node worker"); got.code != exitUsage || !strings.Contains(got.problems, "run this in a pod") {
+	if got := rack("--node worker"); got.code != cli.ExitUsage || !strings.Contains(got.problems, "run this in a pod") {
 		t.Errorf("outside a pod: exit %d, %s", got.code, got.problems)
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/cmd/troupe/internal/cli"
+	servecmd "troupe/cmd/troupe/internal/command/serve"
 )
 
 // TestConfigShow prints the effective settings and their sources.
@@ -15,9 +18,9 @@ func TestConfigShow(t *testing.T) {
 	}
 	t.Setenv("TROUPE_LOG_LEVEL", "warn")
 	arguments := []string{"config", "show", "--config", file, "--pprof", "--set", "gateway.connections=5", "--data", "/d"}
-	var values []jsonValue
+	var values []servecmd.JSONValue
 	decode(t, must(t, "", append(arguments, "--output", "json")...), &values)
-	got := map[string]jsonValue{}
+	got := map[string]servecmd.JSONValue{}
 	for _, v := range values {
 		got[v.Name] = v
 	}
@@ -59,13 +62,13 @@ func TestConfigRefusals(t *testing.T) {
 		code      int
 		problems  string
 	}{
-		{"a key in the file", []string{"--config", file}, exitUsage, file + `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
-		{"a key of --set", []string{"--set", "gateway.idletime=5s"}, exitUsage, "gateway.idle_time"},
-		{"no value", []string{"--set", "gateway.idle_time"}, exitUsage, "name=value"},
-		{"no duration", []string{"--drain-time", "soon"}, exitUsage, `flag --drain-time: invalid value "soon" for serve.drain_time`},
-		{"limits that contradict", []string{"--set", "gateway.frame_bytes=1MiB"}, exitUsage, "frame_bytes"},
-		{"no file", []string{"--config", "/nowhere/troupe.yaml"}, exitFailed, "--config"},
-		{"pprof for all", []string{"--pprof", "--http", "0.0.0.0:0"}, exitUsage, "tunnel"},
+		{"a key in the file", []string{"--config", file}, cli.ExitUsage, file + `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
+		{"a key of --set", []string{"--set", "gateway.idletime=5s"}, cli.ExitUsage, "gateway.idle_time"},
+		{"no value", []string{"--set", "gateway.idle_time"}, cli.ExitUsage, "name=value"},
+		{"no duration", []string{"--drain-time", "soon"}, cli.ExitUsage, `flag --drain-time: invalid value "soon" for serve.drain_time`},
+		{"limits that contradict", []string{"--set", "gateway.frame_bytes=1MiB"}, cli.ExitUsage, "frame_bytes"},
+		{"no file", []string{"--config", "/nowhere/troupe.yaml"}, cli.ExitFailed, "--config"},
+		{"pprof for all", []string{"--pprof", "--http", "0.0.0.0:0"}, cli.ExitUsage, "tunnel"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			verbs := [][]string{{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0"}, {"config", "show"}}

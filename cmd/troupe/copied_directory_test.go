@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -123,7 +124,7 @@ func TestCopiedDirectory(t *testing.T) {
 	if err := moved.Drain(); err != nil {
 		t.Fatal(err)
 	}
-	if r := troupe(t, "", "cluster", "readmit", unseen.data()); r.code != exitUsage {
+	if r := troupe(t, "", "cluster", "readmit", unseen.data()); r.code != cli.ExitUsage {
 		t.Errorf("readmit without --accept-loss: %+v", r)
 	}
 	must(t, "", "cluster", "readmit", unseen.data(), "--accept-loss")

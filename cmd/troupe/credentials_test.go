@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
 )
@@ -100,7 +101,7 @@ func TestClientsAuthorityMakesNoBrokers(t *testing.T) {
 	both, trusted := newAuthority(t, "both"), filepath.Join(t.TempDir(), "trusted")
 	trustOnly(t, trusted, both)
 	got := troupe(t, "", append([]string{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--client-authority", trusted}, both.issue(t, trusted)...)...)
-	if got.code != exitUsage || !strings.Contains(got.problems, "is also trusted for peer connections") {
+	if got.code != cli.ExitUsage || !strings.Contains(got.problems, "is also trusted for peer connections") {
 		t.Errorf("exit %d\n%s", got.code, got.problems)
 	}
 }

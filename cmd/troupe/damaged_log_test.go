@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -27,7 +28,7 @@ func TestDamageIsToldAndTheRestServed(t *testing.T) {
 	flip(t, filepath.Join(directory, "data"), "second")
 	p = brokerAt(t, directory, "127.0.0.1:0")
 
-	if r := troupe(t, "", "cluster", "status", "--broker", p.Gateway); r.code != exitUnhealthy || !strings.Contains(r.problems+r.out, "quarantined") ||
+	if r := troupe(t, "", "cluster", "status", "--broker", p.Gateway); r.code != cli.ExitUnhealthy || !strings.Contains(r.problems+r.out, "quarantined") ||
 		!strings.Contains(r.out, " --partition hurt/0 --accept-loss`") || strings.Contains(r.out, "partitions: damaged") {
 		t.Errorf("cluster status: exit %d\n%s%s", r.code, r.out, r.problems)
 	}
@@ -37,7 +38,7 @@ func TestDamageIsToldAndTheRestServed(t *testing.T) {
 			t.Errorf("from %s: read %q, want %q\n%s", from, r.out, want, r.problems)
 		}
 	}
-	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway); r.code != exitFailed || !strings.Contains(r.problems, "DAMAGED") {
+	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway); r.code != cli.ExitFailed || !strings.Contains(r.problems, "DAMAGED") {
 		t.Errorf("a read that met damage: exit %d\n%s", r.code, r.problems)
 	}
 

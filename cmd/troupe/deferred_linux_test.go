@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/simulation/tier"
 )
@@ -90,7 +91,7 @@ func TestKillThenDamagedGroup(t *testing.T) {
 		t.Errorf("last group: got %d bytes of records, want %d", len(got), len(want))
 	}
 	directory, _ = damage(2)
-	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != exitUnhealthy {
+	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != cli.ExitUnhealthy {
 		t.Errorf("earlier group: log verify exits with %d\n%s%s", r.code, r.out, r.problems)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/login"
 	"troupe/simulation/tier"
 )
@@ -22,7 +23,7 @@ func TestDemo(t *testing.T) {
 	}
 	got := troupe(t, "", "demo", "--passes", "6", "--length", "0")
 	t.Logf("%s%s", got.out, got.problems)
-	if got.code != exitOK {
+	if got.code != cli.ExitOK {
 		t.Fatalf("exit %d", got.code)
 	}
 	for _, want := range []string{"kill -9", "failed over", "restarted", "caught up", "acknowledged      60,000",

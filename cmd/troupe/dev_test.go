@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
-	"troupe/cmd/troupe/login"
 	"troupe/simulation/tier"
 )
 
@@ -51,26 +51,9 @@ func TestDev(t *testing.T) {
 		interrupt()
 		for lines.Scan() { // until it has ended
 		}
-		if code := <-ended; code != exitOK {
+		if code := <-ended; code != cli.ExitOK {
 			t.Errorf("round %d: exit %d", round, code)
 		}
-	}
-}
-
-// A user with a saved login is shown how to address the local brokers instead of those in the
-// login.
-func TestDevNamesItsBrokersBesideALogin(t *testing.T) {
-	for name, value := range map[string]string{"HOME": t.TempDir(), "XDG_CONFIG_HOME": "", "TROUPE_BROKER": "", "TROUPE_LOGIN": ""} {
-		t.Setenv(name, value)
-	}
-	if got := nameBrokers(9642, []string{"127.0.0.1:9642"}); got != "" {
-		t.Errorf("without a login: %q", got)
-	}
-	if err := (&login.Login{Broker: "127.0.0.1:1", User: "ann", Password: "anns"}).WriteFile(login.Default()); err != nil {
-		t.Fatal(err)
-	}
-	if got := nameBrokers(9642, []string{"127.0.0.1:9642"}); !strings.HasPrefix(got, "export TROUPE_BROKER=127.0.0.1:9642\n") {
-		t.Errorf("beside a login: %q", got)
 	}
 }
 
@@ -79,7 +62,7 @@ func TestDevRefusals(t *testing.T) {
 	for _, arguments := range [][]string{{"dev", "--nodes", "0"}, {"dev", "--nodes", "10"}, {"dev", "--port", "65530"}, {"bench", "failover", "--nodes", "2"}, {"bench", "catch-up", "--pairs", "0"},
 		{"bench", "open", "--bytes", "much"}, {"bench", "open", "--partitions", "0"}, {"bench", "open", "--rounds", "0"}, {"bench", "idle", "--over", "0s"},
 		{"bench", "protocols", "--pairs", "0"}, {"bench", "protocols", "--records", "0"}} {
-		if got := troupe(t, "", arguments...); got.code != exitUsage {
+		if got := troupe(t, "", arguments...); got.code != cli.ExitUsage {
 			t.Errorf("%v: exit %d\n%s", arguments, got.code, got.problems)
 		}
 	}
@@ -146,7 +129,7 @@ func (u unread) Write([]byte) (int, error) {
 func TestDevIsNotRead(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.WithoutCancel(t.Context()))
 	defer interrupt()
-	if code := execute(ctx, []string{"dev", "--nodes", "1", "--port", "0", "--data", t.TempDir()}, strings.NewReader(""), unread{interrupt}, t.Output()); code != exitOK {
+	if code := execute(ctx, []string{"dev", "--nodes", "1", "--port", "0", "--data", t.TempDir()}, strings.NewReader(""), unread{interrupt}, t.Output()); code != cli.ExitOK {
 		t.Errorf("exit %d", code)
 	}
 }

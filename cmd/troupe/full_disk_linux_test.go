@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -62,7 +63,7 @@ func TestDiskReallyFull(t *testing.T) {
 	if got := must(t, "", "consume", "pets", "--from", "start", "--until", "end", at); len(got) != acknowledged*(len(line)+1) {
 		t.Fatalf("%d bytes of %d records are served", len(got), acknowledged)
 	}
-	if got := troupe(t, "", "topic", "create", "dogs", at); got.code == exitOK || !strings.Contains(got.problems, "topic trim") {
+	if got := troupe(t, "", "topic", "create", "dogs", at); got.code == cli.ExitOK || !strings.Contains(got.problems, "topic trim") {
 		t.Fatalf("a topic on a full disk: %+v", got)
 	}
 	if got := troupe(t, "", "cluster", "status", at); !strings.Contains(got.out+got.problems, "free") {

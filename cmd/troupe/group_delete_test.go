@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 )
@@ -15,9 +16,9 @@ func TestGroupDeleteTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	runCases(t, "--broker="+broker.Addr(), []commandCase{
-		{"group delete billing --topic=", exitUsage, "--topic is empty"},
-		{"group delete billing --topic orders,refund", exitFailed, "no offsets in topic refund"},
-		{"group delete billing --topic refunds", exitOK, "deleted 2 offsets of group billing in topic refunds"},
+		{"group delete billing --topic=", cli.ExitUsage, "--topic is empty"},
+		{"group delete billing --topic orders,refund", cli.ExitFailed, "no offsets in topic refund"},
+		{"group delete billing --topic refunds", cli.ExitOK, "deleted 2 offsets of group billing in topic refunds"},
 	})
 	if left, err := c.GroupOffsets(t.Context(), "billing", nil); err != nil || len(left) != 1 || left[0].Topic != "orders" {
 		t.Errorf("%+v, %v", left, err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/troupetest"
 )
 
@@ -16,7 +17,7 @@ func TestHiddenSettingsAreNotShownAsDefaults(t *testing.T) {
 		t.Helper()
 		return must(t, "", append(strings.Fields(line), "--broker", b.Addr(), "--user", "ann", "--password-file", password)...)
 	}
-	describe := func() (topic jsonTopic) {
+	describe := func() (topic topiccmd.JSONTopic) {
 		t.Helper()
 		if err := json.Unmarshal([]byte(run("topic describe orders --output json")), &topic); err != nil {
 			t.Fatal(err)

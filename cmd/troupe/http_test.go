@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/health"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/terminal"
 )
@@ -49,7 +50,7 @@ func serving(t *testing.T, arguments ...string) (ready local.ReadyEvent, stop fu
 		stopped = true
 		cancel()
 		after := <-rest
-		if code := <-ended; code != exitOK {
+		if code := <-ended; code != cli.ExitOK {
 			t.Errorf("serve: exit %d\n%s", code, strings.Join(after, "\n"))
 		}
 		return after
@@ -155,7 +156,7 @@ func TestNotReadyWhenFull(t *testing.T) {
 	if status, body := get(t, broker.HTTP, "/readyz?for=routing"); status != http.StatusOK {
 		t.Errorf("no broker has more space, but clients are turned away: %d %s", status, body)
 	}
-	if got := troupe(t, "", "cluster", "status", "--broker", broker.Gateway); got.code != exitUnhealthy || !strings.Contains(got.out, "disk full") {
+	if got := troupe(t, "", "cluster", "status", "--broker", broker.Gateway); got.code != cli.ExitUnhealthy || !strings.Contains(got.out, "disk full") {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 }

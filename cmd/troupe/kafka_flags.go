@@ -59,21 +59,3 @@ func kafkaHint(c *cobra.Command, name string) string {
 	}
 	return ""
 }
-
-const (
-	acksValues = "quorum, leader or none; Kafka's values all, -1, 1 and 0 also work"
-	acksUsage  = "required acknowledgements: " + acksValues
-)
-
-// acksName translates a value of Kafka's acks property, and returns any other value unchanged.
-func acksName(value string) string {
-	switch value {
-	case "all", "-1":
-		return "quorum"
-	case "1":
-		return "leader"
-	case "0":
-		return "none"
-	}
-	return value
-}

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"troupe/cmd/troupe/internal/cli"
 )
 
 // TestKafkaFlags passes flags of Kafka's tools, and checks that the error names the equivalent.
@@ -34,7 +36,7 @@ func TestKafkaFlags(t *testing.T) {
 		"topic describe pets --under-replicated-partitions": "troupe cluster partitions --unsettled",
 		"topic list --outputs json":                         "did you mean --output?",
 	} {
-		if got := troupe(t, "", strings.Fields(line)...); got.code != exitUsage || !strings.Contains(got.problems, want) {
+		if got := troupe(t, "", strings.Fields(line)...); got.code != cli.ExitUsage || !strings.Contains(got.problems, want) {
 			t.Errorf("troupe %s: exit %d, %s\nwant %q", line, got.code, got.problems, want)
 		}
 	}
@@ -42,7 +44,7 @@ func TestKafkaFlags(t *testing.T) {
 
 // TestKafkaFlagsAreNotOurs finds unreachable hints: those for a flag that the command has.
 func TestKafkaFlagsAreNotOurs(t *testing.T) {
-	root := rootCommand(&session{})
+	root := rootCommand(&cli.Session{})
 	for _, f := range kafkaFlags {
 		if f.command == "" {
 			continue
@@ -67,7 +69,7 @@ func TestKafkaAcksValues(t *testing.T) {
 	ready, _ := serving(t)
 	must(t, "", "topic", "create", "pets", "--partitions", "1", "--broker", ready.Gateway)
 	for value, name := range map[string]string{"all": "quorum", "-1": "quorum", "1": "leader", "0": "none"} {
-		if got := acksName(value); got != name {
+		if got := cli.AcksName(value); got != name {
 			t.Errorf("--acks %s is %s, want %s", value, got, name)
 		}
 		must(t, "cat\n", "produce", "pets", "--acks", value, "--broker", ready.Gateway)

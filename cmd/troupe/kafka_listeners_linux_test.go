@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/simulation/tier"
 )
 
 // Two brokers have three listeners each: the default one, a wildcard, and one behind a mapped port.

@@ -40,9 +40,9 @@ func TestCrashes(t *testing.T) {
 	w.awaitAcknowledged(t, 1)
 	w.finish()
 	for number, s := range w.verify(t, gateway) {
-		if s.failed > 0 || s.acknowledged != s.sent {
+		if s.Failed > 0 || s.Acknowledged != s.Sent {
 			t.Errorf("producer %d: of %d records %d were acknowledged and %d failed; restarts are short, so none should fail",
-				number, s.sent, s.acknowledged, s.failed)
+				number, s.Sent, s.Acknowledged, s.Failed)
 		}
 	}
 }

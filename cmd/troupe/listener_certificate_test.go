@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/simulation/tier"
 )
@@ -33,7 +34,7 @@ func TestListenerWithItsOwnCertificate(t *testing.T) {
 	await(t, outside, "reloaded", func(*client.Client) (bool, error) { return nameAt(outside) == "second", nil })
 
 	show := "config show --kafka-listeners out=" + outside + " --set kafka.certificate_files="
-	expectExit(t, show+pair, exitUsage, "NAME=PATH")
-	expectExit(t, show+"out="+pair, exitUsage, `"out" must be in each of`)
-	expectExit(t, show+"typo=a --set kafka.key_files=typo=a", exitUsage, `"typo" must be in each of`)
+	expectExit(t, show+pair, cli.ExitUsage, "NAME=PATH")
+	expectExit(t, show+"out="+pair, cli.ExitUsage, `"out" must be in each of`)
+	expectExit(t, show+"typo=a --set kafka.key_files=typo=a", cli.ExitUsage, `"typo" must be in each of`)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
+	logcmd "troupe/cmd/troupe/internal/command/log"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
 )
@@ -40,14 +42,14 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 		}
 		return r.out
 	}
-	run(exitOK, "verify", "pets/0 2 whole", "COMPACTED END RECORDS SEGMENTS SIZE pets/0 2 4 2 1")
-	run(exitOK, "dump", "manifest: log start 0, compacted end 4", "requires compacted end", "compaction point through 4", "batch 0 to 3 2")
-	run(exitOK, "dump --records", "record 2 to 2", `"ann" tombstone 3 to 3`, `"bob"`)
+	run(cli.ExitOK, "verify", "pets/0 2 whole", "COMPACTED END RECORDS SEGMENTS SIZE pets/0 2 4 2 1")
+	run(cli.ExitOK, "dump", "manifest: log start 0, compacted end 4", "requires compacted end", "compaction point through 4", "batch 0 to 3 2")
+	run(cli.ExitOK, "dump --records", "record 2 to 2", `"ann" tombstone 3 to 3`, `"bob"`)
 	var dumped struct {
-		Manifest dumpedManifest
-		Content  []dumpedCompacted `json:"compacted_content"`
+		Manifest logcmd.DumpedManifest
+		Content  []logcmd.DumpedCompacted `json:"compacted_content"`
 	}
-	out := run(exitOK, "dump --records -n 1 --output json", `"frames"`)
+	out := run(cli.ExitOK, "dump --records -n 1 --output json", `"frames"`)
 	if err := json.Unmarshal([]byte(out), &dumped); err != nil || dumped.Manifest.End != 4 || len(dumped.Content) != 1 || *dumped.Content[0].Key != "ann" {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -55,12 +57,12 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 	if err := os.Remove(filepath.Join(replica, "manifest")); err != nil {
 		t.Fatal(err)
 	}
-	run(exitUnhealthy, "verify", "the manifest of the compacted segments is missing")
-	run(exitFailed, "repair", "nothing was changed", "--accept-loss")
-	if out := run(exitOK, "repair --accept-loss", "rebuilt from the compacted segments"); strings.Contains(out, "warning") {
+	run(cli.ExitUnhealthy, "verify", "the manifest of the compacted segments is missing")
+	run(cli.ExitFailed, "repair", "nothing was changed", "--accept-loss")
+	if out := run(cli.ExitOK, "repair --accept-loss", "rebuilt from the compacted segments"); strings.Contains(out, "warning") {
 		t.Errorf("no record was lost:\n%s", out)
 	}
-	run(exitOK, "verify", "pets/0 2 4 2 1")
+	run(cli.ExitOK, "verify", "pets/0 2 4 2 1")
 
 	segment := filepath.Join(replica, dumped.Manifest.Segments[0].Name)
 	content, err := os.ReadFile(segment)
@@ -70,11 +72,11 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 	if err := os.WriteFile(segment, []byte(strings.Replace(string(content), "fish", "fist", 1)), 0o640); err != nil {
 		t.Fatal(err)
 	}
-	run(exitUnhealthy, "verify", "records are lost between offsets 0 and 3")
-	run(exitOK, "dump", "DOES NOT VERIFY 0 to 3")
-	run(exitOK, "repair --accept-loss --dry-run", "would discard the compacted records at offsets 0 to 3", "keys may be missing")
-	run(exitOK, "repair --accept-loss", "discarded the compacted records at offsets 0 to 3", "keys may be missing")
-	run(exitOK, "verify", "whole")
+	run(cli.ExitUnhealthy, "verify", "records are lost between offsets 0 and 3")
+	run(cli.ExitOK, "dump", "DOES NOT VERIFY 0 to 3")
+	run(cli.ExitOK, "repair --accept-loss --dry-run", "would discard the compacted records at offsets 0 to 3", "keys may be missing")
+	run(cli.ExitOK, "repair --accept-loss", "discarded the compacted records at offsets 0 to 3", "keys may be missing")
+	run(cli.ExitOK, "verify", "whole")
 
 	p = brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "eve:owl\n", "produce", "pets", "--key-delimiter", ":", "--broker", p.Gateway)

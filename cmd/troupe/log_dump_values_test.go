@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"troupe/cmd/troupe/internal/cli"
 )
 
 // The archive has a compacted topic, an aborted transaction and writes in the journal. Its listing
@@ -35,17 +37,17 @@ func TestDumpedValuesEqualConsumedRecords(t *testing.T) {
 	if err := os.CopyFS(renamed, os.DirFS(filepath.Join(data, "replicas", "t1-p0-r1"))); err != nil {
 		t.Fatal(err)
 	}
-	expectExit(t, "log dump --values "+renamed, exitUsage, "original name")
-	expectExit(t, "log dump --values -p __catalog/0 "+data, exitUsage, "internal topic")
-	expectExit(t, "log dump --values "+data, exitUsage, "needs one log")
-	expectExit(t, "log dump --values -n 1 "+data, exitUsage, "cannot be used with")
+	expectExit(t, "log dump --values "+renamed, cli.ExitUsage, "original name")
+	expectExit(t, "log dump --values -p __catalog/0 "+data, cli.ExitUsage, "internal topic")
+	expectExit(t, "log dump --values "+data, cli.ExitUsage, "needs one log")
+	expectExit(t, "log dump --values -n 1 "+data, cli.ExitUsage, "cannot be used with")
 }
 
 func TestDumpedValuesOfADamagedLog(t *testing.T) {
 	data := filepath.Join(damagedLog(t), "data")
 	flip(t, data, "second")
 	r := troupe(t, "", "log", "dump", data, "--partition", "hurt/0", "--values")
-	if r.code == exitOK || strings.Contains(r.out, `"offset":1,`) || !strings.Contains(r.out, `"offset":2,`) {
+	if r.code == cli.ExitOK || strings.Contains(r.out, `"offset":1,`) || !strings.Contains(r.out, `"offset":2,`) {
 		t.Errorf("exit status %d:\n%s%s", r.code, r.out, r.problems)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/wal"
 )
@@ -30,7 +31,7 @@ func TestLostJournal(t *testing.T) {
 	if err := os.Remove(filepath.Join(data, wal.JournalFiles()[1])); err != nil {
 		t.Fatal(err)
 	}
-	for verb, code := range map[string]int{"verify": exitUnhealthy, "repair": exitFailed} {
+	for verb, code := range map[string]int{"verify": cli.ExitUnhealthy, "repair": cli.ExitFailed} {
 		if r := troupe(t, "", "log", verb, data); r.code != code || !strings.Contains(r.problems, "--accept-journal-loss") {
 			t.Errorf("log %s: exit %d, want %d and the way out\n%s%s", verb, r.code, code, r.out, r.problems)
 		}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -63,7 +64,7 @@ func TestRootsRepairLocksNobodyOut(t *testing.T) {
 	}
 	c := start(hardState + " is owned by root with mode -rw-------, so nobody cannot use it; run `chown -R nobody " + data + "`")
 	c.Wait()
-	if c.ProcessState.ExitCode() != exitFailed {
+	if c.ProcessState.ExitCode() != cli.ExitFailed {
 		t.Errorf("it ended with %v", c.ProcessState)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/wal"
@@ -40,7 +41,7 @@ func TestLogCommandsOnTransactions(t *testing.T) {
 	for command, want := range map[string]string{
 		"dump":                           `transaction 30 of "etl"`,
 		"dump --output json":             `"type":"commit"`,
-		"repair --accept-loss --dry-run": "warning: " + transactionLossWarning,
+		"repair --accept-loss --dry-run": "warning: " + view.TransactionLossWarning,
 	} {
 		r := troupe(t, "", append(strings.Fields("log "+command), data, "--partition", "hurt/0")...)
 		if !strings.Contains(r.out, want) {

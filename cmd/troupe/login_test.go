@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"troupe/actors/remote"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/login"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -83,17 +84,17 @@ func TestLoginFileCoversTheCluster(t *testing.T) {
 	for _, line := range []string{"--login " + path + " topic list", "--broker " + c + " topic list"} {
 		// The other brokers may not have applied the new user yet.
 		deadline := time.Now().Add(time.Minute)
-		for r := (result{code: exitFailed}); r.code != exitOK; r = troupe(t, "", strings.Fields(line)...) {
+		for r := (result{code: cli.ExitFailed}); r.code != cli.ExitOK; r = troupe(t, "", strings.Fields(line)...) {
 			if time.Now().After(deadline) {
 				t.Fatalf("troupe %s: %s", line, r.problems)
 			}
 		}
 	}
-	expectExit(t, "--broker "+c+" topic list", exitOK, "visible to user ann")
+	expectExit(t, "--broker "+c+" topic list", cli.ExitOK, "visible to user ann")
 
 	members[0].Kill()
 	members[2].Kill()
-	expectExit(t, "--login "+path+" topic list", exitFailed, "cannot reach any of the brokers", a+" (", b+" (", c+" (")
+	expectExit(t, "--login "+path+" topic list", cli.ExitFailed, "cannot reach any of the brokers", a+" (", b+" (", c+" (")
 }
 
 // companyCertificate returns a self-signed certificate for loopback, which is also its own CA.
@@ -133,15 +134,15 @@ func TestDefaultLoginStaysInItsCluster(t *testing.T) {
 	}
 	saved.Broker = strings.Replace(own.Gateway, "127.0.0.1", "localhost", 1)
 	setDefaultLogin(t, saved)
-	expectExit(t, "topic list --broker "+own.Gateway, exitOK, "visible to user ann")
-	expectExit(t, "topic list --authority "+ca+" --broker "+own.Gateway, exitOK, "visible to user ann")
-	expectExit(t, "topic list --authority system --broker "+own.Gateway, exitFailed, "--authority selects another CA")
+	expectExit(t, "topic list --broker "+own.Gateway, cli.ExitOK, "visible to user ann")
+	expectExit(t, "topic list --authority "+ca+" --broker "+own.Gateway, cli.ExitOK, "visible to user ann")
+	expectExit(t, "topic list --authority system --broker "+own.Gateway, cli.ExitFailed, "--authority selects another CA")
 
 	for gateway, reason := range map[string]string{
 		sameCA.Gateway: "the cluster named in the login file does not advertise", otherCA.Gateway: "no certificate from that login's CA",
 	} {
-		expectExit(t, "user create ben --broker "+gateway, exitOK, "created user ben")
-		expectExit(t, "topic list --broker "+gateway, exitFailed, "LOGIN_REQUIRED", "default login", reason)
+		expectExit(t, "user create ben --broker "+gateway, cli.ExitOK, "created user ben")
+		expectExit(t, "topic list --broker "+gateway, cli.ExitFailed, "LOGIN_REQUIRED", "default login", reason)
 	}
 	if log := strings.Join(append(stopSameCA(), stopOtherCA()...), "\n"); strings.Contains(log, "login failed") {
 		t.Errorf("another cluster was offered the login:\n%s", log)

@@ -15,11 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/partitions"
-	"troupe/partitions/catalog"
-	"troupe/partitions/id"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
-	"troupe/wal"
 )
 
 var update = flag.Bool("update", false, "write testdata/log.txt anew; read the difference before committing it")
@@ -71,7 +68,7 @@ func damagedLog(t *testing.T) (directory string) {
 	for _, line := range []string{"first", "second", "third", "fourth"} {
 		must(t, line+"\n", "produce", "hurt", "--broker", p.Gateway)
 	}
-	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != exitFailed || !strings.Contains(r.problems, "stop that process first") {
+	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != cli.ExitFailed || !strings.Contains(r.problems, "stop that process first") {
 		t.Errorf("while a broker runs: exit %d\n%s", r.code, r.problems)
 	}
 	if err := p.Drain(); err != nil {
@@ -86,25 +83,25 @@ func TestLogCommands(t *testing.T) {
 	directory := damagedLog(t)
 	s := &transcript{t: t, data: filepath.Join(directory, "data")}
 	replica := filepath.Join(s.data, "replicas", "t16-p0-r2")
-	s.run(exitOK, "log", "verify", s.data)
-	s.run(exitOK, "log", "dump", s.data, "--partition", "hurt/0")
-	s.run(exitOK, "log", "repair", s.data)
+	s.run(cli.ExitOK, "log", "verify", s.data)
+	s.run(cli.ExitOK, "log", "dump", s.data, "--partition", "hurt/0")
+	s.run(cli.ExitOK, "log", "repair", s.data)
 	flip(t, s.data, "second")
-	s.run(exitUnhealthy, "log", "verify", s.data)
-	s.run(exitUnhealthy, "log", "verify", replica, "--output", "json")
-	s.run(exitOK, "log", "dump", replica, "--from", "3", "-n", "3")
-	s.run(exitFailed, "log", "repair", s.data)
-	s.run(exitUsage, "log", "repair", s.data, "--accept-loss")
-	s.run(exitOK, "log", "repair", s.data, "--accept-loss", "--dry-run", "--partition", "hurt/0")
-	s.run(exitUnhealthy, "log", "verify", replica)
-	s.run(exitOK, "log", "repair", s.data, "--accept-loss", "--partition", "t16/0")
-	s.run(exitOK, "log", "dump", replica, "--output", "json", "--from", "4", "-n", "2")
-	s.run(exitOK, "log", "verify", s.data)
-	s.run(exitFailed, "log", "verify", filepath.Join(s.data, "nothing"))
-	s.run(exitFailed, "log", "verify", directory)
-	s.run(exitFailed, "log", "dump", s.data, "--partition", "hurt/1")
-	s.run(exitUsage, "log", "dump", s.data, "--partition", "hurt")
-	s.run(exitUsage, "log", "dump")
+	s.run(cli.ExitUnhealthy, "log", "verify", s.data)
+	s.run(cli.ExitUnhealthy, "log", "verify", replica, "--output", "json")
+	s.run(cli.ExitOK, "log", "dump", replica, "--from", "3", "-n", "3")
+	s.run(cli.ExitFailed, "log", "repair", s.data)
+	s.run(cli.ExitUsage, "log", "repair", s.data, "--accept-loss")
+	s.run(cli.ExitOK, "log", "repair", s.data, "--accept-loss", "--dry-run", "--partition", "hurt/0")
+	s.run(cli.ExitUnhealthy, "log", "verify", replica)
+	s.run(cli.ExitOK, "log", "repair", s.data, "--accept-loss", "--partition", "t16/0")
+	s.run(cli.ExitOK, "log", "dump", replica, "--output", "json", "--from", "4", "-n", "2")
+	s.run(cli.ExitOK, "log", "verify", s.data)
+	s.run(cli.ExitFailed, "log", "verify", filepath.Join(s.data, "nothing"))
+	s.run(cli.ExitFailed, "log", "verify", directory)
+	s.run(cli.ExitFailed, "log", "dump", s.data, "--partition", "hurt/1")
+	s.run(cli.ExitUsage, "log", "dump", s.data, "--partition", "hurt")
+	s.run(cli.ExitUsage, "log", "dump")
 
 	path := filepath.Join("testdata", "log.txt")
 	if *update {
@@ -123,7 +120,7 @@ func TestLogCommands(t *testing.T) {
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
 		r := troupe(t, "", "consume", "hurt", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
-		if r.out != want || r.code != exitOK || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
+		if r.out != want || r.code != cli.ExitOK || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
 			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
 		}
@@ -166,7 +163,7 @@ func TestLossAtTheEnd(t *testing.T) {
 			code      int
 			arguments []string
 		}{
-			{exitUnhealthy, []string{"verify"}}, {exitFailed, []string{"repair"}}, {exitOK, []string{"repair", "--accept-loss"}}, {exitOK, []string{"verify"}},
+			{cli.ExitUnhealthy, []string{"verify"}}, {cli.ExitFailed, []string{"repair"}}, {cli.ExitOK, []string{"repair", "--accept-loss"}}, {cli.ExitOK, []string{"verify"}},
 		} {
 			r := troupe(t, "", append([]string{"log", step.arguments[0], replica}, step.arguments[1:]...)...)
 			if r.code != step.code {
@@ -176,7 +173,7 @@ func TestLossAtTheEnd(t *testing.T) {
 		p := brokerAt(t, directory, "127.0.0.1:0")
 		r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway)
 		if want := "first\nsecond\nthird\nfourth\n"; !strings.HasPrefix(want,
-			r.out) || r.code != exitOK || !strings.Contains(r.problems, "may have been lost") {
+			r.out) || r.code != cli.ExitOK || !strings.Contains(r.problems, "may have been lost") {
 			t.Errorf("%s: read %q, exit %d\n%s", name, r.out, r.code, r.problems)
 		}
 		must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)
@@ -187,67 +184,6 @@ func TestLossAtTheEnd(t *testing.T) {
 		}
 		if err := p.Drain(); err != nil {
 			t.Fatal(err)
-		}
-	}
-}
-
-// catalogWith returns a catalog with these topics.
-func catalogWith(topics ...*catalog.Topic) *catalog.State {
-	s := &catalog.State{}
-	for _, t := range topics {
-		s.Topics = s.Topics.With(t.ID, t)
-	}
-	return s
-}
-
-// TestPeersAreAskedFirst checks that a loss is accepted only if an intact catalog shows that there
-// is no other replica.
-func TestPeersAreAskedFirst(t *testing.T) {
-	stored := wal.Stored{Partition: id.Partition{Topic: 16}, Replica: 2}
-	own, other := partitions.Placed{Replica: 2, Node: 1}, partitions.Placed{Replica: 3, Node: 2}
-	state := func(a catalog.Assignment) *catalog.State {
-		return catalogWith(&catalog.Topic{ID: 16, Partitions: []catalog.Assignment{a}})
-	}
-	alone := state(catalog.Assignment{Replicas: []partitions.Placed{own}})
-	for want, l := range map[string]*logs{
-		"":            {catalog: alone},
-		"no readable": {},
-		"repair it":   {catalog: alone, catalogDamaged: true},
-		"replica 3":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own, other}})},
-		"on broker":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own}, Leaving: []partitions.Placed{other}})},
-		"replica 3 o": {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{other}})},
-		"is not in":   {catalog: &catalog.State{}},
-	} {
-		if got := l.peers(stored); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-// TestNamesAreUnknownWithoutCatalog checks that a directory without a catalog replica names its
-// logs by topic ID.
-func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
-	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
-	knows := catalogWith(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
-	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog " +
-		"(cluster metadata); use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
-	for _, c := range []struct {
-		partition string
-		catalog   *catalog.State
-		problem   string
-	}{
-		{"big/0", nil, without}, {"t17/0", nil, ""}, {"big/0", knows, ""}, {"t17/0", knows, ""},
-		{"big/3", knows, "--partition big/3: no such log in DIR; available logs: pets/1, big/0"},
-	} {
-		l := &logs{Offline: &wal.Offline{Replicas: stored}, directory: "DIR", catalog: c.catalog}
-		problem := ""
-		if err := l.choose(c.partition); err != nil {
-			problem = err.Error()
-		} else if len(l.Replicas) != 1 || l.Replicas[0].Replica != 5 {
-			t.Errorf("%s: chose %v", c.partition, l.Replicas)
-		}
-		if diff := cmp.Diff(c.problem, problem); diff != "" {
-			t.Error(diff)
 		}
 	}
 }
@@ -276,7 +212,7 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 		"start the broker to repair the log from the other replicas, then check it with `troupe cluster verify pets/0`; " +
 		"if the other replicas are damaged or lost too, use `troupe partition recover pets/0 --accept-loss`\n"
 	got := troupe(t, "", "log", "repair", data, "--partition", "pets/0", "--accept-loss")
-	if diff := cmp.Diff(result{code: exitFailed, problems: want}, got, cmp.AllowUnexported(result{})); diff != "" {
+	if diff := cmp.Diff(result{code: cli.ExitFailed, problems: want}, got, cmp.AllowUnexported(result{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -303,7 +239,7 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 	if err := os.Remove(newest); err != nil {
 		t.Fatal(err)
 	}
-	if r := troupe(t, "", "log", "repair", log, "--accept-loss"); r.code != exitFailed || !strings.Contains(r.problems, "IDs to be reused") {
+	if r := troupe(t, "", "log", "repair", log, "--accept-loss"); r.code != cli.ExitFailed || !strings.Contains(r.problems, "IDs to be reused") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	// No state is lost if a checkpoint covers all lost entries.
@@ -312,7 +248,7 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 	}
 	r := troupe(t, "", "log", "repair", log, "--accept-loss", "--output", "json")
 	var report struct{ Logs []struct{ Repaired bool } }
-	if err := json.Unmarshal([]byte(r.out), &report); err != nil || r.code != exitOK || len(report.Logs) != 1 || !report.Logs[0].Repaired {
+	if err := json.Unmarshal([]byte(r.out), &report); err != nil || r.code != cli.ExitOK || len(report.Logs) != 1 || !report.Logs[0].Repaired {
 		t.Errorf("exit %d, %v\n%s%s", r.code, err, r.out, r.problems)
 	}
 }

@@ -7,73 +7,49 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"troupe/cmd/internal/manual"
 	"troupe/cmd/troupe/backup"
+	"troupe/cmd/troupe/internal/cli"
+	backupcmd "troupe/cmd/troupe/internal/command/backup"
+	benchcmd "troupe/cmd/troupe/internal/command/bench"
+	clustercmd "troupe/cmd/troupe/internal/command/cluster"
+	democmd "troupe/cmd/troupe/internal/command/demo"
+	groupcmd "troupe/cmd/troupe/internal/command/group"
+	logcmd "troupe/cmd/troupe/internal/command/log"
+	migratecmd "troupe/cmd/troupe/internal/command/migrate"
+	queuecmd "troupe/cmd/troupe/internal/command/queue"
+	quotacmd "troupe/cmd/troupe/internal/command/quota"
+	recordscmd "troupe/cmd/troupe/internal/command/records"
+	schemacmd "troupe/cmd/troupe/internal/command/schema"
+	securitycmd "troupe/cmd/troupe/internal/command/security"
+	servecmd "troupe/cmd/troupe/internal/command/serve"
+	tiercmd "troupe/cmd/troupe/internal/command/tier"
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
+	transactioncmd "troupe/cmd/troupe/internal/command/transaction"
 	"troupe/cmd/troupe/internal/migrate"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
 
-// The exit codes; `troupe --help` documents them.
-const (
-	exitOK         = 0
-	exitFailed     = 1
-	exitUsage      = 2
-	exitKeyMissing = 3
-	exitKeyDeleted = 4
-	exitUnhealthy  = 10
-	exitIncomplete = 11
-)
-
-// exitUnread is the exit code that a shell reports for a process killed by SIGPIPE: 128 plus the
-// signal's number. Commands detect a closed pipe themselves, because on a quiet topic the next
-// write may never come.
-const exitUnread = 128 + 13
-
-// exitError is a result with its own exit code. It is printed without advice.
-type exitError struct {
-	code    int
-	message string
-}
-
-// Error returns the message.
-func (e *exitError) Error() string { return e.message }
-
-// exitf returns an *ExitError with a formatted message.
-func exitf(code int, format string, values ...any) error {
-	return &exitError{code: code, message: fmt.Sprintf(format, values...)}
-}
-
 func main() { os.Exit(run(untilSignalled(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
 // untilSignalled returns a context that the first signal cancels. The command then stops
 // gracefully: a broker drains, a consumer stops. A second signal kills the process.
 func untilSignalled() context.Context {
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
+	ctx, stop := signal.NotifyContext(context.Background(), cli.StopSignals()...)
 	context.AfterFunc(ctx, stop)
 	return ctx
 }
 
-// stopSignals returns the signals that stop a command.
-func stopSignals() []os.Signal {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it, so that the command outlives its terminal
-		signals = append(signals, syscall.SIGHUP)
-	}
-	return signals
-}
-
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, arguments []string, in io.Reader, out, problems io.Writer) int {
-	s := &session{Session: terminal.Session{In: in, Out: out, Problems: problems}, prompt: login.Ask}
+	s := &cli.Session{Session: terminal.Session{In: in, Out: out, Problems: problems}, Prompt: login.Ask}
 	root := rootCommand(s)
 	root.SetArgs(arguments)
 	root.SetIn(in)
@@ -82,27 +58,27 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	rejectUnknownShells(root)
 	command, err := root.ExecuteContextC(ctx)
 	var usage *terminal.UsageError
-	var exit *exitError
+	var exit *cli.ExitError
 	switch {
 	case err == nil:
-		return exitOK
+		return cli.ExitOK
 	case errors.Is(err, terminal.ErrUnread):
-		return exitUnread
-	case !s.started || errors.As(err, &usage):
+		return cli.ExitUnread
+	case !s.Started || errors.As(err, &usage):
 		fmt.Fprintf(problems, "troupe: %s\nSee `%s --help`.\n", usageText(err), command.CommandPath())
-		return exitUsage
+		return cli.ExitUsage
 	case errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
-		return exitUnhealthy
+		return cli.ExitUnhealthy
 	case errors.As(err, new(*migrate.LossError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
-		return exitIncomplete
+		return cli.ExitIncomplete
 	case errors.As(err, &exit):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
-		return exit.code
+		return exit.Code
 	default:
-		fmt.Fprintf(problems, "troupe: %v\n", explain(err, s.broker))
-		return exitFailed
+		fmt.Fprintf(problems, "troupe: %v\n", cli.Explain(err, s.Broker))
+		return cli.ExitFailed
 	}
 }
 
@@ -115,36 +91,12 @@ func usageText(err error) string {
 	if what, near, found := strings.Cut(text, "\n\nDid you mean this?\n"); found {
 		_, typed, _ := strings.Cut(what, `"`)
 		typed, _, _ = strings.Cut(typed, `"`)
-		text = what + didYouMean(typed, strings.Fields(near))
+		text = what + cli.DidYouMean(typed, strings.Fields(near))
 	}
 	return text
 }
 
-// didYouMean suggests the commands that start with typed, or else those with a similar spelling.
-func didYouMean(typed string, near []string) string {
-	if len(near) == 0 {
-		return ""
-	}
-	longer := func(name string) bool { return strings.HasPrefix(name, typed) }
-	if slices.ContainsFunc(near, longer) {
-		near = slices.DeleteFunc(near, func(name string) bool { return !longer(name) })
-	}
-	return "; did you mean " + strings.Join(near, " or ") + "?"
-}
-
-// session is what the commands of one run share.
-type session struct {
-	terminal.Session
-	broker string       // comma-separated host:port addresses
-	named  func() bool  // whether the command line or the environment sets broker
-	login  login.Flags  // the flags that name the user
-	prompt login.Prompt // asks for a password; nil disables prompting
-	user   *login.Login // nil until it is needed
-	// started is set once the command line has been parsed. Earlier errors are usage errors.
-	started bool
-}
-
-func rootCommand(s *session) *cobra.Command {
+func rootCommand(s *cli.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "troupe",
 		Short: "Run and manage Troupe, a Kafka-compatible distributed commit log",
@@ -165,7 +117,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 			if s.Output != "table" && s.Output != "json" {
 				return fmt.Errorf("invalid value %q for --output: must be table or json", s.Output)
 			}
-			s.started = true
+			s.Started = true
 			return nil
 		},
 	}
@@ -175,15 +127,30 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	if broker == "" {
 		broker = client.DefaultBroker
 	}
-	root.PersistentFlags().StringVar(&s.broker, "broker", broker,
+	root.PersistentFlags().StringVar(&s.Broker, "broker", broker,
 		"comma-separated broker addresses (HOST:PORT), tried in turn (environment: TROUPE_BROKER)")
-	s.named = func() bool { return root.PersistentFlags().Changed("broker") || os.Getenv("TROUPE_BROKER") != "" }
-	s.login.Register(root.PersistentFlags())
+	s.Named = func() bool { return root.PersistentFlags().Changed("broker") || os.Getenv("TROUPE_BROKER") != "" }
+	s.Login.Register(root.PersistentFlags())
 	root.PersistentFlags().StringVar(&s.Output, "output", "table", "output format: table or json")
-	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
-		demoCommand(s), benchCommand(s), versionCommand(s), manual.Command("troupe"), exitCodesTopic())
-	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s),
-		transactionCommand(s), queueCommand(s), migrateCommand(s), schemaCommand(s), quotaCommand(s), tierCommand(s))
+	root.AddCommand(
+		backupcmd.Command(s), backupcmd.RestoreCommand(s),
+		benchcmd.Command(s),
+		clustercmd.Command(s), clustercmd.PartitionCommand(s),
+		democmd.Command(s),
+		groupcmd.Command(s),
+		logcmd.Command(s),
+		migratecmd.Command(s),
+		queuecmd.Command(s),
+		quotacmd.Command(s),
+		recordscmd.ProduceCommand(s), recordscmd.ConsumeCommand(s),
+		schemacmd.Command(s),
+		securitycmd.UserCommand(s), securitycmd.ACLCommand(s), securitycmd.CertCommand(s), securitycmd.SecretCommand(s),
+		servecmd.Command(s), servecmd.DevCommand(s), servecmd.InitCommand(s), servecmd.ConfigCommand(s),
+		tiercmd.Command(s),
+		topiccmd.Command(s),
+		transactioncmd.Command(s),
+		versionCommand(s), manual.Command("troupe"), exitCodesTopic(),
+	)
 	return root
 }
 
@@ -237,25 +204,14 @@ If the output pipe is closed (for example, by head), a command that only prints 
 	}
 }
 
-// noun returns a command that only groups subcommands. Without one it prints its help.
-func noun(use, short string, verbs ...*cobra.Command) *cobra.Command {
-	group := &cobra.Command{
-		Use:                        use,
-		Short:                      short,
-		Args:                       onlyVerbs,
-		RunE:                       showHelp,
-		SuggestionsMinimumDistance: 2,
+// rejectUnknownShells makes `troupe completion` fail for an unknown shell; cobra's own command
+// prints its help and succeeds. That command captures the root command's output, which must
+// therefore be set first.
+func rejectUnknownShells(root *cobra.Command) {
+	root.InitDefaultCompletionCmd()
+	for _, c := range root.Commands() {
+		if c.Name() == "completion" {
+			c.Args, c.RunE, c.SuggestionsMinimumDistance = cli.OnlySubcommands, cli.ShowHelp, 2
+		}
 	}
-	group.AddCommand(verbs...)
-	return group
 }
-
-// onlyVerbs rejects an unknown subcommand.
-func onlyVerbs(c *cobra.Command, arguments []string) error {
-	if len(arguments) == 0 {
-		return nil
-	}
-	return fmt.Errorf("unknown command %q for %q%s", arguments[0], c.CommandPath(), didYouMean(arguments[0], c.SuggestionsFor(arguments[0])))
-}
-
-func showHelp(c *cobra.Command, _ []string) error { return c.Help() }

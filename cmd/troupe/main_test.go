@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/cmd/troupe/local"
 )
@@ -21,7 +22,7 @@ import (
 const asTroupe = "TEST_AS_TROUPE"
 
 func TestMain(m *testing.M) {
-	bucketDefaults.Dial, bucketDefaults.RetryDelay = s3test.Options(nil).Dial, 20*time.Millisecond
+	cli.BucketDefaults.Dial, cli.BucketDefaults.RetryDelay = s3test.Options(nil).Dial, 20*time.Millisecond
 	if os.Getenv(asTroupe) != "" {
 		asTroupeItself()
 	}
@@ -113,7 +114,7 @@ func troupe(t *testing.T, in string, arguments ...string) result {
 func must(t *testing.T, in string, arguments ...string) string {
 	t.Helper()
 	r := troupe(t, in, arguments...)
-	if r.code != exitOK {
+	if r.code != cli.ExitOK {
 		t.Fatalf("troupe %s: exit %d\n%s%s", strings.Join(arguments, " "), r.code, r.out, r.problems)
 	}
 	return r.out

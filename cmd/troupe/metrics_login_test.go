@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -33,12 +34,12 @@ func TestMetricsLogin(t *testing.T) {
 		}
 	}
 	password := writePrivate(t, "password", []byte("open sesame \n"))
-	expectExit(t, "user create prom --new-password-file "+password+at, exitOK, "spaces around the password")
-	expectExit(t, "topic list --user prom --password-file "+password+at, exitOK)
+	expectExit(t, "user create prom --new-password-file "+password+at, cli.ExitOK, "spaces around the password")
+	expectExit(t, "topic list --user prom --password-file "+password+at, cli.ExitOK)
 	scrape("open sesame", http.StatusForbidden, "`troupe acl allow prom describe cluster`")
-	expectExit(t, "acl allow prom describe cluster"+at, exitOK)
+	expectExit(t, "acl allow prom describe cluster"+at, cli.ExitOK)
 	scrape("open sesame", http.StatusOK, "troupe_")
-	expectExit(t, "user password prom"+at, exitOK)
+	expectExit(t, "user password prom"+at, cli.ExitOK)
 	scrape("open sesame", http.StatusUnauthorized, "invalid user name or password")
-	expectExit(t, "topic list --user prom --password-file "+password+at, exitFailed, "spaces around the password")
+	expectExit(t, "topic list --user prom --password-file "+password+at, cli.ExitFailed, "spaces around the password")
 }

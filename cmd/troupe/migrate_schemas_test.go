@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
@@ -20,7 +21,7 @@ func TestMigrateRejectsBadRegistryArguments(t *testing.T) {
 		"cutover --schemas --without-source --topic t":       "--topic applies to topics",
 	} {
 		r := troupe(t, "", append([]string{"migrate", "--broker", target.Addr()}, strings.Fields(arguments)...)...)
-		if r.code != exitUsage || !strings.Contains(r.problems, want) || strings.Contains(r.problems, "hunter2") {
+		if r.code != cli.ExitUsage || !strings.Contains(r.problems, want) || strings.Contains(r.problems, "hunter2") {
 			t.Errorf("migrate %s: got %+v, want a usage error with %q", arguments, r, want)
 		}
 	}
@@ -60,18 +61,18 @@ func TestMigrateSchemaCommands(t *testing.T) {
 	}
 	register(source, "int")
 	migrate(both[2:], 1, "plan", "schema.registry.ssl.ca.location")
-	migrate(both, exitOK, "plan", "schema registry: pending, 1 subject with 1 version, 2 changes to copy")
-	migrate(only, exitIncomplete, "verify", "(schema ID 1) is not copied yet")
-	migrate(both, exitOK, "run --until-caught-up", "schema registry: mirroring")
-	migrate(both, exitOK, "verify", "0 changes to copy")
+	migrate(both, cli.ExitOK, "plan", "schema registry: pending, 1 subject with 1 version, 2 changes to copy")
+	migrate(only, cli.ExitIncomplete, "verify", "(schema ID 1) is not copied yet")
+	migrate(both, cli.ExitOK, "run --until-caught-up", "schema registry: mirroring")
+	migrate(both, cli.ExitOK, "verify", "0 changes to copy")
 	register(source, "long")
-	migrate(both, exitOK, "status --output json", "(schema ID 2) is not copied yet")
-	migrate(only, exitOK, "run --until-caught-up", "2 subjects with 2 versions, 0 changes")
-	migrate(both, exitOK, "cutover --schemas", "schema registry: cut-over")
-	migrate(nil, exitOK, "cutover --schemas --without-source", "schema registry: cut-over")
+	migrate(both, cli.ExitOK, "status --output json", "(schema ID 2) is not copied yet")
+	migrate(only, cli.ExitOK, "run --until-caught-up", "2 subjects with 2 versions, 0 changes")
+	migrate(both, cli.ExitOK, "cutover --schemas", "schema registry: cut-over")
+	migrate(nil, cli.ExitOK, "cutover --schemas --without-source", "schema registry: cut-over")
 	register(source, "float")
 	register(target, "double")
-	migrate(both, exitIncomplete, "run", "schema ID 3 has another schema")
-	migrate(only, exitIncomplete, "run", "schema ID 3 has another schema")
+	migrate(both, cli.ExitIncomplete, "run", "schema ID 3 has another schema")
+	migrate(only, cli.ExitIncomplete, "run", "schema ID 3 has another schema")
 	migrate(only, 1, "plan", "schema ID 3 has another schema")
 }

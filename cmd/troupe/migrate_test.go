@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
@@ -18,7 +19,7 @@ func TestMigrateRejectsBadArguments(t *testing.T) {
 		"cutover --from 127.0.0.1:1 --abort --fence": "cannot be combined",
 	} {
 		r := troupe(t, "", append([]string{"migrate"}, strings.Fields(arguments)...)...)
-		if r.code != exitUsage || !strings.Contains(r.problems, want) {
+		if r.code != cli.ExitUsage || !strings.Contains(r.problems, want) {
 			t.Errorf("migrate %s: got %+v, want a usage error with %q", arguments, r, want)
 		}
 	}
@@ -40,14 +41,14 @@ func TestMigrateCommands(t *testing.T) {
 	}
 	produce := func(lines string) { must(t, lines, "produce", "orders", "--broker", source.Addr()) }
 	produce("a\nb\n")
-	migrate(exitOK, "status", "orders - pending")
-	migrate(exitOK, "run --until-caught-up --rate 1MiB --metrics 127.0.0.1:0", "copied 2 records", "1 topic, 0 groups, lag 0")
+	migrate(cli.ExitOK, "status", "orders - pending")
+	migrate(cli.ExitOK, "run --until-caught-up --rate 1MiB --metrics 127.0.0.1:0", "copied 2 records", "1 topic, 0 groups, lag 0")
 	produce("c\n")
-	migrate(exitOK, "status --partitions", "orders 0 mirroring 2 3 1")
-	migrate(exitOK, "run --until-caught-up --output json", `"copied":3`, `"records":1`)
-	migrate(exitOK, "cutover --abort", "no selected topic is fenced")
-	migrate(exitOK, "cutover --producers-stopped --quiet-period 0", "cut over orders (1 partition)")
+	migrate(cli.ExitOK, "status --partitions", "orders 0 mirroring 2 3 1")
+	migrate(cli.ExitOK, "run --until-caught-up --output json", `"copied":3`, `"records":1`)
+	migrate(cli.ExitOK, "cutover --abort", "no selected topic is fenced")
+	migrate(cli.ExitOK, "cutover --producers-stopped --quiet-period 0", "cut over orders (1 partition)")
 	produce("late\n")
-	migrate(exitIncomplete, "status --output json", `"state": "cut-over"`, "orders/0: offsets 3 to 3")
-	migrate(exitIncomplete, "run", "orders/0: offsets 3 to 3")
+	migrate(cli.ExitIncomplete, "status --output json", `"state": "cut-over"`, "orders/0: offsets 3 to 3")
+	migrate(cli.ExitIncomplete, "run", "orders/0: offsets 3 to 3")
 }

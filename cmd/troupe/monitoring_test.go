@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/health"
+	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/groups"
@@ -134,7 +135,7 @@ func TestMonitoring(t *testing.T) {
 			return false, err
 		}
 		coordinator = topic.Partitions[groups.PartitionOf("g0").Number].Leader
-		lag, err := partitionLagsByTopic(t.Context(), c, "g0", nil)
+		lag, err := view.PartitionLagsByTopic(t.Context(), c, "g0", nil)
 		return err == nil && coordinator != 0 && lag.LagSum == protocol.LagSum{Lag: 110, Uncommitted: 2}, err
 	})
 	victim := slices.IndexFunc(members, func(m *member) bool { return m.Node == coordinator.String() })
@@ -160,22 +161,5 @@ func TestMonitoring(t *testing.T) {
 		if n.Alive != (n.Disk != nil) || n.Alive && n.Disk.Used+n.Disk.Free != n.Disk.Total {
 			t.Errorf("broker %s, alive %v, has the disk %+v", n.Node, n.Alive, n.Disk)
 		}
-	}
-}
-
-func TestLagNotes(t *testing.T) {
-	for _, c := range []struct {
-		lag        protocol.GroupLag
-		cell, note string
-	}{
-		{protocol.GroupLag{LagSum: protocol.LagSum{Lag: 1500, Unknown: 2}}, "at least 1,500", "excludes 2 partitions whose"},
-		{protocol.GroupLag{HiddenTopics: 1}, "at least 0", "excludes 1 topic that"},
-	} {
-		if l := jsonLagOf(&c.lag); l.cells()[0] != c.cell || !strings.Contains(l.notes(), c.note) {
-			t.Errorf("%+v: %q, %q; want %q, %q", c.lag, l.cells(), l.notes(), c.cell, c.note)
-		}
-	}
-	if got := (jsonLag{}).cells()[0]; got != "-" {
-		t.Errorf("a lag that could not be read is shown as %q", got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 	"troupe/simulation/tier"
@@ -32,19 +33,19 @@ func TestRecoverDamagedCatalog(t *testing.T) {
 			} else if err := p.Drain(); err != nil {
 				t.Fatal(err)
 			}
-			before := recovered(t, data).state
+			before := recovered(t, data).State
 			flip(t, data, "corrupted")
 
 			line := []string{"cluster", "recover", "--from", data}
 			got := troupe(t, "", line...)
-			if got.code != exitUsage || !strings.Contains(got.out, "is unreadable") || !strings.Contains(got.out, loss) {
+			if got.code != cli.ExitUsage || !strings.Contains(got.out, "is unreadable") || !strings.Contains(got.out, loss) {
 				t.Fatalf("preview: exit %d\n%s%s", got.code, got.out, got.problems)
 			}
 			if _, err := os.Stat(filepath.Join(data, "aside")); err == nil {
 				t.Error("the preview created aside/")
 			}
 			t.Log(got.out, must(t, "", append(line, "--accept-loss")...))
-			after := recovered(t, data).state
+			after := recovered(t, data).State
 			if after.NextTopic <= before.NextTopic || after.NextReplica < catalog.InheritedIDs ||
 				after.NextProducer < catalog.InheritedIDs {
 				t.Errorf("IDs may be reused: %v, %v, %v", after.NextTopic, after.NextReplica, after.NextProducer)

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/actors"
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/offline"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -65,14 +67,14 @@ func catalogOf(t *testing.T, voters int) (path string) {
 }
 
 // recovered reads what a directory holds after a recovery.
-func recovered(t *testing.T, path string) *offlineCatalog {
+func recovered(t *testing.T, path string) *offline.Catalog {
 	t.Helper()
 	d, err := wal.OpenDirectory(path, wal.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	c, err := readOfflineCatalog(d)
+	c, err := offline.ReadCatalog(d)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,17 +86,17 @@ func recovered(t *testing.T, path string) *offlineCatalog {
 func TestSuccessionGoesOn(t *testing.T) {
 	tier.Long(t)
 	var heirs []*catalog.State
-	for interrupted, steps := range map[string]func(*wal.Directory, *offlineCatalog, id.Epoch) error{
+	for interrupted, steps := range map[string]func(*wal.Directory, *offline.Catalog, id.Epoch) error{
 		"not at all": nil,
-		"the epoch has begun": func(d *wal.Directory, _ *offlineCatalog, e id.Epoch) error {
+		"the epoch has begun": func(d *wal.Directory, _ *offline.Catalog, e id.Epoch) error {
 			return d.BeginRecovery(e)
 		},
-		"the heir has begun": func(d *wal.Directory, c *offlineCatalog, e id.Epoch) error {
-			log, err := d.Open(catalog.Partition(), c.replica)
+		"the heir has begun": func(d *wal.Directory, c *offline.Catalog, e id.Epoch) error {
+			log, err := d.Open(catalog.Partition(), c.Replica)
 			if err != nil {
 				return err
 			}
-			i, err := partitions.Inherit(log.Recovered(), partitions.Placed{Replica: 7 + catalog.InheritedIDs, Node: c.identity.Node})
+			i, err := partitions.Inherit(log.Recovered(), partitions.Placed{Replica: 7 + catalog.InheritedIDs, Node: c.Identity.Node})
 			if err != nil {
 				return err
 			}
@@ -107,13 +109,13 @@ func TestSuccessionGoesOn(t *testing.T) {
 			birth, state := i.Birth()
 			return d.Create(catalog.Partition(), 7+catalog.InheritedIDs, birth, state)
 		},
-		"the heir is whole": func(d *wal.Directory, c *offlineCatalog, e id.Epoch) error {
+		"the heir is whole": func(d *wal.Directory, c *offline.Catalog, e id.Epoch) error {
 			if err := d.BeginRecovery(e); err != nil {
 				return err
 			}
 			at := id.Timestamp(5000)
-			return actors.Inherit(d, catalog.Partition(), c.replica, partitions.Placed{Replica: 7 + catalog.InheritedIDs, Node: c.identity.Node},
-				catalog.Batch(catalog.Succeed{Epoch: e, Survivor: c.replica, At: at}, at))
+			return actors.Inherit(d, catalog.Partition(), c.Replica, partitions.Placed{Replica: 7 + catalog.InheritedIDs, Node: c.Identity.Node},
+				catalog.Batch(catalog.Succeed{Epoch: e, Survivor: c.Replica, At: at}, at))
 		},
 	} {
 		path := catalogOf(t, 3)
@@ -123,7 +125,7 @@ func TestSuccessionGoesOn(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c, err := readOfflineCatalog(d)
+			c, err := offline.ReadCatalog(d)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -134,20 +136,20 @@ func TestSuccessionGoesOn(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := troupe(t, "", "serve", "--data", path, "--gateway", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0",
-				"--http", ""); got.code != exitFailed || !strings.Contains(got.problems, "cluster recover") {
+				"--http", ""); got.code != cli.ExitFailed || !strings.Contains(got.problems, "cluster recover") {
 				t.Fatalf("%s: a broker starts: exit %d\n%s", interrupted, got.code, got.problems)
 			}
 			accepted = accepted[:4] // the loss was already accepted
 		}
 		must(t, "", accepted...)
 		c := recovered(t, path)
-		if !c.isSoleVoter() || c.identity.Recovering || c.state.Epoch != c.identity.Epoch || c.identity.Epoch.Number() != 1 {
-			t.Fatalf("%s: %+v, %+v", interrupted, c.identity, c.status)
+		if !c.IsSoleVoter() || c.Identity.Recovering || c.State.Epoch != c.Identity.Epoch || c.Identity.Epoch.Number() != 1 {
+			t.Fatalf("%s: %+v, %+v", interrupted, c.Identity, c.Status)
 		}
-		if c.state.Topic("pets") == nil {
+		if c.State.Topic("pets") == nil {
 			t.Errorf("%s: what was not known to be committed is gone", interrupted)
 		}
-		state := *c.state
+		state := *c.State
 		state.Epoch = 0
 		for topic := range state.Topics.Values() {
 			for n := range topic.Partitions {
@@ -176,7 +178,7 @@ func TestRecoverIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Without its first command, nothing of the catalog can be salvaged.
-	bootstrap := catalog.Bootstrap{Cluster: 7, Node: recovered(t, damaged).identity.Node, At: 1000}
+	bootstrap := catalog.Bootstrap{Cluster: 7, Node: recovered(t, damaged).Identity.Node, At: 1000}
 	b[bytes.Index(b, catalog.Encode(bootstrap))] ^= 1
 	if err := os.WriteFile(segment, b, 0o640); err != nil {
 		t.Fatal(err)
@@ -189,16 +191,16 @@ func TestRecoverIsRefused(t *testing.T) {
 		code    int
 		problem string
 	}{
-		"no directory named": {[]string{"recover"}, exitUsage, "--from"},
-		"no such directory":  {[]string{"recover", "--from", filepath.Join(empty, "none")}, exitFailed, "does not exist"},
-		"an empty one":       {[]string{"recover", "--from", empty}, exitFailed, "no Troupe data found"},
-		"a replica's":        {[]string{"recover", "--from", filepath.Dir(segment)}, exitFailed, "--data"},
-		"a damaged log":      {[]string{"recover", "--from", damaged}, exitFailed, "restore a backup"},
-		"no catalog there":   {[]string{"recover", "--from", follows}, exitFailed, "no catalog replica"},
-		"nothing accepted":   {[]string{"recover", "--from", catalogOf(t, 3)}, exitUsage, "--accept-loss"},
-		"no epoch":           {[]string{"adopt", follows}, exitUsage, "--epoch"},
-		"a lower epoch":      {[]string{"adopt", follows, "--epoch", id.Epoch(1 << 32).String()}, exitFailed, "cannot go back"},
-		"no directory":       {[]string{"adopt", "--epoch", id.Epoch(1 << 32).String()}, exitUsage, "one data directory"},
+		"no directory named": {[]string{"recover"}, cli.ExitUsage, "--from"},
+		"no such directory":  {[]string{"recover", "--from", filepath.Join(empty, "none")}, cli.ExitFailed, "does not exist"},
+		"an empty one":       {[]string{"recover", "--from", empty}, cli.ExitFailed, "no Troupe data found"},
+		"a replica's":        {[]string{"recover", "--from", filepath.Dir(segment)}, cli.ExitFailed, "--data"},
+		"a damaged log":      {[]string{"recover", "--from", damaged}, cli.ExitFailed, "restore a backup"},
+		"no catalog there":   {[]string{"recover", "--from", follows}, cli.ExitFailed, "no catalog replica"},
+		"nothing accepted":   {[]string{"recover", "--from", catalogOf(t, 3)}, cli.ExitUsage, "--accept-loss"},
+		"no epoch":           {[]string{"adopt", follows}, cli.ExitUsage, "--epoch"},
+		"a lower epoch":      {[]string{"adopt", follows, "--epoch", id.Epoch(1 << 32).String()}, cli.ExitFailed, "cannot go back"},
+		"no directory":       {[]string{"adopt", "--epoch", id.Epoch(1 << 32).String()}, cli.ExitUsage, "one data directory"},
 	} {
 		if name != "nothing accepted" && test.line[0] == "recover" {
 			test.line = append(test.line, "--accept-loss")
@@ -214,7 +216,7 @@ func TestRecoverIsRefused(t *testing.T) {
 	if got := must(t, "", "cluster", "recover", "--from", alone, "--accept-loss"); !strings.Contains(got, "nothing to recover") {
 		t.Error(got)
 	}
-	if c := recovered(t, alone); c.identity.Epoch != 0 {
-		t.Errorf("a catalog with its only voter is of epoch %v", c.identity.Epoch)
+	if c := recovered(t, alone); c.Identity.Epoch != 0 {
+		t.Errorf("a catalog with its only voter is of epoch %v", c.Identity.Epoch)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/oidctest"
 	"troupe/simulation/tier"
 )
@@ -17,8 +18,8 @@ func TestOIDCOutageDoesNotBlockRestarts(t *testing.T) {
 	for body := ""; !strings.Contains(body, "OpenID") && t.Context().Err() == nil; { // until the first fetch
 		_, body = get(t, b.HTTP, "/readyz")
 	}
-	expectExit(t, "cluster status"+b.operator, exitUnhealthy, "OpenID provider")
-	expectExit(t, "cluster status --exit-when-healthy --timeout 20s"+b.operator, exitOK, "OpenID provider")
+	expectExit(t, "cluster status"+b.operator, cli.ExitUnhealthy, "OpenID provider")
+	expectExit(t, "cluster status --exit-when-healthy --timeout 20s"+b.operator, cli.ExitOK, "OpenID provider")
 }
 
 func TestOIDCUserDelete(t *testing.T) {
@@ -26,13 +27,13 @@ func TestOIDCUserDelete(t *testing.T) {
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
 	describe := "topic describe orders" + b.as(t, tokenOf(p, "ann"))
-	expectExit(t, "user create ann"+b.operator, exitOK)
-	expectExit(t, "acl allow ann all topic:orders"+b.operator, exitOK)
-	expectExit(t, "user delete ann --password-only"+b.operator, exitOK, "kept 1 ACL")
-	expectExit(t, describe, exitOK)
-	expectExit(t, "user create ann"+b.operator, exitOK)
-	expectExit(t, "user delete ann"+b.operator, exitOK, "OIDC tokens for ann")
-	expectExit(t, describe, exitFailed)
+	expectExit(t, "user create ann"+b.operator, cli.ExitOK)
+	expectExit(t, "acl allow ann all topic:orders"+b.operator, cli.ExitOK)
+	expectExit(t, "user delete ann --password-only"+b.operator, cli.ExitOK, "kept 1 ACL")
+	expectExit(t, describe, cli.ExitOK)
+	expectExit(t, "user create ann"+b.operator, cli.ExitOK)
+	expectExit(t, "user delete ann"+b.operator, cli.ExitOK, "OIDC tokens for ann")
+	expectExit(t, describe, cli.ExitFailed)
 }
 
 func TestOIDCRequestedAudience(t *testing.T) {
@@ -48,6 +49,6 @@ func TestOIDCRequestedAudience(t *testing.T) {
 	}
 	list := "topic list --oidc-client-id app --oidc-token-url " + p.URL + "/token" + newOIDCBroker(t).trust(t, p).trusting
 	t.Setenv("TROUPE_OIDC_CLIENT_SECRET", oidctest.ClientSecret)
-	expectExit(t, list, exitFailed, "403")
-	expectExit(t, list+" --oidc-audience "+oidctest.Audience, exitOK)
+	expectExit(t, list, cli.ExitFailed, "403")
+	expectExit(t, list+" --oidc-audience "+oidctest.Audience, cli.ExitOK)
 }

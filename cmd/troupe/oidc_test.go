@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/oidctest"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
@@ -52,10 +53,10 @@ func startOIDCBroker(t *testing.T, secret string, arguments ...string) *oidcBrok
 // trust makes the broker accept a provider's tokens. Group:dev may use the topic orders, and
 // Group:admins may do everything.
 func (b *oidcBroker) trust(t *testing.T, p *oidctest.Provider) *oidcBroker {
-	expectExit(t, "cluster settings --set oidc.audience=troupe --set oidc.groups_claim=groups --set oidc.issuer="+p.URL+b.operator, exitOK)
-	expectExit(t, "topic create orders"+b.operator, exitOK)
-	expectExit(t, "acl allow Group:dev read,write topic:orders group:billing"+b.operator, exitOK, "allow Group:dev")
-	expectExit(t, "acl allow Group:admins all"+b.operator, exitOK)
+	expectExit(t, "cluster settings --set oidc.audience=troupe --set oidc.groups_claim=groups --set oidc.issuer="+p.URL+b.operator, cli.ExitOK)
+	expectExit(t, "topic create orders"+b.operator, cli.ExitOK)
+	expectExit(t, "acl allow Group:dev read,write topic:orders group:billing"+b.operator, cli.ExitOK, "allow Group:dev")
+	expectExit(t, "acl allow Group:admins all"+b.operator, cli.ExitOK)
 	return b
 }
 
@@ -100,37 +101,37 @@ func TestOIDCCommandLine(t *testing.T) {
 	p.Groups = []string{"dev"}
 	b := newOIDCBroker(t).trust(t, p)
 	ann, admin := b.as(t, tokenOf(p, "ann", "dev")), b.as(t, tokenOf(p, "eve", "admins"))
-	expectExit(t, "topic list"+b.trusting, exitFailed, "requires a login")
-	expectExit(t, "topic list"+ann, exitOK, "orders")
-	expectExit(t, "topic delete orders"+ann, exitFailed, `user "ann" has no delete permission`)
-	expectExit(t, "topic list --user ann"+ann, exitUsage, "cannot be combined")
+	expectExit(t, "topic list"+b.trusting, cli.ExitFailed, "requires a login")
+	expectExit(t, "topic list"+ann, cli.ExitOK, "orders")
+	expectExit(t, "topic delete orders"+ann, cli.ExitFailed, `user "ann" has no delete permission`)
+	expectExit(t, "topic list --user ann"+ann, cli.ExitUsage, "cannot be combined")
 	large := p.Token(oidctest.Claims{"sub": "ann", "groups": "dev", "pad": strings.Repeat("x", 10<<10)})
-	expectExit(t, "topic list"+b.as(t, large), exitOK, "orders")
+	expectExit(t, "topic list"+b.as(t, large), cli.ExitOK, "orders")
 	for want, claims := range map[string]oidctest.Claims{
 		"expired at": {"sub": "ann", "exp": time.Now().Unix() - 60}, "above the limit": {"pad": strings.Repeat("x", 15<<10)},
 	} {
-		expectExit(t, "topic list"+b.as(t, p.Token(claims)), exitFailed, "cannot log in with a token", want)
+		expectExit(t, "topic list"+b.as(t, p.Token(claims)), cli.ExitFailed, "cannot log in with a token", want)
 	}
 
-	expectExit(t, "cluster settings --set num.partitions=2"+admin, exitOK)
-	expectExit(t, "cluster settings --set oidc.user_claim=name"+admin, exitFailed, "only the operator")
-	expectExit(t, "acl deny Group:dev read topic:orders"+admin, exitFailed, "can only allow")
-	expectExit(t, "user create Group:dev --admin"+admin, exitOK) // a user, which gives the group nothing
-	expectExit(t, "acl list"+ann, exitFailed)
-	expectExit(t, "user delete Group:dev"+admin, exitOK)
-	expectExit(t, "acl list Group:dev"+admin, exitOK, "topic:orders")
+	expectExit(t, "cluster settings --set num.partitions=2"+admin, cli.ExitOK)
+	expectExit(t, "cluster settings --set oidc.user_claim=name"+admin, cli.ExitFailed, "only the operator")
+	expectExit(t, "acl deny Group:dev read topic:orders"+admin, cli.ExitFailed, "can only allow")
+	expectExit(t, "user create Group:dev --admin"+admin, cli.ExitOK) // a user, which gives the group nothing
+	expectExit(t, "acl list"+ann, cli.ExitFailed)
+	expectExit(t, "user delete Group:dev"+admin, cli.ExitOK)
+	expectExit(t, "acl list Group:dev"+admin, cli.ExitOK, "topic:orders")
 
 	credentials := "topic list" + b.trusting + " --oidc-client-id app --oidc-token-url " + p.URL + "/token"
 	t.Setenv("TROUPE_OIDC_CLIENT_SECRET", "wrong")
-	expectExit(t, credentials, exitFailed, "invalid_client")
+	expectExit(t, credentials, cli.ExitFailed, "invalid_client")
 	t.Setenv("TROUPE_OIDC_CLIENT_SECRET", oidctest.ClientSecret)
-	expectExit(t, credentials, exitOK, "orders")
+	expectExit(t, credentials, cli.ExitOK, "orders")
 
 	p.SetDown(true)
 	t.Setenv("TROUPE_OIDC_TOKEN", tokenOf(p, "ann", "dev"))
-	expectExit(t, "topic list"+b.trusting, exitOK, "orders")
-	expectExit(t, "acl remove Group:dev"+admin, exitOK, "removed: allow Group:dev")
-	expectExit(t, "topic describe orders"+ann, exitFailed)
+	expectExit(t, "topic list"+b.trusting, cli.ExitOK, "orders")
+	expectExit(t, "acl remove Group:dev"+admin, cli.ExitOK, "removed: allow Group:dev")
+	expectExit(t, "topic describe orders"+ann, cli.ExitFailed)
 	if log := b.finish(t, p); !strings.Contains(log, `"cause":"expired"`) || !strings.Contains(log, `"cause":"size"`) {
 		t.Errorf("the audit log lacks a cause:\n%s", log)
 	}
@@ -142,12 +143,12 @@ func TestOIDCRestartDuringAnOutage(t *testing.T) {
 	secret := writePrivate(t, "secret", []byte(must(t, "", "secret", "new")))
 	token := tokenOf(p, "ann", "dev")
 	b := startOIDCBroker(t, secret, "--data", data).trust(t, p)
-	expectExit(t, "topic list"+b.as(t, token), exitOK, "orders")
+	expectExit(t, "topic list"+b.as(t, token), cli.ExitOK, "orders")
 	b.finish(t, p)
 
 	p.SetDown(true)
 	b = startOIDCBroker(t, secret, "--data", data)
-	expectExit(t, "topic list"+b.as(t, token), exitOK, "orders")
+	expectExit(t, "topic list"+b.as(t, token), cli.ExitOK, "orders")
 }
 
 func TestOIDCOverHTTP(t *testing.T) {
@@ -219,7 +220,7 @@ func TestOIDCClientsReauthenticateWhileThrottled(t *testing.T) {
 	t.Parallel()
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
-	expectExit(t, "quota set user:ann producer_byte_rate=10000"+b.operator, exitOK)
+	expectExit(t, "quota set user:ann producer_byte_rate=10000"+b.operator, cli.ExitOK)
 	if rounds := runClientsWithShortTokens(t, b, p, 5000, false); rounds > 20 {
 		t.Errorf("the clients wrote 10,000 bytes %d times in %v, with a quota of 10,000 bytes/s", rounds, 3*shortLifetime)
 	}
@@ -276,20 +277,20 @@ func TestOIDCSettingsThroughKafkaAndRestore(t *testing.T) {
 		t.Errorf("AlterConfigs: %+v, %v", resp, err)
 	}
 	backup := t.TempDir() + string(os.PathSeparator) + "backup"
-	expectExit(t, "backup "+backup+b.operator, exitOK)
+	expectExit(t, "backup "+backup+b.operator, cli.ExitOK)
 
 	anonymous := newOIDCBroker(t)
-	expectExit(t, "restore "+backup+anonymous.trusting, exitOK, "oidc settings", "not restored")
-	expectExit(t, "topic list"+anonymous.as(t, tokenOf(p, "ann", "dev")), exitFailed, "does not accept tokens")
+	expectExit(t, "restore "+backup+anonymous.trusting, cli.ExitOK, "oidc settings", "not restored")
+	expectExit(t, "topic list"+anonymous.as(t, tokenOf(p, "ann", "dev")), cli.ExitFailed, "does not accept tokens")
 	restored := newOIDCBroker(t)
-	expectExit(t, "restore "+backup+restored.operator, exitOK, fmt.Sprintf("accept tokens from %q", p.URL))
-	expectExit(t, "topic list"+restored.as(t, tokenOf(p, "ann", "dev")), exitOK, "orders")
+	expectExit(t, "restore "+backup+restored.operator, cli.ExitOK, fmt.Sprintf("accept tokens from %q", p.URL))
+	expectExit(t, "topic list"+restored.as(t, tokenOf(p, "ann", "dev")), cli.ExitOK, "orders")
 }
 
 func TestOIDCNeedsItsFeatureLevel(t *testing.T) {
 	tier.Long(t)
 	b := newOIDCBroker(t, "--set", "cluster.hold_feature_level=true")
 	at := b.operator
-	expectExit(t, "cluster settings --set oidc.audience=a --set oidc.issuer=https://id.test"+at, exitFailed, "feature level 13")
-	expectExit(t, "acl allow Group:dev read topic:orders"+at, exitFailed, "feature level")
+	expectExit(t, "cluster settings --set oidc.audience=a --set oidc.issuer=https://id.test"+at, cli.ExitFailed, "feature level 13")
+	expectExit(t, "acl allow Group:dev read topic:orders"+at, cli.ExitFailed, "feature level")
 }

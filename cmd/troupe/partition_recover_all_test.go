@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/simulation/tier"
@@ -53,7 +54,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	starting.Wait()
 	awaitCluster(t, at, "a catalog leader", func(c *protocol.DescribeClusterResponse) bool { return c.CatalogLeader != 0 })
 	r := troupe(t, "", "partition", "recover", "--all", "--accept-loss", "--broker", at)
-	if r.code != exitFailed || !strings.Contains(r.out, "pets/0 skipped: it has a replica on an unreachable broker ("+members[2].Node) ||
+	if r.code != cli.ExitFailed || !strings.Contains(r.out, "pets/0 skipped: it has a replica on an unreachable broker ("+members[2].Node) ||
 		!strings.Contains(r.out, "recovered 0 partitions") {
 		t.Fatalf("with a broker down: exit %d\n%s%s", r.code, r.out, r.problems)
 	}
@@ -79,7 +80,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 		}
 	}
 	r = troupe(t, "", "partition", "recover", "--all", "--accept-loss", "--wait", "--broker", at)
-	if r.code != exitOK || !strings.Contains(r.problems, "pets/1: continues from") {
+	if r.code != cli.ExitOK || !strings.Contains(r.problems, "pets/1: continues from") {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	must(t, "cow\n", "produce", "pets", "--partition", "0", "--broker", at)

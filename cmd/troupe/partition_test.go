@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -52,20 +54,20 @@ func TestPartitionRecover(t *testing.T) {
 			t.Errorf("partition recover %s: exit %d\n%s%s\nwant exit %d with %q", line, got.code, got.out, got.problems, code, problem)
 		}
 	}
-	rejects("", exitUsage, "TOPIC/N")
-	rejects("pets --accept-loss", exitUsage, "TOPIC/N")
-	rejects("pets/0", exitUsage, "--accept-loss")
-	rejects("pets/0 --accept-loss --from xyz", exitUsage, "cluster status")
-	rejects("dogs/0 --accept-loss", exitFailed, "UNKNOWN_TOPIC_OR_PARTITION")
-	rejects("pets/0 --accept-loss", exitFailed, "its leader is broker")
-	rejects("single/0 --accept-loss", exitFailed, "single/0 is available and its leader is broker "+ledBy(t, at, "single", members).Node+": nothing to recover")
-	rejects("__catalog/0 --accept-loss", exitFailed, "NOT_RECOVERABLE")
+	rejects("", cli.ExitUsage, "TOPIC/N")
+	rejects("pets --accept-loss", cli.ExitUsage, "TOPIC/N")
+	rejects("pets/0", cli.ExitUsage, "--accept-loss")
+	rejects("pets/0 --accept-loss --from xyz", cli.ExitUsage, "cluster status")
+	rejects("dogs/0 --accept-loss", cli.ExitFailed, "UNKNOWN_TOPIC_OR_PARTITION")
+	rejects("pets/0 --accept-loss", cli.ExitFailed, "its leader is broker")
+	rejects("single/0 --accept-loss", cli.ExitFailed, "single/0 is available and its leader is broker "+ledBy(t, at, "single", members).Node+": nothing to recover")
+	rejects("__catalog/0 --accept-loss", cli.ExitFailed, "NOT_RECOVERABLE")
 
 	survivor, lost := has[0], has[1:]
 	lost[0].Kill()
-	rejects("pets/0 --accept-loss --from "+survivor.Node, exitFailed, "NOT_RECOVERABLE")
+	rejects("pets/0 --accept-loss --from "+survivor.Node, cli.ExitFailed, "NOT_RECOVERABLE")
 	lost[1].Kill()
-	rejects("pets/0 --accept-loss --from "+lacks[1].Node, exitFailed, "NOT_RECOVERABLE")
+	rejects("pets/0 --accept-loss --from "+lacks[1].Node, cli.ExitFailed, "NOT_RECOVERABLE")
 	got := awaitRecovery(t, func() result { return attempt("pets/0 --accept-loss --wait --from " + survivor.Node) })
 	if !strings.Contains(got.out, "recovered from the replica on broker "+survivor.Node+" (") || !strings.Contains(got.out, "is available again") {
 		t.Errorf("%s%s", got.out, got.problems)
@@ -74,7 +76,7 @@ func TestPartitionRecover(t *testing.T) {
 	read := func(m *member) {
 		t.Helper()
 		got := troupe(t, "", "consume", "pets", "--until", "end", "--broker", m.Gateway)
-		if got.code != exitOK || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
+		if got.code != cli.ExitOK || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
 			"records starting at offset 2 may have been lost") {
 			t.Errorf("read %q, exit %d\n%s", got.out, got.code, got.problems)
 		}
@@ -90,7 +92,7 @@ func TestPartitionRecover(t *testing.T) {
 	for _, m := range members {
 		read(m)
 	}
-	var topic jsonTopic
+	var topic topiccmd.JSONTopic
 	decode(t, must(t, "", "topic", "describe", "pets", "--output", "json", "--broker", lost[0].Gateway), &topic)
 	if r := topic.Partitions[0].Recoveries; topic.Records != 3 || len(r) != 1 || r[0].Node != survivor.Node || len(r[0].GivenUp) != 2 {
 		t.Errorf("%d records, recoveries %+v", topic.Records, r)
@@ -107,7 +109,7 @@ func awaitRecovery(t *testing.T, attempt func() result) result {
 	for {
 		got := attempt()
 		switch {
-		case got.code == exitOK:
+		case got.code == cli.ExitOK:
 			return got
 		case !strings.Contains(got.problems, "NOT_RECOVERABLE"):
 			t.Fatalf("exit %d: %s", got.code, got.problems)

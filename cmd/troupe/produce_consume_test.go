@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 )
 
@@ -103,11 +104,11 @@ func TestProduceSummary(t *testing.T) {
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
 	r := troupe(t, "a:1\nb\n", "produce", "pets", "--key-delimiter", ":", at)
-	if r.code != exitOK || !strings.Contains(r.problems, "wrote 2 records") || !strings.Contains(r.problems, "1 line had no key") {
+	if r.code != cli.ExitOK || !strings.Contains(r.problems, "wrote 2 records") || !strings.Contains(r.problems, "1 line had no key") {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
 	r = troupe(t, "a\rb\rc\r", "produce", "pets", at)
-	if r.code != exitOK || !strings.Contains(r.problems,
+	if r.code != cli.ExitOK || !strings.Contains(r.problems,
 		"standard input has no line feeds and was read as one record containing 2 carriage returns") {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
@@ -127,44 +128,44 @@ func TestStreamRefusals(t *testing.T) {
 		code           int
 		problems       string
 	}{
-		{"no such topic to write", "produce birds", "x\n", exitFailed, "troupe topic create"},
-		{"no such topic, and nothing to write", "produce birds", "", exitFailed, "troupe topic create"},
-		{"no such partition, and nothing to write", "produce pets --partition 7", "", exitFailed, "pets/7"},
-		{"the same where it has to end somewhere", "produce pets --partition 7 --expect-end 0", "", exitFailed, "pets/7"},
-		{"no such topic to read", "consume birds --until end", "", exitFailed, "troupe topic list"},
-		{"no such partition to write", "produce pets --partition 7", "x\n", exitFailed, "partition 7 of topic pets does not exist"},
-		{"no such partition to read", "consume pets --partition 7", "", exitFailed, "7"},
-		{"no such file", "produce pets /nowhere", "", exitFailed, "/nowhere"},
-		{"a directory", "produce pets .", "", exitFailed, ". is a directory"},
-		{"no such offset, with an end", "consume pets --partition 0 --from 99 --until end", "", exitFailed,
+		{"no such topic to write", "produce birds", "x\n", cli.ExitFailed, "troupe topic create"},
+		{"no such topic, and nothing to write", "produce birds", "", cli.ExitFailed, "troupe topic create"},
+		{"no such partition, and nothing to write", "produce pets --partition 7", "", cli.ExitFailed, "pets/7"},
+		{"the same where it has to end somewhere", "produce pets --partition 7 --expect-end 0", "", cli.ExitFailed, "pets/7"},
+		{"no such topic to read", "consume birds --until end", "", cli.ExitFailed, "troupe topic list"},
+		{"no such partition to write", "produce pets --partition 7", "x\n", cli.ExitFailed, "partition 7 of topic pets does not exist"},
+		{"no such partition to read", "consume pets --partition 7", "", cli.ExitFailed, "7"},
+		{"no such file", "produce pets /nowhere", "", cli.ExitFailed, "/nowhere"},
+		{"a directory", "produce pets .", "", cli.ExitFailed, ". is a directory"},
+		{"no such offset, with an end", "consume pets --partition 0 --from 99 --until end", "", cli.ExitFailed,
 			"start offset 0 and end offset 0"},
-		{"no such offset", "consume pets --partition 0 --from 99", "", exitFailed, "99"},
-		{"an offset that no partition has come to", "consume pets --from 99 -n 1", "", exitFailed,
+		{"no such offset", "consume pets --partition 0 --from 99", "", cli.ExitFailed, "99"},
+		{"an offset that no partition has come to", "consume pets --from 99 -n 1", "", cli.ExitFailed,
 			"is 0; use --from end"},
-		{"the same, with an end", "consume pets --from 99 --until end", "", exitFailed,
+		{"the same, with an end", "consume pets --from 99 --until end", "", cli.ExitFailed,
 			"out of range: the highest end offset in topic pets"},
-		{"too large for the topic", "produce pets", strings.Repeat("x", 2000) + "\n", exitFailed, "max.message.bytes"},
-		{"two rules for keys", "produce pets --key-delimiter : --key-regex x", "", exitUsage,
+		{"too large for the topic", "produce pets", strings.Repeat("x", 2000) + "\n", cli.ExitFailed, "max.message.bytes"},
+		{"two rules for keys", "produce pets --key-delimiter : --key-regex x", "", cli.ExitUsage,
 			"cannot be used together"},
-		{"no pattern", "produce pets --key-regex (", "", exitUsage, "--key-regex"},
-		{"no header", "produce pets -H x", "", exitUsage, "key:value"},
-		{"no codec", "produce pets --compression rar", "", exitUsage, "zstd"},
-		{"no acks", "produce pets --acks 2", "", exitUsage, "quorum"},
-		{"no position", "consume pets --from yesterday", "", exitUsage, "-1h"},
-		{"no bound", "consume pets --until later", "", exitUsage, "end or an offset"},
-		{"no field", "consume pets --format %z", "", exitUsage, "%z"},
-		{"no topic", "consume", "", exitUsage, "--help"},
-		{"no command", "conssume pets", "", exitUsage, "consume"},
-		{"no verb", "topic destroy pets", "", exitUsage, "destroy"},
-		{"no output", "topic list --output xml", "", exitUsage, "table or json"},
-		{"no number", "topic create many --partitions three", "", exitUsage,
+		{"no pattern", "produce pets --key-regex (", "", cli.ExitUsage, "--key-regex"},
+		{"no header", "produce pets -H x", "", cli.ExitUsage, "key:value"},
+		{"no codec", "produce pets --compression rar", "", cli.ExitUsage, "zstd"},
+		{"no acks", "produce pets --acks 2", "", cli.ExitUsage, "quorum"},
+		{"no position", "consume pets --from yesterday", "", cli.ExitUsage, "-1h"},
+		{"no bound", "consume pets --until later", "", cli.ExitUsage, "end or an offset"},
+		{"no field", "consume pets --format %z", "", cli.ExitUsage, "%z"},
+		{"no topic", "consume", "", cli.ExitUsage, "--help"},
+		{"no command", "conssume pets", "", cli.ExitUsage, "consume"},
+		{"no verb", "topic destroy pets", "", cli.ExitUsage, "destroy"},
+		{"no output", "topic list --output xml", "", cli.ExitUsage, "table or json"},
+		{"no number", "topic create many --partitions three", "", cli.ExitUsage,
 			`"three" for "-p, --partitions" flag: must be a number`},
-		{"nearly a command", "serv", "", exitUsage, `unknown command "serv" for "troupe"; did you mean serve?`},
-		{"no flag", "topic list --every", "", exitUsage, "--every"},
-		{"no address", "topic list --broker here", "", exitUsage, "HOST:PORT"},
-		{"a URL", "topic list --broker http://localhost:9642", "", exitUsage, "HOST:PORT, such as 127.0.0.1:9642, without http://"},
-		{"the end of a URL", "topic list --broker localhost:9642/", "", exitUsage, "HOST:PORT"},
-		{"no port", "topic list --broker localhost:99999", "", exitUsage, "HOST:PORT"},
+		{"nearly a command", "serv", "", cli.ExitUsage, `unknown command "serv" for "troupe"; did you mean serve?`},
+		{"no flag", "topic list --every", "", cli.ExitUsage, "--every"},
+		{"no address", "topic list --broker here", "", cli.ExitUsage, "HOST:PORT"},
+		{"a URL", "topic list --broker http://localhost:9642", "", cli.ExitUsage, "HOST:PORT, such as 127.0.0.1:9642, without http://"},
+		{"the end of a URL", "topic list --broker localhost:9642/", "", cli.ExitUsage, "HOST:PORT"},
+		{"no port", "topic list --broker localhost:99999", "", cli.ExitUsage, "HOST:PORT"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := troupe(t, c.in, append([]string{at}, strings.Fields(c.line)...)...)
@@ -181,7 +182,7 @@ func TestNoBroker(t *testing.T) {
 	address := freeAddress(t)
 	got := troupe(t, "", "topic", "list", "--broker", address)
 	want := "troupe: no broker is listening at " + address + "; start one with `troupe serve`"
-	if got.code != exitFailed || !strings.HasPrefix(got.problems, want) {
+	if got.code != cli.ExitFailed || !strings.HasPrefix(got.problems, want) {
 		t.Errorf("exit %d, %q, want %q", got.code, got.problems, want)
 	}
 }
@@ -192,14 +193,14 @@ func TestProduceExpectEnd(t *testing.T) {
 	must(t, "", "topic", "create", "pets", at)
 	must(t, "a\nb\n", "produce", "pets", "--partition", "0", "--expect-end", "0", at)
 	got := troupe(t, "c\n", "produce", "pets", "--partition", "0", "--expect-end", "1", at)
-	if got.code != exitFailed || !strings.Contains(got.problems, "OFFSET_MISMATCH") || !strings.Contains(got.problems, "--expect-end 2") {
+	if got.code != cli.ExitFailed || !strings.Contains(got.problems, "OFFSET_MISMATCH") || !strings.Contains(got.problems, "--expect-end 2") {
 		t.Errorf("exit %d: %s", got.code, got.problems)
 	}
 	must(t, "c\n", "produce", "pets", "--partition", "0", "--expect-end", "2", at)
 	if out := must(t, "", "consume", "pets", "--until", "end", at); out != "a\nb\nc\n" {
 		t.Errorf("consumed %q", out)
 	}
-	if got := troupe(t, "c\n", "produce", "pets", "--expect-end", "1", at); got.code != exitUsage || !strings.Contains(got.problems, "--partition") {
+	if got := troupe(t, "c\n", "produce", "pets", "--expect-end", "1", at); got.code != cli.ExitUsage || !strings.Contains(got.problems, "--partition") {
 		t.Errorf("exit %d: %s", got.code, got.problems)
 	}
 }
@@ -223,11 +224,11 @@ func TestNotABroker(t *testing.T) {
 	}()
 	address := listener.Addr().String()
 	got := troupe(t, "", "topic", "list", "--broker", address)
-	if got.code != exitFailed || !strings.HasPrefix(got.problems, "troupe: cannot reach a Troupe broker at "+address) ||
+	if got.code != cli.ExitFailed || !strings.HasPrefix(got.problems, "troupe: cannot reach a Troupe broker at "+address) ||
 		strings.Count(got.problems, "\n") != 1 {
 		t.Errorf("exit %d\n%s", got.code, got.problems)
 	}
-	silent := explain(fmt.Errorf("ping: %w: %w", client.ErrUnreachable, context.DeadlineExceeded), address)
+	silent := cli.Explain(fmt.Errorf("ping: %w: %w", client.ErrUnreachable, context.DeadlineExceeded), address)
 	if !strings.Contains(silent.Error(),
 		"accepts connections but does not respond") || !strings.Contains(silent.Error(), address) {
 		t.Error(silent)
@@ -249,7 +250,7 @@ func TestProduceInterrupted(t *testing.T) {
 	fmt.Fprint(lines, "cat\ndog\n")
 	must(t, "", "consume", "pets", "-n", "2", at)
 	interrupt()
-	if code := <-ended; code != exitFailed || !strings.Contains(problems.String(), "wrote 2 records") ||
+	if code := <-ended; code != cli.ExitFailed || !strings.Contains(problems.String(), "wrote 2 records") ||
 		!strings.HasSuffix(problems.String(), "troupe: interrupted\n") {
 		t.Errorf("exit %d\n%s", code, &problems)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 )
@@ -35,12 +36,12 @@ func TestProduceReadsWhatConsumePrints(t *testing.T) {
 	}
 
 	got := troupe(t, lines+"{}\n", "produce", "to", "--format=json", "--transaction=all", at)
-	if got.code != exitFailed || !strings.Contains(got.problems, `line 5 of standard input: the record has no "value"`) {
+	if got.code != cli.ExitFailed || !strings.Contains(got.problems, `line 5 of standard input: the record has no "value"`) {
 		t.Errorf("%+v", got)
 	}
 	runCases(t, at, []commandCase{
-		{"produce to --format csv", exitUsage, "must be lines or json"},
-		{"produce to --format json --key-delimiter :", exitUsage, "cannot be combined"},
-		{"produce to --keep-partition", exitUsage, "requires --format json"},
+		{"produce to --format csv", cli.ExitUsage, "must be lines or json"},
+		{"produce to --format json --key-delimiter :", cli.ExitUsage, "cannot be combined"},
+		{"produce to --keep-partition", cli.ExitUsage, "requires --format json"},
 	})
 }

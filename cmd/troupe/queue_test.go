@@ -12,13 +12,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/cmd/troupe/internal/cli"
+	queuecmd "troupe/cmd/troupe/internal/command/queue"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/queues"
 	"troupe/simulation/tier"
 )
 
@@ -34,50 +34,50 @@ func TestQueueCommands(t *testing.T) {
 		code int
 		want string // part of the output
 	}{
-		{"queue list", exitOK, "no queues found"},
-		{"queue describe q", exitFailed, "list queues with `troupe queue list`"},
-		{"queue work q -- true", exitFailed, "add --topic to create it"},
-		{"queue work q true", exitUsage, "then -- and a command"},
-		{"queue work q --parallel 0 -- true", exitUsage, "--parallel"},
-		{"queue create q", exitUsage, "--topic"},
-		{"queue create q --topic absent", exitFailed, "troupe topic create"},
-		{"queue create q --topic jobs --backoff 5", exitUsage, "must be a duration"},
-		{"queue create q --topic jobs --lock-duration 1d", exitUsage, "must be 1s to 12h"},
-		{"queue create q --topic jobs --order time", exitUsage, `"time" for --order`},
-		{"queue create q --topic jobs --set share.ordre=key", exitUsage, "closest match: share.order"},
-		{"queue create q --topic jobs --max-deliveries 2", exitOK, "no dead-letter topic"},
-		{"queue create q --topic jobs", exitFailed, "--if-not-exists"},
-		{"queue create q --topic jobs --if-not-exists", exitOK, "nothing changed"},
-		{"queue work q -- ./absent", exitUsage, "no such file"},
-		{"queue describe q", exitOK, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
-		{"queue work q -n 1 -- cat", exitOK, "a1 accepted, 0 released"},
-		{"queue work q -n 2 --parallel 2 -- false", exitOK, "released jobs/0 offset 1 after delivery 1"},
-		{"queue work q -n 1 --output json -- false", exitOK, `"delivery_count":2,"outcome":"exhausted"`},
-		{"queue work q --until drained -- false", exitOK, "exhausted jobs/0 offset 2 after delivery 2: exit status 1\n" +
+		{"queue list", cli.ExitOK, "no queues found"},
+		{"queue describe q", cli.ExitFailed, "list queues with `troupe queue list`"},
+		{"queue work q -- true", cli.ExitFailed, "add --topic to create it"},
+		{"queue work q true", cli.ExitUsage, "then -- and a command"},
+		{"queue work q --parallel 0 -- true", cli.ExitUsage, "--parallel"},
+		{"queue create q", cli.ExitUsage, "--topic"},
+		{"queue create q --topic absent", cli.ExitFailed, "troupe topic create"},
+		{"queue create q --topic jobs --backoff 5", cli.ExitUsage, "must be a duration"},
+		{"queue create q --topic jobs --lock-duration 1d", cli.ExitUsage, "must be 1s to 12h"},
+		{"queue create q --topic jobs --order time", cli.ExitUsage, `"time" for --order`},
+		{"queue create q --topic jobs --set share.ordre=key", cli.ExitUsage, "closest match: share.order"},
+		{"queue create q --topic jobs --max-deliveries 2", cli.ExitOK, "no dead-letter topic"},
+		{"queue create q --topic jobs", cli.ExitFailed, "--if-not-exists"},
+		{"queue create q --topic jobs --if-not-exists", cli.ExitOK, "nothing changed"},
+		{"queue work q -- ./absent", cli.ExitUsage, "no such file"},
+		{"queue describe q", cli.ExitOK, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
+		{"queue work q -n 1 -- cat", cli.ExitOK, "a1 accepted, 0 released"},
+		{"queue work q -n 2 --parallel 2 -- false", cli.ExitOK, "released jobs/0 offset 1 after delivery 1"},
+		{"queue work q -n 1 --output json -- false", cli.ExitOK, `"delivery_count":2,"outcome":"exhausted"`},
+		{"queue work q --until drained -- false", cli.ExitOK, "exhausted jobs/0 offset 2 after delivery 2: exit status 1\n" +
 			"0 accepted, 0 released, 0 rejected, 1 exhausted"},
-		{"queue describe q", exitOK, "2 dead records skipped without a dead letter"},
-		{"queue redrive q", exitFailed, "nothing to redrive"},
-		{"queue reset q", exitUsage, "--to"},
-		{"queue reset q --to end --topic=", exitUsage, "--topic is empty"},
-		{"queue reset q --to -1h --dry-run", exitOK, "would reset queue q in 1 partition"},
-		{"queue list --output json", exitOK, `"lag": 0`},
-		{"queue reset q --to 1", exitOK, "3          1"},
-		{"queue alter q", exitUsage, "no change specified"},
-		{"queue alter q --backoff 1h --add-topic more", exitOK, "share.retry.backoff.ms  0 (default)  3600000"},
-		{"queue work q -n 1 -- false", exitOK, "1 released"},
-		{"queue describe q", exitOK, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
-		{"topic describe jobs", exitOK, "IN FLIGHT"},
-		{"group list", exitOK, "IN FLIGHT"},
-		{"group describe q", exitFailed, "use `troupe queue describe`"},
-		{"group reset q --to end --topic jobs", exitFailed, "use `troupe queue reset`"},
-		{"group delete q", exitFailed, "use `troupe queue delete`"},
-		{"queue delete q --topic=", exitUsage, "--topic is empty"},
-		{"queue delete q --topic absent", exitFailed, "does not read topic absent"},
-		{"queue delete q --topic more", exitOK, "deleted queue q in topic more with 0 unfinished records"},
-		{"queue delete q --dry-run", exitOK, "would delete queue q with 2 unfinished records"},
-		{"queue delete q", exitOK, "deleted queue q"},
-		{"queue delete q", exitFailed, "UNKNOWN_QUEUE"},
-		{"queue delete q --if-exists", exitOK, "nothing changed"},
+		{"queue describe q", cli.ExitOK, "2 dead records skipped without a dead letter"},
+		{"queue redrive q", cli.ExitFailed, "nothing to redrive"},
+		{"queue reset q", cli.ExitUsage, "--to"},
+		{"queue reset q --to end --topic=", cli.ExitUsage, "--topic is empty"},
+		{"queue reset q --to -1h --dry-run", cli.ExitOK, "would reset queue q in 1 partition"},
+		{"queue list --output json", cli.ExitOK, `"lag": 0`},
+		{"queue reset q --to 1", cli.ExitOK, "3          1"},
+		{"queue alter q", cli.ExitUsage, "no change specified"},
+		{"queue alter q --backoff 1h --add-topic more", cli.ExitOK, "share.retry.backoff.ms  0 (default)  3600000"},
+		{"queue work q -n 1 -- false", cli.ExitOK, "1 released"},
+		{"queue describe q", cli.ExitOK, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
+		{"topic describe jobs", cli.ExitOK, "IN FLIGHT"},
+		{"group list", cli.ExitOK, "IN FLIGHT"},
+		{"group describe q", cli.ExitFailed, "use `troupe queue describe`"},
+		{"group reset q --to end --topic jobs", cli.ExitFailed, "use `troupe queue reset`"},
+		{"group delete q", cli.ExitFailed, "use `troupe queue delete`"},
+		{"queue delete q --topic=", cli.ExitUsage, "--topic is empty"},
+		{"queue delete q --topic absent", cli.ExitFailed, "does not read topic absent"},
+		{"queue delete q --topic more", cli.ExitOK, "deleted queue q in topic more with 0 unfinished records"},
+		{"queue delete q --dry-run", cli.ExitOK, "would delete queue q with 2 unfinished records"},
+		{"queue delete q", cli.ExitOK, "deleted queue q"},
+		{"queue delete q", cli.ExitFailed, "UNKNOWN_QUEUE"},
+		{"queue delete q --if-exists", cli.ExitOK, "nothing changed"},
 	} {
 		got := troupe(t, "", append([]string{at}, strings.Fields(c.line)...)...)
 		if got.code != c.code || !strings.Contains(got.out+got.problems, c.want) {
@@ -90,7 +90,7 @@ func TestQueueCommands(t *testing.T) {
 func TestQueueWorkPassesRecords(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
 	var records []*client.Record
-	for _, key := range [][]byte{[]byte("$(exit 9) 'x"), {0, 0xff}, nil, make([]byte, maxKeyVariable+1)} {
+	for _, key := range [][]byte{[]byte("$(exit 9) 'x"), {0, 0xff}, nil, make([]byte, queuecmd.MaxKeyVariable+1)} {
 		records = append(records, &client.Record{Topic: "jobs", Key: key, Value: []byte("v;" + strings.Repeat("x", 200_000))})
 	}
 	if err := broker.Client(t).ProduceSync(t.Context(), records...); err != nil {
@@ -104,7 +104,7 @@ func TestQueueWorkPassesRecords(t *testing.T) {
 		"--", "sh", "-c", script)
 	var got []string
 	for line := range strings.Lines(out) {
-		var o jsonOutcome
+		var o queuecmd.JSONOutcome
 		if err := json.Unmarshal([]byte(line), &o); err != nil || o.Outcome != "rejected" || !o.Confirmed {
 			t.Errorf("unexpected line %.200q: %v", line, err)
 		}
@@ -164,9 +164,9 @@ func TestQueueWorkSignals(t *testing.T) {
 		defer child.Close()
 		_ = worker.Process.Signal(os.Interrupt)
 		expect("waiting for running commands")
-		want, code := "1 accepted, 0 released", exitOK
+		want, code := "1 accepted, 0 released", cli.ExitOK
 		if second {
-			want, code = "0 accepted, 1 released", exitFailed
+			want, code = "0 accepted, 1 released", cli.ExitFailed
 			_ = worker.Process.Signal(os.Interrupt)
 		} else {
 			_, _ = gate.WriteString("go on\n")
@@ -180,42 +180,5 @@ func TestQueueWorkSignals(t *testing.T) {
 		if _, err := io.ReadAll(child); err != nil {
 			t.Errorf("the command's child outlived the worker: %v", err)
 		}
-	}
-}
-
-func TestFindProgram(t *testing.T) {
-	for _, c := range []struct {
-		text string
-		mode os.FileMode
-		want string
-	}{
-		{"#!/bin/sh\n", 0o700, ""},
-		{"#!/usr/bin/env sh\n", 0o700, ""},
-		{"#!/bin/sh\n", 0o600, "chmod +x"},
-		{"echo hello\n", 0o700, "names no interpreter"},
-		{"#!/bin/sh\r\n", 0o700, "Windows line endings"},
-		{"#!/absent/sh\n", 0o700, `interpreter "/absent/sh"`},
-		{"#!/usr/bin/env absent-interpreter\n", 0o700, `interpreter "absent-interpreter"`},
-	} {
-		path := filepath.Join(t.TempDir(), "my job")
-		if err := os.WriteFile(path, []byte(c.text), c.mode); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := findProgram(path); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("script %q with mode %v: got %v, want %q", c.text, c.mode, err, c.want)
-		}
-	}
-}
-
-func TestTailWriter(t *testing.T) {
-	var w tailWriter
-	for range 1000 {
-		_, _ = w.Write([]byte("é\xff"))
-	}
-	_, _ = w.Write([]byte("the end\n"))
-	got := w.reason("exit status 1")
-	if len(got) > queues.MaxReasonBytes || !utf8.ValidString(got) || !strings.HasPrefix(got, "exit status 1: ") ||
-		!strings.HasSuffix(got, "the end") {
-		t.Errorf("got %q", got)
 	}
 }

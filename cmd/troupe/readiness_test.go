@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/simulation/tier"
@@ -114,7 +115,7 @@ func TestHealthyOnlyWithAllVoters(t *testing.T) {
 
 	// A follower that was killed a moment ago still looks in sync to its leaders.
 	members[2].Kill()
-	if got := troupe(t, "", append(wait, "--timeout", "1200ms")...); got.code != exitUnhealthy {
+	if got := troupe(t, "", append(wait, "--timeout", "1200ms")...); got.code != cli.ExitUnhealthy {
 		t.Errorf("just after a kill: exit %d\n%s", got.code, got.out)
 	}
 }

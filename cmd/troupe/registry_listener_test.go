@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -55,7 +56,7 @@ func TestRegistryListener(t *testing.T) {
 	}
 	defer taken.Close()
 	got := troupe(t, "", "serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--registry", taken.Addr().String())
-	if got.code != exitFailed || !strings.Contains(got.problems, "--registry "+taken.Addr().String()+" is taken") {
+	if got.code != cli.ExitFailed || !strings.Contains(got.problems, "--registry "+taken.Addr().String()+" is taken") {
 		t.Errorf("with a chosen port that is taken: %+v", got)
 	}
 }

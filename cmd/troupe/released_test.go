@@ -17,6 +17,7 @@ import (
 
 	"troupe/cmd/released"
 	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -242,7 +243,7 @@ func accountOf(t *testing.T, account func(func(...string) (string, error)) (stri
 	t.Helper()
 	text, err := account(func(arguments ...string) (string, error) {
 		r := troupe(t, "", slices.Concat(arguments, login, []string{"--broker", gateway})...)
-		if r.code != exitOK {
+		if r.code != cli.ExitOK {
 			return "", errors.New(r.problems)
 		}
 		return r.out, nil

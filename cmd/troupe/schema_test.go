@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
@@ -27,36 +28,6 @@ func schemaFiles(t *testing.T, files map[string]string) func(string) string {
 	return func(line string) string { return strings.ReplaceAll(line, "./", directory+"/") }
 }
 
-func TestSchemaFilesAsPeopleSaveThem(t *testing.T) {
-	windows := strings.ReplaceAll(orderSchema, "\n", "\r\n")
-	for _, c := range []struct{ text, kind, want string }{
-		{"\ufeff" + windows, "AVRO", orderSchema},
-		{wide(windows), "AVRO", orderSchema},
-		{strings.ReplaceAll(orderSchema, "\n", "\r"), "AVRO", orderSchema},
-		{`{"subject":"s","version":1,"id":4,"schema":"\"int\""}`, "AVRO", `"int"`},
-		{`{"schemaType":"JSON","schema":"{}"}`, "JSON", `{}`},
-		{`{"type":"record","schema":"x"}`, "AVRO", `{"type":"record","schema":"x"}`},
-		{"// \"type\": \"int\"\nmessage A {}", "PROTOBUF", "// \"type\": \"int\"\nmessage A {}"},
-		{`{"type":"object"}`, "JSON", `{"type":"object"}`},
-		{`{"type":"string"}`, "", `{"type":"string"}`},
-	} {
-		got, err := readSchemaFile("-", strings.NewReader(c.text))
-		if err != nil || got.Type != c.kind || got.Text != c.want {
-			t.Errorf("%q: got %+v, %v", c.text, got, err)
-		}
-	}
-	for text, want := range map[string]string{
-		"{\n\"doc\": \"Gr\xf6\xdfe\"}":       "line 2 is not valid UTF-8",
-		"\ufeff \r\n":                        "empty",
-		"Obj\x01\x04":                        "Avro data file",
-		strings.Repeat(" ", maxSchemaFile+1): "max schema size",
-	} {
-		if _, err := readSchemaFile("-", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.20q: got %v, want %q", text, err, want)
-		}
-	}
-}
-
 func TestSchemaCommands(t *testing.T) {
 	tier.Long(t)
 	path := schemaFiles(t, map[string]string{
@@ -66,40 +37,40 @@ func TestSchemaCommands(t *testing.T) {
 		"bill.proto":  `syntax = "proto3"; import "money.proto"; message Bill { Money total = 1; }`,
 	})
 	cases := []commandCase{
-		{"schema list", exitOK, "No subjects found"},
-		{"schema list --output json", exitOK, "[]"},
-		{"schema check orders ./order.avsc", exitOK, "has no versions"},
-		{"schema check orders ./broken.avsc", exitFailed, "nvalid"},
-		{"schema register orders ./order.avsc", exitOK, "registered version 1 of subject orders with ID 1"},
-		{"schema register orders ./windows.txt", exitOK, "already has this schema as version 1"},
-		{"schema register orders ./item.avsc", exitFailed, "item: READER_FIELD_MISSING_DEFAULT_VALUE"},
-		{"schema check orders ./item.avsc --output json", exitFailed, `"compatible": false`},
-		{"schema compatibility orders", exitOK, "BACKWARD (the registry's default)"},
-		{"schema compatibility orders --set sideways", exitUsage, "must be one of"},
-		{"schema compatibility orders --set forward-transitive", exitOK, "orders has compatibility FORWARD_TRANSITIVE\n"},
-		{"schema register orders ./item.avsc --output json", exitOK, `"version": 2`},
-		{"schema compatibility orders --unset", exitOK, "BACKWARD (the registry's default)"},
-		{"schema show orders --version 1", exitOK, `"doc": "Größe"`},
-		{"schema show --id 2", exitOK, "subject orders version 2"},
-		{"schema show", exitUsage, "either a subject"},
-		{"schema show order", exitFailed, "troupe schema list"},
-		{"schema register a/b?c ./string.json", exitUsage, "--type"},
-		{"schema register a/b?c ./string.json --type json", exitOK, "subject a/b?c with ID 3"},
-		{"schema register a/b?c ./string.json", exitOK, "already has"},
-		{"schema register bills ./bill.proto", exitFailed, "money.proto"},
-		{"schema register money ./money.proto", exitOK, "ID 4"},
-		{"schema register bills ./bill.proto --reference money.proto=money", exitOK, "ID 5"},
-		{"schema list bi", exitOK, "PROTOBUF  money@1"},
-		{"schema delete money", exitFailed, "refer"},
-		{"schema delete orders --version=", exitUsage, "--version"},
-		{"schema delete orders --version 2 --permanent", exitFailed, "without --permanent first"},
-		{"schema delete orders --version latest", exitOK, "deleted version 2 of subject orders"},
-		{"schema versions orders --deleted", exitOK, "2 (deleted)"},
-		{"schema delete orders --version 2", exitFailed, "add --permanent"},
-		{"schema delete orders --version 2 --permanent", exitOK, "permanently deleted version 2"},
-		{"schema show --id 2", exitFailed, "not found"},
-		{"schema mode --set readonly", exitOK, "the registry has mode READONLY"},
-		{"schema delete orders", exitFailed, "READONLY"},
+		{"schema list", cli.ExitOK, "No subjects found"},
+		{"schema list --output json", cli.ExitOK, "[]"},
+		{"schema check orders ./order.avsc", cli.ExitOK, "has no versions"},
+		{"schema check orders ./broken.avsc", cli.ExitFailed, "nvalid"},
+		{"schema register orders ./order.avsc", cli.ExitOK, "registered version 1 of subject orders with ID 1"},
+		{"schema register orders ./windows.txt", cli.ExitOK, "already has this schema as version 1"},
+		{"schema register orders ./item.avsc", cli.ExitFailed, "item: READER_FIELD_MISSING_DEFAULT_VALUE"},
+		{"schema check orders ./item.avsc --output json", cli.ExitFailed, `"compatible": false`},
+		{"schema compatibility orders", cli.ExitOK, "BACKWARD (the registry's default)"},
+		{"schema compatibility orders --set sideways", cli.ExitUsage, "must be one of"},
+		{"schema compatibility orders --set forward-transitive", cli.ExitOK, "orders has compatibility FORWARD_TRANSITIVE\n"},
+		{"schema register orders ./item.avsc --output json", cli.ExitOK, `"version": 2`},
+		{"schema compatibility orders --unset", cli.ExitOK, "BACKWARD (the registry's default)"},
+		{"schema show orders --version 1", cli.ExitOK, `"doc": "Größe"`},
+		{"schema show --id 2", cli.ExitOK, "subject orders version 2"},
+		{"schema show", cli.ExitUsage, "either a subject"},
+		{"schema show order", cli.ExitFailed, "troupe schema list"},
+		{"schema register a/b?c ./string.json", cli.ExitUsage, "--type"},
+		{"schema register a/b?c ./string.json --type json", cli.ExitOK, "subject a/b?c with ID 3"},
+		{"schema register a/b?c ./string.json", cli.ExitOK, "already has"},
+		{"schema register bills ./bill.proto", cli.ExitFailed, "money.proto"},
+		{"schema register money ./money.proto", cli.ExitOK, "ID 4"},
+		{"schema register bills ./bill.proto --reference money.proto=money", cli.ExitOK, "ID 5"},
+		{"schema list bi", cli.ExitOK, "PROTOBUF  money@1"},
+		{"schema delete money", cli.ExitFailed, "refer"},
+		{"schema delete orders --version=", cli.ExitUsage, "--version"},
+		{"schema delete orders --version 2 --permanent", cli.ExitFailed, "without --permanent first"},
+		{"schema delete orders --version latest", cli.ExitOK, "deleted version 2 of subject orders"},
+		{"schema versions orders --deleted", cli.ExitOK, "2 (deleted)"},
+		{"schema delete orders --version 2", cli.ExitFailed, "add --permanent"},
+		{"schema delete orders --version 2 --permanent", cli.ExitOK, "permanently deleted version 2"},
+		{"schema show --id 2", cli.ExitFailed, "not found"},
+		{"schema mode --set readonly", cli.ExitOK, "the registry has mode READONLY"},
+		{"schema delete orders", cli.ExitFailed, "READONLY"},
 	}
 	for i := range cases {
 		cases[i].line = path(cases[i].line)
@@ -119,7 +90,7 @@ func TestProduceAndConsumeWithSchemas(t *testing.T) {
 	schemas := []string{"--schema=t-value@1", "--key-schema=t-key", at}
 	got := troupe(t, "ann\t{\"id\": 9007199254740993}\r\n\n7\t-\nben\t{\"id\": \"one\"}\n",
 		append([]string{"produce", "t", `--key-delimiter=\t`, "--null-value=-"}, schemas...)...)
-	if got.code != exitFailed || !strings.Contains(got.problems, "line 4 of standard input: the value does not match version 1") {
+	if got.code != cli.ExitFailed || !strings.Contains(got.problems, "line 4 of standard input: the value does not match version 1") {
 		t.Errorf("%+v", got)
 	}
 	consume := func(topic string, more ...string) result {
@@ -143,7 +114,7 @@ func TestProduceAndConsumeWithSchemas(t *testing.T) {
 	// Plain text, a key that only looks like a prefix, and a value with an unknown ID.
 	must(t, `{"key_base64":"AAAAAAkAAAA=","value":"plain"}`+"\n"+`{"value_base64":"AAAAAAkC"}`, "produce", "t", "--format=json", at)
 	got = consume("t", "--decode")
-	if got.code != exitFailed || got.out != decoded+"\x00\x00\x00\x00\x09\x00\x00\x00 plain\n \x00\x00\x00\x00\x09\x02\n" ||
+	if got.code != cli.ExitFailed || got.out != decoded+"\x00\x00\x00\x00\x09\x00\x00\x00 plain\n \x00\x00\x00\x00\x09\x02\n" ||
 		strings.Count(got.problems, "warning") != 1 || !strings.Contains(got.problems, "value at t/0 offset 3: schema 9") {
 		t.Errorf("%#v", got)
 	}
@@ -160,7 +131,7 @@ func TestConsumeNestedMessagesOfEarlierReleases(t *testing.T) {
 	must(t, `{"value_base64":"AAAAAAEEAAQKA2Fubg=="}`+"\n"+`{"value_base64":"AAAAAAEEAAYKA2Fubg=="}`,
 		"produce", "t", "--format=json", at)
 	got := troupe(t, "", "consume", "t", "--decode", "--until=end", at)
-	if got.code != exitFailed || !strings.Contains(got.problems, "see --map-entries") {
+	if got.code != cli.ExitFailed || !strings.Contains(got.problems, "see --map-entries") {
 		t.Errorf("%#v", got)
 	}
 	lines := must(t, "", "consume", "t", "--decode", "--map-entries=all", "--format=json", "--until=end", at)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -41,7 +42,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 	const problem = "started a second cluster"
 	checkFenced := func() {
 		t.Helper()
-		if r := troupe(t, "", "cluster", "status", "--broker", empty.Gateway); r.code != exitUnhealthy ||
+		if r := troupe(t, "", "cluster", "status", "--broker", empty.Gateway); r.code != cli.ExitUnhealthy ||
 			!strings.Contains(r.out, "--new-cluster") {
 			t.Errorf("cluster status: %+v", r)
 		}
@@ -78,14 +79,14 @@ func TestRequireInitialized(t *testing.T) {
 	m := &member{directory: t.TempDir()}
 	r := troupe(t, "", "serve", "--data", m.data(), "--require-initialized", "--gateway", "127.0.0.1:0",
 		"--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--http", "", "--kafka", "")
-	if r.code != exitFailed || !strings.Contains(r.problems, "troupe init "+m.data()) {
+	if r.code != cli.ExitFailed || !strings.Contains(r.problems, "troupe init "+m.data()) {
 		t.Errorf("serve on a missing directory: %+v", r)
 	}
 	if _, err := os.Stat(m.data()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the refused start created the directory: %v", err)
 	}
 	out := must(t, "", "init", m.data())
-	if r := troupe(t, "", "init", m.data()); r.code != exitFailed || !strings.Contains(r.problems, "already") {
+	if r := troupe(t, "", "init", m.data()); r.code != cli.ExitFailed || !strings.Contains(r.problems, "already") {
 		t.Errorf("a second init: %+v", r)
 	}
 	m.Process = processAt(t, m.directory, "127.0.0.1:0", "--require-initialized")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/simulation/tier"
 )
@@ -52,7 +53,7 @@ func TestSecretRotates(t *testing.T) {
 			m.awaitLog(t, i+1, "cluster credentials reloaded")
 			for secret, name := range alone {
 				r := troupe(t, "", "user", "list", "--broker", m.Gateway, "--secret-file", name, "--authority", authorities)
-				if (r.code == exitOK) != strings.Contains(secrets, secret) {
+				if (r.code == cli.ExitOK) != strings.Contains(secrets, secret) {
 					t.Errorf("change %d, with %s: exit %d, %s", i+1, filepath.Base(name), r.code, r.problems)
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"troupe/actors/remote"
+	"troupe/cmd/troupe/internal/cli"
 )
 
 // TestSecretNew checks that the printed secrets are valid and distinct.
@@ -23,7 +24,7 @@ func TestSecretNew(t *testing.T) {
 	if err != nil || len(secrets) != 3 {
 		t.Errorf("%d different secrets of 3, %v", len(secrets), err)
 	}
-	if r := troupe(t, "", "secret", "new", "please"); r.code != exitUsage {
+	if r := troupe(t, "", "secret", "new", "please"); r.code != cli.ExitUsage {
 		t.Errorf("with a word too much: exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/tier"
 )
 
@@ -20,22 +21,22 @@ func TestServeRefusals(t *testing.T) {
 		code      int
 		problems  string
 	}{
-		{"port taken", []string{"--data", t.TempDir(), "--gateway", p.Gateway}, exitFailed, "is taken"},
-		{"data in use", []string{"--data", filepath.Join(directory, "data"), "--gateway", "127.0.0.1:0"}, exitFailed, "another broker is running on it"},
-		{"a certificate without its key", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", "a"}, exitUsage, "--key"},
-		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, exitUsage, "cannot load TLS certificate"},
-		{"gossip off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", "0.0.0.0:0"}, exitUsage, "troupe secret new"},
-		{"peers off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", ":0"}, exitUsage, "troupe secret new"},
-		{"far seed", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", strings.Replace(p.Gossip, "127.0.0.1", "0.0.0.0", 1)}, exitUsage, "troupe secret new"},
-		{"gossip port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", p.Gossip}, exitFailed, "--gossip " + p.Gossip + " is taken"},
-		{"peer port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", p.Peer}, exitFailed, "--peer " + p.Peer + " is taken"},
-		{"too few expected", []string{"--gateway", "127.0.0.1:0", "--join", "localhost", "--bootstrap-expect", "3"}, exitUsage, "exactly 3 addresses"},
-		{"no secret in the file", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--secret-file", os.DevNull}, exitFailed, "troupe secret new"},
-		{"Kafka everywhere", []string{"--gateway", "127.0.0.1:0", "--insecure", "--kafka", "0.0.0.0:0"}, exitUsage, "--kafka-advertise HOST:PORT"},
-		{"Kafka advertised everywhere", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "0.0.0.0:9092"}, exitUsage, "must be a specific host and port"},
-		{"Kafka advertised at any port", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "localhost:0"}, exitUsage, "must be a specific host and port"},
-		{"Kafka advertised and off", []string{"--gateway", "127.0.0.1:0", "--kafka", "", "--kafka-advertise", "localhost:9092"}, exitUsage, "remove one of them"},
-		{"no address", []string{"--data", t.TempDir(), "--gateway", "9642"}, exitUsage, "HOST:PORT"},
+		{"port taken", []string{"--data", t.TempDir(), "--gateway", p.Gateway}, cli.ExitFailed, "is taken"},
+		{"data in use", []string{"--data", filepath.Join(directory, "data"), "--gateway", "127.0.0.1:0"}, cli.ExitFailed, "another broker is running on it"},
+		{"a certificate without its key", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", "a"}, cli.ExitUsage, "--key"},
+		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, cli.ExitUsage, "cannot load TLS certificate"},
+		{"gossip off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", "0.0.0.0:0"}, cli.ExitUsage, "troupe secret new"},
+		{"peers off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", ":0"}, cli.ExitUsage, "troupe secret new"},
+		{"far seed", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", strings.Replace(p.Gossip, "127.0.0.1", "0.0.0.0", 1)}, cli.ExitUsage, "troupe secret new"},
+		{"gossip port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", p.Gossip}, cli.ExitFailed, "--gossip " + p.Gossip + " is taken"},
+		{"peer port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", p.Peer}, cli.ExitFailed, "--peer " + p.Peer + " is taken"},
+		{"too few expected", []string{"--gateway", "127.0.0.1:0", "--join", "localhost", "--bootstrap-expect", "3"}, cli.ExitUsage, "exactly 3 addresses"},
+		{"no secret in the file", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--secret-file", os.DevNull}, cli.ExitFailed, "troupe secret new"},
+		{"Kafka everywhere", []string{"--gateway", "127.0.0.1:0", "--insecure", "--kafka", "0.0.0.0:0"}, cli.ExitUsage, "--kafka-advertise HOST:PORT"},
+		{"Kafka advertised everywhere", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "0.0.0.0:9092"}, cli.ExitUsage, "must be a specific host and port"},
+		{"Kafka advertised at any port", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "localhost:0"}, cli.ExitUsage, "must be a specific host and port"},
+		{"Kafka advertised and off", []string{"--gateway", "127.0.0.1:0", "--kafka", "", "--kafka-advertise", "localhost:9092"}, cli.ExitUsage, "remove one of them"},
+		{"no address", []string{"--data", t.TempDir(), "--gateway", "9642"}, cli.ExitUsage, "HOST:PORT"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := troupe(t, "", append([]string{"serve"}, c.arguments...)...)
@@ -65,7 +66,7 @@ func TestTakenPortIsNamedAsItWasGiven(t *testing.T) {
 				t.Setenv(c.variable, taken)
 			}
 			got := troupe(t, "", append([]string{"serve", "--data", t.TempDir()}, strings.Fields(c.line)...)...)
-			if got.code != exitFailed || !strings.Contains(got.problems, c.want) {
+			if got.code != cli.ExitFailed || !strings.Contains(got.problems, c.want) {
 				t.Errorf("exit %d\n%s\nwant %q", got.code, got.problems, c.want)
 			}
 		})

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 )
 
@@ -42,7 +43,7 @@ func TestUnitRestartsAfterCrash(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	final := unitValues(t, "RestartPreventExitStatus")
-	if !slices.Equal(final, []string{strconv.Itoa(exitUsage)}) || !slices.Equal(unitValues(t, "LimitCORE"), []string{"0"}) {
+	if !slices.Equal(final, []string{strconv.Itoa(cli.ExitUsage)}) || !slices.Equal(unitValues(t, "LimitCORE"), []string{"0"}) {
 		t.Fatalf("RestartPreventExitStatus=%v, LimitCORE=%v", final, unitValues(t, "LimitCORE"))
 	}
 	broker, output := foreground(t, nil, "serve", "--gateway", "127.0.0.1:0", "--data", t.TempDir())

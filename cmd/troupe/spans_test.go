@@ -16,12 +16,12 @@ import (
 	"testing"
 	"time"
 
-	"troupe/gateway/client"
-	"troupe/simulation/tier"
-
 	collector "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	spans "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"troupe/gateway/client"
+	"troupe/simulation/tier"
 )
 
 // collect starts a collector for the spans of the test's brokers, and returns a function that lists

@@ -10,28 +10,12 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/backup"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
-
-func TestStoreNoticeIsPaced(t *testing.T) {
-	var out strings.Builder
-	var waited time.Duration
-	n := &storeNotice{out: &out, now: func() time.Time { return time.Unix(0, 0).Add(waited) }}
-	for ; waited < 20*time.Second; waited += time.Second {
-		w := client.StoreWait{Topic: "t", Partition: 3, Waited: waited}
-		if waited >= 5*time.Second {
-			w.Err = protocol.NewError(protocol.CodeNotReady, "down at %v", waited)
-		}
-		n.note(w)
-	}
-	got := strings.ReplaceAll(out.String(), "waiting for the object store to read partition 3 of topic t: ", "")
-	if got != "the broker's download has not finished after 2s\ndown at 5s\ndown at 15s\n" {
-		t.Errorf("printed:\n%s", &out)
-	}
-}
 
 // coldBroker returns a broker whose topic "orders" has one record, which is only in the store. The
 // topic has enough partitions for a fetch to include several.
@@ -94,12 +78,12 @@ func TestStoreOutageIsNamedAsTheCause(t *testing.T) {
 	store.Fail(troupetest.StoreGet, errors.New("the store is on fire"))
 	c, dir := b.Client(t, client.WithRequestTimeout(3*time.Second)), t.TempDir()
 	_, err := c.FetchBatches(t.Context(), "orders", 0, 0, 0, 1)
-	if text := explain(err, b.Addr()).Error(); !strings.Contains(text, "tier check") || !strings.Contains(text, "fire") {
+	if text := cli.Explain(err, b.Addr()).Error(); !strings.Contains(text, "tier check") || !strings.Contains(text, "fire") {
 		t.Errorf("explained as: %s", text)
 	}
 	if _, err := backup.Create(t.Context(), c, dir, backup.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	wantExit(t, exitIncomplete, "orders/0 lacks offsets 0 to 0 (the brokers could not read them from the object store)",
+	wantExit(t, cli.ExitIncomplete, "orders/0 lacks offsets 0 to 0 (the brokers could not read them from the object store)",
 		"backup", "verify", dir)
 }

@@ -13,6 +13,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"troupe/cmd/released/surface"
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	clustercmd "troupe/cmd/troupe/internal/command/cluster"
+	logcmd "troupe/cmd/troupe/internal/command/log"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
@@ -38,8 +42,8 @@ func TestCommandSurface(t *testing.T) {
 			walk(below)
 		}
 	}
-	walk(rootCommand(&session{}))
-	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnhealthy} {
+	walk(rootCommand(&cli.Session{}))
+	for _, code := range []int{cli.ExitOK, cli.ExitFailed, cli.ExitUsage, cli.ExitUnhealthy} {
 		lines = append(lines, fmt.Sprintf("exit-code-%d", code))
 	}
 	surface.Hold(t, "commands", lines)
@@ -89,10 +93,10 @@ func TestJSONSurface(t *testing.T) {
 	}
 	// These appear only after a loss or during a reassignment.
 	for name, value := range map[string]any{
-		"partition/recover.recovery": jsonRecoveryOf(&protocol.Recovery{GivenUp: []id.Replica{1}, Nodes: []id.Node{2}}),
-		"log/repair.logs[].lost[]":   lostRange{},
-		"log/verify.findings[]":      finding{File: "f", At: 1, Index: 1},
-		"cluster/rebalance.moves[]":  plannedMove{From: []string{"a"}, To: []string{"b"}},
+		"partition/recover.recovery": view.JSONRecoveryOf(&protocol.Recovery{GivenUp: []id.Replica{1}, Nodes: []id.Node{2}}),
+		"log/repair.logs[].lost[]":   logcmd.LostRange{},
+		"log/verify.findings[]":      logcmd.Finding{File: "f", At: 1, Index: 1},
+		"cluster/rebalance.moves[]":  clustercmd.PlannedMove{From: []string{"a"}, To: []string{"b"}},
 	} {
 		text, err := json.Marshal(value)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -33,7 +34,7 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 	}
 	directory, snapshot := t.TempDir(), t.TempDir()
 	original := start(directory)
-	wantExit(t, exitFailed, "cannot use s3://mistyped", original.line("cluster", "settings", "--set=remote.storage.url=s3://mistyped")...)
+	wantExit(t, cli.ExitFailed, "cannot use s3://mistyped", original.line("cluster", "settings", "--set=remote.storage.url=s3://mistyped")...)
 	original.must("cluster", "settings", "--set=remote.storage.url="+server.URL("prod"))
 	original.must("topic", "create", "orders", "--partitions=1", "--set=remote.storage.enable=true",
 		"--set=local.retention.ms=1", "--set=segment.ms=100")
@@ -52,14 +53,14 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 
 	copied := start(snapshot)
 	copied.await("refusing", func(s *protocol.TierState) bool { return strings.Contains(s.Problem, "another copy") })
-	wantExit(t, exitFailed, "is running", copied.line("tier", "takeover")...)
+	wantExit(t, cli.ExitFailed, "is running", copied.line("tier", "takeover")...)
 	if got := original.keys(".segment"); !slices.Equal(got, segments) {
 		t.Fatalf("the copy has changed the segments from %q to %q", segments, got)
 	}
 	original.readAll()
 
 	original.members[0].Kill()
-	wantExit(t, exitOK, "from offset 100 to 300", copied.line("tier", "takeover")...)
+	wantExit(t, cli.ExitOK, "from offset 100 to 300", copied.line("tier", "takeover")...)
 	copied.want, copied.next = original.want, original.next
 	copied.produce(100)
 	copied.awaitUploaded()
@@ -73,7 +74,7 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wantExit(t, exitUnhealthy, "cannot be rebuilt", copied.line("tier", "repair", "orders")...)
-	wantExit(t, exitOK, "gaps", copied.line("tier", "repair", "orders", "--accept-loss")...)
+	wantExit(t, cli.ExitUnhealthy, "cannot be rebuilt", copied.line("tier", "repair", "orders")...)
+	wantExit(t, cli.ExitOK, "gaps", copied.line("tier", "repair", "orders", "--accept-loss")...)
 	copied.must("tier", "verify", "orders", copied.endpoint)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/client"
@@ -24,18 +25,18 @@ func TestTierArguments(t *testing.T) {
 	t.Parallel()
 	endpoint, broker := "--s3-endpoint=http://"+freeAddress(t), "--broker="+troupetest.Start(t).Addr()
 	must(t, "", "topic", "create", "plain", broker)
-	wantExit(t, exitUsage, "must be s3://BUCKET/PREFIX", "tier", "check", "/mnt/bucket", endpoint)
-	wantExit(t, exitUsage, "at most one bucket", "tier", "check", "s3://one", "s3://two", endpoint)
-	wantExit(t, exitUsage, "--s3-region is empty", "tier", "check", "s3://bucket", endpoint, "--s3-region=")
-	wantExit(t, exitFailed, "refused the connection", "tier", "check", "s3://bucket", endpoint)
-	wantExit(t, exitFailed, "has no bucket for tiered storage", "tier", "check", endpoint, broker)
-	wantExit(t, exitFailed, "has never used tiered storage", "tier", "verify", "plain", endpoint, broker)
-	wantExit(t, exitFailed, "plain/7 does not exist", "tier", "verify", "plain/7", endpoint, broker)
-	wantExit(t, exitFailed, "has never used tiered storage", "tier", "repair", "plain", broker)
-	wantExit(t, exitUsage, "add --accept-loss", "tier", "clean", "plain", broker)
-	wantExit(t, exitUsage, "must be bucket or local", "tier", "takeover", "--keep=both", broker)
-	wantExit(t, exitUsage, "the URL is empty", "tier", "takeover", "", broker)
-	wantExit(t, exitOK, "no removal is in progress", "tier", "abandon", broker)
+	wantExit(t, cli.ExitUsage, "must be s3://BUCKET/PREFIX", "tier", "check", "/mnt/bucket", endpoint)
+	wantExit(t, cli.ExitUsage, "at most one bucket", "tier", "check", "s3://one", "s3://two", endpoint)
+	wantExit(t, cli.ExitUsage, "--s3-region is empty", "tier", "check", "s3://bucket", endpoint, "--s3-region=")
+	wantExit(t, cli.ExitFailed, "refused the connection", "tier", "check", "s3://bucket", endpoint)
+	wantExit(t, cli.ExitFailed, "has no bucket for tiered storage", "tier", "check", endpoint, broker)
+	wantExit(t, cli.ExitFailed, "has never used tiered storage", "tier", "verify", "plain", endpoint, broker)
+	wantExit(t, cli.ExitFailed, "plain/7 does not exist", "tier", "verify", "plain/7", endpoint, broker)
+	wantExit(t, cli.ExitFailed, "has never used tiered storage", "tier", "repair", "plain", broker)
+	wantExit(t, cli.ExitUsage, "add --accept-loss", "tier", "clean", "plain", broker)
+	wantExit(t, cli.ExitUsage, "must be bucket or local", "tier", "takeover", "--keep=both", broker)
+	wantExit(t, cli.ExitUsage, "the URL is empty", "tier", "takeover", "", broker)
+	wantExit(t, cli.ExitOK, "no removal is in progress", "tier", "abandon", broker)
 }
 
 // tieredCluster is three broker processes with the tiered topic "orders", which has one partition.
@@ -174,9 +175,9 @@ func (c *tieredCluster) restartAll() {
 		m.Kill()
 	}
 	data := filepath.Join(c.members[0].directory, "data")
-	wantExit(c.t, exitOK, "Tiered segments", "log", "verify", data)
-	wantExit(c.t, exitOK, "tiered storage: tier end ", "log", "dump", data, "--partition=orders/0")
-	wantExit(c.t, exitOK, "orders/0: ", "log", "repair", data)
+	wantExit(c.t, cli.ExitOK, "Tiered segments", "log", "verify", data)
+	wantExit(c.t, cli.ExitOK, "tiered storage: tier end ", "log", "dump", data, "--partition=orders/0")
+	wantExit(c.t, cli.ExitOK, "orders/0: ", "log", "repair", data)
 	for _, m := range c.members {
 		c.restart(m)
 	}
@@ -228,10 +229,10 @@ func (c *tieredCluster) verifyObjects() {
 	flipped := slices.Clone(original)
 	flipped[100] ^= 1
 	put(key, flipped)
-	wantExit(t, exitUnhealthy, key+" is corrupt", verify...)
+	wantExit(t, cli.ExitUnhealthy, key+" is corrupt", verify...)
 	put(key, original)
 	put(key+".copy", original)
-	wantExit(t, exitOK, key+".copy", verify...)
+	wantExit(t, cli.ExitOK, key+".copy", verify...)
 }
 
 // restoreElsewhere makes a scheduled backup, deletes all data directories, and restores the backup

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/accesslog"
+	"troupe/cmd/troupe/internal/cli"
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/simulation/tier"
@@ -42,7 +44,7 @@ func TestCompactedTopics(t *testing.T) {
 func quietly(t *testing.T, line string) string {
 	t.Helper()
 	r := troupe(t, "", strings.Fields(line)...)
-	if r.code != exitOK || r.problems != "" {
+	if r.code != cli.ExitOK || r.problems != "" {
 		t.Fatalf("troupe %s: exit %d\n%s", line, r.code, r.problems)
 	}
 	return r.out
@@ -61,7 +63,7 @@ func testAccessLogCompacts(t *testing.T, at string) {
 	}
 	must(t, "", strings.Fields("topic create visits --partitions 3 --set cleanup.policy=compact"+at)...)
 	must(t, input.String(), strings.Fields(`produce visits --key-regex ^\S+`+at)...)
-	r := decodeJSON[compactionResult](t, must(t, "", strings.Fields("topic compact visits --output json"+at)...))
+	r := decodeJSON[topiccmd.CompactionResult](t, must(t, "", strings.Fields("topic compact visits --output json"+at)...))
 	if r.RecordsBefore != int64(len(lines)) || r.RecordsAfter != int64(len(last)) || r.BytesAfter > r.BytesBefore/3 {
 		t.Errorf("%d lines of %d addresses gave %+v", len(lines), len(last), r)
 	}
@@ -73,26 +75,26 @@ func testAccessLogCompacts(t *testing.T, at string) {
 	if got := quietly(t, "topic get visits "+address+at); got != last[address] {
 		t.Errorf("the value of %s is %q, want %q", address, got, last[address])
 	}
-	described := decodeJSON[jsonTopic](t, quietly(t, "topic describe visits --output json"+at))
+	described := decodeJSON[topiccmd.JSONTopic](t, quietly(t, "topic describe visits --output json"+at))
 	p := described.Partitions[0]
 	if !described.Compacted || described.Records != int64(len(last)) || p.Compaction.End != p.HighWatermark ||
 		p.Compaction.LastPass == nil || p.Members[0].Compaction.End != p.HighWatermark {
 		t.Errorf("described as %+v with %+v", described, p.Compaction)
 	}
-	expectExit(t, "topic describe visits"+at, exitOK, "1,753 records", "COMPACTED END", "idle")
-	expectExit(t, "topic delete visits --dry-run"+at, exitOK, "1,753 records")
-	expectExit(t, "topic trim visits --before end --dry-run"+at, exitOK, "up to 10,000 records", "OFFSETS")
-	expectExit(t, "topic compact visits -p 1"+at, exitOK, "compacted topic visits", "RECORDS AFTER")
+	expectExit(t, "topic describe visits"+at, cli.ExitOK, "1,753 records", "COMPACTED END", "idle")
+	expectExit(t, "topic delete visits --dry-run"+at, cli.ExitOK, "1,753 records")
+	expectExit(t, "topic trim visits --before end --dry-run"+at, cli.ExitOK, "up to 10,000 records", "OFFSETS")
+	expectExit(t, "topic compact visits -p 1"+at, cli.ExitOK, "compacted topic visits", "RECORDS AFTER")
 }
 
 // The sizes before and after count the same files, so they differ only by what the pass changes.
 func testCompactSizes(t *testing.T, at string) {
 	must(t, "", strings.Fields("topic create tiny --partitions 1 --set cleanup.policy=compact"+at)...)
-	compact := func() compactionSizes {
+	compact := func() topiccmd.CompactionSizes {
 		out := must(t, "", strings.Fields("topic compact tiny --output json"+at)...)
-		return decodeJSON[compactionResult](t, out).compactionSizes
+		return decodeJSON[topiccmd.CompactionResult](t, out).CompactionSizes
 	}
-	if got := compact(); got != (compactionSizes{}) {
+	if got := compact(); got != (topiccmd.CompactionSizes{}) {
 		t.Errorf("an empty topic: %+v", got)
 	}
 	value := strings.Repeat("x", 1000)
@@ -159,20 +161,20 @@ func testTopicGet(t *testing.T, at string) {
 		code          int
 		out, problems string
 	}{
-		{"cat", exitOK, "2\n", ""},
-		{"empty", exitOK, "\n", ""},
-		{"stray", exitOK, "4\n", ""},
-		{"moved -p 1", exitOK, "old\n", ""},
-		{"moved -p 0", exitKeyMissing, "", `key "moved" not found in partition 0 of topic pets`},
-		{"moved", exitOK, "new\n", "is in 2 partitions; using partition 2"},
-		{"dog", exitKeyDeleted, "", `key "dog" was deleted`},
-		{"fish", exitKeyMissing, "", "not found in topic pets"},
-		{"ff00 --key-encoding hex --format %v", exitOK, "\xfe\x01", ""},
-		{"/wA= --key-encoding base64", exitOK, "\xfe\x01\n", ""},
-		{"f --key-encoding hex", exitUsage, "", "invalid hex key"},
-		{"cat -p 3", exitFailed, "", "partition 3 of topic pets does not exist"},
-		{"cat -p -2", exitUsage, "", "--partition"},
-		{"", exitUsage, "", "expected a topic name and a key"},
+		{"cat", cli.ExitOK, "2\n", ""},
+		{"empty", cli.ExitOK, "\n", ""},
+		{"stray", cli.ExitOK, "4\n", ""},
+		{"moved -p 1", cli.ExitOK, "old\n", ""},
+		{"moved -p 0", cli.ExitKeyMissing, "", `key "moved" not found in partition 0 of topic pets`},
+		{"moved", cli.ExitOK, "new\n", "is in 2 partitions; using partition 2"},
+		{"dog", cli.ExitKeyDeleted, "", `key "dog" was deleted`},
+		{"fish", cli.ExitKeyMissing, "", "not found in topic pets"},
+		{"ff00 --key-encoding hex --format %v", cli.ExitOK, "\xfe\x01", ""},
+		{"/wA= --key-encoding base64", cli.ExitOK, "\xfe\x01\n", ""},
+		{"f --key-encoding hex", cli.ExitUsage, "", "invalid hex key"},
+		{"cat -p 3", cli.ExitFailed, "", "partition 3 of topic pets does not exist"},
+		{"cat -p -2", cli.ExitUsage, "", "--partition"},
+		{"", cli.ExitUsage, "", "expected a topic name and a key"},
 	} {
 		r := troupe(t, "", strings.Fields("topic get pets "+row.arguments+at)...)
 		if r.code != row.code || r.out != row.out || !strings.Contains(r.problems, row.problems) ||
@@ -183,59 +185,22 @@ func testTopicGet(t *testing.T, at string) {
 	if got := must(t, "", "topic", "get", "pets", "", at[1:]); got != "keyless\n" {
 		t.Errorf("the empty key has the value %q", got)
 	}
-	expectExit(t, "topic get pets ff00 --key-encoding hex --output json"+at, exitOK, `"status": "found"`, `"value_base64": "/gE="`)
-	expectExit(t, "topic get pets moved --output json"+at, exitOK, `"value": "new"`, `"value": "old"`)
-	expectExit(t, "topic get pets dog --output json"+at, exitKeyDeleted, `"status": "deleted"`, `"value": null`)
-	expectExit(t, "topic get pets fish --output json"+at, exitKeyMissing, `"status": "missing"`, `"record": null`)
-	expectExit(t, "consume pets --until end --format %k=%v, --null-value NULL"+at, exitOK, "dog=NULL,", "empty=,")
+	expectExit(t, "topic get pets ff00 --key-encoding hex --output json"+at, cli.ExitOK, `"status": "found"`, `"value_base64": "/gE="`)
+	expectExit(t, "topic get pets moved --output json"+at, cli.ExitOK, `"value": "new"`, `"value": "old"`)
+	expectExit(t, "topic get pets dog --output json"+at, cli.ExitKeyDeleted, `"status": "deleted"`, `"value": null`)
+	expectExit(t, "topic get pets fish --output json"+at, cli.ExitKeyMissing, `"status": "missing"`, `"record": null`)
+	expectExit(t, "consume pets --until end --format %k=%v, --null-value NULL"+at, cli.ExitOK, "dog=NULL,", "empty=,")
 }
 
 func testCompactErrors(t *testing.T, at string) {
 	must(t, "", strings.Fields("topic create plain --partitions 1"+at)...)
 	must(t, "a=1\na=2\n", strings.Fields("produce plain --key-delimiter ="+at)...)
-	expectExit(t, "topic compact plain"+at, exitFailed, "TOPIC_NOT_COMPACTED", "troupe topic alter plain --set cleanup.policy=compact")
-	expectExit(t, "topic compact absent"+at, exitFailed, "troupe topic list")
+	expectExit(t, "topic compact plain"+at, cli.ExitFailed, "TOPIC_NOT_COMPACTED", "troupe topic alter plain --set cleanup.policy=compact")
+	expectExit(t, "topic compact absent"+at, cli.ExitFailed, "troupe topic list")
 	if out := quietly(t, "topic describe plain"+at); strings.Contains(out, "COMPACTED END") {
 		t.Errorf("a topic without compaction is described as\n%s", out)
 	}
 	must(t, "", strings.Fields("topic alter plain --set cleanup.policy=compact --set min.compaction.lag.ms=1h"+at)...)
-	expectExit(t, "topic compact plain -p 1"+at, exitFailed, "the partition does not exist")
-	expectExit(t, "topic compact plain"+at, exitOK, "2 to 2 records", "2 records not compacted yet because of min.compaction.lag.ms")
-}
-
-func TestSizeAfterCompaction(t *testing.T) {
-	p := &client.CompactionProgress{
-		Before: protocol.DescribedPartition{HighWatermark: 110, Bytes: 9050, Compaction: &client.CompactionState{End: 10, Bytes: 50, LogBytes: 1000}},
-		Now:    protocol.DescribedPartition{HighWatermark: 110, Bytes: 9070, Compaction: &client.CompactionState{End: 110, Bytes: 70, LogBytes: 1000}},
-	}
-	if got := sizeAfter(p); got != 70 {
-		t.Errorf("without newer records: %d bytes", got)
-	}
-	p.Now.HighWatermark, p.Now.Compaction.LogBytes = 115, 1050
-	if got := sizeAfter(p); got != 120 {
-		t.Errorf("with 5 newer records of 10 bytes: %d bytes", got)
-	}
-}
-
-func TestCompactionMeter(t *testing.T) {
-	all := []client.CompactionProgress{
-		{Partition: 0, Done: true, Percent: 100, Before: protocol.DescribedPartition{Bytes: 100}},
-		{Partition: 1, Percent: 20, Waiting: "no disk space", Before: protocol.DescribedPartition{Bytes: 300}},
-	}
-	const waiting, line = "partition 1 is waiting: no disk space\n", "compacting t: 40%, 1 of 2 partitions done, "
-	const erase = "\r\x1b[K"
-	for live, want := range map[bool]string{
-		false: waiting + line + "10s\n",
-		true:  erase + waiting + erase + line + "1s" + erase + line + "10s" + erase + line + "11s" + erase,
-	} {
-		var out strings.Builder
-		m := &compactionMeter{out: &out, live: live, topic: "t"}
-		for _, seconds := range []time.Duration{1, 10, 11} {
-			m.show(all, m.began.Add(seconds*time.Second))
-		}
-		m.clear()
-		if out.String() != want {
-			t.Errorf("on a terminal %v: got %q, want %q", live, out.String(), want)
-		}
-	}
+	expectExit(t, "topic compact plain -p 1"+at, cli.ExitFailed, "the partition does not exist")
+	expectExit(t, "topic compact plain"+at, cli.ExitOK, "2 to 2 records", "2 records not compacted yet because of min.compaction.lag.ms")
 }

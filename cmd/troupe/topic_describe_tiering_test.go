@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
@@ -44,18 +46,18 @@ func TestDescribeAndStatusInAStoreOutage(t *testing.T) {
 	store.Fail(troupetest.StoreAll, errors.New("connection refused"))
 	must(t, "c\n", strings.Fields("produce events"+at)...)
 	const problem = `broker \w+: topic events, partition 0: tiered storage failed .* 1 MiB waiting for upload: .*connection refused`
-	if r := awaitMatch(t, "cluster status"+at, problem); r.code == exitOK {
+	if r := awaitMatch(t, "cluster status"+at, problem); r.code == cli.ExitOK {
 		t.Errorf("the cluster is healthy:\n%s", r.out)
 	}
 	awaitMatch(t, "topic describe events"+at, `[1-9]\d* B +s3://bucket/\S+ connection refused\n`)
-	described := decodeJSON[jsonTopic](t, quietly(t, "topic describe events --output json"+at))
+	described := decodeJSON[topiccmd.JSONTopic](t, quietly(t, "topic describe events --output json"+at))
 	if got := described.Partitions[0].Tier; got.End != 2 || got.Bytes == 0 || got.Bytes != described.TieredBytes ||
 		got.Segments == 0 || got.Backlog == 0 || !strings.Contains(got.Problem, "connection refused") {
 		t.Errorf("%+v, with %d tiered bytes", got, described.TieredBytes)
 	}
 	cluster.Broker(cluster.Leader("events", 0)).Restart(t)
 	gate := "cluster status --exit-when-healthy --interval 50ms --timeout 1m"
-	if r := awaitMatch(t, gate+at, "notice: "+problem); r.code != exitOK {
+	if r := awaitMatch(t, gate+at, "notice: "+problem); r.code != cli.ExitOK {
 		t.Errorf("the restart is blocked:\n%s%s", r.out, r.problems)
 	}
 

@@ -7,10 +7,9 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/health"
-	"troupe/cmd/troupe/terminal"
+	"troupe/cmd/troupe/internal/cli"
+	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -24,55 +23,55 @@ func TestTopicLife(t *testing.T) {
 		out      string // part of what is printed
 		problems string // part of what goes to standard error
 	}{
-		{"nothing there", "topic list", exitOK, "", "No topics found"},
-		{"nothing to describe", "topic describe pets", exitFailed, "", "troupe topic create"},
-		{"nothing to delete", "topic delete pets", exitFailed, "", "troupe topic list"},
-		{"that is fine if wanted", "topic delete pets --if-exists", exitOK, "topic pets does not exist", ""},
-		{"rehearsal", "topic create pets --partitions 6 --dry-run", exitOK, "would create topic pets with 6 partitions", ""},
-		{"creates nothing", "topic list", exitOK, "", "No topics found"},
-		{"creation", "topic create pets --partitions 6 --set max.message.bytes=2MiB", exitOK, "created topic pets with 6 partitions", ""},
-		{"more replicas than brokers", "topic create many --replicas 3", exitFailed, "", "TOO_FEW_BROKERS: topic \"many\": replication factor 3 is larger"},
-		{"a number of replicas that cannot be", "topic create many --replicas 2", exitUsage, "", "1, 3 or 5"},
-		{"replicas said twice", "topic create many --replicas 1 --set replicas=1", exitUsage, "",
+		{"nothing there", "topic list", cli.ExitOK, "", "No topics found"},
+		{"nothing to describe", "topic describe pets", cli.ExitFailed, "", "troupe topic create"},
+		{"nothing to delete", "topic delete pets", cli.ExitFailed, "", "troupe topic list"},
+		{"that is fine if wanted", "topic delete pets --if-exists", cli.ExitOK, "topic pets does not exist", ""},
+		{"rehearsal", "topic create pets --partitions 6 --dry-run", cli.ExitOK, "would create topic pets with 6 partitions", ""},
+		{"creates nothing", "topic list", cli.ExitOK, "", "No topics found"},
+		{"creation", "topic create pets --partitions 6 --set max.message.bytes=2MiB", cli.ExitOK, "created topic pets with 6 partitions", ""},
+		{"more replicas than brokers", "topic create many --replicas 3", cli.ExitFailed, "", "TOO_FEW_BROKERS: topic \"many\": replication factor 3 is larger"},
+		{"a number of replicas that cannot be", "topic create many --replicas 2", cli.ExitUsage, "", "1, 3 or 5"},
+		{"replicas said twice", "topic create many --replicas 1 --set replicas=1", cli.ExitUsage, "",
 			"cannot be used together"},
-		{"as many replicas as brokers", "topic create solo --replicas 1 --dry-run", exitOK, "would create topic solo", ""},
-		{"an alteration to more replicas than brokers", "topic alter pets --set replicas=3", exitFailed, "", "TOO_FEW_BROKERS"},
-		{"a second time", "topic create pets", exitFailed, "", "--if-not-exists"},
-		{"rehearsed a second time", "topic create pets --dry-run", exitFailed, "", "--if-not-exists"},
-		{"that is fine if wanted", "topic create pets --if-not-exists", exitOK, "already exists", ""},
-		{"list", "topic list", exitOK, "pets", ""},
-		{"describe", "topic describe pets", exitOK, "set for this topic", ""},
-		{"alter nothing", "topic alter pets", exitUsage, "", "--set"},
-		{"a rehearsed alteration", "topic alter pets --set max.message.bytes=4MiB --dry-run", exitOK, "would alter topic pets", ""},
-		{"an alteration", "topic alter pets --set max.message.bytes=4MiB", exitOK, "2097152", ""},
-		{"the same again", "topic alter pets --set max.message.bytes=4MiB", exitOK, "nothing changed", ""},
-		{"back to the default", "topic alter pets --unset max.message.bytes --output json", exitOK, "\"after\": \"1048588 (default)\"", ""},
-		{"an alteration of what is not there", "topic alter dogs --unset replicas", exitFailed, "", "dogs"},
-		{"an alteration of the broker's own", "topic alter __catalog --unset replicas", exitFailed, "", "internal and read-only"},
-		{"fewer partitions", "topic alter pets --partitions 5", exitUsage, "", "from 6 partitions to 5, because records would be lost"},
-		{"partitions with a setting", "topic alter pets --partitions 8 --unset replicas", exitUsage, "",
+		{"as many replicas as brokers", "topic create solo --replicas 1 --dry-run", cli.ExitOK, "would create topic solo", ""},
+		{"an alteration to more replicas than brokers", "topic alter pets --set replicas=3", cli.ExitFailed, "", "TOO_FEW_BROKERS"},
+		{"a second time", "topic create pets", cli.ExitFailed, "", "--if-not-exists"},
+		{"rehearsed a second time", "topic create pets --dry-run", cli.ExitFailed, "", "--if-not-exists"},
+		{"that is fine if wanted", "topic create pets --if-not-exists", cli.ExitOK, "already exists", ""},
+		{"list", "topic list", cli.ExitOK, "pets", ""},
+		{"describe", "topic describe pets", cli.ExitOK, "set for this topic", ""},
+		{"alter nothing", "topic alter pets", cli.ExitUsage, "", "--set"},
+		{"a rehearsed alteration", "topic alter pets --set max.message.bytes=4MiB --dry-run", cli.ExitOK, "would alter topic pets", ""},
+		{"an alteration", "topic alter pets --set max.message.bytes=4MiB", cli.ExitOK, "2097152", ""},
+		{"the same again", "topic alter pets --set max.message.bytes=4MiB", cli.ExitOK, "nothing changed", ""},
+		{"back to the default", "topic alter pets --unset max.message.bytes --output json", cli.ExitOK, "\"after\": \"1048588 (default)\"", ""},
+		{"an alteration of what is not there", "topic alter dogs --unset replicas", cli.ExitFailed, "", "dogs"},
+		{"an alteration of the broker's own", "topic alter __catalog --unset replicas", cli.ExitFailed, "", "internal and read-only"},
+		{"fewer partitions", "topic alter pets --partitions 5", cli.ExitUsage, "", "from 6 partitions to 5, because records would be lost"},
+		{"partitions with a setting", "topic alter pets --partitions 8 --unset replicas", cli.ExitUsage, "",
 			"run two separate commands"},
-		{"more partitions rehearsed", "topic alter pets --partitions 8 --dry-run", exitOK,
+		{"more partitions rehearsed", "topic alter pets --partitions 8 --dry-run", cli.ExitOK,
 			"would increase topic pets from 6 to 8 partitions", ""},
-		{"more partitions", "topic alter pets --partitions 8", exitOK, "increased topic pets from 6 to 8 partitions",
+		{"more partitions", "topic alter pets --partitions 8", cli.ExitOK, "increased topic pets from 6 to 8 partitions",
 			""},
-		{"as many again", "topic alter pets --partitions 8", exitOK, "nothing changed", ""},
-		{"more partitions for a program", "topic alter pets --partitions 9 --output json", exitOK, "\"after\": 9", ""},
-		{"more partitions of the broker's own", "topic alter __catalog --partitions 2", exitFailed, "", "internal and read-only"},
-		{"an alteration that cannot take effect", "topic alter pets --set remote.storage.enable=true", exitFailed, "", "tiered storage is disabled in this cluster"},
-		{"a flag that is nearly one", "topic create odd --partition 3", exitUsage, "", "did you mean --partitions?"},
-		{"a flag that is nothing like one", "topic create odd --zzzzzz 3", exitUsage, "", "unknown flag: --zzzzzz\n"},
-		{"a name that cannot be", "topic create a/b", exitUsage, "", "a/b"},
-		{"a number that cannot be", "topic create many --partitions 0", exitUsage, "", "invalid partition count 0"},
-		{"a setting nobody knows", "topic create odd --set max.mesage.bytes=1", exitUsage, "", "closest match: max.message.bytes"},
-		{"a setting that cannot take effect", "topic create odd --set remote.storage.enable=true", exitFailed, "", "tiered storage is disabled in this cluster"},
-		{"a cluster default", "cluster settings --set num.partitions=6", exitOK, "set for the cluster", ""},
-		{"a cluster default out of range", "cluster settings --set num.partitions=0", exitUsage, "", "must be 1 to 10000"},
-		{"a misspelled cluster default", "cluster settings --set num.partition=6", exitUsage, "", "closest match: num.partitions"},
-		{"a setting that is none", "topic create odd --set pets", exitUsage, "", "name=value"},
-		{"rehearsed deletion", "topic delete pets --dry-run", exitOK, "would delete topic pets with 0 records", ""},
-		{"deletion", "topic delete pets", exitOK, "deleted topic pets", ""},
-		{"gone", "topic describe pets", exitFailed, "", "pets"},
+		{"as many again", "topic alter pets --partitions 8", cli.ExitOK, "nothing changed", ""},
+		{"more partitions for a program", "topic alter pets --partitions 9 --output json", cli.ExitOK, "\"after\": 9", ""},
+		{"more partitions of the broker's own", "topic alter __catalog --partitions 2", cli.ExitFailed, "", "internal and read-only"},
+		{"an alteration that cannot take effect", "topic alter pets --set remote.storage.enable=true", cli.ExitFailed, "", "tiered storage is disabled in this cluster"},
+		{"a flag that is nearly one", "topic create odd --partition 3", cli.ExitUsage, "", "did you mean --partitions?"},
+		{"a flag that is nothing like one", "topic create odd --zzzzzz 3", cli.ExitUsage, "", "unknown flag: --zzzzzz\n"},
+		{"a name that cannot be", "topic create a/b", cli.ExitUsage, "", "a/b"},
+		{"a number that cannot be", "topic create many --partitions 0", cli.ExitUsage, "", "invalid partition count 0"},
+		{"a setting nobody knows", "topic create odd --set max.mesage.bytes=1", cli.ExitUsage, "", "closest match: max.message.bytes"},
+		{"a setting that cannot take effect", "topic create odd --set remote.storage.enable=true", cli.ExitFailed, "", "tiered storage is disabled in this cluster"},
+		{"a cluster default", "cluster settings --set num.partitions=6", cli.ExitOK, "set for the cluster", ""},
+		{"a cluster default out of range", "cluster settings --set num.partitions=0", cli.ExitUsage, "", "must be 1 to 10000"},
+		{"a misspelled cluster default", "cluster settings --set num.partition=6", cli.ExitUsage, "", "closest match: num.partitions"},
+		{"a setting that is none", "topic create odd --set pets", cli.ExitUsage, "", "name=value"},
+		{"rehearsed deletion", "topic delete pets --dry-run", cli.ExitOK, "would delete topic pets with 0 records", ""},
+		{"deletion", "topic delete pets", cli.ExitOK, "deleted topic pets", ""},
+		{"gone", "topic describe pets", cli.ExitFailed, "", "pets"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := troupe(t, "", append(strings.Fields(c.line), at)...)
@@ -95,18 +94,18 @@ func TestTopicTrim(t *testing.T) {
 		out      string
 		problems string
 	}{
-		{"without a place", "topic trim pets", exitUsage, "", "--before"},
-		{"a place that is none", "topic trim pets --before noon", exitUsage, "", "--before"},
-		{"beyond an end", "topic trim pets --before 2", exitFailed, "", "partition 0 ends at offset 0"},
-		{"rehearsal", "topic trim pets --before 2 --partition 1 --dry-run", exitOK,
+		{"without a place", "topic trim pets", cli.ExitUsage, "", "--before"},
+		{"a place that is none", "topic trim pets --before noon", cli.ExitUsage, "", "--before"},
+		{"beyond an end", "topic trim pets --before 2", cli.ExitFailed, "", "partition 0 ends at offset 0"},
+		{"rehearsal", "topic trim pets --before 2 --partition 1 --dry-run", cli.ExitOK,
 			"would delete 2 records from topic pets", ""},
-		{"by offset", "topic trim pets --before 2 --partition 1", exitOK, "deleted 2 records from topic pets", ""},
-		{"again", "topic trim pets --before 1 --partition 1", exitOK, "deleted 0 records", ""},
-		{"what is left", "consume pets --from start --until end", exitOK, "c", ""},
-		{"older than an hour", "topic trim pets --before -1h", exitOK, "deleted 0 records", ""},
-		{"everything", "topic trim pets --before end --output json", exitOK, "\"log_start\": 3", ""},
-		{"an internal topic", "topic trim __catalog --before end", exitFailed, "", "internal and read-only"},
-		{"no topic", "topic trim dogs --before end", exitFailed, "", "dogs"},
+		{"by offset", "topic trim pets --before 2 --partition 1", cli.ExitOK, "deleted 2 records from topic pets", ""},
+		{"again", "topic trim pets --before 1 --partition 1", cli.ExitOK, "deleted 0 records", ""},
+		{"what is left", "consume pets --from start --until end", cli.ExitOK, "c", ""},
+		{"older than an hour", "topic trim pets --before -1h", cli.ExitOK, "deleted 0 records", ""},
+		{"everything", "topic trim pets --before end --output json", cli.ExitOK, "\"log_start\": 3", ""},
+		{"an internal topic", "topic trim __catalog --before end", cli.ExitFailed, "", "internal and read-only"},
+		{"no topic", "topic trim dogs --before end", cli.ExitFailed, "", "dogs"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := troupe(t, "", append(strings.Fields(c.line), at)...)
@@ -134,7 +133,7 @@ func TestTopicJSON(t *testing.T) {
 	if len(listed) != 1 || listed[0].Topic != "pets" || listed[0].Partitions != 2 {
 		t.Errorf("listed %+v", listed)
 	}
-	var described jsonTopic
+	var described topiccmd.JSONTopic
 	decode(t, must(t, "", "topic", "describe", "pets", "--output", "json", at), &described)
 	if described.Records != 3 || len(described.Partitions) != 2 || described.Partitions[1].HighWatermark != 3 || !described.Partitions[1].Ready {
 		t.Errorf("described %+v", described)
@@ -147,25 +146,6 @@ func TestTopicJSON(t *testing.T) {
 	decode(t, must(t, "", "cluster", "status", "--output", "json", at), &cluster)
 	if !cluster.Healthy || cluster.Topics != 1 || len(cluster.Nodes) != 1 || !cluster.Nodes[0].Alive {
 		t.Errorf("cluster %+v", cluster)
-	}
-}
-
-// TestCreatedIsNotUsable checks the reason given for a new topic that is not writable yet.
-func TestCreatedIsNotUsable(t *testing.T) {
-	topic := &protocol.DescribeTopicResponse{Topic: "pets", Partitions: []protocol.DescribedPartition{{Leader: 1}, {Partition: 1, Leader: 2}, {Partition: 2}}}
-	cluster := &protocol.DescribeClusterResponse{Self: 1, Nodes: []protocol.ClusterNode{{Node: 1, Alive: true}, {Node: 2}, {Node: 3}}}
-	if got := leaderlessText(topic, cluster); got != "2 of 3 partitions have no leader yet: 2 of 3 brokers are down" {
-		t.Error(got)
-	}
-	topic.Partitions = topic.Partitions[:1]
-	if got := leaderlessText(topic, cluster); got != "" {
-		t.Errorf("of one that can be written: %q", got)
-	}
-	var out strings.Builder
-	s := &session{Session: terminal.Session{Out: &out, Output: "table"}}
-	if err := s.printCreatedTopic(catalog.CreateTopic{Name: "pets", Partitions: 3}, "created", "t16", "2 of 3 partitions have no leader yet", false); err != nil ||
-		out.String() != "created topic pets with 3 partitions; 2 of 3 partitions have no leader yet\n" {
-		t.Errorf("%v %q", err, &out)
 	}
 }
 
@@ -209,22 +189,8 @@ func TestTimesHitTheRecord(t *testing.T) {
 		{"topic trim pets --before 2015-05-17T10:04:00Z", "deleted 2 records"},
 		{"consume pets --until end --from 2015-05-17T10:02:00Z", "dog\n"},
 	} {
-		if got := troupe(t, "", append(strings.Fields(step.line), at)...); got.code != exitOK || !strings.HasPrefix(got.out, step.want) {
+		if got := troupe(t, "", append(strings.Fields(step.line), at)...); got.code != cli.ExitOK || !strings.HasPrefix(got.out, step.want) {
 			t.Errorf("troupe %s: exit %d\n%s%s\nwant %q", step.line, got.code, got.out, got.problems, step.want)
 		}
-	}
-}
-
-// TestRecordsOfWhoIsAway checks that the record count is a lower bound while a partition is
-// offline.
-func TestRecordsOfWhoIsAway(t *testing.T) {
-	seen := protocol.DescribedPartition{HighWatermark: 1200}
-	topic := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{seen}}
-	if got := recordsText(topic); got != "1,200 records" {
-		t.Error(got)
-	}
-	topic.Partitions = append(topic.Partitions, protocol.DescribedPartition{LogStart: -1, HighWatermark: -1})
-	if got := recordsText(topic); got != "at least 1,200 records" {
-		t.Error(got)
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"testing/iotest"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	recordscmd "troupe/cmd/troupe/internal/command/records"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
@@ -26,7 +29,7 @@ func TestTransactions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := transactionTest{t, broker}
-			c.run("", "topic create "+name+" --partitions 1", exitOK)
+			c.run("", "topic create "+name+" --partitions 1", cli.ExitOK)
 			test(t, c)
 		})
 	}
@@ -55,30 +58,30 @@ func (c transactionTest) run(in, line string, code int, texts ...string) string 
 
 func (c transactionTest) prints(line, want string) {
 	c.t.Helper()
-	if got := c.run("", line, exitOK); got != want {
+	if got := c.run("", line, cli.ExitOK); got != want {
 		c.t.Errorf("troupe %s printed %q, want %q", line, got, want)
 	}
 }
 
 func testProduceTransaction(t *testing.T, c transactionTest) {
-	c.run("a\nb\n", "produce commit --transaction import", exitOK, "wrote 2 records")
-	c.run("c\n", "produce commit --transaction import --output json", exitOK, `"acknowledged": 1`)
+	c.run("a\nb\n", "produce commit --transaction import", cli.ExitOK, "wrote 2 records")
+	c.run("c\n", "produce commit --transaction import --output json", cli.ExitOK, `"acknowledged": 1`)
 	c.prints(`consume commit --until end --format %o=%v,`, "0=a,1=b,3=c,")
 	c.prints("consume commit --until 5", "a\nb\nc\n") // offset 4 is a marker
 	c.prints("consume commit --from 4 --until 5", "")
 	c.prints("consume commit --partition 0 --from 5 --until end", "")
 	c.prints("consume commit --until end --uncommitted", "a\nb\nc\n")
 	c.prints("consume commit --group readers -n 3", "a\nb\nc\n")
-	c.run("", "group describe readers", exitOK, "total lag is 0 records")
-	c.run("", "topic describe commit --output json", exitOK, `"last_stable_offset": 5`, `"readable_end": 4`)
-	c.run("", "transaction list", exitOK, "import CompleteCommit - 1m0s producer")
-	c.run("", "transaction abort import", exitFailed)
+	c.run("", "group describe readers", cli.ExitOK, "total lag is 0 records")
+	c.run("", "topic describe commit --output json", cli.ExitOK, `"last_stable_offset": 5`, `"readable_end": 4`)
+	c.run("", "transaction list", cli.ExitOK, "import CompleteCommit - 1m0s producer")
+	c.run("", "transaction abort import", cli.ExitFailed)
 	c.prints("consume commit --until end", "a\nb\nc\n")
-	c.run("", "topic trim commit --before 5 --dry-run", exitOK)
+	c.run("", "topic trim commit --before 5 --dry-run", cli.ExitOK)
 }
 
 func testOpenTransaction(t *testing.T, c transactionTest) {
-	c.run("before\n", "produce open", exitOK)
+	c.run("before\n", "produce open", cli.ExitOK)
 	producer, err := client.New(client.WithBroker(c.broker), client.WithTransactionalID("payments"),
 		client.WithTransactionTimeout(time.Hour))
 	if err != nil {
@@ -94,22 +97,22 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 			if abort == "payments" {
 				checkHeldPartition(t, c, producer)
 			} else { // only the abort will bring the partition to this bound
-				scan := newTopicScan(func(r *client.Record) { t.Errorf("read %+v", r) })
+				scan := recordscmd.NewTopicScan(func(r *client.Record) { t.Errorf("read %+v", r) })
 				from := position.Position{Kind: position.Offset, Offset: 4}
-				if err := scan.begin(t.Context(), producer, "open", from, bound{offset: 6}, nil); err != nil {
+				if err := scan.Begin(t.Context(), producer, "open", from, recordscmd.Bound{Offset: 6}, nil); err != nil {
 					t.Fatal(err)
 				}
 				defer func() {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
-					if err := scan.run(ctx, producer); err != nil {
+					if err := scan.Run(ctx, producer); err != nil {
 						t.Errorf("scan past aborted records: %v", err)
 					}
 				}()
 			}
-			c.run("", "transaction abort --number 999999 "+abort, exitFailed)
-			c.run("", "transaction abort "+abort, exitOK, "aborted transaction", "of payments")
-			c.run("", "transaction describe payments", exitOK, "an operator aborted it")
+			c.run("", "transaction abort --number 999999 "+abort, cli.ExitFailed)
+			c.run("", "transaction abort "+abort, cli.ExitOK, "aborted transaction", "of payments")
+			c.run("", "transaction describe payments", cli.ExitOK, "an operator aborted it")
 			return nil
 		})
 		if err == nil {
@@ -118,25 +121,25 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 	}
 	c.prints("consume open --until end", "before\nbehind\n")
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\naborted\n")
-	if out := c.run("", "topic describe open", exitOK); strings.Contains(out, "HELD BY") {
+	if out := c.run("", "topic describe open", cli.ExitOK); strings.Contains(out, "HELD BY") {
 		t.Errorf("no transaction is open:\n%s", out)
 	}
 }
 
 func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) {
-	c.run("behind\n", "produce open", exitOK)
+	c.run("behind\n", "produce open", cli.ExitOK)
 	c.prints("consume open --until end", "before\n")
 	const blocked = `the open transaction of "payments" holds back partition 0 at offset 1`
-	c.run("", "consume open --until end", exitOK, "warning: newer records were not read: "+blocked)
-	c.run("", "topic get open ann --output json", exitKeyMissing, "warning: the result may be outdated: "+blocked,
+	c.run("", "consume open --until end", cli.ExitOK, "warning: newer records were not read: "+blocked)
+	c.run("", "topic get open ann --output json", cli.ExitKeyMissing, "warning: the result may be outdated: "+blocked,
 		`"transactional_id": "payments"`)
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\n")
-	c.run("", "topic describe open", exitOK, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
-	c.run("", "transaction list --open", exitOK, "payments Ongoing")
-	c.run("", "transaction describe payments", exitOK, "has been open for", "TOPIC PARTITION open 0")
-	c.run("", "transaction describe payments --output json", exitOK, `"timeout_ms": 3600000`, `"topic": "open"`)
+	c.run("", "topic describe open", cli.ExitOK, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
+	c.run("", "transaction list --open", cli.ExitOK, "payments Ongoing")
+	c.run("", "transaction describe payments", cli.ExitOK, "has been open for", "TOPIC PARTITION open 0")
+	c.run("", "transaction describe payments --output json", cli.ExitOK, `"timeout_ms": 3600000`, `"topic": "open"`)
 	notices := func(after time.Duration) string {
-		return strings.Join(transactionNotices(t.Context(), broker, int64(catalog.Transactions), time.Now().Add(after)), "\n")
+		return strings.Join(view.TransactionNotices(t.Context(), broker, int64(catalog.Transactions), time.Now().Add(after)), "\n")
 	}
 	if got := notices(-time.Hour); got != "" {
 		t.Errorf("notices about short transactions: %s", got)
@@ -158,10 +161,10 @@ func testTransactionInput(t *testing.T, c transactionTest) {
 		var problems strings.Builder
 		in := io.MultiReader(strings.NewReader(strings.Repeat("line\n", 100_000)), rest)
 		code := execute(ctx, strings.Fields("produce input --transaction input --broker="+c.broker), in, io.Discard, &problems)
-		if code != exitFailed || !strings.Contains(problems.String(), "no records were committed") {
+		if code != cli.ExitFailed || !strings.Contains(problems.String(), "no records were committed") {
 			t.Errorf("exit %d: %s", code, &problems)
 		}
-		c.run("after\n", "produce input", exitOK)
+		c.run("after\n", "produce input", cli.ExitOK)
 	}
 	c.prints("consume input --until end", "after\nafter\n")
 }
@@ -184,16 +187,16 @@ func testTransactionErrors(t *testing.T, c transactionTest) {
 		"produce errors --transaction x --transaction-timeout 0s", "transaction abort x --partition errors/0",
 		"transaction abort --partition errors", "transaction abort x --number -1", "transaction describe",
 	} {
-		c.run("a\n", line, exitUsage)
+		c.run("a\n", line, cli.ExitUsage)
 	}
-	c.run("a\n", "produce errors --transaction x --transaction-timeout 2h", exitFailed, "timeout")
-	c.run("a\n", "produce missing --transaction x", exitFailed, "missing")
-	c.run("", "topic create elsewhere", exitOK)
-	c.run("a\n", "produce elsewhere --transaction somebody", exitOK) // so that coordinators exist
-	if r := troupe(t, "", "transaction", "describe", "nobody", "--broker="+c.broker); r.code != exitFailed ||
+	c.run("a\n", "produce errors --transaction x --transaction-timeout 2h", cli.ExitFailed, "timeout")
+	c.run("a\n", "produce missing --transaction x", cli.ExitFailed, "missing")
+	c.run("", "topic create elsewhere", cli.ExitOK)
+	c.run("a\n", "produce elsewhere --transaction somebody", cli.ExitOK) // so that coordinators exist
+	if r := troupe(t, "", "transaction", "describe", "nobody", "--broker="+c.broker); r.code != cli.ExitFailed ||
 		strings.Count(r.problems, "nobody") != 1 {
 		t.Errorf("the error must name the id once; exit %d: %s", r.code, r.problems)
 	}
-	c.run("", "transaction abort --partition errors/0", exitFailed)
+	c.run("", "transaction abort --partition errors/0", cli.ExitFailed)
 	c.prints("consume errors --until end --uncommitted", "")
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/simulation/tier"
 )
@@ -27,10 +28,10 @@ func TestBrokersOutliveTheReader(t *testing.T) {
 		code        int
 		arguments   []string
 	}{
-		{"serve", `"msg":"ready"`, true, exitOK, []string{"serve", "--gateway", "127.0.0.1:0", "--data"}},
-		{"dev", "Ctrl-C to stop", true, exitOK, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
-		{"demo --keep", "Ctrl-C to stop", true, exitOK, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
-		{"demo", "2. Create", false, exitFailed, []string{"demo", "--length", "10m"}},
+		{"serve", `"msg":"ready"`, true, cli.ExitOK, []string{"serve", "--gateway", "127.0.0.1:0", "--data"}},
+		{"dev", "Ctrl-C to stop", true, cli.ExitOK, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
+		{"demo --keep", "Ctrl-C to stop", true, cli.ExitOK, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
+		{"demo", "2. Create", false, cli.ExitFailed, []string{"demo", "--length", "10m"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			temporary := t.TempDir()

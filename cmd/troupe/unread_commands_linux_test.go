@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/simulation/tier"
 )
@@ -45,7 +46,7 @@ func TestUnread(t *testing.T) {
 			}
 			out.Close()
 			_ = command.Wait()
-			if code := command.ProcessState.ExitCode(); code != exitUnread || problems.Len() > 0 {
+			if code := command.ProcessState.ExitCode(); code != cli.ExitUnread || problems.Len() > 0 {
 				t.Errorf("after %q: exit %d, %s", first, code, &problems)
 			}
 		})

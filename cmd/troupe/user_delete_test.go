@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/tier"
 )
@@ -24,7 +25,7 @@ func privateFile(t *testing.T, name string, data []byte) string {
 func expectOutput(t *testing.T, line string, ok bool, want ...string) result {
 	t.Helper()
 	r := troupe(t, "", strings.Fields(line)...)
-	if (r.code == exitOK) != ok {
+	if (r.code == cli.ExitOK) != ok {
 		t.Fatalf("troupe %s: exit %d\n%s%s", line, r.code, r.out, r.problems)
 	}
 	for _, text := range want {

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	democmd "troupe/cmd/troupe/internal/command/demo"
+	recordscmd "troupe/cmd/troupe/internal/command/records"
+	"troupe/cmd/troupe/internal/delivery"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 )
@@ -25,7 +28,7 @@ type writers struct {
 	running sync.WaitGroup
 
 	mu        sync.Mutex
-	checks    []*deliveryCheck // by producer
+	checks    []*delivery.Check // by producer
 	completed int
 	last      time.Time     // when the last response arrived
 	gap       time.Duration // the longest time without one since longestGap began
@@ -40,7 +43,7 @@ func startWriters(t *testing.T, gateway string) *writers {
 	var clients []*client.Client
 	w.changed = sync.NewCond(&w.mu)
 	for number := range crashProducers {
-		check := newDeliveryCheck()
+		check := delivery.NewCheck()
 		w.checks = append(w.checks, check)
 		c, err := client.New(client.WithBroker(gateway), client.WithLinger(time.Millisecond))
 		if err != nil {
@@ -68,16 +71,16 @@ func startWriters(t *testing.T, gateway string) *writers {
 
 // write sends records until the context ends, and waits for all results. It limits the records in
 // flight to keep the log small.
-func (w *writers) write(ctx context.Context, c *client.Client, producer int, check *deliveryCheck) error {
+func (w *writers) write(ctx context.Context, c *client.Client, producer int, check *delivery.Check) error {
 	inFlight := make(chan struct{}, 500)
 	for ctx.Err() == nil {
 		inFlight <- struct{}{}
 		w.mu.Lock()
-		number := check.send()
+		number := check.Send()
 		w.mu.Unlock()
 		err := c.Produce(context.WithoutCancel(ctx), crashRecord(producer, number), func(_ *client.Record, err error) {
 			w.mu.Lock()
-			check.result(number, err)
+			check.Result(number, err)
 			w.completed++
 			now := time.Now()
 			w.gap, w.last = max(w.gap, now.Sub(w.last)), now
@@ -123,13 +126,13 @@ func (w *writers) finish() {
 
 // verify reads everything back and checks that no acknowledged record is missing, duplicated or out
 // of order. It returns each producer's summary.
-func (w *writers) verify(t *testing.T, gateway string) (all []deliverySummary) {
+func (w *writers) verify(t *testing.T, gateway string) (all []delivery.Summary) {
 	t.Helper()
 	readBack(t, gateway, w.checks)
 	for number, check := range w.checks {
-		s := check.summary()
-		t.Logf("producer %d: %d sent, %d acknowledged, %d read", number, s.sent, s.acknowledged, s.read)
-		if err := s.err(); err != nil {
+		s := check.Summary()
+		t.Logf("producer %d: %d sent, %d acknowledged, %d read", number, s.Sent, s.Acknowledged, s.Read)
+		if err := s.Err(); err != nil {
 			t.Errorf("producer %d: %v", number, err)
 		}
 		all = append(all, s)
@@ -146,13 +149,13 @@ func crashRecord(producer, number int) *client.Record {
 		Value: fmt.Appendf(nil, "record %d of producer %d", number, producer),
 		Headers: []client.Header{
 			{Key: headerProducer, Value: strconv.AppendInt(nil, int64(producer), 10)},
-			{Key: headerNumber, Value: strconv.AppendInt(nil, int64(number), 10)},
+			{Key: democmd.HeaderNumber, Value: strconv.AppendInt(nil, int64(number), 10)},
 		},
 	}
 }
 
-// readBack reads the topic to its end and counts every record in its producer's deliveryCheck.
-func readBack(t *testing.T, gateway string, checks []*deliveryCheck) {
+// readBack reads the topic to its end and counts every record in its producer's Check.
+func readBack(t *testing.T, gateway string, checks []*delivery.Check) {
 	t.Helper()
 	c, err := client.New(client.WithBroker(gateway))
 	if err != nil {
@@ -160,13 +163,13 @@ func readBack(t *testing.T, gateway string, checks []*deliveryCheck) {
 	}
 	defer c.Close()
 	err = readAll(t.Context(), c, "crash", func(r *client.Record) {
-		producer, number := numberOf(r, headerProducer), numberOf(r, headerNumber)
+		producer, number := democmd.NumberOf(r, headerProducer), democmd.NumberOf(r, democmd.HeaderNumber)
 		if producer < 0 || producer >= len(checks) || number < 0 {
 			t.Errorf("a record nobody sent: partition %d, offset %d, key %q, value %q", r.Partition, r.Offset, r.Key, r.Value)
 			return
 		}
 		sent := crashRecord(producer, number)
-		checks[producer].read(string(r.Key), number, string(r.Key) == string(sent.Key) && string(r.Value) == string(sent.Value))
+		checks[producer].Read(string(r.Key), number, string(r.Key) == string(sent.Key) && string(r.Value) == string(sent.Value))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -175,11 +178,11 @@ func readBack(t *testing.T, gateway string, checks []*deliveryCheck) {
 
 // readAll passes every record that is currently in a topic to each.
 func readAll(ctx context.Context, broker *client.Client, topic string, each func(*client.Record)) error {
-	scan := newTopicScan(each)
-	if err := scan.begin(ctx, broker, topic, position.Position{Kind: position.Start}, bound{end: true}, nil); err != nil {
+	scan := recordscmd.NewTopicScan(each)
+	if err := scan.Begin(ctx, broker, topic, position.Position{Kind: position.Start}, recordscmd.Bound{End: true}, nil); err != nil {
 		return err
 	}
-	return scan.run(ctx, broker)
+	return scan.Run(ctx, broker)
 }
 
 // writeNumbered produces one record for each number in [from, to), and waits for the

@@ -1,0 +1,2 @@
+// Package backup implements the commands `troupe backup` and `troupe restore`.
+package backup

@@ -1,0 +1,2 @@
+// Package bench implements the command `troupe bench`.
+package bench

@@ -1,0 +1,2 @@
+// Package cluster implements the commands `troupe cluster` and `troupe partition`.
+package cluster

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+func clusterDrainCommand(s *cli.Session) *cobra.Command {
+	var undo, wait bool
+	command := &cobra.Command{
+		Use:   "drain BROKER",
+		Short: "Move all replicas off a broker",
+		Long: `Stop placing replicas on a broker and move its existing replicas to other brokers. Partitions stay
+available during the drain, and the broker stays in the cluster. Use --undo to allow replicas on it
+again.
+
+The drain is rejected if too few brokers would remain for a topic's replication factor.`,
+		Example: `  troupe cluster drain 1f2e --wait
+  troupe cluster drain 1f2e --undo`,
+		Args: oneBroker,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			if undo && wait {
+				return terminal.Usagef("--undo takes effect immediately and cannot be combined with --wait")
+			}
+			return withNode(c.Context(), s, arguments[0], func(broker *client.Client, node id.Node) error {
+				if err := broker.DrainNode(c.Context(), node, !undo); err != nil {
+					return err
+				}
+				switch {
+				case undo:
+					return view.PrintNode(s, "broker %v accepts replicas again", node)
+				case !wait:
+					return view.PrintNode(s,
+						"broker %v is draining; run `troupe cluster nodes` to see how many replicas are left", node)
+				}
+				if err := awaitEmpty(c.Context(), s, broker, node); err != nil {
+					return err
+				}
+				return view.PrintNode(s, "broker %v is drained: it has no replicas", node)
+			})
+		},
+	}
+	f := command.Flags()
+	f.BoolVar(&undo, "undo", false, "cancel the drain and allow replicas on the broker again")
+	f.BoolVar(&wait, "wait", false, "wait until the broker has no replicas")
+	return command
+}
+
+// awaitEmpty waits until a broker has no replicas, and prints the number left whenever it changes.
+func awaitEmpty(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node) error {
+	watch, last := stallWatch{now: time.Now}, int64(-1)
+	return poll(ctx, func() (bool, error) {
+		cluster, err := broker.DescribeCluster(ctx)
+		if err != nil {
+			return false, err
+		}
+		left := int64(-1)
+		for _, n := range cluster.Nodes {
+			if n.Node != node {
+				continue
+			}
+			left = int64(n.Replicas)
+			if n.State != "draining" {
+				return false, fmt.Errorf("broker %v is no longer draining: another command changed its state to %s",
+					node, n.State)
+			}
+		}
+		switch {
+		case left < 0:
+			return false, errors.New("the broker has already left the cluster")
+		case left == 0:
+			return true, nil
+		case left != last:
+			fmt.Fprintf(s.Problems, "%s left on broker %v\n", terminal.Plural(left, "replica"), node)
+			last = left
+		}
+		if watch.stalled(left) {
+			fmt.Fprintf(s.Problems, "%s remaining on broker %v: %s\n",
+				terminal.Plural(left, "replica"), node, drainStallReason(cluster, node))
+		}
+		return false, nil
+	})
+}
+
+// stallWatch detects that a value has not changed for stallTime, and reports that again every
+// stallTime.
+type stallWatch struct {
+	now   func() time.Time
+	value int64
+	since time.Time
+}
+
+// stallTime is how long a drain may make no progress before the command explains why.
+const stallTime = 15 * time.Second
+
+func (s *stallWatch) stalled(value int64) bool {
+	now := s.now()
+	if s.since.IsZero() || value != s.value {
+		s.value, s.since = value, now
+		return false
+	}
+	if now.Sub(s.since) < stallTime {
+		return false
+	}
+	s.since = now
+	return true
+}
+
+// drainStallReason returns the likely reason why a broker's replicas are not moving.
+func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) string {
+	var downNodes []string
+	for _, n := range cluster.Nodes {
+		if n.Node == node && !n.Alive && cluster.Leaderless > 0 {
+			return "the broker is down, and partitions without a leader cannot be moved; list them with " +
+				"`troupe cluster partitions --unsettled`, and see `troupe partition recover --help`"
+		}
+		if n.Node != node && !n.Alive && n.State == catalog.Active.String() {
+			downNodes = append(downNodes, n.Node.String())
+		}
+	}
+	if len(downNodes) == 0 {
+		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled` and " +
+			"problems with `troupe cluster status`"
+	}
+	return fmt.Sprintf("the replicas need to move to broker %s, which is down; restart it, remove it with `troupe "+
+		"cluster decommission`, or add a broker",
+		strings.Join(downNodes, ", broker "))
+}

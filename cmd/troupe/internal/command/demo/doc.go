@@ -1,0 +1,2 @@
+// Package demo implements the command `troupe demo`.
+package demo

@@ -1,0 +1,106 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+func groupDeleteCommand(s *cli.Session) *cobra.Command {
+	var topics []string
+	command := &cobra.Command{
+		Use:   "delete GROUP",
+		Short: "Delete a consumer group and its committed offsets",
+		Long: `Delete a consumer group and its committed offsets. The group must have no members.
+Consumers that join it later start from their configured start position.
+
+With --topic, only the offsets in that topic are deleted, which removes it from the group's lag. The group can have
+members, as long as none of them subscribes to the topic.`,
+		Example: `  troupe group delete billing
+  troupe group delete billing --topic refunds`,
+		Args:              oneGroup,
+		ValidArgsFunction: groupNames(s),
+		RunE: func(c *cobra.Command, arguments []string) error {
+			if c.Flags().Changed("topic") && (len(topics) == 0 || slices.Contains(topics, "")) {
+				return terminal.Usagef("--topic is empty; omit it to delete the whole group")
+			}
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				if err := view.RejectQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
+					return err
+				}
+				if len(topics) > 0 {
+					return deleteGroupOffsets(c.Context(), s, broker, arguments[0], topics)
+				}
+				if err := broker.DeleteGroup(c.Context(), arguments[0]); err != nil {
+					return explainGroupInUse(err)
+				}
+				if s.Output == "json" {
+					return s.JSON(map[string]any{"group": arguments[0], "deleted": true})
+				}
+				fmt.Fprintf(s.Out, "deleted group %s\n", view.Printable(arguments[0]))
+				return nil
+			})
+		},
+	}
+	command.Flags().StringSliceVar(&topics, "topic", nil, "delete only the offsets in this topic (repeatable)")
+	s.CompleteTopicFlag(command, "topic")
+	return command
+}
+
+// deleteGroupOffsets deletes a group's committed offsets in some topics.
+func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Client, group string, topics []string) error {
+	committed, err := broker.GroupOffsets(ctx, group, nil)
+	if err != nil {
+		return err
+	}
+	partitions := map[string][]int32{}
+	for _, o := range committed {
+		if slices.Contains(topics, o.Topic) {
+			partitions[o.Topic] = append(partitions[o.Topic], o.Partition)
+		}
+	}
+	for _, topic := range topics {
+		if partitions[topic] == nil {
+			return fmt.Errorf("group %s has no offsets in topic %s; see `troupe group describe`", view.Printable(group),
+				view.Printable(topic))
+		}
+	}
+	results, err := broker.DeleteGroupOffsets(ctx, group, partitions)
+	if err != nil {
+		return explainGroupInUse(err)
+	}
+	deleted, count := map[string][]int32{}, int64(0)
+	for _, r := range results {
+		if r.Err == nil {
+			deleted[r.Topic], count = append(deleted[r.Topic], r.Partition), count+1
+		} else if err == nil {
+			err = explainGroupInUse(fmt.Errorf("cannot delete the offsets in topic %s: %w", r.Topic, r.Err))
+		}
+	}
+	if s.Output == "json" {
+		return errors.Join(err, s.JSON(map[string]any{"group": group, "deleted": false, "deleted_offsets": deleted}))
+	}
+	if count > 0 {
+		fmt.Fprintf(s.Out, "deleted %s of group %s in %s\n", terminal.Plural(count, "offset"), view.Printable(group),
+			view.TopicsText(slices.Collect(maps.Keys(deleted))))
+	}
+	return err
+}
+
+// explainGroupInUse adds the next step to the error for a group that has members.
+func explainGroupInUse(err error) error {
+	if errors.Is(err, protocol.CodeGroupInUse) || errors.Is(err, protocol.CodeTopicSubscribed) {
+		return fmt.Errorf("%w; list its members with `troupe group members`", err)
+	}
+	return err
+}

@@ -1,0 +1,2 @@
+// Package group implements the command `troupe group`.
+package group

@@ -1,0 +1,167 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/position"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/partitions/id"
+)
+
+// groupResetFlags holds the flags of group reset.
+type groupResetFlags struct {
+	to        string
+	shift     int64
+	topic     string
+	partition int32 // -1: all
+	dryRun    bool
+}
+
+func groupResetCommand(s *cli.Session) *cobra.Command {
+	var r groupResetFlags
+	command := &cobra.Command{
+		Use:   "reset GROUP",
+		Short: "Reset a consumer group's offsets",
+		Long: `Reset a consumer group's committed offsets. The group must have no members.
+
+By default, every partition with a committed offset is reset. Use --topic and --partition to select partitions.
+If the new offset is outside a partition's range, the partition's start or end offset is used instead.`,
+		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
+  troupe group reset billing --to 2015-05-18 --topic orders
+  troupe group reset billing --shift -100            # rewind each partition by 100 offsets`,
+		Args:              oneGroup,
+		ValidArgsFunction: groupNames(s),
+		RunE: func(c *cobra.Command, arguments []string) error {
+			shifts := c.Flags().Changed("shift")
+			if shifts == (r.to != "") {
+				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
+					"or a relative time such as -1h) or --shift (a number of offsets)")
+			}
+			if r.partition >= 0 && r.topic == "" {
+				return terminal.Usagef("--partition %d requires --topic", r.partition)
+			}
+			var at position.Position
+			if !shifts {
+				var err error
+				if at, err = cli.ParsePosition("--to", r.to, time.Now()); err != nil {
+					return err
+				}
+			}
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				return resetGroup(c.Context(), s, broker, arguments[0], at, r)
+			})
+		},
+	}
+	f := command.Flags()
+	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
+	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
+	f.StringVar(&r.topic, "topic", "",
+		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
+	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the new offsets without committing them")
+	return command
+}
+
+func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, group string, at position.Position, r groupResetFlags) error {
+	if err := view.RejectQueue(ctx, broker, group, "reset"); err != nil {
+		return err
+	}
+	known, err := broker.GroupOffsets(ctx, group, nil)
+	if err != nil {
+		return err
+	}
+	was, topics := map[string]map[int32]id.Offset{}, map[string][]int32{}
+	for _, o := range known {
+		if was[o.Topic] == nil {
+			was[o.Topic] = map[int32]id.Offset{}
+		}
+		was[o.Topic][o.Partition] = o.Offset
+		topics[o.Topic] = append(topics[o.Topic], o.Partition)
+	}
+	switch {
+	case r.topic != "" && r.partition >= 0:
+		topics = map[string][]int32{r.topic: {r.partition}}
+	case r.topic != "":
+		topics = map[string][]int32{r.topic: nil} // all its partitions
+	case len(known) == 0:
+		return fmt.Errorf("group %s has no committed offsets; specify a topic with --topic", view.Printable(group))
+	}
+	rows, offsets := []view.ResetRow{}, map[string]map[int32]id.Offset{}
+	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+		found, err := broker.ListOffsets(ctx, topic, at.Client(), topics[topic]...)
+		if err != nil {
+			return err
+		}
+		offsets[topic] = map[int32]id.Offset{}
+		for _, p := range found {
+			before, committed := was[topic][p.Partition]
+			if !committed {
+				before = cli.NoOffset
+			}
+			valid := position.Range{LogStart: p.LogStart, HighWatermark: p.HighWatermark}
+			var to id.Offset
+			switch {
+			case r.to != "":
+				to = valid.Resolve(at, p.Offset)
+			case committed:
+				to = valid.Shift(before, r.shift)
+			default:
+				continue // there is nothing to shift
+			}
+			offsets[topic][p.Partition] = to
+			rows = append(rows, view.ResetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
+		}
+	}
+	if !r.dryRun {
+		if err := setOffsets(ctx, broker, group, offsets); err != nil {
+			return err
+		}
+	}
+	return printReset(s, group, rows, r.dryRun)
+}
+
+// setOffsets commits the offsets, and returns the errors of all partitions.
+func setOffsets(ctx context.Context, broker *client.Client, group string, offsets map[string]map[int32]id.Offset) error {
+	results, err := broker.SetGroupOffsets(ctx, group, offsets)
+	if err != nil {
+		return explainGroupInUse(err)
+	}
+	var errs []error
+	for _, a := range results {
+		if a.Err != nil {
+			errs = append(errs, a.Err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func printReset(s *cli.Session, group string, rows []view.ResetRow, dryRun bool) error {
+	if s.Output == "json" {
+		return s.JSON(map[string]any{"group": group, "reset": !dryRun, "partitions": rows})
+	}
+	done := "reset"
+	if dryRun {
+		done = "would reset"
+	}
+	fmt.Fprintf(s.Out, "%s group %s in %s\n\n", done, view.Printable(group), terminal.Plural(int64(len(rows)), "partition"))
+	table := [][]string{}
+	for _, r := range rows {
+		before := "-"
+		if r.Was != cli.NoOffset {
+			before = strconv.FormatInt(int64(r.Was), 10)
+		}
+		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), before, strconv.FormatInt(int64(r.Is), 10)})
+	}
+	return s.Table([]string{"TOPIC", "PARTITION", "OLD OFFSET", "NEW OFFSET"}, table)
+}

@@ -1,0 +1,2 @@
+// Package migrate implements the command `troupe migrate`.
+package migrate

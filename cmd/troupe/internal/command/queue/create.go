@@ -1,0 +1,93 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+)
+
+func queueCreateCommand(s *cli.Session) *cobra.Command {
+	var (
+		topics      []string
+		from        string
+		ifNotExists bool
+	)
+	command := &cobra.Command{
+		Use:   "create QUEUE",
+		Short: "Create a queue",
+		Long: `Create a queue that delivers the records of existing topics. If the default settings are enough, you can
+skip this command: the first worker creates the queue.
+
+Without --dead-letters, a record that is rejected or reaches --max-deliveries is counted and skipped.
+
+The queue delivers only committed records. To include those of open and aborted transactions, pass
+--set share.isolation.level=read_uncommitted.
+
+` + queueSettingsHelp,
+		Example: `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
+  troupe queue create ledger --topic payments --order key --from end`,
+		Args:              oneQueue,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			if len(topics) == 0 {
+				return terminal.Usagef("specify the topic that the queue reads with --topic")
+			}
+			settings, err := queueSettingsOf(c)
+			if err != nil {
+				return err
+			}
+			if c.Flags().Changed("from") {
+				policy, ok := map[string]string{"start": "earliest", "end": "latest"}[from]
+				if !ok {
+					return terminal.Usagef("invalid value %q for --from: must be start or end; for another position, "+
+						"run `troupe queue reset` afterwards", from)
+				}
+				if _, twice := settings[catalog.QueueOffsetReset]; twice {
+					return terminal.Usagef("--from and --set %s cannot be used together", catalog.QueueOffsetReset)
+				}
+				settings[catalog.QueueOffsetReset] = policy
+			}
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				return createQueue(c.Context(), s, broker, arguments[0], topics, settings, ifNotExists)
+			})
+		},
+	}
+	command.Flags().StringSliceVar(&topics, "topic", nil, "`TOPIC` to read (required, repeatable)")
+	command.Flags().StringVar(&from, "from", "start", "start position: start or end")
+	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the queue already exists")
+	addQueueSettingFlags(s, command)
+	s.CompleteTopicFlag(command, "topic")
+	cli.CompleteWords(command, "from", "start", "end")
+	return command
+}
+
+func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, name string, topics []string,
+	settings map[string]string, ifNotExists bool) error {
+	created, err := broker.CreateQueue(ctx, name, topics, settings)
+	existed := ifNotExists && errors.Is(err, client.CodeQueueExists)
+	switch {
+	case err != nil && !existed:
+		return err
+	case s.Output == "json":
+		return s.JSON(map[string]any{"queue": name, "created": !existed})
+	case existed:
+		_, err = fmt.Fprintf(s.Out, "queue %s already exists; nothing changed\n", view.Printable(name))
+		return err
+	}
+	dead := "it has no dead-letter topic, so records that fail permanently are skipped"
+	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
+	if topic != "" {
+		dead = "dead letters go to " + topic
+	}
+	_, err = fmt.Fprintf(s.Out, "created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
+	return err
+}

@@ -1,0 +1,92 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func queueDeleteCommand(s *cli.Session) *cobra.Command {
+	var req client.DeleteQueueRequest
+	var ifExists, dryRun bool
+	command := &cobra.Command{
+		Use:     "delete QUEUE",
+		Aliases: []string{"rm"},
+		Short:   "Delete a queue, or remove topics from it",
+		Long: `Delete a queue, including its settings and its progress. With --topic, only remove the given topics from
+the queue. No records are deleted, and the dead-letter topic remains. A new queue with the same name starts from
+scratch, so by default it delivers all records again.
+
+Stop the workers first. The command fails while the queue has members (Kafka share consumers). Unless you pass
+--force, it also fails while records are in flight.`,
+		Example: `  troupe queue delete mail --dry-run   # preview the deletion
+  troupe queue delete mail --topic reminders`,
+		Args:              oneQueue,
+		ValidArgsFunction: queueNames(s),
+		RunE: func(c *cobra.Command, arguments []string) error {
+			req.Queue = arguments[0]
+			if c.Flags().Changed("topic") && len(req.Topics) == 0 {
+				return terminal.Usagef("--topic is empty; leave it out to delete the whole queue")
+			}
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				return deleteQueue(c.Context(), s, broker, req, ifExists, dryRun)
+			})
+		},
+	}
+	f := command.Flags()
+	f.StringSliceVar(&req.Topics, "topic", nil, "only remove this `TOPIC` from the queue (repeatable)")
+	f.BoolVar(&req.Force, "force", false, "delete even if records are in flight or partitions are unavailable")
+	f.BoolVar(&ifExists, "if-exists", false, "succeed if the queue does not exist")
+	f.BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
+	s.CompleteTopicFlag(command, "topic")
+	return command
+}
+
+func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req client.DeleteQueueRequest,
+	ifExists, dryRun bool) error {
+	name := view.Printable(req.Queue)
+	q, err := broker.DescribeQueue(ctx, req.Queue)
+	if err == nil {
+		for _, topic := range req.Topics {
+			if !slices.Contains(q.Topics, topic) {
+				return fmt.Errorf("queue %s does not read topic %s; it reads %s", name, view.Printable(topic), view.TopicsText(q.Topics))
+			}
+		}
+		if !dryRun {
+			err = broker.DeleteQueue(ctx, req)
+		}
+	}
+	absent := errors.Is(err, client.CodeUnknownQueue)
+	switch {
+	case err != nil && !(absent && ifExists):
+		return err
+	case s.Output == "json":
+		return s.JSON(map[string]any{"queue": req.Queue, "topics": append([]string{}, req.Topics...),
+			"deleted": !absent && !dryRun})
+	case absent:
+		_, err = fmt.Fprintf(s.Out, "queue %s does not exist; nothing changed\n", name)
+		return err
+	}
+	what := "queue " + name
+	if len(req.Topics) > 0 {
+		what += " in " + view.TopicsText(req.Topics)
+		q.Partitions = slices.DeleteFunc(q.Partitions, func(p client.QueuePartition) bool {
+			return !slices.Contains(req.Topics, p.Topic)
+		})
+	}
+	done := "deleted"
+	if dryRun {
+		done = "would delete"
+	}
+	_, err = fmt.Fprintf(s.Out, "%s %s with %s\n", done, what,
+		terminal.Plural(view.CountQueue(q.Partitions, "").Lag, "unfinished record"))
+	return err
+}

@@ -1,0 +1,2 @@
+// Package queue implements the command `troupe queue`.
+package queue

@@ -1,0 +1,2 @@
+// Package quota implements the command `troupe quota`.
+package quota

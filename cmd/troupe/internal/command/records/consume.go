@@ -1,0 +1,166 @@
+package records
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+// consumeFlags holds the flags of consume.
+type consumeFlags struct {
+	from, until, format string
+	mapEntries          string
+	group, rack         string
+	null                string // printed for a missing value
+	partition           int32
+	maxRecords          int64
+	uncommitted, decode bool
+}
+
+func (f consumeFlags) clientOptions() []client.Option {
+	options := []client.Option{client.WithRack(f.rack)}
+	if f.uncommitted {
+		options = append(options, client.WithUncommittedReads())
+	}
+	return options
+}
+
+const consumeHelp = `Consume records from a topic and print them, in order within each partition. The command keeps waiting for new
+records, unless --until or -n sets a limit. It also stops if its output pipe closes or you press Ctrl-C.
+
+If --from is an offset, it applies to every partition. A partition that has not reached that offset is read from its
+current end.
+
+In a compacted topic, offsets whose records were removed are skipped. A tombstone has a null value: use
+--null-value or --format json to distinguish it from an empty value. With --until end, the command stops at the end
+offsets that it saw at startup, so it can miss a key that is updated and then compacted while it runs. To look up a
+key reliably, use "troupe topic get".
+
+Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction,
+with a warning. Use --uncommitted to print the records of those transactions too.
+
+If tiered records cannot be downloaded, the command waits for the object store, and says why on standard error.
+
+With --decode, keys and values that name a schema of the registry are printed as JSON, and all others unchanged. If a
+value names a schema but cannot be decoded, the command warns, continues, and finally exits with 1. A Protobuf
+record names its message by position, and writers disagree about messages that are nested after a map. For such records,
+use --map-entries all if they come from Confluent's Go serializer or from a troupe command that lacks this flag, and
+--map-entries none if they come from the JavaScript serializer.
+
+With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
+and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed
+offset.`
+
+// ConsumeCommand returns `troupe consume`.
+func ConsumeCommand(s *cli.Session) *cobra.Command {
+	var flags consumeFlags
+	command := &cobra.Command{
+		Use:   "consume TOPIC",
+		Short: "Consume records from a topic",
+		Long:  consumeHelp,
+		Example: `  troupe consume hello --until end
+  troupe consume hello --from -1h --format json
+  troupe consume orders --decode
+  troupe consume orders refunds --group billing
+  troupe consume hello --partition 0 --from 42 -n 10 --format '%p/%o %t %k: %v\n'`,
+		Args: func(c *cobra.Command, arguments []string) error {
+			if flags.group != "" && len(arguments) > 0 {
+				return nil
+			}
+			return cli.OneTopic(c, arguments)
+		},
+		ValidArgsFunction: cli.TopicNames(s),
+		RunE: func(c *cobra.Command, arguments []string) error {
+			if s.Output == "json" && !c.Flags().Changed("format") {
+				flags.format = "json"
+			}
+			return s.WhileRead(c.Context(), func(ctx context.Context) error {
+				if flags.group != "" {
+					return consumeGroup(ctx, s, arguments, flags)
+				}
+				return consume(ctx, s, arguments[0], flags)
+			})
+		},
+	}
+	f := command.Flags()
+	f.StringVar(&flags.from, "from", "start",
+		"start position: start, end, an offset, a time, or a relative time such as -1h or -7d")
+	f.StringVar(&flags.until, "until", "",
+		"stop position: end (the current end of each partition) or an offset (exclusive)")
+	f.StringVar(&flags.group, "group", "", "consumer group to join")
+	f.StringVar(&flags.rack, "rack", "", "rack or availability zone to read from, where a partition has a replica in it")
+	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to consume; -1 consumes all partitions")
+	f.Int64VarP(&flags.maxRecords, "count", "n", 0, "stop after this many records")
+	f.StringVar(&flags.format, "format", `%v\n`, view.FormatHelp+"; --output json also selects the json format")
+	f.StringVar(&flags.null, "null-value", "",
+		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
+	f.BoolVar(&flags.decode, "decode", false, "print Avro, Protobuf and JSON Schema keys and values as JSON")
+	f.StringVar(&flags.mapEntries, "map-entries", "",
+		"for --decode, the Protobuf map entries that the writer counted: all or none (default: those in the schema's text)")
+	f.BoolVar(&flags.uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
+	return command
+}
+
+// consume prints records until it reaches a limit or is interrupted.
+func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFlags) error {
+	printer, err := newRecordPrinter(s, flags)
+	if err != nil {
+		return err
+	}
+	from, err := cli.ParsePosition("--from", flags.from, time.Now())
+	if err != nil {
+		return err
+	}
+	until, err := parseBound(flags.until)
+	if err != nil {
+		return err
+	}
+	if flags.maxRecords < 0 {
+		return terminal.Usagef("invalid value %d for -n: must not be negative", flags.maxRecords)
+	}
+	return s.WithClient(ctx, func(broker *client.Client) error {
+		var chosen []int32
+		if flags.partition >= 0 {
+			chosen = []int32{flags.partition}
+		}
+		out := bufio.NewWriterSize(s.Out, 64<<10)
+		var line []byte
+		var failure error // no record is printed after it
+		printer.connect(broker, flags)
+		scan := NewTopicScan(func(r *client.Record) {
+			if failure == nil {
+				line, failure = printer.append(ctx, line[:0], r)
+				_, _ = out.Write(line) // the error comes back from Flush
+			}
+		})
+		flush := func() error { return cmp.Or(out.Flush(), failure) }
+		scan.maxRecords, scan.onIdle = flags.maxRecords, flush
+		scan.onGap = func(f *client.Fetched, lost client.Gap) {
+			// The cause and the number of lost records are unknown: a gap is larger than the
+			// records it can have held.
+			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: "+
+				"records starting at offset %d may have been lost to corruption or permanent broker failure; "+
+				"resuming at offset %d\n",
+				f.Topic, f.Partition, lost.First, lost.Next)
+		}
+		if err := scan.Begin(ctx, broker, topic, from, until, chosen); err != nil {
+			return err
+		}
+		if err := cmp.Or(scan.Run(ctx, broker), flush()); err != nil {
+			return err
+		}
+		if flags.maxRecords == 0 || scan.records < flags.maxRecords {
+			s.WarnBlocked("newer records were not read", topic, cli.NameTransactions(ctx, broker, topic, scan.blocked))
+		}
+		return printer.result()
+	}, append(flags.clientOptions(), s.WithStoreNotice())...)
+}

@@ -1,0 +1,89 @@
+package records
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+// consumeGroup prints the records of topics as a member of a group. A record counts as processed
+// once it is written to the output.
+func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags consumeFlags) error {
+	if flags.until != "" || flags.partition >= 0 {
+		return terminal.Usagef("--group cannot be combined with --until or --partition")
+	}
+	printer, err := newRecordPrinter(s, flags)
+	if err != nil {
+		return err
+	}
+	from, err := cli.ParsePosition("--from", flags.from, time.Now())
+	if err != nil {
+		return err
+	}
+	terminal.OutliveReader() // so that the member can leave the group; otherwise its partitions wait for the session timeout
+	out := bufio.NewWriterSize(s.Out, 64<<10)
+	var line []byte
+	return s.WithClient(ctx, func(broker *client.Client) (err error) {
+		member, err := broker.Group(ctx, flags.group, topics, client.GroupFrom(from.Client()))
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, member.Close(), printer.result()) }()
+		printer.connect(broker, flags)
+		warnOfMissingTopics(ctx, s, broker, topics)
+		for left := flags.maxRecords; ; {
+			fetches := member.Poll(ctx)
+			var printed []*client.Record
+			for r := range fetches.Records() {
+				if line, err = printer.append(ctx, line[:0], r); err != nil {
+					return errors.Join(err, out.Flush()) // the records of this poll stay uncommitted
+				}
+				_, _ = out.Write(line) // the error comes back from Flush
+				printed = append(printed, r)
+				left--
+				if left == 0 {
+					break
+				}
+			}
+			if err := out.Flush(); errors.Is(err, syscall.EPIPE) {
+				return terminal.ErrUnread
+			} else if err != nil {
+				return err
+			}
+			switch {
+			case left == 0 && len(printed) > 0:
+				return member.Commit(context.WithoutCancel(ctx), printed...)
+			case ctx.Err() != nil:
+				return nil
+			}
+			if err := fetches.Err(); err != nil && !errors.Is(err, protocol.CodeOffsetOutOfRange) {
+				return err
+			}
+		}
+	}, append(flags.clientOptions(), s.WithStoreNotice())...)
+}
+
+// topicLookupTimeout limits how long warnOfMissingTopics delays consuming.
+const topicLookupTimeout = 2 * time.Second
+
+// warnOfMissingTopics names the topics that do not exist or may not be read. The member waits for
+// them, and a name may be misspelled.
+func warnOfMissingTopics(ctx context.Context, s *cli.Session, broker *client.Client, topics []string) {
+	ctx, cancel := context.WithTimeout(ctx, topicLookupTimeout)
+	defer cancel()
+	for _, topic := range topics {
+		_, err := broker.ListOffsets(ctx, topic, client.FromEnd(), 0)
+		if errors.Is(err, protocol.CodeUnknownTopic) || errors.Is(err, protocol.CodeNotAuthorized) {
+			fmt.Fprintf(s.Problems, "waiting for topic %s: %s\n", view.Printable(topic), cli.OneLine(err))
+		}
+	}
+}

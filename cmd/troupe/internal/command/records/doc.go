@@ -1,0 +1,2 @@
+// Package records implements the commands `troupe produce` and `troupe consume`.
+package records

@@ -1,0 +1,246 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"troupe/cmd/troupe/internal/position"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+// topicScan reads a topic once, from a position until a bound.
+type topicScan struct {
+	each       func(*client.Record)
+	onIdle     func() error // called after each poll's records have been delivered
+	onGap      func(f *client.Fetched, lost client.Gap)
+	maxRecords int64               // 0 for no limit
+	until      map[int32]id.Offset // by partition, exclusive; finished partitions are removed
+	// awaited has the partitions whose bound was above the last stable offset, each with the offset
+	// that has been reached. Markers and aborted records can pass the bound without waking Poll.
+	awaited map[int32]id.Offset
+	topic   string
+	// blocked has the partitions in which an open transaction keeps the scan from the log end.
+	blocked []client.BlockedPartition
+	// endless is set if the scan has no bound.
+	endless bool
+	records int64 // read so far
+	damaged error // of abandoned partitions; the records before the damage were read
+}
+
+// NewTopicScan returns a scan that passes every record to each, which may keep it.
+func NewTopicScan(each func(*client.Record)) *topicScan {
+	return &topicScan{
+		each: each, onIdle: func() error { return nil }, onGap: func(*client.Fetched, client.Gap) {}, until: map[int32]id.Offset{},
+		awaited: map[int32]id.Offset{},
+	}
+}
+
+// Begin resolves each partition's start and stop offsets, and starts consuming those with records
+// in between. If chosen is nil, it reads all partitions.
+func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic string, from position.Position, until Bound, chosen []int32) error {
+	scan.endless = until.never
+	if scan.endless && chosen == nil && from.Kind != position.Offset {
+		return broker.Consume(ctx, topic, from.Client()) // includes partitions that are added later
+	}
+	partitions, err := broker.ListOffsets(ctx, topic, from.Client(), chosen...)
+	if err != nil {
+		return err
+	}
+	if chosen == nil && from.Kind == position.Offset {
+		if err := checkOffsetReached(topic, from.Offset, partitions); err != nil {
+			return err
+		}
+	}
+	scan.topic = topic
+	// Partitions that start at the same offset are consumed together, so that they share fetches.
+	together := map[id.Offset][]int32{}
+	for _, l := range partitions {
+		first := l.Offset
+		if from.Kind == position.Offset {
+			// Partitions differ in length. When all are read, each contributes its part of the
+			// range.
+			first = from.Offset
+			if chosen == nil {
+				first = max(first, l.LogStart)
+				if first > l.LogEnd {
+					first = l.HighWatermark
+				}
+			} else if first < l.LogStart || first > l.LogEnd {
+				return fmt.Errorf("--from %d is out of range: partition %d of topic %s has start offset %d and end "+
+					"offset %d; use --from start to read from the first record",
+					first, l.Partition, topic, l.LogStart, l.LogEnd)
+			}
+		}
+		if !scan.endless {
+			last := until.Offset
+			if until.End {
+				last = l.HighWatermark
+				if max(l.StableOffset, last) < l.LogEnd {
+					scan.blocked = append(scan.blocked,
+						client.BlockedPartition{Partition: l.Partition, StableOffset: l.StableOffset})
+				}
+			}
+			if !scan.bound(l, first, last) {
+				continue
+			}
+		}
+		together[first] = append(together[first], l.Partition)
+	}
+	for first, numbers := range together {
+		if err := broker.Consume(ctx, topic, client.FromOffset(first), numbers...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bound sets where a partition stops, and reports whether there is anything to read from next on.
+func (scan *topicScan) bound(l protocol.ListedOffset, next, until id.Offset) bool {
+	delete(scan.until, l.Partition)
+	delete(scan.awaited, l.Partition)
+	decided := until <= max(l.StableOffset, l.HighWatermark)
+	if decided {
+		until = min(until, l.HighWatermark) // no readable record lies between the two
+	}
+	if next >= until {
+		return false
+	}
+	scan.until[l.Partition] = until
+	if !decided {
+		scan.awaited[l.Partition] = next
+	}
+	return true
+}
+
+// boundRecheck is how long a scan waits for records before it checks its awaited bounds again.
+const boundRecheck = time.Second
+
+// poll is Poll, except that it returns nothing after it has checked the awaited bounds.
+func (scan *topicScan) poll(ctx context.Context, broker *client.Client) client.Fetches {
+	if len(scan.awaited) == 0 {
+		return broker.Poll(ctx)
+	}
+	wait, cancel := context.WithTimeout(ctx, boundRecheck)
+	defer cancel()
+	if fetches := broker.Poll(wait); len(fetches.Partitions) > 0 || wait.Err() == nil || ctx.Err() != nil {
+		return fetches
+	}
+	// After an error, the next check or a record ends the wait.
+	ends, _ := broker.ListOffsets(ctx, scan.topic, client.FromEnd(), slices.Sorted(maps.Keys(scan.awaited))...)
+	for _, l := range ends {
+		if until, reading := scan.until[l.Partition]; reading && l.Err == nil {
+			scan.bound(l, scan.awaited[l.Partition], until)
+		}
+	}
+	return client.Fetches{}
+}
+
+// checkOffsetReached returns an error unless at least one partition has reached an offset.
+// Otherwise the offset is probably a mistake.
+func checkOffsetReached(topic string, offset id.Offset, partitions []protocol.ListedOffset) error {
+	var maxEnd id.Offset
+	for _, l := range partitions {
+		maxEnd = max(maxEnd, l.LogEnd)
+	}
+	if offset > maxEnd {
+		return fmt.Errorf("--from %d is out of range: the highest end offset in topic %s is %d; "+
+			"use --from end to wait for new records, or give a time such as 2015-05-17T10:05:03Z",
+			offset, topic, maxEnd)
+	}
+	return nil
+}
+
+// Run reads until the bound is reached. An interrupt is the normal end of an endless scan, and not
+// an error. A quarantined partition is read as far as it is intact; the others continue, and its
+// error is returned at the end.
+func (scan *topicScan) Run(ctx context.Context, broker *client.Client) error {
+	for scan.endless || len(scan.until) > 0 {
+		fetches := scan.poll(ctx, broker)
+		for i := range fetches.Partitions {
+			f := &fetches.Partitions[i]
+			if done := scan.deliver(f); done {
+				return nil
+			}
+			if scan.endless || !errors.Is(f.Err, protocol.CodeDamaged) {
+				continue
+			}
+			if _, wanted := scan.until[f.Partition]; wanted && len(f.Records) == 0 {
+				scan.damaged = errors.Join(scan.damaged, f.Err)
+				delete(scan.until, f.Partition)
+			}
+			f.Err = nil // more of it may be intact
+		}
+		if err := scan.onIdle(); err != nil {
+			return err
+		}
+		if ctx.Err() != nil && scan.endless {
+			return nil
+		}
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+	}
+	return scan.damaged
+}
+
+// deliver passes on the records of one partition, and reports whether the record limit was reached.
+func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
+	until, bounded := scan.until[f.Partition]
+	end := f.Next // of what was read, including markers and aborted records
+	for _, lost := range f.Gaps {
+		scan.onGap(f, lost)
+		end = max(end, lost.Next)
+	}
+	for i := range f.Records {
+		r := &f.Records[i]
+		if !scan.endless && (!bounded || r.Offset >= until) {
+			break
+		}
+		scan.each(r)
+		scan.records++
+		if scan.records == scan.maxRecords {
+			return true
+		}
+	}
+	if n := len(f.Records); n > 0 {
+		end = max(end, f.Records[n-1].Offset+1)
+	}
+	if _, awaited := scan.awaited[f.Partition]; awaited {
+		scan.awaited[f.Partition] = end
+	}
+	if bounded && end >= until {
+		delete(scan.until, f.Partition)
+		delete(scan.awaited, f.Partition)
+	}
+	return false
+}
+
+// Bound is the stop position that --until specifies.
+type Bound struct {
+	never  bool      // do not stop
+	End    bool      // stop at each partition's current end
+	Offset id.Offset // otherwise, stop before this offset
+}
+
+// parseBound parses "end" or an offset. Empty text means no bound.
+func parseBound(text string) (Bound, error) {
+	switch text {
+	case "":
+		return Bound{never: true}, nil
+	case "end":
+		return Bound{End: true}, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return Bound{}, terminal.Usagef("invalid value %q for --until: must be end or an offset", text)
+	}
+	return Bound{Offset: id.Offset(n)}, nil
+}

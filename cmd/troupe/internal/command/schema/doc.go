@@ -1,0 +1,2 @@
+// Package schema implements the command `troupe schema`.
+package schema

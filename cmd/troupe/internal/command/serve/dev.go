@@ -1,0 +1,156 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/local"
+	"troupe/cmd/troupe/login"
+	"troupe/cmd/troupe/terminal"
+)
+
+// devFlags holds the flags of dev.
+type devFlags struct {
+	nodes, port int
+	data        string
+}
+
+// DevCommand returns `troupe dev`.
+func DevCommand(s *cli.Session) *cobra.Command {
+	var flags devFlags
+	command := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a local development cluster",
+		Long: `Start a cluster of broker processes on loopback and print commands to try. Press Ctrl-C to shut it down.
+
+Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
+broker writes its log messages to broker.log, next to its data directory.`,
+		Example: `  troupe dev
+  troupe dev --nodes 5 --port 0`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			switch {
+			case flags.nodes < 1 || flags.nodes > local.MostBrokers:
+				return terminal.Usagef("invalid value %d for --nodes: must be between 1 and %d", flags.nodes,
+					local.MostBrokers)
+			case flags.port < 0 || flags.port > 65535-local.MostBrokers*local.PortStep:
+				return terminal.Usagef("invalid value %d for --port: must be between 0 and %d", flags.port,
+					65535-local.MostBrokers*local.PortStep)
+			}
+			if err := checkDirectory(s, flags.data); err != nil {
+				return err
+			}
+			return dev(c.Context(), s, flags)
+		},
+	}
+	f := command.Flags()
+	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
+	f.IntVar(&flags.port, "port", 9642,
+		"native protocol port of the first broker; the other brokers use this port plus 10, plus 20 and so on; 0 "+
+			"picks free ports")
+	f.StringVar(&flags.data, "data", "./troupe-dev", "directory for the brokers' data and logs")
+	return command
+}
+
+// dev runs a local cluster until the context ends.
+func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
+	terminal.OutliveReader()
+	cluster, err := local.NewCluster(flags.data, flags.nodes, flags.port)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
+	if err := cluster.Start(ctx); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
+		if text := err.Error(); strings.Contains(text, "is taken") || strings.Contains(text, "in use") {
+			err = fmt.Errorf("%w; use `troupe dev --port 0` to pick free ports", err)
+		}
+		return err
+	}
+	if err := showLocal(s, cluster, flags); err != nil && !errors.Is(err, syscall.EPIPE) {
+		return errors.Join(err, cluster.Drain())
+	}
+	ended := make(chan *local.Broker, len(cluster.Brokers))
+	for _, b := range cluster.Brokers {
+		go func() {
+			<-b.Exited
+			ended <- b
+		}()
+	}
+	for left := len(cluster.Brokers); left > 0; {
+		select {
+		case <-ctx.Done():
+			fmt.Fprintln(s.Problems, "stopping")
+			return cluster.Drain()
+		case b := <-ended:
+			left--
+			fmt.Fprintf(s.Problems,
+				"broker %s on %s exited (%v); see %s; to restart it, run this in another terminal:\n  %s\n",
+				b.Node, b.Gateway, b.Outcome, filepath.Join(b.Directory, "broker.log"), b.Command())
+		}
+	}
+	return errors.New("all brokers have exited")
+}
+
+// showLocal prints a local cluster's addresses, and commands to try.
+func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags) error {
+	type shown struct {
+		Node     string `json:"node"`
+		Gateway  string `json:"gateway"`
+		Kafka    string `json:"kafka"`
+		HTTP     string `json:"http"`
+		Registry string `json:"registry"`
+		PID      int    `json:"pid"`
+		Data     string `json:"data"`
+	}
+	var all []shown
+	var rows [][]string
+	for _, b := range cluster.Brokers {
+		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data")}
+		all = append(all, one)
+		rows = append(rows, []string{one.Node, one.Gateway, one.Kafka, "http://" + one.HTTP, strconv.Itoa(one.PID), one.Data})
+	}
+	if s.Output == "json" {
+		return s.JSON(all)
+	}
+	if err := s.Table([]string{"BROKER", "NATIVE", "KAFKA", "HTTP", "PID", "DATA"}, rows); err != nil {
+		return err
+	}
+	last := cluster.Brokers[len(cluster.Brokers)-1]
+	_, err := fmt.Fprintf(s.Out, `
+Schema registry: http://%s
+
+In another terminal:
+  %stroupe topic create hello --partitions 6
+  seq 100000 | troupe produce hello
+  troupe consume hello --until end | wc -l
+  troupe cluster status --watch
+  troupe cluster partitions --watch
+  kcat -b %s -C -t hello -o beginning -e | wc -l       # or any other Kafka client
+  kill -9 %d                       # kill a broker; the command to restart it is printed here
+
+Press Ctrl-C to stop all brokers.
+`, cluster.Brokers[0].Registry, nameBrokers(flags.port, cluster.Gateways()), cluster.KafkaGateways()[0], last.PID())
+	return err
+}
+
+// nameBrokers returns the shell line that points commands at these brokers. It is empty if they are
+// the default, and neither the environment nor a saved login names others.
+func nameBrokers(port int, gateways []string) string {
+	_, err := os.Stat(login.Default())
+	if port == 9642 && os.Getenv("TROUPE_BROKER") == "" && os.Getenv("TROUPE_LOGIN") == "" && err != nil {
+		return ""
+	}
+	return "export TROUPE_BROKER=" + strings.Join(gateways, ",") + "\n  "
+}

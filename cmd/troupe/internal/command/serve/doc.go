@@ -1,0 +1,2 @@
+// Package serve implements the commands `troupe serve`, `dev`, `init` and `config`.
+package serve

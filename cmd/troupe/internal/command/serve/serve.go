@@ -1,0 +1,51 @@
+package serve
+
+import (
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/broker"
+	"troupe/cmd/troupe/internal/cli"
+)
+
+// Command returns `troupe serve`.
+func Command(s *cli.Session) *cobra.Command {
+	var flags settingFlags
+	command := &cobra.Command{
+		Use:   "serve",
+		Short: "Run a broker",
+		Long: `Run a broker. No configuration is required.
+
+SIGINT or SIGTERM starts a graceful shutdown: the broker completes requests in progress and closes its logs.
+A second signal kills it immediately. After any stop, including kill -9 or a power failure, the broker restarts
+from its data directory with every record that it acknowledged with acks=all.
+
+With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join, a
+broker with an empty data directory starts a new cluster, which other brokers can then join. A data directory can
+never move to another cluster. In production, use --require-initialized: if the disk is not mounted, the broker then
+exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
+
+The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without a secret, they communicate
+only over loopback. The broker reloads --secret-file when the file changes.
+
+Local clients never need TLS. They do not need to log in until the first user is created. Remote clients must use
+TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log in
+as the first administrator.
+
+Each setting can be given in a YAML file, in the environment or on the command line. To list all settings, run
+` + "`troupe config show`" + `.`,
+		Example: `  troupe serve
+  troupe serve --data /var/lib/troupe --gateway 0.0.0.0:9642
+  troupe serve --secret-file /etc/troupe/secret --join 10.0.0.5,10.0.0.6
+  troupe serve --config troupe.yaml --set gateway.idle_time=5m --log-level debug`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			effective, err := flags.load(c)
+			if err != nil {
+				return err
+			}
+			return broker.Serve(c.Context(), effective, s.Problems)
+		},
+	}
+	flags.register(command)
+	return command
+}

@@ -1,0 +1,2 @@
+// Package tier implements the command `troupe tier`.
+package tier

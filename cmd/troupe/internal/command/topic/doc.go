@@ -1,0 +1,2 @@
+// Package topic implements the command `troupe topic`.
+package topic

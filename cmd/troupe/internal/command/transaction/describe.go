@@ -1,0 +1,83 @@
+package transaction
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+func transactionDescribeCommand(s *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "describe ID",
+		Short: "Show the current or last transaction of a transactional id",
+		Long: `Show the current or last transaction of a transactional id. For an open transaction, the command lists
+its partitions. For a transaction that is being committed or aborted, it lists the partitions that still need a
+marker. If a partition of __groups is listed, the transaction includes consumer offsets.
+
+To find the transaction that blocks a partition's read_committed consumers, use "troupe topic describe".`,
+		Example:           "  troupe transaction describe payments-1",
+		Args:              oneTransactionalID,
+		ValidArgsFunction: openTransactionalIDs(s),
+		RunE: func(c *cobra.Command, arguments []string) error {
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				t, err := broker.DescribeTransaction(c.Context(), arguments[0])
+				if err != nil {
+					return err
+				}
+				return printTransaction(s, t)
+			})
+		},
+	}
+	s.AllFlag(command)
+	return command
+}
+
+type jsonTransactionPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+func printTransaction(s *cli.Session, t *protocol.Transaction) error {
+	j, all, rows := view.JSONTransactionOf(t, time.Now()), []jsonTransactionPartition{}, [][]string{}
+	for _, topic := range t.Partitions {
+		for _, n := range topic.Partitions {
+			all = append(all, jsonTransactionPartition{topic.Topic, n})
+			rows = append(rows, []string{topic.Topic, strconv.Itoa(int(n))})
+		}
+	}
+	if s.Output == "json" {
+		return s.JSON(struct {
+			view.JSONTransaction
+			Partitions []jsonTransactionPartition `json:"partitions"`
+		}{j, all})
+	}
+	fmt.Fprintf(s.Out, "transactional id %s is in state %s\nproducer %d, epoch %d, timeout %s, coordinator %s\n",
+		view.Printable(j.ID), j.State, j.Producer, j.Epoch, view.MillisText(new(int64(j.Timeout))), j.Coordinator)
+	if j.Number > 0 && j.Started != nil {
+		fmt.Fprintf(s.Out, "transaction %d started at %s", j.Number, *j.Started)
+		if j.Open != nil {
+			fmt.Fprintf(s.Out, " and has been open for %s", view.MillisText(j.Open))
+		}
+		fmt.Fprintln(s.Out, causeTexts[j.Cause])
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out)
+	return terminal.WriteList(s.Out, []string{"TOPIC", "PARTITION"}, rows, s.Rows(), "partition")
+}
+
+var causeTexts = map[string]string{
+	"producer": "; its producer ended it",
+	"timeout":  "; it timed out",
+	"fenced":   "; it was aborted because a producer initialized the id again",
+	"operator": "; an operator aborted it",
+}

@@ -1,0 +1,2 @@
+// Package transaction implements the command `troupe transaction`.
+package transaction

@@ -1,0 +1,2 @@
+// Package delivery compares the records that were acknowledged with those that were read.
+package delivery
