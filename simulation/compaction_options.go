@@ -24,30 +24,26 @@ const (
 	CompactionNever  CompactionMode = "never"
 )
 
-// compactionPercent is the share of seeds that choose compaction.
-const compactionPercent = 20
-
 // ParseCompactionMode parses "auto", "always" or "never".
-func ParseCompactionMode(text string) (CompactionMode, error) {
-	switch mode := CompactionMode(text); mode {
-	case "auto":
-		return CompactionAuto, nil
-	case CompactionAlways, CompactionNever:
-		return mode, nil
-	}
-	return "", fmt.Errorf("invalid value %q: must be auto, always or never", text)
-}
+func ParseCompactionMode(text string) (CompactionMode, error) { return parseMode[CompactionMode](text) }
 
-// compacts reports whether the run has compacted topics.
-func (c Config) compacts() bool {
-	if c.Compaction != CompactionAuto || c.calm {
-		return c.Compaction == CompactionAlways
-	}
-	return chance(Streams{c.Seed}.Named("compaction"), compactionPercent)
+var compactionEntry = &Workload{
+	name: "compaction", subject: "compacted topics", oneIn: 5, stream: "compaction", realFiles: true,
+	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Compaction), (*string)(&r.Compaction) },
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.Compacted, o.Compaction },
+	enable: func(w *World, _ Config) { w.options.enableCompaction(w.streams.Named("compaction limits")) },
+	attach: func(w *World, h *hooks) {
+		w.compaction, w.requested = newCompactionChecker(w), map[string]requestedCompaction{}
+		h.startShared.add(w.startCompactionClients)
+		h.upgraded.add(w.unblockCompaction)
+		h.finish.add(w.finishCompaction)
+		h.describe.add(w.compaction.describe)
+		h.opened.add(w.compaction.opened)
+		h.appending.add(w.compaction.appending)
+		h.installed.add(w.compaction.checkBase)
+		h.turned.add(w.compaction.leaderApplied)
+	},
 }
-
-// realFiles reports whether the run uses wal instead of its twin.
-func (c Config) realFiles() bool { return c.RealDisk || c.compacts() }
 
 // The values of cleanup.policy.
 const (

@@ -55,6 +55,8 @@
 // like TCP (host_conn.go). The scheduler lets the clients run whenever it is idle. The checks of the
 // replicas still apply, but not those that need to know what the clients sent.
 //
+// Each of the next six features is an entry of the table in workloads.go.
+//
 // # Compaction
 //
 // Some seeds give records keys and compact their topics (compaction_options.go,

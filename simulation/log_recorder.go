@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,10 +39,9 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 			h.feed.applied(checker.group(l.partition))
 		}
 	}
-	d.broker.world.compaction.leaderApplied(l, s)
-	d.broker.world.transactions.checkReplica(l, s.Applied)
-	d.broker.world.queues.checkReplica(l, s.Applied)
-	d.broker.world.schemas.checkReplica(l, s.Applied)
+	for _, turned := range d.broker.world.hooks.turned {
+		turned(l, s)
+	}
 	if s.Ready {
 		checker.recordVoters(l.partition, s)
 		d.settle(l, r)
@@ -85,7 +83,9 @@ func (d *logRecorder) settle(l *recordedLog, r *partitions.Replica) {
 // Create implements actors.Disk.
 func (d *logRecorder) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
 	d.broker.world.replicas.created(p, r, d.broker.identity)
-	d.broker.world.tiering.inherited(p, initial)
+	for _, created := range d.broker.world.hooks.created {
+		created(p, initial)
+	}
 	return d.brokerDisk.Create(p, r, initial, state)
 }
 
@@ -97,13 +97,14 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	}
 	found := log.Recovered()
 	d.broker.world.replicas.opened(r, found)
-	d.broker.world.schemas.countSnapshot(MarkSchemaRestored, p, cmp.Or(found.Newest, found.Base))
 	l := &recordedLog{Log: log, checker: d.broker.world.replicas, partition: p, replica: r, state: found.HardState, first: found.First}
 	if found.Base != nil {
 		l.before = found.Base.Term
 	}
 	l.disk, _ = d.brokerDisk.(*RealDisk)
-	d.broker.world.compaction.opened(l)
+	for _, opened := range d.broker.world.hooks.opened {
+		opened(l)
+	}
 	if h := d.broker.world.damageMap.byReplica[r]; h != nil && (h.unhealthy || h.removed) {
 		// An intact log is not enough if the checkpoint that it continues from is missing.
 		based := found.Base != nil || found.Newest == nil
@@ -207,7 +208,9 @@ func (l *recordedLog) Append(writes []partitions.Write) error {
 
 // appending records writes that may reach the disk from now on.
 func (l *recordedLog) appending(writes []partitions.Write) {
-	l.checker.world.compaction.appending(l, writes)
+	for _, appending := range l.checker.world.hooks.appending {
+		appending(l, writes)
+	}
 	l.checker.appending(l.partition, l.replica, writes)
 	l.checker.replacing(l, writes)
 	if h := l.checker.world.host; h != nil {
@@ -221,14 +224,11 @@ func (l *recordedLog) appended(writes []partitions.Write) {
 		w := &writes[i]
 		if s := w.Snapshot; s != nil {
 			l.checker.saved(l, s)
-			l.checker.world.compaction.checkBase(l, s)
-			l.checker.world.tiering.checkBase(l, s, MarkTierInstalled)
+			for _, installed := range l.checker.world.hooks.installed {
+				installed(l, s)
+			}
 			l.terms, l.first, l.before = nil, s.Index+1, s.Term
 			l.checker.applied(l, s.Index)
-			l.checker.world.schemas.countSnapshot(MarkSchemaInstalled, l.partition, s)
-			if s.Queues != nil {
-				l.checker.world.marks.count(MarkQueueInstalled)
-			}
 		}
 		if w.Changed {
 			l.checker.stored(l.replica, l.state, w.HardState)

@@ -20,21 +20,20 @@ const (
 	MirrorsNever  MirrorMode = "never"
 )
 
-// mirrorPercent is the share of seeds that choose mirrored topics.
-const mirrorPercent = 20
-
 // ParseMirrorMode parses "auto", "always" or "never".
-func ParseMirrorMode(text string) (MirrorMode, error) {
-	mode, err := ParseCompactionMode(text)
-	return MirrorMode(mode), err
-}
+func ParseMirrorMode(text string) (MirrorMode, error) { return parseMode[MirrorMode](text) }
 
-// hasMirrors reports whether the run has mirrored topics.
-func (c Config) hasMirrors() bool {
-	if c.Mirrors != MirrorsAuto || c.calm {
-		return c.Mirrors == MirrorsAlways
-	}
-	return chance(Streams{c.Seed}.Named("mirrors"), mirrorPercent)
+var mirrorEntry = &Workload{
+	name: "mirrors", subject: "mirrored topics", oneIn: 5, stream: "mirrors",
+	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Mirrors), (*string)(&r.Mirrors) },
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.Mirrored, o.Mirrors },
+	enable: func(w *World, c Config) { w.options.Mirrors, w.movesConsumer = true, c.movesConsumer() },
+	attach: func(w *World, h *hooks) {
+		w.migration = newMigrationWorkload(w)
+		h.start.add(w.migration.start)
+		h.finish.add(w.migration.finish)
+		h.owners.add(topicOwner{w.isMirrorTopic, &w.migration.topics})
+	},
 }
 
 const (

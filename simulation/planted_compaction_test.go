@@ -10,23 +10,23 @@ var plantedInCompaction = []bug{
 	{
 		name:    "the log is trimmed to the compaction point",
 		changes: []change{{"partitions/trim.go", "required: r.compactor.manifest.Through", "required: r.applied.compaction.Through"}},
-		found:   []string{"trimmed-uncompacted"}, compaction: true, nodes: "1", length: "4s", faults: "none",
+		found:   []string{"trimmed-uncompacted"}, workloads: "compaction", nodes: "1", length: "4s", faults: "none",
 	},
 	{
 		name: "the manifest is renamed before the names of its segments are durable",
 		changes: []change{{"wal/compacted.go", "	err := l.sys.syncDirectory(l.directory)\n	if err == nil {\n		err = l.sys.rename(",
 			"	var err error\n	if err == nil {\n		err = l.sys.rename("}},
-		found: []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found: []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "a compacted segment is not fsynced",
 		changes: []change{{"wal/compacted_temp.go", "t.sync()\n\tif t.failed != nil {", "if t.failed != nil {"}},
-		found:   []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found:   []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "the manifest switch lacks its last fsync",
 		changes: []change{{"wal/compacted.go", "		err = l.sys.syncDirectory(l.directory)\n", ""}},
-		found:   []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found:   []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "a snapshot is installed before its segments are pulled",
@@ -51,27 +51,27 @@ var plantedInCompaction = []bug{
 	{
 		name:    "the tail cache is read below the compacted end",
 		changes: []change{{"partitions/fetch.go", "if f.Offset < r.segmentsEnd() {", "if false {"}},
-		found:   []string{"superseded-read"}, compaction: true, nodes: "1", length: "6s", faults: "none",
+		found:   []string{"superseded-read"}, workloads: "compaction", nodes: "1", length: "6s", faults: "none",
 	},
 	{
 		name:    "records without a key supersede each other",
 		changes: []change{{"partitions/compaction/pass.go", "if r.Key == nil {", "if false {"}},
-		found:   []string{"compacted-content"}, compaction: true, nodes: "1", length: "4s", faults: "none",
+		found:   []string{"compacted-content"}, workloads: "compaction", nodes: "1", length: "4s", faults: "none",
 	},
 	{
 		name:    "a pass purges tombstones that the leader has not released",
 		changes: []change{{"partitions/compaction/pass.go", "r.Offset < p.result.Purged", "r.Offset < p.result.Through"}},
-		found:   []string{"compacted-content"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found:   []string{"compacted-content"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "a leader purges tombstones early",
 		changes: []change{{"partitions/compaction_point.go", "int64(now-m.Time) >= retention", "int64(now-m.Time) >= retention/4"}},
-		found:   []string{"purged-early"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found:   []string{"purged-early"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "min.compaction.lag.ms is ignored",
 		changes: []change{{"partitions/compaction_plan.go", "case age < p.Settings.MinLag ||", "case false ||"}},
-		found:   []string{"compacted-young"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+		found:   []string{"compacted-young"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "the heir of a recovery gets no compacted segments",
@@ -84,7 +84,7 @@ var plantedInCompaction = []bug{
 		name: "the upgrade converts the legacy policy",
 		changes: []change{{"partitions/catalog/compaction.go", "!t.LegacyPolicy && strings.Contains(policy, policyCompact)",
 			"(t.LegacyPolicy || strings.Contains(policy, policyCompact))"}},
-		found: []string{"compacted-unasked", "refused"}, compaction: true, nodes: "3", length: "1ms", faults: "none",
+		found: []string{"compacted-unasked", "refused"}, workloads: "compaction", nodes: "3", length: "1ms", faults: "none",
 	},
 	{
 		name:    "a leader compacts by outdated settings",

@@ -53,9 +53,9 @@ var plantedInFollowers = []bug{
 		name: "a follower serves aborted records",
 		changes: []change{{"partitions/fetch.go", "!ok || f.Isolation == ReadUncommitted {",
 			"!ok || f.Isolation == ReadUncommitted || r.role == RoleFollower {"}},
-		found:        []string{"aborted-read"},
-		nodes:        "3",
-		transactions: true,
+		found:     []string{"aborted-read"},
+		nodes:     "3",
+		workloads: "transactions",
 	},
 	{
 		name:    "a leader redirects to a follower in any rack",

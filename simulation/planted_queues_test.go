@@ -12,66 +12,66 @@ var plantedInQueues = []bug{
 		}
 	}
 `}},
-		found: []string{"queue-two-holders"}, queues: true, nodes: "3", length: "10s", faults: "crash,cut-leader",
+		found: []string{"queue-two-holders"}, workloads: "queues", nodes: "3", length: "10s", faults: "crash,cut-leader",
 	},
 	{
 		name:    "an acknowledgement applies to any lock",
 		changes: []change{{"partitions/queues/acknowledge.go", "a.Lock != 0 && r.Lock != a.Lock,", "false,"}},
-		found:   []string{"queue-two-holders"}, queues: true, nodes: "1", faults: "none",
+		found:   []string{"queue-two-holders"}, workloads: "queues", nodes: "1", faults: "none",
 	},
 	{
 		name: "an accept is confirmed before it is committed",
 		changes: []change{{"partitions/queues/leader.go", "	if c.after > l.committed {\n",
 			"	if c.after > l.committed && c.Op != OpAcknowledge {\n"}},
-		found: []string{"queue-returned"}, queues: true, nodes: "1", faults: "crash,crash-in-disk,slow-disk,lost-all",
+		found: []string{"queue-returned"}, workloads: "queues", nodes: "1", faults: "crash,crash-in-disk,slow-disk,lost-all",
 	},
 	{
 		name:    "a record gets one delivery too many",
 		changes: []change{{"partitions/queues/acknowledge.go", ">= q.config.DeliveryLimit:", "> q.config.DeliveryLimit:"}},
-		found:   []string{"queue-count"}, queues: true, nodes: "1", length: "5s", faults: "none",
+		found:   []string{"queue-count"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name:    "an expired lock does not count as a delivery",
 		changes: []change{{"partitions/queues/timers.go", "			u.Totals.Expired +=", "			r.Count--\n			u.Totals.Expired +="}},
-		found:   []string{"queue-count"}, queues: true, nodes: "1", length: "5s", faults: "none",
+		found:   []string{"queue-count"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name: "the end of a delay finishes a record",
 		changes: []change{{"partitions/queues/timers.go", "u.set(Range{Span: r.Span, Phase: Available, Count: r.Count})",
 			"u.set(Range{Span: r.Span})"}},
-		found: []string{"queue-unfinished"}, queues: true, nodes: "1", length: "5s", faults: "none",
+		found: []string{"queue-unfinished"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name:    "a read_uncommitted queue skips aborted records",
 		changes: []change{{"partitions/queue.go", "MaxBytes: maxBytes, Isolation: ReadUncommitted}", "MaxBytes: maxBytes}"}},
-		found:   []string{"queue-unfinished"}, queues: true, transactions: true, nodes: "1", length: "5s", faults: "none",
+		found:   []string{"queue-unfinished"}, workloads: "queues transactions", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name: "dead records are dropped while their topic is missing",
 		changes: []change{{"partitions/queues/dead_records.go", "	w := &l.queues[i].letters\n",
 			"	w := &l.queues[i].letters\n	through = job.Until\n"}},
-		found: []string{"queue-dead-letter"}, queues: true, nodes: "1", length: "5s", faults: "none",
+		found: []string{"queue-dead-letter"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name:    "a renewal does not extend the lock",
 		changes: []change{{"partitions/queues/acknowledge.go", "u.set(q.timed(r, q.config.LockDuration))", "u.set(r)"}},
-		found:   []string{"queue-early"}, queues: true, nodes: "1", faults: "none",
+		found:   []string{"queue-early"}, workloads: "queues", nodes: "1", faults: "none",
 	},
 	{
 		name:    "a new leader ends all delays",
 		changes: []change{{"partitions/queues/timers.go", "left := int64(r.Until - l.view.Time)", "left := int64(0)"}},
-		found:   []string{"queue-early"}, queues: true, nodes: "3", faults: "stop,move",
+		found:   []string{"queue-early"}, workloads: "queues", nodes: "3", faults: "stop,move",
 	},
 	{
 		name: "the key index leaves out locked records",
 		changes: []change{{"partitions/queues/key_order.go", "} else if r.Phase != Finished {\n			for _, record",
 			"} else if r.Phase == Available {\n			for _, record"}},
-		found: []string{"queue-key-order"}, queues: true, nodes: "1", faults: "crash",
+		found: []string{"queue-key-order"}, workloads: "queues", nodes: "1", faults: "crash",
 	},
 	{
 		name:    "a checkpoint omits the last lock number",
 		changes: []change{{"partitions/queues/table.go", "Lock: s.LastLock, Totals: s.Totals", "Totals: s.Totals"}},
-		found:   []string{"queue-state-differs"}, queues: true, nodes: "3", length: "10s", faults: "crash",
+		found:   []string{"queue-state-differs"}, workloads: "queues", nodes: "3", length: "10s", faults: "crash",
 	},
 	{
 		name: "the ID of a deleted queue is reused",
@@ -80,6 +80,6 @@ var plantedInQueues = []bug{
 			free++
 		}
 		next.addQueueTopic(config, topic, free,`}},
-		found: []string{"queue-inherited"}, queues: true, nodes: "1", length: "10s", faults: "none",
+		found: []string{"queue-inherited"}, workloads: "queues", nodes: "1", length: "10s", faults: "none",
 	},
 }

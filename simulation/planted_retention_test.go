@@ -9,12 +9,12 @@ var plantedInRetention = []bug{
 		command.Set["retention.ms"] = "500"
 	}
 	if state.Level < catalog.KafkaParity || t.LegacyPolicy`}},
-		found: []string{"deleted-unasked"}, compaction: true, nodes: "1", length: "1s", faults: "none",
+		found: []string{"deleted-unasked"}, workloads: "compaction", nodes: "1", length: "1s", faults: "none",
 	},
 	{
 		name:    "retention applies under compact alone",
 		changes: []change{{"partitions/catalog/effective.go", "strings.Contains(t.value(CleanupPolicy), policyDelete)", `strings.Contains("", "")`}},
-		found:   []string{"deleted-unasked"}, compaction: true, nodes: "1", length: "4s", faults: "none",
+		found:   []string{"deleted-unasked"}, workloads: "compaction", nodes: "1", length: "4s", faults: "none",
 	},
 	{
 		name:    "retention.bytes is a maximum",

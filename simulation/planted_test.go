@@ -33,20 +33,10 @@ type bug struct {
 	length  string // the length of each run, longer for a bug that needs a rare fault; "": 20s
 	faults  string // the enabled fault kinds; "": all
 	disk    string // the log storage; "": the twin
-	// compaction is set if the bug needs compacted topics. Otherwise no seed has any.
-	compaction bool
-	// transactions is set if the bug needs transactional clients. Otherwise no seed has any.
-	transactions bool
-	// queues is set if the bug needs work queues. Otherwise no seed has any.
-	queues bool
-	// mirrors is set if the bug needs mirrored topics. Otherwise no seed has any.
-	mirrors bool
-	// schemas is set if the bug needs the schema registry. Otherwise no seed uses it.
-	schemas bool
-	// tiering is set if the bug needs tiered topics. Otherwise no seed has any.
-	tiering bool
-	// seed is where the search starts if transactions, queues, mirrors, schemas or tiering is set. There
-	// is then only one search.
+	// workloads names those that the bug needs, separated by spaces. No seed has the others.
+	workloads string
+	// seed is where the search starts if it needs a workload other than compaction. There is then only
+	// one search.
 	seed int
 	// scenario, if set, is run with different seeds instead of random faults and load.
 	scenario string
@@ -165,35 +155,17 @@ func (b bug) flags() []string {
 	if b.scenario != "" {
 		return []string{"--scenario", filepath.Join("scenarios", b.scenario+".txt")}
 	}
-	mode := CompactionNever
-	if b.compaction {
-		mode = CompactionAlways
-	}
-	transactions := TransactionsNever
-	if b.transactions {
-		transactions = TransactionsAlways
-	}
-	queues := QueuesNever
-	if b.queues {
-		queues = QueuesAlways
-	}
-	mirrors := MirrorsNever
-	if b.mirrors {
-		mirrors = MirrorsAlways
-	}
-	schemas := SchemasNever
-	if b.schemas {
-		schemas = SchemasAlways
-	}
-	tiering := TieringNever
-	if b.tiering {
-		tiering = TieringAlways
-	}
-	return []string{
+	flags := []string{
 		"--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"),
-		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode), "--transactions", string(transactions),
-		"--queues", string(queues), "--mirrors", string(mirrors), "--schemas", string(schemas), "--tiering", string(tiering),
+		"--faults", cmp.Or(b.faults, "all"),
 	}
+	for _, x := range workloads {
+		flags = append(flags, "--"+x.name, "never")
+	}
+	for name := range strings.FieldsSeq(b.workloads) {
+		flags = append(flags, "--"+name, "always")
+	}
+	return flags
 }
 
 // families lists all planted bugs.
@@ -248,7 +220,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range plantedBugs(all) {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			if bug.transactions || bug.queues || bug.mirrors || bug.schemas || bug.tiering {
+			if bug.workloads != "" && bug.workloads != "compaction" {
 				find(t, binary, strconv.Itoa(bug.seed), bug)
 				return
 			}

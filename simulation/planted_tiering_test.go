@@ -6,12 +6,12 @@ var plantedInTiering = []bug{
 		name: "a leader trims records before their upload is committed",
 		changes: []change{{"partitions/trim.go", "trim.End = max(trim.required, trim.tier.End)",
 			"trim.End = max(trim.required, trim.tier.End, r.tiering.leader.last.until)"}},
-		found: []string{"trimmed-untiered"}, tiering: true,
+		found: []string{"trimmed-untiered"}, workloads: "tiering",
 	},
 	{
 		name:    "a base checkpoint lacks the tier state that allowed the trim",
 		changes: []change{{"partitions/trim.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
-		found:   []string{"tier-forgotten"}, tiering: true,
+		found:   []string{"tier-forgotten"}, workloads: "tiering",
 	},
 	{
 		name: "a key lacks the term",
@@ -20,18 +20,18 @@ var plantedInTiering = []bug{
 			// Otherwise the first sweep misses the manifest, before two terms can collide.
 			{"actors/tier_sweep.go", "	t.sweeping, t.upload = true, false\n", "	if t.r != nil {\nt.endSweep(nil, 0, false)\nreturn\n}\n"},
 		},
-		found: []string{"key-reused"}, tiering: true,
+		found: []string{"key-reused"}, workloads: "tiering",
 	},
 	{
 		name: "a failed upload's key is used again",
 		changes: []change{{"partitions/tiering.go", "	t.leader.attempts++\n",
 			"	t.leader.attempts = t.applied.tier.Name.Attempt%1e9 + 1\n"}},
-		found: []string{"key-reused"}, tiering: true,
+		found: []string{"key-reused"}, workloads: "tiering",
 	},
 	{
 		name:    "a failed upload is committed",
 		changes: []change{{"actors/tier_update.go", "	case err != nil:\n		t.fail(err)", "	case err != nil && t.putSince == 0:\n		t.fail(err)"}},
-		found:   []string{"tiered-missing"}, tiering: true,
+		found:   []string{"tiered-missing"}, workloads: "tiering",
 	},
 	{
 		name: "a deposed leader sweeps its successor's objects",
@@ -41,34 +41,34 @@ var plantedInTiering = []bug{
 			{"actors/tier_update.go", "case !t.r.leadsIn(t.term):", "case !t.sweeping && !t.r.leadsIn(t.term):"},
 			{"actors/tier_sweep.go", " && t.r.tiering().Unused(t.tenure.owner).After(n)", ""},
 		},
-		found: []string{"tiered-deleted", "tiered-missing"}, tiering: true, nodes: "3",
+		found: []string{"tiered-deleted", "tiered-missing"}, workloads: "tiering", nodes: "3",
 		faults: "store-hang,cut-leader,oversleep,clog-leader,move", // a listing must outlast an election
 	},
 	{
 		name:    "a sweep misses segments",
 		changes: []change{{"actors/tier_sweep.go", "t.checkSurplus(surplus)", "t.checkSurplus(surplus[:0])"}},
-		found:   []string{"not-live"}, tiering: true, nodes: "1",
+		found:   []string{"not-live"}, workloads: "tiering", nodes: "1",
 	},
 	{
 		name:    "aborted records are uploaded",
 		changes: []change{{"partitions/tier_upload.go", "MaxBytes: u.stepBytes, aborted: u.aborted}", "MaxBytes: u.stepBytes}"}},
-		found:   []string{"tiered-content"}, tiering: true, transactions: true, nodes: "1",
+		found:   []string{"tiered-content"}, workloads: "tiering transactions", nodes: "1",
 	},
 	{
 		name: "a failed download counts as damage",
 		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
 			`fmt.Errorf("%w: %v", partitions.ErrDamaged, err)`}},
-		found: []string{"false-damage"}, tiering: true,
+		found: []string{"false-damage"}, workloads: "tiering",
 	},
 	{
 		name: "a failed download resets the consumer's offset",
 		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
 			`fmt.Errorf("%w: %v", partitions.ErrOffsetOutOfRange, err)`}},
-		found: []string{"tiered-out-of-range"}, tiering: true,
+		found: []string{"tiered-out-of-range"}, workloads: "tiering",
 	},
 	{
 		name:    "a read has no reference to the chunk that it waited for",
 		changes: []change{{"actors/tier_read.go", "part.Retain()", ""}},
-		found:   []string{"panic"}, tiering: true,
+		found:   []string{"panic"}, workloads: "tiering",
 	},
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/simulation/oracle"
 )
@@ -20,21 +21,28 @@ const (
 	QueuesNever  QueueMode = "never"
 )
 
-// queuePercent is the share of seeds that choose queues.
-const queuePercent = 25
-
 // ParseQueueMode parses "auto", "always" or "never".
-func ParseQueueMode(text string) (QueueMode, error) {
-	mode, err := ParseCompactionMode(text)
-	return QueueMode(mode), err
-}
+func ParseQueueMode(text string) (QueueMode, error) { return parseMode[QueueMode](text) }
 
-// hasQueues reports whether the run has work queues.
-func (c Config) hasQueues() bool {
-	if c.Queues != QueuesAuto || c.calm {
-		return c.Queues == QueuesAlways
-	}
-	return chance(Streams{c.Seed}.Named("queues"), queuePercent)
+var queueEntry = &Workload{
+	name: "queues", subject: "work queues", oneIn: 4, stream: "queues",
+	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Queues), (*string)(&r.Queues) },
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.Queued, o.Queues.Workers > 0 },
+	enable: func(w *World, _ Config) { w.options.enableQueues(w.streams.Named("queue options")) },
+	attach: func(w *World, h *hooks) {
+		w.queues = newQueueWorkload(w)
+		h.setUp.add(w.queues.setUp)
+		h.ready.add(w.queues.ready)
+		h.start.add(w.queues.start)
+		h.drain.add(w.queues.finish)
+		h.owners.add(topicOwner{w.isQueueTopic, &w.queues.topics})
+		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.queues.checkReplica(l, s.Applied) })
+		h.installed.add(func(_ *recordedLog, s *partitions.Checkpoint) {
+			if s.Queues != nil {
+				w.marks.count(MarkQueueInstalled)
+			}
+		})
+	},
 }
 
 // QueueOptions are what a seed draws for its queues. The zero value means none.

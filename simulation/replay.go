@@ -6,6 +6,32 @@ import (
 	"strings"
 )
 
+// NewReport returns a report without results, which has only what a replay needs.
+func NewReport(c Config) *Report {
+	r := &Report{Seed: c.Seed, Length: c.Length, RealDisk: c.RealDisk, Choice: c.Choice, Modes: c.Modes}
+	r.Options.Nodes = c.Nodes
+	for _, x := range workloads {
+		if x.fields != nil {
+			from, to := x.fields(&c, r)
+			*to = *from
+		}
+	}
+	return r
+}
+
+// configOf is the inverse of NewReport.
+func configOf(r *Report) Config {
+	c := Config{Seed: r.Seed, Length: r.Length, RealDisk: r.RealDisk, Choice: r.Choice, Modes: r.Modes}
+	c.Nodes = r.Options.Nodes
+	for _, x := range workloads {
+		if x.fields != nil {
+			to, from := x.fields(&c, r)
+			*to = *from
+		}
+	}
+	return c
+}
+
 // Replay returns the shell command that repeats the run with a trace. Only the same version of
 // troupe-sim gives the same run.
 func (r *Report) Replay() string {
@@ -26,23 +52,10 @@ func (r *Report) modes() [][2]string {
 	if r.RealDisk {
 		all = append(all, [2]string{"disk", "real"})
 	}
-	if r.Compaction != CompactionAuto {
-		all = append(all, [2]string{"compaction", string(r.Compaction)})
-	}
-	if r.Transactions != TransactionsAuto {
-		all = append(all, [2]string{"transactions", string(r.Transactions)})
-	}
-	if r.Queues != QueuesAuto {
-		all = append(all, [2]string{"queues", string(r.Queues)})
-	}
-	if r.Mirrors != MirrorsAuto {
-		all = append(all, [2]string{"mirrors", string(r.Mirrors)})
-	}
-	if r.Schemas != SchemasAuto {
-		all = append(all, [2]string{"schemas", string(r.Schemas)})
-	}
-	if r.Tiering != TieringAuto {
-		all = append(all, [2]string{"tiering", string(r.Tiering)})
+	for _, x := range workloads {
+		if mode := x.mode(configOf(r)); mode != "" {
+			all = append(all, [2]string{x.name, mode})
+		}
 	}
 	return all
 }

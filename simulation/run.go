@@ -41,6 +41,8 @@ type Config struct {
 	Schemas SchemaMode
 	// Tiering says whether the run has tiered topics.
 	Tiering TieringMode
+	// Modes has the modes of workloads without a field. Use Workload.SetMode.
+	Modes map[string]string
 	// calm is set for runs without random faults.
 	calm bool
 }
@@ -55,13 +57,14 @@ const settleTimeout = 60 * time.Second
 type Report struct {
 	Scenario     string `json:",omitempty"` // the scenario's name, if one was run
 	Seed         uint64
-	RealDisk     bool            `json:",omitempty"`
-	Compaction   CompactionMode  `json:",omitempty"`
-	Transactions TransactionMode `json:",omitempty"`
-	Queues       QueueMode       `json:",omitempty"`
-	Mirrors      MirrorMode      `json:",omitempty"`
-	Schemas      SchemaMode      `json:",omitempty"`
-	Tiering      TieringMode     `json:",omitempty"`
+	RealDisk     bool              `json:",omitempty"`
+	Compaction   CompactionMode    `json:",omitempty"`
+	Transactions TransactionMode   `json:",omitempty"`
+	Queues       QueueMode         `json:",omitempty"`
+	Mirrors      MirrorMode        `json:",omitempty"`
+	Schemas      SchemaMode        `json:",omitempty"`
+	Tiering      TieringMode       `json:",omitempty"`
+	Modes        map[string]string `json:",omitempty"`
 	Options      Options
 	Length       time.Duration
 	Simulated    time.Duration // the total virtual time
@@ -127,7 +130,6 @@ func newWorld(c Config) *World {
 	w := &World{
 		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
 		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
-		requested: map[string]requestedCompaction{},
 	}
 	if c.Recorder != nil {
 		w.trace.recorder = c.Recorder
@@ -151,21 +153,10 @@ func newWorld(c Config) *World {
 	w.trace.now, w.plan.now = w.scheduler.Now, w.scheduler.Now
 	w.options.Faults = c.Choice.Faults
 	w.options.Damage, w.options.Weather = drawDamage(streams.Named("damage")), drawWeather(streams.Named("weather"))
-	if c.compacts() {
-		w.options.enableCompaction(streams.Named("compaction limits"))
-	}
-	if c.transacts() {
-		w.options.enableTransactions(streams.Named("transaction options"))
-	}
-	if c.hasQueues() {
-		w.options.enableQueues(streams.Named("queue options"))
-	}
-	w.options.Mirrors, w.movesConsumer = c.hasMirrors(), c.movesConsumer()
-	if c.hasSchemas() {
-		w.options.enableSchemas(streams.Named("schema options"))
-	}
-	if c.hasTiering() {
-		w.options.enableTiering(streams.Named("tiering options"))
+	for _, x := range workloads {
+		if x.selected(c) {
+			x.enable(w, c)
+		}
 	}
 	if w.realFiles {
 		w.options.Journal = drawJournal(streams.Named("journal"))
@@ -174,10 +165,10 @@ func newWorld(c Config) *World {
 		w.options.calm()
 	}
 	w.replicas, w.damageMap, w.operator = newReplicaChecker(w), newDamageMap(w), newOperator(w)
-	w.cluster, w.compaction = newCluster(w), newCompactionChecker(w)
-	w.transactions, w.queues = newTransactionWorkload(w), newQueueWorkload(w)
-	w.migration, w.schemas = newMigrationWorkload(w), newSchemaWorkload(w)
-	w.store, w.tiering = newObjectStore(w), newTieringChecker(w)
+	w.cluster = newCluster(w)
+	for _, x := range workloads {
+		x.attach(w, &w.hooks)
+	}
 	w.scheduler.after = w.cluster.afterStep
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
@@ -194,7 +185,7 @@ func (w *World) runPhases(length time.Duration) {
 	}
 	w.cluster.Start()
 	admin := w.setUp()
-	ready := func() bool { return len(w.topics) == w.options.Topics && w.transactions.ready() && w.queues.ready() }
+	ready := func() bool { return len(w.topics) == w.options.Topics && allTrue(w.hooks.ready) }
 	if !w.reach("setup", ready) {
 		return
 	}
@@ -224,7 +215,7 @@ func (w *World) settle(admin *Admin) {
 		w.scheduler.Run(w.scheduler.Now()+restHalfUpgraded, w.over)
 	}
 	w.cluster.finishUpgrade()
-	if !w.reach("upgrade", w.cluster.raised) || !w.unblockCompaction() {
+	if !w.reach("upgrade", w.cluster.raised) || !allTrue(w.hooks.upgraded) {
 		return
 	}
 	if w.several() && chance(w.cluster.random, 40) {
@@ -238,10 +229,7 @@ func (w *World) settle(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
-	if !w.transactions.finish() || !w.queues.finish() || !w.finishCompaction() || !w.transactions.readAll() {
-		return
-	}
-	if !w.migration.finish() || !w.schemas.finish() || !w.finishTiering() {
+	if !allTrue(w.hooks.drain) || !allTrue(w.hooks.finish) {
 		return
 	}
 	w.trace.event("run", "read", "all partitions, from the start")
@@ -301,7 +289,10 @@ func (w *World) reach(phase string, settled func() bool) bool {
 
 // describe returns the state of the brokers and of waiting clients for a violation report.
 func (w *World) describe() string {
-	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe() + w.tiering.describe()
+	s := w.cluster.describe() + w.operator.describe() + w.security.describe()
+	for _, describe := range w.hooks.describe {
+		s += describe()
+	}
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			if len(st.window) > 0 {
@@ -324,13 +315,12 @@ func (w *World) describeInjection() string {
 
 func (w *World) setUp() *Admin {
 	admin := newAdmin(w)
-	w.tiering.setBucket()
+	runAll(w.hooks.prepare)
 	draw := w.streams.Named("topics")
 	for i := range w.options.Topics {
 		admin.create("steady-"+strconv.Itoa(i), int32(between(draw, 1, w.options.Partitions)), func(*Topic) {})
 	}
-	w.transactions.setUp()
-	w.queues.setUp()
+	runAll(w.hooks.setUp)
 	return admin
 }
 
@@ -354,12 +344,8 @@ func (w *World) startClients(admin *Admin) {
 		w.members = append(w.members, newMember(w, i))
 		w.members[i].Start()
 	}
-	w.startCompactionClients()
-	w.startTieringClients()
-	w.transactions.start()
-	w.queues.start()
-	w.migration.start()
-	w.schemas.start()
+	runAll(w.hooks.startShared)
+	runAll(w.hooks.start)
 	newTrimmer(w).Start()
 	w.security.Start()
 	admin.Start()
@@ -377,13 +363,11 @@ func (w *World) settled() bool {
 
 func (w *World) report(c Config) *Report {
 	_ = w.trace.recorder.Flush() // the recorder keeps the error for its owner
-	totals := w.history.Totals()
-	return &Report{
-		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
-		Sends: totals.Sends, Acked: totals.Acknowledged, Unknown: totals.Unknown, Records: totals.Records,
-		Polls: totals.Polls, Faults: w.plan.Faults, Marks: w.marks,
-		Transactions: c.Transactions, Queues: c.Queues, Mirrors: c.Mirrors, Schemas: c.Schemas, Tiering: c.Tiering,
-		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
-		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,
-	}
+	r, totals := NewReport(c), w.history.Totals()
+	r.Options, r.Simulated, r.Steps, r.Loaded = w.options, w.scheduler.Now(), w.trace.steps, w.loaded
+	r.Sends, r.Acked, r.Unknown = totals.Sends, totals.Acknowledged, totals.Unknown
+	r.Records, r.Polls, r.Faults, r.Marks = totals.Records, totals.Polls, w.plan.Faults, w.marks
+	r.Hash, r.Violation = fmt.Sprintf("%016x", w.trace.Hash()), w.broken
+	r.Struck, r.Done, r.strikes = w.plan.struck(), w.plan.done(), w.plan.strikes
+	return r
 }

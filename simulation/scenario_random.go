@@ -12,7 +12,7 @@ const MaxNodes = 26
 
 // randomSettings lists the settings of a file that describes a seed's run instead of steps. Faults
 // inside a disk operation or between two frames have no action, so a shrunk seed needs this form.
-var randomSettings = map[string]setting{
+var randomSettings = withWorkloads(map[string]setting{
 	"random": {"random DURATION", "run the seed's random faults and load instead of steps", (*Scenario).setRandom},
 	"faults": {"faults KIND[,KIND]", "like --faults", func(s *Scenario, w *words) (err error) {
 		s.random.Choice.Faults, err = ParseFaults(w.keyword())
@@ -24,30 +24,15 @@ var randomSettings = map[string]setting{
 	"operations": {"operations CLIENT:NUMBERS", "like --operations; several lines add up", func(s *Scenario, w *words) error {
 		return extend(&s.random.Choice.Operations, w.keyword(), ParseSelection)
 	}},
-	"compaction": {"compaction (auto|always|never)", "like --compaction", func(s *Scenario, w *words) (err error) {
-		s.random.Compaction, err = ParseCompactionMode(w.keyword())
-		return err
-	}},
-	"transactions": {"transactions (auto|always|never)", "like --transactions", func(s *Scenario, w *words) (err error) {
-		s.random.Transactions, err = ParseTransactionMode(w.keyword())
-		return err
-	}},
-	"queues": {"queues (auto|always|never)", "like --queues", func(s *Scenario, w *words) (err error) {
-		s.random.Queues, err = ParseQueueMode(w.keyword())
-		return err
-	}},
-	"mirrors": {"mirrors (auto|always|never)", "like --mirrors", func(s *Scenario, w *words) (err error) {
-		s.random.Mirrors, err = ParseMirrorMode(w.keyword())
-		return err
-	}},
-	"schemas": {"schemas (auto|always|never)", "like --schemas", func(s *Scenario, w *words) (err error) {
-		s.random.Schemas, err = ParseSchemaMode(w.keyword())
-		return err
-	}},
-	"tiering": {"tiering (auto|always|never)", "like --tiering", func(s *Scenario, w *words) (err error) {
-		s.random.Tiering, err = ParseTieringMode(w.keyword())
-		return err
-	}},
+})
+
+func withWorkloads(settings map[string]setting) map[string]setting {
+	for _, x := range workloads {
+		settings[x.name] = setting{x.name + " (auto|always|never)", "like --" + x.name, func(s *Scenario, w *words) error {
+			return x.SetMode(s.random, w.keyword())
+		}}
+	}
+	return settings
 }
 
 func (s *Scenario) setRandom(w *words) (err error) {

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"hash/crc32"
 	"math/rand/v2"
 	"strconv"
@@ -22,21 +23,26 @@ const (
 	SchemasNever  SchemaMode = "never"
 )
 
-// schemaPercent is the share of seeds that choose the schema registry.
-const schemaPercent = 20
-
 // ParseSchemaMode parses "auto", "always" or "never".
-func ParseSchemaMode(text string) (SchemaMode, error) {
-	mode, err := ParseCompactionMode(text)
-	return SchemaMode(mode), err
-}
+func ParseSchemaMode(text string) (SchemaMode, error) { return parseMode[SchemaMode](text) }
 
-// hasSchemas reports whether the run uses the schema registry.
-func (c Config) hasSchemas() bool {
-	if c.Schemas != SchemasAuto || c.calm {
-		return c.Schemas == SchemasAlways
-	}
-	return chance(Streams{c.Seed}.Named("schema registry"), schemaPercent)
+var schemaEntry = &Workload{
+	name: "schemas", subject: "the schema registry", oneIn: 5, stream: "schema registry",
+	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Schemas), (*string)(&r.Schemas) },
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.WithSchemas, o.Schemas.Clients > 0 },
+	enable: func(w *World, _ Config) { w.options.enableSchemas(w.streams.Named("schema options")) },
+	attach: func(w *World, h *hooks) {
+		w.schemas = newSchemaWorkload(w)
+		h.start.add(w.schemas.start)
+		h.finish.add(w.schemas.finish)
+		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.schemas.checkReplica(l, s.Applied) })
+		h.opened.add(func(l *recordedLog) {
+			w.schemas.countSnapshot(MarkSchemaRestored, l.partition, cmp.Or(l.Recovered().Newest, l.Recovered().Base))
+		})
+		h.installed.add(func(l *recordedLog, s *partitions.Checkpoint) {
+			w.schemas.countSnapshot(MarkSchemaInstalled, l.partition, s)
+		})
+	},
 }
 
 // SchemaOptions are what a seed draws for the schema registry. The zero value means that it is not used.

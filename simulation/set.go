@@ -28,11 +28,14 @@ type Set struct {
 	Chosen        bool // some run had faults or operations disabled, or was a scenario
 
 	expected expectedCoverage
+	others   map[*Workload]int // runs that had a workload without a field
 }
 
 // Add adds a run to the set.
 func (s *Set) Add(r *Report) {
-	s.Runs++
+	if s.Runs++; s.others == nil {
+		s.others = map[*Workload]int{}
+	}
 	s.expected.add(r)
 	if r.Violation != nil {
 		s.Failed = append(s.Failed, r)
@@ -40,23 +43,14 @@ func (s *Set) Add(r *Report) {
 	s.Chosen = s.Chosen || r.Choice.flags() != "" || r.Scenario != ""
 	s.Several = s.Several || r.Options.Nodes > 1
 	s.Single = s.Single || r.Options.Nodes <= 1
-	if r.Options.Compaction {
-		s.Compacted++
-	}
-	if r.Options.Transactions.Producers > 0 {
-		s.Transactional++
-	}
-	if r.Options.Queues.Workers > 0 {
-		s.Queued++
-	}
-	if r.Options.Mirrors {
-		s.Mirrored++
-	}
-	if r.Options.Schemas.Clients > 0 {
-		s.WithSchemas++
-	}
-	if r.Options.Tiering.enabled() {
-		s.Tiered++
+	for _, x := range workloads {
+		if x.count == nil {
+			if r.Scenario == "" && x.selected(configOf(r)) {
+				s.others[x]++
+			}
+		} else if runs, had := x.count(s, &r.Options); had {
+			*runs++
+		}
 	}
 	if r.Options.Journal.Bytes > 0 {
 		s.Journaled++
@@ -68,6 +62,15 @@ func (s *Set) Add(r *Report) {
 	s.Records += r.Records
 	s.Faults.Add(r.Faults)
 	s.Marks.Add(r.Marks)
+}
+
+// RunsWith returns the number of runs that had a workload.
+func (s *Set) RunsWith(x *Workload) int {
+	if x.count == nil {
+		return s.others[x]
+	}
+	runs, _ := x.count(s, &Options{})
+	return *runs
 }
 
 // Err returns an error if a run violated an invariant or, in a large enough set, if a fault or mark

@@ -62,13 +62,6 @@ type part struct {
 	number int
 }
 
-func configOf(r *Report) Config {
-	return Config{
-		Seed: r.Seed, Length: r.Length, Nodes: r.Options.Nodes, RealDisk: r.RealDisk, Choice: r.Choice,
-		Compaction: r.Compaction, Transactions: r.Transactions, Queues: r.Queues, Mirrors: r.Mirrors, Schemas: r.Schemas,
-	}
-}
-
 // aspect gives access to either the faults or the operations of a report and a choice.
 type aspect struct {
 	parts  func(*Report) Selection

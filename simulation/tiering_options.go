@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -18,21 +19,23 @@ const (
 	TieringNever  TieringMode = "never"
 )
 
-// tieringPercent is the share of seeds that choose tiered topics.
-const tieringPercent = 25
-
 // ParseTieringMode parses "auto", "always" or "never".
-func ParseTieringMode(text string) (TieringMode, error) {
-	mode, err := ParseCompactionMode(text)
-	return TieringMode(mode), err
-}
+func ParseTieringMode(text string) (TieringMode, error) { return parseMode[TieringMode](text) }
 
-// hasTiering reports whether the run has tiered topics.
-func (c Config) hasTiering() bool {
-	if c.Tiering != TieringAuto || c.calm {
-		return c.Tiering == TieringAlways
-	}
-	return chance(Streams{c.Seed}.Named("tiered storage"), tieringPercent)
+var tieringEntry = &Workload{
+	name: "tiering", subject: "tiered topics", oneIn: 4, stream: "tiered storage",
+	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Tiering), (*string)(&r.Tiering) },
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.Tiered, o.Tiering.enabled() },
+	enable: func(w *World, _ Config) { w.options.enableTiering(w.streams.Named("tiering options")) },
+	attach: func(w *World, h *hooks) {
+		w.store, w.tiering = newObjectStore(w), newTieringChecker(w)
+		h.prepare.add(w.tiering.setBucket)
+		h.startShared.add(w.startTieringClients)
+		h.finish.add(w.finishTiering)
+		h.describe.add(w.tiering.describe)
+		h.created.add(w.tiering.inherited)
+		h.installed.add(func(l *recordedLog, s *partitions.Checkpoint) { w.tiering.checkBase(l, s, MarkTierInstalled) })
+	},
 }
 
 // TieringOptions are what a seed draws for tiered storage. The zero value means that it is not used.

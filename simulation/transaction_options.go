@@ -3,6 +3,8 @@ package simulation
 import (
 	"math/rand/v2"
 	"strings"
+
+	"troupe/partitions"
 )
 
 // TransactionMode selects the seeds that have transactional clients.
@@ -15,21 +17,28 @@ const (
 	TransactionsNever  TransactionMode = "never"
 )
 
-// transactionPercent is the share of seeds that choose transactions.
-const transactionPercent = 25
-
 // ParseTransactionMode parses "auto", "always" or "never".
 func ParseTransactionMode(text string) (TransactionMode, error) {
-	mode, err := ParseCompactionMode(text)
-	return TransactionMode(mode), err
+	return parseMode[TransactionMode](text)
 }
 
-// transacts reports whether the run has transactional clients.
-func (c Config) transacts() bool {
-	if c.Transactions != TransactionsAuto || c.calm {
-		return c.Transactions == TransactionsAlways
-	}
-	return chance(Streams{c.Seed}.Named("transactions"), transactionPercent)
+var transactionEntry = &Workload{
+	name: "transactions", subject: "transactional clients", oneIn: 4, stream: "transactions",
+	fields: func(c *Config, r *Report) (_, _ *string) {
+		return (*string)(&c.Transactions), (*string)(&r.Transactions)
+	},
+	count:  func(s *Set, o *Options) (*int, bool) { return &s.Transactional, o.Transactions.Producers > 0 },
+	enable: func(w *World, _ Config) { w.options.enableTransactions(w.streams.Named("transaction options")) },
+	attach: func(w *World, h *hooks) {
+		w.transactions = newTransactionWorkload(w)
+		h.setUp.add(w.transactions.setUp)
+		h.ready.add(w.transactions.ready)
+		h.start.add(w.transactions.start)
+		h.drain.add(w.transactions.finish)
+		h.finish.add(w.transactions.readAll)
+		h.owners.add(topicOwner{w.isTransactionTopic, &w.transactions.topics})
+		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.transactions.checkReplica(l, s.Applied) })
+	},
 }
 
 // TransactionOptions are what a seed draws for its transactions. The zero value means none.

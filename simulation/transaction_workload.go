@@ -46,11 +46,6 @@ func newTransactionWorkload(w *World) *transactionWorkload {
 
 func (x *transactionWorkload) enabled() bool { return x.world.options.Transactions.Producers > 0 }
 
-// allTopics returns the topics of all clients, including those of transactions, queues and mirrors.
-func (w *World) allTopics() []*Topic {
-	return slices.Concat(w.topics, w.transactions.topics, w.queues.topics, w.migration.topics)
-}
-
 // setUp creates the two topics that live as long as the run.
 func (x *transactionWorkload) setUp() {
 	if !x.enabled() {

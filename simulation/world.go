@@ -73,6 +73,7 @@ type World struct {
 	// broken is the first violation. It ends the run.
 	broken *oracle.Violation
 
+	hooks         hooks
 	movesConsumer bool // see Config.movesConsumer
 }
 
@@ -224,19 +225,25 @@ func (w *World) newValue() oracle.Value {
 
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
-	switch {
-	case w.isTransactionTopic(name):
-		w.transactions.topics = append(w.transactions.topics, t)
-	case w.isQueueTopic(name):
-		w.queues.topics = append(w.queues.topics, t)
-	case w.isMirrorTopic(name):
-		w.migration.topics = append(w.migration.topics, t)
-	default:
-		w.topics = append(w.topics, t)
+	list := &w.topics
+	for _, owner := range w.hooks.owners {
+		if owner.owns(name) {
+			list = owner.topics
+		}
 	}
+	*list = append(*list, t)
 	w.names.topics[topic] = name
 	w.trace.event("catalog", "topic", "%s has %d partitions and replication factor %d", name, partitions, replicas)
 	return t
+}
+
+// allTopics returns the topics of all clients, including the workloads' own.
+func (w *World) allTopics() []*Topic {
+	all := slices.Clone(w.topics)
+	for _, owner := range w.hooks.owners {
+		all = append(all, *owner.topics...)
+	}
+	return all
 }
 
 // several reports whether the run has several brokers, so that a response may come from one with

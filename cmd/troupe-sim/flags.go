@@ -23,18 +23,7 @@ type flags struct {
 	length           time.Duration
 	nodes            int
 	disk             string
-	compaction       string
-	compactionMode   simulation.CompactionMode
-	transactions     string
-	transactionMode  simulation.TransactionMode
-	queues           string
-	queueMode        simulation.QueueMode
-	mirrors          string
-	mirrorMode       simulation.MirrorMode
-	schemas          string
-	schemaMode       simulation.SchemaMode
-	tiering          string
-	tieringMode      simulation.TieringMode
+	config           simulation.Config // parsed from the flags of faults, operations and workloads
 	trace            bool
 	checkDeterminism bool
 	failFast         bool
@@ -63,8 +52,7 @@ type flags struct {
 	save             string
 	filter           string
 	traceJSON        bool
-	events           timeline.Filter   // parsed from filter
-	choice           simulation.Choice // parsed from faults, only and operations
+	events           timeline.Filter // parsed from filter
 	program          string
 	loopback         bool
 }
@@ -91,15 +79,11 @@ func (f *flags) declare(c *cobra.Command) {
 		"run the scenario in `FILE` instead of random faults and load; --scenario list prints the syntax")
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
 		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
-	c.Flags().StringVar(&f.compaction, "compaction", "auto",
-		"when to use compacted topics: auto (1 seed in 5), always or never; compacted topics imply --disk real")
-	c.Flags().StringVar(&f.transactions, "transactions", "auto",
-		"when to use transactional clients: auto (1 seed in 4), always or never")
-	c.Flags().StringVar(&f.queues, "queues", "auto", "when to use work queues: auto (1 seed in 4), always or never")
-	c.Flags().StringVar(&f.mirrors, "mirrors", "auto", "when to use mirrored topics: auto (1 seed in 5), always or never")
-	c.Flags().StringVar(&f.schemas, "schemas", "auto",
-		"when to use the schema registry: auto (1 seed in 5), always or never")
-	c.Flags().StringVar(&f.tiering, "tiering", "auto", "when to use tiered topics: auto (1 seed in 4), always or never")
+	modes := cobra.FixedCompletions([]string{"auto", "always", "never"}, cobra.ShellCompDirectiveNoFileComp)
+	for _, w := range simulation.Workloads() {
+		c.Flags().String(w.Name(), "auto", w.Usage())
+		_ = c.RegisterFlagCompletionFunc(w.Name(), modes)
+	}
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
@@ -113,16 +97,19 @@ func (f *flags) declare(c *cobra.Command) {
 	for name, values := range map[string][]string{ // any order: the flags are independent
 		"disk": {diskTwin, diskReal}, "study": {studyFailOver}, "from-level": {"1", "3", "9", "15"},
 		"file-system": {"xfs", "ext4"},
-		"compaction":  modes, "transactions": modes, "queues": modes, "mirrors": modes, "schemas": modes,
-		"tiering": modes,
 	} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	_ = c.RegisterFlagCompletionFunc("faults", completeFaults) // these fail only for an unknown flag
 }
 
-// modes are the values of --compaction, --transactions, --queues, --mirrors, --schemas and --tiering.
-var modes = []string{"auto", "always", "never"}
+// workloadFlags returns the names of the workloads' flags.
+func workloadFlags() (names []string) {
+	for _, w := range simulation.Workloads() {
+		names = append(names, w.Name())
+	}
+	return names
+}
 
 // completeFaults completes the last name in a list of fault kinds.
 func completeFaults(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -190,9 +177,7 @@ func (f *flags) check(c *cobra.Command) error {
 
 // checkCombination rejects flags that contradict each other.
 func (f *flags) checkCombination(c *cobra.Command) error {
-	for _, choice := range []string{
-		"faults", "only", "operations", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "save",
-	} {
+	for _, choice := range slices.Concat([]string{"faults", "only", "operations"}, workloadFlags(), []string{"save"}) {
 		for _, other := range []string{"study", "real", "growth", "upgrade", "power-cuts"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
 				return fmt.Errorf("--%s cannot be used with --%s", choice, other)
@@ -283,37 +268,24 @@ func checkWritable(path, scenario string) error {
 }
 
 // choose parses the flags that select faults, operations and workloads.
-func (f *flags) choose(*cobra.Command) error {
+func (f *flags) choose(c *cobra.Command) error {
 	var err error
-	if f.choice.Faults, err = simulation.ParseFaults(f.faults); err != nil {
+	if f.config.Choice.Faults, err = simulation.ParseFaults(f.faults); err != nil {
 		return fmt.Errorf("--faults: %w", err)
 	}
-	if f.choice.Only, err = simulation.ParseStrikes(f.only); err != nil {
+	if f.config.Choice.Only, err = simulation.ParseStrikes(f.only); err != nil {
 		return fmt.Errorf("--only: %w", err)
 	}
-	if f.choice.Operations, err = simulation.ParseSelection(f.operations); err != nil {
+	if f.config.Choice.Operations, err = simulation.ParseSelection(f.operations); err != nil {
 		return fmt.Errorf("--operations: %w", err)
 	}
 	if f.disk != diskTwin && f.disk != diskReal {
 		return fmt.Errorf("invalid value %q for --disk: must be %q or %q", f.disk, diskTwin, diskReal)
 	}
-	if f.compactionMode, err = simulation.ParseCompactionMode(f.compaction); err != nil {
-		return fmt.Errorf("--compaction: %w", err)
-	}
-	if f.transactionMode, err = simulation.ParseTransactionMode(f.transactions); err != nil {
-		return fmt.Errorf("--transactions: %w", err)
-	}
-	if f.queueMode, err = simulation.ParseQueueMode(f.queues); err != nil {
-		return fmt.Errorf("--queues: %w", err)
-	}
-	if f.mirrorMode, err = simulation.ParseMirrorMode(f.mirrors); err != nil {
-		return fmt.Errorf("--mirrors: %w", err)
-	}
-	if f.schemaMode, err = simulation.ParseSchemaMode(f.schemas); err != nil {
-		return fmt.Errorf("--schemas: %w", err)
-	}
-	if f.tieringMode, err = simulation.ParseTieringMode(f.tiering); err != nil {
-		return fmt.Errorf("--tiering: %w", err)
+	for _, w := range simulation.Workloads() {
+		if err := w.SetMode(&f.config, c.Flag(w.Name()).Value.String()); err != nil {
+			return fmt.Errorf("--%s: %w", w.Name(), err)
+		}
 	}
 	return nil
 }

@@ -224,7 +224,7 @@ func TestWorkerEndsWithItsParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer time.AfterFunc(time.Minute, func() { _ = w.process.Process.Kill() }).Stop()
-	endless := job{Seed: 1, Length: int64(1e6 * time.Hour)}
+	endless := job{Config: simulation.Config{Seed: 1, Length: 1e6 * time.Hour}}
 	if err := json.NewEncoder(w.jobs).Encode(endless); err != nil {
 		t.Fatal(err)
 	}

@@ -12,11 +12,9 @@ import (
 
 // job returns the job for a seed with the given flags.
 func (f *flags) job(seed uint64) job {
-	return job{
-		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,
-		Compaction: f.compactionMode, Transactions: f.transactionMode, Queues: f.queueMode, Mirrors: f.mirrorMode,
-		Schemas: f.schemaMode, Tiering: f.tieringMode,
-	}
+	j := job{Config: f.config, Scenario: f.scenario, Text: f.text}
+	j.Seed, j.Length, j.Nodes, j.RealDisk = seed, f.length, f.nodes, f.disk == diskReal
+	return j
 }
 
 // doHere runs a job in this process, which exits if the job uses too much memory.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,10 +16,8 @@ import (
 const maxScenarioBytes = 1 << 20
 
 // scenarioConflicts lists the flags that cannot be combined with --scenario.
-var scenarioConflicts = []string{
-	"nodes", "length", "disk", "compaction", "transactions", "queues", "mirrors", "schemas", "tiering",
-	"faults", "only", "operations", "study", "real", "growth", "upgrade", "power-cuts",
-}
+var scenarioConflicts = slices.Concat([]string{"nodes", "length", "disk"}, workloadFlags(),
+	[]string{"faults", "only", "operations", "study", "real", "growth", "upgrade", "power-cuts"})
 
 // readScenario reads the scenario file, if there is one. The file's seed applies unless --seed is
 // set.

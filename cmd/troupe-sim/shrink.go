@@ -50,9 +50,9 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 		p.encode(result)
 	}
 	if result.File == "" {
-		return f.drawTimeline(p, job{Seed: r.Seed, Scenario: "shrunk", Text: text})
+		return f.drawTimeline(p, job{Config: simulation.Config{Seed: r.Seed}, Scenario: "shrunk", Text: text})
 	}
-	return f.replaySaved(p, job{Seed: r.Seed, Scenario: result.File, Text: text}, workers)
+	return f.replaySaved(p, job{Config: simulation.Config{Seed: r.Seed}, Scenario: result.File, Text: text}, workers)
 }
 
 // headline names what a run violated, in one line.
@@ -102,10 +102,7 @@ func (f *flags) shrinkSeed(p printer, r *simulation.Report, workers []*worker) (
 	s, err := simulation.Shrink(r, f.shrink, len(workers), func(configs []simulation.Config) ([]*simulation.Report, error) {
 		var jobs []job
 		for _, c := range configs {
-			jobs = append(jobs, job{
-				Seed: c.Seed, Length: int64(c.Length), Nodes: c.Nodes, RealDisk: c.RealDisk, Choice: c.Choice,
-				Compaction: c.Compaction, Transactions: c.Transactions, Queues: c.Queues, Mirrors: c.Mirrors, Schemas: c.Schemas,
-			})
+			jobs = append(jobs, job{Config: c})
 		}
 		return runConcurrently(workers, jobs)
 	})
@@ -151,7 +148,7 @@ func (f *flags) shrinkScenario(p printer, r *simulation.Report, workers []*worke
 	found, err := simulation.ShrinkScenario(&whole, f.shrink, len(workers), func(all []*simulation.Scenario) ([]bool, error) {
 		var jobs []job
 		for _, c := range all {
-			jobs = append(jobs, job{Seed: c.Seed, Scenario: c.Name, Text: c.String()})
+			jobs = append(jobs, job{Config: simulation.Config{Seed: c.Seed}, Scenario: c.Name, Text: c.String()})
 		}
 		reports, err := runConcurrently(workers, jobs)
 		if err != nil {

@@ -18,10 +18,10 @@ func (f *flags) runStudy(p printer) error {
 	missed := 0
 	slowest := &simulation.FailOver{Delay: -1}
 	draw := func(r *simulation.FailOver) error {
-		return f.drawTimeline(p, job{Seed: r.Seed, Nodes: f.nodes, Study: f.study, Ending: r.Ending})
+		return f.drawTimeline(p, job{Config: simulation.Config{Seed: r.Seed, Nodes: f.nodes}, Study: f.study, Ending: r.Ending})
 	}
 	for _, ending := range simulation.Endings() {
-		first := job{Seed: f.seed, Nodes: f.nodes, Study: f.study, Ending: ending}
+		first := job{Config: simulation.Config{Seed: f.seed, Nodes: f.nodes}, Study: f.study, Ending: ending}
 		var all []*simulation.FailOver
 		err := f.each(first, f.seeds, func(r *result) bool {
 			all = append(all, r.FailOver)

@@ -188,10 +188,13 @@ func (p printer) set(s *simulation.Set, mistakes int, took time.Duration, peak i
 	p.line("coverage", "%s", s.Coverage())
 	p.traffic(s.Sends, s.Acked, 0, s.Records)
 	var features []string
-	for i, name := range []string{"compaction", "transactions", "queues", "mirrors", "schemas", "tiering", "real files"} {
-		if n := []int{s.Compacted, s.Transactional, s.Queued, s.Mirrored, s.WithSchemas, s.Tiered, s.Journaled}[i]; n > 0 {
-			features = append(features, name+" in "+plural(n, "seed"))
+	for _, w := range simulation.Workloads() {
+		if n := s.RunsWith(w); n > 0 {
+			features = append(features, w.Name()+" in "+plural(n, "seed"))
 		}
+	}
+	if s.Journaled > 0 {
+		features = append(features, "real files in "+plural(s.Journaled, "seed"))
 	}
 	p.lines("workload", listed(features))
 	p.line("time", "%.0f s simulated in %.1f s: %.0f times real time, %.0f events/s",

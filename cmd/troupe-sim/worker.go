@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"time"
 
 	"troupe/simulation"
 	"troupe/simulation/timeline"
@@ -27,20 +26,9 @@ const workerFlag = "worker"
 
 // job describes one run for a worker.
 type job struct {
-	Seed   uint64
-	Length int64 // in ns
-	Nodes  int
-	Choice simulation.Choice
+	simulation.Config // without Trace and Recorder
 	// Scenario, if set, is the name of a scenario to run instead, and Text is its contents.
 	Scenario, Text string `json:",omitempty"`
-	// RealDisk stores the logs with the production wal.
-	RealDisk     bool
-	Compaction   simulation.CompactionMode  `json:",omitempty"`
-	Transactions simulation.TransactionMode `json:",omitempty"`
-	Queues       simulation.QueueMode       `json:",omitempty"`
-	Mirrors      simulation.MirrorMode      `json:",omitempty"`
-	Schemas      simulation.SchemaMode      `json:",omitempty"`
-	Tiering      simulation.TieringMode     `json:",omitempty"`
 	// Study, if set, is the study to run instead, with the given Ending.
 	Study  string
 	Ending simulation.Ending
@@ -65,11 +53,8 @@ func (r *result) hash() string {
 
 // config returns the configuration of a job that is neither a study nor a scenario.
 func (j job) config(recorder *timeline.Recorder) simulation.Config {
-	return simulation.Config{
-		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Recorder: recorder, Choice: j.Choice,
-		Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Mirrors: j.Mirrors, Schemas: j.Schemas,
-		Tiering: j.Tiering,
-	}
+	j.Recorder = recorder
+	return j.Config
 }
 
 // outOfMemory returns the result of a job whose process must exit because it uses too much memory.
@@ -78,11 +63,9 @@ func (j job) outOfMemory() *result {
 	if j.Study != "" {
 		return &result{FailOver: &simulation.FailOver{Seed: j.Seed, Ending: j.Ending, Violation: v}, Last: true}
 	}
-	return &result{Last: true, Memory: simulation.MaxRunBytes, Report: &simulation.Report{
-		Scenario: j.Scenario, Seed: j.Seed, RealDisk: j.RealDisk, Options: simulation.Options{Nodes: j.Nodes}, Length: time.Duration(j.Length),
-		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Violation: v,
-		Mirrors: j.Mirrors, Schemas: j.Schemas, Tiering: j.Tiering,
-	}}
+	r := simulation.NewReport(j.Config)
+	r.Scenario, r.Violation = j.Scenario, v
+	return &result{Last: true, Memory: simulation.MaxRunBytes, Report: r}
 }
 
 func newWorker() (*worker, error) {
