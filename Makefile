@@ -32,11 +32,11 @@ build: ## build bin/troupe and bin/troupe-sim
 LIBRARIES := actors gateway membership partitions simulation wal cmd/troupe/charset
 
 # A binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
-bin/troupe: go.mod go.sum $(shell find actors cmd/internal/manual cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
+bin/troupe: go.mod go.sum $(shell find actors cmd/internal cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
 	go build -o $@ ./cmd/troupe
 	@touch $@
 
-bin/troupe-sim: go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal/manual -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
+bin/troupe-sim: go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
 	go build -o $@ ./cmd/troupe-sim
 	@touch $@
 

@@ -44,6 +44,7 @@ func mayImport(r *layer, f *file, target string) (permitted string, ok bool) {
 			return "the layers of the table", false
 		}
 		ok = to == r && !r.separate || slices.Contains(r.imports, to.folder) || f.isTest() && (slices.Contains(r.tests, to.folder) || to.folder == testTiers)
+		ok = ok || within(r.folder, "cmd") && slices.Contains(plumbing, folder)
 		return "{" + strings.Join(r.imports, ", ") + "}", ok
 	case strings.Contains(strings.SplitN(target, "/", 2)[0], "."):
 		ok = anyWithin(target, r.libraries) || f.isTest() && (anyWithin(target, testLibraries) || anyWithin(target, r.tests))

@@ -265,13 +265,15 @@ var layers = []layer{
 	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", tests: []string{"gateway/troupetest"},
-		imports: []string{"cmd/internal/launch", "cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
+		imports: []string{"cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
 		libraries: []string{"github.com/nats-io/nats.go", "github.com/minio/minio-go/v7", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
-	{folder: "cmd/interop", imports: []string{"cmd/internal/launch", "simulation/seaweed", testTiers}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
+	{folder: "cmd/interop", imports: []string{"simulation/seaweed", testTiers}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
 	{folder: "cmd/interop/clients/serdes", libraries: []string{"github.com/confluentinc/confluent-kafka-go/v2", "google.golang.org/protobuf"}},
 	{folder: "cmd/internal/launch"},
+	{folder: "cmd/internal/stats", banned: []string{"os", "net"}},
+	{folder: "cmd/internal/task", libraries: []string{"golang.org/x/sync"}, banned: []string{"os", "net"}},
 	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/internal/browsertest", imports: []string{testTiers}},
 	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
@@ -286,6 +288,9 @@ var layers = []layer{
 
 // testTiers is the folder that every test may import.
 const testTiers = "simulation/tier"
+
+// plumbing may be imported by every package under cmd.
+var plumbing = []string{"cmd/internal/launch", "cmd/internal/stats", "cmd/internal/task"}
 
 // testLibraries may be imported by every test.
 var testLibraries = []string{"github.com/google/go-cmp", "github.com/cockroachdb/datadriven"}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -56,7 +58,7 @@ func runCompactionTester(ctx context.Context, t *trial) (string, error) {
 		if time.Now().After(deadline) {
 			return "", fmt.Errorf("the tester has not exited after %v; see %s", 3*t.timeout, tester.logFile)
 		}
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := task.Sleep(ctx, time.Second); err != nil {
 			return "", err
 		}
 		if !strings.Contains(tester.output(), "Sleeping") {

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 // etlSubtests is the number of subtests of TestTxnEtl: one for each kind of group.
@@ -54,7 +56,7 @@ func killWithPause(ctx context.Context, t *trial, test *program) (paused time.Du
 		return 0, err
 	}
 	for ; test.Running() && paused < etlPause; paused += time.Second {
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := task.Sleep(ctx, time.Second); err != nil {
 			return paused, err
 		}
 	}

@@ -11,6 +11,8 @@ require (
 	golang.org/x/oauth2 v0.36.0
 )
 
+require golang.org/x/sync v0.25.0 // indirect
+
 require (
 	github.com/davecgh/go-spew v1.1.1 // indirect
 	github.com/eapache/go-resiliency v1.7.0 // indirect

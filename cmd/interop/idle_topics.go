@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 )
 
 // idleTopic has one partition, so that a response without records has nothing else in it.
@@ -100,7 +101,7 @@ func (l *idleLog) end(ctx context.Context) (int64, error) {
 func prepareIdleCompacted(ctx context.Context, l *idleLog) error {
 	// After a pause of more than segment.ms, the last transaction starts a new segment on Kafka, which
 	// does not compact that segment. The transaction therefore has a key of its own.
-	pause := func(ctx context.Context) error { return sleep(ctx, 300*time.Millisecond) }
+	pause := func(ctx context.Context) error { return task.Sleep(ctx, 300*time.Millisecond) }
 	err := l.create(ctx, quickCompaction, l.commitLines(500, ""), l.abort(5, steadyBytes), l.commitLines(500, ""),
 		pause, l.commitLines(1, "last-"))
 	if err != nil {
@@ -159,7 +160,7 @@ func prepareIdleRepaired(ctx context.Context, l *idleLog) error {
 	// The broker starts its journal under load. The last transaction is written after that.
 	err := retry(ctx, attemptTimeout, func(ctx context.Context) error {
 		_, err := os.Stat(journal)
-		return errors.Join(err, sleep(ctx, retryInterval), l.commitLines(10, "")(ctx))
+		return errors.Join(err, task.Sleep(ctx, retryInterval), l.commitLines(10, "")(ctx))
 	})
 	if err != nil {
 		return err
@@ -170,7 +171,7 @@ func prepareIdleRepaired(ctx context.Context, l *idleLog) error {
 	}
 	// The broker promises that a write reaches its log within a second. Until then only the journal has it.
 	const deferredWriteTime = 3 * time.Second
-	if err := sleep(ctx, deferredWriteTime); err != nil {
+	if err := task.Sleep(ctx, deferredWriteTime); err != nil {
 		return err
 	}
 	if err := errors.Join(l.cluster.stop(ctx, 0, syscall.SIGKILL), os.Remove(journal)); err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 // killInterval is how long the cluster stays healthy between two kills.
@@ -37,7 +39,7 @@ func (t *trial) killWhile(ctx context.Context, p *program, timeout time.Duration
 		if err := t.killNextBroker(ctx); err != nil {
 			return err
 		}
-		if err := sleep(ctx, killInterval); err != nil {
+		if err := task.Sleep(ctx, killInterval); err != nil {
 			return err
 		}
 	}

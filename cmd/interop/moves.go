@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,7 +63,7 @@ func (t *trial) moveUnderLoad(ctx context.Context) error {
 	defer stop()
 	for _, s := range t.sessions {
 		load.Go(func() {
-			for sleep(loadCtx, movesSendInterval) == nil {
+			for task.Sleep(loadCtx, movesSendInterval) == nil {
 				if inspect(s, (*history).pendingSends) < movesMaxPending {
 					s.send(1, 1, steadyBytes)
 				}
@@ -73,7 +75,7 @@ func (t *trial) moveUnderLoad(ctx context.Context) error {
 		if err := t.cluster.moveLeaders(ctx, t.topics, move%brokerCount); err != nil {
 			return err
 		}
-		if err := sleep(ctx, movesMetadataAge); err != nil {
+		if err := task.Sleep(ctx, movesMetadataAge); err != nil {
 			return err
 		}
 		t.awaitAcknowledged(ctx, fmt.Sprintf("after move %d", move+1))

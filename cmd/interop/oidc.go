@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 const (
@@ -98,7 +100,7 @@ func (r *oidcRun) startClients(ctx context.Context) error {
 
 // keepWorking lets the load run for a time, after which each client must still make progress.
 func (r *oidcRun) keepWorking(ctx context.Context, d time.Duration, step string) error {
-	err := sleep(ctx, d)
+	err := task.Sleep(ctx, d)
 	r.awaitProgress(ctx, step)
 	return err
 }

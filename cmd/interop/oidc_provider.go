@@ -2,21 +2,18 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // provider is a running OpenID provider. clients/oidc/provider.mjs describes its commands.
@@ -33,22 +30,9 @@ type issuedToken struct{ client, keyID, text string }
 
 // writeProviderCertificate writes a self-signed certificate for 127.0.0.1 and its key.
 func writeProviderCertificate(dir string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "provider"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
-		IsCA: true, BasicConstraintsValid: true,
-	}
-	certificate, certificateErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	private, keyErr := x509.MarshalPKCS8PrivateKey(key)
-	write := func(name, kind string, der []byte) error {
-		return os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
-	}
-	return errors.Join(certificateErr, keyErr,
-		write("provider.crt", "CERTIFICATE", certificate), write("provider.key", "PRIVATE KEY", private))
+	certificate, key, err := launch.Certificate()
+	return errors.Join(err, os.WriteFile(filepath.Join(dir, "provider.crt"), certificate, 0o600),
+		os.WriteFile(filepath.Join(dir, "provider.key"), key, 0o600))
 }
 
 func (t *trial) startProvider(ctx context.Context, lifetime time.Duration) (_ *provider, err error) {

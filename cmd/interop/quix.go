@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"syscall"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -123,7 +125,7 @@ func (c *cluster) rollWithAbort(ctx context.Context, topic string, partitions in
 		records = append(records, &kgo.Record{Topic: topic, Partition: int32(p), Key: []byte(rollKey)})
 	}
 	// A broker applies a new segment.ms shortly after the controller has confirmed it.
-	if err := sleep(ctx, 4*retryInterval); err != nil {
+	if err := task.Sleep(ctx, 4*retryInterval); err != nil {
 		return err
 	}
 	return transact(ctx, producer, records, kgo.TryAbort)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/simulation/tier"
 )
 
@@ -132,7 +133,7 @@ func (r *rackRun) write(ctx context.Context, stop <-chan struct{}) error {
 
 // disrupt measures the local share, and then injects each fault.
 func (r *rackRun) disrupt(ctx context.Context) (summary string, err error) {
-	if err := errors.Join(sleep(ctx, rackSteady), r.awaitEnds(ctx, "warming up")); err != nil {
+	if err := errors.Join(task.Sleep(ctx, rackSteady), r.awaitEnds(ctx, "warming up")); err != nil {
 		return "", err
 	}
 	steady, err := r.shares(nil)
@@ -171,7 +172,7 @@ func (r *rackRun) pause(ctx context.Context) error {
 	r.logf("pausing broker %d", homeBroker)
 	r.cluster.brokers[homeBroker].Signal(syscall.SIGSTOP)
 	defer r.cluster.brokers[homeBroker].Signal(syscall.SIGCONT)
-	return sleep(ctx, rackPause)
+	return task.Sleep(ctx, rackPause)
 }
 
 // cutOff separates the broker from the others. Clients can still reach it.
@@ -226,7 +227,7 @@ func (r *rackRun) awaitReturn(ctx context.Context) error {
 	}
 	return retry(ctx, r.timeout, func(ctx context.Context) error {
 		before := r.cluster.traffic.snapshot()
-		if err := sleep(ctx, rackWindow); err != nil {
+		if err := task.Sleep(ctx, rackWindow); err != nil {
 			return err
 		}
 		text, err := r.shares(before)

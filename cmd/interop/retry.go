@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 const (
@@ -24,17 +26,8 @@ func retry(ctx context.Context, timeout time.Duration, attempt func(context.Cont
 		if time.Now().After(deadline) {
 			return fmt.Errorf("after %v: %w", timeout, err)
 		}
-		if err := sleep(ctx, retryInterval); err != nil {
+		if err := task.Sleep(ctx, retryInterval); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 // scenario is one disruption: a column of the table.
@@ -116,7 +118,7 @@ func recreate(ctx context.Context, t *trial) error {
 	if err := t.cluster.deleteTopics(ctx, t.topics); err != nil {
 		return err
 	}
-	if err := sleep(ctx, recreateGap); err != nil {
+	if err := task.Sleep(ctx, recreateGap); err != nil {
 		return err
 	}
 	if err := t.cluster.createTopics(ctx, t.topics, t.partitions, nil); err != nil {

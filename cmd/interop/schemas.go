@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -131,7 +133,7 @@ func (r *schemaRun) writeUntil(ctx context.Context, s *serializer, stop *atomic.
 		r.mu.Lock()
 		r.rounds[s.language], r.err = round, errors.Join(r.err, err)
 		r.mu.Unlock()
-		err = errors.Join(err, sleep(ctx, serdePause))
+		err = errors.Join(err, task.Sleep(ctx, serdePause))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 )
 
 // The steady load is 10 records of 100 bytes per second and client.
@@ -100,7 +101,7 @@ func (s *session) readEvents(r io.Reader) {
 }
 
 func (s *session) sendSteadily(ctx context.Context) {
-	for sleep(ctx, steadyInterval) == nil {
+	for task.Sleep(ctx, steadyInterval) == nil {
 		s.mu.Lock()
 		if s.steady {
 			s.sendLocked(1, steadyRecords, steadyBytes)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 const smokeTest = "org.apache.kafka.streams.tests.StreamsSmokeTest"
@@ -76,7 +78,7 @@ func (t *trial) disruptSmokeTest(ctx context.Context, driver *program) error {
 		if !driver.Running() || time.Now().After(deadline) {
 			return fmt.Errorf("the driver has not started to verify; see %s", driver.logFile)
 		}
-		if err := sleep(ctx, 10*time.Millisecond); err != nil {
+		if err := task.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/simulation/seaweed"
 )
 
@@ -87,7 +88,7 @@ func readTiered(ctx context.Context, t *trial) (string, error) {
 		s.await(ctx, t.timeout, "reading", func() error { return readings[s].checkReached("local", l.ends()) })
 	}
 	t.step("reading local records while the store is paused", readLocal)
-	if err := sleep(ctx, storePause); err != nil {
+	if err := task.Sleep(ctx, storePause); err != nil {
 		return "", err
 	}
 	store.Kill()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/peers/results"
 	"troupe/cmd/peers/workload"
 	"troupe/cmd/troupe/bench"
@@ -301,10 +302,10 @@ func writeQueueComparisons(out io.Writer, systems []string, all []queueCompariso
 		for _, system := range systems {
 			rounds := c.Rounds[system]
 			fmt.Fprintf(table, "%d\t%d\t%d\t%s\t%.0f\t%.0f\t%.2f\t%.2f\t%.1f\t%s\n", c.Brokers, c.Partitions, c.Consumers, system,
-				median(rounds, queueRound.rate), median(rounds, func(r queueRound) float64 { return r.ToolRate }),
-				median(rounds, func(r queueRound) float64 { return 1e6 * r.BrokerCPU / float64(r.Consumed) }),
-				median(rounds, func(r queueRound) float64 { return 1e6 * r.ClientCPU / float64(r.Consumed) }),
-				median(rounds, func(r queueRound) float64 { return 100 * r.Machine.Stolen }), c.ratio(system))
+				measuredMedian(rounds, queueRound.rate), measuredMedian(rounds, func(r queueRound) float64 { return r.ToolRate }),
+				measuredMedian(rounds, func(r queueRound) float64 { return 1e6 * r.BrokerCPU / float64(r.Consumed) }),
+				measuredMedian(rounds, func(r queueRound) float64 { return 1e6 * r.ClientCPU / float64(r.Consumed) }),
+				measuredMedian(rounds, func(r queueRound) float64 { return 100 * r.Machine.Stolen }), c.ratio(system))
 		}
 	}
 	return table.Flush()
@@ -321,5 +322,5 @@ func (c queueComparison) ratio(system string) string {
 	if system == results.Troupe || len(all) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", middle(all), slices.Min(all), slices.Max(all))
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", stats.Median(all), slices.Min(all), slices.Max(all))
 }

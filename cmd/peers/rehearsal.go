@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/accesslog"
 )
 
@@ -150,11 +151,7 @@ func eventually(ctx context.Context, timeout time.Duration, check func() error) 
 }
 
 func idle(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
+	return task.Sleep(ctx, d)
 }
 
 // inOrder runs steps until one fails.

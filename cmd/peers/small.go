@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -201,9 +202,7 @@ func (c *smallRun) create(ctx context.Context, topic string, partitions int, val
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(20 * time.Millisecond): // some partition has no leader yet
-		case <-ctx.Done():
+		if task.Sleep(ctx, 20*time.Millisecond) != nil { // some partition has no leader yet
 			return err
 		}
 	}

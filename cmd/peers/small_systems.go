@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -51,9 +51,7 @@ func (s *smallFrames) start(ctx context.Context, directory string) (started *ser
 		if err = s.ping(ctx); err == nil {
 			return started, nil
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if task.Sleep(ctx, 50*time.Millisecond) != nil {
 			return started, err
 		}
 	}
@@ -137,18 +135,11 @@ func (n *smallNats) create(ctx context.Context, topic string, partitions int) er
 	if err != nil {
 		return err
 	}
-	var creating sync.WaitGroup
-	errs := make([]error, createClients)
-	for i := range errs {
-		creating.Go(func() {
-			for p := i; p < partitions && errs[i] == nil; p += createClients {
-				name := topic + strconv.Itoa(p)
-				_, errs[i] = js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: jetstream.FileStorage})
-			}
-		})
-	}
-	creating.Wait()
-	return errors.Join(errs...)
+	return task.Range(ctx, partitions, createClients, func(ctx context.Context, p int) error {
+		name := topic + strconv.Itoa(p)
+		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: jetstream.FileStorage})
+		return err
+	})
 }
 
 // natsInbox is the subject of a client's acknowledgements, formatted with the client's number.

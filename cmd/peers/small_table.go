@@ -25,9 +25,9 @@ func (f *smallFlags) writeTable(w io.Writer, rows []*smallRow) error {
 			durable = "yes"
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.System, r.Protocol, r.Settings, durable,
-			figure(median(r.Few, perSecond), 0), ratio(baseline.Few, r.Few, perSecond), figure(median(r.Few, func(f smallFigure) float64 { return f.P50 }), 1),
-			figure(median(r.Few, func(f smallFigure) float64 { return f.P99 }), 1), figure(median(r.Few, func(f smallFigure) float64 { return f.CPU }), 1),
-			figure(median(r.Many, perSecond), 0), ratio(baseline.Many, r.Many, perSecond), figure(r.Created, 1))
+			figure(measuredMedian(r.Few, perSecond), 0), ratio(baseline.Few, r.Few, perSecond), figure(measuredMedian(r.Few, func(f smallFigure) float64 { return f.P50 }), 1),
+			figure(measuredMedian(r.Few, func(f smallFigure) float64 { return f.P99 }), 1), figure(measuredMedian(r.Few, func(f smallFigure) float64 { return f.CPU }), 1),
+			figure(measuredMedian(r.Many, perSecond), 0), ratio(baseline.Many, r.Many, perSecond), figure(r.Created, 1))
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -3,8 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"text/tabwriter"
+
+	"troupe/cmd/internal/stats"
 )
 
 // writeTable prints the medians of each system's rounds. A ratio is the median, over the rounds, of
@@ -19,10 +20,10 @@ func writeTable(w io.Writer, systems [][]outcome, rate float64) error {
 			durable = "yes"
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.System, o.Client, o.Settings, durable,
-			figure(median(rounds, produced), 0), ratio(baseline, rounds, produced),
-			figure(median(rounds, consumed), 0), ratio(baseline, rounds, consumed),
-			figure(median(rounds, func(o outcome) float64 { return o.Achieved }), 0),
-			figure(median(rounds, func(o outcome) float64 { return o.P50 }), 2), figure(median(rounds, func(o outcome) float64 { return o.P99 }), 2))
+			figure(measuredMedian(rounds, produced), 0), ratio(baseline, rounds, produced),
+			figure(measuredMedian(rounds, consumed), 0), ratio(baseline, rounds, consumed),
+			figure(measuredMedian(rounds, func(o outcome) float64 { return o.Achieved }), 0),
+			figure(measuredMedian(rounds, func(o outcome) float64 { return o.P50 }), 2), figure(measuredMedian(rounds, func(o outcome) float64 { return o.P99 }), 2))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -56,7 +57,7 @@ func ratio[T any](baseline, theirs []T, of func(T) float64) string {
 			all = append(all, a/b)
 		}
 	}
-	v := middle(all)
+	v := stats.Median(all)
 	switch {
 	case v == 0:
 		return "-"
@@ -66,21 +67,13 @@ func ratio[T any](baseline, theirs []T, of func(T) float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// median returns the median of the rounds that have a value, or 0.
-func median[T any](rounds []T, of func(T) float64) float64 {
+// measuredMedian returns the median of the rounds that have a value, or 0.
+func measuredMedian[T any](rounds []T, of func(T) float64) float64 {
 	var all []float64
 	for _, o := range rounds {
 		if v := of(o); v > 0 {
 			all = append(all, v)
 		}
 	}
-	return middle(all)
-}
-
-func middle(all []float64) float64 {
-	if len(all) == 0 {
-		return 0
-	}
-	slices.Sort(all)
-	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+	return stats.Median(all)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/peers/workload"
 	"troupe/gateway/client"
 	"troupe/simulation/seaweed"
@@ -190,19 +191,9 @@ func await(ctx context.Context, what string, check func() error) error {
 			return nil
 		case time.Since(began) > tieredTimeout:
 			return fmt.Errorf("%s: after %v: %w", what, tieredTimeout, err)
-		case !pause(ctx, 250*time.Millisecond):
+		case task.Sleep(ctx, 250*time.Millisecond) != nil:
 			return fmt.Errorf("%s: %w", what, errors.Join(ctx.Err(), err))
 		}
-	}
-}
-
-// pause waits for d, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

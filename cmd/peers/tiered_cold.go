@@ -9,13 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"troupe/cmd/internal/stats"
+	"troupe/cmd/internal/task"
 	"troupe/simulation/seaweed"
 )
 
@@ -109,8 +110,8 @@ func (b *tieredBench) measureColdReads(ctx context.Context) error {
 		extra = max(extra, peak-idle[i])
 	}
 	b.raw["cold"] = map[string]any{"rounds": rounds, "extra_memory_bytes": extra}
-	b.judge(middle(ratios) >= minColdRatio, "cold fetches reach %.3f of the direct rate (median; target %.2f)",
-		middle(ratios), minColdRatio)
+	b.judge(stats.Median(ratios) >= minColdRatio, "cold fetches reach %.3f of the direct rate (median; target %.2f)",
+		stats.Median(ratios), minColdRatio)
 	b.judge(extra <= maxColdMemory, "a broker's resident memory rises by at most %d MiB, from at most %d MiB (bound %d MiB)",
 		extra>>20, slices.Max(idle)>>20, maxColdMemory>>20)
 	return nil
@@ -150,7 +151,7 @@ func (b *tieredBench) coldRound(ctx context.Context, segments [][]seaweed.Object
 		{&r.Consume, func() (int64, error) { return b.topic.ReadPaced(ctx, b.cluster.seeds, ends, 0) }},
 	} {
 		*m.into, err = b.measureRead(ctx, m.read)
-		for kerr.IsRetriable(err) && pause(ctx, time.Second) { // leaders move after a restart
+		for kerr.IsRetriable(err) && task.Sleep(ctx, time.Second) == nil { // leaders move after a restart
 			*m.into, err = b.measureRead(ctx, m.read)
 		}
 		if err != nil {
@@ -204,16 +205,11 @@ func (b *tieredBench) downloadDirectly(ctx context.Context, segments [][]seaweed
 		}
 		return nil
 	}
-	errs := make([]error, len(segments))
-	var running sync.WaitGroup
-	for i, list := range segments {
-		running.Go(func() {
-			buffer := make([]byte, 1<<20)
-			for n := 0; n < len(list) && errs[i] == nil; n++ {
-				errs[i] = get(list[n], buffer)
-			}
-		})
-	}
-	running.Wait()
-	return errors.Join(errs...)
+	return task.All(segments, len(segments), func(list []seaweed.Object) (err error) {
+		buffer := make([]byte, 1<<20)
+		for n := 0; n < len(list) && err == nil; n++ {
+			err = get(list[n], buffer)
+		}
+		return err
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/peers/workload"
 )
 
@@ -73,9 +74,9 @@ func (b *tieredBench) measureLatency(ctx context.Context) (err error) {
 	}
 	b.raw["latency"] = rounds
 	judge := func(during string, p99 []float64) {
-		ratio := middle(p99) / middle(baseline)
+		ratio := stats.Median(p99) / stats.Median(baseline)
 		b.judge(ratio <= maxSlowdown, "p99 during %s is %.2f times the baseline: %.1f ms against %.1f ms (medians; target %.0f)",
-			during, ratio, middle(p99), middle(baseline), maxSlowdown)
+			during, ratio, stats.Median(p99), stats.Median(baseline), maxSlowdown)
 	}
 	judge("uploads", uploads)
 	judge("cold reads", coldReads)

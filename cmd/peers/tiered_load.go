@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/peers/workload"
 )
 
@@ -114,7 +115,7 @@ func (b *tieredBench) writeWithFaults(ctx context.Context) error {
 		stop()
 	}()
 	use := diskUse{Bound: b.loadBound()}
-	for pause(sampling, diskPeriod) {
+	for task.Sleep(sampling, diskPeriod) == nil {
 		if bytes := b.largestDisk(); time.Now().Before(*exemptUntil.Load()) {
 			use.OutagePeak, use.OutageSamples = max(use.OutagePeak, bytes), use.OutageSamples+1
 		} else {
@@ -141,7 +142,7 @@ func (b *tieredBench) injectFaults(ctx context.Context, exempt func(until time.T
 	}{{0, true}, {store, false}, {1, false}, {2, true}, {store, true}, {0, false}, {1, true}}
 	began, gap := time.Now(), b.loadTime/time.Duration(len(faults)+1)
 	for n, f := range faults {
-		if !pause(ctx, time.Until(began.Add(time.Duration(n+1)*gap))) {
+		if task.Sleep(ctx, time.Until(began.Add(time.Duration(n+1)*gap))) != nil {
 			return ctx.Err()
 		}
 		what, whom := map[bool]string{false: "pause", true: "kill"}[f.kill], fmt.Sprint("broker ", f.broker)
@@ -171,7 +172,7 @@ func (b *tieredBench) disruptStore(ctx context.Context, kill bool, d time.Durati
 	}
 	b.store.Pause()
 	defer b.store.Resume()
-	pause(ctx, d)
+	_ = task.Sleep(ctx, d)
 	return nil
 }
 
@@ -183,11 +184,11 @@ func (b *tieredBench) disruptBroker(ctx context.Context, i int, kill bool, d tim
 	}
 	if kill {
 		broker.Kill()
-		pause(ctx, d)
+		_ = task.Sleep(ctx, d)
 		return b.cluster.startAgain(ctx, i)
 	}
 	broker.Signal(syscall.SIGSTOP)
 	defer broker.Signal(syscall.SIGCONT)
-	pause(ctx, d)
+	_ = task.Sleep(ctx, d)
 	return nil
 }

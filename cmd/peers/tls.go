@@ -2,21 +2,17 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 const (
@@ -44,21 +40,11 @@ ssl.cipher.suites=%s
 
 // newEncryption writes a self-signed certificate for loopback into a directory.
 func newEncryption(directory string) (encryption, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
+	public, key, err := launch.Certificate()
+	pair, pairErr := tls.X509KeyPair(public, key)
+	if err := errors.Join(err, pairErr); err != nil {
 		return encryption{}, err
 	}
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "benchmark"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 1, 0),
-	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	private, keyErr := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(err, keyErr); err != nil {
-		return encryption{}, err
-	}
-	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
-	both := append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), public...)
 	publicFile, keyFile := filepath.Join(directory, "certificate.pem"), filepath.Join(directory, "key.pem")
 	secret := filepath.Join(directory, secretFile) // without one, Troupe's brokers replicate in plaintext
 	if err := os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
@@ -68,10 +54,10 @@ func newEncryption(directory string) (encryption, error) {
 	roots.AppendCertsFromPEM(public)
 	return encryption{
 		client:          &tls.Config{RootCAs: roots, VerifyConnection: checkCipherSuite},
-		server:          &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
+		server:          &tls.Config{Certificates: []tls.Certificate{pair}},
 		troupeFlags:     []string{"--certificate", publicFile, "--key", keyFile, "--secret-file", secret},
 		kafkaProperties: fmt.Sprintf(tlsProperties, keyFile, publicFile, tls.CipherSuiteName(cipherSuite)),
-	}, errors.Join(os.WriteFile(publicFile, public, 0o644), os.WriteFile(keyFile, both, 0o600))
+	}, errors.Join(os.WriteFile(publicFile, public, 0o644), os.WriteFile(keyFile, append(key, public...), 0o600))
 }
 
 func checkCipherSuite(c tls.ConnectionState) error {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -214,14 +215,14 @@ func writeTxnComparisons(out io.Writer, all []txnComparison) error {
 	for _, c := range all {
 		row := func(system string, rounds []txnRound, last string) {
 			fmt.Fprintf(table, "%d\t%s\t%.0f\t%.2f\t%.2f\t%.0f\t%.1f\t%s\n", c.Producers, system,
-				median(rounds, func(r txnRound) float64 { return r.PerSecond }),
-				median(rounds, func(r txnRound) float64 { return r.P50MS }),
-				median(rounds, func(r txnRound) float64 { return r.P99MS }),
-				median(rounds, func(r txnRound) float64 { return r.ServerUS }),
-				median(rounds, func(r txnRound) float64 { return 100 * r.Machine.Stolen }), last)
+				measuredMedian(rounds, func(r txnRound) float64 { return r.PerSecond }),
+				measuredMedian(rounds, func(r txnRound) float64 { return r.P50MS }),
+				measuredMedian(rounds, func(r txnRound) float64 { return r.P99MS }),
+				measuredMedian(rounds, func(r txnRound) float64 { return r.ServerUS }),
+				measuredMedian(rounds, func(r txnRound) float64 { return 100 * r.Machine.Stolen }), last)
 		}
 		ratios := c.ratios()
-		row("Troupe (fsync)", c.Troupe, fmt.Sprintf("%.2f (%.2f to %.2f)", middle(ratios), ratios[0], ratios[len(ratios)-1]))
+		row("Troupe (fsync)", c.Troupe, fmt.Sprintf("%.2f (%.2f to %.2f)", stats.Median(ratios), slices.Min(ratios), slices.Max(ratios)))
 		row("Kafka "+launch.KafkaVersion+" (no fsync)", c.Kafka, "")
 	}
 	return table.Flush()

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/peers/workload"
 	"troupe/cmd/troupe/bench"
 	"troupe/gateway/client"
@@ -226,7 +227,7 @@ func (r *volumeRun) trim(ctx context.Context) error {
 			if _, err := admin.DeleteRecords(ctx, b.Name, before); err != nil {
 				return err
 			}
-			pause(ctx, time.Until(next))
+			_ = task.Sleep(ctx, time.Until(next))
 		}
 		return await(ctx, "waiting for trims", checkGone)
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/peers/workload"
 	"troupe/cmd/troupe/bench"
 )
@@ -135,7 +136,7 @@ func (r *volumeRun) write(ctx context.Context, d time.Duration) (workload.Result
 func (r *volumeRun) writeBackEarly(ctx context.Context) error {
 	before, err := r.counters()
 	acked := r.stream.AcknowledgedBytes()
-	for err == nil && pause(ctx, 50*time.Millisecond) {
+	for err == nil && task.Sleep(ctx, 50*time.Millisecond) == nil {
 		bytes := float64(r.stream.AcknowledgedBytes() - acked)
 		var now deviceCounters
 		if now, err = r.counters(); err == nil && bytes-now.since(before).WrittenBytes > maxUnwrittenBytes {

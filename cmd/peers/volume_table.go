@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -66,7 +67,7 @@ func (r *volumeReport) medians(row, system string) (medians runFigures, n int) {
 		for _, run := range runs {
 			values = append(values, run.Figures[i].Value)
 		}
-		medians.add(figure.Name, middle(values))
+		medians.add(figure.Name, stats.Median(values))
 	}
 	return medians, len(runs)
 }

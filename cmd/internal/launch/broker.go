@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os/exec"
 )
@@ -28,21 +29,21 @@ type System interface {
 	Command(cluster []Broker, i int) *exec.Cmd
 }
 
-// FreeAddresses returns n distinct unused loopback addresses. It takes them from firstPort upward,
-// or lets the kernel choose if firstPort is 0. Brokers that are restarted should use ports below
-// the ephemeral range, or a client's connection could take the port of a stopped broker.
+// FreeAddresses returns n distinct unused loopback addresses. It takes them from firstPort upward, or
+// at random if that is 0. Random ones are below the ephemeral range, where an outgoing connection
+// could take the port of a broker that is not running.
 func FreeAddresses(n, firstPort int) ([]string, error) {
 	const maxTries = 400
 	var addresses []string
 	for try := 0; len(addresses) < n; try++ {
-		port := 0
+		port := 20_000 + rand.IntN(12_000)
 		if firstPort != 0 {
 			port = firstPort + try
 		}
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
-			if try >= maxTries {
-				return nil, fmt.Errorf("too few free ports from %d upward: %w", firstPort, err)
+			if try >= n+maxTries {
+				return nil, fmt.Errorf("cannot find %d free ports: %w", n, err)
 			}
 			continue
 		}

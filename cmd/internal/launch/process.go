@@ -1,8 +1,10 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -15,30 +17,28 @@ import (
 type Process struct {
 	// Cmd is the started command. Its ProcessState is valid once Exited is closed.
 	Cmd *exec.Cmd
+	// Err is the result of Cmd.Wait, once Exited is closed.
+	Err error
 
 	logFile string
 	exited  chan struct{}
 }
 
-// Start starts cmd and appends its standard error to a log file, and also its standard output
-// unless cmd redirects that.
+// Start starts cmd. Output that cmd does not redirect is appended to a log file.
 func Start(cmd *exec.Cmd, logFile string) (*Process, error) {
 	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close() // The child has its own descriptor.
-	cmd.Stderr = log
-	if cmd.Stdout == nil {
-		cmd.Stdout = log
-	}
-	cmd.SysProcAttr = childAttributes()
+	cmd.Stdout, cmd.Stderr = cmp.Or[io.Writer](cmd.Stdout, log), cmp.Or[io.Writer](cmd.Stderr, log)
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, Attributes(false))
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
 	p := &Process{Cmd: cmd, logFile: logFile, exited: make(chan struct{})}
 	go func() {
-		_ = cmd.Wait() // Callers read cmd.ProcessState.
+		p.Err = cmd.Wait()
 		close(p.exited)
 	}()
 	return p, nil

@@ -2,5 +2,8 @@ package launch
 
 import "syscall"
 
-// childAttributes makes the kernel kill a child if this process is killed.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+// Attributes returns those of a child that the kernel kills if this process dies. With ownGroup, a
+// terminal's interrupt reaches only this process, which can then stop the child gracefully.
+func Attributes(ownGroup bool) *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: ownGroup, Pdeathsig: syscall.SIGKILL}
+}

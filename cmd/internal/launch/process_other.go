@@ -4,4 +4,5 @@ package launch
 
 import "syscall"
 
-func childAttributes() *syscall.SysProcAttr { return nil }
+// Attributes returns those of a child, with or without its own process group.
+func Attributes(ownGroup bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: ownGroup} }

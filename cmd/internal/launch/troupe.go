@@ -22,14 +22,22 @@ func (t Troupe) Prepare(context.Context, []Broker, int) error {
 
 // Command implements System.
 func (t Troupe) Command(cluster []Broker, i int) *exec.Cmd {
+	cmd := exec.Command(t.Binary, append(Arguments(cluster, i), t.Flags...)...)
+	// These disable the listeners that have no flag. Earlier releases ignore a variable that they do not know.
+	cmd.Env = append(append(os.Environ(), "TROUPE_KAFKA_ADDRESS=", "TROUPE_REGISTRY_ADDRESS="), t.Env...)
+	return cmd
+}
+
+// Arguments returns the command line of one of a cluster's brokers, without the program.
+func Arguments(cluster []Broker, i int) []string {
 	b := cluster[i]
-	args := []string{"serve", "--data", b.Data, "--kafka", b.Kafka, "--gateway", b.Native, "--http", b.HTTP,
-		"--peer", b.Peer, "--gossip", b.Gossip}
-	if b.Advertise != "" {
-		args = append(args, "--kafka-advertise", b.Advertise)
-	}
-	if b.Rack != "" {
-		args = append(args, "--rack", b.Rack)
+	args := []string{"serve", "--data", b.Data, "--gateway", b.Native, "--peer", b.Peer, "--gossip", b.Gossip, "--http", b.HTTP}
+	for _, flag := range [][]string{
+		{"--kafka", b.Kafka}, {"--kafka-advertise", b.Advertise}, {"--registry", b.Registry}, {"--rack", b.Rack},
+	} {
+		if flag[1] != "" {
+			args = append(args, flag...)
+		}
 	}
 	if len(cluster) > 1 {
 		var seeds []string
@@ -38,8 +46,5 @@ func (t Troupe) Command(cluster []Broker, i int) *exec.Cmd {
 		}
 		args = append(args, "--join", strings.Join(seeds, ","), "--bootstrap-expect", strconv.Itoa(len(cluster)))
 	}
-	cmd := exec.Command(t.Binary, append(args, t.Flags...)...)
-	// Earlier releases reject an unknown flag, but ignore this variable.
-	cmd.Env = append(append(os.Environ(), "TROUPE_REGISTRY_ADDRESS="+b.Registry), t.Env...)
-	return cmd
+	return args
 }

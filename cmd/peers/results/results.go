@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/peers/workload"
 	"troupe/cmd/troupe/bench"
 )
@@ -108,22 +109,9 @@ func Load(paths ...string) (*Report, error) {
 	return merged, nil
 }
 
-// median returns the median of a figure, or 0 if there are no elements.
-func median[T any](all []T, figure func(T) float64) float64 {
-	if len(all) == 0 {
-		return 0
-	}
-	values := make([]float64, len(all))
-	for i, v := range all {
-		values[i] = figure(v)
-	}
-	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
-}
-
 // Summary returns one line with a system's medians.
 func (s *Series) Summary(system string) string {
-	of := func(figure func(Sample) float64) float64 { return median(s.Rounds[system], figure) }
+	of := func(figure func(Sample) float64) float64 { return stats.MedianOf(s.Rounds[system], figure) }
 	line := fmt.Sprintf("%-16s x%d %-11s %9.0f records/s  broker %7.3f µs/record  client %7.3f µs/record",
 		s.Workload, s.Brokers, system, of(Sample.Rate), of(Sample.Cost),
 		of(func(s Sample) float64 { return 1e6 * s.ClientCPU / float64(s.Records) }))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/peers/workload"
 )
 
@@ -74,7 +75,7 @@ func grade(reachedGoal, reachedRequired bool) string {
 // The server that only acknowledges copies its responses, so in reads Kafka can be faster. If it is
 // much faster, that server's figure is not the client's ceiling.
 func throughputVerdict(c cell) string {
-	ratio, disk := c.ratio(Kafka), median(c.Disk, bandwidth)
+	ratio, disk := c.ratio(Kafka), stats.MedianOf(c.Disk, bandwidth)
 	share := min(c.ratio(Ceiling), ratio)
 	if ratio < 1 && share >= limitShare && c.value(Ceiling) >= limitShare*c.value(Kafka) {
 		return fmt.Sprintf("%s (%d %% of the client's ceiling)", met, int(100*share))
@@ -82,14 +83,14 @@ func throughputVerdict(c cell) string {
 	if ratio >= 1 || disk == 0 {
 		return grade(ratio >= goalThroughput, ratio >= 1)
 	}
-	share = median(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
+	share = stats.MedianOf(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
 		float64(c.Brokers) / disk
 	return fmt.Sprintf("%s (%d %% of disk)", grade(false, share >= limitShare), int(100*share))
 }
 
 func latencyVerdict(c cell, fsync func(Disk) float64) string {
 	excess := c.value(Troupe) - c.value(Kafka)
-	return grade(excess < 0, excess <= allowedFsyncs*median(c.Disk, fsync))
+	return grade(excess < 0, excess <= allowedFsyncs*stats.MedianOf(c.Disk, fsync))
 }
 
 // A cell is one measure of one series. Its Series is empty if the workload was not run.
@@ -102,7 +103,7 @@ type cell struct {
 func (c cell) value(system string) float64 {
 	rounds := c.Rounds[system]
 	if !c.cold(system) {
-		return median(rounds, c.figure)
+		return stats.MedianOf(rounds, c.figure)
 	}
 	best := c.figure(rounds[0])
 	for _, round := range rounds {

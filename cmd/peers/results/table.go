@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"troupe/cmd/internal/stats"
 )
 
 var labels = map[string]string{
@@ -112,14 +114,14 @@ func (r *Report) conditions(size int) string {
 	if len(runs[Troupe]) > 0 && len(runs[Kafka]) > 0 {
 		idle := func(s Sample) float64 { return 100 * s.IdleCPU / s.Seconds }
 		text += fmt.Sprintf("; idle Kafka used %.0f %% of a core during Troupe's runs, and idle Troupe %.0f %% during Kafka's",
-			median(runs[Troupe], idle), median(runs[Kafka], idle))
+			stats.MedianOf(runs[Troupe], idle), stats.MedianOf(runs[Kafka], idle))
 	}
 	if len(disks) > 0 {
-		text += fmt.Sprintf("; fsync p50 %.2f ms, p99 %.2f ms", median(disks, fsyncP50), median(disks, fsyncP99))
+		text += fmt.Sprintf("; fsync p50 %.2f ms, p99 %.2f ms", stats.MedianOf(disks, fsyncP50), stats.MedianOf(disks, fsyncP99))
 	}
 	disks = slices.DeleteFunc(disks, func(d Disk) bool { return d.BytesPerSecond == 0 })
 	if len(disks) > 0 {
-		text += fmt.Sprintf("; synced disk bandwidth %.0f MB/s", median(disks, bandwidth)/1e6)
+		text += fmt.Sprintf("; synced disk bandwidth %.0f MB/s", stats.MedianOf(disks, bandwidth)/1e6)
 	}
 	if len(cold) > 0 {
 		text += "; † Kafka was still warming up, so its best round counts, in " + strings.Join(cold, ", ")

@@ -4,13 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net"
 	"slices"
 	"strconv"
+
+	"troupe/cmd/internal/task"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -107,14 +108,7 @@ func (c *connection) receive(r kmsg.Response) error {
 	return r.ReadFrom(c.buffer[headerBytes:])
 }
 
-// eachConnection calls do for all connections concurrently, and joins the errors.
+// eachConnection calls do for all connections concurrently, and returns the first error.
 func eachConnection(all []*connection, do func(*connection) error) (err error) {
-	done := make(chan error)
-	for _, c := range all {
-		go func() { done <- do(c) }()
-	}
-	for range all {
-		err = errors.Join(err, <-done)
-	}
-	return err
+	return task.All(all, len(all), do)
 }

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -73,7 +75,7 @@ func (f *Following) Open(ctx context.Context, source, target []string) (err erro
 	if f.target, err = newAdmin(target, nil); err != nil {
 		return err
 	}
-	err = inParallel(f.Topics, func(i int) error {
+	err = task.Range(ctx, f.Topics, committers, func(_ context.Context, i int) error {
 		return Topic{Name: followedTopic(i), Partitions: FollowedPartitions, Replicas: 1}.Create(ctx, source)
 	})
 	if err != nil {
@@ -82,7 +84,7 @@ func (f *Following) Open(ctx context.Context, source, target []string) (err erro
 	if err := f.write(ctx); err != nil {
 		return err
 	}
-	return inParallel(f.Groups, func(g int) error { return retry(ctx, func() error { return f.commit(ctx, g) }) })
+	return task.Range(ctx, f.Groups, committers, func(_ context.Context, g int) error { return retry(ctx, func() error { return f.commit(ctx, g) }) })
 }
 
 // Close closes the clients.
@@ -92,21 +94,6 @@ func (f *Following) Close() {
 			c.Close()
 		}
 	}
-}
-
-// inParallel calls do for 0 to n-1, from several goroutines. Each stops at its first error.
-func inParallel(n int, do func(i int) error) error {
-	errs := make([]error, committers)
-	var running sync.WaitGroup
-	for w := range committers {
-		running.Go(func() {
-			for i := w; i < n && errs[w] == nil; i += committers {
-				errs[w] = do(i)
-			}
-		})
-	}
-	running.Wait()
-	return errors.Join(errs...)
 }
 
 // write appends one record to every partition.
@@ -249,7 +236,7 @@ func (f *Following) Run(ctx context.Context, seconds int) (lag Lag, err error) {
 // commitUntil lets the groups commit in turn, spread evenly over commitEvery.
 func (f *Following) commitUntil(ctx context.Context, began, end time.Time) error {
 	step := commitEvery / time.Duration(f.Groups)
-	return inParallel(int(end.Sub(began)/step), func(i int) error {
+	return task.Range(ctx, int(end.Sub(began)/step), committers, func(_ context.Context, i int) error {
 		time.Sleep(time.Until(began.Add(time.Duration(i) * step)))
 		return f.commit(ctx, i%f.Groups)
 	})

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/cmd/internal/task"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,10 +53,8 @@ func retry(ctx context.Context, try func() error) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if task.Sleep(ctx, 100*time.Millisecond) != nil {
 			return errors.Join(err, ctx.Err())
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -12,8 +12,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 )
 
 // cluster is a set of brokers of a released binary.
@@ -22,7 +24,7 @@ type cluster struct {
 	program    string
 	directory  string
 	transcript *bytes.Buffer // of every command
-	processes  []*exec.Cmd
+	processes  []*launch.Process
 	flags      []string // added to the brokers' command lines
 	kafka      bool     // the brokers serve Kafka clients
 	level      int      // the feature level that start waits for, if kafka is set
@@ -52,33 +54,30 @@ func (c *cluster) record(in string, arguments []string) {
 
 // start starts all brokers, and returns when they are one healthy cluster.
 func (c *cluster) start() error {
-	var seeds []string
-	for i := range c.processes {
-		seeds = append(seeds, address(i, 2))
-	}
-	for i := range c.processes {
-		arguments := []string{"serve", "--data", c.data(i), "--gateway", address(i, 0), "--peer", address(i, 1), "--gossip", address(i, 2), "--http", ""}
-		arguments = append(arguments, c.flags...)
+	layout := make([]launch.Broker, len(c.processes))
+	for i := range layout {
+		layout[i] = launch.Broker{Data: c.data(i), Native: address(i, 0), Peer: address(i, 1), Gossip: address(i, 2)}
 		if c.kafka {
-			arguments = append(arguments, "--kafka", address(i, kafkaPort))
+			layout[i].Kafka = address(i, kafkaPort)
 		}
-		if len(seeds) > 1 {
-			arguments = append(arguments, "--join", strings.Join(seeds, ","), "--bootstrap-expect", fmt.Sprint(len(seeds)))
-		}
-		c.record("", arguments)
+	}
+	for i := range layout {
+		command := launch.Troupe{Binary: c.program, Flags: c.flags}.Command(layout, i)
+		c.record("", command.Args[1:])
 		if err := os.MkdirAll(filepath.Dir(c.data(i)), 0o755); err != nil {
 			return err
 		}
-		p := exec.CommandContext(c.ctx, c.program, arguments...)
-		if err := p.Start(); err != nil {
+		p, err := launch.Start(command, os.DevNull)
+		if err != nil {
 			return err
 		}
 		c.processes[i] = p
+		context.AfterFunc(c.ctx, p.Kill)
 	}
 	for deadline := time.Now().Add(commandTimeout); ; {
 		output, err := c.run("", "cluster", "nodes", "--output", "json")
 		switch {
-		case err == nil && strings.Count(output, `"state": "active"`) == len(seeds): // registered, which health does not imply
+		case err == nil && strings.Count(output, `"state": "active"`) == len(layout): // registered, which health does not imply
 			output, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
 			if err != nil || !c.kafka || strings.Contains(output, fmt.Sprintf("\nfeature level %d\n", c.level)) { // groups and users need it
 				return err
@@ -125,32 +124,23 @@ func (c *cluster) each(lines ...line) error {
 func (c *cluster) stop(killed ...int) error {
 	for _, i := range killed {
 		fmt.Fprintf(c.transcript, "# broker %d is killed with SIGKILL\n", i+1)
-		if err := c.processes[i].Process.Kill(); err != nil {
-			return err
-		}
-		_ = c.processes[i].Wait() // reports the kill
+		c.processes[i].Kill()
 	}
 	fmt.Fprintln(c.transcript, "# every broker stops")
-	var errs []error
-	for _, p := range c.processes {
-		if p.ProcessState == nil {
-			errs = append(errs, p.Process.Signal(syscall.SIGTERM))
+	return task.All(c.processes, len(c.processes), func(p *launch.Process) error {
+		if slices.Contains(killed, slices.Index(c.processes, p)) {
+			return nil
 		}
-	}
-	for _, p := range c.processes {
-		if p.ProcessState == nil {
-			errs = append(errs, p.Wait())
-		}
-	}
-	return errors.Join(errs...)
+		p.Stop()
+		return p.Err
+	})
 }
 
 // kill kills the brokers that are still running.
 func (c *cluster) kill() {
 	for _, p := range c.processes {
-		if p != nil && p.ProcessState == nil {
-			_ = p.Process.Kill()
-			_ = p.Wait()
+		if p != nil {
+			p.Kill()
 		}
 	}
 }

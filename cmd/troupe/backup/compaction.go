@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -176,12 +177,7 @@ func (p *partitionCopy) describeLeader(ctx context.Context) (*protocol.Described
 
 // awaitRetry waits for leaderRetry, or until ctx is done.
 func awaitRetry(ctx context.Context) error {
-	select {
-	case <-time.After(leaderRetry):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return task.Sleep(ctx, leaderRetry)
 }
 
 // trimBatch returns the part of a batch from the given offset on, which must lie inside it.

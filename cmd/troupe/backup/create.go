@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -39,7 +40,7 @@ type creation struct {
 	CreateOptions
 	client   *client.Client
 	dir      *writer
-	throttle throttle
+	throttle task.Throttle
 	tier     tieredReads
 	// previous holds each topic as of its newest backup, by the folder of its first partition.
 	previous map[string]*Topic
@@ -74,7 +75,7 @@ func (d *Directory) Create(ctx context.Context, c *client.Client, o CreateOption
 	}
 	o.Observer = orSilent(o.Observer)
 	o.segmentBytes = cmp.Or(o.segmentBytes, defaultSegmentBytes)
-	b := &creation{CreateOptions: o, client: c, throttle: throttle{rate: o.Rate}, deleted: map[string]bool{}}
+	b := &creation{CreateOptions: o, client: c, throttle: task.Throttle{Rate: o.Rate}, deleted: map[string]bool{}}
 	m, err := b.describe(exported)
 	if err != nil {
 		return nil, err
@@ -242,7 +243,7 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 	for _, t := range topics {
 		partitions[t.ID] = len(t.Partitions)
 	}
-	return all, forEach(ctx, pointers(all), func(ctx context.Context, g *Group) error {
+	return all, task.Each(ctx, pointers(all), workers, func(ctx context.Context, g *Group) error {
 		offsets, err := b.client.GroupOffsetsNoWait(ctx, g.Name)
 		for _, o := range offsets {
 			if o.Offset >= 0 && int(o.Partition) < partitions[o.TopicID] {
@@ -258,7 +259,7 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 	described := map[partitionRef]protocol.DescribedPartition{} // see describeForPlan
 	b.stable = map[partitionRef]id.Offset{}
 	b.transactionDeadline = time.Now().Add(cmp.Or(b.transactionWait, defaultTransactionWait))
-	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
+	err := task.Each(ctx, pointers(topics), workers, func(ctx context.Context, t *Topic) error {
 		partitions, err := b.describeForPlan(ctx, t)
 		if err == nil {
 			err = b.readBounds(ctx, t)
@@ -289,7 +290,7 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 		copies, missing = append(copies, p), missing+p.missing(described[ref])
 	}
 	b.Observer.Begin("copying", missing)
-	return forEach(ctx, copies, func(ctx context.Context, p *partitionCopy) error {
+	return task.Each(ctx, copies, workers, func(ctx context.Context, p *partitionCopy) error {
 		return b.unlessDeleted(p.topic, p.run(ctx))
 	})
 }

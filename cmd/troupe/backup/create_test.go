@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
@@ -257,12 +258,12 @@ func TestDamagedBackupIsRefusedByName(t *testing.T) {
 }
 
 func TestThrottle(t *testing.T) {
-	limit, now := throttle{rate: 1000}, time.Unix(0, 0)
+	limit, now := task.Throttle{Rate: 1000}, time.Unix(0, 0)
 	for _, step := range []struct{ after, want time.Duration }{
 		{0, 400 * time.Millisecond}, {0, 900 * time.Millisecond}, {time.Hour, 400 * time.Millisecond},
 	} {
 		now = now.Add(step.after)
-		if got := limit.delay(now, 500); got != step.want {
+		if got := limit.Delay(now, 500); got != step.want {
 			t.Errorf("after %v: delay %v, want %v", step.after, got, step.want)
 		}
 	}

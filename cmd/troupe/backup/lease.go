@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/objectstore"
 )
 
@@ -191,7 +192,7 @@ func (l *lease) remove(ctx context.Context, keys []string, removed func(string))
 		err := l.announced(ctx, keys, func() (unknown []string, err error) {
 			var mu sync.Mutex
 			// A failure does not cancel the other deletes, which would leave their outcome unknown.
-			err = forEach(ctx, keys, func(_ context.Context, key string) error {
+			err = task.Each(ctx, keys, workers, func(_ context.Context, key string) error {
 				err := l.bucket.objects.Delete(ctx, key)
 				if err == nil {
 					removed(key)

@@ -219,7 +219,7 @@ func (p *partitionCopy) copySegment(ctx context.Context, from, until id.Offset) 
 // copyChunk appends the batches of one fetch to a segment.
 func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until id.Offset) error {
 	before := w.Segment
-	maxBytes := min(p.throttle.chunkBytes(), int(p.segmentBytes))
+	maxBytes := min(chunkBytes(p.throttle.Rate), int(p.segmentBytes))
 	fetched, err := p.fetchFor(ctx, forCopy, w.Next, maxBytes)
 	// If the cluster deletes records faster than they are copied, keep what was copied, with a gap.
 	for at := w.Next; deletedUpTo(err) > at && (w.Bytes > 0 || len(p.partition().Segments) > 0); {
@@ -264,5 +264,5 @@ func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until i
 			p.partitionRef, w.Next, until)
 	}
 	p.Observer.Add(w.Records-before.Records, w.Bytes-before.Bytes)
-	return p.throttle.wait(ctx, int(w.Bytes-before.Bytes))
+	return p.throttle.Wait(ctx, int(w.Bytes-before.Bytes))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -116,7 +117,7 @@ func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, err
 	// A redrive makes a record unfinished before it passes the record's dead letter. So its position
 	// is read first: a redrive that runs meanwhile may be repeated after a restore, but is not lost.
 	for _, step := range [][]Queue{redrives, queues} {
-		err := forEach(ctx, pointers(step), func(ctx context.Context, q *Queue) error { return b.readQueue(ctx, q, byID) })
+		err := task.Each(ctx, pointers(step), workers, func(ctx context.Context, q *Queue) error { return b.readQueue(ctx, q, byID) })
 		if err != nil {
 			return nil, err
 		}
@@ -197,7 +198,7 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 			return err
 		}
 	}
-	return forEach(ctx, resets, r.resetQueue)
+	return task.Each(ctx, resets, workers, r.resetQueue)
 }
 
 // within returns the reset that restores a position in a partition. The partition can end below the

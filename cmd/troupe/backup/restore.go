@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
@@ -57,7 +58,7 @@ type restoration struct {
 	client   *client.Client
 	dir      *Directory
 	manifest *Manifest
-	throttle throttle
+	throttle task.Throttle
 	tails    tailEstimator
 	// originalName is the topic's name in the backup, if the restore renames it.
 	originalName string
@@ -85,7 +86,7 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 
 func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, o RestoreOptions) (*Restored, error) {
 	o.Observer = orSilent(o.Observer)
-	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: throttle{rate: o.Rate}}
+	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: task.Throttle{Rate: o.Rate}}
 	if o.SchemasOnly {
 		return r.restoreOnlySchemas(ctx)
 	}
@@ -129,7 +130,7 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 			return nil, err
 		}
 	}
-	if err := forEach(ctx, groups, r.restoreGroup); err != nil {
+	if err := task.Each(ctx, groups, workers, r.restoreGroup); err != nil {
 		return nil, err
 	}
 	if err := r.restoreQueues(ctx, queues); err != nil {
@@ -138,7 +139,7 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 	if err := r.restoreQuotas(ctx); err != nil {
 		return nil, err
 	}
-	return done, forEach(ctx, r.topics, func(ctx context.Context, t Topic) error {
+	return done, task.Each(ctx, r.topics, workers, func(ctx context.Context, t Topic) error {
 		return c.AdvanceRestore(ctx, t.Name, r.ids[t.Name], protocol.RestoreLoaded)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
 )
 
@@ -132,7 +133,7 @@ func (r *restoration) restoreAccess(ctx context.Context, users []User, acls []pr
 	if err := r.client.PutRules(ctx, acls); err != nil {
 		return err
 	}
-	return forEach(ctx, users, func(ctx context.Context, u User) error {
+	return task.Each(ctx, users, workers, func(ctx context.Context, u User) error {
 		kept, err := r.client.RestoreUser(ctx, u.exported())
 		if kept {
 			r.Observer.Warn(fmt.Sprintf("user %q exists and keeps its current password", u.Name))

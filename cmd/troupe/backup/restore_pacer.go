@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/partitions/id"
 )
@@ -79,9 +80,7 @@ func (p *uploadPacer) wait(ctx context.Context, bytes int, began time.Time, reje
 		p.credit = min(p.credit, 0)
 	}
 	for !p.off && p.credit <= 0 {
-		select {
-		case <-time.After(paceInterval - time.Since(p.measuredAt)):
-		case <-ctx.Done():
+		if task.Sleep(ctx, paceInterval-time.Since(p.measuredAt)) != nil {
 			return false, ctx.Err()
 		}
 		if err := p.measure(ctx); err != nil {

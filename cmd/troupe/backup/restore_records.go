@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -19,7 +20,7 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 			loads = append(loads, &partitionLoad{restoration: r, partitionRef: ref, pacer: pacer})
 		}
 	}
-	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.resume(ctx) }); err != nil {
+	if err := task.Each(ctx, loads, workers, func(ctx context.Context, l *partitionLoad) error { return l.resume(ctx) }); err != nil {
 		return err
 	}
 	var missing int64
@@ -30,10 +31,10 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 		}
 	}
 	r.Observer.Begin("restoring", missing)
-	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.run(ctx) }); err != nil {
+	if err := task.Each(ctx, loads, workers, func(ctx context.Context, l *partitionLoad) error { return l.run(ctx) }); err != nil {
 		return err
 	}
-	return forEach(ctx, r.topics, func(ctx context.Context, t Topic) error {
+	return task.Each(ctx, r.topics, workers, func(ctx context.Context, t Topic) error {
 		starts := map[int32]id.Offset{}
 		for i, p := range t.Partitions {
 			if p.Start > 0 {
@@ -106,7 +107,7 @@ func (l *partitionLoad) run(ctx context.Context) error {
 
 // add appends a copy of a batch to the next request. If that request is full, add sends it first.
 func (l *partitionLoad) add(ctx context.Context, h batch.Header, b []byte) error {
-	maxBytes := min(l.throttle.chunkBytes(), cmp.Or(l.limits.Bytes, batch.MaxBytes))
+	maxBytes := min(chunkBytes(l.throttle.Rate), cmp.Or(l.limits.Bytes, batch.MaxBytes))
 	if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > maxBytes {
 		if err := l.send(ctx, l.pendingEnd); err != nil {
 			return err
@@ -132,5 +133,5 @@ func (l *partitionLoad) send(ctx context.Context, next id.Offset) error {
 	sent := l.bytes
 	l.Observer.Add(int64(l.records), int64(sent))
 	l.from, l.pending, l.records, l.bytes = next, nil, 0, 0
-	return l.throttle.wait(ctx, sent)
+	return l.throttle.Wait(ctx, sent)
 }

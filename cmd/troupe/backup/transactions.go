@@ -79,7 +79,7 @@ func (p *partitionCopy) checkOpenTransactions(ctx context.Context) error {
 func (p *partitionCopy) onlyOpenTransactions(ctx context.Context, from, until id.Offset) (bool, error) {
 	for at, end := from, until; at < end; {
 		fetched, err := p.client.FetchUncommittedBatches(ctx, p.topic.Name, p.topic.ID, int32(p.number), at,
-			int32(p.throttle.chunkBytes()))
+			int32(chunkBytes(p.throttle.Rate)))
 		if errors.Is(err, protocol.CodeOffsetOutOfRange) || err == nil && len(fetched.Batches) == 0 {
 			return false, nil
 		} else if err != nil {
@@ -99,7 +99,7 @@ func (p *partitionCopy) onlyOpenTransactions(ctx context.Context, from, until id
 			}
 			at, size = h.NextOffset(), size+len(b)
 		}
-		if err := p.throttle.wait(ctx, size); err != nil {
+		if err := p.throttle.Wait(ctx, size); err != nil {
 			return false, err
 		}
 	}

@@ -1,13 +1,10 @@
 package backup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 )
 
 // workers is the number of partitions that are processed concurrently.
@@ -81,28 +78,6 @@ func choose[T any](s Selection, all []T, name func(T) string, where string, o Ob
 	return chosen, nil
 }
 
-// forEach calls f for the items concurrently, and stops at the first error.
-func forEach[T any](ctx context.Context, items []T, f func(context.Context, T) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var running sync.WaitGroup
-	slots := make(chan struct{}, workers)
-	for _, item := range items {
-		slots <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		running.Go(func() {
-			if err := f(ctx, item); err != nil {
-				cancel(err)
-			}
-			<-slots
-		})
-	}
-	running.Wait()
-	return context.Cause(ctx)
-}
-
 // pointers returns the address of each item.
 func pointers[T any](items []T) []*T {
 	all := make([]*T, len(items))
@@ -130,45 +105,11 @@ func partitionsOf(topics ...*Topic) (all []partitionRef) {
 	return all
 }
 
-// throttle limits the bytes per second of all workers together.
-type throttle struct {
-	rate int64 // 0 is no limit
-
-	mu   sync.Mutex
-	paid time.Time // when the bytes so far will be within the rate
-}
-
 // chunkBytes returns how much to transfer per request: less at low rates, to avoid long bursts.
-func (t *throttle) chunkBytes() int {
+func chunkBytes(rate int64) int {
 	const largest = 2 << 20
-	if t.rate == 0 {
+	if rate == 0 {
 		return largest
 	}
-	return int(min(max(t.rate/(4*workers), 16<<10), largest))
-}
-
-// delay accounts for n bytes that were transferred, and returns how long to pause.
-func (t *throttle) delay(now time.Time, n int) time.Duration {
-	// The time that the transfer itself took counts, but idle time earns no more credit than this.
-	const burst = 100 * time.Millisecond
-	if t.rate == 0 {
-		return 0
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if earliest := now.Add(-burst); t.paid.Before(earliest) {
-		t.paid = earliest
-	}
-	t.paid = t.paid.Add(time.Duration(float64(n) / float64(t.rate) * float64(time.Second)))
-	return max(t.paid.Sub(now), 0)
-}
-
-func (t *throttle) wait(ctx context.Context, n int) error {
-	if d := t.delay(time.Now(), n); d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err()
+	return int(min(max(rate/(4*workers), 16<<10), largest))
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"troupe/cmd/internal/task"
 	"troupe/partitions/batch"
 )
 
@@ -63,7 +64,7 @@ func (d *Directory) verify(ctx context.Context, topics []Topic, o Observer,
 	o.Begin("verifying", TotalsOf(topics).Records)
 	var mu sync.Mutex
 	var damage []error
-	err := forEach(ctx, partitionsOf(pointers(topics)...), func(ctx context.Context, ref partitionRef) error {
+	err := task.Each(ctx, partitionsOf(pointers(topics)...), workers, func(ctx context.Context, ref partitionRef) error {
 		for _, s := range ref.partition().Segments {
 			key := ref.segmentKey(s)
 			got, err := d.readSegment(ctx, key, s, func(h batch.Header, b []byte) error {

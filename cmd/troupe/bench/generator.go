@@ -9,6 +9,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 )
 
@@ -264,12 +265,5 @@ func sleep(ctx context.Context, d time.Duration, short func(time.Duration)) erro
 		short(d)
 		return ctx.Err()
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return task.Sleep(ctx, d)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
 )
@@ -27,7 +28,7 @@ func (c *Console) limitLogin(r *http.Request, logIn func() *access.Failure) *acc
 	failure := logIn()
 	end(failure != nil)
 	if failure != nil {
-		pause(r, failure.Wait)
+		_ = task.Sleep(r.Context(), failure.Wait)
 	}
 	return failure
 }

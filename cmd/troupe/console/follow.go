@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 )
@@ -48,7 +49,7 @@ func (v *visit) follow(s *search) error {
 			err = send(v.w, "\n") // proxies close a response that stays silent; nginx does after 60 s
 		}
 		if found == before && time.Since(sent) < followPause { // a fetch from a leaderless partition returns immediately
-			pause(v.r, followPause)
+			_ = task.Sleep(v.r.Context(), followPause)
 		}
 		switch {
 		case v.r.Context().Err() != nil:

@@ -120,16 +120,6 @@ func (c *Console) checkPassword(b exchange.Broker, r *http.Request, identity *ac
 	})
 }
 
-// pause sleeps until the time has passed or the browser disconnects.
-func pause(r *http.Request, wait time.Duration) {
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-r.Context().Done():
-	}
-}
-
 // loginPage is the login form.
 type loginPage struct {
 	To, User string

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
 )
@@ -86,7 +87,7 @@ func (m *metricsLogin) check(r *http.Request) (status int, message string) {
 	}
 	end(failure != nil)
 	if failure != nil {
-		pause(r, failure.Wait)
+		_ = task.Sleep(r.Context(), failure.Wait)
 		if failure.Temporary {
 			return http.StatusServiceUnavailable, failure.Sentence
 		}

@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -26,10 +28,12 @@ type Cluster struct {
 // Broker is one broker of a Cluster. It keeps its addresses across restarts.
 type Broker struct {
 	*Process
-	Directory string   // holds its data and its log
-	arguments []string // for serve, in addition to --data and --gateway
-	Gateway   string   // known before it starts
-	Kafka     string   // the address for Kafka clients
+	Directory string // holds its data and its log
+	Gateway   string // known before it starts
+	Kafka     string // the address for Kafka clients
+
+	layout []launch.Broker // of the whole cluster
+	index  int
 }
 
 // MostBrokers is the maximum number of brokers in a local cluster.
@@ -42,8 +46,8 @@ const PortStep = 10
 // the first broker's gateway port, and all other ports are above it. If port is 0, free ports are
 // used.
 func NewCluster(directory string, n, port int) (*Cluster, error) {
-	c := &Cluster{}
-	var free, seeds []string
+	c, layout := &Cluster{}, make([]launch.Broker, n)
+	var free []string
 	if port == 0 {
 		var err error
 		if free, err = FreeAddresses(4 * n); err != nil {
@@ -56,72 +60,53 @@ func NewCluster(directory string, n, port int) (*Cluster, error) {
 			addresses[j] = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i*PortStep+j))
 		}
 		if port == 0 { // the gateway, gossip, Kafka and registry ports must survive a restart
-			addresses = []string{free[4*i], "127.0.0.1:0", free[4*i+1], "127.0.0.1:0", free[4*i+2], free[4*i+3]}
+			addresses = []string{free[4*i], anyPort, free[4*i+1], anyPort, free[4*i+2], free[4*i+3]}
 		}
-		seeds = append(seeds, addresses[2])
-		c.Brokers = append(c.Brokers, &Broker{
-			Directory: filepath.Join(directory, fmt.Sprintf("broker-%d", i+1)), Gateway: addresses[0], Kafka: addresses[4],
-			arguments: []string{"--peer", addresses[1], "--gossip", addresses[2], "--http", addresses[3],
-				"--kafka", addresses[4], "--kafka-advertise", addresses[4], "--registry", addresses[5]},
-		})
-	}
-	for _, b := range c.Brokers {
+		b := &Broker{Gateway: addresses[0], Kafka: addresses[4], layout: layout, index: i}
+		b.Directory = filepath.Join(directory, fmt.Sprintf("broker-%d", i+1))
+		layout[i] = launch.Broker{
+			Peer: addresses[1], Gossip: addresses[2], HTTP: addresses[3],
+			Kafka: b.Kafka, Advertise: b.Kafka, Registry: addresses[5],
+		}
 		if err := os.MkdirAll(b.Directory, 0o750); err != nil {
 			return nil, err
 		}
-		if n > 1 {
-			b.arguments = append(b.arguments, "--join", strings.Join(seeds, ","), "--bootstrap-expect", strconv.Itoa(n))
-		}
+		c.Brokers = append(c.Brokers, b)
 	}
 	return c, nil
 }
 
 // FreeAddresses returns n distinct loopback addresses that are currently unused. The ports are
 // below the ephemeral range, where an outgoing connection could take one before a broker does.
-func FreeAddresses(n int) ([]string, error) {
-	const first, last, attempts = 20_000, 32_000, 100
-	free := make([]string, 0, n)
-	for tries := 0; len(free) < n; tries++ {
-		if tries == n*attempts {
-			return nil, fmt.Errorf("cannot find enough free ports after %d attempts in the range %d to %d", tries,
-				first, last)
-		}
-		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(first+rand.IntN(last-first))))
-		if err == nil {
-			defer l.Close() // held until the end, so that all are distinct
-			free = append(free, l.Addr().String())
-		}
-	}
-	return free, nil
-}
+func FreeAddresses(n int) ([]string, error) { return launch.FreeAddresses(n, 0) }
 
 // Start starts the broker, for the first time or again, and returns when it is ready.
 func (b *Broker) Start(ctx context.Context) (err error) {
-	b.Process, err = StartProcess(ctx, filepath.Join(b.Directory, "data"), b.Gateway, filepath.Join(b.Directory, "broker.log"), b.arguments...)
+	b.Process, err = start(ctx, b.cluster(), b.index, filepath.Join(b.Directory, "broker.log"), nil)
 	return err
 }
 
 // Command returns the command line that restarts the broker manually.
 func (b *Broker) Command() string {
-	return strings.Join(append([]string{"troupe serve --data", filepath.Join(b.Directory, "data"), "--gateway", b.Gateway}, b.arguments...), " ")
+	return "troupe " + strings.Join(launch.Arguments(b.cluster(), b.index), " ")
+}
+
+// cluster returns the layout with this broker's exported fields, which the caller may have set.
+func (b *Broker) cluster() []launch.Broker {
+	cluster := slices.Clone(b.layout)
+	if cluster == nil {
+		cluster = []launch.Broker{{Peer: anyPort, Gossip: anyPort}}
+	}
+	cluster[b.index].Data, cluster[b.index].Native = filepath.Join(b.Directory, "data"), b.Gateway
+	return cluster
 }
 
 // Start starts all brokers concurrently, since they wait for each other. It returns when all are
 // active and the catalog is fully replicated, or as soon as one fails to start, because the others
 // would wait for it.
 func (c *Cluster) Start(ctx context.Context) error {
-	startCtx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var starting sync.WaitGroup
-	for _, b := range c.Brokers {
-		starting.Go(func() {
-			if err := b.Start(startCtx); err != nil {
-				cancel(err) // only the first counts
-			}
-		})
-	}
-	starting.Wait()
-	if err := context.Cause(startCtx); err != nil {
+	start := func(ctx context.Context, b *Broker) error { return b.Start(ctx) }
+	if err := task.Each(ctx, c.Brokers, len(c.Brokers), start); err != nil {
 		c.Kill()
 		return err
 	}
@@ -220,7 +205,7 @@ func (c *Cluster) Drain() error {
 	errs := make([]error, len(c.Brokers))
 	var stopping sync.WaitGroup
 	for i, b := range c.Brokers {
-		if b.Process != nil && !b.hasExited() {
+		if b.Process != nil && b.child.Running() {
 			stopping.Go(func() { errs[i] = b.Drain() })
 		}
 	}

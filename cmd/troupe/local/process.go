@@ -9,16 +9,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"syscall"
 	"time"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/terminal"
 )
 
 // Process is a broker in its own process, so that it can be killed abruptly.
 type Process struct {
-	command *exec.Cmd
+	child *launch.Process
 	ReadyEvent
 	Exited  chan struct{} // closed when the process has exited
 	Outcome error         // the exit error; read it only after Exited is closed
@@ -38,15 +38,17 @@ const StartTimeout = 30 * time.Second
 // log is appended to the named file. The gateway address may use port 0. The peer and gossip ports
 // are free ones unless the arguments in more set them.
 func StartProcess(ctx context.Context, data, gateway, log string, more ...string) (*Process, error) {
+	return start(ctx, []launch.Broker{{Data: data, Native: gateway, Peer: anyPort, Gossip: anyPort}}, 0, log, more)
+}
+
+const anyPort = "127.0.0.1:0"
+
+// ChildAttributes returns the attributes for a child broker. It gets its own process group, so that
+// Ctrl-C reaches only this process. On Linux it is killed when this process exits.
+func ChildAttributes() *syscall.SysProcAttr { return launch.Attributes(true) }
+
+func start(ctx context.Context, cluster []launch.Broker, i int, log string, flags []string) (*Process, error) {
 	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	line := []string{"serve", "--data", data, "--gateway", gateway, "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--http", "", "--kafka", "",
-		"--registry", ""}
-	p := &Process{command: exec.Command(self, append(line, more...)...), Exited: make(chan struct{})}
-	p.command.SysProcAttr = ChildAttributes()
-	stderr, err := p.command.StderrPipe()
 	if err != nil {
 		return nil, err
 	}
@@ -54,16 +56,18 @@ func StartProcess(ctx context.Context, data, gateway, log string, more ...string
 	if err != nil {
 		return nil, err
 	}
-	began := time.Now()
-	if err := p.command.Start(); err != nil {
-		file.Close()
-		return nil, err
+	command := launch.Troupe{Binary: self, Flags: flags}.Command(cluster, i)
+	stderr, pipe := io.Pipe()
+	command.Stderr, command.SysProcAttr = pipe, ChildAttributes()
+	p, began := &Process{Exited: make(chan struct{})}, time.Now()
+	if p.child, err = launch.Start(command, log); err != nil {
+		return nil, errors.Join(err, file.Close())
 	}
-	ready := make(chan ReadyEvent, 1)
-	tail := make(chan []byte, 1)
+	go func() { <-p.child.Exited(); pipe.Close() }()
+	ready, tail := make(chan ReadyEvent, 1), make(chan []byte, 1)
 	go func() {
 		tail <- Follow(stderr, file, ready)
-		p.Outcome = errors.Join(p.command.Wait(), file.Close())
+		p.Outcome = errors.Join(p.child.Err, file.Close())
 		close(p.Exited)
 	}()
 
@@ -117,29 +121,17 @@ func Follow(stderr io.Reader, file io.Writer, ready chan<- ReadyEvent) (last []b
 }
 
 // PID returns the process ID.
-func (p *Process) PID() int { return p.command.Process.Pid }
-
-// hasExited reports whether the process has exited.
-func (p *Process) hasExited() bool {
-	select {
-	case <-p.Exited:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Process) PID() int { return p.child.Cmd.Process.Pid }
 
 // Kill sends SIGKILL and waits for the process to exit.
 func (p *Process) Kill() {
-	_ = p.command.Process.Kill() // an error means that it has already exited
+	p.child.Kill()
 	<-p.Exited
 }
 
 // Drain shuts the broker down gracefully and waits for it to exit.
 func (p *Process) Drain() error {
-	if err := p.command.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
+	p.child.Signal(syscall.SIGTERM)
 	<-p.Exited
 	return p.Outcome
 }

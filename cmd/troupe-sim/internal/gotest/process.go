@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // pipeTimeout limits the wait for the output of a process that has exited. A process that a test
@@ -20,7 +22,7 @@ const pipeTimeout = 2 * time.Second
 // command returns a command that is killed, with all its descendants, when ctx is canceled.
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = launch.Attributes(true)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = pipeTimeout
 	return cmd

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
@@ -204,7 +205,7 @@ func (b *Broker) awaitTrim(ctx context.Context) (int64, error) {
 			return size, err
 		}
 		last = size
-		if err := pause(ctx, trimRest); err != nil {
+		if err := task.Sleep(ctx, trimRest); err != nil {
 			return 0, err
 		}
 	}

@@ -9,13 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 )
 
 // AtRest leaves the broker idle for rest, and then observes it for over. It returns the final
 // resource usage, and the CPU use as a share of one core.
 func (b *Broker) AtRest(ctx context.Context, rest, over time.Duration) (after bench.Process, core float64, err error) {
-	if err := pause(ctx, rest); err != nil {
+	if err := task.Sleep(ctx, rest); err != nil {
 		return after, 0, err
 	}
 	before, err := b.consumption(ctx)
@@ -23,21 +24,11 @@ func (b *Broker) AtRest(ctx context.Context, rest, over time.Duration) (after be
 		return after, 0, err
 	}
 	began := time.Now()
-	if err := pause(ctx, over); err != nil {
+	if err := task.Sleep(ctx, over); err != nil {
 		return after, 0, err
 	}
 	after, err = b.consumption(ctx)
 	return after, (after.Seconds - before.Seconds) / time.Since(began).Seconds(), err
-}
-
-// pause waits for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // costOf returns the broker's CPU time in microseconds per operation that do reports.

@@ -1,7 +1,5 @@
 package experiment
 
-import "slices"
-
 // interleave measures two sides in each round, alternating which goes first. Negative rounds are
 // warm-ups.
 func interleave(warmups, rounds int, measure func(round, which int) error) error {
@@ -22,11 +20,4 @@ func ratios(of, to []float64, floor float64) []float64 {
 		all[i] = of[i] / max(to[i], floor)
 	}
 	return all
-}
-
-// median returns the median of a non-empty slice.
-func median(of []float64) float64 {
-	sorted := slices.Sorted(slices.Values(of))
-	n := len(sorted)
-	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/terminal"
 )
@@ -71,6 +72,6 @@ func measurePartitions(ctx context.Context, m *Many) (_ Figures, err error) {
 	if err != nil {
 		return nil, err
 	}
-	f.PerSecond, f.FewSecond, f.Ratio = median(rates[0]), median(rates[1]), median(ratios(rates[0], rates[1], 1))
+	f.PerSecond, f.FewSecond, f.Ratio = stats.Median(rates[0]), stats.Median(rates[1]), stats.Median(ratios(rates[0], rates[1], 1))
 	return f, nil
 }

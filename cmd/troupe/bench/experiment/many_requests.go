@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/terminal"
 )
@@ -79,7 +80,7 @@ func measureRequests(ctx context.Context, m *Many) (_ Figures, err error) {
 		return nil, err
 	}
 	f.Records, f.Pings = costs[0].median(), costs[1].median()
-	f.Ratio = median(ratios(costs[0].each(perSecond), costs[1].each(perSecond), 1))
+	f.Ratio = stats.Median(ratios(costs[0].each(perSecond), costs[1].each(perSecond), 1))
 	return f, nil
 }
 
@@ -111,9 +112,9 @@ func (all requestCosts) each(figure func(RequestCost) float64) (figures []float6
 // median returns the median of each figure.
 func (all requestCosts) median() RequestCost {
 	return RequestCost{
-		PerSecond: median(all.each(perSecond)),
-		P50:       median(all.each(func(c RequestCost) float64 { return c.P50 })),
-		P99:       median(all.each(func(c RequestCost) float64 { return c.P99 })),
-		CPU:       median(all.each(func(c RequestCost) float64 { return c.CPU })),
+		PerSecond: stats.Median(all.each(perSecond)),
+		P50:       stats.Median(all.each(func(c RequestCost) float64 { return c.P50 })),
+		P99:       stats.Median(all.each(func(c RequestCost) float64 { return c.P99 })),
+		CPU:       stats.Median(all.each(func(c RequestCost) float64 { return c.CPU })),
 	}
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
@@ -80,39 +80,17 @@ func (b *Broker) createTopics(ctx context.Context, n int) (created []time.Durati
 		return nil, 0, err
 	}
 	defer broker.Close()
-	var (
-		mu       sync.Mutex // guards the results
-		creating sync.WaitGroup
-		numbers  = make(chan int)
-		began    = time.Now()
-	)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for range min(topicCreators, n) {
-		creating.Go(func() {
-			for number := range numbers {
-				sent := time.Now()
-				_, failed := broker.CreateTopic(ctx, fmt.Sprintf("topic-%05d", number), 1, nil)
-				now := time.Now()
-				mu.Lock()
-				if failed == nil {
-					created, slowest = append(created, now.Sub(began)), max(slowest, now.Sub(sent))
-				} else if err == nil {
-					err = failed
-					cancel()
-				}
-				mu.Unlock()
-			}
-		})
-	}
-	for number := 0; number < n && ctx.Err() == nil; number++ {
-		numbers <- number
-	}
-	close(numbers)
-	creating.Wait()
-	slices.Sort(created)
-	if err == nil {
-		err = ctx.Err()
-	}
+	var mu sync.Mutex // guards the results
+	began := time.Now()
+	err = task.Range(ctx, n, topicCreators, func(ctx context.Context, number int) error {
+		sent := time.Now()
+		if _, err := broker.CreateTopic(ctx, fmt.Sprintf("topic-%05d", number), 1, nil); err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		created, slowest = append(created, time.Since(began)), max(slowest, time.Since(sent))
+		return nil
+	})
 	return created, slowest, err
 }

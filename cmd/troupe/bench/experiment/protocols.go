@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
 	"troupe/gateway/client"
 )
@@ -95,6 +96,6 @@ func (b *Broker) compareProtocols(ctx context.Context, p Protocols, maxBytes int
 		return cost, err
 	}
 	all := ratios(spent[1], spent[0], 1e-9)
-	return ProtocolCost{Records: records, Msgpack: median(spent[0]), Kafka: median(spent[1]),
-		Ratio: median(all), Least: slices.Min(all), Most: slices.Max(all)}, nil
+	return ProtocolCost{Records: records, Msgpack: stats.Median(spent[0]), Kafka: stats.Median(spent[1]),
+		Ratio: stats.Median(all), Least: slices.Min(all), Most: slices.Max(all)}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 )
 
@@ -143,7 +144,7 @@ func writeSteadily(ctx context.Context, c *client.Client, d time.Duration) ([]ti
 	errs, value, began := make([]error, len(latencies)), make([]byte, RecordBytes), time.Now()
 	var pending sync.WaitGroup
 	for i := range latencies {
-		if err := pause(ctx, time.Until(began.Add(time.Duration(i)*neighbourInterval))); err != nil {
+		if err := task.Sleep(ctx, time.Until(began.Add(time.Duration(i)*neighbourInterval))); err != nil {
 			return nil, err
 		}
 		sent := time.Now()
@@ -168,7 +169,7 @@ func (t *tenant) countError(err error) {
 // pace waits until the offered rate allows more than the given bytes since began.
 func (t *tenant) pace(ctx context.Context, began time.Time, bytes int64) error {
 	if ahead := time.Duration(float64(bytes)/t.offered*float64(time.Second)) - time.Since(began); ahead > time.Millisecond {
-		return pause(ctx, ahead)
+		return task.Sleep(ctx, ahead)
 	}
 	return ctx.Err()
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 )
@@ -74,7 +75,7 @@ func (b *Broker) startAndWrite(ctx context.Context, topic string, partition int3
 	for {
 		if _, err := broker.Ping(ctx); err == nil {
 			break
-		} else if pause(ctx, interval) != nil {
+		} else if task.Sleep(ctx, interval) != nil {
 			return 0, context.Cause(ctx)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -123,24 +123,16 @@ func (b *Broker) lookUpAtRandom(ctx context.Context, ids []int, result *SchemaRe
 
 // onConnections runs work on n connections to the registry at once, and returns the elapsed seconds.
 func (b *Broker) onConnections(ctx context.Context, n int, work func(c *httpConn, worker int) error) (float64, error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var workers sync.WaitGroup
 	began := time.Now()
-	for worker := range n {
-		workers.Go(func() {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.Registry)
-			if err == nil {
-				context.AfterFunc(ctx, func() { conn.Close() })
-				err = work(&httpConn{conn: conn, from: bufio.NewReader(conn)}, worker)
-			}
-			if err != nil {
-				fail(err)
-			}
-		})
-	}
-	workers.Wait()
-	return time.Since(began).Seconds(), context.Cause(ctx)
+	err := task.Range(ctx, n, n, func(ctx context.Context, worker int) error {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.Registry)
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		return work(&httpConn{conn: conn, from: bufio.NewReader(conn)}, worker)
+	})
+	return time.Since(began).Seconds(), err
 }
 
 // httpConn sends one HTTP request at a time. It takes less CPU from the broker than an http.Client.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
@@ -43,7 +44,7 @@ func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 		if has == partitions && leaderless == 0 {
 			return true, nil
 		}
-		return false, pause(ctx, polls.next(time.Now(), partitions-has+leaderless))
+		return false, task.Sleep(ctx, polls.next(time.Now(), partitions-has+leaderless))
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return fmt.Errorf("only %s of %s had a leader before the timeout (--patience)",
@@ -93,7 +94,7 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 		if err != nil || left <= others {
 			return err
 		}
-		if pause(ctx, polls.next(time.Now(), int64(left-others))) != nil {
+		if task.Sleep(ctx, polls.next(time.Now(), int64(left-others))) != nil {
 			return fmt.Errorf("%s of the deleted topic remained on disk after the timeout (--patience)",
 				terminal.Plural(int64(left-others), "replica"))
 		}

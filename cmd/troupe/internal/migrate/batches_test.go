@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
@@ -192,8 +193,8 @@ func TestFullStreamsAreNotFetched(t *testing.T) {
 }
 
 func TestThrottle(t *testing.T) {
-	limit, now := &throttle{rate: 1000}, time.Now()
-	if first, second := limit.delay(now, 600), limit.delay(now, 1000); first != 500*time.Millisecond ||
+	limit, now := &task.Throttle{Rate: 1000}, time.Now()
+	if first, second := limit.Delay(now, 600), limit.Delay(now, 1000); first != 500*time.Millisecond ||
 		second != 1500*time.Millisecond {
 		t.Errorf("got pauses of %v and %v", first, second)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/cmd/troupe/internal/standby"
@@ -35,7 +36,7 @@ func (m *Migration) carriers(more ...carrier) []carrier {
 func carryAll(ctx context.Context, all []carrier, dryRun bool, pause time.Duration) (sum mirror.Omissions, _ error) {
 	for _, c := range all {
 		o, err := c.carry(ctx, dryRun)
-		for try := 1; err != nil && !isPermanent(err) && try < finishAttempts && sleep(ctx, pause) == nil; try++ {
+		for try := 1; err != nil && !isPermanent(err) && try < finishAttempts && task.Sleep(ctx, pause) == nil; try++ {
 			o, err = c.carry(ctx, dryRun)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -205,7 +206,7 @@ func (m *Migration) fenceAll(ctx context.Context, o CutoverOptions) error {
 	if err != nil {
 		return err
 	}
-	return forEach(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
+	return task.All(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
 		return m.fence(ctx, t, cutovers[t.Topic] != nil && cutovers[t.Topic].fenced)
 	})
 }
@@ -245,7 +246,7 @@ func (r *runner) awaitQuiet(ctx context.Context, o CutoverOptions) (map[TopicPar
 			announced = time.Now()
 			o.Step(waitingFor)
 		}
-		if err := sleep(ctx, r.interval/4); err != nil {
+		if err := task.Sleep(ctx, r.interval/4); err != nil {
 			return nil, err
 		}
 	}
@@ -321,7 +322,7 @@ func (m *Migration) open(ctx context.Context, ends map[TopicPartition]id.Offset,
 		return nil, err
 	}
 	mirrors = slices.DeleteFunc(mirrors, func(t client.ExportedTopic) bool { return t.Phase != protocol.RestoreLoading })
-	err = forEach(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
+	err = task.All(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
 		err := m.storeCutover(ctx, t, ends, cutovers[t.Topic] != nil && cutovers[t.Topic].fenced)
 		if err == nil && prepare != nil {
 			err = prepare(t)

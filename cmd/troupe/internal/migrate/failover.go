@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
@@ -120,7 +121,7 @@ func (f *failover) leaveGaps(ctx context.Context, target *client.Client, t clien
 			Topic: t.Topic, TopicID: t.TopicID, Partition: i, From: f.copied[name], Next: f.next[name],
 		})
 	}
-	return forEach(requests, maxTopicChanges, func(req *client.RestoreRecordsRequest) error {
+	return task.All(requests, maxTopicChanges, func(req *client.RestoreRecordsRequest) error {
 		if _, err := target.RestoreRecords(ctx, req); err != nil {
 			return fmt.Errorf("%w; %s", err, running)
 		}

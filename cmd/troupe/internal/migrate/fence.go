@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -90,7 +91,7 @@ func (s *Source) checkFence(ctx context.Context, cluster *Cluster) error {
 	const instead = "stop the producers and pass --producers-stopped instead of --fence"
 	var mu sync.Mutex
 	var bare []string
-	err := forEach(cluster.Topics, maxTopicChanges, func(t Topic) error {
+	err := task.All(cluster.Topics, maxTopicChanges, func(t Topic) error {
 		exists, others, err := s.describeFence(ctx, t.Name)
 		mu.Lock()
 		defer mu.Unlock()
@@ -209,7 +210,7 @@ func (s *Source) unfence(ctx context.Context, topic string) error {
 		if exists, _, err := s.describeFence(ctx, topic); err != nil || !exists {
 			return err
 		}
-		if err := sleep(ctx, 10*checkInterval); err != nil {
+		if err := task.Sleep(ctx, 10*checkInterval); err != nil {
 			return sourceError("remove the fence of topic "+topic, err)
 		}
 	}

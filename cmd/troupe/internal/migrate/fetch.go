@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/partitions/id"
 )
 
@@ -39,7 +40,7 @@ type fetchers struct {
 	// client is used for nothing else, because a broker serves the requests of a connection in order.
 	client   *kgo.Client
 	buffer   buffer
-	throttle throttle
+	throttle task.Throttle
 	maxWait  time.Duration
 	running  sync.WaitGroup
 	streams  map[int32][]*stream // by leader; guarded by buffer.mu
@@ -80,12 +81,12 @@ func (f *fetchers) run(ctx context.Context, broker int32) {
 			continue
 		}
 		size, writes, behind := deliver(&t, streams, resp, round)
-		pause := f.throttle.delay(time.Now(), size)
+		pause := f.throttle.Delay(time.Now(), size)
 		if !behind || writes == 0 {
 			pause = max(pause, min(minFetchPause+time.Duration(writes)*pausePerWrite, maxFetchPause)-time.Since(began))
 		}
 		if pause > 0 {
-			_ = sleep(ctx, pause) // the loop checks ctx
+			_ = task.Sleep(ctx, pause) // the loop checks ctx
 		}
 	}
 }
@@ -110,7 +111,7 @@ func (f *fetchers) plan(broker int32) (streams []*stream, req *kmsg.FetchRequest
 		return cmp.Or(cmp.Compare(a.served, b.served), cmp.Compare(a.name.Topic, b.name.Topic))
 	})
 	streams = streams[:min(len(streams), maxFetchPartitions)]
-	size = f.throttle.fetchBytes(size)
+	size = fetchBytesAt(f.throttle.Rate, size)
 	req = newFetchRequest(size)
 	req.MinBytes, req.MaxWaitMillis = 1, int32(f.maxWait.Milliseconds())
 	if len(streams) < total {
@@ -221,33 +222,10 @@ func deliver(t *translator, streams []*stream, resp map[TopicPartition]*kmsg.Fet
 	return size, writes, behind
 }
 
-// throttle limits the bytes per second of all fetchers together.
-type throttle struct {
-	rate int64 // 0 is no limit
-
-	mu   sync.Mutex
-	paid time.Time // when the bytes so far will be within the rate
-}
-
-// fetchBytes reduces the size of a fetch at low rates, to avoid long bursts.
-func (t *throttle) fetchBytes(size int) int {
-	if t.rate == 0 {
+// fetchBytesAt reduces the size of a fetch at low rates, to avoid long bursts.
+func fetchBytesAt(rate int64, size int) int {
+	if rate == 0 {
 		return size
 	}
-	return int(min(max(t.rate/4, 16<<10), int64(size)))
-}
-
-// delay accounts for n fetched bytes, and returns how long to pause.
-func (t *throttle) delay(now time.Time, n int) time.Duration {
-	const burst = 100 * time.Millisecond // the max credit for idle time
-	if t.rate == 0 {
-		return 0
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if earliest := now.Add(-burst); t.paid.Before(earliest) {
-		t.paid = earliest
-	}
-	t.paid = t.paid.Add(time.Duration(float64(n) / float64(t.rate) * float64(time.Second)))
-	return max(t.paid.Sub(now), 0)
+	return int(min(max(rate/4, 16<<10), int64(size)))
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -133,7 +134,7 @@ func (g *groupCopier) carry(ctx context.Context, dryRun bool) (sum mirror.Omissi
 		ends := g.ends()
 		copies.Go(func() {
 			some := slices.DeleteFunc(slices.Clone(some), func(s sourceGroup) bool { return len(offsets[s.name]) == 0 })
-			errs[i] = cmp.Or(fetchErr, forEach(some, maxGroupCopies, func(group sourceGroup) error {
+			errs[i] = cmp.Or(fetchErr, task.All(some, maxGroupCopies, func(group sourceGroup) error {
 				o, err := g.copyGroup(ctx, group, offsets[group.name], ends)
 				g.stateMu.Lock()
 				defer g.stateMu.Unlock()

@@ -1,11 +1,8 @@
 package migrate
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"troupe/gateway/client"
 )
@@ -56,33 +53,3 @@ type TopicPartition struct {
 
 // String returns the partition as topic/number.
 func (p TopicPartition) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Partition) }
-
-// forEach calls f for the items, with at most limit calls at a time, and returns the first error.
-// An error does not stop the other calls.
-func forEach[T any](items []T, limit int, f func(T) error) (first error) {
-	var running sync.WaitGroup
-	var once sync.Once
-	slots := make(chan struct{}, limit)
-	for _, item := range items {
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if err := f(item); err != nil {
-				once.Do(func() { first = err })
-			}
-		})
-	}
-	running.Wait()
-	return first
-}
-
-// sleep waits for d, and returns an error if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}

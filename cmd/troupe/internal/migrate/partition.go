@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/partitions/batch"
@@ -73,7 +74,7 @@ func (p *partition) run(ctx context.Context) {
 		if !errors.Is(err, errOvertaken) {
 			pause = p.failed(err)
 		}
-		if sleep(ctx, pause) != nil {
+		if task.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

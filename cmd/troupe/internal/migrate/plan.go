@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -137,7 +138,7 @@ func (p *planner) planTopics(ctx context.Context) error {
 		}
 	}
 	denied := make([]error, len(p.topics))
-	_ = forEach(running, verifyParallel, func(i int) error {
+	_ = task.All(running, verifyParallel, func(i int) error {
 		denied[i] = p.Source.checkReadable(ctx, p.topics[i], offsets[TopicPartition{p.topics[i].Name, 0}].End)
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -117,7 +118,7 @@ func (r *runner) followLogStarts(ctx context.Context, topics []*mirrorTopic, off
 	if err != nil {
 		return err
 	}
-	return forEach(cluster.Topics, maxTopicChanges, func(source Topic) error {
+	return task.All(cluster.Topics, maxTopicChanges, func(source Topic) error {
 		t, target := moved[source.Name], targets[source.Name]
 		if t == nil || target.TopicID != t.targetID || target.Backup != source.Origin ||
 			target.Phase != protocol.RestoreLoading {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
 )
@@ -107,8 +108,8 @@ func (m *Migration) Run(ctx context.Context, o RunOptions) (*Status, error) {
 	tasks := slices.Concat([]Task{
 		{"copy settings", slowIntervals * r.interval, r.copySettings}, {"copy quotas", slowIntervals * r.interval, r.copyQuotas},
 	}, r.omissions.tasks(m.carriers(carrier{"group offsets", 1, r.groups.carry}, m.shareGroups())), o.Extra)
-	for _, task := range tasks {
-		r.repeat(task)
+	for _, t := range tasks {
+		r.repeat(t)
 	}
 	if o.Report != nil {
 		r.repeat(Task{"report", r.interval, func(context.Context) error { o.Report(r.status()); return nil }})
@@ -145,7 +146,7 @@ func (m *Migration) start(ctx context.Context, o RunOptions) (*runner, error) {
 		topics: map[string]*mirrorTopic{}, skipRejected: o.SkipRejected, revived: slices.Clone(o.Recopy),
 	}
 	r.fetchers = &fetchers{
-		client: fetchClient, buffer: buffer{freed: make(chan struct{})}, throttle: throttle{rate: o.Rate},
+		client: fetchClient, buffer: buffer{freed: make(chan struct{})}, throttle: task.Throttle{Rate: o.Rate},
 		maxWait: min(idleFetchWait, r.interval), streams: map[int32][]*stream{},
 	}
 	r.groups = newGroupCopier(m, r.warnings, r.copiedEnds, o.ResetGroups)
@@ -169,14 +170,14 @@ func (r *runner) stop() {
 }
 
 // repeat starts a task. It runs at once, and then with its period.
-func (r *runner) repeat(task Task) {
+func (r *runner) repeat(t Task) {
 	r.running.Go(func() {
 		for {
 			began := time.Now()
-			if err := task.Do(r.ctx); err != nil && r.ctx.Err() == nil {
-				r.warnings.retrying(task.Name, err)
+			if err := t.Do(r.ctx); err != nil && r.ctx.Err() == nil {
+				r.warnings.retrying(t.Name, err)
 			}
-			if sleep(r.ctx, max(task.Every-time.Since(began), task.Every/10)) != nil {
+			if task.Sleep(r.ctx, max(t.Every-time.Since(began), t.Every/10)) != nil {
 				return
 			}
 		}
@@ -218,7 +219,7 @@ func (r *runner) catchUp(ctx context.Context) error {
 				goals[name] = offsets.Stable
 			}
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := task.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -229,13 +230,13 @@ const finishAttempts = 5
 
 // finish brings the log starts and the stored progress up to date, and then runs the tasks once.
 func (r *runner) finish(ctx context.Context, tasks []Task) error {
-	for _, task := range slices.Insert(tasks, 0, Task{Name: "follow the source's offsets", Do: r.followOffsets}) {
-		err := task.Do(ctx)
-		for attempt := 1; err != nil && attempt < finishAttempts && sleep(ctx, r.interval) == nil; attempt++ {
-			err = task.Do(ctx)
+	for _, t := range slices.Insert(tasks, 0, Task{Name: "follow the source's offsets", Do: r.followOffsets}) {
+		err := t.Do(ctx)
+		for attempt := 1; err != nil && attempt < finishAttempts && task.Sleep(ctx, r.interval) == nil; attempt++ {
+			err = t.Do(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", task.Name, err)
+			return fmt.Errorf("%s: %w", t.Name, err)
 		}
 	}
 	return nil
@@ -259,7 +260,7 @@ func (r *runner) copySettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return forEach(topics, maxTopicChanges, func(t Topic) error {
+	return task.All(topics, maxTopicChanges, func(t Topic) error {
 		export, target := exports[t.Name], targets[t.Name]
 		if export.Err != nil || target.Backup != t.Origin || target.Phase != protocol.RestoreLoading {
 			return export.Err

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
@@ -307,7 +308,7 @@ func (m *Migration) selectedMirrors(targets map[string]client.ExportedTopic) (mi
 func (m *Migration) targetEnds(ctx context.Context, mirrors []client.ExportedTopic) (map[TopicPartition]id.Offset, error) {
 	var mu sync.Mutex
 	ends := map[TopicPartition]id.Offset{}
-	return ends, forEach(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
+	return ends, task.All(mirrors, maxTopicChanges, func(t client.ExportedTopic) error {
 		if t.Phase != protocol.RestoreLoading {
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -87,7 +88,7 @@ func (r *runner) requestRefresh() {
 func (r *runner) keepFollowingTopics() {
 	ticker := time.NewTicker(r.interval)
 	defer ticker.Stop()
-	for sleep(r.ctx, r.interval/10) == nil {
+	for task.Sleep(r.ctx, r.interval/10) == nil {
 		select {
 		case <-ticker.C:
 		case <-r.refresh:
@@ -183,7 +184,7 @@ func (r *runner) prepareMirrors(ctx context.Context, topics []Topic,
 	}
 	exports, exportErr := r.exportTopics(ctx, create)
 	var mu sync.Mutex
-	_ = forEach(change, maxTopicChanges, func(t Topic) (err error) { // the errors are in waiting
+	_ = task.All(change, maxTopicChanges, func(t Topic) (err error) { // the errors are in waiting
 		mu.Lock()
 		target, exists := targets[t.Name]
 		mu.Unlock()

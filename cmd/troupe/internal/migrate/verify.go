@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/migrate/compare"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
@@ -122,7 +123,7 @@ func (m *Migration) verifyState(ctx context.Context, v *Verification, interval t
 			v.Warnings = append(v.Warnings, o.Notes...)
 			return nil
 		}
-		if err := sleep(ctx, interval); err != nil {
+		if err := task.Sleep(ctx, interval); err != nil {
 			return err
 		}
 	}
@@ -154,7 +155,7 @@ func (m *Migration) verify(ctx context.Context, topics []Topic, o VerifyOptions)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	err = forEach(r.result.Partitions, verifyParallel, func(p *VerifiedPartition) (err error) {
+	err = task.All(r.result.Partitions, verifyParallel, func(p *VerifiedPartition) (err error) {
 		if p.Result, err = p.comparison.Run(ctx); err != nil {
 			cancel(fmt.Errorf("verify %s/%d: %w", p.Topic, p.Partition, err))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/migrate/compare"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -56,7 +57,7 @@ func (s *verifiedSource) read(ctx context.Context, offset id.Offset) (compare.Ch
 			}
 			return chunk, sourceError("read "+TopicPartition{s.topic.Name, s.partition}.String(), err)
 		}
-		if err := sleep(ctx, min(time.Duration(try)*50*time.Millisecond, time.Second)); err != nil {
+		if err := task.Sleep(ctx, min(time.Duration(try)*50*time.Millisecond, time.Second)); err != nil {
 			return chunk, err
 		}
 		if err != nil {

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
+
+	"troupe/cmd/internal/task"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -91,12 +92,10 @@ func (b *bucket) retry(ctx context.Context, op operation, key string, attempt fu
 		if !transient(err) || n == maxAttempts || stalls == maxStalls {
 			return b.explain(op, key, err)
 		}
-		select {
-		case <-time.After(delay/2 + rand.N(delay)):
-			delay *= 2
-		case <-ctx.Done():
+		if task.Sleep(ctx, delay/2+rand.N(delay)) != nil {
 			return ctx.Err()
 		}
+		delay *= 2
 	}
 }
 

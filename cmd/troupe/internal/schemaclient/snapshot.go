@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 // A Snapshot is the stored state of Troupe's registry, or a part of it. Backups hold its JSON, so
@@ -192,9 +194,7 @@ func (c *Client) Persist(ctx context.Context, method, path string, request, resp
 		if attempt == attempts || !HasCode(err, codeOverloaded) && !HasCode(err, codeTimeout) {
 			return err
 		}
-		select {
-		case <-time.After(50 * time.Millisecond << attempt):
-		case <-ctx.Done():
+		if task.Sleep(ctx, 50*time.Millisecond<<attempt) != nil {
 			return ctx.Err()
 		}
 	}

@@ -157,11 +157,6 @@ func (c *Client) UsesOf(ctx context.Context, id int) ([]SubjectVersion, error) {
 	return get[[]SubjectVersion](ctx, c, "/schemas/ids/"+strconv.Itoa(id)+"/versions")
 }
 
-// ReferencedBy returns the IDs of the schemas that reference a version.
-func (c *Client) ReferencedBy(ctx context.Context, subject string, version int) ([]int, error) {
-	return get[[]int](ctx, c, versionPath(subject, version)+"/referencedby")
-}
-
 // Register adds a schema to a subject, unless the subject has it already, and returns its version.
 func (c *Client) Register(ctx context.Context, subject string, s Schema, normalize bool) (*Version, error) {
 	v := &Version{Subject: subject, Schema: s}

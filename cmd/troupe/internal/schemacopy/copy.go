@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/clientconfig"
 	"troupe/cmd/troupe/internal/schemaclient"
 )
@@ -130,7 +131,7 @@ type writer struct {
 
 func (w *writer) apply(ctx context.Context, d *difference) error {
 	for _, round := range inRounds(d.imports) {
-		err := forEach(ctx, round, func(ctx context.Context, v *schemaclient.Version) error {
+		err := task.Each(ctx, round, workers, func(ctx context.Context, v *schemaclient.Version) error {
 			return w.note(describe(v), w.target.Import(ctx, *v))
 		})
 		if err != nil {
@@ -146,7 +147,7 @@ func (w *writer) apply(ctx context.Context, d *difference) error {
 			return err
 		}
 	}
-	return forEach(ctx, d.configs, func(ctx context.Context, change configChange) error {
+	return task.Each(ctx, d.configs, workers, func(ctx context.Context, change configChange) error {
 		return w.note(describeConfig(change.subject), w.setConfig(ctx, change))
 	})
 }

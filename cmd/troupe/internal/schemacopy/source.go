@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/schemaclient"
 )
 
@@ -51,7 +52,7 @@ func (c *Copier) readSource(ctx context.Context, full bool) (*listing, error) {
 	if full {
 		c.previous = nil
 	}
-	err = forEach(ctx, l.subjects, func(ctx context.Context, s *subject) error {
+	err = task.Each(ctx, l.subjects, workers, func(ctx context.Context, s *subject) error {
 		err := c.readSubject(ctx, s)
 		if err != nil && s.name != "" {
 			return fmt.Errorf("subject %q: %w", s.name, err)
@@ -168,7 +169,7 @@ func (c *Copier) readVersions(ctx context.Context, s *subject) error {
 func (c *Copier) readOnlySubjects(ctx context.Context, l *listing) ([]string, error) {
 	var mu sync.Mutex
 	modes := map[string]bool{}
-	err := forEach(ctx, l.subjects, func(ctx context.Context, s *subject) error {
+	err := task.Each(ctx, l.subjects, workers, func(ctx context.Context, s *subject) error {
 		if s.skipped != "" {
 			return nil
 		}
@@ -213,25 +214,4 @@ func printable(err error) string {
 		}
 		return r
 	}, err.Error()))
-}
-
-// forEach calls f for the items concurrently, and stops at the first error.
-func forEach[T any](ctx context.Context, items []T, f func(context.Context, T) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var running sync.WaitGroup
-	slots := make(chan struct{}, workers)
-	for _, item := range items {
-		if slots <- struct{}{}; ctx.Err() != nil {
-			break
-		}
-		running.Go(func() {
-			if err := f(ctx, item); err != nil {
-				cancel(err)
-			}
-			<-slots
-		})
-	}
-	running.Wait()
-	return context.Cause(ctx)
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/clientconfig"
 )
 
@@ -57,9 +58,7 @@ func (t *transport) do(ctx context.Context, method, path string, _ []byte) (stat
 			}
 		}
 		if attempt < maxAttempts-1 {
-			select {
-			case <-time.After(t.backoff << attempt):
-			case <-ctx.Done():
+			if task.Sleep(ctx, t.backoff<<attempt) != nil {
 				return 0, nil, ctx.Err()
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
@@ -143,36 +144,29 @@ func (v *Verifier) manifest(ctx context.Context) (Committed, *tier.Manifest, err
 
 // segments verifies the segments of a manifest, and adds them to r.
 func (v *Verifier) segments(ctx context.Context, m *tier.Manifest, r *Result) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
 	var mu sync.Mutex
-	var running sync.WaitGroup
-	slots := make(chan struct{}, parallelSegments)
-	for _, s := range m.Segments {
-		if s.Next <= r.LogStart || ctx.Err() != nil {
-			continue
+	err := task.Range(ctx, len(m.Segments), parallelSegments, func(ctx context.Context, i int) error {
+		s := m.Segments[i]
+		if s.Next <= r.LogStart {
+			return nil
 		}
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			key := v.Location.SegmentKey(s.Upload)
-			err := v.segment(ctx, key, s.Segment)
-			if errors.Is(err, fs.ErrNotExist) {
-				err = missing
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if problem, damaged := errors.AsType[damage](err); damaged {
-				r.Damaged = append(r.Damaged, Damage{v.Location.URL(key), string(problem), s.First, s.Next})
-			} else if err != nil {
-				stop(err)
-			} else {
-				r.Segments, r.Records, r.Bytes = r.Segments+1, r.Records+s.Records, r.Bytes+s.Size
-			}
-		})
-	}
-	running.Wait()
-	if err := context.Cause(ctx); err != nil || len(r.Damaged) == 0 {
+		key := v.Location.SegmentKey(s.Upload)
+		err := v.segment(ctx, key, s.Segment)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = missing
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if problem, damaged := errors.AsType[damage](err); damaged {
+			r.Damaged = append(r.Damaged, Damage{v.Location.URL(key), string(problem), s.First, s.Next})
+		} else if err != nil {
+			return err
+		} else {
+			r.Segments, r.Records, r.Bytes = r.Segments+1, r.Records+s.Records, r.Bytes+s.Size
+		}
+		return nil
+	})
+	if err != nil || len(r.Damaged) == 0 {
 		return err
 	}
 	now, err := v.Describe(ctx)

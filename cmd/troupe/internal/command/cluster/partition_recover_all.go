@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
@@ -108,16 +107,7 @@ func planOffline(ctx context.Context, broker *client.Client) ([]*plannedRecovery
 
 // forEachRecovery calls do for each plan, several at a time.
 func forEachRecovery(plans []*plannedRecovery, do func(*plannedRecovery)) {
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	for range min(len(plans), cli.DescribeConcurrency) {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < len(plans); i = int(next.Add(1)) - 1 {
-				do(plans[i])
-			}
-		})
-	}
-	workers.Wait()
+	_ = task.All(plans, cli.DescribeConcurrency, func(p *plannedRecovery) error { do(p); return nil })
 }
 
 // skipped returns why --all skips a partition, or "".

@@ -8,12 +8,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
@@ -136,23 +135,14 @@ func describeListed(ctx context.Context, broker *client.Client, names []string) 
 
 // describeEach describes topics, and skips those for whose error ignore returns true.
 func describeEach(ctx context.Context, broker *client.Client, names []string, ignore func(error) bool) ([]*protocol.DescribeTopicResponse, error) {
-	topics, errs := make([]*protocol.DescribeTopicResponse, len(names)), make([]error, len(names))
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	for range min(len(names), cli.DescribeConcurrency) {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < len(names) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				topics[i], errs[i] = broker.DescribeTopic(ctx, names[i])
-				if errs[i] != nil && !ignore(errs[i]) {
-					cancel(errs[i])
-				}
-			}
-		})
-	}
-	workers.Wait()
-	if err := context.Cause(ctx); err != nil {
+	topics := make([]*protocol.DescribeTopicResponse, len(names))
+	err := task.Range(ctx, len(names), cli.DescribeConcurrency, func(ctx context.Context, i int) (err error) {
+		if topics[i], err = broker.DescribeTopic(ctx, names[i]); err != nil && ignore(err) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(topics, func(t *protocol.DescribeTopicResponse) bool { return t == nil }), nil

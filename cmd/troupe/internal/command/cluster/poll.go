@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 const (
@@ -18,9 +20,7 @@ func poll(ctx context.Context, check func() (done bool, err error)) error {
 		if done, err := check(); done || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if task.Sleep(ctx, pause) != nil {
 			return ctx.Err()
 		}
 	}

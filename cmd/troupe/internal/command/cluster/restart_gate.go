@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
@@ -49,9 +50,7 @@ func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) erro
 			return clusterStatus(g.session, out, cluster, wanted, "a new broker is not registered in the catalog yet")
 		}
 		if h.Brokers > 1 { // a broker may have been killed just before this command
-			select {
-			case <-time.After(staleTime - time.Since(g.began)):
-			case <-ctx.Done():
+			if task.Sleep(ctx, staleTime-time.Since(g.began)) != nil {
 				return ctx.Err()
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
@@ -143,12 +144,7 @@ type verifier struct {
 // pause waits until a request that started at began has taken as long as its bytes allow, and at
 // least minimum.
 func (r *verifier) pause(ctx context.Context, began time.Time, bytes int64, minimum time.Duration) error {
-	select {
-	case <-time.After(max(time.Duration(float64(bytes)/r.rate*float64(time.Second)), minimum) - time.Since(began)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return task.Sleep(ctx, max(time.Duration(float64(bytes)/r.rate*float64(time.Second)), minimum)-time.Since(began))
 }
 
 // verify compares the replicas of each partition in turn, and prints the results.

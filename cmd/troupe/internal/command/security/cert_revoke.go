@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
@@ -145,10 +146,7 @@ func awaitCutoff(ctx context.Context, s *cli.Session, effective []client.Revocat
 			wait.Round(time.Second))
 		return
 	}
-	select {
-	case <-time.After(wait):
-	case <-ctx.Done():
-	}
+	_ = task.Sleep(ctx, wait)
 }
 
 func certUnrevokeCommand(s *cli.Session) *cobra.Command {

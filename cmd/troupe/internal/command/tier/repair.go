@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
@@ -101,27 +101,18 @@ func repairTiered(ctx context.Context, s *cli.Session, action protocol.TierActio
 
 // repairEach fills in the results. It returns only errors that concern all partitions.
 func repairEach(ctx context.Context, broker *client.Client, action protocol.TierAction, all []repairedTier) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var running sync.WaitGroup
-	slots := make(chan struct{}, parallelRepairs)
-	for i := range all {
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			r := &all[i]
-			switch resp, err := broker.RepairTier(ctx, r.Topic, r.Partition, action); {
-			case errors.Is(err, client.CodeNotAuthorized), errors.Is(err, client.CodeUpgradeNeeded):
-				stop(err)
-			case err != nil:
-				r.Problem = err.Error()
-			default:
-				r.Changes, r.Problem = resp.Changes, resp.Problem
-			}
-		})
-	}
-	running.Wait()
-	return context.Cause(ctx)
+	return task.Range(ctx, len(all), parallelRepairs, func(ctx context.Context, i int) error {
+		r := &all[i]
+		switch resp, err := broker.RepairTier(ctx, r.Topic, r.Partition, action); {
+		case errors.Is(err, client.CodeNotAuthorized), errors.Is(err, client.CodeUpgradeNeeded):
+			return err
+		case err != nil:
+			r.Problem = err.Error()
+		default:
+			r.Changes, r.Problem = resp.Changes, resp.Problem
+		}
+		return nil
+	})
 }
 
 func printRepairedTiers(s *cli.Session, all []repairedTier) (err error) {

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/mirror"
@@ -71,18 +70,12 @@ func topicSizes(ctx context.Context, broker *client.Client, topics []protocol.Me
 	ctx, cancel := context.WithTimeout(ctx, topicSizesWait)
 	defer cancel()
 	described := make([]*protocol.DescribeTopicResponse, len(topics))
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	for range min(len(topics), cli.DescribeConcurrency) {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < len(topics) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				if t, err := broker.DescribeTopic(ctx, topics[i].Topic); err == nil {
-					described[i] = t
-				}
-			}
-		})
-	}
-	workers.Wait()
+	_ = task.Range(ctx, len(topics), cli.DescribeConcurrency, func(ctx context.Context, i int) error {
+		if t, err := broker.DescribeTopic(ctx, topics[i].Topic); err == nil {
+			described[i] = t
+		}
+		return nil
+	})
 	sizes := map[string]int64{}
 	unknown := func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }
 	for i, t := range described {

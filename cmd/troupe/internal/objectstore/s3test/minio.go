@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"troupe/cmd/internal/launch"
 	"troupe/simulation/seaweed"
 )
 
@@ -55,7 +56,7 @@ func runMinIO(t testing.TB, address string) error {
 		"MINIO_KMS_SECRET_KEY=" + KMSKey + ":" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
 	}
 	var log bytes.Buffer
-	command.Stdout, command.Stderr, command.SysProcAttr = &log, &log, childAttributes()
+	command.Stdout, command.Stderr, command.SysProcAttr = &log, &log, launch.Attributes(true)
 	if err := command.Start(); err != nil {
 		return err
 	}

@@ -1,0 +1,2 @@
+// Package stats summarizes the rounds of a benchmark.
+package stats

@@ -1,9 +1,0 @@
-package gotest
-
-import "syscall"
-
-// childAttributes gives a child its own process group, and makes the kernel kill it if this process
-// is killed.
-func childAttributes() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-}

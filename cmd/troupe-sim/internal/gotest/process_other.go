@@ -1,8 +1,0 @@
-//go:build !linux
-
-package gotest
-
-import "syscall"
-
-// childAttributes gives a child its own process group.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
