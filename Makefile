@@ -29,7 +29,7 @@ build: ## build bin/troupe and bin/troupe-sim
 	go build -o bin/ ./cmd/troupe ./cmd/troupe-sim
 
 # The packages that the simulator and applications' tests import.
-LIBRARIES := actors gateway membership partitions simulation wal cmd/troupe/charset
+LIBRARIES := actors gateway membership partitions simulation wal
 
 # A binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
 bin/troupe: go.mod go.sum $(shell find actors cmd/internal cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
@@ -113,7 +113,7 @@ GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m 
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
 # The short tier leaves out tools and suites that take long to compile or run.
-LONG  := cmd/nightly cmd/packages.* cmd/released.* cmd/internal/.* cmd/troupe/.* cmd/troupe-sim.* gateway/kafka/answers \
+LONG  := cmd/nightly cmd/packages.* cmd/released.* cmd/internal/.* cmd/troupe/.* cmd/troupe-sim.* gateway/kafka/answers gateway/charset \
   $(addprefix simulation/,real serve simtest.* timeline internal/.*)
 SPACE := $(subst ,, )
 OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
@@ -157,7 +157,7 @@ nightly: build ## run the checks that CI omits, with new seeds (hours); select w
 	@bin/nightly $(if $(SEED),-seed '$(SEED)') '$(PARTS)'
 
 # The race detector is about ten times slower, so it runs only on concurrent code, at the reduced sizes that
-# simulation/tier selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
+# simulation/testenv selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
 # or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
 # simulator's worker processes.
 CONCURRENT := actors/remote membership $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)

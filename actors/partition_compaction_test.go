@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
@@ -476,7 +476,7 @@ func TestNextPassIsDueAfterADelayedTrim(t *testing.T) {
 }
 
 func TestStuckFollowerDelaysTrimsOnlyOnce(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := newCompactingCluster(t)
 	leader, stuck := c.leader(c.p), c.followers()[0]
 	c.lose = func(_, to id.Node, frame []byte) bool { // it still gets heartbeats
@@ -549,7 +549,7 @@ func TestQuarantinedReplicaServesNoOldValues(t *testing.T) {
 }
 
 func TestComparisonsPostponeCompactionForALimitedTime(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := newCompactingCluster(t, "segment.ms=2000", "min.cleanable.dirty.ratio=0")
 	compare := func(seconds int) {
 		for range seconds / 2 {

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
@@ -132,7 +132,7 @@ func TestPullWaitsForDiskSpaceAndSurvivesWriteErrors(t *testing.T) {
 
 // A throttled move takes minutes. It is not canceled, and the leader's segments stay as they are.
 func TestThrottledMoveOfCompactedData(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := newWALCluster(t, 4, Limits{})
 	c.put(0, 100, "old")
 	c.compact(c.brokers[1:]...)

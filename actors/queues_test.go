@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // testQueue is a queue in one partition of a test cluster.
@@ -578,7 +578,7 @@ func TestIdleQueuesNeedNoTicks(t *testing.T) {
 
 // The state of queues is in checkpoints on disk, and moves to a new replica in a snapshot.
 func TestLargeQueueStateMoves(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := newWALCluster(t, 4, Limits{})
 	for _, b := range c.brokers {
 		b.node.shared.check = false // it visits every range in every turn

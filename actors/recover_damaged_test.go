@@ -11,7 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Salvage implements salvageDisk for logs whose entries are all readable.
@@ -71,7 +71,7 @@ func (c *testCluster) expectRecovered(p id.Partition, next id.Offset, records ..
 }
 
 func TestRecoverWithoutIntactReplica(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c, p := recoverable(t)
 	behind := c.brokers[0]
 	behind.kill()

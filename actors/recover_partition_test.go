@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // recover recovers a partition through a broker, from the replica on broker from, or from any if
@@ -206,7 +206,7 @@ func TestOldMajorityComesBack(t *testing.T) {
 // If building an heir fails at any step, its broker finishes it after a restart, wherever the crash
 // left it.
 func TestHeirIsMadeInSteps(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	large := func(r string) string { return strings.Repeat(r, 900<<10) } // together more than inheritBytes
 	want := []string{large("a"), large("b"), large("c"), large("d"), large("e"), large("f")}
 	failed := 0

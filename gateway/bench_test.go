@@ -9,7 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // instantBroker completes everything at once and stores nothing, so that a benchmark measures only
@@ -85,7 +85,7 @@ func BenchmarkSessionFetch(b *testing.B) {
 
 // In batch form, neither Produce nor Fetch allocates per record.
 func TestSessionAllocations(t *testing.T) {
-	tier.NoRace(t, "under the race detector, pools drop items at random")
+	testenv.NoRace(t, "under the race detector, pools drop items at random")
 	broker := &instantBroker{fakeBroker: newFakeBroker(t, topic("a", 1))}
 	s := NewSession(broker, Limits{}, func(r Reply) { r.Frame(); r.Done() })
 	count := func(m protocol.Message) float64 {

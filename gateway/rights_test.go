@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // permission is a permission that an ACL grants: an operation on the topic, the group or the cluster of
@@ -198,7 +198,7 @@ func newClientWith(t testing.TB, b *fakeBroker, rights ...permission) *sessionCl
 // TestEveryRequestTakesItsRights sends every API with no ACL, with each ACL, and with each pair of
 // them.
 func TestEveryRequestTakesItsRights(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	requests, all := everyRequest(t), everyPermission()
 	sets := [][]permission{nil}
 	for i, a := range all {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // socketPair connects two sockets with small buffers.
@@ -50,7 +50,7 @@ func TestDirectWriterReturnsWhatIsLeft(t *testing.T) {
 	defer server.Close()
 	w := newDirectWriter(server)
 	if w == nil {
-		tier.Unsupported(t, "every write may wait here")
+		testenv.Unsupported(t, "every write may wait here")
 	}
 	all := make([]byte, 16<<20)
 	for i := range all {

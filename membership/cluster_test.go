@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestThreeBrokersFindEachOther(t *testing.T) {
@@ -98,7 +98,7 @@ func TestFailureLeavingAndReturn(t *testing.T) {
 }
 
 func TestSurvivorRejoinsEverybodyElse(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	b := member(t, 2)
 	c := member(t, 3, b)
 	a := member(t, 1, b) // of c it knows from gossip only
@@ -169,7 +169,7 @@ func TestRestartElsewhereIsLetInAtOnce(t *testing.T) {
 // TestSuccessorThatDiesIsMissed: memberlist never knew the later start, so it cannot detect its
 // failure.
 func TestSuccessorThatDiesIsMissed(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	slow := quick
 	slow.Suspicion = 10 // about two seconds, by which time the successor has ended
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Timing: slow})
@@ -337,7 +337,7 @@ func TestSecretIsRotatedWhileRunning(t *testing.T) {
 }
 
 func TestCopiedDirectoryIsRefused(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	timing := quick // in which the original is not taken for dead, however busy this machine is
 	timing.Suspicion, timing.Exchange = 1000, 50*time.Millisecond
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Timing: timing})

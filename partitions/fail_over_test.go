@@ -9,7 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestThreeReplicasElectAndReplicate(t *testing.T) {
@@ -300,7 +300,7 @@ func TestStrangersAreDropped(t *testing.T) {
 // agree, and have every acknowledged record.
 func TestRandomTroubleLosesNothing(t *testing.T) {
 	seeds := uint64(300)
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		seeds = 50
 	}
 	for seed := range seeds {

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // modelProducer is a transactional producer together with its state in the coordinator.
@@ -51,7 +51,7 @@ type txnWorkload struct {
 
 func TestRandomTransactions(t *testing.T) {
 	seeds, commits := uint64(30), 0
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		seeds = 6
 	}
 	for seed := range seeds {

@@ -37,14 +37,14 @@ type Broker struct {
 	// scope owns the events that outlive an instance: restarts and scheduled faults.
 	scope  *Life
 	logger *slog.Logger
-	// volume holds the twin's files. With real files, the mirror holds them, and volume is what the
+	// volume holds the twin's files. With real files, the tracker holds them, and volume is what the
 	// last power loss left.
-	volume *Volume
-	mirror *Mirror // nil for the twin
-	free   int64   // free bytes on the volume
-	drift  Drift
-	slow   slowness
-	starts int
+	volume  *Volume
+	tracker *fileTracker // nil for the twin
+	free    int64        // free bytes on the volume
+	drift   Drift
+	slow    slowness
+	starts  int
 
 	dark bool // permanently down or unreachable
 	// absent is set until the broker joins the cluster.
@@ -88,8 +88,8 @@ func newBroker(c *Cluster, number int) *Broker {
 // newDisk gives the broker an empty disk.
 func (b *Broker) newDisk() {
 	if b.world.realFiles {
-		b.mirror = newMirror()
-		b.disk = &RealDisk{mirror: b.mirror}
+		b.tracker = newFileTracker()
+		b.disk = &RealDisk{tracker: b.tracker}
 		return
 	}
 	b.volume = NewVolume()
@@ -99,7 +99,7 @@ func (b *Broker) newDisk() {
 // openDisk opens the disk for a new instance.
 func (b *Broker) openDisk() (err error) {
 	if b.world.realFiles {
-		b.disk, err = openRealDisk(b.world, b.device, b.mirror, fmt.Sprintf("%s-%d", b.name, b.starts))
+		b.disk, err = openRealDisk(b.world, b.device, b.tracker, fmt.Sprintf("%s-%d", b.name, b.starts))
 		return err
 	}
 	disk, err := openDisk(b.world, b.device, b.disk.(*Disk).remembered())
@@ -315,7 +315,7 @@ func (b *Broker) losePower(why string) {
 func (b *Broker) cutPower() {
 	b.disk.close()
 	if b.world.realFiles {
-		b.volume = b.mirror.powerLoss(b.random, b.world.plan, b.name)
+		b.volume = b.tracker.powerLoss(b.random, b.world.plan, b.name)
 	} else {
 		b.volume.PowerLoss(b.random, b.world.plan, b.name)
 	}

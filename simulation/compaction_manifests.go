@@ -80,7 +80,7 @@ func (l *recordedLog) manifest() *compaction.Manifest {
 
 // directory returns the path of the log's real files.
 func (l *recordedLog) directory() string {
-	return filepath.Join(l.disk.mirror.path, replicaDirectory(l.partition, l.replica))
+	return filepath.Join(l.disk.tracker.path, replicaDirectory(l.partition, l.replica))
 }
 
 // readSegment returns the batches of a compacted segment. It bypasses wal, which may be wrong.
@@ -172,7 +172,7 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 	}
 	if durable {
 		h.installed[l.replica] = m.Through
-		directory := l.disk.mirror.find(l.directory())
+		directory := l.disk.tracker.find(l.directory())
 		if stored := directory.durable[manifestFile]; stored == nil || !bytes.Equal(stored.file.synced, m.AppendTo(nil)) {
 			w.violate(oracle.NewViolation("manifest-not-durable",
 				"replica %d of %v has installed a manifest that a power loss would undo", l.replica, l.partition))
@@ -191,9 +191,9 @@ func (d *RealDisk) checkManifestRename(path string) {
 	if filepath.Base(path) != manifestFile+tempSuffix {
 		return
 	}
-	m, err := compaction.ParseManifest(d.mirror.find(path).file.synced)
+	m, err := compaction.ParseManifest(d.tracker.find(path).file.synced)
 	if err == nil {
-		durable := d.mirror.find(filepath.Dir(path)).durable
+		durable := d.tracker.find(filepath.Dir(path)).durable
 		for _, s := range m.Segments {
 			if file := durable[s.Name()]; file == nil || int64(len(file.file.synced)) != s.Size && !d.world.damageMap.any(m.Partition) {
 				err = fmt.Errorf("%s is not durable", s.Name())

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // setLacking returns a set of runs with the options that real seeds draw, in which everything happened
@@ -40,7 +40,7 @@ func drawnOptions(c Config, seeds uint64) (all []Options) {
 }
 
 func TestDefaultSetDemandsEverything(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	options := drawnOptions(Config{}, 100)
 	whole := setLacking(options, minCoverageRuns, "")
 	must(t, whole.Err())
@@ -59,7 +59,7 @@ func TestDefaultSetDemandsEverything(t *testing.T) {
 }
 
 func TestSetDoesNotDemandWhatItsOptionsExclude(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, c := range map[string]Config{
 		"wiped-disk": {Mirrors: MirrorsAlways}, "half-upgraded": {Tiering: TieringAlways},
 		"journal-commit": {Compaction: CompactionNever}, "dismissed": {Nodes: 3},

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // degradedCluster is a cluster with production's limits and a light load, whose brokers have warmed up.
@@ -79,7 +79,7 @@ func (c *degradedCluster) leads(broker int) (n int) {
 }
 
 func TestSlowBrokerIsDemotedAndReturns(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -108,7 +108,7 @@ func TestSlowBrokerIsDemotedAndReturns(t *testing.T) {
 }
 
 func TestEvenOrBriefSlownessDemotesNobody(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -128,7 +128,7 @@ func TestEvenOrBriefSlownessDemotesNobody(t *testing.T) {
 }
 
 func TestAnHourHasFewDemotions(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -156,7 +156,7 @@ func TestAnHourHasFewDemotions(t *testing.T) {
 }
 
 func TestHalfUpgradedClusterKeepsItsLeaders(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := newDegradedCluster(t, 3, func(w *World) {
 		w.options.Earlier, w.options.EarlierLevel, w.cluster.brokers[1].maxLevel = []int{1}, catalog.Tiering, catalog.Tiering
 	})
@@ -168,7 +168,7 @@ func TestHalfUpgradedClusterKeepsItsLeaders(t *testing.T) {
 }
 
 func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for _, cut := range []string{"partition a from b", "partition a to b"} {
 		t.Run(cut, func(t *testing.T) {
 			c := newDegradedCluster(t, 3, nil)
@@ -199,7 +199,7 @@ func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
 }
 
 func TestFailoverBesideASlowBroker(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for _, fault := range []string{"disk 100ms", "link 300ms", "process 300ms"} {
 		for phase := range time.Duration(10) {
 			t.Run(fault, func(t *testing.T) {

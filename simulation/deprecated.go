@@ -24,3 +24,8 @@ func (t *Twin) StartWithin(bytes int64) (next id.Offset, err error) {
 	}
 	return next, nil
 }
+
+// Mirror tracks which contents of real files are durable.
+//
+// Deprecated: It has no exported methods.
+type Mirror = fileTracker

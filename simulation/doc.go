@@ -114,6 +114,6 @@
 //
 // Start reading at run.go (the phases of a run), then broker.go and cluster.go (what is replaced),
 // scheduler.go (how the order of steps is drawn), disk.go and volume.go (what a crash loses;
-// real_disk.go and mirror.go do the same for real files), plan.go (which faults happen), and
+// real_disk.go and tracker.go do the same for real files), plan.go (which faults happen), and
 // replica_checker.go and package oracle (the invariants).
 package simulation

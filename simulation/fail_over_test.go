@@ -5,18 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestWritesResume is the short form of `troupe-sim --study failover`. Time is virtual, so the
 // limits can be enforced.
 func TestWritesResume(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
 	seeds := uint64(24)
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		seeds = 4
 	}
 	for _, ending := range Endings() {

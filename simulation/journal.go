@@ -165,7 +165,7 @@ func (p *inode) journaled(records []wal.JournalRecord, base id.Offset, sent []by
 }
 
 // markReplay counts what the journal holds for a broker that starts, and reports whether it has records.
-func (m *Mirror) markReplay(marks *Marks) bool {
+func (m *fileTracker) markReplay(marks *Marks) bool {
 	_, journal := parseJournal(m.top.capturedBytes)
 	if len(journal.Records) == 0 {
 		return false

@@ -37,7 +37,7 @@ func (b *Broker) maybeCorruptJournal() bool {
 	}
 	state, journal := parseJournal(b.volume.Synced)
 	// A second corruption could destroy the evidence of the first.
-	if len(journal.Groups) < 2 || journal.Damage != nil || b.mirror.corruptedJournal == state.ID {
+	if len(journal.Groups) < 2 || journal.Damage != nil || b.tracker.corruptedJournal == state.ID {
 		return false
 	}
 	group := journal.Groups[b.damage.IntN(len(journal.Groups)-1)]
@@ -49,7 +49,7 @@ func (b *Broker) maybeCorruptJournal() bool {
 		done = b.damageGroup(state, group, at)
 	}
 	if done {
-		b.mirror.corruptedJournal = state.ID
+		b.tracker.corruptedJournal = state.ID
 	}
 	return done
 }
@@ -90,7 +90,7 @@ func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted 
 	if !w.several() || !b.cluster.founded || b.absent || w.scheduler.Now() < w.unseenTopicUntil {
 		return nil, false
 	}
-	replicas := b.mirror.top.names["replicas"]
+	replicas := b.tracker.top.names["replicas"]
 	if replicas == nil {
 		return nil, false
 	}
@@ -142,8 +142,8 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 }
 
 func (b *Broker) removeJournalFile(name string) {
-	delete(b.mirror.top.names, name)
-	delete(b.mirror.top.durable, name)
+	delete(b.tracker.top.names, name)
+	delete(b.tracker.top.durable, name)
 	b.world.trace.storageEvent(b.name, "damage", "removed", "%s", name)
 }
 

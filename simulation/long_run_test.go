@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestLongRunLevelsOff compares the third and fourth minute of a run with its last two: the load must
 // go on, and the live heap must hardly grow.
 func TestLongRunLevelsOff(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const (
 		length            = 8 * time.Minute
 		maxBytesPerMinute = 250 << 10

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const (
@@ -45,7 +45,7 @@ type footprint struct {
 }
 
 func TestStateLevelsOffWithinAMonth(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/simulation/timeline"
 )
 
@@ -47,7 +47,7 @@ func TestNamesReplaceIDs(t *testing.T) {
 }
 
 func TestRecordedEvents(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	var text strings.Builder
 	c := Config{Seed: 5, Nodes: 3, Length: 4 * time.Second, Compaction: CompactionNever}
 	silent := Run(c)

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // change replaces the text from with to in a source file. from must occur exactly once.
@@ -207,7 +207,7 @@ func plantedBugs(all bool) (bugs []bug) {
 const everyPlanted = "TROUPE_PLANTED"
 
 func TestPlantedBugsAreFound(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	all, ranges, cleanSeeds := os.Getenv(everyPlanted) != "", []string{"0"}, "3"
 	if all {
 		ranges, cleanSeeds = []string{"0", "1000", "2000"}, "10"

@@ -11,10 +11,10 @@ import (
 )
 
 // realDevice is a Device under the production wal. It performs the operations on real files and
-// reports them to the mirror. It implements wal.Steps.
+// reports them to the tracker. It implements wal.Steps.
 type realDevice struct {
 	*Device
-	mirror       *Mirror
+	tracker      *fileTracker
 	segmentBytes int64
 	// tails holds the last segment of each log that is open for appending, by directory.
 	tails map[string]*tailEnd
@@ -91,20 +91,20 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 		}
 	}
 	if d.dead {
-		d.mirror.capture() // whatever wal does after the crash is discarded
+		d.tracker.capture() // whatever wal does after the crash is discarded
 	}
 	return err
 }
 
 // nameOf returns a path relative to the broker's directory, which is the same for every instance.
 func (d *realDevice) nameOf(path string) string {
-	return strings.TrimPrefix(strings.TrimPrefix(path, d.mirror.path), "/")
+	return strings.TrimPrefix(strings.TrimPrefix(path, d.tracker.path), "/")
 }
 
 // write performs a pwrite. After a failure or crash, part of the data may have been written.
 func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	d.inPlace = d.inPlace || strings.HasSuffix(s.Path, "/"+hardStateFile)
-	p := d.mirror.find(s.Path)
+	p := d.tracker.find(s.Path)
 	if p == nil {
 		return &fs.PathError{Op: "stat", Path: s.Path, Err: syscall.ENOENT}
 	}
@@ -169,7 +169,7 @@ func (d *realDevice) roll(directory string) (err error) {
 	if tail.size() < d.segmentBytes {
 		return nil
 	}
-	at := d.mirror.find(directory)
+	at := d.tracker.find(directory)
 	at.scan(directory)
 	for _, name := range sortedKeys(at.names) {
 		if !(victim{name: name}).segment() || name <= filepath.Base(tail.path) {
@@ -187,21 +187,21 @@ func (d *realDevice) roll(directory string) (err error) {
 	return err
 }
 
-// synced updates the mirror after a successful operation.
+// synced updates the tracker after a successful operation.
 func (d *realDevice) synced(s wal.Step) {
 	switch s.Kind {
 	case wal.StepSync:
-		if p := d.mirror.find(s.Path); p != nil {
+		if p := d.tracker.find(s.Path); p != nil {
 			p.sync(0)
 		}
 	case wal.StepSyncTail:
 		d.trace.mixBytes(d.tails[s.Path].settle())
 	case wal.StepSyncDirectory:
-		if p := d.mirror.find(s.Path); p != nil {
+		if p := d.tracker.find(s.Path); p != nil {
 			p.syncNames(s.Path)
 		}
 	case wal.StepTruncate:
-		d.mirror.find(s.Path).change()
+		d.tracker.find(s.Path).change()
 	case wal.StepOpenTail:
 		d.tails[s.Path] = d.lastSegment(s.Path)
 	}
@@ -209,7 +209,7 @@ func (d *realDevice) synced(s wal.Step) {
 
 // lastSegment finds a log's active segment.
 func (d *realDevice) lastSegment(directory string) *tailEnd {
-	p := d.mirror.find(directory)
+	p := d.tracker.find(directory)
 	p.scan(directory)
 	last := ""
 	for name := range p.names { // any order: the highest counts
@@ -234,7 +234,7 @@ func (d *realDevice) unsynced(s wal.Step) {
 	if s.Kind == wal.StepSyncTail {
 		tail := d.tails[s.Path]
 		tail.forget(tail.path)
-	} else if p := d.mirror.find(s.Path); p != nil {
+	} else if p := d.tracker.find(s.Path); p != nil {
 		p.forget(s.Path)
 	}
 }
@@ -245,7 +245,7 @@ func (d *realDevice) closeTail(s wal.Step, do func() error) error {
 	if !d.dead {
 		err = d.step(s.Kind.String(), d.nameOf(s.Path), 0)
 		if d.dead {
-			d.mirror.capture()
+			d.tracker.capture()
 		}
 	}
 	delete(d.tails, s.Path)
@@ -266,15 +266,15 @@ func (d *realDevice) syncAll(err error) error {
 		d.syncAllFailed = false
 		return errInputOutput
 	case err == nil:
-		d.mirror.top.syncAll(d.mirror.path, d.lost)
+		d.tracker.top.syncAll(d.tracker.path, d.lost)
 		for _, directory := range sortedKeys(d.tails) {
 			if tail := d.tails[directory]; !d.lost[tail.inode] {
 				d.trace.mixBytes(tail.settle())
 			}
 		}
 	case !d.dead:
-		d.mirror.capture()
-		d.mirror.top.eachFile(func(p *inode) {
+		d.tracker.capture()
+		d.tracker.top.eachFile(func(p *inode) {
 			if len(p.file.dirty) > 0 && chance(d.random, 50) {
 				d.lost[p], d.syncAllFailed = true, true
 			}
@@ -289,7 +289,7 @@ func (d *realDevice) writeBack(s wal.Step, err error) {
 	if err == nil || d.dead {
 		return
 	}
-	if p := d.mirror.find(s.Path); p != nil && p.size() > int64(len(p.file.synced)) {
+	if p := d.tracker.find(s.Path); p != nil && p.size() > int64(len(p.file.synced)) {
 		d.lost[p], d.writebackFailed = true, true
 	}
 }
@@ -299,7 +299,7 @@ func (d *realDevice) pages(s wal.Step) error {
 	var p *inode
 	switch s.Kind {
 	case wal.StepSync:
-		p = d.mirror.find(s.Path)
+		p = d.tracker.find(s.Path)
 	case wal.StepSyncTail:
 		p = d.tails[s.Path].inode
 	}

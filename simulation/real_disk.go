@@ -20,7 +20,7 @@ type RealDisk struct {
 	*wal.Directory // nil if it could not be opened
 	world          *World
 	device         *realDevice
-	mirror         *Mirror
+	tracker        *fileTracker
 	poisoned       bool     // the register rejects all writes
 	level          id.Level // the highest feature level that the broker has set
 	// logs holds the most recently opened log of each replica, even if it is closed. failed holds
@@ -30,20 +30,20 @@ type RealDisk struct {
 }
 
 // openRealDisk writes out the files that the broker's earlier instances left, and opens them.
-func openRealDisk(w *World, device *Device, mirror *Mirror, name string) (*RealDisk, error) {
+func openRealDisk(w *World, device *Device, tracker *fileTracker, name string) (*RealDisk, error) {
 	path := filepath.Join(w.root, name)
-	d := &RealDisk{world: w, mirror: mirror, logs: map[id.Replica]*realLog{}, failed: map[id.Replica]bool{}}
+	d := &RealDisk{world: w, tracker: tracker, logs: map[id.Replica]*realLog{}, failed: map[id.Replica]bool{}}
 	d.device = &realDevice{
-		Device: device, mirror: mirror, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
+		Device: device, tracker: tracker, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
 		rolled: func() { w.marks.count(MarkRoll) }, renaming: d.checkManifestRename,
 		reused: func() { w.marks.count(MarkJournalReused) },
 	}
-	mirror.layOut(path)
+	tracker.layOut(path)
 	var awake func() int // nil means no limit
 	if w.options.AwakeLogs > 0 {
 		awake = func() int { return w.options.AwakeLogs }
 	}
-	replays, journal := mirror.markReplay(&w.marks), w.options.Journal
+	replays, journal := tracker.markReplay(&w.marks), w.options.Journal
 	saturation := w.streams.Named("saturation of " + name)
 	var err error
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
@@ -118,7 +118,7 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 
 // unfinished returns the marks for interrupted work that recovery must finish.
 func (d *RealDisk) unfinished(p id.Partition, r id.Replica) (marks []Mark) {
-	directory := filepath.Join(d.mirror.path, replicaDirectory(p, r))
+	directory := filepath.Join(d.tracker.path, replicaDirectory(p, r))
 	b, _ := os.ReadFile(filepath.Join(directory, hardStateFile)) // on an error, ParseSlots fails
 	if slot, err := wal.ParseSlots(b); err == nil && slot.Phase == wal.PhaseInstalling {
 		return []Mark{MarkInstallFinished}
@@ -156,11 +156,11 @@ func (d *RealDisk) rejecting() bool { return d.poisoned }
 // close implements brokerDisk. It closes the broker's files. The device is dead by then, so this
 // writes nothing.
 func (d *RealDisk) close() {
-	if d.mirror.path == "" {
+	if d.tracker.path == "" {
 		return
 	}
 	if !d.device.dead {
-		d.mirror.capture()
+		d.tracker.capture()
 		d.device.dead = true
 	}
 	for _, r := range slices.Sorted(maps.Keys(d.logs)) {
@@ -172,18 +172,18 @@ func (d *RealDisk) close() {
 		d.world.marks[MarkJournalFull] += int(stats.Overflows)
 		panicOnError(d.Directory.Close())
 	}
-	d.mirror.leave()
+	d.tracker.leave()
 }
 
 // missing implements brokerDisk. It inspects the durable data without using the log, which may have
 // bugs.
 func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 	why := "the partition has no log"
-	replicas := d.mirror.top.durable["replicas"]
+	replicas := d.tracker.top.durable["replicas"]
 	if replicas == nil {
 		return why
 	}
-	_, journal := parseJournal(d.mirror.top.syncedBytes)
+	_, journal := parseJournal(d.tracker.top.syncedBytes)
 	prefix := strings.TrimPrefix(replicaDirectory(p, 0), "replicas/")
 	prefix = strings.TrimSuffix(prefix, "0")
 	for _, name := range sortedKeys(replicas.durable) {

@@ -14,12 +14,12 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/simulation/leaks"
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // seeds returns how many seeds the tests run; `make sim` runs 500.
 func seeds() uint64 {
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		return 5
 	}
 	return 15
@@ -52,7 +52,7 @@ func everyPromiseIsKept(t *testing.T, seeds uint64, realDisk bool) {
 // TestCompactionAfterABrokerIsLostDuringAnUpgrade replays a seed in which a broker loses its disk
 // before the feature level has risen. Its former node ID holds the level back until it is removed.
 func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -117,9 +117,9 @@ func TestSameSeedSameHash(t *testing.T) {
 
 func sameSeedSameHash(t *testing.T, realDisk bool) {
 	seeds := 4
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		if realDisk {
-			tier.Long(t)
+			testenv.Long(t)
 		}
 		seeds = 1
 	}
@@ -150,7 +150,7 @@ func sameSeedSameHash(t *testing.T, realDisk bool) {
 }
 
 func TestTraceChangesNothing(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	var out strings.Builder
 	traced := Run(Config{Seed: 1, Length: 3 * time.Second, Trace: &out})
 	silent := Run(Config{Seed: 1, Length: 3 * time.Second})

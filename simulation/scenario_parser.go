@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/troupe/charset"
+	"troupe/gateway/charset"
 )
 
 // ErrScenario is wrapped by the error for an invalid scenario, which has one line of text for each
@@ -139,14 +139,15 @@ func (p *scenarioParser) readSettings(all []sourceLine) {
 		if name == "" && s.brokers == 0 && s.random == nil {
 			s.brokers, s.machines = 1, 1
 		}
-		all = slices.DeleteFunc(all, func(l sourceLine) bool {
-			w := &words{scenario: s, rest: l.words}
-			if name != "" && canonical(w.peek(), settingSynonyms) != name {
-				return false
+		var later []sourceLine
+		for _, l := range all {
+			if w := (&words{scenario: s, rest: l.words}); name == "" || canonical(w.peek(), settingSynonyms) == name {
+				p.check(l.number, s.set(w))
+			} else {
+				later = append(later, l)
 			}
-			p.check(l.number, s.set(w))
-			return true
-		})
+		}
+		all = later
 	}
 }
 

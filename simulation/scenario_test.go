@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func scenarioFiles(t testing.TB) []string {
@@ -37,7 +37,7 @@ func readScenario(t testing.TB, file string) *Scenario {
 // TestScenarios runs each named regression twice with its own seed, which must give the same hash,
 // and once with another seed, which must pass too. The short tier runs each once.
 func TestScenarios(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	files := scenarioFiles(t)
 	for _, file := range files {
 		readScenario(t, file)
@@ -52,7 +52,7 @@ func TestScenarios(t *testing.T) {
 			if first.Violation != nil {
 				t.Errorf("%v\nreplay: %s", first.Violation, first.Replay())
 			}
-			if tier.Reduced() {
+			if testenv.Reduced() {
 				return
 			}
 			if second := s.Run(nil); first.Hash != second.Hash {

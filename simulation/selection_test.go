@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -96,7 +96,7 @@ func TestFaultSetIsReadAndWritten(t *testing.T) {
 
 // TestOnlyChosenFaultsHappen checks that whole runs inject only the enabled faults.
 func TestOnlyChosenFaultsHappen(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -17,7 +18,7 @@ import (
 // TestShrinkKeepsWhatIsNeeded fakes all runs but the last. A run fails if the second crash, the
 // fourth lost frame and the seventh operation of a producer all happen.
 func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
@@ -80,7 +81,7 @@ func (s Selection) within(other Selection) Selection {
 // TestShrinkFindsThePlantedBug checks that shrinking isolates the crash that loses an unsynced vote
 // from a seed's other faults.
 func TestShrinkFindsThePlantedBug(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	binary := plant(t)
 	t.Setenv(plantedBug, "a vote that is not synced")
 	out, _ := exec.Command(binary, "--seeds", "50", "--nodes", "3", "--fail-fast", "--json", "--shrink", "100").Output()
@@ -106,7 +107,7 @@ func TestShrinkFindsThePlantedBug(t *testing.T) {
 
 // TestShrunkSeedIsSaved checks that the file of a shrunk seed replays it exactly.
 func TestShrunkSeedIsSaved(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	binary, file := plant(t), filepath.Join(t.TempDir(), "seed.txt")
 	t.Setenv(plantedBug, "a vote that is not synced")
 	out, _ := exec.Command(binary, "--seeds", "50", "--nodes", "3", "--fail-fast", "--json", "--shrink", "10", "--save", file).Output()

@@ -7,12 +7,12 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestTieredSeeds checks that seeds with tiered topics pass on both logs, and that they use the bucket.
 func TestTieredSeeds(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 
 	"troupe/actors"
 	"troupe/partitions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
@@ -103,7 +103,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 		must(t, real.Close())
 		filled++
 	}
-	if (filled == 0 || forgotten == 0) && !tier.Reduced() {
+	if (filled == 0 || forgotten == 0) && !testenv.Reduced() {
 		t.Fatalf("%d filled, %d forgotten", filled, forgotten)
 	}
 }

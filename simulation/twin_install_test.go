@@ -7,7 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // stop specifies a storage step at which the broker crashes or, unless dies is set, which fails.
@@ -46,7 +46,7 @@ func (w *World) bootStopping(t *testing.T, random *rand.Rand, at *stop) *Disk {
 // kill, a power loss or an error, and then interrupts its recovery in the same way. The log must
 // open in the old or the new state, with its durable term and vote.
 func TestTwinInstallStopped(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !apart(t) {
 		return
 	}

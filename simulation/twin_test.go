@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var (
@@ -344,7 +344,7 @@ func TestTwinKeepsWhatWasSynced(t *testing.T) {
 	}
 	t.Logf("faults: %v", faults)
 	t.Logf("marks: %v", marks)
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		return // too few seeds to require the rare cases
 	}
 	for _, m := range []Mark{MarkTearCut, MarkReplay, MarkCheckpoint, MarkRoll, MarkReopenAfterError, MarkFrontDropped, MarkDropFinished, MarkInstalled, MarkInstallFinished} {

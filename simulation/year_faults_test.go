@@ -69,7 +69,7 @@ func (c *calendar) loseJournal(*Broker) bool {
 	}
 	b.removeJournalFile("journal-0")
 	lost := map[id.Replica]id.Partition{}
-	for name := range b.mirror.top.names["replicas"].names {
+	for name := range b.tracker.top.names["replicas"].names {
 		if p, r, ok := parseReplicaDirectory(name); ok && p != catalog.Partition() {
 			lost[r] = p
 		}

@@ -13,13 +13,13 @@ import (
 	"testing"
 
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestStateLevelsOffWithinAYear runs TROUPE_YEARS years, with the seeds from TROUPE_SEED on.
 func TestStateLevelsOffWithinAYear(t *testing.T) {
 	if os.Getenv("TROUPE_YEARS") == "" {
-		tier.Elsewhere(t, "years")
+		testenv.Elsewhere(t, "years")
 	}
 	years, err := strconv.ParseUint(os.Getenv("TROUPE_YEARS"), 10, 64)
 	if err != nil || years == 0 {
@@ -137,11 +137,11 @@ var fileLimits = map[string]int{"journal": journalBytes / 2, "index": 5 << 10}
 
 // eachFile visits a broker's files, except for the spare file, whose size is fixed.
 func (c *calendar) eachFile(b *Broker, visit func(path string, size int)) {
-	if b.instance.over { // only the mirror has its files
-		eachMirrored(b.mirror.top, "", visit)
+	if b.instance.over { // only the tracker has its files
+		eachMirrored(b.tracker.top, "", visit)
 		return
 	}
-	must(c.T, fs.WalkDir(os.DirFS(b.mirror.path), ".", func(path string, e fs.DirEntry, err error) error {
+	must(c.T, fs.WalkDir(os.DirFS(b.tracker.path), ".", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || path == spareFile {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // crashedLog is a log as a kill left it on disk: entries 2 to 14 in one segment, acknowledged up to
@@ -187,7 +187,7 @@ func TestSegmentCutAtEveryByte(t *testing.T) {
 }
 
 func TestSegmentZeroFilledFromEveryByte(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	w := newCrashedLog(t)
 	whole := w.files[crashedSegment]
 	for at := w.ends[8]; at < len(whole); at++ {

@@ -16,7 +16,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // damagedLog is a closed log of many segments and three terms, which tests damage and fill.
@@ -167,7 +167,7 @@ func (w *damagedLog) reads(t *testing.T, what string, l *Log) {
 // repetitions returns how often to repeat a single-goroutine test: a few times in the short tier and
 // under the race detector, and many times otherwise.
 func repetitions(times, briefly int) int {
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		return briefly
 	}
 	return times
@@ -266,7 +266,7 @@ func TestFillKeepsTears(t *testing.T) {
 
 // TestFillInterrupted opens every state that a kill during a fill can leave, and fills the rest.
 func TestFillInterrupted(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	sys := &faulty{}
 	w := newDamagedLog(t, Options{system: sys}, false)
 	for what, spoil := range w.holeCases() {
@@ -285,7 +285,7 @@ func TestFillInterrupted(t *testing.T) {
 // TestFillFails fails each operation of a fill in turn. The rest is then filled, in this process or
 // the next.
 func TestFillFails(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	sys := &faulty{}
 	w := newDamagedLog(t, Options{system: sys}, false)
 	wounds := w.holeCases()
@@ -526,7 +526,7 @@ func TestFillAnything(t *testing.T) {
 		w.fillAll(t, fmt.Sprintf("seed %d", seed), 1+random.IntN(9))
 		healed++
 	}
-	if (healed < 80 || forgotten < 30) && !tier.Reduced() {
+	if (healed < 80 || forgotten < 30) && !testenv.Reduced() {
 		t.Fatalf("%d healed, %d forgotten", healed, forgotten)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"troupe/partitions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
@@ -16,7 +16,7 @@ func smallDisk(t *testing.T, options string) string {
 	t.Helper()
 	path := t.TempDir()
 	if err := unix.Mount("tmpfs", path, "tmpfs", 0, options); err != nil {
-		tier.Unsupported(t, "no small file system can be mounted here: %v", err)
+		testenv.Unsupported(t, "no small file system can be mounted here: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := unix.Unmount(path, unix.MNT_DETACH); err != nil {

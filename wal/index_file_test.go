@@ -15,7 +15,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var goldenIndexRecord = indexRecord{
@@ -281,7 +281,7 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 }
 
 func TestIndexAgreesWithAFullScan(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, k := rand.New(rand.NewPCG(seed, 0)), newTimedLog(t, IndexLevel)

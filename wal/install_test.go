@@ -15,7 +15,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // installCase is a log, the snapshot that replaces it, and what is expected before and after.
@@ -232,7 +232,7 @@ func TestInstallAmongWrites(t *testing.T) {
 
 // TestInstallInterrupted opens every state that a kill or a power loss between two steps can leave.
 func TestInstallInterrupted(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
 			sys := &faulty{}
@@ -410,7 +410,7 @@ func TestDamagedEndIsNoInstall(t *testing.T) {
 // TestInstallFails fails each operation of an installation in turn, and then reopens the log in
 // this process or the next. The operations that finish the installation are failed too.
 func TestInstallFails(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, begin := range installCases {
 		for mode := range repetitions(8, 2) {
 			after, restart, twice := mode&1 != 0, mode&2 != 0, mode&4 != 0

@@ -17,7 +17,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // repair damages the scene and accepts the loss. Exactly the records that the loss names must be
@@ -161,7 +161,7 @@ func TestRepairUsesTheLog(t *testing.T) {
 
 // TestRepairCompactedSegment damages each block and the footer of each segment.
 func TestRepairCompactedSegment(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	s := newCompactedScene(t)
 	for _, name := range s.segments {
@@ -289,7 +289,7 @@ func TestRepairWithWholeLog(t *testing.T) {
 // TestRepairCompactedLog damages each entry of a compacted partition's log: those below the
 // compacted end, the compaction entry, and those above.
 func TestRepairCompactedLog(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	s := newCompactedScene(t)
 	s.put(s.stored)

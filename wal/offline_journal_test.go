@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // offlineView is what the offline tools show of one log.
@@ -68,7 +68,7 @@ func crashedWithJournal(t *testing.T, seed uint64) *journalRig {
 }
 
 func TestOfflineToolsSeeWhatAReplayGives(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(5) {
 		r := crashedWithJournal(t, seed)
 		files := r.cache.files()

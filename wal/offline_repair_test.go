@@ -14,7 +14,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // scene is the files of a closed log of many segments. Tests damage, inspect and repair it.
@@ -174,7 +174,7 @@ func corrupt(what string, b []byte, at int) []byte {
 // TestEveryDamageIsSeenAndRepaired tries every kind of damage, at many places in every segment.
 func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 	step := 97
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		step = 970
 	}
 	for _, s := range []*scene{newScene(t), newScene(t, 17), newScene(t, 17, 31)} {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The broker's user and group, for tests that run as root.
@@ -47,7 +47,7 @@ func checkOwner(t *testing.T, b *bench) {
 // it.
 func TestRootLeavesTheOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can give files away")
+		testenv.Unsupported(t, "only root can give files away")
 	}
 	t.Run("a broker runs", func(t *testing.T) {
 		b := newBench(t, Options{SegmentBytes: 2048})

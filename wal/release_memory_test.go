@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A resting log can be read, holds no descriptor for writing, and can be written again.
@@ -163,7 +163,7 @@ func descriptors(t *testing.T, path string) (n int) {
 	t.Helper()
 	all, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
-		tier.Unsupported(t, "descriptors cannot be counted here")
+		testenv.Unsupported(t, "descriptors cannot be counted here")
 	}
 	for _, fd := range all {
 		if name, _ := os.Readlink(filepath.Join("/proc/self/fd", fd.Name())); strings.HasPrefix(name, path+"/") {

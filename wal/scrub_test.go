@@ -9,7 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // scrubAll scrubs every old segment, and returns the first index of each that does not verify, and the bytes read.
@@ -36,7 +36,7 @@ func scrubAll(t *testing.T, l partitions.Log) (bad []id.Index, total int64) {
 // TestScrub checks that a scrub reads exactly the closed segments, and finds damage wherever an
 // open does not look.
 func TestScrub(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	s := newScene(t, 17, 31)
 	names := s.segments()
 	old := names[:len(names)-2] // an opening surveys the last two

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A round in which nothing has changed does not look at the partitions, also while a broker is away.
@@ -29,7 +29,7 @@ func TestUnchangedClusterIsNotPlannedAgain(t *testing.T) {
 
 // Whatever happens to a cluster, a planner that has seen all of it decides the same as a new one.
 func TestPlannerDecidesTheSameWithoutItsMemory(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		w := newModelCluster(t, 1, 2, 3)

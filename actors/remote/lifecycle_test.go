@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestLargestFrames checks that frames of the max size arrive whole, and that one more byte is
@@ -324,7 +324,7 @@ func TestBudget(t *testing.T) {
 
 // TestAttemptsLeaveNothing repeatedly tries to reach a peer that is gone.
 func TestAttemptsLeaveNothing(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	var minutes atomic.Int64 // no pause between attempts
 	p := newPair(t, func(o *Options) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(minutes.Add(1)) * time.Minute) }
@@ -360,7 +360,7 @@ func (l *Link) processes() (n int) {
 
 // TestSilentPeer checks the timeout for a peer that accepts connections and never responds.
 func TestSilentPeer(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := newPair(t)
 	listenSilently(t, p)
 	p.a.Send(mutely, []byte("hello?"))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const testCluster = 0xC1
@@ -54,7 +54,7 @@ func (w *directory) move(n id.Node, address string) {
 // open opens a broker on a free port of loopback, and makes its address known.
 func (w *directory) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
-	tier.NoRace(t, "two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
+	testenv.NoRace(t, "two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
 	return w.openAlone(t, n, change...)
 }
 

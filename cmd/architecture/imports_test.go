@@ -43,7 +43,7 @@ func mayImport(r *layer, f *file, target string) (permitted string, ok bool) {
 		if to == nil {
 			return "the layers of the table", false
 		}
-		ok = to == r && !r.separate || slices.Contains(r.imports, to.folder) || f.isTest() && (slices.Contains(r.tests, to.folder) || to.folder == testTiers)
+		ok = to == r && !r.separate || slices.Contains(r.imports, to.folder) || f.isTest() && (slices.Contains(r.tests, to.folder) || to.folder == testEnv)
 		ok = ok || within(r.folder, "cmd") && slices.Contains(plumbing, folder)
 		return "{" + strings.Join(r.imports, ", ") + "}", ok
 	case strings.Contains(strings.SplitN(target, "/", 2)[0], "."):
@@ -52,5 +52,16 @@ func mayImport(r *layer, f *file, target string) (permitted string, ok bool) {
 	default:
 		exempt := f.isTest() || slices.Contains(r.exempt, f.path)
 		return "the standard library without {" + strings.Join(r.banned, ", ") + "}", exempt || !anyWithin(target, r.banned)
+	}
+}
+
+// TestNoImportPointsUp checks the table itself: no library may import from cmd.
+func TestNoImportPointsUp(t *testing.T) {
+	for _, r := range layers {
+		for _, folder := range r.imports {
+			if within(folder, "cmd") && !within(r.folder, "cmd") {
+				t.Errorf("%s may import %s; move that code down", r.folder, folder)
+			}
+		}
 	}
 }

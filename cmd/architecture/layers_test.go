@@ -40,7 +40,7 @@ const commands = "cmd/troupe/internal/command"
 
 var commandImports = []string{
 	"actors", "actors/remote", "cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench",
-	"cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config",
+	"cmd/troupe/bench/experiment", "cmd/troupe/broker", "gateway/charset", "cmd/troupe/config",
 	"cmd/troupe/health", "cmd/troupe/internal/cli", "cmd/troupe/internal/clientconfig",
 	"cmd/troupe/internal/delivery", "cmd/troupe/internal/migrate", "cmd/troupe/internal/mirror",
 	"cmd/troupe/internal/objectstore", "cmd/troupe/internal/offline", "cmd/troupe/internal/oidc",
@@ -146,7 +146,7 @@ var layers = []layer{
 	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram", "golang.org/x/oauth2"},
 		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
 	{folder: "gateway/troupetest", imports: append([]string{"actors/remote", "gateway/registry"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
-	{folder: "simulation", imports: append([]string{"simulation/internal/hosting", "simulation/oracle", "simulation/timeline", "cmd/troupe/charset"}, brokerPackages...),
+	{folder: "simulation", imports: append([]string{"simulation/internal/hosting", "simulation/oracle", "simulation/timeline", "gateway/charset"}, brokerPackages...),
 		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks", "simulation/internal/appcheck"},
 		banned: []string{"net"}, exempt: []string{"simulation/memory.go"}, clockless: true, sequential: true},
 	// It only formats and compares text, for tests of what processes print.
@@ -157,7 +157,10 @@ var layers = []layer{
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/serve", tests: []string{"github.com/twmb/franz-go"},
 		imports: []string{"simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/internal/stage", "simulation/timeline"}},
-	{folder: testTiers},
+	{folder: testEnv},
+	// Deprecated forwarders, which nothing may import.
+	{folder: "simulation/tier", imports: []string{testEnv}},
+	{folder: "cmd/troupe/charset", imports: []string{"gateway/charset"}},
 	{folder: "simulation/internal/overlay", banned: []string{"net"}, clockless: true, sequential: true},
 	// A separate module, which sees Troupe as an application does.
 	{folder: "simulation/examples", imports: []string{"gateway/client", "simulation/simtest", "simulation/simtest/simregistry"},
@@ -175,7 +178,7 @@ var layers = []layer{
 	{folder: "simulation/simtest/simregistry", tests: []string{"github.com/twmb/franz-go"},
 		imports: []string{"gateway/access", "gateway/registry", "simulation/internal/stage", "simulation/simtest"}},
 	{folder: "simulation/simtest",
-		imports: []string{"cmd/troupe/charset", "partitions/catalog", "simulation", "simulation/internal/appcheck", "simulation/internal/hosting",
+		imports: []string{"gateway/charset", "partitions/catalog", "simulation", "simulation/internal/appcheck", "simulation/internal/hosting",
 			"simulation/internal/overlay", "simulation/internal/stage", "simulation/timeline"},
 		tests: []string{"gateway/client", "partitions/batch", "github.com/twmb/franz-go/pkg/kmsg"}},
 	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
@@ -198,12 +201,12 @@ var layers = []layer{
 	{folder: "cmd/troupe/bench/experiment", imports: []string{"cmd/troupe/bench", "cmd/troupe/local", "cmd/troupe/terminal", "gateway/client"},
 		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
 	{folder: "cmd/troupe/broker",
-		imports: []string{"cmd/troupe/certificates", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/console", "cmd/troupe/health", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/oidc", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
+		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "cmd/troupe/console", "cmd/troupe/health", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/oidc", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
 			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/transactions", "wal"},
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"actors/remote", "gateway/certfile"}},
-	{folder: "cmd/troupe/charset", banned: []string{"os", "net"}},
-	{folder: "cmd/troupe/config", imports: []string{"cmd/troupe/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog"},
+	{folder: "gateway/charset", banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/config", imports: []string{"gateway/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog"},
 		libraries: []string{"go.yaml.in/yaml/v3", "github.com/dustin/go-humanize"}, banned: []string{"os/exec", "net/http"}},
 	{folder: "cmd/troupe/console",
 		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
@@ -211,7 +214,7 @@ var layers = []layer{
 			"cmd/troupe/internal/quotatext", "cmd/troupe/internal/schemaclient", "gateway/schema", "gateway/schema/wire", "cmd/troupe/internal/oidc"},
 		libraries: []string{"golang.org/x/oauth2"},
 		tests:     []string{"gateway/troupetest", "cmd/internal/browsertest", "cmd/troupe/internal/oidctest"}, banned: []string{"os"}},
-	{folder: "cmd/troupe/internal/clientconfig", imports: []string{"cmd/troupe/charset", "gateway/certfile", "gateway/client"}, banned: []string{"os/exec"},
+	{folder: "cmd/troupe/internal/clientconfig", imports: []string{"gateway/charset", "gateway/certfile", "gateway/client"}, banned: []string{"os/exec"},
 		libraries: []string{"github.com/twmb/franz-go", "github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8",
 			"golang.org/x/oauth2", "software.sslmate.com/src/go-pkcs12"}},
 	{folder: "cmd/troupe/internal/migrate/compare", imports: []string{"partitions/batch", "partitions/id"},
@@ -222,7 +225,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/objectstore", libraries: []string{"github.com/minio/minio-go/v7"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}, banned: []string{"os/exec"}},
-	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed", testTiers},
+	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed", testEnv},
 		libraries: []string{"github.com/minio/minio-go/v7"}},
 	{folder: "cmd/troupe/internal/tiercheck",
 		imports: []string{"cmd/troupe/internal/objectstore", "partitions/compaction", "partitions/id", "partitions/tier"},
@@ -252,42 +255,42 @@ var layers = []layer{
 	{folder: "cmd/troupe/metrics",
 		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"gateway/troupetest", "partitions/batch", "simulation/real", "wal"}},
-	{folder: "cmd/troupe/login", imports: []string{"actors/remote", "cmd/troupe/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
+	{folder: "cmd/troupe/login", imports: []string{"actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
 		exempt: []string{"cmd/troupe/login/token.go"}},
 	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
 		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
 	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/serve", "simulation/oracle", "simulation/real", "cmd/released",
-		"simulation/timeline", "simulation/seaweed", "cmd/internal/manual", "cmd/troupe/charset", "cmd/troupe/terminal",
+		"simulation/timeline", "simulation/seaweed", "cmd/internal/manual", "gateway/charset", "cmd/troupe/terminal",
 	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack", "golang.org/x/crypto/x509roots/fallback/bundle"}, tests: []string{"cmd/released", "simulation/real"}},
 	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", tests: []string{"gateway/troupetest"},
-		imports: []string{"cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testTiers},
+		imports: []string{"cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testEnv},
 		libraries: []string{"github.com/nats-io/nats.go", "github.com/minio/minio-go/v7", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
-	{folder: "cmd/interop", imports: []string{"simulation/seaweed", testTiers}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
+	{folder: "cmd/interop", imports: []string{"simulation/seaweed", testEnv}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
 	{folder: "cmd/interop/clients/serdes", libraries: []string{"github.com/confluentinc/confluent-kafka-go/v2", "google.golang.org/protobuf"}},
 	{folder: "cmd/internal/launch"},
 	{folder: "cmd/internal/stats", banned: []string{"os", "net"}},
 	{folder: "cmd/internal/task", libraries: []string{"golang.org/x/sync"}, banned: []string{"os", "net"}},
 	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
-	{folder: "cmd/internal/browsertest", imports: []string{testTiers}},
+	{folder: "cmd/internal/browsertest", imports: []string{testEnv}},
 	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config", "simulation/seaweed"}, brokerPackages...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/volume", libraries: []string{"github.com/hanwen/go-fuse/v2", "golang.org/x/sys/unix"}},
-	{folder: "cmd/nightly", imports: []string{testTiers}, banned: []string{"net"}},
+	{folder: "cmd/nightly", imports: []string{testEnv}, banned: []string{"net"}},
 	{folder: "cmd/architecture", banned: []string{"net"}},
 }
 
-// testTiers is the folder that every test may import.
-const testTiers = "simulation/tier"
+// testEnv is the folder that every test may import.
+const testEnv = "simulation/testenv"
 
 // plumbing may be imported by every package under cmd.
 var plumbing = []string{"cmd/internal/launch", "cmd/internal/stats", "cmd/internal/task"}

@@ -9,7 +9,7 @@ import (
 
 // maySkip lists the files and folders that may call the Skip methods of package testing.
 var maySkip = []string{
-	testTiers,
+	testEnv,
 	"cmd/troupe/network_linux_test.go", // passes on a child's skip
 	"simulation/simtest/child.go",      // ends a child that has reported its result
 	"simulation/simtest/run.go",        // skips an application's test that needs the overlay
@@ -34,7 +34,7 @@ func plainSkips(f *file) (problems []string) {
 		}
 		if x, ok := s.X.(*ast.Ident); ok && slices.Contains([]string{"t", "tb", "b", "f"}, x.Name) {
 			problems = append(problems, fmt.Sprintf("%s: %s.%s looks like a pass; use a function of %s",
-				f.at(s.Pos()), x.Name, s.Sel.Name, testTiers))
+				f.at(s.Pos()), x.Name, s.Sel.Name, testEnv))
 		}
 		return true
 	})

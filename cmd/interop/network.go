@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // ownNetworkVariable is set for a runner that is alone in a network namespace. Only that runner may
@@ -37,7 +37,7 @@ func inNewNetwork(ctx context.Context, argv ...string) *exec.Cmd {
 // returns false if this is that run, or if the system allows no namespace.
 func rerunInOwnNetwork(ctx context.Context, o options, scenario string) (bool, error) {
 	for _, program := range []string{"unshare", "ip"} {
-		if _, err := exec.LookPath(program); err != nil && tier.Strict() {
+		if _, err := exec.LookPath(program); err != nil && testenv.Strict() {
 			return true, fmt.Errorf("scenario %s: %w", scenario, err)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/cmd/internal/task"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const (
@@ -148,7 +148,7 @@ func (r *rackRun) disrupt(ctx context.Context) (summary string, err error) {
 	if inOwnNetwork() {
 		faults, summary = append(faults, r.cutOff), summary+" and cut off"
 	} else {
-		fmt.Fprintln(r.out, tier.UnsupportedPrefix+"racks with a broker cut off: cannot create a network namespace")
+		fmt.Fprintln(r.out, testenv.UnsupportedPrefix+"racks with a broker cut off: cannot create a network namespace")
 	}
 	for _, fault := range faults {
 		if err := fault(ctx); err != nil {

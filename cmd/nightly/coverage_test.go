@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const root = "../.."
@@ -27,7 +27,7 @@ var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
 // TestEveryCheckHasARunner compares the checks in the repository with a dry run of CI and all parts.
 // Package simulation tests that its own tests use every scenario and family of planted bugs.
 func TestEveryCheckHasARunner(t *testing.T) {
-	tier.Need(t, "make")
+	testenv.Need(t, "make")
 	files := readFiles(t)
 	script := files[".ci/run"]
 	for _, p := range parts {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // stopTimeout is how long an interrupted check may take to clean up before it is killed.
@@ -60,7 +60,7 @@ func (r runner) execute(ctx context.Context, name, command string) (string, erro
 	}
 	defer log.Close()
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", tier.StrictVariable+"=1", tier.LogVariable+"="+log.Name())
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", testenv.StrictVariable+"=1", testenv.LogVariable+"="+log.Name())
 	// Through a pipe, so that Wait also waits for the shell's children.
 	cmd.Stdout = io.MultiWriter(log)
 	cmd.Stderr = cmd.Stdout

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 type outcome string
@@ -34,7 +34,7 @@ func (t *table) add(result row, output string) {
 	for line := range strings.Lines(output) {
 		line = strings.TrimSpace(line)
 		var note row
-		if text, ok := strings.CutPrefix(line, tier.UnsupportedPrefix); ok {
+		if text, ok := strings.CutPrefix(line, testenv.UnsupportedPrefix); ok {
 			note = row{outcome: skipped, detail: text}
 		} else if text, ok := strings.CutPrefix(line, "CLIENT FAULT: "); ok {
 			note = row{outcome: clientFault, detail: text}

@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestDashboard runs Prometheus against a cluster of three, and checks that every query of the
 // dashboard has a result.
 func TestDashboard(t *testing.T) {
-	tier.Need(t, "prometheus", "dpkg-deb")
+	testenv.Need(t, "prometheus", "dpkg-deb")
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
 	program := filepath.Join(root, programPath)

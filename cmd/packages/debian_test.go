@@ -7,22 +7,22 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestDebian installs, upgrades, removes and purges the deb in a fresh Debian without systemd running.
 func TestDebian(t *testing.T) {
 	built(t)
 	t.Parallel() // it waits for a mirror most of the time
-	tier.Need(t, "mmdebstrap", "dpkg-deb")
+	testenv.Need(t, "mmdebstrap", "dpkg-deb")
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can install")
+		testenv.Unsupported(t, "only root can install")
 	}
 	root := filepath.Join(t.TempDir(), "debian")
 	bootstrap := exec.CommandContext(t.Context(), "mmdebstrap", "--quiet", "--variant=essential",
 		"--include=systemd-standalone-sysusers,systemd-standalone-tmpfiles", "bookworm", root)
 	if output, err := bootstrap.CombinedOutput(); err != nil {
-		tier.Missing(t, "no mirror gives a fresh Debian: %v\n%s", err, output)
+		testenv.Missing(t, "no mirror gives a fresh Debian: %v\n%s", err, output)
 	}
 	inside := func(arguments ...string) string {
 		t.Helper()

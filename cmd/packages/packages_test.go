@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // checkout is where the tests find Troupe's source.
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 func built(t *testing.T) {
 	t.Helper()
 	if created == "" {
-		tier.Elsewhere(t, "check-packages")
+		testenv.Elsewhere(t, "check-packages")
 	}
 }
 
@@ -63,7 +63,7 @@ func one(t *testing.T, ending string) string {
 // missing.
 func run(t *testing.T, name string, arguments ...string) string {
 	t.Helper()
-	tier.Need(t, name)
+	testenv.Need(t, name)
 	var problems bytes.Buffer
 	command := exec.CommandContext(t.Context(), name, arguments...)
 	command.Env, command.Stderr = environment("LC_ALL=C.UTF-8"), &problems
@@ -153,14 +153,14 @@ func TestOtherArchitecture(t *testing.T) {
 // TestLintian checks the deb with lintian.
 func TestLintian(t *testing.T) {
 	t.Parallel()
-	tier.Need(t, "lintian")
+	testenv.Need(t, "lintian")
 	t.Log(run(t, "lintian", "--allow-root", "--fail-on", "error", "--tag-display-limit", "0", one(t, ".deb")))
 }
 
 // TestUnit has systemd verify the unit together with its binary, and rate the exposure of a
 // compromised broker.
 func TestUnit(t *testing.T) {
-	tier.Need(t, "systemd-analyze", "dpkg-deb")
+	testenv.Need(t, "systemd-analyze", "dpkg-deb")
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
 	if output := run(t, "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", "--root="+root, "/"+unitPath); output != "" {

@@ -15,7 +15,7 @@ import (
 
 	"troupe/cmd/released"
 	"troupe/simulation/real"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestRollingUpgrade installs the last release's package on three machines, and upgrades them one
@@ -23,9 +23,9 @@ import (
 // or duplicated records.
 func TestRollingUpgrade(t *testing.T) {
 	built(t)
-	tier.Need(t, "rpm", "unshare", "chroot")
+	testenv.Need(t, "rpm", "unshare", "chroot")
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can install")
+		testenv.Unsupported(t, "only root can install")
 	}
 	last, script := lastRelease(t), upgradeScript(t)
 	var machines []*machine
@@ -69,7 +69,7 @@ func lastRelease(t *testing.T) string {
 	t.Helper()
 	repository, err := released.Last.Repository(t.Context())
 	if errors.Is(err, released.ErrAbsent) {
-		tier.Missing(t, "%v", err)
+		testenv.Missing(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal(err)

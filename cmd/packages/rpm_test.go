@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestRPM verifies a package's checksums and lists its contents with rpm.
@@ -30,9 +30,9 @@ func TestRPM(t *testing.T) {
 // root has no operating system, so the package's scripts do not run.
 func TestRPMUpgrade(t *testing.T) {
 	first := one(t, ".rpm")
-	tier.Need(t, "rpm")
+	testenv.Need(t, "rpm")
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can install")
+		testenv.Unsupported(t, "only root can install")
 	}
 	root := t.TempDir()
 	rpm := func(arguments ...string) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestStarted unpacks each package into an empty root, starts the broker there as the package would, and follows the README's quick start.
@@ -24,7 +24,7 @@ func TestStarted(t *testing.T) {
 		quickStart(t, filepath.Join(root, "usr/bin"), enclosed(t, root, started(t, filepath.Join(root, unitPath))))
 	})
 	t.Run("rpm", func(t *testing.T) {
-		tier.Need(t, "rpm2cpio", "cpio")
+		testenv.Need(t, "rpm2cpio", "cpio")
 		root := t.TempDir()
 		run(t, "sh", "-c", `rpm2cpio "$0" | cpio --quiet -idm --no-absolute-filenames -D "$1"`, one(t, ".rpm"), root)
 		quickStart(t, filepath.Join(root, "usr/bin"), enclosed(t, root, started(t, filepath.Join(root, unitPath))))
@@ -36,7 +36,7 @@ func TestStarted(t *testing.T) {
 		quickStart(t, filepath.Join(root, "usr/local/bin"), enclosed(t, root, started(t, filepath.Join(root, "usr/local/lib/systemd/system/troupe.service"))))
 	})
 	t.Run("image", func(t *testing.T) {
-		tier.Need(t, "skopeo", "umoci")
+		testenv.Need(t, "skopeo", "umoci")
 		archive, bundle := one(t, ".oci.tar"), filepath.Join(t.TempDir(), "bundle")
 		var image struct {
 			Architecture string
@@ -66,7 +66,7 @@ func TestStarted(t *testing.T) {
 func TestListensHereOnly(t *testing.T) {
 	root := t.TempDir()
 	run(t, "dpkg-deb", "-x", one(t, ".deb"), root)
-	tier.Need(t, "ip", "unshare", "ss")
+	testenv.Need(t, "ip", "unshare", "ss")
 	within := enclosed(t, root, started(t, filepath.Join(root, unitPath)))
 	broker := exec.Command("unshare", append([]string{"--net", "sh", "-ec", `ip link set lo up; exec "$@"`, "sh"}, within.Args...)...)
 	broker.Env = within.Env
@@ -119,9 +119,9 @@ func enclosed(t *testing.T, root string, command []string, variables ...string) 
 // enclosedWith is like enclosed, with a data directory that outlives the broker.
 func enclosedWith(t *testing.T, root, data string, command []string, variables ...string) *exec.Cmd {
 	t.Helper()
-	tier.Need(t, "unshare", "chroot")
+	testenv.Need(t, "unshare", "chroot")
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can give a broker a root directory of its own")
+		testenv.Unsupported(t, "only root can give a broker a root directory of its own")
 	}
 	chroot, err := exec.LookPath("chroot")
 	if err != nil {

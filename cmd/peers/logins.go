@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The authentication mechanisms. A client certificate counts as one.
@@ -86,7 +86,7 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	var clients []loginClient
 	for _, c := range []loginClient{java, &kcatLogin{}, &pythonLogin{cache: *cache}} {
 		if err := c.prepare(ctx, s); err != nil {
-			if tier.Strict() {
+			if testenv.Strict() {
 				return fmt.Errorf("%s: %w", c.name(), err)
 			}
 			report(c.name(), "skipped", err.Error(), nil)

@@ -15,7 +15,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Until the feature level rises, the current code and the first release must build byte-identical
@@ -63,12 +63,12 @@ const releasedEnv = "TROUPE_RELEASED"
 // buildFold builds testdata/fold among the released sources.
 func buildFold(t *testing.T) string {
 	if os.Getenv(releasedEnv) == "" {
-		tier.Elsewhere(t, "released")
+		testenv.Elsewhere(t, "released")
 	}
 	source := filepath.Join(t.TempDir(), "source")
 	err := Oldest.Extract(t.Context(), source)
 	if errors.Is(err, ErrAbsent) {
-		tier.Missing(t, "%v", err)
+		testenv.Missing(t, "%v", err)
 	}
 	beside, fold := filepath.Join(source, "cmd", "fold"), filepath.Join(source, "fold")
 	if err == nil {

@@ -18,7 +18,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 	"troupe/simulation/seaweed"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // brokerProcess is a single broker, and the commands of the same program.
@@ -129,7 +129,7 @@ func TestReleasedPlatform(t *testing.T) {
 	source, directory := newReleasedCLI(t, Last), t.TempDir()
 	store, err := seaweed.Start(t.Context(), directory)
 	if errors.Is(err, seaweed.ErrNotInstalled) {
-		tier.Missing(t, "%v", err)
+		testenv.Missing(t, "%v", err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

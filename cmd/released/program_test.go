@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestProgram builds the released brokers and checks their versions.
 func TestProgram(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for _, release := range []Release{Oldest, Last} {
 		program, err := release.Program(t.Context())
 		if errors.Is(err, ErrAbsent) {
-			tier.Missing(t, "%v", err)
+			testenv.Missing(t, "%v", err)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // releasedCLI runs the commands of a release against a current broker.
@@ -29,11 +29,11 @@ type releasedCLI struct {
 
 func newReleasedCLI(t *testing.T, r Release) *releasedCLI {
 	if os.Getenv(releasedEnv) == "" {
-		tier.Elsewhere(t, "released")
+		testenv.Elsewhere(t, "released")
 	}
 	program, err := r.Program(t.Context())
 	if errors.Is(err, ErrAbsent) {
-		tier.Missing(t, "%v", err)
+		testenv.Missing(t, "%v", err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

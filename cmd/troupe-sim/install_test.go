@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestVersion(t *testing.T) {
@@ -64,7 +64,7 @@ func TestInstall(t *testing.T) {
 		t.Errorf("the installed source is incomplete: %v\n%s", err, out[max(0, len(out)-1000):])
 	}
 	t.Run("man pages", func(t *testing.T) {
-		tier.Need(t, "groff")
+		testenv.Need(t, "groff")
 		pages, _ := filepath.Glob(filepath.Join(root, "usr/share/man/man1/*"))
 		if out, err := exec.Command("groff", append([]string{"-man", "-ww", "-z", "-Tutf8", "-Kutf8"}, pages...)...).CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("groff: %v\n%s", err, out)

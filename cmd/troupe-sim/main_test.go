@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"troupe/simulation"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestMain lets the test binary act as the worker that the command starts, and as the program
@@ -60,7 +60,7 @@ func TestOneSeedSaysEverything(t *testing.T) {
 }
 
 func TestRealDisk(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	out := execute(t, "--seed", "3", "--length", "2s", "--disk", "real", "--compaction", "never", "--check-determinism")
 	if twin := execute(t, "--seed", "3", "--length", "2s", "--compaction", "never"); hashOf(out) == hashOf(twin) {
 		t.Errorf("both disks give %s", hashOf(out))
@@ -114,7 +114,7 @@ func TestTraceAsJSON(t *testing.T) {
 
 // TestJobsChangeNothing checks that several processes print the same as one, in the same order.
 func TestJobsChangeNothing(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	arguments := []string{"--seed", "5", "--seeds", "5", "--length", "1s", "--json", "--jobs"}
 	one, three := execute(t, append(arguments, "1")...), execute(t, append(arguments, "3", "--check-determinism")...)
 	if one != three {
@@ -123,7 +123,7 @@ func TestJobsChangeNothing(t *testing.T) {
 }
 
 func TestStudyPrintsDistributions(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	out := execute(t, "--study", "failover", "--seeds", "5", "--nodes", "3")
 	for _, want := range []string{"killed     5 runs: median", "power loss 5 runs: median", "stopped    5 runs: median"} {
 		if !strings.Contains(out, want) {
@@ -154,7 +154,7 @@ func TestCompactionCanBeForced(t *testing.T) {
 }
 
 func TestChoiceIsPartOfTheRun(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	out := execute(t, "--seed", "3", "--length", "1s", "--faults", "crash,pause", "--check-determinism", "-v")
 	if !strings.Contains(out, "Faults:crash,pause}") {
 		t.Errorf("the options do not say which faults may happen:\n%s", out)
@@ -239,7 +239,7 @@ func TestWorkerEndsWithItsParent(t *testing.T) {
 
 // A runaway simulation must not use all of the machine's memory.
 func TestMemoryHasABound(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	met := make(chan struct{})
 	defer simulation.WatchMemory(func() { close(met) })()
 	heap := make([]byte, simulation.MaxRunBytes+1) // never touched, so it uses only address space

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"troupe/simulation/real"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestPowerCutsUsage(t *testing.T) {
@@ -25,11 +25,11 @@ func TestPowerCutsUnavailable(t *testing.T) {
 		missing      bool
 		strict, want string // no output means an error
 	}{
-		{false, "1", tier.UnsupportedPrefix + "torture-devices: why\n"},
+		{false, "1", testenv.UnsupportedPrefix + "torture-devices: why\n"},
 		{true, "", "skipped    power cuts: why\n"},
 		{true, "1", ""},
 	} {
-		t.Setenv(tier.StrictVariable, test.strict)
+		t.Setenv(testenv.StrictVariable, test.strict)
 		var out strings.Builder
 		err := reportUnavailable(&out, &real.UnavailableError{Reason: "why", Missing: test.missing})
 		if out.String() != test.want || (err != nil) != (test.want == "") {

@@ -13,7 +13,7 @@ import (
 
 	"troupe/cmd/released"
 	"troupe/simulation"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // releasedFlags has every flag of a release, with a value if it takes one.
@@ -84,7 +84,7 @@ func TestReleasedScenarios(t *testing.T) {
 		tree := string(release) + ":simulation/scenarios"
 		names, err := exec.Command("git", "ls-tree", "--full-tree", "--name-only", tree).Output()
 		if err != nil {
-			tier.Missing(t, "this clone lacks the release %s: %v", release, err)
+			testenv.Missing(t, "this clone lacks the release %s: %v", release, err)
 		}
 		if len(names) == 0 {
 			t.Errorf("%s is empty", tree)

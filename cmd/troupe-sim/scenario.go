@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/charset"
+	"troupe/gateway/charset"
 	"troupe/simulation"
 )
 

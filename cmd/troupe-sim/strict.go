@@ -12,7 +12,7 @@ import (
 	"troupe/simulation/seaweed"
 )
 
-// strict reports whether a missing tool is an error, as it is in CI. See package simulation/tier,
+// strict reports whether a missing tool is an error, as it is in CI. See package simulation/testenv,
 // which this program does not import because it imports package testing.
 func strict() bool { return os.Getenv("TEST_STRICT") != "" }
 

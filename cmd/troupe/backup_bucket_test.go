@@ -28,7 +28,7 @@ import (
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestBucketArguments(t *testing.T) {
@@ -146,7 +146,7 @@ func newInterruptible(t *testing.T, endpoint string) *interruptible {
 // TestClusterIsRestoredFromBucket schedules backups of three brokers under load, through an outage
 // of the store. It then deletes all data directories, and restores into a new cluster.
 func TestClusterIsRestoredFromBucket(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	s3test.Require(t)
 	if !besideOthers(t) {
 		return

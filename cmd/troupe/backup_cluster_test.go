@@ -18,7 +18,7 @@ import (
 	benchcmd "troupe/cmd/troupe/internal/command/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // place is where a record is in the topic "orders".
@@ -99,7 +99,7 @@ func (c securedCluster) killWhen(t *testing.T, what string, condition func() boo
 // TestClusterIsRestoredFromBackups backs up three brokers under load twice, deletes them, and
 // restores into a new cluster. One backup and the restore are killed midway and run again.
 func TestClusterIsRestoredFromBackups(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -178,7 +178,7 @@ func readRestored(t *testing.T, k *kgo.Client, want map[place]string, from int64
 }
 
 func TestBenchBackup(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	var r benchcmd.BackupResults
 	out := must(t, "", "bench", "backup", "--bytes", "1MB", "--rounds", "1", "--in", t.TempDir(), "--output", "json")

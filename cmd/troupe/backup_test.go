@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestBackupAndRestoreWithUsers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	home, sourceDir, targetDir := t.TempDir(), t.TempDir(), t.TempDir()
 	source, target := brokerAt(t, sourceDir, "127.0.0.1:0"), brokerAt(t, targetDir, "127.0.0.1:0")

@@ -6,13 +6,13 @@ import (
 
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestBenchCompact compacts a small log. The broker is restarted and then gets no writes, so this
 // also checks that a pass does not depend on entries that are applied but not yet written.
 func TestBenchCompact(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

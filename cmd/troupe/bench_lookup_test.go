@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/bench/experiment"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A broker stores the index of its segments, and uses it after a restart.
 func TestBenchLookup(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

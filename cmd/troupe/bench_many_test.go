@@ -6,7 +6,7 @@ import (
 
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // manyOutput is the part of the JSON output of bench many that the test checks.
@@ -31,7 +31,7 @@ type manyOutput struct {
 
 // TestBenchMany runs every part at a small scale, with text and JSON output.
 func TestBenchMany(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const few = "bench many --partitions 3 --topics 5 --clients 4 --pairs 1 --duration 100ms --rest 0s --in "
 	var got manyOutput
 	decode(t, must(t, "", strings.Fields(few+t.TempDir()+" --output json")...), &got)

@@ -8,12 +8,12 @@ import (
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestBenchCommands runs each kind of load through the command line, with text and JSON output.
 func TestBenchCommands(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + startBroker(t).Gateway
 	const quick = "--records 200 --partitions 2"
 	for _, c := range []struct {
@@ -63,7 +63,7 @@ func TestBenchCommands(t *testing.T) {
 
 // TestBenchFailover measures one kill and one graceful stop. It checks the output, not the figures.
 func TestBenchFailover(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -79,7 +79,7 @@ func TestBenchFailover(t *testing.T) {
 
 // TestBenchCatchUp measures one small pair. It checks the output, not the figures.
 func TestBenchCatchUp(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -95,7 +95,7 @@ func TestBenchCatchUp(t *testing.T) {
 // TestBenchOfAnOwnBroker runs the benchmarks that start their own broker on a little data, and
 // checks that they leave no files behind.
 func TestBenchOfAnOwnBroker(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestEncryptionArguments(t *testing.T) {
@@ -27,9 +27,9 @@ func TestEncryptionArguments(t *testing.T) {
 }
 
 func TestTieringAndBackupWithRequiredEncryption(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !s3test.UsesMinIO() {
-		tier.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
+		testenv.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
 	}
 	if !besideOthers(t) {
 		return

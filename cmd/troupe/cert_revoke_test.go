@@ -22,7 +22,7 @@ import (
 
 	"troupe/actors/remote"
 	securitycmd "troupe/cmd/troupe/internal/command/security"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // newCertificate returns a certificate signed by ca, or a new CA if ca is nil.
@@ -78,7 +78,7 @@ func kafkaMetadata(conn *tls.Conn) error {
 }
 
 func TestCertificateRevocation(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	directory, tomorrow := t.TempDir(), time.Now().Add(24*time.Hour)
 	ca := newCertificate(t, nil, "Example CA", 1, tomorrow)
@@ -222,7 +222,7 @@ func TestCertificateRevocation(t *testing.T) {
 }
 
 func TestCertRevokeRejectsBadInput(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	ca := newCertificate(t, nil, "Example CA", 1, time.Now())
 	good := certificatePEM(newCertificate(t, ca, "ann", 2, time.Now()))

@@ -16,14 +16,14 @@ import (
 
 	"troupe/actors/remote"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Certificates are replaced while clients write over old and new connections. No request fails, and
 // the next handshake presents the new certificate. An invalid pair changes nothing, and `cluster
 // status` reports it. A metric has the expiry time of the certificate in use.
 func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	text, err := remote.NewSecret(rand.Reader)
 	if err != nil {

@@ -9,12 +9,12 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestTransfer transfers leadership manually.
 func TestTransfer(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -39,7 +39,7 @@ func TestTransfer(t *testing.T) {
 
 // TestNodeOperations drains a broker, undoes the drain, and decommissions a broker, all under load.
 func TestNodeOperations(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -80,7 +80,7 @@ func TestNodeOperations(t *testing.T) {
 // TestLostBrokerIsNotMissed decommissions a broker that is permanently lost. Gossip lists it as
 // down for a long time, but the metrics must not.
 func TestLostBrokerIsNotMissed(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/offline"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The cluster has seen the first readmitted copy of a snapshot, so a second one must start above it.
 func TestReadmitSameSnapshotTwice(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestRebalanceAlone checks that a single broker reports that there is nothing to move.
@@ -36,7 +36,7 @@ func TestRebalanceAlone(t *testing.T) {
 // TestMovesAreTakenBack interrupts the command while a target broker is frozen. The partition must
 // stay on its previous brokers.
 func TestMovesAreTakenBack(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

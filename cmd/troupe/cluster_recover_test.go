@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // data returns a member's data directory.
@@ -106,7 +106,7 @@ func (m *member) expectExit(t *testing.T, why string) {
 // the third. One of the two returns with all its data. It is rejected until it adopts the new
 // catalog, and then its partitions are intact.
 func TestRecoveredCatalogIsFollowed(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -165,7 +165,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 // created. The topic is gone, the brokers with its logs report them, and a new topic of the same
 // name starts empty.
 func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -205,7 +205,7 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 // brokers replace them, the lost ones are decommissioned, and a partition that lost its quorum
 // continues from the survivor.
 func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

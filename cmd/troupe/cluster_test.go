@@ -8,7 +8,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestFewerBrokersThanWanted expects more brokers than are up.
@@ -36,7 +36,7 @@ func TestExitWhenHealthy(t *testing.T) {
 // TestHealthyWithAllReplicas checks health when a leader has just noticed an unreachable replica,
 // and no broker reports a problem yet.
 func TestHealthyWithAllReplicas(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -18,7 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"troupe/cmd/troupe/local"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // composeService is the part of a Compose service that determines how its broker runs.
@@ -31,9 +31,9 @@ type composeService struct {
 // TestComposeFile runs each service of the packaged Compose file in its own network namespace, on a
 // bridge, with its ports forwarded from loopback. Clients then use both sets of addresses.
 func TestComposeFile(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
-	tier.Need(t, "ip")
+	testenv.Need(t, "ip")
 	if !ownNetwork(t) {
 		return
 	}
@@ -46,7 +46,7 @@ func TestComposeFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if output, err := exec.Command("ip", "link", "add", "bridge0", "up", "type", "bridge").CombinedOutput(); err != nil {
-		tier.Unsupported(t, "cannot create a bridge: %v: %s", err, output)
+		testenv.Unsupported(t, "cannot create a bridge: %v: %s", err, output)
 	}
 	runIP(t, "address add 10.0.0.254/24 dev bridge0")
 	addresses, hosts := map[string]string{}, "127.0.0.1 localhost\n"

@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/internal/browsertest"
 	"troupe/cmd/troupe/accesslog"
 	"troupe/cmd/troupe/local"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var confluentPython = flag.String("confluent-python", "", "path of a Python interpreter that has confluent-kafka[avro]")
@@ -22,7 +22,7 @@ var confluentPython = flag.String("confluent-python", "", "path of a Python inte
 // filters it by status in the console: first on that broker, then on a new one after a restore.
 func TestAvroAccessLogInABrowser(t *testing.T) {
 	if *confluentPython == "" {
-		tier.Elsewhere(t, "console-avro")
+		testenv.Elsewhere(t, "console-avro")
 	}
 	browser := browsertest.Start(t)
 	log, err := accesslog.Read()

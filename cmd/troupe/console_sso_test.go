@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"troupe/cmd/internal/browsertest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var oidcProvider = flag.String("oidc-provider", "", "path of the installed cmd/interop/clients/oidc/provider.mjs")
@@ -23,7 +23,7 @@ var oidcProvider = flag.String("oidc-provider", "", "path of the installed cmd/i
 // different sites, so that the browser applies its rules for cookies.
 func TestSingleSignOnInABrowser(t *testing.T) {
 	if *oidcProvider == "" {
-		tier.Elsewhere(t, "console-oidc")
+		testenv.Elsewhere(t, "console-oidc")
 	}
 	browser := browsertest.Start(t, "--ignore-certificate-errors")
 	dir, address := t.TempDir(), freeAddress(t)

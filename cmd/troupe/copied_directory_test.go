@@ -18,7 +18,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
@@ -75,7 +75,7 @@ func restartTogether(t *testing.T, members ...*member) {
 // TestCopiedDirectory takes two snapshots of a running broker. One is started beside the original. The
 // other is started only after the original has acknowledged more and the whole cluster has stopped.
 func TestCopiedDirectory(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -153,7 +153,7 @@ func TestCopiedDirectory(t *testing.T) {
 // TestCopiesStartedTogether starts a broker and a copy of its data directory at the same time. One
 // of them exits with advice, and the other keeps running.
 func TestCopiesStartedTogether(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -199,7 +199,7 @@ func TestCopiesStartedTogether(t *testing.T) {
 // incarnation of it, and must reject it: together they would form a majority that lacks
 // acknowledged records.
 func TestOlderDirectoryInPlace(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

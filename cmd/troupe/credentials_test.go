@@ -16,7 +16,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // authority is an operator's CA for broker certificates.
@@ -109,7 +109,7 @@ func TestClientsAuthorityMakesNoBrokers(t *testing.T) {
 // TestOwnCertificates links brokers with the operator's certificates. A broker signed by another CA
 // is linked only while that CA is trusted.
 func TestOwnCertificates(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestDamageIsToldAndTheRestServed flips one byte of a durable record. No corrupt data may be
 // returned, the records before and after it are still served, and a read that hits the damage gets
 // an error.
 func TestDamageIsToldAndTheRestServed(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "", "topic", "create", "hurt", "--broker", p.Gateway)

@@ -9,7 +9,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // killWithDeferredWrites writes records to the topic "pets", one per journal group, and kills the
@@ -54,7 +54,7 @@ func consumeAll(t *testing.T, directory string) string {
 
 // TestKillThenFullDisk lets another program fill the disk before the deferred writes are replayed.
 func TestKillThenFullDisk(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	disk := smallDisk(t)
 	want := strings.Join(killWithDeferredWrites(t, disk), "")
@@ -67,7 +67,7 @@ func TestKillThenFullDisk(t *testing.T) {
 // TestKillThenDamagedGroup checks the limit in STORAGE.md: damage to the journal's last group loses
 // only that group, and damage to an earlier one is reported.
 func TestKillThenDamagedGroup(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	damage := func(fromEnd int) (directory string, values []string) {
 		directory = t.TempDir()
 		values = killWithDeferredWrites(t, directory)

@@ -6,13 +6,13 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/login"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestDemo runs a short demo, which checks its own results. A saved login for other brokers must
 // not redirect it to them.
 func TestDemo(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -12,12 +12,12 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestDev runs a local cluster twice on the same data, and stops it as Ctrl-C does.
 func TestDev(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -96,7 +96,7 @@ func TestDevPortTaken(t *testing.T) {
 // TestLocalBrokersAreStopped checks that stopping a cluster succeeds after one broker was killed,
 // as `troupe dev` suggests doing.
 func TestLocalBrokersAreStopped(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c, err := local.NewCluster(t.TempDir(), 2, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
@@ -21,7 +21,7 @@ func smallDisk(t *testing.T) string {
 	t.Helper()
 	path := t.TempDir()
 	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=24m"); err != nil {
-		tier.Unsupported(t, "no small file system can be mounted here: %v", err)
+		testenv.Unsupported(t, "no small file system can be mounted here: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
@@ -35,7 +35,7 @@ func smallDisk(t *testing.T) string {
 // advice, keeps serving reads, and accepts writes again without a restart once the advice is
 // followed.
 func TestDiskReallyFull(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "8MiB")
 	p := brokerAt(t, smallDisk(t), "127.0.0.1:0")
 	at := "--broker=" + p.Gateway
@@ -88,7 +88,7 @@ func fill(t *testing.T, disk string) {
 
 // TestTrimFreesAFullDisk trims a topic on a disk without any free space, also after a restart.
 func TestTrimFreesAFullDisk(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	disk := smallDisk(t)
 	p := brokerAt(t, disk, "127.0.0.1:0")
@@ -107,7 +107,7 @@ func TestTrimFreesAFullDisk(t *testing.T) {
 // TestTrimFreesAFullFollower trims a topic while one of three brokers has no space for new records,
 // or even for the entry that deletes the old ones.
 func TestTrimFreesAFullFollower(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	members := cluster(t, 2)
 	full := &member{directory: smallDisk(t)}

@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestGroupLife consumes as a group member, then describes, resets and deletes the group, and
 // checks the errors.
 func TestGroupLife(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
 	must(t, "cat\ndog\nowl\n", "produce", "pets", at)

@@ -8,11 +8,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestProduceNamesSuspiciousLines(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithCompactedTopic("state", 1), troupetest.WithTopic("plain", 1))
 	c := transactionTest{t, b.Addr()}

@@ -10,12 +10,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestInstall installs this binary for a package, and removes it.
 func TestInstall(t *testing.T) {
-	tier.Need(t, "make")
+	testenv.Need(t, "make")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestManual(t *testing.T) {
 			t.Errorf("the page of troupe topic create lacks %q:\n%s", want, create)
 		}
 	}
-	tier.Need(t, "groff")
+	testenv.Need(t, "groff")
 	if printed, err := exec.Command("groff", append([]string{"-man", "-ww", "-z", "-Tutf8", "-Kutf8"}, pages...)...).CombinedOutput(); err != nil || len(printed) > 0 {
 		t.Errorf("groff: %v\n%s", err, printed)
 	}

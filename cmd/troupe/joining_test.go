@@ -14,13 +14,13 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestBootstrapExpect starts brokers that list each other and have no cluster. Exactly one of them
 // creates it, and restarting all with the same flags creates no other.
 func TestBootstrapExpect(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -67,7 +67,7 @@ func TestBootstrapExpect(t *testing.T) {
 // The first must therefore be ready before there is a cluster. Meanwhile it rejects clients with
 // the reason.
 func TestOneAfterTheOther(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -125,7 +125,7 @@ func awaitReady(t *testing.T, address string) string {
 
 // TestForeigners makes a broker of one cluster join another. Neither accepts the other.
 func TestForeigners(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -142,7 +142,7 @@ func TestForeigners(t *testing.T) {
 // TestLonelyBrokerStops starts a broker without --join, so that it forms its own cluster on a
 // network, and then lets it meet another cluster with the same secret.
 func TestLonelyBrokerStops(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(must(t, "", "secret", "new")), 0o600); err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestLonelyBrokerStops(t *testing.T) {
 		t.FailNow()
 	}
 	if at, err := netip.ParseAddrPort(lonely.Gossip); err == nil && at.Addr().IsLoopback() {
-		tier.Unsupported(t, "this machine has no other interface than loopback")
+		testenv.Unsupported(t, "this machine has no other interface than loopback")
 	}
 	used := &member{directory: t.TempDir()}
 	used.Process = processAt(t, used.directory, "127.0.0.1:0", open...)

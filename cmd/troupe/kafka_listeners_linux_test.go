@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Two brokers have three listeners each: the default one, a wildcard, and one behind a mapped port.
 func TestSeveralKafkaListeners(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	if !ownNetwork(t) {
 		return

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestCrashes kills a broker with SIGKILL twenty times at random points while several producers
@@ -17,9 +17,9 @@ import (
 // The points are counts of acknowledgements, not times, so that records are in flight at every kill
 // however fast the machine is.
 func TestCrashes(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	rounds := 20
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		rounds = 4
 	}
 	seed := rand.Uint64()
@@ -51,7 +51,7 @@ func TestCrashes(t *testing.T) {
 // and catches up, and the next leader then stops gracefully. No acknowledged record may be missing,
 // duplicated or out of order.
 func TestThreeBrokers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -90,9 +90,9 @@ const maxBetweenKills = 5000
 // whatever it leads and whether or not the previous one has caught up. No acknowledged record may
 // be missing, duplicated or out of order.
 func TestKillsUnderLoad(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	rounds := 8
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		rounds = 3
 	}
 	seed := rand.Uint64()
@@ -122,7 +122,7 @@ func TestKillsUnderLoad(t *testing.T) {
 // TestRestartOfAll kills every broker and restarts them without --join. They must use the saved
 // addresses.
 func TestRestartOfAll(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

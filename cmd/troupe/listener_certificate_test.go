@@ -7,11 +7,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestListenerWithItsOwnCertificate(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	other := writePrivate(t, "other", []byte(must(t, "", "secret", "new")))
 	issue := func(name string) []byte { return []byte(must(t, "", "cert", "client", name, "--secret-file", other)) }
 	pair, outside := writePrivate(t, "pair.pem", issue("first")), freeAddress(t)

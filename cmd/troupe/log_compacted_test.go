@@ -10,12 +10,12 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	logcmd "troupe/cmd/troupe/internal/command/log"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestLogCommandsOnCompactedTopic loses the manifest of a compacted partition, and then its records.
 func TestLogCommandsOnCompactedTopic(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	directory := t.TempDir()
 	data := filepath.Join(directory, "data")

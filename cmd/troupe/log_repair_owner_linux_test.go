@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The ID of an unprivileged user that owns nothing else.
@@ -20,7 +20,7 @@ const nobody = 65534
 // its logs. If it may not read a log, it exits immediately with the owner and the remedy.
 func TestRootsRepairLocksNobodyOut(t *testing.T) {
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can run a broker as another user")
+		testenv.Unsupported(t, "only root can run a broker as another user")
 	}
 	directory := t.TempDir()
 	data := filepath.Join(directory, "data")

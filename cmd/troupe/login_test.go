@@ -21,7 +21,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/login"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func writePrivate(t *testing.T, name string, data []byte) string {
@@ -62,7 +62,7 @@ func expectExit(t *testing.T, line string, code int, parts ...string) {
 }
 
 func TestLoginFileCoversTheCluster(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	secret := writePrivate(t, "secret", []byte(must(t, "", "secret", "new")))
 	members := cluster(t, 3, "--secret-file", secret)
 	a, b, c := members[0].Gateway, members[1].Gateway, members[2].Gateway
@@ -119,7 +119,7 @@ func companyCertificate(t *testing.T) (der, withKey []byte) {
 
 // The default login must not reach another cluster, even one with a certificate from the same CA.
 func TestDefaultLoginStaysInItsCluster(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	der, withKey := companyCertificate(t)
 	ca, pair := writePrivate(t, "ca.der", der), writePrivate(t, "pair.pem", append([]byte("\ufeff"), withKey...))
 	own, _ := serving(t, "--certificate", pair, "--key", pair)

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var update = flag.Bool("update", false, "write testdata/log.txt anew; read the difference before committing it")
@@ -130,7 +130,7 @@ func TestLogCommands(t *testing.T) {
 // TestLossAtTheEnd damages the end of a log in several ways. After the loss is accepted, the broker
 // takes records at unused offsets, and a consumer gets past a gap at the very end.
 func TestLossAtTheEnd(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
 	replica := filepath.Join(data, "replicas", "t16-p0-r2")
@@ -191,7 +191,7 @@ func TestLossAtTheEnd(t *testing.T) {
 // TestRepairIsLeftToPeers checks that nothing is discarded from a damaged log that has other
 // replicas, and that the error says that the broker will repair it.
 func TestRepairIsLeftToPeers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

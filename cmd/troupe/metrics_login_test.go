@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestMetricsLogin also covers a password file with a trailing space.
 func TestMetricsLogin(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	ready, _ := serving(t, "--insecure", "--set", "http.metrics_login=true")
 	at := " --broker " + ready.Gateway
 	scrape := func(password string, status int, part string) {

@@ -8,7 +8,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestMigrateRejectsBadRegistryArguments(t *testing.T) {
@@ -28,7 +28,7 @@ func TestMigrateRejectsBadRegistryArguments(t *testing.T) {
 }
 
 func TestMigrateSchemaCommands(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	source := troupetest.Start(t, troupetest.WithTopic("orders", 1), troupetest.WithTLS(),
 		troupetest.WithUser("ann", "hunter2-hunter2", "all"))
 	target, dir := troupetest.Start(t), t.TempDir()

@@ -6,7 +6,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestMigrateRejectsBadArguments(t *testing.T) {
@@ -26,7 +26,7 @@ func TestMigrateRejectsBadArguments(t *testing.T) {
 }
 
 func TestMigrateCommands(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	source, target := troupetest.Start(t, troupetest.WithTopic("orders", 1)), troupetest.Start(t)
 	migrate := func(code int, arguments string, wants ...string) {
 		t.Helper()

@@ -13,16 +13,16 @@ import (
 
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestPrometheusAlertsOnIdleCluster runs Prometheus with the shipped rules against three brokers
 // without traffic, and kills two. Only the waiting times (for:) are shortened.
 func TestPrometheusAlertsOnIdleCluster(t *testing.T) {
 	if os.Getenv("TROUPE_PACKAGES") == "" {
-		tier.Elsewhere(t, "check-packages")
+		testenv.Elsewhere(t, "check-packages")
 	}
-	tier.Need(t, "prometheus")
+	testenv.Need(t, "prometheus")
 	members := startLaggingCluster(t)
 	address := startPrometheus(t, members)
 	awaitQuery := func(query string, want ...string) {

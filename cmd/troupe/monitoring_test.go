@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // laggingGroups is the number of groups that startLaggingCluster creates.
@@ -100,7 +100,7 @@ func awaitPatterns(t *testing.T, m *member, line string, patterns ...string) {
 // TestMonitoring reads the metrics and commands of a healthy cluster, after a coordinator is killed,
 // and after the majority is lost.
 func TestMonitoring(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // inNetwork has no TROUPE_ prefix, so that brokers do not take it for a setting.
@@ -28,7 +28,7 @@ func ownNetwork(t *testing.T) bool {
 		return true
 	}
 	if err := networks(); err != nil {
-		tier.Unsupported(t, "this system gives a test no network of its own: %v", err)
+		testenv.Unsupported(t, "this system gives a test no network of its own: %v", err)
 	}
 	var output strings.Builder
 	again := inOwnNetwork("-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testing.Short()))

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestServeNotifies starts a broker as systemd does, on data left by kill -9, and stops it.
 func TestServeNotifies(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "", "topic", "create", "pets", "--broker", p.Gateway)
@@ -78,7 +78,7 @@ func systemd(t *testing.T) (until func(line string) []string) {
 // TestServeNotifiesOfDamage starts a broker on a damaged log that the other replicas repair slowly.
 // Until they finish, its status says what it is waiting for.
 func TestServeNotifiesOfDamage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	members := cluster(t, 3, "--set", "cluster.catch_up_bytes=128KiB")
 	at, damaged := members[0].Gateway, members[2]
 	must(t, "", "topic", "create", "hurt", "--replicas", "3", "--broker", at)

@@ -10,13 +10,13 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestRecoverDamagedCatalog corrupts the entry that created a topic. A crash leaves no checkpoint
 // after it, so that topic and the next one are lost. After a graceful shutdown, nothing is.
 func TestRecoverDamagedCatalog(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, crash := range map[string]bool{"crash": true, "checkpoint": false} {
 		t.Run(name, func(t *testing.T) {
 			directory := t.TempDir()

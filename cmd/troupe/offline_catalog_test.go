@@ -17,7 +17,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
@@ -84,7 +84,7 @@ func recovered(t *testing.T, path string) *offline.Catalog {
 // TestSuccessionGoesOn interrupts a recovery after each of its steps. No broker can start then, and
 // running the command again produces the same catalog in every case.
 func TestSuccessionGoesOn(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	var heirs []*catalog.State
 	for interrupted, steps := range map[string]func(*wal.Directory, *offline.Catalog, id.Epoch) error{
 		"not at all": nil,

@@ -7,11 +7,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/oidctest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestOIDCOutageDoesNotBlockRestarts(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	p.SetDown(true)
 	b := newOIDCBroker(t).trust(t, p)
@@ -23,7 +23,7 @@ func TestOIDCOutageDoesNotBlockRestarts(t *testing.T) {
 }
 
 func TestOIDCUserDelete(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
 	describe := "topic describe orders" + b.as(t, tokenOf(p, "ann"))
@@ -37,7 +37,7 @@ func TestOIDCUserDelete(t *testing.T) {
 }
 
 func TestOIDCRequestedAudience(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	grant := p.TokenHandler
 	p.TokenHandler = func(w http.ResponseWriter, r *http.Request) {

@@ -25,7 +25,7 @@ import (
 	"troupe/cmd/troupe/internal/oidctest"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // oidcBroker is a running broker and its flags for the command line.
@@ -96,7 +96,7 @@ func tokenOf(p *oidctest.Provider, user string, groups ...string) string {
 }
 
 func TestOIDCCommandLine(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	p.Groups = []string{"dev"}
 	b := newOIDCBroker(t).trust(t, p)
@@ -138,7 +138,7 @@ func TestOIDCCommandLine(t *testing.T) {
 }
 
 func TestOIDCRestartDuringAnOutage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p, data := oidctest.New(t), t.TempDir()
 	secret := writePrivate(t, "secret", []byte(must(t, "", "secret", "new")))
 	token := tokenOf(p, "ann", "dev")
@@ -152,7 +152,7 @@ func TestOIDCRestartDuringAnOutage(t *testing.T) {
 }
 
 func TestOIDCOverHTTP(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	b := newOIDCBroker(t, "--set", "http.metrics_login=true").trust(t, p)
 	admin, other := tokenOf(p, "eve", "admins"), p.Token(oidctest.Claims{"sub": "eve", "groups": "admins", "aud": "other"})
@@ -207,7 +207,7 @@ func (c *loginCounter) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Co
 
 // Both clients keep working for three token lifetimes, across a key rotation.
 func TestOIDCClientsReauthenticate(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
@@ -216,7 +216,7 @@ func TestOIDCClientsReauthenticate(t *testing.T) {
 
 // A pause can delay a request beyond the end of the session. The clients then connect again.
 func TestOIDCClientsReauthenticateWhileThrottled(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
@@ -267,7 +267,7 @@ func runClientsWithShortTokens(t *testing.T, b *oidcBroker, p *oidctest.Provider
 }
 
 func TestOIDCSettingsThroughKafkaAndRestore(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := oidctest.New(t)
 	b := newOIDCBroker(t).trust(t, p)
 	admin := b.kafkaClient(t, func(context.Context) (string, error) { return tokenOf(p, "eve", "admins"), nil })
@@ -288,7 +288,7 @@ func TestOIDCSettingsThroughKafkaAndRestore(t *testing.T) {
 }
 
 func TestOIDCNeedsItsFeatureLevel(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	b := newOIDCBroker(t, "--set", "cluster.hold_feature_level=true")
 	at := b.operator
 	expectExit(t, "cluster settings --set oidc.audience=a --set oidc.issuer=https://id.test"+at, cli.ExitFailed, "feature level 13")

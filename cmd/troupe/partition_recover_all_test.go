@@ -10,13 +10,13 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 	"troupe/wal"
 )
 
 // TestRecoverAllAfterLosingEveryJournal follows RECOVERY.md on three brokers.
 func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

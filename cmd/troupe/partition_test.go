@@ -11,13 +11,13 @@ import (
 	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestPartitionRecover treats two of a partition's three brokers as lost, and continues from the
 // third. Then the two return.
 func TestPartitionRecover(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

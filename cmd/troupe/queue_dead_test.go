@@ -6,7 +6,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // commandCase is a command line, and what it must return and print.
@@ -27,7 +27,7 @@ func runCases(t *testing.T, at string, cases []commandCase) {
 }
 
 func TestQueueDeadRecords(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1)).Addr()
 	must(t, "", "queue", "create", "q", "--topic=jobs", "--dead-letters=dead", at)
 	must(t, "ann:Timeout\nanna:refused\nben:timeout\ncat:\x1b[2J\n", "produce", "jobs", "--key-delimiter=:", "-H", "by:web", at)

@@ -19,14 +19,14 @@ import (
 	queuecmd "troupe/cmd/troupe/internal/command/queue"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
 func TestQueuePage(t *testing.T) { runPage(t, "../../docs/QUEUES.md") }
 
 func TestQueueCommands(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("more", 1)).Addr()
 	must(t, "a\nb\nc\n", "produce", "jobs", at)
 	for _, c := range []struct {

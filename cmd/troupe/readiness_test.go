@@ -14,7 +14,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // assertReplicated fails unless the catalog and the topic pets have three voters in sync right now.
@@ -68,7 +68,7 @@ func growToThree(t *testing.T) []*member {
 }
 
 func TestReadyOnlyWithAllVoters(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -103,7 +103,7 @@ func TestReadyOnlyWithAllVoters(t *testing.T) {
 }
 
 func TestHealthyOnlyWithAllVoters(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -123,7 +123,7 @@ func TestHealthyOnlyWithAllVoters(t *testing.T) {
 // A pod that lost its volume has the flags of a founder. It must not be ready as one before it has
 // looked for the existing cluster.
 func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -154,7 +154,7 @@ func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
 
 // After a restart of all brokers, each waits for a partition that has lost two of its three replicas.
 func TestOfflinePartitionDoesNotStopRouting(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // registryRequest sends a request with headers given as name and value, and returns the status and body.
@@ -34,7 +34,7 @@ func registryRequest(t *testing.T, method, url, body string, header ...string) (
 }
 
 func TestRegistryListener(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	p := processAt(t, t.TempDir(), "127.0.0.1:0", "--registry", "127.0.0.1:0", "--http", "127.0.0.1:0")
 	url, schema := "http://"+p.Registry+"/subjects/s/versions", `{"schema":"\"int\""}`
 	for _, header := range [][]string{{"Host", "rebound.example"}, {"Origin", "http://other.example"}} {
@@ -62,7 +62,7 @@ func TestRegistryListener(t *testing.T) {
 }
 
 func TestBenchSchemas(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	var result experiment.SchemaResult
 	decode(t, must(t, "", "bench", "schemas", "--schemas", "50", "--duration", "50ms", "--in", t.TempDir(), "--output", "json"), &result)
 	if result.Schemas != 50 || result.LookupsPerSecond == 0 || result.P99Millis == 0 {

@@ -12,7 +12,7 @@ import (
 
 	"troupe/cmd/released/kafkaview"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestReleasedFeatures starts brokers on what feature level 9 left after kill -9: a journal, a
@@ -53,7 +53,7 @@ func TestReleasedFeatures(t *testing.T) {
 }
 
 func TestReleasedBackupRestores(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	directory := t.TempDir()
 	unpack(t, filepath.Join("..", "released", "directories", "features-one.tar.gz"), directory)

@@ -22,7 +22,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestReleasedDirectories starts current brokers on data directories that releases wrote, and
@@ -65,7 +65,7 @@ func TestReleasedDirectories(t *testing.T) {
 // TestReleasedUsers starts a current broker on a release's data directory with users. Each must log
 // in with its old password and keep its permissions.
 func TestReleasedUsers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
 	unpack(t, filepath.Join(archives, "users.tar.gz"), directory)

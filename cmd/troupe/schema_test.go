@@ -10,7 +10,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const orderSchema = `{"type": "record", "name": "Order", "doc": "Größe",
@@ -29,7 +29,7 @@ func schemaFiles(t *testing.T, files map[string]string) func(string) string {
 }
 
 func TestSchemaCommands(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	path := schemaFiles(t, map[string]string{
 		"order.avsc": orderSchema, "windows.txt": wide(orderSchema), "string.json": `{"type":"string"}`, "broken.avsc": "{",
 		"item.avsc":   strings.Replace(orderSchema, `}]`, `}, {"name": "item", "type": "string"}]`, 1),
@@ -83,7 +83,7 @@ func TestSchemaCommands(t *testing.T) {
 }
 
 func TestProduceAndConsumeWithSchemas(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("t", 1), troupetest.WithTopic("copy", 1)).Addr()
 	must(t, orderSchema, "schema", "register", "t-value", "-", at)
 	must(t, `"string"`, "schema", "register", "t-key", "-", at)
@@ -124,7 +124,7 @@ func TestProduceAndConsumeWithSchemas(t *testing.T) {
 }
 
 func TestConsumeNestedMessagesOfEarlierReleases(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("t", 1), troupetest.WithTopic("copy", 1)).Addr()
 	must(t, "", "schema", "register", "t-value", "../../gateway/schema/testdata/generated/order.proto", at)
 	// Order.Cancelled and Order.Refunded, with the indexes that release 680d66ca writes.

@@ -11,13 +11,13 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestFirstBrokerWithoutItsDisk starts the first broker, which has no --join, on an empty directory
 // while the others are down, and writes to it. It is fenced when they return.
 func TestFirstBrokerWithoutItsDisk(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}
@@ -74,7 +74,7 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 }
 
 func TestRequireInitialized(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	m := &member{directory: t.TempDir()}
 	r := troupe(t, "", "serve", "--data", m.data(), "--require-initialized", "--gateway", "127.0.0.1:0",

@@ -11,13 +11,13 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestSecretRotates rotates the secret while the brokers serve. Every secret in use logs in as the
 // operator at any broker.
 func TestSecretRotates(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

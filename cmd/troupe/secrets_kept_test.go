@@ -20,10 +20,10 @@ import (
 	"testing"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/simulation/leaks"

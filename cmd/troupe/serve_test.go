@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestServeRefusals checks that each startup error names the remedy.
 func TestServeRefusals(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for _, c := range []struct {
@@ -76,7 +76,7 @@ func TestTakenPortIsNamedAsItWasGiven(t *testing.T) {
 // TestDataDirectoryIsTakenAway checks that a broker whose directory is deleted or moved exits with
 // the reason, since further writes would be lost.
 func TestDataDirectoryIsTakenAway(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	if err := os.Rename(filepath.Join(directory, "data"), filepath.Join(directory, "elsewhere")); err != nil {

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // collect starts a collector for the spans of the test's brokers, and returns a function that lists
@@ -106,7 +106,7 @@ func TestSpansReachTheCollector(t *testing.T) {
 // TestSpansCoverWhatTheClientSaw makes traced requests wait for frozen replicas, and checks that
 // the broker's spans cover 95% of the latency that the client measured.
 func TestSpansCoverWhatTheClientSaw(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const traces, tries, covered, pause = 2, 5, 0.95, 400 * time.Millisecond // several tries, because a busy machine may add a delay
 	collected := collect(t)
 	members := cluster(t, 3)
@@ -173,7 +173,7 @@ func TestSpansCoverWhatTheClientSaw(t *testing.T) {
 // TestCollectorThatHangs produces while the collector does not respond. Neither clients nor the
 // shutdown wait for it, and the broker logs the problem.
 func TestCollectorThatHangs(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

@@ -14,13 +14,13 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // coldBroker returns a broker whose topic "orders" has one record, which is only in the store. The
 // topic has enough partitions for a fetch to include several.
 func coldBroker(t *testing.T) (*troupetest.Broker, *troupetest.Store) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	store := new(troupetest.Store)
 	b := troupetest.Start(t, troupetest.WithStore(store), troupetest.WithSegmentBytes(16<<10))

@@ -11,13 +11,13 @@ import (
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestTierCopyOfADataDirectory runs a broker and a copy of it against one real bucket: first as a drill,
 // and then as a restore.
 func TestTierCopyOfADataDirectory(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	s3test.Require(t) // here, because a skip in a network namespace goes unreported
 	if !besideOthers(t) {
 		return

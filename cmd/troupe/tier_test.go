@@ -18,7 +18,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestTierArguments(t *testing.T) {
@@ -137,7 +137,7 @@ func (c *tieredCluster) keys(suffix string) (keys []string) {
 
 // TestTieredStorage follows a topic through its life, with real brokers and a real store.
 func TestTieredStorage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	s3test.Require(t) // here, because a skip in a network namespace goes unreported
 	if !besideOthers(t) {
 		return

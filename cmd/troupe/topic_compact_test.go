@@ -14,7 +14,7 @@ import (
 	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func decodeJSON[T any](t *testing.T, text string) (v T) {
@@ -26,7 +26,7 @@ func decodeJSON[T any](t *testing.T, text string) (v T) {
 }
 
 func TestCompactedTopics(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	at := " --broker=" + startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, string){

@@ -10,7 +10,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // awaitMatch repeats a command line until its output matches a pattern.
@@ -29,7 +29,7 @@ func awaitMatch(t *testing.T, line, pattern string) result {
 
 // The commands name the store's error and the backlog, and an outage does not block a rolling restart.
 func TestDescribeAndStatusInAStoreOutage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	store := new(troupetest.Store)
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithStore(store), troupetest.WithTopic("plain", 1))

@@ -6,11 +6,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestTopicListShowsSizes(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("a-small", 1), troupetest.WithTopic("b-large", 2))
 	c := transactionTest{t, b.Addr()}

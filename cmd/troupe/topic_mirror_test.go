@@ -9,11 +9,11 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestCommandsShowMirrors(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("plain", 1))
 	c, admin, ctx := transactionTest{t, b.Addr()}, b.Client(t), t.Context()

@@ -15,11 +15,11 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestTransactions(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	broker := startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, transactionTest){

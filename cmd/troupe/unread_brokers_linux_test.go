@@ -11,14 +11,14 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestBrokersOutliveTheReader ends the reader of a command's output and log, as Ctrl-C does to
 // `tee`. Brokers keep running and shut down gracefully on a signal. A demo without a reader ends
 // and leaves nothing behind.
 func TestBrokersOutliveTheReader(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !besideOthers(t) {
 		return
 	}

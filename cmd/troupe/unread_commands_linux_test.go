@@ -9,13 +9,13 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestUnread closes the output of long-running commands, as `| head -1` does. The topic gets no
 // more records, so they cannot detect it by a failed write.
 func TestUnread(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", at)
 	must(t, "dog\n", "produce", "pets", at)

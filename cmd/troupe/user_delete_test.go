@@ -8,7 +8,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // privateFile writes a private file and returns its path.
@@ -37,7 +37,7 @@ func expectOutput(t *testing.T, line string, ok bool, want ...string) result {
 }
 
 func TestDeletingAUserKeepsItsDenyACLs(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTLS(), troupetest.WithUser("ann", "a long test password", "all"),
 		troupetest.WithUser("billing", "a long test password", "write topic:salaries"))

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Users and ACLs, starting with the first administrator. From then on, only the broker's secret
 // replaces a login.
 func TestUsersAndRules(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	directory := t.TempDir()
 	b := processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0")
 	if b == nil {

@@ -5,11 +5,11 @@ import (
 	"os"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestFsckRepairsWhatTheBootCheckRejects(t *testing.T) {
-	tier.Need(t, "mkfs.ext4", "e2fsck", "debugfs")
+	testenv.Need(t, "mkfs.ext4", "e2fsck", "debugfs")
 	s := fileSystems["ext4"]
 	image, err := s.newImage(16 << 20)
 	must(t, err)

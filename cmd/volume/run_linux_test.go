@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +34,7 @@ type testVolume struct {
 }
 
 func start(t *testing.T, fileSystem string) *testVolume {
-	tier.Long(t)
+	testenv.Long(t)
 	v := &testVolume{Cmd: &exec.Cmd{
 		Path: "/proc/self/exe", Args: []string{"volume", "-fs", fileSystem, "-gb", "1", "-volatile", t.TempDir()},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
@@ -49,9 +49,9 @@ func start(t *testing.T, fileSystem string) *testVolume {
 	must(t, v.responses.Decode(&r))
 	switch {
 	case r.Unsupported:
-		tier.Unsupported(t, "%s", r.Error)
+		testenv.Unsupported(t, "%s", r.Error)
 	case r.Missing:
-		tier.Missing(t, "%s", r.Error)
+		testenv.Missing(t, "%s", r.Error)
 	case r.Error != "":
 		t.Fatal(r.Error)
 	}

@@ -13,7 +13,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -258,7 +258,7 @@ func TestTroubleIsTold(t *testing.T) {
 // With five batches in flight, delayed responses and random faults, order and count must hold for
 // every seed.
 func TestFaultsUnderLoad(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			withFakeClock(t, func(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"troupe/cmd/troupe/accesslog"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const (
@@ -61,7 +61,7 @@ func countTraffic(broker string) error {
 // The moments are numbers of minutes counted, not times, so that each falls while there is
 // something to count.
 func TestTrafficIsExact(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	broker := troupetest.Start(t, troupetest.WithTopic("requests", trafficPartitions), troupetest.WithTopic("traffic", trafficPartitions))
 	c := broker.Client(t)
 	want, ends := sendAccessLog(t, c)

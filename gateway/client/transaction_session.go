@@ -198,7 +198,10 @@ func (s *txSession) sendDecision(ctx context.Context) error {
 		case outdated(err):
 			s.decision, s.confirmed = nil, time.Time{}
 			return err
-		case !repeatable(err), errors.Is(err, ErrClosed), wait(ctx, s.client.closing, backoff(attempt, err)) != nil:
+		case !repeatable(err), errors.Is(err, ErrClosed):
+			return err
+		}
+		if wait(ctx, s.client.closing, backoff(attempt, err)) != nil {
 			return err
 		}
 		address = leaderAddress(err)

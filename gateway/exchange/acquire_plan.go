@@ -3,7 +3,6 @@ package exchange
 import (
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"troupe/partitions/id"
@@ -45,7 +44,8 @@ func (a *Acquisition) firstCalls(now time.Duration) (calls []queueCall) {
 		calls = a.allot(calls, now, true)
 	}
 	busy := len(calls) > 0
-	a.idle = slices.DeleteFunc(a.idle, func(i int) bool {
+	idle := a.idle[:0]
+	for _, i := range a.idle {
 		switch p := &a.Parts[i]; {
 		case p.unacked && (p.AckOnly || a.sources > 1 || a.stage == fetchEnding):
 			calls = append(calls, a.call(i, queues.OpAcknowledge, now))
@@ -53,10 +53,10 @@ func (a *Acquisition) firstCalls(now time.Duration) (calls []queueCall) {
 		case busy && p.stale: // else a partition could starve behind those that are never empty
 			calls = append(calls, a.call(i, queues.OpAwait, now))
 		default:
-			return false
+			idle = append(idle, i)
 		}
-		return true
-	})
+	}
+	a.idle = idle
 	if busy || a.stage == fetchEnding {
 		return calls
 	}
@@ -130,15 +130,17 @@ func (a *Acquisition) allot(calls []queueCall, now time.Duration, first bool) []
 	var buffer [acquireWindow]int
 	chosen := buffer[:0]
 	choose := func(want func(*QueuePart) int) {
-		a.idle = slices.DeleteFunc(a.idle, func(i int) bool {
+		idle := a.idle[:0]
+		for _, i := range a.idle {
 			p := &a.Parts[i]
 			n := min(want(p), free)
 			if n <= 0 || p.AckOnly || p.needsStart || len(chosen) == acquireWindow {
-				return false
+				idle = append(idle, i)
+				continue
 			}
 			p.budget, free, chosen = n, free-n, append(chosen, i)
-			return true
-		})
+		}
+		a.idle = idle
 	}
 	choose(func(p *QueuePart) int { return p.ready })
 	if first && a.sources > 1 {

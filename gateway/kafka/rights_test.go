@@ -17,7 +17,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // requiredACLs lists, for each API, the alternative sets of permissions that allow it. A permission
@@ -212,7 +212,7 @@ func sendAsAnn(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
 // TestEveryRequestTakesItsRights sends every API with no ACL, with each ACL, and with each pair of
 // them. Pairs for a group and a topic are also tried with write permission on a transactional id.
 func TestEveryRequestTakesItsRights(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	names := map[catalog.ResourceType]string{catalog.ResourceTopic: "ab", catalog.ResourceGroup: "ab", catalog.ResourceCluster: catalog.ClusterName, catalog.ResourceTransactionalID: "ab"}
 	var all []catalog.Rule

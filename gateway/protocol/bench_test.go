@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func benchmarkProduce(size int) *ProduceRequest {
@@ -78,7 +78,7 @@ func BenchmarkEncodeFetched(b *testing.B) {
 
 // No allocation per record, and none that grows with a batch.
 func TestAllocations(t *testing.T) {
-	tier.NoRace(t, "under the race detector, pools drop items at random")
+	testenv.NoRace(t, "under the race detector, pools drop items at random")
 	count := func(f func()) float64 { return testing.AllocsPerRun(10, f) }
 	decode := func(m *ProduceRequest) func() {
 		payload := EncodeRequest(7, m).Payload()

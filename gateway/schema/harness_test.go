@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func mustParse(t testing.TB, typ Type, text string, references ...Reference) *Schema {
@@ -95,7 +95,7 @@ func (d dice) choose(name string, options ...string) string {
 
 // pairs returns the number of pairs for a property test.
 func pairs(full int) int {
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		return full / 25
 	}
 	return full

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // series joins n texts, in each of which %[1]d is the index and %[2]d the next one.
@@ -92,7 +92,7 @@ func doubling(n int, keyword, leaf string) string {
 }
 
 func TestCheckLimits(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	// Shared definitions are compared once.
 	if got := CheckBackward(mustParse(t, JSON, doubling(40, "allOf", `{"type":"number"}`)),
 		mustParse(t, JSON, doubling(40, "allOf", `{"type":"integer"}`))); got != nil {
@@ -111,7 +111,7 @@ func TestCheckLimits(t *testing.T) {
 
 // TestLargeSchemasStayWithinLimits checks that the limits leave room for large real schemas.
 func TestLargeSchemasStayWithinLimits(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, c := range map[string]struct {
 		typ      Type
 		generate func(n int) string
@@ -137,7 +137,7 @@ func TestLargeSchemasStayWithinLimits(t *testing.T) {
 }
 
 func TestPayloadLimits(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	huge := string(binary.AppendVarint(nil, 1<<62))
 	nested := []byte{}
 	for range MaxDepth {
@@ -166,7 +166,7 @@ func TestPayloadLimits(t *testing.T) {
 }
 
 func TestEncodeLimits(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	// Each level fits both records until the innermost value fails.
 	const twins = `{"type":"record","name":"A","fields":[{"name":"x","type":["A",
 		{"type":"record","name":"B","fields":[{"name":"x","type":["A","B"]}]}]}]}`

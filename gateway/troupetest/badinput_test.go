@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // allocSlack allows for the background allocations of a broker and a client during a measurement.
@@ -204,7 +204,7 @@ func change(b []byte, f func([]byte)) []byte {
 // Inconsistent and oversized batches are rejected, and nothing is appended. A decompression bomb
 // uses at most the decompressor's budget.
 func TestBadBatches(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	broker := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	h := connectWithHello(t, broker)
 	good := buildBatch(t, batch.None, []byte("value"), 0)
@@ -238,7 +238,7 @@ func TestBadBatches(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if strings.HasSuffix(c.name, "bomb") {
-				tier.NoRace(t, "decompressing 100 MiB takes most of a minute with the race detector")
+				testenv.NoRace(t, "decompressing 100 MiB takes most of a minute with the race detector")
 			}
 			h.t = t
 			before := heapInUse()

@@ -13,13 +13,13 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A client that reaches only one end of a broken link can do everything, except with a partition whose
 // only replica is on the other end.
 func TestAdministrationAcrossABrokenLink(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cluster := troupetest.StartCluster(t, 3)

@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func deadLetters(t *testing.T, c *client.Client, queue string, missing client.Missing) (all []client.DeadLetter) {
@@ -101,7 +101,7 @@ func finishedWithLetters(q *queueConn, b *troupetest.Broker, n int, foreign func
 
 // Whatever is chosen, each letter is either listed or redriven, and none is redriven twice.
 func TestRandomChoicesOfDeadLetters(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
 	c, q, random := b.Client(t), queueAt(t, b, "mail"), rand.New(rand.NewPCG(4, 2))
@@ -134,7 +134,7 @@ func TestRandomChoicesOfDeadLetters(t *testing.T) {
 }
 
 func TestChosenDeadLettersInALargeBacklog(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	const letters = queues.MaxUnfinished + 2000
 	for _, level := range []id.Level{catalog.QueueKeys, catalog.NewestLevel} {

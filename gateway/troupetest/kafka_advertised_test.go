@@ -15,12 +15,12 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/groups"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The client is given only the coordinator's address, so it depends on Metadata for the others.
 func TestKafkaClientCommitsWhileItsCoordinatorRestarts(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const group = "readers"
 	c := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers(), troupetest.WithTopic("orders", 1))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

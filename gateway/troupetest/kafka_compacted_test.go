@@ -11,12 +11,12 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Fetch, ListOffsets and OffsetForLeaderEpoch find the surviving records of a compacted partition.
 func TestKafkaReadsCompactedBatches(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithCompactedTopic("orders", 1))
 	type record struct {

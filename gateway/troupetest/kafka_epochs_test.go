@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // retryUntilLeader repeats a request while it fails with a code that a leader change causes.
@@ -138,7 +138,7 @@ func TestKafkaLeaderEpochsAfterRestarts(t *testing.T) {
 
 // The requests go to both surviving brokers, so one of them forwards them.
 func TestKafkaLeaderEpochsAfterFailover(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", 1))
 	producer := c.Client(t)

@@ -11,13 +11,13 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/groups"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Three consumers share a topic while their coordinator is killed and restarted. No record is
 // skipped, and committed offsets survive the takeover.
 func TestGroupOutlivesItsCoordinator(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const group, partitions, each = "readers", 6, 200
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", partitions))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func describeFirst(l *kafkaConn, topic string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
@@ -88,7 +88,7 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 // Two equal partitions move to broker 1, and only the one of "orders" is throttled. It is then sent
 // to broker 2 instead, which has no throttle.
 func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers())
 	l := dialKafka(t, c.Broker(0))

@@ -12,7 +12,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // shareConsumer returns a member of the share group "workers", which reads the topic "jobs".
@@ -78,7 +78,7 @@ func TestKafkaShareGroupWithKeyOrder(t *testing.T) {
 // TestKafkaShareGroupSurvivesLeaderCrash kills a leader while members hold records. Locks last an hour,
 // so the records return only if the members' new sessions release them.
 func TestKafkaShareGroupSurvivesLeaderCrash(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	const jobs = 300
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers(), troupetest.WithTopic("jobs", 3))

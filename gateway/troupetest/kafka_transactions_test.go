@@ -14,7 +14,7 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // transactionalFranz returns a producer that writes to partition 0 of a topic.
@@ -64,7 +64,7 @@ func expectValues(t *testing.T, seeds []string, topic string, level kgo.Isolatio
 }
 
 func TestKafkaTransactions(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	options := []troupetest.Option{troupetest.WithAdvertisedBrokers()}
 	for _, name := range []string{"v1", "v2", "v1-copy", "v2-copy", "aborted", "late"} {

@@ -25,7 +25,7 @@ import (
 	"troupe/gateway/kafka"
 	"troupe/partitions/catalog"
 	"troupe/simulation/leaks"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // logBuffer collects log output. It is read after all writers have stopped.
@@ -76,7 +76,7 @@ func (b *Broker) guard(t *testing.T, log *slog.Logger) (string, *tls.Config, fun
 
 // TestFranzLogsIn checks that franz-go logs in with every mechanism and is subject to ACLs.
 func TestFranzLogsIn(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	b, log := Start(t, WithTopic("orders", 1), WithTopic("secret", 1)), new(logBuffer)
 	address, trusts, end := b.guard(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	const password = "mellon-9473"

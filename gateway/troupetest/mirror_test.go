@@ -18,7 +18,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // mirroredTopic is a compacted mirror named "orders".
@@ -156,7 +156,7 @@ func expectKafkaWritesWait(t *testing.T, l *kafkaConn) {
 }
 
 func TestMirrorFollowsItsSource(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t)
 	m, ctx := newMirror(t, b.Client(t)), t.Context()

@@ -16,13 +16,13 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Every administrative request of the native protocol works while one of three brokers is down, or
 // fails for a reason that it names. gateway/kafka/answers has the same test for Kafka's protocol.
 func TestAdministrationInAnOutage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithStore(new(troupetest.Store)))

@@ -19,7 +19,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -441,7 +441,7 @@ func checkNeedsAllTopics(ctx context.Context, c *client.Client) error {
 
 // Locks and the redrive position belong to the cluster, not to a connection or a broker.
 func TestQueueProtocolOnThreeBrokers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	cluster := troupetest.StartCluster(t, 3)
 	c := cluster.Client(t)

@@ -13,7 +13,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The client IDs of kafkaConn and of connectWithHello.
@@ -226,7 +226,7 @@ func TestRequestQuotaExemptsHeartbeatsAndLogins(t *testing.T) {
 
 // Each broker has a burst for one request, so a leader that charged forwarded ones would throttle.
 func TestForwardedRequestsAreChargedOnce(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3)
 	admin := c.Client(t)

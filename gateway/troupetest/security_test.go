@@ -7,7 +7,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // startSecured starts a broker with TLS and a user that may use the topic orders and the group
@@ -92,7 +92,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 
 // Users are valid on every broker of a cluster, and after restarts.
 func TestUsersOfACluster(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	c := troupetest.StartCluster(t, 3, troupetest.WithTLS(), troupetest.WithTopic("orders", 3), troupetest.WithUser("ann", "secret", "write topic:orders"))
 	c.Broker(1).Restart(t)
 	ann := c.Client(t, client.WithLogin("ann", "secret"))

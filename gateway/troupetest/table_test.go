@@ -12,7 +12,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // set writes a key to partition 0 of the topic "state". The value "" makes a tombstone.
@@ -90,7 +90,7 @@ func TestTableBehindDeleteRetention(t *testing.T) {
 }
 
 func TestCompactAndTableThroughAFailover(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithCompactedTopic("state", 1))
 	c := cluster.Client(t)

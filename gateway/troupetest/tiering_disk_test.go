@@ -8,12 +8,12 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Broker 0 has a small disk. The records fill a quarter of a segment, and half of that disk.
 func TestShortDiskStartsUploads(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, leader := range map[string]int{"leader": 0, "follower": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

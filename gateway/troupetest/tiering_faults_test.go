@@ -13,7 +13,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // kafkaFetch fetches from "orders" with a wait of 500 ms.
@@ -23,7 +23,7 @@ func kafkaFetch(l *kafkaConn, offset int64) kmsg.FetchResponseTopicPartition {
 
 // Each download takes 2 s, and so outlasts the fetch that started it.
 func TestSlowStoreServesShortFetches(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.tier(4)
 	o.write(4, 0)
@@ -51,7 +51,7 @@ func TestSlowStoreServesShortFetches(t *testing.T) {
 }
 
 func TestHungUpload(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.store.Hold(troupetest.StorePut)
 	o.write(40, 2*time.Hour)
@@ -77,7 +77,7 @@ func TestHungUpload(t *testing.T) {
 }
 
 func TestStoreReturnsWrongBytes(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	for _, kind := range []string{"segment", "manifest"} {
 		t.Run(kind, func(t *testing.T) {
@@ -148,7 +148,7 @@ func TestStoreOutage(t *testing.T) {
 }
 
 func TestDeniedDeletes(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.tier(60)
 	o.store.Fail(troupetest.StoreDelete, errors.New("access denied"))

@@ -8,13 +8,13 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // retention.ms also delays deletion after the append, so it is short here, and the records that are to
 // stay have timestamps in the future.
 func TestRetentionByAgeOverBothTiers(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.tier(40)
 	o.write(80, -time.Hour)
@@ -51,7 +51,7 @@ func TestRetentionBySizeOverBothTiers(t *testing.T) {
 }
 
 func TestRetentionContinuesInAnOutage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	for name, settings := range map[string][]string{
 		"age":  {"retention.ms=100", "local.retention.ms=-2"},
@@ -78,7 +78,7 @@ func TestRetentionContinuesInAnOutage(t *testing.T) {
 }
 
 func TestDeleteTieredRecords(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	before := o.tier(100)
 	o.write(8, 0)
@@ -101,7 +101,7 @@ func TestDeleteTieredRecords(t *testing.T) {
 }
 
 func TestDisablingTieredStorage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.tier(40)
 	o.alter("remote.log.copy.disable=true", "local.retention.ms=-2")

@@ -16,7 +16,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestTieredRecordsAreIdentical(t *testing.T) {
@@ -52,7 +52,7 @@ func TestTieredRecordsAreIdentical(t *testing.T) {
 }
 
 func TestTieringAcrossFailoverAndMove(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 4)
 	o.tier(100)
 	// The leader dies during an upload, which takes effect only after its successor's.
@@ -91,7 +91,7 @@ func TestTieringAcrossFailoverAndMove(t *testing.T) {
 
 // The tier end moves through an aborted and a committed transaction, whose markers stay local.
 func TestTieredTransactions(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1, "local.retention.ms=-1")
 	var want []string
 	err := o.Client(t, client.WithTransactionalID("a")).Transact(t.Context(), func(aborted *client.Tx) error {
@@ -126,7 +126,7 @@ func TestTieredTransactions(t *testing.T) {
 }
 
 func TestOpenTransactionStaysLocal(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.write(8, 2*time.Hour)
 	err := o.Client(t, client.WithTransactionalID("tx")).Transact(t.Context(), func(tx *client.Tx) error {
@@ -151,7 +151,7 @@ func TestOpenTransactionStaysLocal(t *testing.T) {
 }
 
 func TestQueueOnTieredRecords(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	settings := deadLettersTo("dead")
 	settings["share.auto.offset.reset"] = "earliest"
@@ -186,7 +186,7 @@ func TestQueueOnTieredRecords(t *testing.T) {
 }
 
 func TestRedriveFromATieredDeadLetterTopic(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1, "local.retention.ms=1")
 	createWith(t, o.c, "jobs")
 	want := []string{"a", "b", "c"}
@@ -207,7 +207,7 @@ func TestRedriveFromATieredDeadLetterTopic(t *testing.T) {
 
 // Compacted records are not uploaded, so tiering starts only once they are deleted.
 func TestFormerlyCompactedTopic(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 3, "remote.storage.enable=false", "local.retention.ms=-2", "cleanup.policy=compact",
 		"max.compaction.lag.ms=1")
 	o.write(16, 2*time.Hour)
@@ -229,7 +229,7 @@ func TestFormerlyCompactedTopic(t *testing.T) {
 }
 
 func TestShareConsumerOnTieredRecords(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := startTiered(t, 1)
 	o.tier(60)
 	queueAt(t, o.Broker(0), "mail").create("orders", map[string]string{"share.auto.offset.reset": "earliest"})

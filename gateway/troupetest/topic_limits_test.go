@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // createWith creates a topic of one partition with settings of the form name=value.
@@ -65,8 +65,8 @@ func errorText(p kmsg.ProduceResponseTopicPartition) string {
 
 // A record of 32 MiB is replicated, and read on both ports after its leader is killed.
 func TestLargeRecord(t *testing.T) {
-	tier.Long(t)
-	tier.NoRace(t, "it writes 32 MiB three times")
+	testenv.Long(t)
+	testenv.NoRace(t, "it writes 32 MiB three times")
 	cluster := troupetest.StartCluster(t, 3)
 	c := cluster.Client(t)
 	createWith(t, c, "large", "max.message.bytes=33MiB", "replicas=3")

@@ -14,7 +14,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/transactions"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var errChangedMind = errors.New("changed my mind")
@@ -376,7 +376,7 @@ func (c *copier) start(ctx context.Context, member *client.Client) {
 
 // Members join and leave, and the coordinator is killed while a transaction is open.
 func TestCopyExactlyOnce(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithTopic("in", 4), troupetest.WithTopic("out", 3))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

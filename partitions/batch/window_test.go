@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -61,7 +61,7 @@ func TestAdmitTellsTheNewestTimeOfNarrowedBatches(t *testing.T) {
 
 // A window above the limit is narrowed if the records allow it.
 func TestAdmitNarrowsWindows(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	limits := Limits{Bytes: 32 << 20, Decompressed: 32 << 20, Records: 10, Headers: 10, RecordHeaders: 10}
 	far := make([]byte, 9<<20) // nothing in it repeats
 	random := rand.NewChaCha8([32]byte{1})

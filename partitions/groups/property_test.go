@@ -12,7 +12,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // consumer models a Kafka client of a classic group. It has one request in flight, and rejoins when
@@ -55,7 +55,7 @@ const (
 // moment. Within an epoch, all see the same members and a partition has one reader. No acknowledged
 // commit is lost, or undone by a former reader.
 func TestClassicGroupsKeepTheirWord(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	progress := 0
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // network is a coordinator with its clients, in virtual time. A batch is applied one tick after it
@@ -354,7 +354,7 @@ func (w *network) fault() {
 // TestNobodyReadsWhatAnotherReads has clients come and go, responses get lost and coordinators
 // fail. Once the faults stop, every partition is read.
 func TestNobodyReadsWhatAnotherReads(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newNetwork(t, seed, "t:10", "u:4")

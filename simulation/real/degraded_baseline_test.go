@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"troupe/cmd/released"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var benchBaseline = flag.String("baseline", "", "TestDegraded's binary without demotions; by default it is built from git")
@@ -28,7 +28,7 @@ func baselineBinary(t *testing.T) string {
 	}
 	path, err := beforeDemotions.Program(t.Context())
 	if err != nil {
-		tier.Missing(t, "%v", err)
+		testenv.Missing(t, "%v", err)
 	}
 	return path
 }
@@ -86,7 +86,7 @@ func (c *benchCluster) cpuTime() (sum time.Duration) {
 	for _, b := range c.brokers {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", b.process.Process.Pid))
 		if len(threads) == 0 {
-			tier.Unsupported(c.t, "the kernel has no scheduler statistics")
+			testenv.Unsupported(c.t, "the kernel has no scheduler statistics")
 		}
 		for _, path := range threads {
 			text, err := os.ReadFile(path)

@@ -15,7 +15,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // benchCluster is the brokers and producers of one row of TestDegraded. It ends with the row.
@@ -51,11 +51,11 @@ func startCluster(t *testing.T, d degradation, binaries ...string) *benchCluster
 	t.Cleanup(c.close)
 	err = c.begin(c.ctx)
 	if u, ok := errors.AsType[*UnavailableError](err); ok && !u.Missing {
-		tier.Unsupported(t, "%v", u)
+		testenv.Unsupported(t, "%v", u)
 	}
 	c.must(err)
 	if why := c.report.Skipped[needsTunnels]; d.tunnels && why != "" {
-		tier.Unsupported(t, "%s", why)
+		testenv.Unsupported(t, "%s", why)
 	}
 	c.admin, err = c.client()
 	c.must(err)

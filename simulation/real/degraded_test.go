@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var (
@@ -33,7 +33,7 @@ func currentBinary() string { return filepath.Join(*benchBinaries, "troupe") }
 // TestDegraded measures clusters with slow brokers. docs/FIGURES.md describes its rows.
 func TestDegraded(t *testing.T) {
 	if *benchBinaries == "" {
-		tier.Elsewhere(t, "bench-degraded")
+		testenv.Elsewhere(t, "bench-degraded")
 	}
 	const ms = time.Millisecond
 	ran := false

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestSplitCoversEveryCombination(t *testing.T) {
@@ -33,7 +33,7 @@ func TestSplitCoversEveryCombination(t *testing.T) {
 
 // volumeBinary builds cmd/volume beside the broker's binary.
 func volumeBinary(t *testing.T) string {
-	tier.Long(t)
+	testenv.Long(t)
 	path := filepath.Join(filepath.Dir(brokerBinary(t)), "volume")
 	if output, err := exec.Command("go", "build", "-C", "../../cmd/volume", "-o", path).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
@@ -46,9 +46,9 @@ func failedRun(t *testing.T, d Devices, action func(*run, context.Context)) *Rep
 	c := Config{Seed: 1, Binary: brokerBinary(t), Loopback: true}
 	r, err := c.run(t.Context(), shape{partitions: 2, rate: 100, filling: 100, devices: &d}, action)
 	if u, ok := errors.AsType[*UnavailableError](err); ok && u.Missing {
-		tier.Missing(t, "%v", u)
+		testenv.Missing(t, "%v", u)
 	} else if ok {
-		tier.Unsupported(t, "%v", u)
+		testenv.Unsupported(t, "%v", u)
 	} else if err != nil {
 		t.Fatal(err)
 	}

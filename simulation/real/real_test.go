@@ -16,7 +16,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -46,7 +46,7 @@ func TestRun(t *testing.T) {
 // leaves nothing behind.
 func runAndCheck(t *testing.T, run func(context.Context, Config) (*Report, error), length time.Duration) (r *Report, printed string) {
 	t.Helper()
-	tier.Long(t)
+	testenv.Long(t)
 	binary := brokerBinary(t)
 	var out bytes.Buffer
 	r, err := run(t.Context(), Config{Seed: 4, Length: length, Binary: binary, Loopback: true, Trace: &out})

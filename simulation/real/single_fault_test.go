@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var chosenFaults = flag.String("faults", "", "comma-separated names of the faults that TestChosenFaults injects, in order")
@@ -16,7 +16,7 @@ var chosenFaults = flag.String("faults", "", "comma-separated names of the fault
 // TestChosenFaults injects only the faults named by -faults, which helps to debug one of them.
 func TestChosenFaults(t *testing.T) {
 	if *chosenFaults == "" {
-		tier.OnRequest(t, "-faults names the faults to inject")
+		testenv.OnRequest(t, "-faults names the faults to inject")
 	}
 	var chosen []*fault
 	for name := range strings.SplitSeq(*chosenFaults, ",") {

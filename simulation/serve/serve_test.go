@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/simulation"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestMain lets the test binary act as the commands.
@@ -162,7 +162,7 @@ func TestCommandsThatFail(t *testing.T) {
 }
 
 func TestCommandThatKeepsFailing(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	job := shell("shop", "exec sleep 600")
 	job.Job = true
 	c := config(t, "", role("app", "failing"), job)

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestCorrectConsumerSurvivesDrawnFaults(t *testing.T) {
 	seeds := uint64(10)
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		seeds = 1
 	}
 	for seed := uint64(1); seed <= seeds; seed++ {
@@ -94,7 +94,7 @@ func TestMovePartitionsNeedsNoSessionTimeout(t *testing.T) {
 }
 
 func TestTransactionsCopyExactlyOnce(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	copier := func(p *Process) {
 		ctx, c := p.Context(), connect(p, client.WithTransactionalID(p.Name()))
 		defer c.Close()
@@ -143,7 +143,7 @@ func TestTransactionsCopyExactlyOnce(t *testing.T) {
 }
 
 func TestQueueRedeliversAfterACrash(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	pass(t, shopSettings+"1s crash worker for 1s\n1s unplug b for 1s", func(s *Sim) error {
 		l := make(ledger, 40)
 		s.Go("shop", shop(len(l)))
@@ -191,7 +191,7 @@ func compacting(create bool) func(*Process) error {
 }
 
 func TestCompactedTopics(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	pass(t, "brokers 3\ntopic prices compacted\n1s unplug a for 1s", await(3*time.Second, compacting(false)))
 	pass(t, "disk real\n0s heal", await(0, compacting(true)))
 }
@@ -265,7 +265,7 @@ func TestFailuresAreNamed(t *testing.T) {
 }
 
 func TestBlockedTestFunctionFails(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	r := Once(t, Config{}, func(*Sim) error { return <-make(chan error) })
 	if r.Check != "test" || !strings.Contains(r.Err.Error(), "blocked for 10m") || !strings.Contains(r.Err.Error(), t.Name()) {
 		t.Error(r.Err)
@@ -273,7 +273,7 @@ func TestBlockedTestFunctionFails(t *testing.T) {
 }
 
 func TestOnceReportsAStoppedClock(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Setenv("TROUPE_SIM_STALL", "2s")
 	outside := make(chan error)
 	r := Once(t, Config{}, await(0, func(*Process) error { return <-outside }))
@@ -306,7 +306,7 @@ func TestObservingDoesNotChangeTheHistory(t *testing.T) {
 }
 
 func TestOperationsOnTheClusterAreNotMistakenForBugs(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for _, steps := range []string{
 		"1s unplug all for 2s",
 		"1s stop all\n3s start all",

@@ -14,7 +14,7 @@ import (
 
 	"troupe/simulation"
 	"troupe/simulation/internal/stage"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // testOptions returns options for a package in a temporary directory.
@@ -96,7 +96,7 @@ func TestRunReplaysTheSeedIfItCannotSave(t *testing.T) {
 }
 
 func TestRunFindsAndShrinksALostRecord(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	o := testOptions(t)
 	o.shrink = 20
 	report, _ := explore(t, o, shopSettings, billing(true, 5*time.Second))
@@ -134,7 +134,7 @@ func TestRunSurvivesItsProcesses(t *testing.T) {
 }
 
 func TestRunReportsAStoppedClock(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for advice, main := range map[string]func(*Process){
 		"waits for a mutex": func(*Process) { var mu sync.Mutex; mu.Lock(); go mu.Lock() },
 		"runs without blocking": func(p *Process) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"troupe/cmd/troupe/charset"
+	"troupe/gateway/charset"
 	"troupe/simulation"
 )
 

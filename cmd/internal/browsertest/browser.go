@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Browser is a headless Chromium, controlled through two pipes with the DevTools protocol:
@@ -48,8 +48,8 @@ const timeout = 30 * time.Second
 // Start starts a browser that ends with the test. Without one on this machine the test is skipped.
 func Start(t *testing.T, extraFlags ...string) *Browser {
 	t.Helper()
-	tier.Long(t)
-	tier.NoRace(t, "under the race detector, pages can exceed the browser's time limits")
+	testenv.Long(t)
+	testenv.NoRace(t, "under the race detector, pages can exceed the browser's time limits")
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
 		if found, err := exec.LookPath(name); err == nil {
@@ -58,7 +58,7 @@ func Start(t *testing.T, extraFlags ...string) *Browser {
 		}
 	}
 	if program == "" {
-		tier.Missing(t, "there is no chromium on this machine")
+		testenv.Missing(t, "there is no chromium on this machine")
 	}
 	flags := []string{"--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--disable-dev-shm-usage", "--user-data-dir=" + t.TempDir()}

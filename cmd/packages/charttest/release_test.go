@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // release is the chart, installed as troupe in its own Kubernetes cluster.
@@ -37,11 +37,11 @@ var sevenNodes = []string{"a1", "a2", "a3", "b1", "b2", "c1", "c2"}
 func prepare(t *testing.T, secretName string, nodes ...string) *release {
 	t.Helper()
 	if os.Getenv("TROUPE_KUBERNETES") == "" {
-		tier.Elsewhere(t, "check-kubernetes")
+		testenv.Elsewhere(t, "check-kubernetes")
 	}
 	needs(t, "helm", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "unshare", "chroot")
 	if os.Geteuid() != 0 {
-		tier.Unsupported(t, "only root can give a container its volumes")
+		testenv.Unsupported(t, "only root can give a container its volumes")
 	}
 	troupe := program(t)
 	p := startControlPlane(t)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const (
@@ -21,8 +21,8 @@ const (
 // needs skips a test if a tool is missing.
 func needs(t *testing.T, tools ...string) {
 	t.Helper()
-	tier.Long(t)
-	tier.Need(t, tools...)
+	testenv.Long(t)
+	testenv.Need(t, tools...)
 }
 
 // program returns the path of the troupe binary, or skips the test.
@@ -30,7 +30,7 @@ func program(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("TROUPE_PROGRAM")
 	if path == "" {
-		tier.Elsewhere(t, "check-packages")
+		testenv.Elsewhere(t, "check-packages")
 	}
 	path, err := filepath.Abs(path)
 	check(t, err)

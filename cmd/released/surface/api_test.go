@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // counters matches array types with a counter for each value of an enumeration, which may grow.
@@ -18,7 +18,7 @@ var counters = regexp.MustCompile(` type \[\d+\]int$`)
 // import. Unlike TestNamesSurface, it leaves out the values of constants: those of brokers' packages,
 // such as the newest feature level, change with each release.
 func TestAPISurface(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	list := exec.Command("go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, module+"...")
 	output, err := list.Output()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const module = "troupe/"
@@ -26,7 +26,7 @@ var handedOut = []string{module + "partitions/id", module + "partitions/batch", 
 
 // TestNamesSurface lists the exported names of the client packages with their types.
 func TestNamesSurface(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	// The order matters: an import alone loads only the parts of a package that the importer
 	// mentions.
 	all := load(t, slices.Concat(handedOut, clientPackages))

@@ -12,11 +12,11 @@ import (
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestReleasedBackupOnRealServer(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	ctx, store := t.Context(), s3test.Start(t)
 	released, c := store.Open(t, "released"), troupetest.Start(t).Client(t)

@@ -18,7 +18,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // table is a compacted topic "t" with one partition, and the latest values that it should have.
@@ -166,7 +166,7 @@ func TestBackupReadsUpToTheCompactionPoint(t *testing.T) {
 }
 
 func TestLateBackupDoesNotResurrectKeys(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	x := newTable(t)
 	x.write("abc")
 	x.backUp(nil)
@@ -196,7 +196,7 @@ func TestLateBackupDoesNotResurrectKeys(t *testing.T) {
 }
 
 func TestTombstoneIsPurgedDuringTheBackup(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	x := newTable(t)
 	x.write("abcde")
 	x.write("fghij")
@@ -239,7 +239,7 @@ func TestTrimmedTombstoneDoesNotResurrectItsKey(t *testing.T) {
 // A backup within delete.retention.ms stays incremental, even after a backup of other topics, unless
 // a segment with purged tombstones has to be replaced.
 func TestTimelyBackupStaysIncremental(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	x := newTable(t)
 	x.write("abc")
 	x.backUp(nil)

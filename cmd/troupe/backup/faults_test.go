@@ -15,7 +15,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // rivals prepares a bucket for two writers, each of which prunes files that the other needs. The first
@@ -73,7 +73,7 @@ func TestFaultAtEveryRequest(t *testing.T) {
 	t.Parallel()
 	c, content, first, second := rivals(t)
 	kinds := []string{"pause", "crash", "late", "lost response", "cancel"}
-	if tier.Reduced() {
+	if testenv.Reduced() {
 		kinds = kinds[:1]
 	}
 	for _, kind := range kinds {
@@ -145,7 +145,7 @@ func (f *randomFaults) attach(p *process, rival func()) {
 }
 
 func TestRandomFaults(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c, _ := source(t, 1)

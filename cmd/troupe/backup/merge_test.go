@@ -11,7 +11,7 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestMergePlanBoundsFilesAndRewrites simulates a month of backups at five-minute intervals.
@@ -53,7 +53,7 @@ func TestMergePlanBoundsFilesAndRewrites(t *testing.T) {
 }
 
 func TestScheduledBackupsDoNotPileUp(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	const partitions, keep = 2, 10
 	for name, runs := range map[string]int{"bucket": 300, "directory": 60} {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestScheduledBackupsDoNotPileUp(t *testing.T) {
 			if name == "bucket" {
 				d, count = s.process().Directory, func() int { return len(keys(s, "")) }
 			}
-			if tier.Reduced() {
+			if testenv.Reduced() {
 				runs = 40
 			}
 			peak, end := 0, id.Offset(0)
@@ -129,7 +129,7 @@ func TestEarlierBackupsRestoreAfterAMerge(t *testing.T) {
 }
 
 func TestMergeKeepsTombstones(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	x := newTable(t)
 	var p Partition
 	for i, keys := range []string{"ab", "cd", "Ae", "fg", "Ch", "ai", "jk", "lm"} {

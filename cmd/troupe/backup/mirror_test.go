@@ -8,11 +8,11 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestBackupOfAMirrorRestoresAnOrdinaryTopic(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
 	from, to := troupetest.Start(t).Client(t), troupetest.Start(t).Client(t)

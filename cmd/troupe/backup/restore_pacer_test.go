@@ -8,12 +8,12 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // No partition fills a segment, and together they exceed the disk.
 func TestRestoreOfATieredTopicThatExceedsTheDisk(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	const partitions, records = 4, 30
 	source, dir := troupetest.Start(t, troupetest.WithStore(new(troupetest.Store))).Client(t), t.TempDir()

@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 type settings = map[string]string
@@ -30,7 +30,7 @@ func offsetsOf(t *testing.T, c *client.Client, group string) (all []string) {
 }
 
 func TestRestoreIntoAClusterThatLosesABroker(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
 	broker := troupetest.Start(t, troupetest.WithTopic("orders", 3), troupetest.WithTopic("empty", 2))
@@ -69,7 +69,7 @@ func TestRestoreIntoAClusterThatLosesABroker(t *testing.T) {
 }
 
 func TestInterruptedRestoreResumes(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	from, dir := source(t, 60)
 	create(t, from, dir)
 	broker := troupetest.Start(t)

@@ -20,7 +20,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/schema/wire"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // rest sends a request such as "GET /subjects" to the registry, and expects it to succeed.
@@ -297,7 +297,7 @@ func TestSchemaFormatIsUnchanged(t *testing.T) {
 }
 
 func TestTenThousandSchemas(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	const n = 10_000
 	s := &schemaclient.Snapshot{NextID: n + 1, Schemas: map[int]*schemaclient.StoredSchema{}}

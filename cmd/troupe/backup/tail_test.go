@@ -13,7 +13,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // restoreNew restores a backup into a new cluster.
@@ -61,7 +61,7 @@ func abortedTail(t *testing.T) (c *client.Client, dir string) {
 }
 
 func TestRestoreReusesNoOffset(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	from, dir := abortedTail(t)
 	ctx := t.Context()
 	must(from.SetGroupOffsets(ctx, "g", map[string]map[int32]id.Offset{"t": {0: 1}}))
@@ -93,7 +93,7 @@ func TestRestoreOfATailWithoutRecords(t *testing.T) {
 }
 
 func TestRestoreOfACompactedTail(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	x := newTable(t)
 	x.write("ab")
 	transact(t, x.c, "a", "aborted", abort)

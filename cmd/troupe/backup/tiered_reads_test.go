@@ -10,7 +10,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // tieredBroker has the tiered topic "orders" and the untiered topic "plain".
@@ -24,7 +24,7 @@ type tieredBroker struct {
 }
 
 func startTiered(t *testing.T) *tieredBroker {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := &tieredBroker{t: t, store: new(troupetest.Store), dir: t.TempDir()}
 	b.Broker = troupetest.Start(t, troupetest.WithStore(b.store), troupetest.WithSegmentBytes(16<<10))

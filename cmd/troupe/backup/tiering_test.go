@@ -11,7 +11,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func eventually(t *testing.T, what string, holds func() bool) {
@@ -39,7 +39,7 @@ func awaitTierEnd(t *testing.T, c *client.Client, topic string, end id.Offset) {
 
 // tieredSource returns a cluster whose topic "orders" has the offsets 5 to 299, all in the bucket.
 func tieredSource(t *testing.T, store *troupetest.Store) *client.Client {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	c := startWithStore(t, store)
 	must(c.CreateTopic(t.Context(), "orders", 1, map[string]string{

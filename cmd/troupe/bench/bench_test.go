@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // smallLoad returns a short load for an in-process broker.
@@ -122,7 +122,7 @@ func TestEndToEnd(t *testing.T) {
 
 // TestFindRate runs a search whose bound no rate meets, and one whose bound every rate meets.
 func TestFindRate(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	l := smallLoad(troupetest.Start(t))
 	l.Records = 500
 	tried := 0

@@ -5,13 +5,13 @@ import (
 	"runtime"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // TestLookAt reads the resource usage of this process, and of one that does not exist.
 func TestLookAt(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "only Linux has /proc")
+		testenv.Unsupported(t, "only Linux has /proc")
 	}
 	p, ok := LookAt(os.Getpid())
 	for ok && p.Seconds == 0 { // until it has used a hundredth of a second

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/config"
 	"troupe/gateway/certfile"
+	"troupe/gateway/charset"
 )
 
 // credentials authenticate brokers to each other. A broker without any listens for its peers only

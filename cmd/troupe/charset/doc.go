@@ -1,14 +1,22 @@
-// Package charset decodes text files from the encodings that editors and shells write.
+// Package charset forwards to its new location.
 //
-// These are UTF-8, with or without a byte-order mark, and UTF-16, which Windows PowerShell writes
-// for > and Notepad for "Unicode". Produced lines, configuration files and secret files are all
-// read through this package.
-//
-// Invariants:
-//   - The output is UTF-8 without a byte-order mark. Text that is marked as UTF-16, or clearly is
-//     UTF-16, causes an *Error if any of it is invalid. It is never silently truncated.
-//   - Other bytes pass through unchanged, because legacy code pages cannot be distinguished from
-//     each other or from binary data.
-//
-// Start reading at reader.go.
+// Deprecated: Use troupe/gateway/charset.
 package charset
+
+import (
+	"io"
+
+	"troupe/gateway/charset"
+)
+
+// Error is [charset.Error].
+type Error = charset.Error
+
+// CheckLine calls [charset.CheckLine].
+func CheckLine(line []byte) error { return charset.CheckLine(line) }
+
+// Decode calls [charset.Decode].
+func Decode(file []byte) ([]byte, error) { return charset.Decode(file) }
+
+// NewReader calls [charset.NewReader].
+func NewReader(from io.Reader) (io.Reader, error) { return charset.NewReader(from) }

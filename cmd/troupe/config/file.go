@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/internal/yamltext"
+	"troupe/gateway/charset"
 )
 
 // readFile reads the settings of a YAML file: sections that hold keys, or dotted names.

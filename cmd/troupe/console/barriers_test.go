@@ -18,7 +18,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // axeFile is where make tools installs axe-core, an accessibility checker:
@@ -166,7 +166,7 @@ func (i *inspector) submit(action string, fields ...string) {
 func TestNoBarriers(t *testing.T) {
 	file, err := os.ReadFile(axeFile)
 	if err != nil {
-		tier.Missing(t, "axe-core is not there; make tools installs it")
+		testenv.Missing(t, "axe-core is not there; make tools installs it")
 	}
 	own, axe := browsertest.Start(t), string(file)
 	seen := map[string]bool{}

@@ -20,7 +20,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // writeCompactable writes 3,000 records to each partition, and returns the numbers of those that
@@ -201,8 +201,8 @@ func (b skewedBroker) Fetch(_ id.Partition, r partitions.Fetch, done func(partit
 
 // TestNewestRecordsAcrossAWideGap checks that the first page does not read all records below a gap.
 func TestNewestRecordsAcrossAWideGap(t *testing.T) {
-	tier.Long(t)
-	tier.NoRace(t, "under the race detector, the search can exceed the page's time limit")
+	testenv.Long(t)
+	testenv.NoRace(t, "under the race detector, the search can exceed the page's time limit")
 	t.Parallel()
 	b := troupetest.Start(t)
 	_, err := b.Client(t).CreateTopic(t.Context(), "state", 1, map[string]string{"cleanup.policy": "compact"})

@@ -7,11 +7,11 @@ import (
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestPagesShowMirrors(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	b := troupetest.Start(t)
 	c, s := b.Client(t), serveConsole(t, b)

@@ -10,7 +10,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // produceTo writes n records to a partition.
@@ -121,7 +121,7 @@ func awaitPage(t testing.TB, address string, header []string, text string) {
 }
 
 func TestBrokerPages(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	const partitions = replicasPerPage + 2
 	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("pets", partitions-1), troupetest.WithTopic("salaries", 1))

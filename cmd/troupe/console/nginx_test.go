@@ -15,7 +15,7 @@ import (
 
 	"troupe/cmd/internal/browsertest"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const nginxConfig = `daemon off;
@@ -40,7 +40,7 @@ func startNginx(t *testing.T, upstream string) (addresses [2]string) {
 	t.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
-		tier.Missing(t, "nginx is not installed")
+		testenv.Missing(t, "nginx is not installed")
 	}
 	dir := t.TempDir()
 	cmd := exec.Command(program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")

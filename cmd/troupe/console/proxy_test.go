@@ -12,7 +12,7 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
@@ -153,7 +153,7 @@ func TestEveryFormHasAToken(t *testing.T) {
 
 // TestStreamsPassProxies checks that streams turn off buffering, and that an idle live tail keeps writing.
 func TestStreamsPassProxies(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	_, s := serveWith(t, troupetest.Start(t, troupetest.WithTopic("pets", 1)), Options{Local: true})
 	open := func(path, accept string) *bufio.Scanner {

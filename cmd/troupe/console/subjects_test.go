@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func registryOf(t testing.TB, b *troupetest.Broker) *schemaclient.Client {
@@ -127,7 +127,7 @@ func TestManySubjectsAndVersions(t *testing.T) {
 	b := troupetest.Start(t)
 	_, s := serveWith(t, b, Options{Local: true})
 	c, total := registryOf(t, b), 10_000
-	if testing.Short() || tier.Race {
+	if testing.Short() || testenv.Race {
 		total = 200
 	}
 	var writers sync.WaitGroup

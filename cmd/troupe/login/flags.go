@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 )
 
 // Flags are the login flags of every command that connects to a broker.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // The configuration files for Prometheus and Grafana.
@@ -73,8 +73,8 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 
 // TestPromtool checks every query with promtool, and runs the tests of the alerts.
 func TestPromtool(t *testing.T) {
-	tier.Long(t)
-	tier.Need(t, "promtool")
+	testenv.Long(t)
+	testenv.Need(t, "promtool")
 	var board struct {
 		Panels []struct {
 			Title   string

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"troupe/simulation/real"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // recorded is the file with the brokers' metrics during `make torture`; see recording.
@@ -46,7 +46,7 @@ const timestamp = "_timestamp_seconds"
 // TestRecord creates the recording, but only on request.
 func TestRecord(t *testing.T) {
 	if !*record {
-		tier.OnRequest(t, "-record writes "+recorded)
+		testenv.OnRequest(t, "-record writes "+recorded)
 	}
 	binary := filepath.Join(t.TempDir(), "troupe")
 	if output, err := exec.Command("go", "build", "-o", binary, "troupe/cmd/troupe").CombinedOutput(); err != nil {

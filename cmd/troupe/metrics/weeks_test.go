@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // held lists the alerts that must fire while a fault persists. Faults that are not listed, such as
@@ -68,8 +68,8 @@ const (
 // each fault's alerts fire, and that none fires in the quiet hours. That takes a minute, so the
 // test covers only two days unless `make check-packages` has set TROUPE_PACKAGES.
 func TestTwoWeeks(t *testing.T) {
-	tier.Long(t)
-	tier.Need(t, "promtool")
+	testenv.Long(t)
+	testenv.Need(t, "promtool")
 	file, err := os.Open(recorded)
 	if err != nil {
 		t.Fatal(err)

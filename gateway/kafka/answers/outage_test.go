@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // outagePrefix begins the names of TestOutage's cases, in the recording and in DIFFERENCES.md.
@@ -25,7 +25,7 @@ var kill = flag.Int("kill", 0, "with -record, the process `id` of broker 2 of th
 // TestOutage sends every administrative request to three brokers of which one was killed, and compares
 // the responses with those of three Kafka nodes.
 func TestOutage(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if *record != "" && *kill > 0 {
 		recordOutage(t)
 	}

@@ -8,7 +8,7 @@ import (
 
 	native "troupe/gateway/client"
 	"troupe/simulation/simtest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A worker consumes the topic "orders" until it fails, and calls work for each record.
@@ -93,7 +93,7 @@ func runWorkers(t *testing.T, seed uint64, w worker, once bool, skipped string) 
 }
 
 func TestCorrectClientsCauseNoAlarm(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	for name, w := range map[string]worker{"group": groupWorker, "transaction": transactionWorker, "queue": queueWorker} {
 		for seed := uint64(1); seed <= 5; seed++ {
 			if r := runWorkers(t, seed, w, name == "transaction", ""); r.Err != nil {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"troupe/cmd/troupe/charset"
+	"troupe/gateway/charset"
 )
 
 // maxFileBytes is the max size of a client file, which may contain a bundle of CA certificates.

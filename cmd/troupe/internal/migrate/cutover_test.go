@@ -12,7 +12,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestCutoverCopiesTheRestAndRunReportsLateWrites(t *testing.T) {
@@ -88,7 +88,7 @@ func TestCutoverFindsExpiredTombstone(t *testing.T) {
 }
 
 func TestFence(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	source := troupetest.Start(t, troupetest.WithTopic("orders", 1), troupetest.WithTopic("frozen", 1))
 	f := connect(t, troupetest.Start(t).Client(t), kgo.SeedBrokers(source.KafkaAddr()))
 	denyWrites := kmsg.NewPtrCreateACLsRequest()

@@ -20,7 +20,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 const (
@@ -44,7 +44,7 @@ type fixture struct {
 // newFixture migrates from a fake Kafka cluster to one broker.
 func newFixture(t *testing.T, options ...kfake.Opt) *fixture {
 	t.Helper()
-	tier.Long(t)
+	testenv.Long(t)
 	kafka := kfake.MustCluster(append([]kfake.Opt{kfake.NumBrokers(2)}, options...)...)
 	t.Cleanup(kafka.Close)
 	f := connect(t, troupetest.Start(t).Client(t), kgo.SeedBrokers(kafka.ListenAddrs()...))

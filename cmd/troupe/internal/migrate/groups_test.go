@@ -11,13 +11,13 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // A lagging group resumes at exactly its next record, also after a marker (Strimzi issue 9609, Kafka PR
 // 13178).
 func TestLaggingGroupResumesAtItsNextRecord(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	kafka, target := kfake.MustCluster(kfake.SeedTopics(1, "orders")), troupetest.Start(t)
 	t.Cleanup(kafka.Close)
 	f := connect(t, target.Client(t), kgo.SeedBrokers(kafka.ListenAddrs()...))

@@ -17,7 +17,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestCopiesOnlyCommittedRecordsAndOnlyReads(t *testing.T) {
@@ -273,7 +273,7 @@ func TestUnreadableTopicIsReported(t *testing.T) {
 
 // Two runs overlap and are restarted, while brokers of both clusters fail. The source is Troupe.
 func TestStandbySurvivesFailures(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	source := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers(), troupetest.WithTopic("orders", 3))
 	target := troupetest.StartCluster(t, 3)
 	f := connect(t, target.Client(t), kgo.SeedBrokers(source.Broker(0).KafkaAddr(), source.Broker(1).KafkaAddr()))

@@ -15,12 +15,12 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // newStandby copies from a Troupe broker with four records in the topic orders.
 func newStandby(t *testing.T) (f *fixture, source *client.Client) {
-	tier.Long(t)
+	testenv.Long(t)
 	from, to := troupetest.Start(t, troupetest.WithTopic("orders", 1)), troupetest.Start(t)
 	f = connect(t, to.Client(t), kgo.SeedBrokers(from.KafkaAddr()))
 	f.produce("orders", "a", "b", "c", "d")
@@ -88,7 +88,7 @@ func TestStandbyFollowsQueues(t *testing.T) {
 }
 
 func TestStandbyGetsCredentialsOnlyWithTheSecret(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	admin := troupetest.WithUser("root", "a long password", "all")
 	from := troupetest.Start(t, admin, troupetest.WithTopic("orders", 1), troupetest.WithStore(new(troupetest.Store)))
 	f := connect(t, troupetest.Start(t, admin).Client(t), kgo.SeedBrokers(from.KafkaAddr()),

@@ -11,7 +11,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // tieredSource is a migration from Troupe. The topic "orders" has two records, both in the bucket.
@@ -22,7 +22,7 @@ type tieredSource struct {
 }
 
 func newTieredSource(t *testing.T, target ...troupetest.Option) *tieredSource {
-	tier.Long(t)
+	testenv.Long(t)
 	t.Parallel()
 	s := new(tieredSource)
 	s.broker = troupetest.Start(t, troupetest.WithStore(&s.store))

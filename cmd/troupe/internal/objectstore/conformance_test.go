@@ -16,7 +16,7 @@ import (
 
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func TestMemoryConforms(t *testing.T) {
@@ -24,7 +24,7 @@ func TestMemoryConforms(t *testing.T) {
 }
 
 func TestRealServer(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	server := s3test.Start(t)
 	testConformance(t, func(prefix string) objectstore.Store { return server.Open(t, "a b+ü%41/"+prefix) })
 

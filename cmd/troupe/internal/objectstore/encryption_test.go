@@ -7,7 +7,7 @@ import (
 
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func encrypted(algorithm, key string) func(*objectstore.Options) {
@@ -68,9 +68,9 @@ func TestServerWithoutKMS(t *testing.T) {
 }
 
 func TestEncryptionOnRealServer(t *testing.T) {
-	tier.Long(t)
+	testenv.Long(t)
 	if !s3test.UsesMinIO() {
-		tier.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
+		testenv.Elsewhere(t, "test-minio") // Only the MinIO server has a key.
 	}
 	server := s3test.Start(t)
 	open := func(prefix, algorithm, key string) objectstore.Store {

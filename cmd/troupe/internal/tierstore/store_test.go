@@ -17,7 +17,7 @@ import (
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/partitions/tier"
-	testtier "troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 func wait(call func(done func(error))) error {
@@ -37,7 +37,7 @@ func get(s *Store, url, key string, offset int64, into []byte) error {
 }
 
 func TestRealServer(t *testing.T) {
-	testtier.Long(t)
+	testenv.Long(t)
 	server := s3test.Start(t)
 	options := s3test.Options(s3test.Environment(server.Endpoint))
 	options.StallTimeout = time.Minute // a new server holds writes back

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 	"troupe/gateway/client"
 	"troupe/partitions/batch"
 )

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 	"troupe/gateway/schema"
 )
 

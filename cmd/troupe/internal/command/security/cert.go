@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
+	"troupe/gateway/charset"
 	"troupe/partitions/catalog"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/simulation/seaweed"
-	"troupe/simulation/tier"
+	"troupe/simulation/testenv"
 )
 
 // Bucket is the name of the bucket that a Server has.
@@ -25,13 +25,13 @@ const serverVariable = "S3TEST_SERVER"
 // UsesMinIO reports whether Start runs MinIO.
 func UsesMinIO() bool { return os.Getenv(serverVariable) == "minio" }
 
-// Require ends the test as tier.Need does if no server was selected and the default one is missing.
+// Require ends the test as testenv.Need does if no server was selected and the default one is missing.
 func Require(t testing.TB) {
 	t.Helper()
 	switch name := os.Getenv(serverVariable); name {
 	case "seaweedfs", "minio":
 	case "":
-		tier.Need(t, "weed")
+		testenv.Need(t, "weed")
 	default:
 		t.Fatalf("invalid value %q for %s: must be seaweedfs or minio", name, serverVariable)
 	}

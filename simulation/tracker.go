@@ -10,13 +10,13 @@ import (
 	"syscall"
 )
 
-// Mirror tracks a directory of real files and knows what would survive a power loss: each file's
+// fileTracker tracks a directory of real files and knows what would survive a power loss: each file's
 // bytes and each directory's entries as of their last sync. It is notified of syncs, and finds
 // other changes by scanning, at the latest when the broker's instance ends. It outlives the
 // instance, and writes the files out again for the next one.
 //
 // It panics on an I/O error of the host.
-type Mirror struct {
+type fileTracker struct {
 	path string // the directory of the real files; empty while there are none
 	top  *inode
 	// corruptedJournal is the id of the commit journal that was damaged last.
@@ -41,7 +41,7 @@ type inode struct {
 // extent is the range of bytes [from, to).
 type extent struct{ from, to int64 }
 
-func newMirror() *Mirror { return &Mirror{top: newDirectory()} }
+func newFileTracker() *fileTracker { return &fileTracker{top: newDirectory()} }
 
 func newDirectory() *inode { return &inode{names: map[string]*inode{}, durable: map[string]*inode{}} }
 
@@ -54,7 +54,7 @@ func panicOnError(err error) {
 }
 
 // layOut writes the mirrored files to a new directory.
-func (m *Mirror) layOut(path string) {
+func (m *fileTracker) layOut(path string) {
 	m.path = path
 	m.top.layOut(path)
 }
@@ -71,8 +71,8 @@ func (p *inode) layOut(path string) {
 	p.handle = openHandle(path)
 }
 
-// leave removes the real files. The mirror keeps the contents that it last captured.
-func (m *Mirror) leave() {
+// leave removes the real files. The tracker keeps the contents that it last captured.
+func (m *fileTracker) leave() {
 	if m.path == "" {
 		return
 	}
@@ -93,7 +93,7 @@ func (p *inode) release() {
 }
 
 // capture records the current directory entries and file contents.
-func (m *Mirror) capture() { m.top.capture(m.path) }
+func (m *fileTracker) capture() { m.top.capture(m.path) }
 
 func (p *inode) capture(path string) {
 	if p.file != nil {
@@ -196,7 +196,7 @@ func (p *inode) forgetUnsynced() {
 
 // find returns the inode at a path, or nil if it does not exist or is outside the mirrored
 // directory. It scans directories if the known entries do not lead to it.
-func (m *Mirror) find(path string) *inode {
+func (m *fileTracker) find(path string) *inode {
 	if path == m.path {
 		return m.top
 	}

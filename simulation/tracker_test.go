@@ -9,26 +9,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// laidOut returns an empty mirror of a temporary directory.
-func laidOut(t *testing.T) *Mirror {
+// laidOut returns an empty tracker of a temporary directory.
+func laidOut(t *testing.T) *fileTracker {
 	t.Helper()
-	m := newMirror()
+	m := newFileTracker()
 	m.layOut(filepath.Join(t.TempDir(), "1"))
 	return m
 }
 
 // put writes a file, replacing any contents.
-func (m *Mirror) put(t *testing.T, name string, b []byte) {
+func (m *fileTracker) put(t *testing.T, name string, b []byte) {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(m.path, name), b, 0o600))
 }
 
 // syncs makes a file's bytes durable.
-func (m *Mirror) syncs(name string) { m.find(filepath.Join(m.path, name)).sync(0) }
+func (m *fileTracker) syncs(name string) { m.find(filepath.Join(m.path, name)).sync(0) }
 
 // endAndLayOut ends a broker instance, with or without a power loss, and writes out the files for
 // the next one.
-func (m *Mirror) endAndLayOut(t *testing.T, lose func()) {
+func (m *fileTracker) endAndLayOut(t *testing.T, lose func()) {
 	t.Helper()
 	m.capture()
 	m.leave()
@@ -36,7 +36,7 @@ func (m *Mirror) endAndLayOut(t *testing.T, lose func()) {
 	m.layOut(filepath.Join(t.TempDir(), "next"))
 }
 
-func (m *Mirror) content(t *testing.T) map[string]string {
+func (m *fileTracker) content(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	must(t, filepath.WalkDir(m.path, func(path string, e os.DirEntry, err error) error {
@@ -50,10 +50,10 @@ func (m *Mirror) content(t *testing.T) map[string]string {
 	return all
 }
 
-func TestMirrorKeepsWhatWasSynced(t *testing.T) {
+func TestTrackerKeepsWhatWasSynced(t *testing.T) {
 	plan := new(Plan)
 	for seed := range uint64(300) {
-		random := Streams{seed}.Named("mirror")
+		random := Streams{seed}.Named("tracker")
 		m := laidOut(t)
 		kept := bytes.Repeat([]byte{7}, between(random, 1, 3*pageSize))
 		m.put(t, "a", kept)
@@ -74,7 +74,7 @@ func TestMirrorKeepsWhatWasSynced(t *testing.T) {
 }
 
 // Unsynced data survives a killed process, but a later power loss can still lose it.
-func TestMirrorOutlivesAKilledProcess(t *testing.T) {
+func TestTrackerOutlivesAKilledProcess(t *testing.T) {
 	m := laidOut(t)
 	m.put(t, "a", []byte("old"))
 	m.syncs("a")
@@ -87,14 +87,14 @@ func TestMirrorOutlivesAKilledProcess(t *testing.T) {
 	}
 	outcomes := map[string]bool{}
 	for seed := range uint64(100) {
-		copied := newMirror()
+		copied := newFileTracker()
 		copied.layOut(filepath.Join(t.TempDir(), "1"))
 		copied.put(t, "a", []byte("old"))
 		copied.syncs("a")
 		copied.top.syncNames(copied.path)
 		copied.put(t, "a", []byte("young"))
 		copied.endAndLayOut(t, func() {})
-		copied.endAndLayOut(t, func() { copied.powerLoss(Streams{seed}.Named("mirror"), new(Plan), "broker-a") })
+		copied.endAndLayOut(t, func() { copied.powerLoss(Streams{seed}.Named("tracker"), new(Plan), "broker-a") })
 		outcomes[copied.content(t)["a"]] = true
 		copied.leave()
 	}
@@ -106,7 +106,7 @@ func TestMirrorOutlivesAKilledProcess(t *testing.T) {
 
 // Directory changes are lost in any order, but a rename is atomic. A lost directory takes its
 // contents with it.
-func TestMirrorLosesNames(t *testing.T) {
+func TestTrackerLosesNames(t *testing.T) {
 	outcomes := map[string]int{}
 	for seed := range uint64(300) {
 		m := laidOut(t)
@@ -120,7 +120,7 @@ func TestMirrorLosesNames(t *testing.T) {
 		m.syncs("made.new/within")
 		m.find(made).syncNames(made)
 		must(t, os.Rename(made, filepath.Join(m.path, "made")))
-		m.endAndLayOut(t, func() { m.powerLoss(Streams{seed}.Named("mirror"), new(Plan), "broker-a") })
+		m.endAndLayOut(t, func() { m.powerLoss(Streams{seed}.Named("tracker"), new(Plan), "broker-a") })
 		outcomes[cmp.Diff(map[string]string(nil), m.content(t))]++
 		for name, b := range m.content(t) {
 			if want := map[string]string{"old": "x", "older": "x", "made/within": "y"}[name]; b != want {
@@ -135,7 +135,7 @@ func TestMirrorLosesNames(t *testing.T) {
 }
 
 // If a removal is lost, the file returns with its synced contents.
-func TestMirrorBringsBackWhatWasSynced(t *testing.T) {
+func TestTrackerBringsBackWhatWasSynced(t *testing.T) {
 	back := 0
 	for seed := range uint64(50) {
 		m := laidOut(t)
@@ -150,7 +150,7 @@ func TestMirrorBringsBackWhatWasSynced(t *testing.T) {
 		m.put(t, "d/a", []byte("youngest"))
 		m.syncs("d/a")
 		must(t, os.RemoveAll(filepath.Join(m.path, "d")))
-		m.endAndLayOut(t, func() { m.powerLoss(Streams{seed}.Named("mirror"), new(Plan), "broker-a") })
+		m.endAndLayOut(t, func() { m.powerLoss(Streams{seed}.Named("tracker"), new(Plan), "broker-a") })
 		if got, here := m.content(t)["d/a"]; here {
 			back++
 			if got != "youngest" {
@@ -164,7 +164,7 @@ func TestMirrorBringsBackWhatWasSynced(t *testing.T) {
 	}
 }
 
-func TestMirrorForgetsWhatAFailedSyncDrops(t *testing.T) {
+func TestTrackerForgetsWhatAFailedSyncDrops(t *testing.T) {
 	m := laidOut(t)
 	m.put(t, "a", []byte("old"))
 	m.syncs("a")
@@ -176,8 +176,8 @@ func TestMirrorForgetsWhatAFailedSyncDrops(t *testing.T) {
 	m.leave()
 }
 
-// TestMirrorSyncsWrittenRanges checks that reading back only what was written misses nothing.
-func TestMirrorSyncsWrittenRanges(t *testing.T) {
+// TestTrackerSyncsWrittenRanges checks that reading back only what was written misses nothing.
+func TestTrackerSyncsWrittenRanges(t *testing.T) {
 	m := laidOut(t)
 	content := []byte("0123456789")
 	m.put(t, "a", content)

@@ -7,9 +7,9 @@ import (
 )
 
 // powerLoss draws which unsynced data and directory entries survive. It returns the result as a
-// clean volume that shares its files with the mirror. Unlike in the twin's volume, directory
+// clean volume that shares its files with the tracker. Unlike in the twin's volume, directory
 // changes survive in any order: wal assumes no order.
-func (m *Mirror) powerLoss(random *rand.Rand, plan *Plan, broker string) *Volume {
+func (m *fileTracker) powerLoss(random *rand.Rand, plan *Plan, broker string) *Volume {
 	m.top.powerLoss(random, plan, broker+", ", "")
 	v := NewVolume()
 	m.top.flatten("", v.files)

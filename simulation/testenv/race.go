@@ -1,6 +1,6 @@
 //go:build race
 
-package tier
+package testenv
 
 // Race is true if the race detector is enabled.
 const Race = true
