@@ -283,7 +283,7 @@ func (p *partition) quarantined(q *partitions.Quarantine) {
 	p.phase = phaseQuarantined
 	p.alone.Store(true)
 	p.failure = q.Reason
-	p.reportProblem("quarantined, read-only: " + q.String())
+	p.reportProblem(partitions.QuarantinedPrefix + q.String())
 	p.settle()
 	p.handleHeld()
 	p.repair.advance()

@@ -87,7 +87,7 @@ func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topi
 			plan.HighWatermark, plan.TierEnd = max(survivor.HighWatermark, survivor.Tier.End), survivor.Tier.End
 			plan.Compacted = topic.Compacted()
 			if survivor.Role == partitions.RoleQuarantined {
-				plan.Damage = strings.TrimPrefix(survivor.Problem, "quarantined, read-only: ")
+				plan.Damage = strings.TrimPrefix(survivor.Problem, partitions.QuarantinedPrefix)
 			}
 		case found.Available:
 			plan.State = protocol.RecoveryNeedless

@@ -3,11 +3,11 @@ package gateway
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -166,7 +166,7 @@ func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, resp p
 // securityError returns the error for a failed ChangeSecurity.
 func (s *Session) securityError(subject string, err error) *protocol.Error {
 	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrLevel.Error()))
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", partitions.Reason(err, catalog.ErrLevel))
 	}
 	return s.clientError(subject, err)
 }

@@ -3,6 +3,7 @@ package partitions
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"troupe/partitions/id"
 )
@@ -110,3 +111,11 @@ type InvariantError struct {
 func (e *InvariantError) Error() string {
 	return fmt.Sprintf("partitions: broken invariant: %s: got %v, want %v", e.Invariant, e.Got, e.Want)
 }
+
+// Reason returns an error's text without the sentinel that it ends with, for a message to a user.
+func Reason(err, sentinel error) string {
+	return strings.TrimSuffix(err.Error(), ": "+sentinel.Error())
+}
+
+// QuarantinedPrefix starts the problem that a quarantined replica reports to other brokers.
+const QuarantinedPrefix = "quarantined, read-only: "

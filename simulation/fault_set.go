@@ -68,11 +68,8 @@ func parseFault(name string) (Fault, error) {
 		}
 		names = append(names, kind.String())
 	}
-	hint := ""
-	if near := cmp.Or(relatedFaults[strings.ToLower(name)], closest(name, names)); near != "" {
-		hint = " (closest match: " + near + ")"
-	}
-	return 0, fmt.Errorf("%w %q%s; use --faults list to see all faults", ErrUnknownFault, name, hint)
+	near := cmp.Or(relatedFaults[strings.ToLower(name)], closest(name, names))
+	return 0, withClosest(fmt.Errorf("%w %q", ErrUnknownFault, name), near, "; use --faults list to see all faults")
 }
 
 // relatedFaults maps the actions of a scenario to the faults that have a similar effect.

@@ -285,7 +285,7 @@ func (w *words) marked() (condition, error) {
 	i := slices.Index(markNames[:], name)
 	var err error
 	if i < 0 {
-		err = fmt.Errorf("unknown mark %q (closest match: %s)", name, catalog.Nearest(name, markNames[:]))
+		err = withClosest(fmt.Errorf("unknown mark %q", name), catalog.Nearest(name, markNames[:]), "")
 	}
 	return func(p *script) (func() string, error) {
 		return func() string {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -123,7 +124,7 @@ func (s *Scenario) topic(w *words) error {
 		return fmt.Errorf("too many topics: the limit is %d", maxTopics)
 	}
 	if invalid := (catalog.CreateTopic{Name: id.Topic(t.name), Partitions: 1}).Validate(); invalid != nil {
-		return fmt.Errorf("invalid topic name: %s", strings.TrimSuffix(invalid.Error(), ": "+catalog.ErrInvalidName.Error()))
+		return fmt.Errorf("invalid topic name: %s", partitions.Reason(invalid, catalog.ErrInvalidName))
 	}
 	return err
 }

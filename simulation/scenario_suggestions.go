@@ -58,5 +58,18 @@ func unknownWord[V any](what, word string, table map[string]V, related ...map[st
 	if near == "" {
 		return fmt.Errorf("unknown %s %q: must be one of %s", what, word, strings.Join(names, ", "))
 	}
-	return fmt.Errorf("unknown %s %q (closest match: %s)", what, word, near)
+	return withClosest(fmt.Errorf("unknown %s %q", what, word), near, "")
+}
+
+// misspelling is an error that suggests the intended word, so it needs no description of the syntax.
+type misspelling struct{ error }
+
+func (m misspelling) Unwrap() error { return m.error }
+
+// withClosest formats an error, and inserts the closest match between its parts if there is one.
+func withClosest(unknown error, near, rest string) error {
+	if near == "" {
+		return fmt.Errorf("%w%s", unknown, rest)
+	}
+	return misspelling{fmt.Errorf("%w (closest match: %s)%s", unknown, near, rest)}
 }

@@ -69,7 +69,7 @@ func (w *words) finish(usage string, err error) error {
 	if err == nil && len(w.rest) > 0 {
 		err = fmt.Errorf("unexpected %q", strings.Join(w.rest, " "))
 	}
-	if err != nil && !strings.Contains(err.Error(), "(closest match: ") { // the syntax is not the problem then
+	if err != nil && !errors.As(err, new(misspelling)) {
 		return fmt.Errorf("%w (usage: %s)", err, usage)
 	}
 	return err
@@ -156,7 +156,7 @@ func (s *Scenario) unknownTopic(name string) error {
 		names = append(names, t.name)
 	}
 	if near := closest(name, names); near != "" {
-		return fmt.Errorf("unknown topic %q (closest match: %s)", name, near)
+		return withClosest(fmt.Errorf("unknown topic %q", name), near, "")
 	}
 	return fmt.Errorf("unknown topic %q: declare it with the setting %q", name, "topic "+name)
 }
@@ -229,15 +229,13 @@ func (w *words) brokerNamed(name string) (brokerSelector, error) {
 		w.targets = append(w.targets, unknownBroker)
 		return func(s *script) ([]*Broker, error) { return s.leader(catalog.Partition()) }, nil
 	}
-	hint := ""
-	if near := closest(name, slices.Concat(brokerRoles[:3], slices.Sorted(maps.Keys(w.outline.aliases)))); near != "" {
-		hint = " (closest match: " + near + ")"
-	} else if brokerNumber(name) >= 0 {
-		hint = fmt.Sprintf(" (the setting \"brokers\" is %d)", w.scenario.brokers)
+	rest := fmt.Sprintf(": must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
+		strings.Join(strings.Split(letters[:w.scenario.machines], ""), ", "))
+	near := closest(name, slices.Concat(brokerRoles[:3], slices.Sorted(maps.Keys(w.outline.aliases))))
+	if near == "" && brokerNumber(name) >= 0 {
+		rest = fmt.Sprintf(" (the setting \"brokers\" is %d)%s", w.scenario.brokers, rest)
 	}
-	return nil, fmt.Errorf(
-		"unknown broker %q%s: must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
-		name, hint, strings.Join(strings.Split(letters[:w.scenario.machines], ""), ", "))
+	return nil, withClosest(fmt.Errorf("unknown broker %q", name), near, rest)
 }
 
 const letters = "abcdefg"

@@ -50,6 +50,12 @@ func TestGuardsBite(t *testing.T) {
 		{"dialect in a test", "wal/x_test.go", "package p\nfunc f(told int) {}", nonstandardWords, "told"},
 		{"dialect comment", "wal/x.go", "package p\n// f tells\n// whether it is.", nonstandardWords, "in a comment"},
 		{"vague package comment", "wal/doc.go", "// Package p remembers.\npackage p", nonstandardWords, "what the package does"},
+		{"unsafe", "wal/x.go", "package p\nimport _ \"unsafe\"", unconfined, "unsafe"},
+		{"patch", "wal/x.go", "package p\nfunc f() { rand.Reader = nil }", unconfined, "whole process"},
+		{"error text", "wal/x.go", "package p\nfunc f() { s := err.Error(); _ = strings.Contains(s, \"x\") }", unconfined, "text of an error"},
+		{"equal error text", "wal/x.go", "package p\nfunc f() { _ = err.Error() == \"x\" }", unconfined, "text of an error"},
+		{"second launcher", "cmd/x.go", "package p\nvar _ = \"--gossip\"", unconfined, "command line"},
+		{"workload", "simulation/run.go", "package p\nfunc f() { w.queues.start() }", namedWorkloads, "f names a workload"},
 		{"promise", "wal/x.go", "package p\n// TO" + "DO write it", todoComments, "write it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

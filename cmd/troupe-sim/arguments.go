@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -126,13 +128,9 @@ var relatedFlags = map[string][]string{
 
 // expectedValue describes the valid values of a flag whose value strconv rejected.
 func expectedValue(err error) string {
-	switch text := err.Error(); {
-	case strings.Contains(text, "strconv.ParseBool"):
-		return "true or false"
-	case strings.Contains(text, "strconv.ParseUint"):
-		return "a whole number from 0 to 18446744073709551615"
-	case strings.Contains(text, "strconv.ParseInt"):
-		return "a whole number"
-	}
-	return "a number"
+	number := &strconv.NumError{}
+	errors.As(err, &number)
+	return cmp.Or(map[string]string{
+		"ParseBool": "true or false", "ParseInt": "a whole number", "ParseUint": "a whole number from 0 to 18446744073709551615",
+	}[number.Func], "a number")
 }

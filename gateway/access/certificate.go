@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -62,7 +63,7 @@ func (n CertificateName) User(c *x509.Certificate) (name string, err error) {
 	}
 	if err := catalog.ValidUser(names[0]); err != nil {
 		return "", fmt.Errorf("the %s of the client certificate is not a valid user name: %s",
-			what, strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidUser.Error()))
+			what, partitions.Reason(err, catalog.ErrInvalidUser))
 	}
 	return names[0], nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/go-jose/go-jose/v4/json"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -250,7 +251,7 @@ func (c *claims) user(claim string) (string, error) {
 		return "", refuse(causeUser, "a token cannot have the reserved user name %q", truncate(name))
 	case catalog.ValidUser(name) != nil:
 		return "", refuse(causeUser, "the token's claim %q is invalid: %s", claim,
-			strings.TrimSuffix(catalog.ValidUser(name).Error(), ": "+catalog.ErrInvalidUser.Error()))
+			partitions.Reason(catalog.ValidUser(name), catalog.ErrInvalidUser))
 	case claim == "email" && (verified == false || verified == "false"):
 		return "", refuse(causeUser, "the provider has not verified the token's email address")
 	}

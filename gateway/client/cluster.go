@@ -73,7 +73,8 @@ func newCluster(closing context.Context, s *settings, watch func(string) func() 
 // unreachable, it connects to another broker, because any broker can handle any request.
 func (c *cluster) connect(ctx context.Context, p purpose, address string) (*connection, error) {
 	var failed []error
-	for _, candidate := range c.candidates(address) {
+	candidates := c.candidates(address)
+	for _, candidate := range candidates {
 		started := time.Now()
 		conn, err := c.connectTo(ctx, p, candidate)
 		if err == nil {
@@ -93,7 +94,11 @@ func (c *cluster) connect(ctx context.Context, p purpose, address string) (*conn
 	if err := permanentConnectError(failed); err != nil {
 		return nil, err
 	}
-	return nil, fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(append(failed, errNotSent)...))
+	attempts := map[string]error{}
+	for i, err := range failed {
+		attempts[candidates[i]] = err
+	}
+	return nil, &UnreachableError{fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(append(failed, errNotSent)...)), attempts}
 }
 
 // contextErr is ctx.Err, but also reports a deadline that has passed before the context's timer has

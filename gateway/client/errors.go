@@ -53,6 +53,27 @@ func connectionError(why, kind error) error {
 	return fmt.Errorf("%v: %w", why, kind)
 }
 
+// ErrTokenLogin is an ErrLogin of a client that logs in with a token.
+var ErrTokenLogin = fmt.Errorf("%w with a token", ErrLogin)
+
+// UnreachableError is an ErrUnreachable with the error of each address that was tried.
+type UnreachableError struct {
+	error
+	Attempts map[string]error
+}
+
+// Unwrap returns an error that wraps ErrUnreachable and those of the attempts.
+func (e *UnreachableError) Unwrap() error { return e.error }
+
+// DeliveryTimeoutError is an ErrDeliveryTimeout with the error of the last attempt.
+type DeliveryTimeoutError struct {
+	error
+	Last error
+}
+
+// Unwrap omits Last, which must not decide whether records are sent again.
+func (e *DeliveryTimeoutError) Unwrap() error { return e.error }
+
 // permanentError is a failure to connect that a retry would not fix.
 type permanentError struct {
 	message string

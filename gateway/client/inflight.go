@@ -433,8 +433,8 @@ func (f *inflight) expire(now time.Time) {
 			return
 		}
 		late := fmt.Errorf("%w after %v", ErrDeliveryTimeout, f.producer.client.settings.deliveryTimeout)
-		if f.lastErr != nil { // as text only: what it unwraps to must not decide whether batches are sent again
-			late = fmt.Errorf("%w; last error: %v", late, f.lastErr)
+		if f.lastErr != nil {
+			late = &DeliveryTimeoutError{fmt.Errorf("%w; last error: %v", late, f.lastErr), f.lastErr}
 		}
 		if len(f.sent)+len(f.retry) > 0 {
 			f.abandon(late)

@@ -167,11 +167,11 @@ func (l *login) step(address string, send roundTripFunc, message string) (protoc
 // loginError returns the permanent error for a broker that rejects the login or cannot be trusted
 // with it.
 func (l *login) loginError(address, why string, cause error) error {
-	as := fmt.Sprintf("as %q", l.user)
+	as, kind := fmt.Sprintf("as %q", l.user), ErrLogin
 	if l.token != nil {
-		as = "with a token"
+		as, kind = "with a token", ErrTokenLogin
 	}
-	return &permanentError{message: fmt.Sprintf("cannot log in %s: the broker at %s %s", as, address, why), kind: ErrLogin, cause: cause}
+	return &permanentError{message: fmt.Sprintf("cannot log in %s: the broker at %s %s", as, address, why), kind: kind, cause: cause}
 }
 
 // maxIterations bounds the work that a broker can demand of a client. Brokers store at most 16,384

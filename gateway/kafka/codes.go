@@ -158,7 +158,7 @@ func (c *call) codeAndMessage(err error) (code int16, message *string) {
 	if err == nil {
 		return codeNone, nil
 	}
-	text := strings.TrimSuffix(err.Error(), ": "+errInvalidRequest.Error())
+	text := partitions.Reason(err, errInvalidRequest)
 	if _, sentinel := exchange.CodeOf(err); sentinel != nil {
 		text = strings.TrimSuffix(text, ": "+sentinel.Error())
 	}

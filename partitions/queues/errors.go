@@ -22,3 +22,7 @@ var (
 	// ErrLimit means that a request would exceed a limit, which the message names.
 	ErrLimit = errors.New("queues: limit exceeded")
 )
+
+// RedriveRefused is in the text of an ErrLimit that ends when workers finish records. Clients get only
+// the code and the text, so it must not change.
+const RedriveRefused = "cannot redrive"

@@ -89,12 +89,12 @@ func (q *queue) redrive(c *call) error {
 	}
 	if n := u.Totals.Redriven; n > 0 {
 		if q.unfinished()+n > MaxUnfinished {
-			return fmt.Errorf("cannot redrive %d records: the queue already has %d unfinished records "+
+			return fmt.Errorf(RedriveRefused+" %d records: the queue already has %d unfinished records "+
 				"in this partition, and the limit is %d: %w",
 				n, q.unfinished(), MaxUnfinished, ErrLimit)
 		}
 		if q.leader.full() {
-			return fmt.Errorf("cannot redrive records: %s: %w", stateLimit, ErrLimit)
+			return fmt.Errorf(RedriveRefused+" records: %s: %w", stateLimit, ErrLimit)
 		}
 		q.keys = nil
 		dead := q.records[Dead]

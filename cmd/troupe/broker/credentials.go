@@ -8,12 +8,12 @@ import (
 	"os"
 	"os/user"
 	"strconv"
-	"strings"
 
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/config"
 	"troupe/gateway/certfile"
 	"troupe/gateway/charset"
+	"troupe/partitions"
 )
 
 // credentials authenticate brokers to each other. A broker without any listens for its peers only
@@ -53,7 +53,7 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 			creds.secrets, err = remote.ParseSecrets(plain)
 		}
 		if err != nil {
-			return credentials{}, errors.New("--secret-file " + c.SecretFile + ": " + strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
+			return credentials{}, errors.New("--secret-file " + c.SecretFile + ": " + partitions.Reason(err, remote.ErrSecret))
 		}
 	}
 	if c.Certificate != "" {

@@ -9,6 +9,7 @@ import (
 	"troupe/cmd/troupe/rules"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -80,7 +81,7 @@ func (f ruleForm) rules() ([]protocol.Rule, error) {
 	rights := strings.FieldsFunc(f.Rights, func(r rune) bool { return r == ',' || r == ' ' })
 	parsed, err := client.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About)
 	if err != nil {
-		return nil, &formError{strings.TrimSuffix(err.Error(), ": "+client.ErrRule.Error())}
+		return nil, &formError{partitions.Reason(err, client.ErrRule)}
 	}
 	for i := range parsed {
 		parsed[i].Host, parsed[i].Deny = cmp.Or(f.Host, "*"), f.Deny

@@ -10,6 +10,7 @@ import (
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/partitions"
 )
 
 // Login holds a command's credentials and the CAs that it trusts.
@@ -91,7 +92,7 @@ func (f *Flags) operator(broker string) (*Login, error) {
 	}
 	secrets, err := remote.ParseSecrets(text)
 	if err != nil {
-		return nil, terminal.Usagef("--secret-file %s: %s", f.secretFile, strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
+		return nil, terminal.Usagef("--secret-file %s: %s", f.secretFile, partitions.Reason(err, remote.ErrSecret))
 	}
 	l := &Login{Broker: broker, User: operatorName, Password: secrets[0].OperatorPassword()}
 	if f.authority != "" { // the brokers' certificate is from another CA

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -34,8 +33,12 @@ func Explain(err error, broker string) error {
 func nextStep(err error, broker string) error {
 	var unresolved *net.DNSError
 	var brokerErr *protocol.Error
+	last := err
+	if timeout, ok := errors.AsType[*client.DeliveryTimeoutError](err); ok {
+		last = timeout.Last
+	}
 	switch {
-	case errors.Is(err, client.ErrDeliveryTimeout) && !strings.Contains(err.Error(), client.ErrUnreachable.Error()):
+	case errors.Is(err, client.ErrDeliveryTimeout) && !errors.Is(last, client.ErrUnreachable):
 		return errors.New(OneLine(err)) // it already names the last attempt's error
 	case errors.Is(err, client.ErrDeliveryTimeout):
 		return fmt.Errorf("%w; check the broker at %s with `troupe cluster status`", err, broker)
@@ -67,14 +70,11 @@ func nextStep(err error, broker string) error {
 
 // explainAllDown lists every broker of a comma-separated list with the reason why it is unreachable.
 func explainAllDown(err error, brokers string) error {
-	attempts := strings.Split(err.Error(), "\n") // the client joins the errors of its attempts
+	unreachable, ok := errors.AsType[*client.UnreachableError](err)
 	var listed []string
 	for address := range strings.SplitSeq(strings.ReplaceAll(brokers, " ", ""), ",") {
-		about := func(line string) bool {
-			return strings.Contains(line, " "+address+":") || strings.Contains(line, " "+address+" ")
-		}
-		if i := slices.IndexFunc(attempts, about); i >= 0 {
-			address += " (" + rootCause(attempts[i]) + ")"
+		if ok && unreachable.Attempts[address] != nil {
+			address += " (" + rootCause(unreachable.Attempts[address]) + ")"
 		}
 		listed = append(listed, address)
 	}
@@ -83,16 +83,19 @@ func explainAllDown(err error, brokers string) error {
 }
 
 // rootCause shortens the text of a failed attempt to connect.
-func rootCause(attempt string) string {
-	for _, cause := range []string{"connection refused", "no such host", "no route to host", "network is unreachable"} {
-		if strings.Contains(attempt, cause) {
-			return cause
+func rootCause(attempt error) string {
+	for _, cause := range []error{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
+		if errors.Is(attempt, cause) {
+			return cause.Error()
 		}
 	}
-	if strings.Contains(attempt, "timeout") || strings.Contains(attempt, context.DeadlineExceeded.Error()) {
+	if lookup, ok := errors.AsType[*net.DNSError](attempt); ok && lookup.IsNotFound {
+		return "no such host"
+	}
+	if failure, ok := errors.AsType[net.Error](attempt); ok && failure.Timeout() {
 		return "timeout"
 	}
-	return strings.TrimPrefix(attempt, client.ErrUnreachable.Error()+": ")
+	return OneLine(attempt)
 }
 
 // explainTLS adds the next step to a TLS error.
@@ -118,7 +121,7 @@ func explainTLS(err error) error {
 func AsUsageError(err error) error {
 	for _, rule := range []error{catalog.ErrInvalidName, catalog.ErrInvalidPartitions, catalog.ErrInvalidSetting, catalog.ErrInvalidRule, catalog.ErrInvalidUser} {
 		if errors.Is(err, rule) {
-			return terminal.Usagef("%s", strings.TrimSuffix(err.Error(), ": "+rule.Error()))
+			return terminal.Usagef("%s", partitions.Reason(err, rule))
 		}
 	}
 	return err
@@ -134,7 +137,7 @@ func explainBrokerError(err error, brokerErr *protocol.Error) error {
 			"after them, retry with --expect-end %d", err, brokerErr.Details.LogEnd)
 	}
 	if brokerErr.Code == protocol.CodeLoginFailed &&
-		(!errors.Is(err, client.ErrLogin) || strings.Contains(err.Error(), "cannot log in with a token")) {
+		(!errors.Is(err, client.ErrLogin) || errors.Is(err, client.ErrTokenLogin)) {
 		return err // a revoked certificate or a token: no password is involved, and the message has the next step
 	}
 	if brokerErr.Details.ObjectStore {

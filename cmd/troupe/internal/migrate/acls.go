@@ -13,6 +13,7 @@ import (
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -171,7 +172,7 @@ func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(to
 				resource.ResourceType == kmsg.ACLResourceTypeUser || acl.Operation > kmsg.ACLOperationIdempotentWrite {
 				reason = "Troupe does not have the feature that it controls"
 			} else if err := r.Validate(); err != nil {
-				reason = strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidRule.Error())
+				reason = partitions.Reason(err, catalog.ErrInvalidRule)
 				lostDeny = r.Permission != catalog.PermissionAllow
 			}
 			rule := protocol.Rule{

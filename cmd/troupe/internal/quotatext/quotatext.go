@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -103,7 +104,7 @@ func plain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errors.New(strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidQuota.Error()))
+	return errors.New(partitions.Reason(err, catalog.ErrInvalidQuota))
 }
 
 func isByteRate(name string) bool {

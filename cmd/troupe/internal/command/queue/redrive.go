@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/queues"
 )
 
 func queueRedriveCommand(s *cli.Session) *cobra.Command {
@@ -75,7 +76,7 @@ func redriveQueue(ctx context.Context, s *cli.Session, broker *client.Client, na
 		return failure
 	}
 	switch {
-	case errors.Is(failure, client.CodeQueueLimit) && strings.Contains(failure.Error(), "cannot redrive"):
+	case errors.Is(failure, client.CodeQueueLimit) && strings.Contains(failure.Error(), queues.RedriveRefused):
 		failure = fmt.Errorf("%w; run the command again when workers have finished some records", failure)
 	case failure == nil && missing != client.MissingDiscard:
 		failure = missingOriginalsError(r, missing)

@@ -17,6 +17,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -106,7 +107,7 @@ func aclPutCommand(s *cli.Session, deny bool) *cobra.Command {
 func parseRuleArgs(arguments []string, host string) ([]client.Rule, error) {
 	rules, err := client.ParseRules(arguments[0], strings.Join(arguments[1:], " "))
 	if err != nil {
-		return nil, terminal.Usagef("%s", strings.TrimSuffix(err.Error(), ": "+client.ErrRule.Error()))
+		return nil, terminal.Usagef("%s", partitions.Reason(err, client.ErrRule))
 	}
 	for i := range rules {
 		rules[i].Host = host
@@ -142,7 +143,7 @@ func checkRuleTopic(r client.Rule) error {
 	}
 	if err := (catalog.CreateTopic{Name: id.Topic(r.Name), Partitions: 1}).Validate(); err != nil {
 		return terminal.Usagef("%s; separate resources with spaces, and use * only at the end of a name",
-			strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidName.Error()))
+			partitions.Reason(err, catalog.ErrInvalidName))
 	}
 	return nil
 }

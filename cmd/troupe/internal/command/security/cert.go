@@ -4,7 +4,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
 	"troupe/gateway/charset"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -45,7 +45,7 @@ func readSecrets(name string) ([]remote.Secret, error) {
 	}
 	secrets, err := remote.ParseSecrets(text)
 	if err != nil {
-		return nil, terminal.Usagef("--secret-file %s: %s", name, strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
+		return nil, terminal.Usagef("--secret-file %s: %s", name, partitions.Reason(err, remote.ErrSecret))
 	}
 	return secrets, nil
 }
@@ -118,7 +118,7 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 				return terminal.Usagef("invalid value %q for --valid: %v", valid, err)
 			}
 			if err := catalog.ValidUser(arguments[0]); err != nil {
-				return terminal.Usagef("%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidUser.Error()))
+				return terminal.Usagef("%s", partitions.Reason(err, catalog.ErrInvalidUser))
 			}
 			secrets, err := readSecrets(secretFile)
 			if err != nil {

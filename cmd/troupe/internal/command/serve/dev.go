@@ -73,7 +73,7 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if text := err.Error(); strings.Contains(text, "is taken") || strings.Contains(text, "in use") {
+		if strings.Contains(err.Error(), syscall.EADDRINUSE.Error()) {
 			err = fmt.Errorf("%w; use `troupe dev --port 0` to pick free ports", err)
 		}
 		return err
