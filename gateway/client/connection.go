@@ -214,12 +214,7 @@ func (c *connection) sendTraced(traceparent string, earlier *call, m protocol.Me
 	return req
 }
 
-func (c *connection) signal() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *connection) signal() { wakeUp(c.wake) }
 
 // withdraw removes a request from the queue without calling its done function. It returns false if
 // the request is no longer queued.
@@ -389,4 +384,12 @@ func (c *connection) ended() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.calls == nil
+}
+
+// wakeUp signals a channel with a capacity of one, unless a signal is pending.
+func wakeUp(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

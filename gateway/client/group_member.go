@@ -113,10 +113,7 @@ func (g *Group) applyAssignment(resp *protocol.GroupHeartbeatResponse, sent time
 
 // notify wakes assignmentLoop.
 func (g *Group) notify() {
-	select {
-	case g.changed <- struct{}{}:
-	default:
-	}
+	wakeUp(g.changed)
 }
 
 // recover handles the error of a heartbeat. It returns false if the error is fatal.

@@ -122,12 +122,7 @@ func (p *partitionProducer) takeOpen() *producerBatch {
 }
 
 // signal wakes the goroutine.
-func (p *partitionProducer) signal() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *partitionProducer) signal() { wakeUp(p.wake) }
 
 // flush makes the open batch due at once. It returns a channel that is closed when all records so
 // far have been delivered or have failed, or nil if there are none.

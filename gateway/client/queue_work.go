@@ -227,10 +227,7 @@ func (w *worker) add(busy, unreported int) {
 	w.unreported += unreported
 	w.mu.Unlock()
 	if busy < 0 {
-		select {
-		case w.changed <- struct{}{}:
-		default:
-		}
+		wakeUp(w.changed)
 	}
 }
 

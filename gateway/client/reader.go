@@ -124,12 +124,7 @@ func (r *reader) collect() ([]Fetched, <-chan struct{}) {
 	return partitions, r.more
 }
 
-func (r *reader) signal() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
+func (r *reader) signal() { wakeUp(r.wake) }
 
 // run plans and starts fetches until the client is closed.
 func (r *reader) run() {

@@ -3,6 +3,8 @@ package console
 import (
 	"context"
 	"time"
+
+	"troupe/cmd/internal/task"
 )
 
 // pace throttles searches so that they do not affect producers. All searches of a broker take
@@ -79,12 +81,7 @@ func (p *pace) yield(ctx context.Context) {
 		return
 	}
 	p.chooseStride(now)
-	timer := time.NewTimer(p.rest(now))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	_ = task.Sleep(ctx, p.rest(now))
 	p.spent, p.began = 0, time.Now()
 }
 

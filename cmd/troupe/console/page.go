@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/access"
@@ -353,11 +354,7 @@ func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) 
 			}
 			lastSent = time.Now()
 		}
-		rest := time.NewTimer(max(minRefreshInterval, min(refreshShare*time.Since(began), maxRefreshPause)))
-		select {
-		case <-rest.C:
-		case <-r.Context().Done():
-			rest.Stop()
+		if task.Sleep(r.Context(), max(minRefreshInterval, min(refreshShare*time.Since(began), maxRefreshPause))) != nil {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -112,3 +114,26 @@ func (s *Session) Statusf(format string, values ...any) {
 
 // DescribeConcurrency is the number of concurrent DescribeTopic requests.
 const DescribeConcurrency = 16
+
+// Connected returns the RunE of a command that only needs a client.
+func (s *Session) Connected(run func(*cobra.Command, []string, *client.Client) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, arguments []string) error {
+		return s.WithClient(c.Context(), func(broker *client.Client) error { return run(c, arguments, broker) })
+	}
+}
+
+// Printf writes to standard output.
+func (s *Session) Printf(format string, values ...any) error {
+	_, err := fmt.Fprintf(s.Out, format, values...)
+	return err
+}
+
+// Resultf prints object with --output json, and otherwise the text. The work is done by then, so a
+// text that cannot be written does not fail the command.
+func (s *Session) Resultf(object any, format string, values ...any) error {
+	if s.Output == "json" {
+		return s.JSON(object)
+	}
+	fmt.Fprintf(s.Out, format, values...)
+	return nil
+}

@@ -33,7 +33,7 @@ func TransactionNotices(ctx context.Context, broker *client.Client, level int64,
 	for i := range open[:min(len(open), cli.MaxTransactionNotices)] {
 		t, held := JSONTransactionOf(&open[i], now), ""
 		if d, err := broker.DescribeTransaction(ctx, t.ID); err == nil && d.Number == t.Number && len(d.Partitions) > 0 {
-			held = " and blocks read_committed consumers of " + firstNames(partitionNames(d.Partitions), 3)
+			held = " and blocks read_committed consumers of " + FirstNames(partitionNames(d.Partitions), 3)
 		}
 		notices = append(notices, fmt.Sprintf("the transaction of %q (%s) has been open for %s%s; its timeout is %s",
 			t.ID, t.State, MillisText(t.Open), held, MillisText(new(int64(t.Timeout)))))

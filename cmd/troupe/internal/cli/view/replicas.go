@@ -158,6 +158,5 @@ func PrintNode(s *cli.Session, pattern string, node id.Node) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]string{"node": node.String()})
 	}
-	_, err := fmt.Fprintf(s.Out, pattern+"\n", node)
-	return err
+	return s.Printf(pattern+"\n", node)
 }

@@ -97,8 +97,8 @@ func MillisText(millis *int64) string {
 	return d.String()
 }
 
-// firstNames joins the first n names, and counts the others.
-func firstNames(names []string, n int) string {
+// FirstNames joins the first n names, and counts the others.
+func FirstNames(names []string, n int) string {
 	if len(names) <= n {
 		return strings.Join(names, ", ")
 	}

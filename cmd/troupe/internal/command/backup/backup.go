@@ -95,20 +95,12 @@ func groupsAndQueues(groups, queues int) string {
 	return text
 }
 
-// andQuotas continues a summary with the client quotas, if there are any.
-func andQuotas(quotas int) string {
-	if quotas == 0 {
+// andAny continues a summary with a count, unless it is 0.
+func andAny(n int, thing string) string {
+	if n == 0 {
 		return ""
 	}
-	return ", " + terminal.Plural(int64(quotas), "quota")
-}
-
-// andSchemas continues a summary with the versions of subjects, if there are any.
-func andSchemas(versions int) string {
-	if versions == 0 {
-		return ""
-	}
-	return ", " + terminal.Plural(int64(versions), "schema version")
+	return ", " + terminal.Plural(int64(n), thing)
 }
 
 // showBackup prints a backup's contents, and the work that the command did. It returns an
@@ -126,7 +118,7 @@ func showBackup(s *cli.Session, m *backup.Manifest, directory, verb, work string
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\ndirectory: %s\n",
 		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), terminal.Plural(int64(b.Topics), "topic"),
 		terminal.BytesText(b.Bytes), groupsAndQueues(b.Groups, b.Queues), terminal.Plural(int64(b.Users), "user"),
-		terminal.Plural(int64(b.ACLs), "ACL")+andQuotas(b.Quotas)+andSchemas(b.SchemaVersions), work, done, directory)
+		terminal.Plural(int64(b.ACLs), "ACL")+andAny(b.Quotas, "quota")+andAny(b.SchemaVersions, "schema version"), work, done, directory)
 	if pruned != nil {
 		fmt.Fprintln(s.Out, prunedText(*pruned))
 	}
@@ -238,11 +230,7 @@ DIR is a directory or s3://BUCKET/PREFIX.`,
 			if err != nil {
 				return err
 			}
-			if s.Output == "json" {
-				return s.JSON(pruned)
-			}
-			fmt.Fprintln(s.Out, prunedText(pruned))
-			return nil
+			return s.Resultf(pruned, "%s\n", prunedText(pruned))
 		},
 	}
 	command.Flags().IntVar(&keep, "keep", 0, "number of backups to keep")

@@ -121,7 +121,7 @@ func showRestore(s *cli.Session, m *backup.Manifest, r *backup.Restored, written
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s\n", verb, m.Number, m.Cluster,
 		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
 		groupsAndQueues(r.Groups, r.Queues), terminal.Plural(int64(r.Users), "user"),
-		terminal.Plural(int64(r.ACLs), "ACL")+andQuotas(r.Quotas)+andSchemas(r.SchemaVersions))
+		terminal.Plural(int64(r.ACLs), "ACL")+andAny(r.Quotas, "quota")+andAny(r.SchemaVersions, "schema version"))
 	if o.As != "" {
 		fmt.Fprintf(s.Out, "%s topic %s as %s\n", verb, o.Topics[0], o.As)
 	}
@@ -142,21 +142,19 @@ minutes. To keep them, first raise retention.ms with "troupe topic alter".`,
 		Example: `  troupe restore confirm
   troupe restore confirm orders`,
 		ValidArgsFunction: cli.TopicNames(s),
-		RunE: func(c *cobra.Command, topics []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				confirmed, err := backup.Confirm(c.Context(), broker, topics)
-				switch {
-				case err != nil:
-					return explainBackup(c.Context(), err)
-				case s.Output == "json":
-					return s.JSON(map[string]any{"confirmed": confirmed})
-				case len(confirmed) == 0:
-					fmt.Fprintln(s.Out, "no restored topic is waiting for confirmation")
-				default:
-					fmt.Fprintf(s.Out, "resumed retention for %s\n", strings.Join(confirmed, ", "))
-				}
-				return nil
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, topics []string, broker *client.Client) error {
+			confirmed, err := backup.Confirm(c.Context(), broker, topics)
+			switch {
+			case err != nil:
+				return explainBackup(c.Context(), err)
+			case s.Output == "json":
+				return s.JSON(map[string]any{"confirmed": confirmed})
+			case len(confirmed) == 0:
+				fmt.Fprintln(s.Out, "no restored topic is waiting for confirmation")
+			default:
+				fmt.Fprintf(s.Out, "resumed retention for %s\n", strings.Join(confirmed, ", "))
+			}
+			return nil
+		}),
 	}
 }

@@ -59,8 +59,7 @@ func benchCatchUp(ctx context.Context, s *cli.Session, measured experiment.Catch
 		return s.JSON(map[string]any{"rate": measured.Rate, "pairs": pairs})
 	}
 	slices.SortFunc(pairs, func(a, b experiment.CatchUpPair) int { return cmp.Compare(a.Ratio(), b.Ratio()) })
-	_, err = fmt.Fprintf(s.Out, "p99 latency during catch-up, as a multiple of normal p99 latency: median %.2f, max "+
+	return s.Printf("p99 latency during catch-up, as a multiple of normal p99 latency: median %.2f, max "+
 		"%.2f\n",
 		pairs[len(pairs)/2].Ratio(), pairs[len(pairs)-1].Ratio())
-	return err
 }

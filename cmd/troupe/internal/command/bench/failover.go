@@ -66,9 +66,8 @@ func printWaits(s *cli.Session, what string, waits []time.Duration) error {
 		return nil
 	}
 	sorted := slices.Sorted(slices.Values(waits))
-	_, err := fmt.Fprintf(s.Out, "  %-26s %3d times: median %v, max %v\n", what, len(sorted),
+	return s.Printf("  %-26s %3d times: median %v, max %v\n", what, len(sorted),
 		sorted[len(sorted)/2].Round(time.Millisecond), sorted[len(sorted)-1].Round(time.Millisecond))
-	return err
 }
 
 func inMillis(all []time.Duration) []int64 {

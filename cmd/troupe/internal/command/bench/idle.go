@@ -51,12 +51,9 @@ func benchIdle(ctx context.Context, s *cli.Session, flags fillFlags, rest, over 
 	if err != nil {
 		return err
 	}
-	if s.Output == "json" {
-		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
-			"resident_bytes": after.Bytes, "core_share": share})
-	}
-	fmt.Fprintf(s.Out, "the broker holds %s (%d bytes each) in %s\nafter idling for %v, it used %s of memory and "+
-		"%.1f %% of a CPU core (measured over %v)\n",
+	return s.Resultf(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
+		"resident_bytes": after.Bytes, "core_share": share},
+		"the broker holds %s (%d bytes each) in %s\nafter idling for %v, it used %s of memory and "+
+			"%.1f %% of a CPU core (measured over %v)\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"), rest, terminal.BytesText(after.Bytes), 100*share, over)
-	return nil
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -64,7 +63,6 @@ func adopt(s *cli.Session, path string, epoch id.Epoch) (err error) {
 	if len(aside) > 0 {
 		kept = "; its old catalog replica was moved to " + strings.Join(aside, ", ")
 	}
-	_, err = fmt.Fprintf(s.Out, "broker %v now uses the catalog of epoch %v%s; start the broker\n",
+	return s.Printf("broker %v now uses the catalog of epoch %v%s; start the broker\n",
 		identity.Node, epoch, kept)
-	return err
 }

@@ -109,14 +109,12 @@ func assign(ctx context.Context, s *cli.Session, broker *client.Client, topic st
 		return s.JSON(map[string]any{"topic": topic, "partition": number, "assigned": assigned.Assigned, "replicas": nodes, "settled": settled})
 	}
 	if settled {
-		_, err = fmt.Fprintf(s.Out, "reassignment of %s/%d to %s is complete\n",
+		return s.Printf("reassignment of %s/%d to %s is complete\n",
 			topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"))
-		return err
 	}
-	_, err = fmt.Fprintf(s.Out,
+	return s.Printf(
 		"assigned %s/%d to %s (assignment version %d); run `troupe cluster partitions %s` to check progress\n",
 		topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"), assigned.Assigned, topic)
-	return err
 }
 
 // noteReplicas warns if a partition will not keep the given number of replicas, because its topic's

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -74,4 +76,23 @@ func nodeIn(cluster *protocol.DescribeClusterResponse, node id.Node) protocol.Cl
 		}
 	}
 	return protocol.ClusterNode{}
+}
+
+const (
+	// firstPause is the time between the first two checks. Most operations finish quickly.
+	firstPause = 20 * time.Millisecond
+	// maxPause limits the later pauses.
+	maxPause = 500 * time.Millisecond
+)
+
+// poll calls check until it is done or fails, or the context ends.
+func poll(ctx context.Context, check func() (done bool, err error)) error {
+	for pause := firstPause; ; pause = min(pause*3/2, maxPause) {
+		if done, err := check(); done || err != nil {
+			return err
+		}
+		if task.Sleep(ctx, pause) != nil {
+			return ctx.Err()
+		}
+	}
 }

@@ -39,15 +39,13 @@ Columns:
 DISK, RESERVE and URP are "-" for a broker that is down or cut off. Below feature level 5, these
 columns are filled in only for the broker that you connect to.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				cluster, err := broker.DescribeCluster(c.Context())
-				if err != nil {
-					return err
-				}
-				return showNodes(s, cluster)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			cluster, err := broker.DescribeCluster(c.Context())
+			if err != nil {
+				return err
+			}
+			return showNodes(s, cluster)
+		}),
 	}
 }
 

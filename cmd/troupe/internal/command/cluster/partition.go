@@ -164,8 +164,7 @@ func recoverPartition(ctx context.Context, s *cli.Session, broker *client.Client
 	if wait {
 		state = "; the partition is available again"
 	}
-	_, err = fmt.Fprintf(s.Out, "%s/%d %s%s\n", req.Topic, req.Partition, view.RecoveryText(done), state)
-	return err
+	return s.Printf("%s/%d %s%s\n", req.Topic, req.Partition, view.RecoveryText(done), state)
 }
 
 // whyNotRecovered returns an error if a partition is available, which explains why it was not

@@ -139,10 +139,9 @@ func printRecovery(s *cli.Session, path string, c *offline.Catalog, record *cata
 		}))
 	}
 	if record == nil {
-		_, err := fmt.Fprintf(s.Out,
+		return s.Printf(
 			"broker %v is already the catalog's only voter (epoch %v): nothing to recover; start the broker\n",
 			c.Identity.Node, epoch)
-		return err
 	}
 	if err := printDamage(s, c); err != nil {
 		return err

@@ -80,8 +80,7 @@ func transfer(ctx context.Context, s *cli.Session, broker *client.Client, topic 
 	if wait {
 		what = "is now the leader of"
 	}
-	_, err = fmt.Fprintf(s.Out, "broker %v %s %s/%d\n", to, what, topic, number)
-	return err
+	return s.Printf("broker %v %s %s/%d\n", to, what, topic, number)
 }
 
 // transferHintDelay is how long a transfer may take before the command lists the possible causes.

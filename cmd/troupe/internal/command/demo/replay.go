@@ -11,6 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/delivery"
 	"troupe/cmd/troupe/local"
@@ -169,14 +170,7 @@ func (r *replay) await(ctx context.Context, number int) error {
 	if wait <= 0 {
 		return ctx.Err()
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return task.Sleep(ctx, wait)
 }
 
 func (r *replay) send(ctx context.Context, broker *client.Client, key, value []byte) error {

@@ -44,11 +44,8 @@ members, as long as none of them subscribes to the topic.`,
 				if err := broker.DeleteGroup(c.Context(), arguments[0]); err != nil {
 					return explainGroupInUse(err)
 				}
-				if s.Output == "json" {
-					return s.JSON(map[string]any{"group": arguments[0], "deleted": true})
-				}
-				fmt.Fprintf(s.Out, "deleted group %s\n", view.Printable(arguments[0]))
-				return nil
+				return s.Resultf(map[string]any{"group": arguments[0], "deleted": true},
+					"deleted group %s\n", view.Printable(arguments[0]))
 			})
 		},
 	}

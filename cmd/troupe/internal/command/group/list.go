@@ -28,16 +28,14 @@ describe one of the topics. LAG is "-" if you lack permission to describe the gr
 
 Queues (share groups) follow in a second table, as in "troupe queue list".`,
 		Args: cli.OnlySubcommands,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				listed, err := broker.ListGroups(c.Context())
-				if err != nil {
-					return err
-				}
-				return printGroups(s, listed, lagByGroup(c.Context(), s, broker, listed),
-					view.OtherQueues(c.Context(), s, broker, ""))
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			listed, err := broker.ListGroups(c.Context())
+			if err != nil {
+				return err
+			}
+			return printGroups(s, listed, lagByGroup(c.Context(), s, broker, listed),
+				view.OtherQueues(c.Context(), s, broker, ""))
+		}),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/catalog"
@@ -80,22 +81,14 @@ func (l *logs) choose(partition string) error {
 	if len(chosen) == 0 && l.catalog == nil {
 		return fmt.Errorf("--partition %s: cannot resolve topic names because %s has no readable catalog "+
 			"(cluster metadata); "+
-			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, joinFirst(known, 8))
+			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, view.FirstNames(known, 8))
 	}
 	if len(chosen) == 0 {
 		return fmt.Errorf("--partition %s: no such log in %s; available logs: %s",
-			partition, l.directory, joinFirst(known, 8))
+			partition, l.directory, view.FirstNames(known, 8))
 	}
 	l.Replicas = chosen
 	return nil
-}
-
-// joinFirst joins at most limit words, and adds how many were left out.
-func joinFirst(words []string, limit int) string {
-	if len(words) > limit {
-		return strings.Join(words[:limit], ", ") + fmt.Sprintf(" and %d more", len(words)-limit)
-	}
-	return strings.Join(words, ", ")
 }
 
 // title returns a partition's name as TOPIC/N. It uses the topic's ID if the catalog does not have

@@ -131,10 +131,9 @@ func showSchemas(s *cli.Session, r *schemacopy.Report) error {
 	if err := terminal.WriteRest(s.Problems, len(r.Warnings), s.Rows(), "warning"); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(s.Out, "schema registry: %s, %s with %s, %s to copy\n", r.State,
+	return s.Printf("schema registry: %s, %s with %s, %s to copy\n", r.State,
 		terminal.Plural(int64(r.Subjects), "subject"), terminal.Plural(int64(r.Versions), "version"),
 		terminal.Plural(int64(len(r.Pending)), "change"))
-	return err
 }
 
 // schemaFollower copies schemas during a run.

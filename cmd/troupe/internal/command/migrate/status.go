@@ -71,8 +71,7 @@ func showMigration(s *cli.Session, status *migrate.Status, partitions bool) erro
 	if s.Output == "json" {
 		return s.JSON(status)
 	} else if len(status.Topics) == 0 {
-		_, err := fmt.Fprintln(s.Out, "no topic is being migrated; start with `troupe migrate run`")
-		return err
+		return s.Printf("no topic is being migrated; start with `troupe migrate run`\n")
 	}
 	var rows [][]string
 	var notes strings.Builder

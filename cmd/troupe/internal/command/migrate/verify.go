@@ -71,8 +71,7 @@ func showVerification(s *cli.Session, v *migrate.Verification) error {
 	for _, p := range v.Partitions {
 		equal, different, lag = equal+p.Equal, different+p.Different, lag+p.Lag
 	}
-	_, err := fmt.Fprintf(s.Out, "compared %s: %s equal, %s different, %s not copied yet\n",
+	return s.Printf("compared %s: %s equal, %s different, %s not copied yet\n",
 		terminal.Plural(int64(len(v.Partitions)), "partition"), terminal.Plural(equal, "record"),
 		terminal.Plural(different, "record"), terminal.Plural(lag, "offset"))
-	return err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -80,14 +79,12 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	case s.Output == "json":
 		return s.JSON(map[string]any{"queue": name, "created": !existed})
 	case existed:
-		_, err = fmt.Fprintf(s.Out, "queue %s already exists; nothing changed\n", view.Printable(name))
-		return err
+		return s.Printf("queue %s already exists; nothing changed\n", view.Printable(name))
 	}
 	dead := "it has no dead-letter topic, so records that fail permanently are skipped"
 	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
 	if topic != "" {
 		dead = "dead letters go to " + topic
 	}
-	_, err = fmt.Fprintf(s.Out, "created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
-	return err
+	return s.Printf("created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
 }

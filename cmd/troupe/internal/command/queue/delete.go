@@ -72,8 +72,7 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 		return s.JSON(map[string]any{"queue": req.Queue, "topics": append([]string{}, req.Topics...),
 			"deleted": !absent && !dryRun})
 	case absent:
-		_, err = fmt.Fprintf(s.Out, "queue %s does not exist; nothing changed\n", name)
-		return err
+		return s.Printf("queue %s does not exist; nothing changed\n", name)
 	}
 	what := "queue " + name
 	if len(req.Topics) > 0 {
@@ -86,7 +85,6 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	if dryRun {
 		done = "would delete"
 	}
-	_, err = fmt.Fprintf(s.Out, "%s %s with %s\n", done, what,
+	return s.Printf("%s %s with %s\n", done, what,
 		terminal.Plural(view.CountQueue(q.Partitions, "").Lag, "unfinished record"))
-	return err
 }

@@ -34,11 +34,9 @@ are not listed.`,
 		Example:           "  troupe queue describe mail",
 		Args:              oneQueue,
 		ValidArgsFunction: queueNames(s),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return describeQueue(c.Context(), s, broker, arguments[0])
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			return describeQueue(c.Context(), s, broker, arguments[0])
+		}),
 	}
 	s.AllFlag(command)
 	return command
@@ -157,8 +155,7 @@ func queueSettingsHidden(q *client.DescribeQueueResponse) bool {
 
 func queueSettingsTable(s *cli.Session, q *client.DescribeQueueResponse) error {
 	if queueSettingsHidden(q) {
-		_, err := fmt.Fprintln(s.Out, "settings hidden: requires the describe-configs permission on group:"+view.Printable(q.Queue))
-		return err
+		return s.Printf("%s\n", "settings hidden: requires the describe-configs permission on group:"+view.Printable(q.Queue))
 	}
 	var rows [][]string
 	for _, setting := range queueSettingRows(q) {
@@ -231,4 +228,31 @@ func jsonQueueOf(q *client.DescribeQueueResponse, members []protocol.GroupMember
 		j.Members = append(j.Members, view.MemberRow{Member: m.Member, Client: m.Client, Host: m.Host, Partitions: assigned})
 	}
 	return j
+}
+
+func queueListCommand(s *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List queues and their backlogs",
+		Long: "List all queues, including the share groups of Kafka clients.\n\n" + view.QueueCountsHelp + `
+
+STATE is "ok" or the problem that needs attention. Run "troupe queue describe" for details.`,
+		Example: "  troupe queue list --output json",
+		Args:    cli.OnlySubcommands,
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			rows, err := view.ListQueues(c.Context(), broker, "")
+			switch {
+			case err != nil:
+				return err
+			case s.Output == "json":
+				return s.JSON(map[string]any{"queues": rows})
+			case len(rows) == 0:
+				return s.Printf("no queues found; create one with `troupe queue create NAME --topic TOPIC`\n")
+			}
+			return view.QueueTable(s, rows)
+		}),
+	}
+	s.AllFlag(command)
+	return command
 }

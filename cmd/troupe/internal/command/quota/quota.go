@@ -205,8 +205,7 @@ func printQuotas(s *cli.Session, quotas []client.Quota) error {
 		return s.JSON(map[string]any{"quotas": all})
 	}
 	if len(rows) == 0 {
-		_, err := fmt.Fprintln(s.Out, "no quotas; set one with `troupe quota set`")
-		return err
+		return s.Printf("no quotas; set one with `troupe quota set`\n")
 	}
 	return s.Table([]string{"ENTITY", "PRODUCE/S", "CONSUME/S", "REQUEST %", "MUTATIONS/S"}, rows)
 }

@@ -49,8 +49,7 @@ written with them can then no longer be decoded.`,
 				if version != 0 {
 					what = fmt.Sprint("version ", versions[0])
 				}
-				_, err = fmt.Fprintf(s.Out, "%s %s of subject %s\n", verb, what, view.Printable(arguments[0]))
-				return err
+				return s.Printf("%s %s of subject %s\n", verb, what, view.Printable(arguments[0]))
 			})
 		},
 	}

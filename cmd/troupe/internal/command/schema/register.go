@@ -199,6 +199,5 @@ func checkSchema(ctx context.Context, s *cli.Session, registry *schemaclient.Cli
 	if _, err := registry.Versions(ctx, subject, false); schemaclient.IsNotFound(err) { // it may be misspelled
 		verdict = "the schema is valid; subject %s has no versions to compare it with\n"
 	}
-	_, err = fmt.Fprintf(s.Out, verdict, view.Printable(subject))
-	return err
+	return s.Printf(verdict, view.Printable(subject))
 }

@@ -234,19 +234,17 @@ func aclListCommand(s *cli.Session) *cobra.Command {
 that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
 		ValidArgsFunction: userNames(s),
 		Args:              cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				rules, err := broker.ListRules(c.Context())
-				if err != nil {
-					return err
-				}
-				if len(arguments) == 1 {
-					name := catalog.ShortPrincipal(arguments[0])
-					rules = slices.DeleteFunc(rules, func(r client.Rule) bool { return r.User != name && r.User != "*" })
-				}
-				return printRules(s, rules)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			rules, err := broker.ListRules(c.Context())
+			if err != nil {
+				return err
+			}
+			if len(arguments) == 1 {
+				name := catalog.ShortPrincipal(arguments[0])
+				rules = slices.DeleteFunc(rules, func(r client.Rule) bool { return r.User != name && r.User != "*" })
+			}
+			return printRules(s, rules)
+		}),
 	}
 	s.AllFlag(command)
 	return command

@@ -212,8 +212,7 @@ func unrevoke(ctx context.Context, s *cli.Session, broker *client.Client, select
 		}
 	}
 	if len(removed) == 0 && s.Output != "json" {
-		_, err := fmt.Fprintln(s.Out, "found no revocations of expired certificates; nothing was changed")
-		return err
+		return s.Printf("found no revocations of expired certificates; nothing was changed\n")
 	}
 	return printRevocations(s, "unrevoked", removed)
 }
@@ -233,15 +232,13 @@ func certRevokedCommand(s *cli.Session) *cobra.Command {
 		Use:   "revoked",
 		Short: "List certificate revocations",
 		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				all, err := broker.ListRevocations(c.Context())
-				if err != nil {
-					return err
-				}
-				return listRevocations(s, all)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			all, err := broker.ListRevocations(c.Context())
+			if err != nil {
+				return err
+			}
+			return listRevocations(s, all)
+		}),
 	}
 }
 
@@ -250,8 +247,7 @@ func listRevocations(s *cli.Session, all []client.Revocation) error {
 		return s.JSON(jsonRevocationsOf(all))
 	}
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(s.Out, "no certificates are revoked")
-		return err
+		return s.Printf("no certificates are revoked\n")
 	}
 	var rows [][]string
 	for _, r := range all {

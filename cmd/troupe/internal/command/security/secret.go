@@ -2,7 +2,6 @@ package security
 
 import (
 	"crypto/rand"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -41,8 +40,7 @@ start the next:
 			if s.Output == "json" {
 				return s.JSON(map[string]string{"secret": secret})
 			}
-			_, err = fmt.Fprintln(s.Out, secret)
-			return err
+			return s.Printf("%s\n", secret)
 		},
 	}
 }

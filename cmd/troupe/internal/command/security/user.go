@@ -62,11 +62,9 @@ broker runs with --insecure.`,
   troupe user create billing --save billing.yaml     # write a login file to use with --login
   troupe user create ben --new-password-file ben.txt`,
 		Args: oneUser,
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return createUser(c.Context(), s, broker, arguments[0], admin, password)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			return createUser(c.Context(), s, broker, arguments[0], admin, password)
+		}),
 	}
 	password.register(command)
 	command.Flags().BoolVar(&admin, "admin", false, "grant the user all permissions")
@@ -125,21 +123,19 @@ connections, delete the user, then create the user and its ACLs again.`,
   troupe user password ann --new-password-file ann.txt`,
 		Args:              oneUser,
 		ValidArgsFunction: userNames(s),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				users, err := broker.ListUsers(c.Context())
-				if err != nil {
-					return err
-				}
-				if !isUser(users, arguments[0]) {
-					return fmt.Errorf("user %s does not exist; create it with `troupe user create %s`",
-						arguments[0], arguments[0])
-				}
-				return setPassword(c.Context(), s, broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
-					return "changed the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
-				})
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			users, err := broker.ListUsers(c.Context())
+			if err != nil {
+				return err
+			}
+			if !isUser(users, arguments[0]) {
+				return fmt.Errorf("user %s does not exist; create it with `troupe user create %s`",
+					arguments[0], arguments[0])
+			}
+			return setPassword(c.Context(), s, broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
+				return "changed the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
 			})
-		},
+		}),
 	}
 	password.register(command)
 	return command
@@ -196,19 +192,17 @@ func userListCommand(s *cli.Session) *cobra.Command {
 		Long: "Lists the users that have a password. Users that log in only with a client certificate are not\n" +
 			"listed; see `troupe acl list` for their ACLs.",
 		Args: cli.OnlySubcommands,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				users, err := broker.ListUsers(c.Context())
-				if err != nil {
-					return err
-				}
-				rules, err := broker.ListRules(c.Context())
-				if err != nil {
-					return err
-				}
-				return printUsers(s, users, rules)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			users, err := broker.ListUsers(c.Context())
+			if err != nil {
+				return err
+			}
+			rules, err := broker.ListRules(c.Context())
+			if err != nil {
+				return err
+			}
+			return printUsers(s, users, rules)
+		}),
 	}
 }
 
@@ -264,4 +258,34 @@ func userNames(s *cli.Session) cobra.CompletionFunc {
 		return names, err
 	}
 	return s.Complete(list, cobra.ShellCompDirectiveNoFileComp)
+}
+
+// readNewPassword reads --new-password-file. It trims the password as logins do, so that the same
+// file works for them, and warns because other clients do not trim.
+func readNewPassword(s *cli.Session, path string) (string, error) {
+	password, trimmed, err := login.ReadPassword("--new-password-file", path)
+	if trimmed {
+		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s were ignored; leave these spaces out "+
+			"when you put the password in TROUPE_PASSWORD or in a Kafka client's configuration\n", path)
+	}
+	return password, err
+}
+
+// saveLogin writes a login file that lists the brokers of the command line, then all others.
+func saveLogin(ctx context.Context, s *cli.Session, broker *client.Client, path, user, password string) error {
+	l := login.Login{Broker: s.Broker, User: user, Password: password, Authority: s.User.Authority, System: s.User.System}
+	cluster, err := broker.DescribeCluster(ctx)
+	if err != nil {
+		fmt.Fprintf(s.Problems, "warning: cannot list the brokers (%s), so the login file %s lists only %s; add the "+
+			"other brokers to its `broker:` key\n", cli.OneLine(err), path, s.Broker)
+		return l.WriteFile(path)
+	}
+	var advertised []string
+	for _, n := range cluster.Nodes {
+		if n.State != "gone" {
+			advertised = append(advertised, n.Gateway)
+		}
+	}
+	l.AddBrokers(advertised)
+	return l.WriteFile(path)
 }

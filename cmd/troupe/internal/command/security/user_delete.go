@@ -28,11 +28,9 @@ run ` + "`troupe cert revoke --name NAME`" + `.
 OIDC tokens with the user's name also stay valid. They lose the user's own ACLs, and keep those of their groups. If the
 user has moved from a password to tokens or certificates, pass --password-only.`,
 		Args: oneUser, ValidArgsFunction: userNames(s),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return deleteUser(c.Context(), s, broker, arguments[0], passwordOnly)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			return deleteUser(c.Context(), s, broker, arguments[0], passwordOnly)
+		}),
 	}
 	c.Flags().BoolVar(&passwordOnly, "password-only", false, "keep all of the user's ACLs, for its tokens and certificates")
 	return c

@@ -59,8 +59,7 @@ KUBERNETES_SERVICE_PORT, and needs permission to get nodes.`,
 			if s.Output == "json" {
 				return s.JSON(map[string]string{"rack": rack})
 			}
-			_, err = fmt.Fprintf(s.Out, "set the rack to %q in %s\n", rack, arguments[0])
-			return err
+			return s.Printf("set the rack to %q in %s\n", rack, arguments[0])
 		},
 	}
 	flags := command.Flags()

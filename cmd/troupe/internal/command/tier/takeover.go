@@ -80,22 +80,20 @@ func tierAbandonCommand(s *cli.Session) *cobra.Command {
 deletes nothing. It prints the prefixes that may still have objects, for you to empty.`,
 		Example: "  troupe tier abandon",
 		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				prefixes, err := broker.AbandonPurges(c.Context())
-				switch {
-				case err != nil:
-					return err
-				case s.Output == "json":
-					return s.JSON(map[string]any{"prefixes": append([]string{}, prefixes...)})
-				case len(prefixes) == 0:
-					fmt.Fprintln(s.Problems, "no removal is in progress")
-				}
-				for _, prefix := range prefixes {
-					fmt.Fprintln(s.Out, view.Printable(prefix))
-				}
-				return nil
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
+			prefixes, err := broker.AbandonPurges(c.Context())
+			switch {
+			case err != nil:
+				return err
+			case s.Output == "json":
+				return s.JSON(map[string]any{"prefixes": append([]string{}, prefixes...)})
+			case len(prefixes) == 0:
+				fmt.Fprintln(s.Problems, "no removal is in progress")
+			}
+			for _, prefix := range prefixes {
+				fmt.Fprintln(s.Out, view.Printable(prefix))
+			}
+			return nil
+		}),
 	}
 }

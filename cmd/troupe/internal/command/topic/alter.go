@@ -107,8 +107,7 @@ func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name
 			"settings_hidden": described.SettingsHidden})
 	}
 	if len(changes) == 0 {
-		_, err := fmt.Fprintf(s.Out, "topic %s already has these settings; nothing changed\n", name)
-		return err
+		return s.Printf("topic %s already has these settings; nothing changed\n", name)
 	}
 	done := "altered"
 	if dryRun {

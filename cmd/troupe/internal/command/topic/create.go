@@ -130,12 +130,10 @@ func printCreatedTopic(s *cli.Session, wanted catalog.CreateTopic, done, topicID
 		return s.JSON(map[string]any{"topic": wanted.Name, "id": topicID, "partitions": wanted.Partitions, "created": topicID != "", "lacks": problem})
 	}
 	if existed {
-		_, err := fmt.Fprintf(s.Out, "topic %s already exists; nothing changed\n", wanted.Name)
-		return err
+		return s.Printf("topic %s already exists; nothing changed\n", wanted.Name)
 	}
 	if problem != "" {
 		problem = "; " + problem
 	}
-	_, err := fmt.Fprintf(s.Out, "%s topic %s with %s%s\n", done, wanted.Name, terminal.Plural(int64(wanted.Partitions), "partition"), problem)
-	return err
+	return s.Printf("%s topic %s with %s%s\n", done, wanted.Name, terminal.Plural(int64(wanted.Partitions), "partition"), problem)
 }

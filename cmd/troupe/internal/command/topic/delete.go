@@ -3,7 +3,6 @@ package topic
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -21,11 +20,9 @@ func topicDeleteCommand(s *cli.Session) *cobra.Command {
 		Example:           "  troupe topic delete hello --dry-run   # preview the deletion",
 		Args:              cli.OneTopic,
 		ValidArgsFunction: cli.TopicNames(s),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return deleteTopic(c.Context(), s, broker, arguments[0], ifExists, dryRun)
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			return deleteTopic(c.Context(), s, broker, arguments[0], ifExists, dryRun)
+		}),
 	}
 	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the topic does not exist")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
@@ -45,13 +42,11 @@ func deleteTopic(ctx context.Context, s *cli.Session, broker *client.Client, nam
 		return s.JSON(map[string]any{"topic": name, "deleted": !absent && !dryRun})
 	}
 	if absent {
-		_, err = fmt.Fprintf(s.Out, "topic %s does not exist; nothing changed\n", name)
-		return err
+		return s.Printf("topic %s does not exist; nothing changed\n", name)
 	}
 	done := "deleted"
 	if dryRun {
 		done = "would delete"
 	}
-	_, err = fmt.Fprintf(s.Out, "%s topic %s with %s\n", done, name, recordsText(topic))
-	return err
+	return s.Printf("%s topic %s with %s\n", done, name, recordsText(topic))
 }

@@ -1,10 +1,14 @@
 package topic
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/health"
@@ -49,28 +53,26 @@ The number of records includes transaction markers and aborted records.`,
 		Example:           "  troupe topic describe hello",
 		Args:              cli.OneTopic,
 		ValidArgsFunction: cli.TopicNames(s),
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				topic, err := broker.DescribeCompaction(c.Context(), arguments[0])
-				if err != nil {
-					return err
-				}
-				if s.Output == "json" {
-					return s.JSON(struct {
-						JSONTopic
-						topicMonitoring
-					}{jsonTopicOf(topic), monitorTopic(c.Context(), s, broker, topic)})
-				}
-				cluster, err := describeClusterIfAllowed(c.Context(), broker)
-				if err != nil {
-					return err
-				}
-				if err := describeTopic(s, topic, view.DownIn(cluster)); err != nil {
-					return err
-				}
-				return printTopicMonitoring(s, monitorTopic(c.Context(), s, broker, topic))
-			})
-		},
+		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
+			topic, err := broker.DescribeCompaction(c.Context(), arguments[0])
+			if err != nil {
+				return err
+			}
+			if s.Output == "json" {
+				return s.JSON(struct {
+					JSONTopic
+					topicMonitoring
+				}{jsonTopicOf(topic), monitorTopic(c.Context(), s, broker, topic)})
+			}
+			cluster, err := describeClusterIfAllowed(c.Context(), broker)
+			if err != nil {
+				return err
+			}
+			if err := describeTopic(s, topic, view.DownIn(cluster)); err != nil {
+				return err
+			}
+			return printTopicMonitoring(s, monitorTopic(c.Context(), s, broker, topic))
+		}),
 	}
 	s.AllFlag(command)
 	return command
@@ -173,4 +175,119 @@ func jsonTopicOf(topic *protocol.DescribeTopicResponse) JSONTopic {
 		}
 	}
 	return j
+}
+
+// describeOpenTransactions prints the partitions that have an open transaction, if there are any.
+func describeOpenTransactions(s *cli.Session, partitions []view.JSONPartition) error {
+	var rows [][]string
+	for _, p := range partitions {
+		if t := p.Oldest; t != nil {
+			rows = append(rows, []string{strconv.Itoa(int(p.Partition)), strconv.FormatInt(p.StableOffset, 10),
+				strconv.Itoa(int(p.OpenTransactions)), view.Printable(t.ID), strconv.FormatInt(t.Number, 10), view.MillisText(&t.Open)})
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out)
+	titles := []string{"PARTITION", "LAST STABLE OFFSET", "OPEN TRANSACTIONS", "HELD BY", "NUMBER", "OPEN FOR"}
+	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
+}
+
+// tieredSizeText continues the headline of a tiered topic.
+func tieredSizeText(topic *JSONTopic) string {
+	if !topic.tiered() {
+		return ""
+	}
+	return ", " + terminal.BytesText(topic.TieredBytes) + " in the object store"
+}
+
+// describeTiering prints the state of tiered storage, if the topic has any. If not all partitions are
+// shown, those with a problem come first.
+func describeTiering(s *cli.Session, topic *JSONTopic) error {
+	if !topic.tiered() {
+		return nil
+	}
+	var first, rest [][]string
+	for _, p := range topic.Partitions {
+		row, t := []string{strconv.Itoa(int(p.Partition)), "-", "-", "-", "-", "-", "offline"}, p.Tier
+		if p.CutOff {
+			row[6] = "cut off"
+		}
+		if t != nil {
+			row[1], row[2] = strconv.FormatInt(t.End, 10), terminal.BytesText(p.Bytes)
+			row[3], row[4] = terminal.BytesText(t.Bytes), humanize.Comma(t.Segments)
+		}
+		if t != nil && p.Ready { // only a leader knows these
+			row[5], row[6] = terminal.BytesText(t.Backlog), view.Printable(cmp.Or(t.Problem, "ok"))
+			if t.Orphans > 0 {
+				row[6] += fmt.Sprintf(" (%s kept; see `troupe tier verify`)", terminal.Plural(t.Orphans, "orphan"))
+			}
+		}
+		if row[6] != "ok" && len(topic.Partitions) > s.Rows() {
+			first = append(first, row)
+		} else {
+			rest = append(rest, row)
+		}
+	}
+	fmt.Fprintln(s.Out)
+	titles := []string{"PARTITION", "TIER END", "LOCAL SIZE", "TIERED SIZE", "SEGMENTS", "BACKLOG", "TIERING"}
+	return terminal.WriteList(s.Out, titles, append(first, rest...), s.Rows(), "partition")
+}
+
+// describeCompaction prints the state of compaction, if the topic has any.
+func describeCompaction(s *cli.Session, topic *protocol.DescribeTopicResponse) error {
+	if policy := settingsOf(topic).KafkaSettings()[catalog.CleanupPolicy]; topic.LegacyPolicy {
+		fmt.Fprintf(s.Out, "\nnot compacted: the cleanup policy was set before feature level 4; to turn compaction on, "+
+			"run `troupe topic alter %s --set cleanup.policy=%s`\n", topic.Topic, policy)
+	}
+	var rows [][]string
+	for i := range topic.Partitions {
+		p := &topic.Partitions[i]
+		c := p.Compaction
+		if c == nil {
+			continue
+		}
+		last := "-"
+		if c.LastPass != protocol.NoTimestamp {
+			last = fmt.Sprintf("%s (%v)", terminal.TimeText(c.LastPass), time.Duration(c.LastMillis)*time.Millisecond)
+		}
+		rows = append(rows, []string{strconv.Itoa(int(p.Partition)), strconv.FormatInt(int64(c.End), 10),
+			humanize.Comma(c.Records), terminal.BytesText(c.Bytes), last, compactionText(p, topic.Compacted)})
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out)
+	titles := []string{"PARTITION", "COMPACTED END", "COMPACTED RECORDS", "COMPACTED SIZE", "LAST PASS", "COMPACTION"}
+	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
+}
+
+// compactionText describes the leader's activity, and that of each replica where it differs.
+func compactionText(p *protocol.DescribedPartition, enabled bool) string {
+	leader := compactionActivity(p.Compaction, p.Compaction, enabled)
+	all := []string{leader}
+	for _, m := range p.Members {
+		if m.Compaction == nil || m.Role == "leader" {
+			continue
+		}
+		if text := compactionActivity(m.Compaction, p.Compaction, enabled); text != leader {
+			all = append(all, fmt.Sprintf("broker %v: %s", m.Node, text))
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+func compactionActivity(c, leader *protocol.CompactionState, enabled bool) string {
+	switch {
+	case c.Running:
+		return fmt.Sprintf("running (%d%%)", c.Percent)
+	case c.Waiting != "":
+		return "waiting: " + view.Printable(c.Waiting)
+	case c.End < leader.Point:
+		return "pending"
+	case !enabled:
+		return "off"
+	}
+	return "idle"
 }
