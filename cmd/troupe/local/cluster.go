@@ -28,9 +28,10 @@ type Cluster struct {
 // Broker is one broker of a Cluster. It keeps its addresses across restarts.
 type Broker struct {
 	*Process
-	Directory string // holds its data and its log
-	Gateway   string // known before it starts
-	Kafka     string // the address for Kafka clients
+	Directory string   // holds its data and its log
+	Gateway   string   // known before it starts
+	Kafka     string   // the address for Kafka clients
+	Flags     []string // further flags of `troupe serve`
 
 	layout []launch.Broker // of the whole cluster
 	index  int
@@ -82,13 +83,13 @@ func FreeAddresses(n int) ([]string, error) { return launch.FreeAddresses(n, 0) 
 
 // Start starts the broker, for the first time or again, and returns when it is ready.
 func (b *Broker) Start(ctx context.Context) (err error) {
-	b.Process, err = start(ctx, b.cluster(), b.index, filepath.Join(b.Directory, "broker.log"), nil)
+	b.Process, err = start(ctx, b.cluster(), b.index, filepath.Join(b.Directory, "broker.log"), b.Flags)
 	return err
 }
 
 // Command returns the command line that restarts the broker manually.
 func (b *Broker) Command() string {
-	return "troupe " + strings.Join(launch.Arguments(b.cluster(), b.index), " ")
+	return "troupe " + strings.Join(append(launch.Arguments(b.cluster(), b.index), b.Flags...), " ")
 }
 
 // cluster returns the layout with this broker's exported fields, which the caller may have set.

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -12,17 +13,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/actors/remote"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 )
 
+const defaultPort = 9642
+
 // devFlags holds the flags of dev.
 type devFlags struct {
 	nodes, port int
 	data        string
 }
+
+func (f devFlags) secretFile() string { return filepath.Join(f.data, "secret") }
 
 // DevCommand returns `troupe dev`.
 func DevCommand(s *cli.Session) *cobra.Command {
@@ -31,6 +37,9 @@ func DevCommand(s *cli.Session) *cobra.Command {
 		Use:   "dev",
 		Short: "Run a local development cluster",
 		Long: `Start a cluster of broker processes on loopback and print commands to try. Press Ctrl-C to shut it down.
+
+Unless --port is changed, Kafka clients can also connect to localhost:9092, and find the schema registry at
+localhost:8081, if those ports are free. The brokers share the secret in the file "secret" in --data.
 
 Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
 broker writes its log messages to broker.log, next to its data directory.`,
@@ -54,7 +63,7 @@ broker writes its log messages to broker.log, next to its data directory.`,
 	}
 	f := command.Flags()
 	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
-	f.IntVar(&flags.port, "port", 9642,
+	f.IntVar(&flags.port, "port", defaultPort,
 		"native protocol port of the first broker; the other brokers use this port plus 10, plus 20 and so on; 0 "+
 			"picks free ports")
 	f.StringVar(&flags.data, "data", "./troupe-dev", "directory for the brokers' data and logs")
@@ -68,6 +77,9 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	if err != nil {
 		return err
 	}
+	if err := shareSecret(cluster, flags.secretFile()); err != nil {
+		return err
+	}
 	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
 	if err := cluster.Start(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -78,7 +90,9 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 		}
 		return err
 	}
-	if err := showLocal(s, cluster, flags); err != nil && !errors.Is(err, syscall.EPIPE) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := showLocal(s, cluster, flags, openStandardPorts(ctx, s, cluster, flags)); err != nil && !errors.Is(err, syscall.EPIPE) {
 		return errors.Join(err, cluster.Drain())
 	}
 	ended := make(chan *local.Broker, len(cluster.Brokers))
@@ -103,8 +117,52 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	return errors.New("all brokers have exited")
 }
 
+// shareSecret gives all brokers one secret file, which it creates if necessary. If the first broker has
+// generated a secret earlier, that one is kept, so that its certificates and saved logins stay valid.
+func shareSecret(cluster *local.Cluster, path string) error {
+	for _, b := range cluster.Brokers {
+		b.Flags = []string{"--secret-file", path}
+	}
+	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+		return nil
+	}
+	secret, err := os.ReadFile(filepath.Join(cluster.Brokers[0].Directory, "data", "secret"))
+	if errors.Is(err, os.ErrNotExist) {
+		var text string
+		text, err = remote.NewSecret(rand.Reader)
+		secret = []byte(text + "\n")
+	}
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, secret, 0o600)
+}
+
+// entryPoints are the addresses to give to clients.
+type entryPoints struct{ kafka, registry string }
+
+// openStandardPorts serves the ports that clients use by default. A cluster with other ports than the
+// default ones leaves them alone.
+func openStandardPorts(ctx context.Context, s *cli.Session, cluster *local.Cluster, flags devFlags) entryPoints {
+	open := func(clients, port string, targets []string) string {
+		if flags.port != defaultPort {
+			return targets[0]
+		}
+		if err := forward(ctx, port, targets); err != nil {
+			fmt.Fprintf(s.Problems, "warning: %s clients must use %s: %v\n", clients, targets[0], err)
+			return targets[0]
+		}
+		return "localhost:" + port
+	}
+	var registries []string
+	for _, b := range cluster.Brokers {
+		registries = append(registries, b.Registry)
+	}
+	return entryPoints{open("Kafka", "9092", cluster.KafkaGateways()), open("schema registry", "8081", registries)}
+}
+
 // showLocal prints a local cluster's addresses, and commands to try.
-func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags) error {
+func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry entryPoints) error {
 	type shown struct {
 		Node     string `json:"node"`
 		Gateway  string `json:"gateway"`
@@ -113,11 +171,13 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags) error {
 		Registry string `json:"registry"`
 		PID      int    `json:"pid"`
 		Data     string `json:"data"`
+		Secret   string `json:"secret_file"`
 	}
 	var all []shown
 	var rows [][]string
 	for _, b := range cluster.Brokers {
-		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data")}
+		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data"),
+			flags.secretFile()}
 		all = append(all, one)
 		rows = append(rows, []string{one.Node, one.Gateway, one.Kafka, "http://" + one.HTTP, strconv.Itoa(one.PID), one.Data})
 	}
@@ -129,7 +189,9 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags) error {
 	}
 	last := cluster.Brokers[len(cluster.Brokers)-1]
 	_, err := fmt.Fprintf(s.Out, `
+Kafka clients:   %s
 Schema registry: http://%s
+Cluster secret:  %s
 
 In another terminal:
   %stroupe topic create hello --partitions 6
@@ -141,7 +203,7 @@ In another terminal:
   kill -9 %d                       # kill a broker; the command to restart it is printed here
 
 Press Ctrl-C to stop all brokers.
-`, cluster.Brokers[0].Registry, nameBrokers(flags.port, cluster.Gateways()), cluster.KafkaGateways()[0], last.PID())
+`, entry.kafka, entry.registry, flags.secretFile(), nameBrokers(flags.port, cluster.Gateways()), entry.kafka, last.PID())
 	return err
 }
 
@@ -149,7 +211,7 @@ Press Ctrl-C to stop all brokers.
 // the default, and neither the environment nor a saved login names others.
 func nameBrokers(port int, gateways []string) string {
 	_, err := os.Stat(login.Default())
-	if port == 9642 && os.Getenv("TROUPE_BROKER") == "" && os.Getenv("TROUPE_LOGIN") == "" && err != nil {
+	if port == defaultPort && os.Getenv("TROUPE_BROKER") == "" && os.Getenv("TROUPE_LOGIN") == "" && err != nil {
 		return ""
 	}
 	return "export TROUPE_BROKER=" + strings.Join(gateways, ",") + "\n  "
