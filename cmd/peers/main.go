@@ -45,6 +45,8 @@ func main() {
 			command, arguments = onVolumes, arguments[1:]
 		case "report":
 			command, arguments = rewrite, arguments[1:]
+		case "startup":
+			command, arguments = startup, arguments[1:]
 		case "small":
 			command, arguments = small, arguments[1:]
 		}

@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"time"
 
@@ -18,6 +20,20 @@ import (
 // Serve runs a broker until ctx is done, and logs to problems. It configures the Go runtime on the
 // assumption that the process does nothing else.
 func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
+	return ServeAndNotify(ctx, c, problems, func(Addresses) error { return nil })
+}
+
+// Addresses are those at which clients reach a broker. A disabled listener's is empty.
+type Addresses struct {
+	Kafka    string `json:"kafka"`
+	Registry string `json:"registry"`
+	Gateway  string `json:"gateway"`
+	HTTP     string `json:"http"`
+}
+
+// ServeAndNotify is like Serve, and calls ready once the broker serves clients. An error from it stops
+// the broker.
+func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer, ready func(Addresses) error) error {
 	terminal.OutliveReader()
 	spareProcessors()
 	memory := limitMemory(memlimit.FromCgroup)
@@ -26,7 +42,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	defer stop(nil)
 	go manageMemory(ctx) // before partitions open: they need the headroom, too
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
-	b.shown = consoleSettings(c)
+	b.shown, b.onReady = consoleSettings(c), ready
 	if len(c.Ignored) > 0 {
 		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))
 	}
@@ -46,4 +62,18 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 		err = nil
 	}
 	return errors.Join(err, b.close(errors.Is(cause, membership.ErrTwin)))
+}
+
+// clientAddresses returns the listeners' addresses, with the advertised host in place of a wildcard.
+func (b *service) clientAddresses(registry string) Addresses {
+	a := Addresses{Registry: registry, Gateway: b.listener.Addr().String(), HTTP: b.http.address}
+	for _, address := range []*string{&a.Registry, &a.Gateway, &a.HTTP} {
+		if host, port, err := net.SplitHostPort(*address); err == nil && isWildcard(host) {
+			*address = net.JoinHostPort(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), port)
+		}
+	}
+	if kafka, _ := b.kafkaAdvertised(); kafka.Port != 0 {
+		a.Kafka = kafka.String()
+	}
+	return a
 }

@@ -30,14 +30,15 @@ import (
 // service is one broker. Its fields are listed in the order in which they open. They close in
 // reverse.
 type service struct {
-	config config.Config
-	named  func(flag string) string // names a flag's setting as the operator wrote it; see config.Effective
-	shown  []console.Setting        // see consoleSettings
-	log    *slog.Logger
-	memory string // describes Go's memory limit
-	began  time.Time
-	nonce  uint64                  // distinguishes this instance from one on a copied directory
-	stop   context.CancelCauseFunc // stops the broker from within, with a cause
+	onReady func(Addresses) error
+	config  config.Config
+	named   func(flag string) string // names a flag's setting as the operator wrote it; see config.Effective
+	shown   []console.Setting        // see consoleSettings
+	log     *slog.Logger
+	memory  string // describes Go's memory limit
+	began   time.Time
+	nonce   uint64                  // distinguishes this instance from one on a copied directory
+	stop    context.CancelCauseFunc // stops the broker from within, with a cause
 
 	listener      net.Listener
 	kafka         kafkaListeners
@@ -225,6 +226,9 @@ func (b *service) run(ctx context.Context) error {
 	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.advertisedAddress(b.links.address()), "gossip", b.cluster.Gossip(),
 		"http", b.http.address, "console", console, "registry", registryAddress, "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
+	if err := b.onReady(b.clientAddresses(registryAddress)); err != nil {
+		return err
+	}
 	for _, problem := range b.node.Problems() {
 		b.log.Warn("started with problems; run `troupe cluster status`", "problem", problem)
 	}

@@ -10,6 +10,7 @@ import (
 // Command returns `troupe serve`.
 func Command(s *cli.Session) *cobra.Command {
 	var flags settingFlags
+	var temporary bool
 	command := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a broker",
@@ -31,14 +32,22 @@ Local clients never need TLS. They do not need to log in until the first user is
 TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log in
 as the first administrator.
 
+With --temporary, the broker is for a test. It takes free ports and a new temporary directory, and prints its
+addresses as one line of JSON when it is ready. When it is stopped or its parent process exits, it removes that
+directory, but never one given by --data. It takes settings only from flags.
+
 Each setting can be given in a YAML file, in the environment or on the command line. To list all settings, run
 ` + "`troupe config show`" + `.`,
 		Example: `  troupe serve
+  troupe serve --temporary
   troupe serve --data /var/lib/troupe --gateway 0.0.0.0:9642
   troupe serve --secret-file /etc/troupe/secret --join 10.0.0.5,10.0.0.6
   troupe serve --config troupe.yaml --set gateway.idle_time=5m --log-level debug`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if temporary {
+				return serveTemporary(c, s, &flags)
+			}
 			effective, err := flags.load(c)
 			if err != nil {
 				return err
@@ -47,5 +56,7 @@ Each setting can be given in a YAML file, in the environment or on the command l
 		},
 	}
 	flags.register(command)
+	command.Flags().BoolVar(&temporary, "temporary", false,
+		"run a throwaway broker for a test, on free ports, and print its addresses as JSON")
 	return command
 }

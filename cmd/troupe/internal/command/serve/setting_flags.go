@@ -64,7 +64,11 @@ func (v *settingValue) Type() string {
 
 // load reads the configuration from the flags, the environment and the file.
 func (f *settingFlags) load(c *cobra.Command) (*config.Effective, error) {
-	sources := config.Sources{File: f.file, Environment: os.Environ()}
+	return f.loadOver(c, config.Sources{File: f.file, Environment: os.Environ()})
+}
+
+// loadOver reads the configuration from the flags, which override the given sources.
+func (f *settingFlags) loadOver(c *cobra.Command, sources config.Sources) (*config.Effective, error) {
 	for _, pair := range f.set {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok {

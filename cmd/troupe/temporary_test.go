@@ -1,0 +1,100 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"troupe/cmd/troupe/internal/cli"
+)
+
+// temporaryBroker is `troupe serve --temporary` as the child of a shell.
+type temporaryBroker struct {
+	Kafka, Registry, Gateway, Data string
+	PID                            int
+
+	parent *exec.Cmd
+	output *bufio.Reader
+}
+
+func startTemporary(t *testing.T, environment []string, flags ...string) *temporaryBroker {
+	t.Helper()
+	self, err := os.Executable()
+	from, to, pipeErr := os.Pipe()
+	if err := errors.Join(err, pipeErr, from.SetReadDeadline(time.Now().Add(time.Minute))); err != nil {
+		t.Fatal(err)
+	}
+	b := &temporaryBroker{output: bufio.NewReader(from)}
+	b.parent = exec.Command("sh",
+		append([]string{"-c", `"$0" serve --temporary "$@"; echo "exit $?"`, self}, flags...)...)
+	b.parent.Env, b.parent.Stdout, b.parent.Stderr = append(os.Environ(), environment...), to, os.Stderr
+	b.parent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := errors.Join(b.parent.Start(), to.Close()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = errors.Join(syscall.Kill(-b.parent.Process.Pid, syscall.SIGKILL), b.parent.Wait(), from.Close())
+	})
+	if line, _ := b.output.ReadBytes('\n'); json.Unmarshal(line, b) != nil || b.Kafka == "" || b.Registry == "" || b.PID <= 0 {
+		t.Fatalf("it printed %q", line)
+	}
+	return b
+}
+
+// endWith sends a signal to a process, and returns the rest of the output once the broker has exited.
+func (b *temporaryBroker) endWith(t *testing.T, pid int, signal syscall.Signal) string {
+	t.Helper()
+	killErr := syscall.Kill(pid, signal)
+	rest, err := io.ReadAll(b.output)
+	if err := errors.Join(killErr, err); err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(rest))
+}
+
+func TestTemporaryBrokersCleanUp(t *testing.T) {
+	t.Parallel()
+	parent := t.TempDir()
+	environment := []string{"TMPDIR=" + parent, "TROUPE_DATA_DIRECTORY=" + filepath.Join(parent, "real"), "TROUPE_CONFIG=/missing"}
+	stopped, orphaned := startTemporary(t, environment), startTemporary(t, environment)
+	for _, b := range []*temporaryBroker{stopped, orphaned} {
+		must(t, "", "topic", "create", "pets", "--broker", b.Gateway)
+		if filepath.Dir(b.Data) != parent {
+			t.Errorf("its data is in %s", b.Data)
+		}
+	}
+	if rest := stopped.endWith(t, stopped.PID, syscall.SIGTERM); rest != "exit 0" {
+		t.Errorf("after SIGTERM: %q", rest)
+	}
+	orphaned.endWith(t, orphaned.parent.Process.Pid, syscall.SIGKILL)
+	if left, err := os.ReadDir(parent); err != nil || len(left) > 0 {
+		t.Errorf("they left %v: %v", left, err)
+	}
+}
+
+func TestTemporaryBrokerKeepsAGivenDirectory(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	for _, verb := range []string{"create", "describe"} {
+		b := startTemporary(t, nil, "--data", data)
+		must(t, "", "topic", verb, "pets", "--broker", b.Gateway)
+		b.endWith(t, b.PID, syscall.SIGTERM)
+	}
+}
+
+func TestTemporaryBrokerRefusals(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--kafka 0.0.0.0:0": "add --insecure", "--registry :0": "add --insecure", "--join 127.0.0.1:1": "--join",
+		"--kafka-listeners host=0.0.0.0:19092": "add --insecure", "--config troupe.yaml": "--set",
+	} {
+		wantExit(t, cli.ExitUsage, want, strings.Fields("serve --temporary "+flags)...)
+	}
+}
