@@ -30,7 +30,10 @@ func (v *visit) mirrorStatus(t *protocol.DescribeTopicResponse) *mirror.Status {
 func (v *visit) markMirrors(rows []topicRow, topics []protocol.MetadataTopic) {
 	statuses := v.mirrorStatuses(topics)
 	for i := range rows {
-		rows[i].Mirror = statuses[rows[i].Name]
+		row := &rows[i]
+		if row.Mirror = statuses[row.Name]; row.Mirror != nil && row.Mirror.Halted() && row.Sign == "good" {
+			row.Sign, row.Word = "warn", "not copying"
+		}
 	}
 }
 

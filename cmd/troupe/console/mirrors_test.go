@@ -17,9 +17,11 @@ func TestPagesShowMirrors(t *testing.T) {
 	c, s := b.Client(t), serveConsole(t, b)
 	created, err := c.RestoreTopic(t.Context(), client.ExportedTopic{Topic: "orders", Partitions: 1, Backup: 7, Mirror: true})
 	must(t, err)
-	commit := mirror.Progress{SourceEnd: 1200, Error: "<script>"}.Commit("orders", created.TopicID, 0)
+	commit := mirror.Progress{SourceEnd: 1200, Error: "<script>", Source: "kafka-1:9092"}.Commit("orders", created.TopicID, 0)
 	_, err = c.CommitGroupOffsets(t.Context(), mirror.ProgressGroup, []client.OffsetCommit{commit})
 	must(t, err)
+	expectPage(t, s.URL+"/topics", nil, 200, ">not copying<", "!>healthy</span></td>")
+	expectPage(t, s.URL+"/topics/orders", nil, 200, "<code>kafka-1:9092</code>")
 	for path, want := range map[string]string{
 		"/":              "1 topic (orders) with a total lag of at least 1,200",
 		"/topics":        "mirror: lag 1,200 (stopped)",

@@ -179,3 +179,19 @@ func TestPageLimit(t *testing.T) {
 	c.pages <- struct{}{}
 	expectPage(t, s+"/topics", nil, 503, "too many pages are loading on this broker (limit 16)")
 }
+
+func TestThroughputHasTheFirstWritesOfATopic(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("old", 1))
+	c := b.Client(t)
+	console, s := serveWith(t, b, Options{Local: true})
+	sampler := &sampler{Console: console}
+	produceTo(t, c, "old", 0, 500)
+	sampleAt(t, sampler, 0)
+	_, err := c.CreateTopic(t.Context(), "pets", 1, nil)
+	must(t, err)
+	produceTo(t, c, "pets", 0, 30)
+	sampleAt(t, sampler, 10)
+	sampleAt(t, sampler, 20)
+	expectPage(t, s+"/", nil, 200, "between 0 and 3 records/s")
+}

@@ -9,6 +9,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -20,7 +21,7 @@ const (
 
 // Sample records throughput and consumer lag for the charts until ctx is done.
 func (c *Console) Sample(ctx context.Context) {
-	s := &sampler{Console: c}
+	s := &sampler{Console: c, began: time.Now(), previous: time.Now()}
 	ticker := time.NewTicker(sampleInterval)
 	defer ticker.Stop()
 	for {
@@ -37,13 +38,15 @@ func (c *Console) Sample(ctx context.Context) {
 type sampler struct {
 	*Console
 	ends map[id.Partition]endOffset // last known, of the partitions that exist
+	// began is when ends was last empty, and previous is when it was last updated.
+	began, previous time.Time
 	// A metric is not sampled before these times: see overLimitPause.
 	nextThroughput, nextLag time.Time
 }
 
 type endOffset struct {
 	offset id.Offset
-	time   time.Time
+	time   time.Time // zero if the offset is unknown
 }
 
 // sample adds one sample to each history. A measurement that fails leaves a gap.
@@ -75,7 +78,7 @@ func (s *sampler) measure(ctx context.Context, b exchange.Broker, f func(context
 // sampleThroughput records how fast the end offsets grow. It returns false if the cluster is too large.
 func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now time.Time) bool {
 	if _, n := b.Catalog().Count(); n > maxMeasuredPartitions {
-		s.ends = nil
+		s.ends, s.began, s.previous = nil, now.Add(overLimitPause), time.Time{}
 		s.throughput.overflow()
 		return false
 	}
@@ -90,11 +93,15 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 	rates, ends := map[seriesKey]float64{}, make(map[id.Partition]endOffset, len(offsets))
 	for _, o := range offsets {
 		p := id.Partition{Topic: o.TopicID, Number: o.Partition}
-		last, known := s.ends[p]
+		last, listed := s.ends[p]
+		if !listed && s.isNew(b.Catalog(), p) {
+			last = endOffset{max(0, o.LogStart), s.previous}
+		}
+		known := !last.time.IsZero()
 		switch {
 		case o.HighWatermark != protocol.NoOffset:
 			ends[p] = endOffset{o.LogEnd, now}
-		case known: // it is offline, and takes no writes
+		default: // it is offline, and takes no writes
 			ends[p] = last
 		}
 		if known {
@@ -105,8 +112,16 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 			rates[seriesKey{topic: o.Topic}] += float64(written) / now.Sub(last.time).Seconds()
 		}
 	}
-	s.ends = ends
+	s.ends, s.previous = ends, now
 	return s.throughput.add(now, rates, true)
+}
+
+// isNew reports whether a partition that the previous sample lacks was created since. An old topic can
+// also appear, while this broker's catalog catches up.
+func (s *sampler) isNew(state *catalog.State, p id.Partition) bool {
+	_, grown := s.ends[id.Partition{Topic: p.Topic}]
+	t := state.Topics.At(p.Topic)
+	return grown || t != nil && int64(t.Created) >= s.began.UnixMilli()
 }
 
 // sampleLag records the lag of each group in each topic. It returns false if there are too many.

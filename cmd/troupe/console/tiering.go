@@ -13,7 +13,8 @@ var tieringSettings = []string{catalog.RemoteStorageEnable, "local.retention.byt
 
 // tieringSection is the part of a topic's page that shows tiered storage.
 type tieringSection struct {
-	Bytes, Backlog int64 // of all partitions
+	Bytes, Backlog int64  // of all partitions
+	Bucket         string // empty unless the user may read the cluster's settings
 	Failing        int
 	Rows           []tieringRow
 	More           int // partitions beyond maxRows
@@ -27,6 +28,15 @@ type tieringRow struct {
 	LocalBytes int64
 	Led        bool // the leader responded, so the backlog is known
 	Why        []piece
+}
+
+// tiering is tieringOf with the bucket.
+func (v *visit) tiering(t *protocol.DescribeTopicResponse) *tieringSection {
+	section, state := tieringOf(t), v.broker.Catalog()
+	if section != nil && v.identity.MayCluster(state.Security, catalog.OperationDescribeConfigs) {
+		section.Bucket = state.TierBucket()
+	}
+	return section
 }
 
 // tieringOf returns nil for a topic that has never been tiered.

@@ -54,6 +54,10 @@ func TestTieredTopic(t *testing.T) {
 	awaitTexts(t, s.URL+"/", "!connection refused")
 	expectPage(t, topic+"/records", nil, 200, "an old record")
 	expectPage(t, s.URL+"/topics/plain", nil, 200, "<dt>Size</dt>", "!Tiered", "!<code>local.retention.bytes</code></th>")
+	expectPage(t, s.URL+"/topics", nil, 200, "events</a> <small>tiered: ", "!tiered: 0 B", "plain</a></th>")
+	expectPage(t, topic, nil, 200, "Bucket: <code>s3://")
+	addUser(t, b, "ann", "read topic:events")
+	expectPage(t, topic, as("ann"), 200, "Tiered storage", "!Bucket:")
 }
 
 func TestFailingTieredPartitionsComeFirst(t *testing.T) {

@@ -83,7 +83,7 @@ func (v *visit) topic() error {
 	}
 	p.MirrorStatus, p.May.Write = v.mirrorStatus(t), p.May.Write && t.Mirror != protocol.RestoreLoading
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
-	p.Tiering, p.Subjects = tieringOf(t), v.subjectsSection(t.Topic)
+	p.Tiering, p.Subjects = v.tiering(t), v.subjectsSection(t.Topic)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}

@@ -37,6 +37,8 @@ type topicRow struct {
 	Partitions, Replicas int
 	Known, Compacted     bool
 	Records, Bytes       int64
+	Tiered               bool
+	TieredBytes          int64 // included in Bytes
 	UnderReplicated      int
 	Sign, Word           string
 	Reads                bool // the user may read its records
@@ -133,6 +135,9 @@ func (v *visit) measure(row *topicRow) error {
 		one := &t.Partitions[i]
 		row.Records += one.Records()
 		row.Bytes += one.Bytes
+		if one.Tier != nil {
+			row.Tiered, row.TieredBytes, row.Bytes = true, row.TieredBytes+one.Tier.Bytes, row.Bytes+one.Tier.Bytes
+		}
 		if one.UnderReplicated() {
 			row.UnderReplicated++
 		}

@@ -192,6 +192,7 @@ func (r *runner) storeProgress(ctx context.Context, partitions []*partition) err
 		}
 		progress := p.progress
 		progress.Copied = max(progress.Copied, other.Copied)
+		progress.Source = r.Source.address()
 		commits = append(commits, progress.Commit(p.name.Topic, p.topic.targetID, p.name.Partition))
 	}
 	r.mu.Unlock()

@@ -240,3 +240,11 @@ func sourceError(action string, err error) error {
 	}
 	return &SourceError{Action: action, Err: err}
 }
+
+// address returns the first bootstrap address.
+func (s *Source) address() string {
+	if seeds, _ := s.Client.OptValue(kgo.SeedBrokers).([]string); len(seeds) > 0 {
+		return seeds[0]
+	}
+	return ""
+}

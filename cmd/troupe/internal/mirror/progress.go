@@ -24,9 +24,10 @@ const (
 	// StaleAfter is the age at which a Progress no longer describes the source.
 	StaleAfter = 6 * ReportInterval
 
-	// These limits keep the metadata of a commit below the brokers' limit of 4,096 bytes.
-	maxGaps       = 16
-	maxErrorBytes = 400
+	// These limits keep the metadata of a commit within the brokers' limit.
+	maxGaps          = 16
+	maxErrorBytes    = 400
+	maxMetadataBytes = 4096
 )
 
 // Progress is the state of one partition's copy. Copied is stored as the committed offset, and the
@@ -52,6 +53,8 @@ type Progress struct {
 	// Diverged reports that the source has lost records that were copied. Error then stays until the
 	// topic is copied again.
 	Diverged bool `json:"diverged,omitempty"`
+	// Source is an address of the source cluster, for display. Only partition 0 stores it.
+	Source string `json:"source,omitempty"`
 	// Updated is the time of the commit, by the broker's clock. It is set only by Read.
 	Updated time.Time `json:"-"`
 }
@@ -102,6 +105,10 @@ func (p Progress) Commit(topic string, topicID id.TopicID, partition int32) prot
 		p.Start = 0
 	}
 	metadata, _ := json.Marshal(p) // cannot fail for these field types
+	if partition != 0 || len(metadata) > maxMetadataBytes {
+		p.Source = ""
+		metadata, _ = json.Marshal(p)
+	}
 	return protocol.OffsetCommit{
 		Topic: topic, TopicID: topicID, Partition: partition, Offset: p.Copied, Metadata: string(metadata),
 	}

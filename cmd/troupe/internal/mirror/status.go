@@ -35,8 +35,9 @@ type Status struct {
 	AgeMillis *int64 `json:"age_ms"`
 	// Lost is the number of offsets that the source deleted before they were copied, until
 	// retention has passed them.
-	Lost  int64  `json:"lost_offsets"`
-	Error string `json:"error,omitempty"` // of the first partition that has one
+	Lost   int64  `json:"lost_offsets"`
+	Error  string `json:"error,omitempty"`  // of the first partition that has one
+	Source string `json:"source,omitempty"` // as in Progress
 }
 
 // StatusOf summarizes a topic. phase is its protocol.MetadataTopic.Mirror. It returns nil if the topic
@@ -45,7 +46,7 @@ func StatusOf(phase string, partitions int, progress map[int32]Progress, now tim
 	if phase == "" {
 		return nil
 	}
-	s := &Status{State: Mirroring}
+	s := &Status{State: Mirroring, Source: progress[0].Source}
 	var lag int64
 	var age time.Duration
 	complete := true
@@ -104,7 +105,7 @@ func Statuses(topics []protocol.MetadataTopic, read func() ([]protocol.GroupOffs
 	return all
 }
 
-// Summary returns a few words for a table, such as "lag 1,200 (stale, 5m0s old)".
+// Summary returns a few words for a table, such as "lag 1,200 or more (stale, 5m0s old)".
 func (s *Status) Summary() string {
 	text := "lag unknown"
 	if s.Lag != nil {
@@ -114,7 +115,7 @@ func (s *Status) Summary() string {
 	case CutOver:
 		text = "cut over"
 	case Stale:
-		text += fmt.Sprintf(" (stale, %v old)", (time.Duration(*s.AgeMillis) * time.Millisecond).Round(time.Second))
+		text += fmt.Sprintf(" or more (stale, %v old)", (time.Duration(*s.AgeMillis) * time.Millisecond).Round(time.Second))
 	case Blocked, Stopped:
 		text += " (" + string(s.State) + ")"
 	}
