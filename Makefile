@@ -84,7 +84,7 @@ packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and 
 CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -timeout 30m ./cmd/packages/charttest
 
 .PHONY: check-kubernetes
-check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a Kubernetes control plane on loopback; needs root and the tools in KUBERNETES.md
+check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a Kubernetes control plane on loopback; needs root and .ci/install nightly
 	TROUPE_KUBERNETES=1 $(CHART_TEST) -v
 
 # Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
@@ -332,6 +332,10 @@ bench-transactions: build peers ## compare transactions per second with Kafka, a
 bench-queues: build peers ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
 	bin/peers queues --out $(or $(IN),$(RESULTS)) $(ARGS)
 
+.PHONY: bench-startup
+bench-startup: bin/troupe peers ## compare the time from a temporary broker's start to a group's first record with Kafka's
+	bin/peers startup
+
 .PHONY: bench-migrate
 bench-migrate: build peers ## compare copying 10 GB from Kafka with MirrorMaker 2, and measure the lag of following; data goes in IN=dir, flags in ARGS=
 	bin/peers migrate --out $(or $(IN),$(RESULTS)) $(ARGS)
@@ -449,6 +453,13 @@ serve-example: build ## lint the Python example, and check that troupe-sim serve
 	'$(PYTHON_BIN)/ruff' format --no-cache --config '$(PYTHON_CONFIG)' --check simulation/examples/python
 	'$(PYTHON_BIN)/mypy' --strict --cache-dir bin/interop/python/mypy-cache simulation/examples/python
 	simulation/examples/python/check.sh '$(CURDIR)/bin/troupe-sim' '$(PYTHON_BIN)/python'
+
+.PHONY: first-programs
+first-programs: ## run the programs and tests of docs/CLIENTS.md as printed; needs the default ports of troupe dev
+	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
+	rm -rf bin/first-programs
+	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestFirstPrograms$$' -args -first-programs '$(CURDIR)/bin/first-programs'
+	cd bin/first-programs/Python && '$(PYTHON_BIN)/ruff' check --isolated *.py && '$(PYTHON_BIN)/mypy' --strict hello.py
 
 .PHONY: console-avro
 console-avro: ## produce the access log through Confluent's Avro serializer, and filter it in a browser before and after a restore

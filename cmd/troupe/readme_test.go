@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -18,6 +19,7 @@ import (
 type step struct {
 	command string
 	output  []string
+	timeout time.Duration // 0: a minute
 }
 
 // clusterSection is the part of the README that is about several machines: TestReadmeCluster executes it.
@@ -54,7 +56,7 @@ func TestReadme(t *testing.T) {
 // run executes the command, and compares what it prints with what the README shows.
 func (s step) run(t *testing.T, directory string, environment []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(s.timeout, time.Minute))
 	defer cancel()
 	command := exec.CommandContext(ctx, "sh", "-c", s.command)
 	command.Dir, command.Env = directory, environment
