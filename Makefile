@@ -160,7 +160,7 @@ nightly: build ## run the checks that CI omits, with new seeds (hours); select w
 # simulation/testenv selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
 # or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
 # simulator's worker processes.
-CONCURRENT := actors/remote membership $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
+CONCURRENT := actors/remote membership cmd/internal/task $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
 RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' actors/*_test.go wal/*_test.go)
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector ReadmeCluster ProduceConsume ProduceInterrupted \

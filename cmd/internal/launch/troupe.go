@@ -23,7 +23,8 @@ func (t Troupe) Prepare(context.Context, []Broker, int) error {
 // Command implements System.
 func (t Troupe) Command(cluster []Broker, i int) *exec.Cmd {
 	cmd := exec.Command(t.Binary, append(Arguments(cluster, i), t.Flags...)...)
-	// These disable the listeners that have no flag. Earlier releases ignore a variable that they do not know.
+	// These disable the listeners that have no flag. Releases below feature level 9 reject a variable
+	// that they do not know, so for those use only Arguments.
 	cmd.Env = append(append(os.Environ(), "TROUPE_KAFKA_ADDRESS=", "TROUPE_REGISTRY_ADDRESS="), t.Env...)
 	return cmd
 }

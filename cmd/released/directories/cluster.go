@@ -62,7 +62,7 @@ func (c *cluster) start() error {
 		}
 	}
 	for i := range layout {
-		command := launch.Troupe{Binary: c.program, Flags: c.flags}.Command(layout, i)
+		command := exec.CommandContext(c.ctx, c.program, append(launch.Arguments(layout, i), c.flags...)...)
 		c.record("", command.Args[1:])
 		if err := os.MkdirAll(filepath.Dir(c.data(i)), 0o755); err != nil {
 			return err
@@ -72,7 +72,6 @@ func (c *cluster) start() error {
 			return err
 		}
 		c.processes[i] = p
-		context.AfterFunc(c.ctx, p.Kill)
 	}
 	for deadline := time.Now().Add(commandTimeout); ; {
 		output, err := c.run("", "cluster", "nodes", "--output", "json")

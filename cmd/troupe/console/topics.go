@@ -38,7 +38,7 @@ type topicRow struct {
 	Known, Compacted     bool
 	Records, Bytes       int64
 	Tiered               bool
-	TieredBytes          int64 // included in Bytes
+	TieredBytes          int64 // not included in Bytes
 	UnderReplicated      int
 	Sign, Word           string
 	Reads                bool // the user may read its records
@@ -136,7 +136,7 @@ func (v *visit) measure(row *topicRow) error {
 		row.Records += one.Records()
 		row.Bytes += one.Bytes
 		if one.Tier != nil {
-			row.Tiered, row.TieredBytes, row.Bytes = true, row.TieredBytes+one.Tier.Bytes, row.Bytes+one.Tier.Bytes
+			row.Tiered, row.TieredBytes = true, row.TieredBytes+one.Tier.Bytes
 		}
 		if one.UnderReplicated() {
 			row.UnderReplicated++

@@ -70,7 +70,7 @@ func TestStatus(t *testing.T) {
 			notices: []string{"1 topic (orders) with a total lag of 2,400"}},
 		{phase: "loading", second: Progress{Copied: 5, SourceEnd: 3, Blocked: true}, summary: "lag 1,200 (blocked)",
 			notices: []string{"lag of 1,200"}},
-		{phase: "loading", age: 5 * time.Minute, summary: "lag 1,200 or more (stale, 5m0s old)",
+		{phase: "loading", age: 5 * time.Minute, summary: "stale (lag 1,200 as of 5m0s ago)",
 			notices: []string{"at least 1,200", "is stale"}},
 		{phase: "loading", second: Progress{Error: "truncated", Gaps: []Gap{{2, 5}}}, age: time.Hour,
 			summary: "lag 1,200 (stopped), 3 lost", notices: []string{"at least", "an error", "deleted records"}},

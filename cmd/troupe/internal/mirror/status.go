@@ -105,7 +105,7 @@ func Statuses(topics []protocol.MetadataTopic, read func() ([]protocol.GroupOffs
 	return all
 }
 
-// Summary returns a few words for a table, such as "lag 1,200 or more (stale, 5m0s old)".
+// Summary returns a few words for a table, such as "stale (lag 1,200 as of 5m0s ago)".
 func (s *Status) Summary() string {
 	text := "lag unknown"
 	if s.Lag != nil {
@@ -115,7 +115,8 @@ func (s *Status) Summary() string {
 	case CutOver:
 		text = "cut over"
 	case Stale:
-		text += fmt.Sprintf(" or more (stale, %v old)", (time.Duration(*s.AgeMillis) * time.Millisecond).Round(time.Second))
+		age := (time.Duration(*s.AgeMillis) * time.Millisecond).Round(time.Second)
+		text = fmt.Sprintf("stale (%s as of %v ago)", text, age)
 	case Blocked, Stopped:
 		text += " (" + string(s.State) + ")"
 	}

@@ -3,17 +3,24 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
 	"troupe/cmd/internal/task"
 )
 
-// forward passes connections to a port of localhost on to the first target that accepts them, until ctx
-// ends. The port therefore works while any broker does.
+// forward passes connections to a port of localhost on to a target that accepts them, until ctx ends.
+// The port therefore works while any broker does.
 func forward(ctx context.Context, port string, targets []string) error {
+	// macOS would let the listeners below hide another program's wildcard listener.
+	if other, err := net.DialTimeout("tcp", "127.0.0.1:"+port, time.Second); err == nil {
+		other.Close()
+		return fmt.Errorf("port %s: %w", port, syscall.EADDRINUSE)
+	}
 	v4, err := net.Listen("tcp", "127.0.0.1:"+port)
 	if err != nil {
 		return err
@@ -34,6 +41,7 @@ func acceptAndRelay(ctx context.Context, l net.Listener, targets []string) {
 	for {
 		if client, err := l.Accept(); err == nil {
 			go relay(client, targets)
+			targets = slices.Concat(targets[1:], targets[:1]) // so that a retry gets past a paused broker
 		} else if task.Sleep(ctx, 50*time.Millisecond) != nil { // file descriptors may have run out
 			return
 		}
