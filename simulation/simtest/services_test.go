@@ -83,7 +83,7 @@ func TestServerIsUnreachableWhileItIsDown(t *testing.T) {
 	pass(t, "1500ms crash api for 1s", func(s *Sim) error {
 		s.Service("api", func(p *Process) {
 			l := must(p.Listen(":80"))
-			if _, err := p.Listen("api:80"); err == nil {
+			if _, err := p.Listen("0.0.0.0:80"); err == nil {
 				panic("the address is in use twice")
 			}
 			_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "up") }))

@@ -17,6 +17,7 @@ type summary struct {
 	worked      bool     // some run was not idle
 	notes       []string // the first of each kind
 	last        trial
+	kinds       []string // of notes
 	lastOutcome *outcome
 	timeline    string // the path of the last run's timeline, if it was written
 }
@@ -29,7 +30,8 @@ func (s *summary) add(t trial, o *outcome) {
 	s.totals, s.worked = s.totals.Plus(o.Totals), s.worked || o.Idle == nil
 	for _, note := range o.Notes {
 		kind, _, _ := strings.Cut(note, ": ")
-		if !slices.ContainsFunc(s.notes, func(known string) bool { return strings.HasPrefix(known, kind) }) {
+		if !slices.Contains(s.kinds, kind) {
+			s.kinds = append(s.kinds, kind)
 			s.notes = append(s.notes, fmt.Sprintf("%s (seed %d)", note, t.scenario.Seed))
 		}
 	}

@@ -32,7 +32,7 @@ var reportedBugs = []struct {
 	fixed         string // a version that must not have the symptom, or empty
 }{
 	{oldSarama, 1430, "v1.26.1", "Idempotent", "^producer-never-recovered: .* rejected", ""},
-	{oldSarama, 1884, "v1.27.2", "IdempotentBursts", "^producer-never-recovered", ""},
+	{oldSarama, 1884, "v1.27.2", "IdempotentBursts", "^producer-never-recovered: .* rejected", ""},
 	{oldSarama, 2155, "v1.31.1", "Defaults", "^producer-never-recovered: .* none since", "v1.38.1"},
 	{oldSarama, 2619, "v1.38.1", "OneRequestInFlight", "^reordered", ""},
 	{sarama, 2611, "v1.40.1", "Transactions", "^producer-never-recovered: .* rejected", ""},

@@ -3,6 +3,8 @@ package appcheck
 import (
 	"fmt"
 	"slices"
+
+	"troupe/partitions/id"
 )
 
 // quitter returns a running service that has left the group and reads the partition for no other, or nil.
@@ -23,24 +25,42 @@ func (p *progress) quitter() *Process {
 func (c *Checker) stalledReaders(l *ledger) (found []anomaly) {
 	for _, p := range l.checked {
 		reader := p.reporter
+		if reader != nil && reader.crashed {
+			reader = c.newest(reader.name)
+		}
 		if reader == nil || !reader.Service || !reader.running() || len(reader.groups) > 0 || !p.log.refresh() {
 			continue
 		}
-		for offset := range p.log.required(reader.position(p.log).fetchedTo(), min(p.log.goal, p.log.stable())) {
-			// Services may hand partitions to each other by their own means.
-			if !slices.ContainsFunc(c.processes, func(other *Process) bool {
-				return other.Service && len(other.groups) == 0 && other.position(p.log).fetched(offset)
-			}) {
-				found = append(found, anomaly{
-					kind: ConsumerGaveUp, severity: broken, at: c.config.Now(), log: p.log, offset: offset,
-					message: func() string {
-						return fmt.Sprintf("%s was never fetched: %s processed earlier records, and is still running",
-							p.log.describe(offset), reader.name)
-					},
-				})
+		// Services may hand partitions to each other by their own means, and a new instance may start at the end.
+		var next id.Offset
+		if reader != p.reporter {
+			next = reader.position(p.log).listed
+		}
+		for _, other := range c.processes {
+			if other.Service && len(other.groups) == 0 {
+				next = max(next, other.position(p.log).fetchedTo())
 			}
+		}
+		for offset := range p.log.required(next, min(p.log.goal, p.log.stable())) {
+			found = append(found, anomaly{
+				kind: ConsumerGaveUp, severity: broken, at: c.config.Now(), log: p.log, offset: offset,
+				message: func() string {
+					return fmt.Sprintf("%s was never fetched: %s processed earlier records, and is still running",
+						p.log.describe(offset), reader.name)
+				},
+			})
 			break
 		}
 	}
 	return found
+}
+
+// newest returns the last instance of a program.
+func (c *Checker) newest(name string) (last *Process) {
+	for _, p := range c.processes {
+		if p.name == name {
+			last = p
+		}
+	}
+	return last
 }

@@ -46,7 +46,7 @@ const (
 	ProducerNeverRecovered Kind = "producer-never-recovered"
 	// ConsumerGaveUp is a record that was not consumed because a running service has stopped reading.
 	ConsumerGaveUp Kind = "consumer-gave-up"
-	// WriteFailed is a record that a broker rejected, and that was not written later.
+	// WriteFailed is a record that was rejected or sent with acks=0, and is not in the log.
 	WriteFailed Kind = "write-failed"
 	// NeverCommitted is a group that received records and committed no offset.
 	NeverCommitted Kind = "never-committed"

@@ -183,6 +183,7 @@ func TestStartAtLatestOffset(t *testing.T) {
 	c.process(2)
 	c.Crash() // before the first commit, so the next instance starts at the end again
 	next := w.successor("worker", c, 4)
+	next.listEnd()
 	shop.produce("ef")
 	next.fetch(4)
 	next.process(4)

@@ -39,6 +39,9 @@ func (c *Checker) unprocessed(p *progress, l *ledger, slack time.Duration) (foun
 			}
 			u := prematureCommit{offset: offset, commit: k}
 			for _, w := range l.works[p][offset] {
+				if w.unsure && k.applied.before(w.done) { // the crash has exploited the early commit
+					continue
+				}
 				if k.transactional && w.aborted && w.done.before(k.requested) {
 					u.aborted = w
 				} else if u.work == nil {
@@ -60,6 +63,7 @@ func (c *Checker) givenUp(k *commit) bool {
 
 // checkCommittedWork finds records that were lost, or that a crash would have lost.
 func (c *Checker) checkCommittedWork(r *report, p *progress, l *ledger) {
+	c.checkUnsureWork(r, p, l)
 	for _, u := range c.unprocessed(p, l, r.rules.Slack) {
 		k := u.commit
 		a := anomaly{severity: broken, at: k.applied.at, group: p.group.name, log: p.log, offset: u.offset}
@@ -88,4 +92,20 @@ func (c *Checker) checkCommittedWork(r *report, p *progress, l *ledger) {
 		}
 		r.add(a)
 	}
+}
+
+// checkUnsureWork notes committed records that were reported only by a process that was cut short.
+func (c *Checker) checkUnsureWork(r *report, p *progress, l *ledger) {
+	p.passed(c.now(), func(k *commit, first, next id.Offset) {
+		for offset := range p.log.required(first, next) {
+			works := l.works[p][offset]
+			if len(works) == 0 || slices.ContainsFunc(works, func(w *work) bool { return !w.unsure || k.applied.before(w.done) }) {
+				continue
+			}
+			r.add(anomaly{kind: Lost, at: works[0].done.at, group: p.group.name, log: p.log, offset: offset, message: func() string {
+				return fmt.Sprintf("%s may be half processed: %s crashed between two effects, and it was not processed again",
+					p.log.describe(offset), works[0].process.name)
+			}})
+		}
+	})
 }

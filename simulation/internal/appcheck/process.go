@@ -11,6 +11,8 @@ import (
 type Process struct {
 	// Service marks a program that is expected to work for as long as it runs.
 	Service bool
+	// CutShort is set once a crash has prevented one of its effects. Its further reports may not be true.
+	CutShort bool
 
 	checker *Checker
 	name    string // shared by all instances
@@ -20,6 +22,8 @@ type Process struct {
 	restarts bool
 	// received is when it got its first record from a broker.
 	received instant
+	// disturbed is when its first network fault began.
+	disturbed instant
 	// affected is set by its first effect.
 	affected bool
 
@@ -70,6 +74,9 @@ func (p *Process) ExitForRestart() {
 // Disturbed records that a network fault of the process begins or ends. Requests that it has sent
 // to end its open transactions may never arrive.
 func (p *Process) Disturbed() {
+	if !p.disturbed.happened() {
+		p.disturbed = p.checker.now()
+	}
 	for _, t := range p.transactions { // any order: transactions are independent
 		if t != nil {
 			t.disturbed = true

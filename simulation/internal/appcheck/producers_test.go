@@ -128,3 +128,13 @@ func TestRetryInAnotherPartition(t *testing.T) {
 	c.attempt("1", batch.NoSequence)
 	w.expect(atLeastOnce)
 }
+
+func TestUnacknowledgedWriteIsMissing(t *testing.T) {
+	w := newWorld(t)
+	c, b := w.start("shop").atDeposedLeader(nil), batch.NewBuilder(batch.None)
+	b.Append(c.broker.Now().Time, nil, nil, nil)
+	built, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+	w.must(err)
+	c.broker.Produce(c.partition("orders"), partitions.Produce{Batch: built, Acks: partitions.AcksNone}, func(partitions.ProduceAnswer) {})
+	w.expect(atLeastOnce, "(write-failed)...acks=0")
+}

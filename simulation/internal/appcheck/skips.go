@@ -10,12 +10,14 @@ import (
 // firstRead returns the first range that a member fetched after the partition was assigned to it. Its reader
 // is nil if there is none.
 func (p *progress) firstRead() (reader *Process, first run) {
-	// The gateway answers fetches at the end by itself. A member has had time for one if the end stayed there.
-	outdated := func(end run) bool {
-		i := p.log.search(end.first)
-		return i < len(p.log.records) && p.log.records[i].appended-end.began.at < promptResponse
-	}
 	for _, t := range p.tenures {
+		// The gateway answers fetches at the end by itself. A member has had time for one if the end stayed
+		// there, and no fault can have kept that offset from it.
+		outdated := func(end run) bool {
+			i, limit := p.log.search(end.first), end.began.at+promptResponse
+			early := func(fault instant) bool { return fault.happened() && fault.at < limit }
+			return i < len(p.log.records) && p.log.records[i].appended < limit || early(t.process.ended) || early(t.process.disturbed)
+		}
 		s := t.process.position(p.log)
 		for _, r := range slices.Concat(s.runs, slices.DeleteFunc(slices.Clone(s.ends), outdated)) {
 			if t.assigned.before(r.began) && (reader == nil || r.began.before(first.began)) {
@@ -61,15 +63,18 @@ func (c *Checker) checkSkips(r *report, p *progress, l *ledger) {
 			}
 		}
 	}
-	// A group that never commits may want only the newest records.
 	origin, a := min(p.origin(c.now()), p.passedTo()), anomaly{at: first.began.at}
-	if p.group.commits {
-		a.severity = broken
+	// A seek is deliberate, and a group that never commits may want only the newest records.
+	reset := slices.ContainsFunc(p.readers, func(r *Process) bool {
+		return slices.ContainsFunc(r.position(p.log).ends, func(end run) bool { return first.first < end.first && end.first <= origin })
+	})
+	advice := ""
+	if reset && p.group.commits {
+		a.severity, advice = broken, "; start at the earliest offset, or commit the first position"
 	}
 	add(first.first, origin, a, func() string {
 		return fmt.Sprintf("%s began to read at offset %d at %v, but %v had no committed offset yet and started again at "+
-			"offset %d; start at the earliest offset, or commit the first position",
-			reader.name, first.first, first.began, p.group, origin)
+			"offset %d%s", reader.name, first.first, first.began, p.group, origin, advice)
 	})
 	if l.complete(p) {
 		return // later skips are found as lost records

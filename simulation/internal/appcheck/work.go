@@ -15,6 +15,7 @@ type work struct {
 	log     *partitionLog
 	offset  id.Offset
 	done    instant
+	unsure  bool // see Process.CutShort
 
 	// The outcome of its transaction. Each flag is set only if that is certain: aborted by the
 	// process, committed with the record's offset, or committed at all.
@@ -33,7 +34,7 @@ func (p *Process) Processed(group, topic string, partition int32, offset int64) 
 		return err
 	}
 	c := p.checker
-	w := &work{process: p, group: group, log: log, offset: id.Offset(offset), done: c.now()}
+	w := &work{process: p, group: group, log: log, offset: id.Offset(offset), done: c.now(), unsure: p.CutShort}
 	c.works, p.recent = append(c.works, w), append(p.recent, w)
 	c.record(p, log, timeline.Event{Kind: timeline.KindProcess, Group: group, Offset: offset, Count: 1})
 	return nil
@@ -85,6 +86,8 @@ func latestWork(works []*work) (latest []*work) {
 // effective reports whether the work has certainly had a lasting effect.
 func (w *work) effective(g *group) bool {
 	switch {
+	case w.unsure:
+		return false
 	case g.transactional:
 		return w.offsetCommitted
 	case len(w.process.transactions) > 0:

@@ -164,6 +164,11 @@ func (l *partitionLog) checkWrites(r *report, final bool) {
 					missing.describeKey(), p.name, s.responded, l.name(), offset, s.causeOfLoss())
 			}
 			r.add(a)
+		case final && s.acks == partitions.AcksNone:
+			r.add(anomaly{kind: WriteFailed, at: s.received.at, message: func() string {
+				return fmt.Sprintf("a record with %s is not in %s: %s sent it at %v with acks=0, which reports no failure",
+					missing.describeKey(), l.name(), p.name, s.received)
+			}})
 		case final && s.err != nil && !p.restarts && len(attempts) > 0 && attempts[len(attempts)-1] == s:
 			r.add(anomaly{kind: WriteFailed, at: s.responded.at, message: func() string {
 				return fmt.Sprintf("a record with %s is not in %s: the last attempt of %s failed at %v (%v): %v",

@@ -45,7 +45,12 @@ func (p *Process) interrupt(f simulation.ProcessFault) {
 		p.countdown.Store(0)
 		s.record(timeline.Event{Kind: timeline.KindFault, Source: p.Name(), What: "stop", Detail: "asked to shut down"})
 		s.bridge.wake(p.requestShutdown)
-		s.cluster.After(gracePeriod, func() { p.crash(fmt.Sprintf("still running %v after the stop", gracePeriod)) })
+		s.cluster.After(gracePeriod, func() {
+			if !p.ended {
+				s.warn("%s was killed: it was still running %v after it was asked to stop", p.Name(), gracePeriod)
+			}
+			p.crash(fmt.Sprintf("still running %v after the stop", gracePeriod))
+		})
 	case f.Effects > 0:
 		p.countdown.Store(int64(f.Effects))
 		s.cluster.After(aimTime, func() {

@@ -27,6 +27,9 @@ func (p *Process) Listen(at string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+	if net.ParseIP(host).IsUnspecified() {
+		host = ""
+	}
 	s := p.stage
 	at = net.JoinHostPort(cmp.Or(host, p.Name()), port)
 	s.mu.Lock()

@@ -65,6 +65,7 @@ type Process struct {
 	interrupted     atomic.Bool  // a crash or a stop has begun
 	countdown       atomic.Int64 // effects until an aimed crash, if positive
 	cutOff          atomic.Bool  // it ends in this instant, and can have no more effects and write no more bytes
+	refused         atomic.Bool  // it has tried an effect since
 
 	// Only the simulator's goroutine uses these.
 	observer *appcheck.Process
@@ -226,7 +227,8 @@ func (p *Process) Context() context.Context { return p.ctx }
 // Effect records an effect outside the cluster. It reports whether the process is still running.
 func (p *Process) Effect(what string) bool {
 	if p.cutOff.Load() {
-		p.markDead()
+		p.refused.Store(true)
+		return false
 	}
 	running := p.observe(func() {
 		p.observer.Affected()
@@ -241,7 +243,9 @@ func (p *Process) Effect(what string) bool {
 // Processed reports that the process has handled a record. If group is empty, it is inferred. A
 // record that does not exist fails the run.
 func (p *Process) Processed(group, topic string, partition int32, offset int64) {
+	refused := p.refused.Load()
 	p.observe(func() {
+		p.observer.CutShort = refused
 		fmt.Fprintln(p.stage.hash, p.key, topic, partition, offset)
 		if err := p.observer.Processed(group, topic, partition, offset); err != nil {
 			p.stage.Fail(&Failure{Check: CheckInvalid, Message: err.Error()})
