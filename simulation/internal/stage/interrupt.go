@@ -47,7 +47,7 @@ func (p *Process) interrupt(f simulation.ProcessFault) {
 		s.bridge.wake(p.requestShutdown)
 		s.cluster.After(gracePeriod, func() {
 			if !p.ended {
-				s.warn("%s was killed: it was still running %v after it was asked to stop", p.Name(), gracePeriod)
+				s.warn("%s was killed: it had not stopped within %v, which another fault can also cause", p.Name(), gracePeriod)
 			}
 			p.crash(fmt.Sprintf("still running %v after the stop", gracePeriod))
 		})
