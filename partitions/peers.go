@@ -98,6 +98,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if !r.choice.admits(m) {
 		return
 	}
+	if r.learnPromotion(m); r.failure != nil {
+		return
+	}
 	r.followerReads.receiving(m)
 	r.peers.probing = triggersProbe(m)
 	// The only possible error is for a response from a peer that was removed.
@@ -168,6 +171,9 @@ func (r *Replica) keepFormerMembers(before []Placed) {
 
 // send adds a Raft message for a peer to the outbox.
 func (r *Replica) send(m *pb.Message) {
+	if m.GetTo() == raft.None { // the response to learnPromotion's heartbeat
+		return
+	}
 	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) {
 		return
 	}

@@ -1,0 +1,56 @@
+package partitions
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"troupe/partitions/id"
+)
+
+// learnPromotion commits the next configuration change if a vote request proves that it is committed.
+//
+// Without this, Raft can deadlock. Suppose that a partition moves from replica 1 to replica 2, and both
+// have applied the joint change. Replica 2 has an entry that leader 1 has not synced yet, and both lose
+// power. Replica 2's commit index was not synced either, so it restarts as a learner. It rejects
+// replica 1, whose log is shorter, and may not campaign itself.
+//
+// The rule is safe. The candidate's last entry is in this log, at or after the first unapplied change.
+// So the candidate has that change, and has applied all earlier ones (see committed). A candidate asks
+// only the voters of its applied configuration, and this replica is none before that change. Therefore
+// the candidate has applied the change, too.
+func (r *Replica) learnPromotion(m Message) {
+	if k := m.Kind(); k != KindVote && k != KindPreVote {
+		return
+	}
+	if r.role != RoleLearner || r.applied.configuration.votes(r.options.Replica) {
+		return
+	}
+	candidateLast := id.Index(m.raft.GetIndex())
+	term, err := r.log.term(candidateLast)
+	if err != nil || term != id.Term(m.raft.GetLogTerm()) || candidateLast >= r.log.last {
+		return
+	}
+	if change := r.log.firstChange(r.applied.index+1, min(candidateLast, r.log.changed)); change != 0 {
+		// Raft takes a commit index only in a leader's message. This one names no leader and no term.
+		heartbeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), Commit: new(uint64(change))}
+		_ = r.step(func() error { return r.node.Step(heartbeat) }) // only responses can fail
+	}
+}
+
+// firstChange returns the first configuration change from one index through another. It returns 0 if
+// there is none, or the entries cannot be read.
+func (l *raftLog) firstChange(from, through id.Index) id.Index {
+	storage := raftStorage{log: l, applied: func() id.Index { return 0 }} // no catch-up quota applies
+	for from <= through {
+		entries, err := storage.Entries(uint64(from), uint64(through+1), 1<<20)
+		if err != nil {
+			return 0
+		}
+		for _, e := range entries {
+			if e.GetType() != pb.EntryNormal {
+				return id.Index(e.GetIndex())
+			}
+		}
+		from += id.Index(len(entries))
+	}
+	return 0
+}
