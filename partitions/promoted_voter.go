@@ -30,8 +30,15 @@ func (r *Replica) learnPromotion(m Message) {
 		return
 	}
 	if change := r.log.firstChange(r.applied.index+1, min(candidateLast, r.log.changed)); change != 0 {
-		// Raft takes a commit index only in a leader's message. This one names no leader and no term.
-		heartbeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), Commit: new(uint64(change))}
+		// Raft takes a commit index only in a leader's message, so this one names no leader. It has the
+		// candidate's term, because a leader of an earlier one may lack the change.
+		current := m.Term()
+		if m.Kind() == KindPreVote && current > 0 {
+			current--
+		}
+		heartbeat := &pb.Message{
+			Type: pb.MsgHeartbeat.Enum(), Term: new(uint64(max(current, r.term))), Commit: new(uint64(change)),
+		}
 		_ = r.step(func() error { return r.node.Step(heartbeat) }) // only responses can fail
 	}
 }

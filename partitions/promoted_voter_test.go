@@ -30,11 +30,17 @@ func TestLearnerFindsOutThatItVotes(t *testing.T) {
 		g.crash(2)
 		g.members[2].log.forgetCommit()
 		g.network = nil
+		leader.log.state.Term += id.Term(seed % 2) // as after a campaign that replica 2 missed
+		leader.log.durable.Term = leader.log.state.Term
 		for _, r := range []id.Replica{1, 2} {
 			g.start(r)
 		}
 		if !leader.replica.Status().Joint || g.members[2].replica.Status().Role != partitions.RoleLearner || g.last(1) >= last {
 			t.Fatalf("seed %d: the restart does not lead to that state: %s", seed, g.describe())
+		}
+		g.until(0, func() bool { return g.members[2].replica.Status().Joint })
+		if got := g.members[2].replica.Status().Term; got != leader.log.state.Term {
+			t.Errorf("seed %d: replica 2 has committed the change in term %d: %s", seed, got, g.describe())
 		}
 		g.produce(g.lead())
 		g.settle()
