@@ -48,7 +48,7 @@ func TestUnhealthy(t *testing.T) {
 	out.Reset()
 	s.Output = "json"
 	if err := clusterStatus(s, &out, cluster, 0); err == nil {
-		t.Error("a program is told that all is well")
+		t.Error("JSON output returns no error for an unhealthy cluster")
 	}
 	var reported health.Cluster
 	if err := json.Unmarshal(out.Bytes(), &reported); err != nil {
