@@ -28,8 +28,6 @@ type devFlags struct {
 	data        string
 }
 
-func (f devFlags) secretFile() string { return filepath.Join(f.data, "secret") }
-
 // DevCommand returns `troupe dev`.
 func DevCommand(s *cli.Session) *cobra.Command {
 	var flags devFlags
@@ -39,7 +37,7 @@ func DevCommand(s *cli.Session) *cobra.Command {
 		Long: `Start a cluster of broker processes on loopback and print commands to try. Press Ctrl-C to shut it down.
 
 Unless --port is changed, Kafka clients can also connect to localhost:9092, and find the schema registry at
-localhost:8081, if those ports are free. The brokers share the secret in the file "secret" in --data.
+localhost:8081, if those ports are free. The brokers of a new cluster share one secret, whose path is printed.
 
 Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
 broker writes its log messages to broker.log, next to its data directory.`,
@@ -77,7 +75,8 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := shareSecret(cluster, flags.secretFile()); err != nil {
+	secret, err := shareSecret(cluster, flags.data)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
@@ -92,7 +91,8 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	if err := showLocal(s, cluster, flags, openStandardPorts(ctx, s, cluster, flags)); err != nil && !errors.Is(err, syscall.EPIPE) {
+	entry := openStandardPorts(ctx, s, cluster, flags)
+	if err := showLocal(s, cluster, flags, entry, secret); err != nil && !errors.Is(err, syscall.EPIPE) {
 		return errors.Join(err, cluster.Drain())
 	}
 	ended := make(chan *local.Broker, len(cluster.Brokers))
@@ -117,25 +117,28 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	return errors.New("all brokers have exited")
 }
 
-// shareSecret gives all brokers one secret file, which it creates if necessary. If the first broker has
-// generated a secret earlier, that one is kept, so that its certificates and saved logins stay valid.
-func shareSecret(cluster *local.Cluster, path string) error {
+// shareSecret gives all brokers one secret file, which it creates if necessary, and returns its path.
+// Brokers that have generated their own secrets keep them, so that certificates and saved logins stay
+// valid. It then returns the first broker's.
+func shareSecret(cluster *local.Cluster, directory string) (string, error) {
+	path := filepath.Join(directory, "secret")
+	if info, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0 {
+		own := filepath.Join(cluster.Brokers[0].Directory, "data", "secret")
+		if _, err := os.Stat(own); err == nil {
+			return own, nil
+		}
+		secret, err := remote.NewSecret(rand.Reader)
+		if err != nil {
+			return "", err
+		}
+		if err := os.WriteFile(path, []byte(secret+"\n"), 0o600); err != nil {
+			return "", err
+		}
+	}
 	for _, b := range cluster.Brokers {
 		b.Flags = []string{"--secret-file", path}
 	}
-	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-		return nil
-	}
-	secret, err := os.ReadFile(filepath.Join(cluster.Brokers[0].Directory, "data", "secret"))
-	if errors.Is(err, os.ErrNotExist) {
-		var text string
-		text, err = remote.NewSecret(rand.Reader)
-		secret = []byte(text + "\n")
-	}
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, secret, 0o600)
+	return path, nil
 }
 
 // entryPoints are the addresses to give to clients.
@@ -162,7 +165,7 @@ func openStandardPorts(ctx context.Context, s *cli.Session, cluster *local.Clust
 }
 
 // showLocal prints a local cluster's addresses, and commands to try.
-func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry entryPoints) error {
+func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry entryPoints, secret string) error {
 	type shown struct {
 		Node     string `json:"node"`
 		Gateway  string `json:"gateway"`
@@ -176,8 +179,7 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry ent
 	var all []shown
 	var rows [][]string
 	for _, b := range cluster.Brokers {
-		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data"),
-			flags.secretFile()}
+		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data"), secret}
 		all = append(all, one)
 		rows = append(rows, []string{one.Node, one.Gateway, one.Kafka, "http://" + one.HTTP, strconv.Itoa(one.PID), one.Data})
 	}
@@ -203,7 +205,7 @@ In another terminal:
   kill -9 %d                       # kill a broker; the command to restart it is printed here
 
 Press Ctrl-C to stop all brokers.
-`, entry.kafka, entry.registry, flags.secretFile(), nameBrokers(flags.port, cluster.Gateways()), entry.kafka, last.PID())
+`, entry.kafka, entry.registry, secret, nameBrokers(flags.port, cluster.Gateways()), entry.kafka, last.PID())
 	return err
 }
 

@@ -32,21 +32,30 @@ func TestDevNamesItsBrokersBesideALogin(t *testing.T) {
 	}
 }
 
-func TestDevKeepsTheFirstBrokersSecret(t *testing.T) {
-	flags := devFlags{data: t.TempDir()}
-	cluster, err := local.NewCluster(flags.data, 2, 0)
-	own := filepath.Join(flags.data, "broker-1", "data")
-	if err := errors.Join(err, os.Mkdir(own, 0o700)); err != nil {
-		t.Fatal(err)
-	}
-	for _, text := range []string{"first", "second"} {
-		err := errors.Join(os.WriteFile(filepath.Join(own, "secret"), []byte(text), 0o600), shareSecret(cluster, flags.secretFile()))
-		if got, _ := os.ReadFile(flags.secretFile()); err != nil || string(got) != "first" {
-			t.Errorf("the secret is %q: %v", got, err)
+func TestDevSharesASecretUnlessBrokersHaveTheirOwn(t *testing.T) {
+	for _, shared := range []bool{true, false} {
+		data := t.TempDir()
+		cluster, err := local.NewCluster(data, 2, 0)
+		want := filepath.Join(data, "secret")
+		if !shared {
+			want = filepath.Join(data, "broker-1", "data", "secret")
+			err = errors.Join(err, os.Mkdir(filepath.Dir(want), 0o700), os.WriteFile(want, []byte("own"), 0o600))
 		}
-	}
-	if command := cluster.Brokers[1].Command(); !strings.HasSuffix(command, " --secret-file "+flags.secretFile()) {
-		t.Errorf("the restart command lacks the secret: %s", command)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var secrets [2]string
+		for i := range secrets {
+			if path, err := shareSecret(cluster, data); err != nil || path != want {
+				t.Fatalf("got %s, %v; want %s", path, err, want)
+			}
+			text, _ := os.ReadFile(want)
+			secrets[i] = string(text)
+		}
+		command := cluster.Brokers[1].Command()
+		if secrets[0] == "" || secrets[0] != secrets[1] || strings.Contains(command, " --secret-file "+want) != shared {
+			t.Errorf("two starts have the secrets %q, and the command %s", secrets, command)
+		}
 	}
 }
 
