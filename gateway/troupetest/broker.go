@@ -40,6 +40,8 @@ type Broker struct {
 	kafka   string // address of the Kafka listener
 	// registryAddress is that of the schema registry's listener.
 	registryAddress string
+	// releasePorts ends the reservations of the three addresses, which outlast restarts.
+	releasePorts []func() error
 	// cluster is nil for a standalone broker. The founder bootstraps the cluster.
 	cluster  *Cluster
 	founder  bool
@@ -117,11 +119,11 @@ func WithRacks(racks ...string) Option { return func(o *options) { o.racks = rac
 func Start(t testing.TB, with ...Option) *Broker {
 	t.Helper()
 	b := newBroker(t.TempDir(), with)
-	if err := b.start(); err != nil {
+	if err := b.open(); err != nil {
 		t.Fatalf("cannot start the broker: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := b.stop(); err != nil {
+		if err := b.discard(); err != nil {
 			t.Errorf("cannot stop the broker: %v", err)
 		}
 	})
@@ -139,7 +141,7 @@ func Open(with ...Option) (*Broker, error) {
 		return nil, err
 	}
 	b := newBroker(data, with)
-	if err := b.start(); err != nil {
+	if err := b.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot start the broker: %w", err), os.RemoveAll(data))
 	}
 	if err := b.provision(); err != nil {
@@ -149,11 +151,10 @@ func Open(with ...Option) (*Broker, error) {
 }
 
 // Close stops a broker started by [Open] and removes its data directory.
-func (b *Broker) Close() error { return errors.Join(b.stop(), os.RemoveAll(b.data)) }
+func (b *Broker) Close() error { return errors.Join(b.discard(), os.RemoveAll(b.data)) }
 
 func newBroker(data string, with []Option) *Broker {
-	b := &Broker{options: options{log: slog.New(slog.DiscardHandler)}, data: data, address: "127.0.0.1:0", kafka: "127.0.0.1:0"}
-	b.registryAddress = "127.0.0.1:0"
+	b := &Broker{options: options{log: slog.New(slog.DiscardHandler)}, data: data}
 	for _, option := range with {
 		option(&b.options)
 	}
@@ -187,6 +188,31 @@ func (b *Broker) Restart(t testing.TB) {
 	if err := b.start(); err != nil {
 		t.Fatalf("cannot restart the broker: %v", err)
 	}
+}
+
+// open reserves the broker's ports and starts it for the first time.
+func (b *Broker) open() error {
+	for _, address := range []*string{&b.address, &b.kafka, &b.registryAddress} {
+		reserved, release, err := reservePort()
+		if err != nil {
+			return errors.Join(fmt.Errorf("cannot reserve a port: %w", err), b.discard())
+		}
+		*address, b.releasePorts = reserved, append(b.releasePorts, release)
+	}
+	if err := b.start(); err != nil {
+		return errors.Join(err, b.discard())
+	}
+	return nil
+}
+
+// discard stops the broker for the last time, and releases its ports.
+func (b *Broker) discard() error {
+	err := b.stop()
+	for _, release := range b.releasePorts {
+		err = errors.Join(err, release())
+	}
+	b.releasePorts = nil
+	return err
 }
 
 // start opens the listeners and the data directory, and starts the node. A new cluster takes its

@@ -52,11 +52,11 @@ func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 			b.security = c.brokers[0].security
 		}
 		c.brokers = append(c.brokers, b)
-		if err := b.start(); err != nil {
+		if err := b.open(); err != nil {
 			t.Fatalf("cannot start broker %d: %v", i, err)
 		}
 		t.Cleanup(func() {
-			if err := b.stop(); err != nil {
+			if err := b.discard(); err != nil {
 				t.Errorf("cannot stop broker %d: %v", i, err)
 			}
 		})
