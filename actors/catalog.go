@@ -264,7 +264,7 @@ func (c *catalogActor) replicaSettled(m settled) {
 	c.stateValid = true
 	switch {
 	case m.serving:
-		c.follower.wanted = false
+		c.follower.wanted = c.ownIsLeaving()
 	case c.seams.Peers == nil:
 		c.completeStart(fmt.Errorf("%w: catalog partition: %s", partitions.ErrUnavailable, c.own.readProblem()))
 		return

@@ -12,7 +12,7 @@ import (
 )
 
 // catalogFollower fetches the catalog from its leader. A broker needs it if it has no replica of
-// the catalog, or one that is damaged or has no quorum.
+// the catalog, or one that is damaged, is leaving or has no quorum.
 //
 // Invariant: at most one request is in flight.
 type catalogFollower struct {
@@ -51,6 +51,16 @@ type (
 func (c *catalogActor) follow() {
 	c.follower.wanted = true
 	c.fetchUpdates()
+}
+
+// ownIsLeaving reports whether the catalog is moving off this broker's replica. Its leader will stop
+// replicating to it without notice, so the broker must already follow the catalog by then.
+func (c *catalogActor) ownIsLeaving() bool {
+	if c.own == nil || c.state == nil {
+		return false
+	}
+	a, _ := c.state.Assignment(catalog.Partition())
+	return slices.Contains(a.Leaving, partitions.Placed{Replica: c.own.replica, Node: c.shared.node})
 }
 
 // fetchUpdates fetches the records after the newest known state. The fetch waits at the leader

@@ -312,3 +312,29 @@ func TestCreatedTopicsHaveLeaders(t *testing.T) {
 		}
 	}
 }
+
+// A removed replica is not told of its removal. Its broker must still see each change at once,
+// because that may be the deletion of a user.
+func TestCatalogStaysCurrentWhileItsReplicaLeaves(t *testing.T) {
+	for leaving := range 3 { // the leader and each follower
+		c := newCluster(t, 4, Limits{})
+		var held catalog.Assignment
+		c.settled("on three brokers", func(s *catalog.State) bool {
+			held, _ = s.Assignment(catalog.Partition())
+			return len(held.Replicas) == 3
+		})
+		b := c.broker(held.Replicas[leaving].Node)
+		other := c.broker(held.Replicas[(leaving+1)%3].Node).node.Router()
+		other.Drain(catalog.Drain{Node: b.id, On: true}, c.must)
+		for range 20 {
+			want := other.Catalog().Version
+			c.pass(300 * time.Millisecond)
+			if got := b.node.Router().Catalog().Version; got < want {
+				t.Fatalf("after 300 ms, broker %d has catalog version %d, want %d", b.id, got, want)
+			}
+		}
+		if kept := b.disk.Replicas(catalog.Partition()); len(kept) != 0 {
+			t.Errorf("broker %d still has replicas %v of the catalog", b.id, kept)
+		}
+	}
+}

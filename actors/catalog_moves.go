@@ -91,7 +91,7 @@ func (c *catalogActor) rounds() {
 	case c.own.alone.Load():
 		c.follow() // the local replica may have been removed from the group without learning of it
 	case c.state != nil:
-		c.follower.wanted = false
+		c.follower.wanted = c.ownIsLeaving()
 	}
 	if c.state == nil {
 		return

@@ -51,6 +51,9 @@ func (c *catalogActor) reconcile() {
 		c.stopReplica(r)
 	}
 	c.publish(s)
+	if c.ownIsLeaving() {
+		c.follow()
+	}
 	if !onlyCreated {
 		c.reportStrays()
 		c.planSoon()
