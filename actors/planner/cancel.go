@@ -7,10 +7,11 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
-// cancel cancels the moves whose target is down, draining or full, provided that all of the
-// partition's previous brokers are available. The partition is reassigned to them.
+// cancel cancels the moves whose target is down, draining or full, provided that the partition can
+// return to its previous brokers. It is reassigned to them.
 //
 // Such a move might never finish. While it lasts, the planner does not know which replicas vote, so
 // it can decide nothing else for the partition, not even a move off a draining broker.
@@ -27,7 +28,7 @@ func (p *Planner) cancel(in *Input) []Step {
 			wait = p.ReplaceAfter
 		}
 		why := p.whyCancel(in, fresh, wait)
-		if why == "" || slices.ContainsFunc(stay, func(r partitions.Placed) bool { return !in.available(r.Node) || in.Lost[r.Replica] }) {
+		if why == "" || !p.canReturn(in, a, stay) {
 			continue
 		}
 		// A pin would keep the partition below its topic's replication factor for ever.
@@ -38,6 +39,26 @@ func (p *Planner) cancel(in *Input) []Step {
 		})
 	}
 	return all
+}
+
+// canReturn reports whether a moving partition can return to its previous replicas.
+//
+// It waits for a broker that is down, unless that is draining or dead, and so may never come back. A
+// minority of such replicas is no obstacle if the move keeps them, because they vote at each of its
+// steps. A leaving one may have been removed already, and would have to catch up before it votes.
+func (p *Planner) canReturn(in *Input, a catalog.Assignment, stay []partitions.Placed) bool {
+	available := 0
+	for _, r := range stay {
+		switch {
+		case in.Lost[r.Replica]:
+			return false
+		case in.available(r.Node):
+			available++
+		case slices.Contains(a.Leaving, r) || p.leaves(in, []id.Node{r.Node}, p.dead(in)) == 0:
+			return false
+		}
+	}
+	return 2*available > len(stay)
 }
 
 // whyCancel returns the reason to cancel a move that creates these replicas, or "" if there is

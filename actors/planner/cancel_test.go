@@ -219,3 +219,40 @@ func TestMoveStaysWhereTheOldReplicasAreNotWhole(t *testing.T) {
 		}
 	}
 }
+
+// If one of the previous brokers and the target are both lost, only cancelling the move lets the
+// planner replace the lost replica.
+func TestMoveIsCancelledBesideALostBroker(t *testing.T) {
+	for name, test := range map[string]struct {
+		lost []id.Node
+		want string
+	}{
+		"a replica that stays":         {[]id.Node{2}, "1 2 3"},
+		"one that may not vote by now": {[]id.Node{3}, "1 2 4"},
+		"a majority":                   {[]id.Node{1, 2}, "1 2 4"},
+	} {
+		for _, drained := range []bool{true, false} {
+			w := newModelCluster(t, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+			w.settle()
+			w.create("t", 1, nil)
+			w.settle()
+			w.assign(1, 2, 3)
+			w.arrive()
+			w.assign(1, 2, 4)
+			w.takeDown(4)
+			for _, n := range test.lost {
+				w.takeDown(n)
+				if r := w.apply(catalog.Drain{Node: n, On: drained}); r.Err != nil {
+					t.Fatal(r.Err)
+				}
+			}
+			if w.now += 15_000; !drained {
+				w.now += 24 * 3_600_000
+			}
+			w.round()
+			if got := w.places(); got != test.want {
+				t.Errorf("%s, drained %v: assigned to %s, want %s", name, drained, got, test.want)
+			}
+		}
+	}
+}
