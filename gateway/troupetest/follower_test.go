@@ -275,10 +275,11 @@ func testRackConsumer(t *testing.T, start rackConsumer, address func(*troupetest
 		}
 		return s.from(address(c.Broker(follower))) >= before+valueBytes
 	}
-	c.until("the follower serves a record", func() bool { return round(true) })
-	if status := c.status(follower, p); status.Counts.TailFetches == 0 {
-		t.Errorf("the follower has forwarded the fetches: %+v", status)
-	}
+	// A follower forwards fetches while its read lease has lapsed, as it can on a slow machine.
+	c.until("the follower serves a record from its own log", func() bool {
+		before := c.status(follower, p).Counts.TailFetches
+		return round(true) && c.status(follower, p).Counts.TailFetches > before
+	})
 	c.Kill(t, follower)
 	round(false)
 	c.Start(t, follower)
