@@ -86,14 +86,19 @@ async function join(member, groupId, offsets) {
   });
   await consumer.connect();
   await consumer.subscribe({ topics: [topic] });
-  const running = consumer.run({
+  // KafkaJS rejoins its group after a leader change, and its first commit after a seek can be missing:
+  // a concurrent lookup of the latest offset makes it believe that it has committed that offset.
+  const positions = [...offsets];
+  consumer.on(consumer.events.GROUP_JOIN, () => {
+    positions.forEach((offset, partition) => consumer.seek({ topic, partition, offset }));
+  });
+  await consumer.run({
     eachMessage: async ({ partition, message: { offset, key, value } }) => {
+      if (partition < positions.length) positions[partition] = String(BigInt(offset) + 1n);
       const digest = value === null ? NULL : createHash("sha256").update(value).digest("hex");
       console.log(`record ${member} ${partition} ${offset} ${key} ${digest}`);
     },
   });
-  offsets.forEach((offset, partition) => consumer.seek({ topic, partition, offset }));
-  await running;
   return consumer;
 }
 

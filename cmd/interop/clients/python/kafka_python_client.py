@@ -6,6 +6,7 @@ from contextlib import closing
 
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.errors import KafkaError
+from kafka.protocol.api_header import ResponseClassRegistry
 
 import protocol
 
@@ -81,5 +82,17 @@ def transact(consumer: KafkaConsumer, producer: KafkaProducer, output: str) -> N
         consumer.seek(partition, records[0].offset)
 
 
+def create_response_classes() -> None:
+    """Creates the class of every response version before threads can race to do so.
+
+    kafka-python 3.0.13 creates each on first use. If two threads do, it may keep a weak reference to the
+    discarded class, and then fails on every such response with a ReferenceError.
+    """
+    for response in list(ResponseClassRegistry._response_class_registry.values()):
+        for version in range(response.max_version + 1):
+            _ = response[version]
+
+
+create_response_classes()
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s %(message)s")
 protocol.serve(send, consume, copy)
