@@ -102,6 +102,9 @@ type checkpoints struct {
 	bases     []id.Index // of the files named base, ascending
 	aborted   []id.Index // of the files of aborted ranges, ascending
 	bytes     atomic.Int64
+	// damagedBase is the index of a base file that did not verify, or 0. While that is the base, a
+	// checkpoint file with the same index is its only intact copy.
+	damagedBase id.Index
 }
 
 // openCheckpoints finds the checkpoint files among names.
@@ -155,6 +158,9 @@ func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint,
 	take := func(name string, index id.Index) error {
 		found, err := c.read(name, index)
 		if err != nil || found == nil {
+			if name == baseName(index) {
+				c.damagedBase = index
+			}
 			return err
 		}
 		if newest == nil || index > newest.Index {
@@ -270,6 +276,10 @@ func (c *checkpoints) prune() error {
 		at = 0
 	}
 	for len(c.indices) > at+1 {
+		if c.indices[at] == c.damagedBase && c.damagedBase == c.dropped() {
+			at++
+			continue
+		}
 		if err := c.remove(checkpointName(c.indices[at])); err != nil {
 			return err
 		}
