@@ -83,7 +83,7 @@ func (a *abandonedLogs) expireSoon() {
 		defer a.expiring.Store(false)
 		defer a.recoverPanic("abandoned logs", func(error) {})
 		err := a.expire()
-		if err != nil && !a.failing {
+		if err != nil && !a.failing && !errors.Is(err, partitions.ErrClosed) {
 			a.log.Error("cannot list or delete abandoned replicas", "error", err,
 				"next", "this is retried automatically; check the disk if it persists")
 		}

@@ -140,6 +140,10 @@ func (d *Directory) HasAbandoned() bool { return d.abandoned.any.Load() }
 // Abandoned lists the logs that Abandon has set aside, oldest first. With an error, it still returns
 // those that it could measure.
 func (d *Directory) Abandoned() (logs []partitions.AbandonedLog, err error) {
+	if !d.background.begin() {
+		return nil, partitions.ErrClosed
+	}
+	defer d.background.end()
 	d.abandoned.mu.Lock()
 	defer d.abandoned.mu.Unlock()
 	all, err := d.holders()
@@ -172,7 +176,13 @@ func (d *Directory) Abandoned() (logs []partitions.AbandonedLog, err error) {
 }
 
 // DeleteAbandoned deletes a log that Abandoned has listed. The next listing removes its holder.
-func (d *Directory) DeleteAbandoned(l partitions.AbandonedLog) error { return os.RemoveAll(l.Path) }
+func (d *Directory) DeleteAbandoned(l partitions.AbandonedLog) error {
+	if !d.background.begin() {
+		return partitions.ErrClosed
+	}
+	defer d.background.end()
+	return os.RemoveAll(l.Path)
+}
 
 func directoryBytes(path string) (bytes int64, err error) {
 	entries, err := os.ReadDir(path)

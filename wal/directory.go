@@ -124,8 +124,10 @@ type Directory struct {
 
 	indexCache indexCache
 	abandoned  abandonedLogs
+	background backgroundCalls
 
 	mu         sync.Mutex
+	closed     bool                // once set, open stays empty
 	creating   map[id.Replica]bool // replicas that are being created
 	fresh      map[id.Replica]bool // replicas that this process created and has not opened yet
 	identity   Identity
@@ -392,7 +394,8 @@ func (d *Directory) Held() map[id.Replica]id.Partition {
 // spare file to its full size.
 func (d *Directory) Space() (partitions.Space, error) {
 	s, err := d.measure()
-	if err == nil {
+	if err == nil && d.background.begin() {
+		defer d.background.end()
 		d.journal.free.Store(s.Free)
 		d.spare.measured(s.Free, d.journal.spareBytes())
 	}
@@ -413,15 +416,4 @@ func measureDisk(path string) (partitions.Space, error) {
 	}
 	block := blockBytes(&s)
 	return partitions.Space{Directory: path, Free: int64(s.Bavail) * block, Total: int64(s.Blocks) * block}, nil
-}
-
-// Close releases the directory. Every log must have been closed: otherwise it returns an error that unwraps to ErrOpen.
-func (d *Directory) Close() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.open) > 0 {
-		return fmt.Errorf("cannot close data directory %s with %d open logs: %w", d.path, len(d.open), ErrOpen)
-	}
-	d.journal.close()
-	return errors.Join(d.register.file.Close(), d.creations.close(), unlock(d.lock))
 }

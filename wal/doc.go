@@ -436,7 +436,7 @@
 //   - Offline tools: offline_inspect.go inspects a log that no broker has open, offline_loss.go
 //     computes what its damage costs, offline_repair.go repairs it, and offline_compacted*.go do
 //     all three for compacted segments.
-//   - The data directory: directory.go and replicas.go manage a broker's logs, and creations.go
+//   - The data directory: directory*.go and replicas.go manage a broker's logs, and creations.go
 //     batches their creation. register.go and identity.go store what must outlive the logs.
 //     epoch.go supports recovery from the loss of the catalog. reservations.go and markers.go keep
 //     a copy of a directory from replacing the original. abandoned.go keeps the logs that a

@@ -19,9 +19,10 @@ const minRemovedToCompact = 8
 //
 // The caller guarantees that no unregistered id lower than below will ever have to be created here.
 func (d *Directory) CompactRegister(below id.Replica) error {
-	if !d.level.reached(RegisterFloorLevel) || d.register.err() != nil {
+	if !d.level.reached(RegisterFloorLevel) || d.register.err() != nil || !d.background.begin() {
 		return nil
 	}
+	defer d.background.end()
 	obsolete := d.removedBelow(below)
 	// The record of a removal makes the next start finish it, so it stays until that is durable.
 	maps.DeleteFunc(obsolete, func(r id.Replica, p id.Partition) bool {

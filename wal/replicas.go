@@ -165,6 +165,9 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 
 // claim takes exclusive use of a replica's directory.
 func (d *Directory) claim(p id.Partition, r id.Replica) error {
+	if d.closed {
+		return fmt.Errorf("replica %d of %v: %w", r, p, partitions.ErrClosed)
+	}
 	found, ok := d.register.find(p, r)
 	if !ok {
 		return fmt.Errorf("replica %d of %v: %w", r, p, ErrNotRegistered)
