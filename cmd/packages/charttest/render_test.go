@@ -139,7 +139,7 @@ func TestSettings(t *testing.T) {
 		"gateway.client_authority_file": "/etc/troupe/clients/ca.crt",
 		"gateway.names":                 "log,log.data,log.data.svc,log.data.svc.k8s.test,console.example.test,kafka.example.test",
 		"kafka.advertise":               "pod-2.log-brokers.data.svc.k8s.test:9092",
-		"kafka.advertise_listeners":     "nodes=127.0.0.1:30092,public=kafka-2.example.test:9094",
+		"kafka.advertise_listeners":     "nodes=127.0.0.1:30012,public=kafka-2.example.test:9094",
 	} {
 		if settings[name] != want {
 			t.Errorf("%s is %q, want %q", name, settings[name], want)
@@ -150,7 +150,7 @@ func TestSettings(t *testing.T) {
 // TestExternalServices checks the Services behind the addresses in TestSettings.
 func TestExternalServices(t *testing.T) {
 	objects := render(t, values("everything"))
-	if port := objects["Service/log-2-nodes"].Spec.Ports[0]; port.NodePort != 30092 || port.Port != 9095 {
+	if port := objects["Service/log-2-nodes"].Spec.Ports[0]; port.NodePort != 30012 || port.Port != 9095 {
 		t.Errorf("broker 2 has the ports %+v", port)
 	}
 	for name, host := range map[string]string{"log-2-public": "kafka-2.example.test", "log-public": "kafka.example.test"} {

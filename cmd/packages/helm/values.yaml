@@ -87,8 +87,8 @@ externalListeners: {}
 #    loadBalancerClass: ""
 #    loadBalancerSourceRanges: []
 #    externalTrafficPolicy: Local
-#    firstNodePort: 30090                   # NodePort only: broker N gets this port + N
-#    bootstrapNodePort: 30089               # NodePort only
+#    firstNodePort: 30010                   # NodePort only: broker N gets this port + N
+#    bootstrapNodePort: 30009               # NodePort only
 
 disruptionBudget:
   enabled: true

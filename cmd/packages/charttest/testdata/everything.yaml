@@ -26,7 +26,7 @@ externalListeners:
     loadBalancerClass: example.test/balancer
     loadBalancerSourceRanges: [192.0.2.0/24]
     externalTrafficPolicy: Local
-  nodes: {type: NodePort, port: 9095, host: $(HOST_IP), firstNodePort: 30090, bootstrapNodePort: 30089}
+  nodes: {type: NodePort, port: 9095, host: $(HOST_IP), firstNodePort: 30010, bootstrapNodePort: 30009}
 monitoring:
   serviceMonitor:
     enabled: true

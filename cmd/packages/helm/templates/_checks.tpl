@@ -116,7 +116,7 @@
   {{- else if $l.advertisedPort }}
     {{- fail (print $at ".advertisedPort needs type LoadBalancer or ClusterIP: with NodePort, each broker advertises its node port") }}
   {{- else if not $l.firstNodePort }}
-    {{- fail (print $at ".firstNodePort is required with type NodePort: choose a multiple of 10, such as 30090") }}
+    {{- fail (print $at ".firstNodePort is required with type NodePort: choose a multiple of 10, such as 30010") }}
   {{- else if gt (int $.Values.replicas) 10 }}
     {{- fail (print $at ": type NodePort supports at most 10 brokers") }}
   {{- else if eq (div ($l.bootstrapNodePort | default 0) 10) (div $l.firstNodePort 10) }}
