@@ -19,7 +19,6 @@ type Client struct {
 	topics       *topics
 	budget       *budget
 	batches      sync.Pool // of *producerBatch, empty
-	identity     identitySource
 	expectStates expectStates
 	reader       *reader
 
@@ -48,7 +47,6 @@ func New(options ...Option) (*Client, error) {
 	c.batches.New = func() any { return newProducerBatch(c.settings.codec) }
 	c.reader = newReader(c)
 	c.transactions = newTxSessions(c)
-	c.identity.token = make(chan struct{}, 1)
 	return c, nil
 }
 

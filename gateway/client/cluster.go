@@ -199,6 +199,11 @@ func (c *cluster) request(ctx context.Context, p purpose, address string, m, res
 	if err != nil {
 		return err
 	}
+	return c.requestOn(ctx, conn, m, resp)
+}
+
+// requestOn is request for a given connection.
+func (c *cluster) requestOn(ctx context.Context, conn *connection, m, resp protocol.Message) error {
 	done := make(chan error, 1)
 	pending := conn.sendTraced(c.settings.traceOf(ctx), nil, m, resp, func(err error) { done <- err })
 	select {

@@ -191,7 +191,7 @@ func (s *expectCall) sendOnce(ctx context.Context) error {
 	var resp protocol.ProduceResponse
 	request := &protocol.ProduceRequest{Topic: s.topic.name, TopicID: s.topic.id, Acks: protocol.AcksQuorum,
 		Partitions: []protocol.ProducePartition{{Partition: s.number, Batch: data, ExpectEnd: s.end}}}
-	err = s.client.cluster.request(ctx, forProduce, s.topic.leader(s.number), request, &resp)
+	err = s.request(ctx, request, &resp)
 	var term id.Term
 	switch {
 	case err != nil:
@@ -212,4 +212,16 @@ func (s *expectCall) sendOnce(ctx context.Context) error {
 	}
 	s.client.topics.noteLeader(s.topic, s.number, term, err)
 	return err
+}
+
+// request sends a produce request, unless the broker's cluster did not issue the identity.
+func (s *expectCall) request(ctx context.Context, m, resp protocol.Message) error {
+	conn, err := s.client.cluster.connect(ctx, forProduce, s.topic.leader(s.number))
+	if err != nil {
+		return err
+	}
+	if err := s.expect.identity.checkCluster(conn); err != nil {
+		return err
+	}
+	return s.client.cluster.requestOn(ctx, conn, m, resp)
 }

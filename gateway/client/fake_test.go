@@ -33,6 +33,7 @@ type fakeBroker struct {
 	latest     id.Timestamp  // the latest timestamp that topics accept; 0 for any
 	gate       chan struct{} // if not nil, sessions stop reading requests until it is closed
 	topics     map[string]*fakeTopic
+	cluster    id.Cluster
 	nextTopic  id.TopicID
 	producers  id.Producer
 	produces   int
@@ -276,7 +277,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 	var resp protocol.Message
 	switch m := m.(type) {
 	case *protocol.HelloRequest:
-		resp = &protocol.HelloResponse{Version: "fake", APIs: s.node.versions(), Limits: b.limits}
+		resp = &protocol.HelloResponse{Version: "fake", Cluster: b.cluster, APIs: s.node.versions(), Limits: b.limits}
 	case *protocol.PingRequest:
 		resp = &protocol.PingResponse{}
 	case *protocol.AuthenticateRequest:

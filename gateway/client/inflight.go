@@ -30,7 +30,7 @@ const maxInflight = 5
 //     sent. They fail as well.
 //
 // A partition that has forgotten the producer causes the same gap, but no batch fails: all are
-// resent under the new identity.
+// resent under the new identity. A broker of another cluster counts as such a partition.
 //
 // A transaction cannot change its identity, so there the first failed batch ends the producer.
 //
@@ -38,19 +38,19 @@ const maxInflight = 5
 // some records of a batch have timestamps too far in the future, or lack a required key, only those
 // fail.
 type inflight struct {
-	producer    *partitionProducer
-	identity    identity // zero: the producer has none yet
-	ownIdentity bool     // the producer no longer uses the client's shared identity
-	sequence    int32    // of the next record
-	used        lastUse
-	sent        []*producerBatch // in flight, in order
-	retry       []*producerBatch // to be resent before any new batch, in order
-	halted      bool             // a batch in sent has got an error
-	attempts    uint64
-	pause       time.Time // when sending may resume
-	lastErr     error     // the last failure; nil after a delivery
-	connection  *connection
-	compressor  batch.Compressor
+	producer   *partitionProducer
+	identity   identity        // zero: the producer has none yet
+	shared     *identitySource // nil once the producer needs its own identity
+	sequence   int32           // of the next record
+	used       lastUse
+	sent       []*producerBatch // in flight, in order
+	retry      []*producerBatch // to be resent before any new batch, in order
+	halted     bool             // a batch in sent has got an error
+	attempts   uint64
+	pause      time.Time // when sending may resume
+	lastErr    error     // the last failure; nil after a delivery
+	connection *connection
+	compressor batch.Compressor
 }
 
 // sendResult is the result of one attempt to send a batch.
@@ -140,7 +140,7 @@ func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
 		return nil, later
 	}
 	if len(f.sent) == 0 && f.idempotent() && f.producer.tx == nil && f.used.renew(&f.identity, &f.sequence) {
-		f.ownIdentity = true
+		f.shared = nil
 	}
 	if f.isTooLarge(b) {
 		f.retry = f.split(b)
@@ -188,6 +188,7 @@ func (f *inflight) send(b *producerBatch) {
 	}
 	if err != nil {
 		// Treat it as if a broker had rejected it, so that the batches in flight are settled first.
+		b.alone = len(f.sent) == 0
 		b.completed, b.result = true, sendResult{attempt: b.attempt, err: err, base: NoOffset}
 		f.sent, f.halted = append(f.sent, b), true
 		return
@@ -237,20 +238,20 @@ func (f *inflight) prepare(ctx context.Context) error {
 	case !f.idempotent():
 		f.identity = anonymous
 	case f.identity != identity{}:
-	case f.ownIdentity:
+	case f.shared == nil:
 		fresh, err := f.producer.client.newIdentity(ctx)
 		if err != nil {
 			return err
 		}
 		f.identity = fresh
 	default:
-		common, err := f.producer.client.commonIdentity(ctx)
+		common, err := f.shared.get(ctx, f.producer.client)
 		if err != nil {
 			return err
 		}
 		f.identity = common
 	}
-	return nil
+	return f.identity.checkCluster(f.connection)
 }
 
 // build encodes the batch, once per identity. If the broker would reject the batch, build returns
@@ -401,7 +402,7 @@ func (f *inflight) abandon(err error) {
 // instead. If unknown is set, because an earlier batch has an unknown outcome, those that may have
 // been appended fail.
 func (f *inflight) leaveIdentity(batches []*producerBatch, unknown bool, err error) {
-	f.identity, f.sequence, f.ownIdentity = identity{}, 0, true
+	f.identity, f.sequence, f.shared = identity{}, 0, nil
 	for _, b := range batches {
 		switch {
 		case b.isDelivered():

@@ -186,45 +186,6 @@ func (c *Client) Flush(ctx context.Context) error {
 	return nil
 }
 
-// identity is a producer ID and epoch, with which a broker detects duplicate batches.
-type identity struct {
-	producer id.Producer
-	epoch    int16
-}
-
-var anonymous = identity{producer: batch.NoProducer, epoch: batch.NoEpoch}
-
-// identitySource holds the identity that all partitions share until one needs its own.
-type identitySource struct {
-	token  chan struct{} // capacity 1: held while common is used
-	common identity      // zero until one is requested
-}
-
-func (c *Client) newIdentity(ctx context.Context) (identity, error) {
-	var resp protocol.InitProducerResponse
-	if err := c.cluster.request(ctx, forCalls, "", &protocol.InitProducerRequest{}, &resp); err != nil {
-		return identity{}, err
-	}
-	return identity{resp.Producer, resp.Epoch}, nil
-}
-
-func (c *Client) commonIdentity(ctx context.Context) (identity, error) {
-	select {
-	case c.identity.token <- struct{}{}:
-		defer func() { <-c.identity.token }()
-	case <-ctx.Done():
-		return identity{}, fmt.Errorf("get a producer ID: %w: %w", ctx.Err(), errNotSent)
-	}
-	if c.identity.common.producer == 0 {
-		fresh, err := c.newIdentity(ctx)
-		if err != nil {
-			return identity{}, err
-		}
-		c.identity.common = fresh
-	}
-	return c.identity.common, nil
-}
-
 func timestamp(t time.Time) id.Timestamp {
 	if t.IsZero() {
 		t = time.Now()

@@ -20,6 +20,9 @@ type topics struct {
 	mu      sync.Mutex // held to replace known
 	cluster id.Cluster // the cluster that catalog refers to
 	catalog id.Offset  // highest catalog offset seen; metadata with a lower one is stale
+	// identity is for new partition producers. It is replaced whenever one is dropped, because that
+	// partition may come back: a broker of another cluster may have denied its existence.
+	identity *identitySource
 }
 
 // topic is the metadata for one topic ID. A topic that is deleted and recreated gets a new one.
@@ -43,7 +46,7 @@ type topic struct {
 }
 
 func newTopics(c *Client) *topics {
-	t := &topics{client: c}
+	t := &topics{client: c, identity: newIdentitySource()}
 	t.known.Store(&map[string]*topic{})
 	return t
 }
@@ -145,8 +148,7 @@ func (t *topics) created(name string, topicID id.TopicID, catalog id.Offset) {
 	defer t.mu.Unlock()
 	t.catalog = max(t.catalog, catalog)
 	if old := (*t.known.Load())[name]; old != nil && old.id < topicID {
-		t.replace(func(next map[string]*topic) { delete(next, name) })
-		endProducers(old, recreated(name))
+		t.drop(old, recreated(name))
 	}
 }
 
@@ -180,6 +182,9 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 		old.updateLeaders(meta.Partitions, at)
 		return old
 	}
+	if old != nil && (!same || n < len(old.producers)) {
+		t.identity = newIdentitySource()
+	}
 	merged := &topic{name: meta.Topic, id: meta.TopicID, producers: make([]*partitionProducer, n), leaders: make([]leaderHint, n), size: new(batchSize)}
 	if same {
 		merged.size, merged.former = old.size, old
@@ -194,6 +199,7 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 			continue
 		}
 		merged.producers[i] = newPartitionProducer(t.client, merged, int32(i))
+		merged.producers[i].inflight.shared = t.identity
 	}
 	t.replace(func(next map[string]*topic) { next[meta.Topic] = merged })
 	if same {
@@ -214,7 +220,13 @@ func (t *topics) forget(name string, topicID id.TopicID, why *protocol.Error) {
 	if old == nil || (topicID != 0 && old.id != topicID) {
 		return
 	}
-	t.replace(func(next map[string]*topic) { delete(next, name) })
+	t.drop(old, why)
+}
+
+// drop removes a topic and ends its partition producers. The caller holds mu.
+func (t *topics) drop(old *topic, why *protocol.Error) {
+	t.identity = newIdentitySource()
+	t.replace(func(next map[string]*topic) { delete(next, old.name) })
 	endProducers(old, why)
 }
 

@@ -151,7 +151,7 @@ func (s *txSession) init(ctx context.Context) error {
 	err := s.client.cluster.callWithRetry(ctx, "initialize transactional id "+s.id, req, resp, unlessDiskFull(repeatable))
 	switch {
 	case err == nil:
-		s.identity, s.confirmed = identity{resp.Producer, resp.Epoch}, time.Now()
+		s.identity, s.confirmed = identity{producer: resp.Producer, epoch: resp.Epoch}, time.Now()
 	case errors.Is(err, CodeNotAuthorized) && settings.transactionalID == "":
 		// The broker's advice names this one random id.
 		return wrapError("begin transaction", protocol.NewError(CodeNotAuthorized, "the user has no write permission on "+
@@ -193,7 +193,7 @@ func (s *txSession) sendDecision(ctx context.Context) error {
 		s.sent = s.sent || mayHaveHappened(err)
 		switch {
 		case err == nil:
-			s.decision, s.identity, s.confirmed = nil, identity{resp.Producer, resp.Epoch}, time.Now()
+			s.decision, s.identity, s.confirmed = nil, identity{producer: resp.Producer, epoch: resp.Epoch}, time.Now()
 			return nil
 		case outdated(err):
 			s.decision, s.confirmed = nil, time.Time{}
