@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -106,7 +107,8 @@ func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasR
 //
 // Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if too few brokers would remain.
 func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
-	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node), &protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), retryIfNotDone)
+	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node),
+		&protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), repeatable)
 }
 
 // DemoteNode demotes a broker if on is true: it keeps its replicas, and leads only what no other broker
@@ -121,7 +123,7 @@ func (c *Client) DemoteNode(ctx context.Context, node id.Node, on bool) error {
 		action = "promote broker "
 	}
 	req := &protocol.DemoteNodeRequest{Node: node, On: on}
-	return c.cluster.callWithRetry(ctx, action+node.String(), req, new(protocol.DemoteNodeResponse), retryIdempotent)
+	return c.cluster.callWithRetry(ctx, action+node.String(), req, new(protocol.DemoteNodeResponse), repeatable)
 }
 
 // DismissNode decommissions a broker, removing it from the cluster permanently. Drain the broker
@@ -129,8 +131,20 @@ func (c *Client) DemoteNode(ctx context.Context, node id.Node, on bool) error {
 //
 // Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if the broker still has replicas.
 func (c *Client) DismissNode(ctx context.Context, node id.Node) error {
-	return c.cluster.callWithRetry(ctx, fmt.Sprintf("decommission broker %v", node),
-		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), retryIfNotDone)
+	action, maybeDone := fmt.Sprintf("decommission broker %v", node), false
+	mayRetry := func(err error) bool {
+		maybeDone = maybeDone || mayHaveHappened(err)
+		return repeatable(err)
+	}
+	err := c.cluster.callWithRetry(ctx, action,
+		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), mayRetry)
+	switch {
+	case maybeDone && errors.Is(err, protocol.CodeUnknownBroker): // an earlier attempt has removed it
+		return nil
+	case maybeDone && err != nil && !errors.Is(err, ErrOutcomeUnknown):
+		return unknownOutcome(action, err)
+	}
+	return err
 }
 
 // RecoverPartition restores a partition from one surviving replica after a majority of its replicas

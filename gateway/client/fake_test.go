@@ -43,9 +43,10 @@ type fakeBroker struct {
 	sent       map[string]map[id.Producer]bool // the producer IDs under which each value was sent
 	changed    chan struct{}                   // closed and replaced whenever a partition grows
 	open       map[*fakeSession]struct{}
-	traced     []string   // the API and trace of each request that had a trace context
-	group      *fakeGroup // nil for a broker without groups
-	onFetch    func()     // if not nil, called under mu before each fetch is served
+	traced     []string        // the API and trace of each request that had a trace context
+	group      *fakeGroup      // nil for a broker without groups
+	onFetch    func()          // if not nil, called under mu before each fetch is served
+	nodeErrors []protocol.Code // of the next drains, demotions and dismissals
 	describes  int
 	logins     *fakeLogins // nil if no login is required
 
@@ -304,6 +305,12 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 		}
 		b.create(m.Topic, int(m.Partitions))
 		resp = &protocol.CreateTopicResponse{Topic: m.Topic, TopicID: b.topics[m.Topic].id, Partitions: m.Partitions}
+	case *protocol.DrainNodeRequest:
+		return s.respondToNodeOperation(correlation, &protocol.DrainNodeResponse{})
+	case *protocol.DemoteNodeRequest:
+		return s.respondToNodeOperation(correlation, &protocol.DemoteNodeResponse{})
+	case *protocol.DismissNodeRequest:
+		return s.respondToNodeOperation(correlation, &protocol.DismissNodeResponse{})
 	case *protocol.DescribeTopicRequest:
 		resp = b.describe(m)
 	case *protocol.ListOffsetsRequest:
