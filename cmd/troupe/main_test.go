@@ -82,7 +82,8 @@ func processAt(t *testing.T, directory, gateway string, more ...string) *local.P
 	log := filepath.Join(directory, "broker.log")
 	p, err := local.StartProcess(t.Context(), filepath.Join(directory, "data"), gateway, log, more...)
 	if err != nil {
-		t.Error(err)
+		text, _ := os.ReadFile(log) // the file is removed with the test's directory
+		t.Errorf("%v; the broker's log:\n%s", err, text)
 		return nil
 	}
 	t.Cleanup(func() {
