@@ -7,18 +7,20 @@ import (
 	"sync"
 	"time"
 
+	"troupe/gateway/client"
 	"troupe/simulation/oracle"
 )
 
 // queueHistoryName is the file of the queues' histories in a run that was kept.
 const queueHistoryName = "queues.json"
 
-// queueHistory records what the workers do, for the oracle.
+// queueHistory records what the producer and the workers do, for the oracle.
 type queueHistory struct {
 	now func() time.Duration
 
 	mu        sync.Mutex
 	queues    map[string][]*oracle.QueueHistory // by queue and partition
+	jobs      []*client.Record                  // those that were acknowledged, some without an offset
 	lastError string                            // of any client
 }
 
@@ -36,6 +38,17 @@ func newQueueHistory(now func() time.Duration, lockDuration time.Duration) *queu
 		}
 	}
 	return h
+}
+
+// produced records the result of ProduceSync for jobs that are no longer in flight.
+func (h *queueHistory) produced(jobs []*client.Record, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, job := range jobs {
+		if err == nil || job.Offset != client.NoOffset {
+			h.jobs = append(h.jobs, job)
+		}
+	}
 }
 
 // deliver records a delivery that has just arrived. A Kafka client does not report when it loses its

@@ -90,8 +90,7 @@ func (l *queueLoad) nativeClient(options ...client.Option) *client.Client {
 	return c
 }
 
-// write produces bursts of jobs with a mean interval of pace. One job in ten has no key. The results do
-// not matter, because the final check reads which jobs exist.
+// write produces bursts of jobs with a mean interval of pace. One job in ten has no key.
 func (l *queueLoad) write(ctx context.Context, random *rand.Rand, pace time.Duration) {
 	c := l.nativeClient(client.WithDeliveryTimeout(settleTimeout))
 	defer c.Close()
@@ -105,7 +104,11 @@ func (l *queueLoad) write(ctx context.Context, random *rand.Rand, pace time.Dura
 			}
 			burst = append(burst, r.ToPartition(random.Int32N(jobsPartitions)))
 		}
-		l.history.noteError("the producer of jobs", c.ProduceSync(ctx, burst...))
+		err := c.ProduceSync(ctx, burst...)
+		l.history.noteError("the producer of jobs", err)
+		if ctx.Err() == nil { // otherwise the records may still be in flight
+			l.history.produced(burst, err)
+		}
 		sleep(l.writing.ctx, time.Duration(len(burst))*pace)
 	}
 }

@@ -114,6 +114,9 @@ func readWhole(ctx context.Context, c *client.Client, topic string) (records []c
 func (h *queueHistory) check(jobs, letters []client.Record, ends map[string][]protocol.QueuePartition) *oracle.Violation {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if v := h.checkAcknowledged(jobs); v != nil {
+		return v
+	}
 	var values [jobsPartitions]map[client.Offset]string
 	for i := range values {
 		values[i] = map[client.Offset]string{}
@@ -145,6 +148,25 @@ func (h *queueHistory) check(jobs, letters []client.Record, ends map[string][]pr
 			if v := q.Check(); v != nil {
 				return v
 			}
+		}
+	}
+	return nil
+}
+
+// checkAcknowledged requires that each acknowledged job is among the stored ones. h.mu must be held.
+func (h *queueHistory) checkAcknowledged(stored []client.Record) *oracle.Violation {
+	offsets := map[string]client.Offset{}
+	for _, job := range stored {
+		offsets[string(job.Value)] = job.Offset
+	}
+	for _, job := range h.jobs {
+		value, _ := oracle.DecodeValue(job.Value)
+		switch offset, ok := offsets[string(job.Value)]; {
+		case !ok:
+			return oracle.NewViolation("lost-write", "job %d was acknowledged, but is not in %s", value, jobsTopic)
+		case job.Offset != client.NoOffset && job.Offset != offset:
+			return oracle.NewViolation("lost-write", "job %d was acknowledged at offset %d of %s/%d, but is at offset %d",
+				value, job.Offset, jobsTopic, job.Partition, offset)
 		}
 	}
 	return nil
