@@ -45,6 +45,7 @@ type memory struct {
 	groups                            []int // batches in each Append
 	onAppend, onSync, onSave          func() error
 	onRead, onDrop, onRest, onScrub   func() error
+	onFindTime                        func() error
 	scrubs                            []id.Index // the indexes passed to Scrub
 	writtenAfterFailure               bool
 }
@@ -350,6 +351,9 @@ func (l *memoryLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 
 func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {
 	defer l.use()()
+	if err := hook(l.onFindTime); err != nil {
+		return 0, 0, false, err
+	}
 	for _, e := range l.entries {
 		if e.Type != partitions.EntryBatch {
 			continue

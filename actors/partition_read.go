@@ -87,8 +87,8 @@ func (p *partition) survey(q *partitions.Survey) {
 			return
 		}
 		p.noteDamage(err)
-		if err != nil && p.phase == phaseServing && p.readProblem() == "" {
-			p.reportProblem("serving, but cannot apply the topic's retention: " + err.Error())
+		if p.phase == phaseServing {
+			p.reportAttempt("serving, but cannot apply the topic's retention: ", err)
 		}
 		if p.running() {
 			p.current.replica.Surveyed(q, p.seams.Clock.Now())

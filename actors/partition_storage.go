@@ -1,6 +1,9 @@
 package actors
 
 import (
+	"errors"
+	"strings"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -23,6 +26,7 @@ type (
 	}
 	trimmed struct {
 		instance uint64
+		trim     *partitions.Trim
 		base     *partitions.Checkpoint // the former one if err is set
 		err      error
 	}
@@ -71,10 +75,7 @@ func (p *partition) storageReported(report any) {
 		}
 	case trimmed:
 		if m.instance == p.instance && p.running() {
-			if m.err != nil {
-				p.reportProblem("serving, but cannot remove its oldest records from disk: " + m.err.Error())
-			}
-			p.current.replica.Trimmed(m.base)
+			p.trimmed(m)
 		}
 	case rested:
 		if m.instance == p.instance && p.running() {
@@ -111,4 +112,36 @@ func (p *partition) prepareTrim(t *partitions.Trim) {
 			p.storeTrim(t)
 		}
 	})
+}
+
+// trimmed handles the result of a trim. After an error that may pass, the trim stays pending and is
+// repeated, because an idle partition would not request another.
+func (p *partition) trimmed(m trimmed) {
+	const problem = "serving, but cannot remove its oldest records from disk"
+	if errors.Is(m.err, partitions.ErrDamaged) {
+		p.reportProblem(problem + ": " + m.err.Error())
+		p.current.replica.Trimmed(m.base)
+		return
+	}
+	p.reportAttempt(problem+", and will retry: ", m.err)
+	if m.err == nil {
+		p.current.replica.Trimmed(m.base)
+		return
+	}
+	p.after(p.limits.RestartDelayMost, func() {
+		if p.running() {
+			p.storeTrim(m.trim)
+		}
+	})
+}
+
+// reportAttempt publishes the error of work that is retried, after a prefix that names the work. A nil
+// error clears that problem. Other problems are neither replaced nor cleared.
+func (p *partition) reportAttempt(prefix string, err error) {
+	switch was := p.readProblem(); {
+	case err != nil && was == "":
+		p.reportProblem(prefix + err.Error())
+	case err == nil && strings.HasPrefix(was, prefix):
+		p.reportProblem(p.checkpointProblem())
+	}
 }

@@ -101,6 +101,61 @@ func TestTrimFails(t *testing.T) {
 	}
 }
 
+// An idle partition retries a failed trim. Success clears that problem, but not a report of damage.
+func TestTrimIsRetried(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		w := newWorld(t)
+		topic := w.create("orders", 1)
+		p := id.Partition{Topic: topic.ID}
+		for _, v := range []string{"a", "b", "c"} {
+			w.produce(p, v)
+		}
+		w.crash() // so that nothing is in the tail cache
+		m := w.memory(topic, 0)
+		if damaged {
+			m.onRead = func() error { return partitions.ErrDamaged }
+			w.fetch(p, 2)
+		}
+		before, attempts := w.status(p).Problem, 0
+		m.onDrop = func() error {
+			attempts++
+			return errDisk
+		}
+		w.deleteRecords(p, 2)
+		w.pass(DefaultLimits.RestartDelayMost)
+		if got := w.status(p).Problem; attempts != 2 || got == "" || damaged != (got == before) {
+			t.Fatalf("damaged %t: %d attempts, problem %q", damaged, attempts, got)
+		}
+		m.onDrop = nil
+		w.pass(DefaultLimits.RestartDelayMost)
+		if got := w.status(p).Problem; got != before || m.base.NextOffset != 2 {
+			t.Errorf("problem %q, base at offset %d; want %q and 2", got, m.base.NextOffset, before)
+		}
+	}
+}
+
+func TestRetentionRecoversFromReadError(t *testing.T) {
+	w := &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}
+	w.boot(func(o *Options) { o.Level = catalog.NewestLevel })
+	topic := w.create("orders", 1)
+	p := id.Partition{Topic: topic.ID}
+	w.produce(p, "a")
+	m := w.memory(topic, 0)
+	m.onFindTime = func() error { return errDisk }
+	if err := w.alter(catalog.AlterTopic{Topic: topic.ID, Set: map[string]string{"retention.ms": "1s"}}); err != nil {
+		t.Fatal(err)
+	}
+	w.pass(time.Minute)
+	if s := w.status(p); !strings.Contains(s.Problem, "cannot apply the topic's retention") {
+		t.Fatalf("while reads fail, the problem is %q", s.Problem)
+	}
+	m.onFindTime = nil
+	w.pass(time.Minute)
+	if s := w.status(p); s.Problem != "" || s.LogStart != 1 {
+		t.Errorf("problem %q, log start %d; want none and 1", s.Problem, s.LogStart)
+	}
+}
+
 // A log that a failed trim has poisoned is reopened. Nothing acknowledged is lost.
 func TestTrimPoisons(t *testing.T) {
 	w := newWorld(t)

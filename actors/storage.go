@@ -270,7 +270,7 @@ func (s *storage) trim(o trimRequest) {
 		case log.Sync() != nil:
 			return s.failure(o.instance, "trim", err) // poisoned
 		}
-		return done{report: trimmed{instance: o.instance, base: base, err: err}}
+		return done{report: trimmed{instance: o.instance, trim: o.trim, base: base, err: err}}
 	})
 }
 
