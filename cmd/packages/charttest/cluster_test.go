@@ -132,9 +132,10 @@ func TestNoSecondCluster(t *testing.T) {
 	r.awaitHealthy(4)
 
 	pods := r.brokers()
-	r.held.Store("troupe-3")
+	r.held.Store(allPods) // a new pod that met an old one would join its cluster
 	r.deleteClaims(pods[:3]...)
 	r.deletePods(pods...)
+	r.held.Store("troupe-3")
 	for i := range 3 {
 		r.awaitProbe(i, "found 3 of 4 brokers; waiting for troupe-3.")
 	}

@@ -16,13 +16,15 @@ import (
 	"time"
 )
 
+const allPods = "*"
+
 // kubelet simulates the kubelets and the DNS of all nodes. It runs each scheduled pod on a new
 // loopback address, and reports its status.
 type kubelet struct {
 	*controlPlane
 	program string
 	network string // the first three bytes of the pods' addresses
-	// held names a pod that is not started, as if its node were slow.
+	// held names a pod that is not started, as if its node were slow. It may be allPods.
 	held atomic.Value
 	// maxUnready is the highest number of brokers that were unready while a pod was being deleted.
 	maxUnready atomic.Int32
@@ -78,7 +80,8 @@ func (k *kubelet) sync() error {
 	}
 	for _, pod := range pods {
 		uid, deleted := pod.Metadata.UID, pod.Metadata.DeletionTimestamp != ""
-		if k.stop[uid] == nil && pod.Spec.NodeName != "" && (deleted || k.held.Load() != pod.Metadata.Name) {
+		held := k.held.Load()
+		if k.stop[uid] == nil && pod.Spec.NodeName != "" && (deleted || held != pod.Metadata.Name && held != allPods) {
 			ctx, stop := context.WithCancel(k.t.Context())
 			k.stop[uid] = stop
 			started := *pod
