@@ -26,6 +26,8 @@ type Consumer struct {
 	seeks int
 	// once makes it read every partition from its start to a fixed end, and then stop.
 	once bool
+	// backoff is added to the timeout of its fetches. It stays 0 until the load has ended.
+	backoff time.Duration
 	// early counts the empty responses that came before their wait expired, in the one-second
 	// window that starts at since.
 	early int
@@ -112,8 +114,9 @@ func (c *Consumer) fetch(positions []*position, wait int32, done func()) {
 	}
 	invoked := c.world.scheduler.Now()
 	timeout := c.world.options.Patience + time.Duration(wait)*time.Millisecond + c.world.coldReadTime()
-	c.client.Call(request, timeout, func(m protocol.Message, err error) {
+	c.client.Call(request, timeout+c.backoff, func(m protocol.Message, err error) {
 		if err != nil {
+			c.backOff(err)
 			c.world.checkError(positions[0].topic, err)
 			done()
 			return
@@ -134,6 +137,18 @@ func (c *Consumer) fetch(positions []*position, wait int32, done func()) {
 		}
 		done()
 	})
+}
+
+// maxFetchBackoff is far below the request timeout of real clients.
+const maxFetchBackoff = 2 * time.Second
+
+// backOff makes a consumer of the last phase wait longer after a fetch without a response. Its timeout
+// may be shorter than one job of a slow disk. The broker is not told that a fetch was abandoned, so
+// retries at that rate can keep the disk too busy for any fetch to finish in time.
+func (c *Consumer) backOff(err error) {
+	if c.once && !c.world.load && errors.Is(err, errLost) {
+		c.backoff = min(c.backoff+c.world.options.Patience, maxFetchBackoff)
+	}
 }
 
 // hasContent reports whether a partition's result has an error, batches or unread records.

@@ -61,6 +61,17 @@ func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
 	}
 }
 
+// With this seed the clients' timeout is shorter than a job of the slow disk.
+func TestLastReadersBackOff(t *testing.T) {
+	testenv.Long(t)
+	if !apart(t) {
+		return
+	}
+	if r := Run(Config{Seed: 61640030, Nodes: 1, Length: 20 * time.Second}); r.Violation != nil {
+		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
+	}
+}
+
 // childSeed makes the test binary run one seed and print its hash, for TestSameSeedSameHash.
 const childSeed = "TROUPE_SIMULATION_SEED"
 
