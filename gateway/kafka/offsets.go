@@ -94,10 +94,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		if a.Err == nil {
 			a.Err = checkEpoch(req.CurrentLeaderEpoch, a.Term)
 		}
-		// The records that a damaged log still holds are valid, but its end may not be the
-		// partition's, and Kafka's response cannot say so.
-		start := query.At == partitions.OffsetEarliest || query.At == partitions.OffsetLocalStart
-		if a.Err != nil && !(a.Verified && (start || a.Found())) {
+		if a.Err != nil && !usableDespiteDamage(a, query.At, req.CurrentLeaderEpoch, topic.Partitions[p.Number]) {
 			result.ErrorCode = c.readCode(a.Err)
 			if result.ErrorCode == codeOffsetNotAvailable && c.version < 5 {
 				result.ErrorCode = codeLeaderNotAvailable
@@ -126,6 +123,18 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 			result.LeaderEpoch = -1
 		}
 	})
+}
+
+// usableDespiteDamage reports whether a response from a quarantined replica may be sent as a success.
+//
+// The records that a damaged log still holds are valid, but its end may not be the partition's, and
+// Kafka's response cannot say so. If there are other replicas, its start may be outdated too, even in
+// the same term, so it does not stand in for the leader of a requested epoch.
+func usableDespiteDamage(a partitions.OffsetAnswer, at partitions.OffsetAt, epoch int32, on catalog.Assignment) bool {
+	if !a.Verified || hasEpoch(epoch) && len(on.All()) > 1 {
+		return false
+	}
+	return at == partitions.OffsetEarliest || at == partitions.OffsetLocalStart || a.Found()
 }
 
 // newest finds the first record with the largest timestamp. Timestamps need not increase along a
