@@ -128,6 +128,10 @@ func (p *partition) trimmed(m trimmed) {
 		p.current.replica.Trimmed(m.base)
 		return
 	}
+	if !strings.HasPrefix(p.readProblem(), problem) { // another problem hides this one
+		p.log.Warn("cannot remove the oldest records from disk; will retry",
+			"partition", p.title(p.partition), "replica", uint64(p.replica), "error", m.err, "next", "check the disk")
+	}
 	p.after(p.limits.RestartDelayMost, func() {
 		if p.running() {
 			p.storeTrim(m.trim)

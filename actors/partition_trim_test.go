@@ -2,6 +2,7 @@ package actors
 
 import (
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -116,6 +117,8 @@ func TestTrimIsRetried(t *testing.T) {
 			m.onRead = func() error { return partitions.ErrDamaged }
 			w.fetch(p, 2)
 		}
+		var log strings.Builder
+		w.node.shared.log = slog.New(slog.NewTextHandler(&log, nil))
 		before, attempts := w.status(p).Problem, 0
 		m.onDrop = func() error {
 			attempts++
@@ -125,6 +128,9 @@ func TestTrimIsRetried(t *testing.T) {
 		w.pass(DefaultLimits.RestartDelayMost)
 		if got := w.status(p).Problem; attempts != 2 || got == "" || damaged != (got == before) {
 			t.Fatalf("damaged %t: %d attempts, problem %q", damaged, attempts, got)
+		}
+		if !strings.Contains(log.String(), errDisk.Error()) {
+			t.Errorf("damaged %t: the error is not in the log:\n%s", damaged, &log)
 		}
 		m.onDrop = nil
 		w.pass(DefaultLimits.RestartDelayMost)
