@@ -2,7 +2,9 @@ package actors
 
 import (
 	"testing"
+	"time"
 
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -24,5 +26,20 @@ func TestLinkIsCongestedAfterBulkTraffic(t *testing.T) {
 	p.up.Store(false)
 	if pass(congestedBytes, 1) {
 		t.Error("a link that is down counts as congested")
+	}
+}
+
+func TestLeaderAllowsForTheMeasuredRoundTrip(t *testing.T) {
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
+	p := id.Partition{Topic: c.create(c.brokers[0], "orders", 1, c.brokers...).ID}
+	c.delay = 300 * time.Millisecond
+	c.pass(20 * time.Second)
+	leader := c.leader(p)
+	c.lose = func(id.Node, id.Node, []byte) bool { return true }
+	if c.pass(c.delay + 1500*time.Millisecond); !leader.node.router.find(p).leading() {
+		t.Error("the leader stepped down during a short stall")
+	}
+	if c.pass(1500 * time.Millisecond); leader.node.router.find(p).leading() {
+		t.Error("the leader did not step down without a quorum")
 	}
 }

@@ -128,3 +128,12 @@ func (s *shared) cutOff(n id.Node) bool {
 
 // knownUp reports whether this broker reaches n, or knows of one that does.
 func (s *shared) knownUp(n id.Node) bool { return s.reachable(n) || s.cutOff(n) }
+
+// roundTrip returns the recent round-trip time to a broker, or 0 if it is unknown or the link is down.
+func (s *shared) roundTrip(n id.Node) time.Duration {
+	p := s.peers.known.Load().byNode[n]
+	if p == nil || !p.up.Load() {
+		return 0
+	}
+	return p.link.roundTrip(s.seams.Clock.Now().Elapsed)
+}

@@ -1,6 +1,12 @@
 package partitions
 
-import "troupe/partitions/id"
+import (
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"troupe/partitions/id"
+)
 
 // Heartbeats share a link with the appends of all partitions, so a burst of writes can delay them
 // beyond the election timeout although no broker has failed. An election would then make producers
@@ -8,28 +14,55 @@ import "troupe/partitions/id"
 //
 // Raft's clock therefore runs slower while the replicas that this one depends on are overdue behind
 // congested links. That only delays elections: no safety property depends on the clock.
+//
+// A lightly loaded connection also stalls for a few round trips whenever TCP shrinks its window. On a slow
+// link that exceeds the election timeout, so leaders and candidates allow for it in the same way. Followers
+// do not: that would delay every failover, and a needless pre-vote is rejected.
 const (
 	// overdueTicks of silence make a replica overdue.
 	overdueTicks = 2 * HeartbeatTicks
 	// CongestedSlowdown is the factor by which the clock slows down.
 	CongestedSlowdown = 8
+	// A stall may keep a replica overdue for stallRoundTrips of its link, but not silent for more than
+	// maxStallTicks.
+	stallRoundTrips = 2
+	maxStallTicks   = overdueTicks + 2*ElectionTicks
 )
 
 // skipsTick reports whether this tick is withheld from Raft.
 func (r *Replica) skipsTick() bool {
-	congested := r.options.Congested
-	if congested == nil || r.peers.ticks%CongestedSlowdown == 0 {
+	switch {
+	case r.peers.ticks%CongestedSlowdown == 0:
+		return false
+	case r.role == RoleLeader:
+		return r.quorumDelayed(func(v id.Replica) bool { return r.congested(v) || r.mayBeStalled(v) })
+	case r.role == RoleCandidate: // a repeated pre-vote still counts the responses to the last one
+		return r.node.BasicStatus().RaftState == raft.StateCandidate && r.quorumDelayed(r.mayBeStalled)
+	}
+	return r.leader != 0 && r.peers.silentTicks > overdueTicks && r.congested(r.leader)
+}
+
+func (r *Replica) congested(peer id.Replica) bool {
+	return r.options.Congested != nil && r.options.Congested(r.nodeOf(peer))
+}
+
+// mayBeStalled reports whether the round-trip time of an overdue replica's link can explain its silence.
+func (r *Replica) mayBeStalled(peer id.Replica) bool {
+	if r.options.RoundTrip == nil || !r.peers.seenWithin(peer, maxStallTicks) {
 		return false
 	}
-	if r.role != RoleLeader {
-		return r.leader != 0 && r.peers.silentTicks > overdueTicks && congested(r.nodeOf(r.leader))
-	}
+	roundTripTicks := int(r.options.RoundTrip(r.nodeOf(peer)) / (TickMillis * time.Millisecond))
+	return r.peers.seenWithin(peer, overdueTicks+stallRoundTrips*roundTripTicks)
+}
+
+// quorumDelayed reports whether a majority needs overdue voters, and enough of those are only delayed.
+func (r *Replica) quorumDelayed(isDelayed func(id.Replica) bool) bool {
 	voters := r.applied.configuration.Voters
 	responsive, delayed := 0, 0
 	for _, v := range voters {
 		if v == r.options.Replica || r.peers.seenWithin(v, overdueTicks) {
 			responsive++
-		} else if congested(r.nodeOf(v)) {
+		} else if isDelayed(v) {
 			delayed++
 		}
 	}

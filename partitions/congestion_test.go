@@ -2,6 +2,7 @@ package partitions_test
 
 import (
 	"testing"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -30,5 +31,73 @@ func TestCongestionDelaysElections(t *testing.T) {
 		if got := following(); got != 0 {
 			t.Errorf("congested=%v: %d replicas never give up their leader", congested, got)
 		}
+	}
+}
+
+const slowRoundTrip = 600 * time.Millisecond
+
+// stall advances one replica's clock while no message is delivered.
+func (g *group) stall(r id.Replica, length time.Duration) {
+	for range length.Milliseconds() / partitions.TickMillis {
+		g.now += partitions.TickMillis
+		g.members[r].replica.Tick(moment(g.now).Elapsed)
+		g.collect(r)
+	}
+}
+
+func TestLeaderOutlastsAStallOfASlowLink(t *testing.T) {
+	for _, c := range []struct {
+		roundTrip, stall time.Duration
+		leads            bool
+	}{
+		{slowRoundTrip, 1500 * time.Millisecond, true},
+		{time.Millisecond, 1500 * time.Millisecond, false},
+		{time.Minute, 3 * time.Second, false},
+	} {
+		for phase := range partitions.ElectionTicks { // of Raft's quorum check
+			g := ledByPreferred(t, 1)
+			g.roundTrip = c.roundTrip
+			g.crash(3)
+			g.tick(3*partitions.ElectionTicks + phase)
+			if g.stall(1, c.stall); (g.leader() == 1) != c.leads {
+				t.Fatalf("%+v, phase %d: %s", c, phase, g.describe())
+			}
+		}
+	}
+}
+
+// The candidate campaigns as early as on a fast link, but waits longer for the vote.
+func TestCandidateOutlastsAStallOfASlowLink(t *testing.T) {
+	g := ledByPreferred(t, 1)
+	g.roundTrip, g.demoted[nodeOf(3)] = slowRoundTrip, partitions.DemotedSlow
+	term := g.members[2].replica.RaftStatus().Term
+	g.crash(1)
+	const longestTimeout = 2 * partitions.ElectionTicks * partitions.TickMillis * time.Millisecond
+	g.stall(3, longestTimeout)
+	g.stall(2, longestTimeout)
+	for len(g.network) > 0 { // the pre-vote
+		g.deliver(0)
+	}
+	g.persist(2)
+	g.stall(2, longestTimeout)
+	if g.settle(); g.leader() != 2 || g.members[2].replica.RaftStatus().Term != term+1 {
+		t.Errorf("replica 2 does not lead in term %d: %s", term+1, g.describe())
+	}
+}
+
+// The follower of a stalled leader campaigns, and the other direction of the link still works.
+func TestPreVotesDoNotEndAStall(t *testing.T) {
+	g := ledByPreferred(t, 1)
+	g.roundTrip = slowRoundTrip
+	g.crash(3)
+	g.tick(3 * partitions.ElectionTicks)
+	g.cut = func(from, _ id.Replica) bool { return from == 1 }
+	for range 5 {
+		g.stall(2, 1500*time.Millisecond)
+		g.settle()
+		g.stall(1, 300*time.Millisecond)
+	}
+	if g.leader() != 1 {
+		t.Errorf("the leader stepped down: %s", g.describe())
 	}
 }

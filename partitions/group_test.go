@@ -42,8 +42,9 @@ type group struct {
 	// applied holds the bytes that any replica first applied at each index.
 	applied map[id.Index]string
 	leaders map[id.Term]id.Replica
-	// congested is what replicas learn about every link.
+	// congested and roundTrip are what replicas learn about every link.
 	congested bool
+	roundTrip time.Duration
 	// extended reports that the cluster is at feature level 10.
 	extended bool
 	// followerReads makes followers ask for read leases.
@@ -116,6 +117,7 @@ func (g *group) start(r id.Replica) {
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
+		RoundTrip:         func(id.Node) time.Duration { return g.roundTrip },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))
 	if err != nil {

@@ -29,7 +29,7 @@ type peers struct {
 	silentTicks int // ticks since the last message from a leader
 	ticks       int // since the replica was opened
 	// lastSeen has the tick of each replica's last message. Replicas that are silent for more than
-	// ElectionTicks are eventually dropped. Raft's own record is not usable, because it is reset at
+	// maxStallTicks are eventually dropped. Raft's own record is not usable, because it is reset at
 	// every election timeout.
 	lastSeen map[id.Replica]int
 	// lastHeartbeat is the value of ticks before the tick that last sent heartbeats.
@@ -42,7 +42,7 @@ type peers struct {
 func (p *peers) tick() {
 	p.ticks++
 	if p.ticks%ElectionTicks == 0 {
-		maps.DeleteFunc(p.lastSeen, func(r id.Replica, _ int) bool { return !p.active(r) })
+		maps.DeleteFunc(p.lastSeen, func(r id.Replica, _ int) bool { return !p.seenWithin(r, maxStallTicks) })
 	}
 }
 
@@ -78,7 +78,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if knownNode == 0 {
 		r.addNonMember(Placed{Replica: m.From, Node: from})
 	}
-	if knownNode != 0 { // there can be any number of unknown replicas, so they are not counted
+	// There can be any number of unknown replicas, so they are not counted. Nor is a pre-vote that reaches
+	// the leader: its sender does not hear the leader, and Raft's quorum check ignores it.
+	if knownNode != 0 && (r.role != RoleLeader || m.raft.GetType() != pb.MsgPreVote) {
 		if r.peers.lastSeen == nil {
 			r.peers.lastSeen = map[id.Replica]int{}
 		}

@@ -51,6 +51,9 @@ type Options struct {
 	// MayCheckpoint reports whether a checkpoint that is not urgent may be saved now. If not, the replica
 	// asks again at each tick, for a few seconds. nil: it may.
 	MayCheckpoint func() bool
+	// RoundTrip returns the recent round-trip time to another broker, or 0 if it is unknown or the link is
+	// down. nil: it is unknown.
+	RoundTrip func(id.Node) time.Duration
 }
 
 // Limits bound what a replica holds in memory.
