@@ -17,6 +17,9 @@ const (
 	// deferElectionTicks is how long a demoted replica without a leader lets the others campaign. It is
 	// just above the longest election timeout.
 	deferElectionTicks = 2*ElectionTicks + 2
+	// earlyCampaignTicks is the election timeout of a replica without rivals. By then the leader is
+	// overdue for the other followers too.
+	earlyCampaignTicks = overdueTicks + HeartbeatTicks
 )
 
 // leaderChoice decides which replica should lead, given the demotions of their brokers. No safety
@@ -36,6 +39,9 @@ type leaderChoice struct {
 	// In supportedTerm this replica agreed to another's campaign, which may take until the tick supports.
 	supportedTerm id.Term
 	supports      int
+	earlyTerm     id.Term // in which it last campaigned early
+	// refusedAt is the last tick in which it had no leader, and rejected the only voter that is not demoted.
+	refusedAt int
 }
 
 // choiceHost is what leaderChoice needs of its replica.
@@ -134,8 +140,24 @@ func (c *leaderChoice) withholds(m *pb.Message) bool {
 	if m.GetType() == pb.MsgPreVoteResp && !m.GetReject() && first {
 		c.supportedTerm, c.supports = c.term, c.peers.ticks+deferElectionTicks
 	}
+	if m.GetType() == pb.MsgPreVoteResp && m.GetReject() {
+		c.refused(id.Replica(m.GetTo()))
+	}
 	return m.GetType() == pb.MsgPreVote && c.defers()
 }
+
+// refused notes that a candidate is behind this replica. If every other voter is demoted, there is then
+// nobody to wait for, and this replica's campaign is due.
+func (c *leaderChoice) refused(candidate id.Replica) {
+	better := func(v id.Replica) bool { return v != candidate && c.cause(v) == NotDemoted }
+	if c.peers.silentTicks > overdueTicks && c.own() >= DemotedSlow && c.cause(candidate) == NotDemoted &&
+		c.host.following() == 0 && !c.needed() && !slices.ContainsFunc(c.applied.configuration.Voters, better) {
+		c.refusedAt, c.deferred = c.peers.ticks, true
+	}
+}
+
+// needed reports whether refusedAt is later than the last message from a leader.
+func (c *leaderChoice) needed() bool { return c.refusedAt > c.peers.ticks-c.peers.silentTicks }
 
 // admits reports whether Raft gets a message. A demoted replica gives up its campaign once it has agreed
 // to another: over a slow link, two candidates split the vote again and again.
@@ -163,7 +185,7 @@ func (c *leaderChoice) defers() bool {
 
 // patient reports whether the other replicas still get time to win.
 func (c *leaderChoice) patient() bool {
-	return c.peers.silentTicks < deferElectionTicks || c.peers.ticks < c.supports
+	return c.peers.silentTicks < deferElectionTicks && !c.needed() || c.peers.ticks < c.supports
 }
 
 // campaignDue reports, once, that no other replica has used the time that withholds gave it.
@@ -172,5 +194,28 @@ func (c *leaderChoice) campaignDue() bool {
 		return false
 	}
 	c.deferred = false
-	return c.node.BasicStatus().RaftState == raft.StatePreCandidate
+	state := c.node.BasicStatus().RaftState
+	return state == raft.StatePreCandidate || state == raft.StateFollower && c.needed()
+}
+
+// campaignsEarly reports whether this replica should campaign in this tick, before Raft's timeout.
+//
+// An election that needs a slow broker's vote takes long enough without that wait. If the leader's broker
+// seems to be gone and all other voters are demoted, they agree early (see admits) and do not compete (see
+// withholds). A slow broker may miss the leader later than this one, so the pre-vote is repeated.
+func (c *leaderChoice) campaignsEarly() bool {
+	if c.peers.silentTicks == 0 || c.peers.silentTicks%earlyCampaignTicks != 0 || c.own() != NotDemoted {
+		return false
+	}
+	leader, congested := c.host.following(), c.options.Congested
+	if leader == 0 {
+		return c.earlyTerm == c.term && c.node.BasicStatus().RaftState == raft.StatePreCandidate
+	}
+	rival := func(v id.Replica) bool { return v != c.options.Replica && v != leader && c.cause(v) < DemotedSlow }
+	if c.cause(leader) != DemotedUnsteady || slices.ContainsFunc(c.applied.configuration.Voters, rival) ||
+		congested != nil && congested(c.host.nodeOf(leader)) {
+		return false
+	}
+	c.earlyTerm = c.term
+	return true
 }

@@ -76,3 +76,50 @@ func TestDemotedReplicaWithTheLongestLogIsElectedSoon(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicaWithoutRivalsCampaignsEarly(t *testing.T) {
+	const gone, slow, healthy = partitions.DemotedUnsteady, partitions.DemotedSlow, partitions.NotDemoted
+	for _, c := range []struct {
+		leader, other    partitions.DemotionCause
+		congested, early bool
+	}{
+		{gone, slow, false, true}, {gone, slow, true, false}, {healthy, slow, false, false}, {gone, healthy, false, false},
+	} {
+		g := ledByPreferred(t, 1)
+		g.crash(1)
+		g.demoted[nodeOf(1)], g.demoted[nodeOf(2)], g.congested = c.leader, c.other, c.congested
+		g.tick(partitions.ElectionTicks - partitions.HeartbeatTicks)
+		if got := g.members[3].replica.RaftStatus().Leader; got != map[bool]id.Replica{true: 3, false: 1}[c.early] {
+			t.Errorf("%+v: %s", c, g.describe())
+		}
+	}
+}
+
+// An early campaign cannot depose a leader that the demoted replica still hears, and is repeated.
+func TestEarlyCampaignNeedsAnOverdueLeader(t *testing.T) {
+	for phase := range partitions.ElectionTicks {
+		g := ledByPreferred(t, 1)
+		g.demoted[nodeOf(2)] = partitions.DemotedSlow
+		g.cut = func(from, to id.Replica) bool { return from != 2 && to != 2 }
+		g.demoted[nodeOf(1)] = partitions.DemotedUnsteady
+		if g.tick(4*partitions.ElectionTicks + phase); g.leader() != 1 {
+			t.Fatalf("the leader was deposed: %s", g.describe())
+		}
+		g.crash(1)
+		if g.tick(partitions.ElectionTicks); g.leader() != 3 {
+			t.Fatalf("phase %d: the campaign was not repeated: %s", phase, g.describe())
+		}
+	}
+}
+
+func TestDemotedReplicaDoesNotWaitForOneThatIsBehind(t *testing.T) {
+	g := ledByPreferred(t, 1)
+	g.cut = func(from, to id.Replica) bool { return from == 1 && to == 3 }
+	g.produce(1)
+	g.settle()
+	g.crash(1)
+	g.demoted[nodeOf(1)], g.demoted[nodeOf(2)] = partitions.DemotedUnsteady, partitions.DemotedSlow
+	if g.tick(partitions.ElectionTicks - partitions.HeartbeatTicks); g.leader() != 2 {
+		t.Errorf("the only replica that can lead does not: %s", g.describe())
+	}
+}

@@ -313,7 +313,8 @@ func (r *Replica) Tick(now time.Duration) {
 	}
 	// Restarting a campaign before its votes are durable would queue another write on a busy disk,
 	// and could repeat forever.
-	if !r.writes.awaitsVotes(r.role, r.leader) && !r.skipsTick() {
+	awaitsVotes := r.writes.awaitsVotes(r.role, r.leader)
+	if !awaitsVotes && !r.skipsTick() {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()
@@ -322,7 +323,7 @@ func (r *Replica) Tick(now time.Duration) {
 	if r.role == RoleLeader {
 		r.peers.silentTicks = 0
 	}
-	if r.choice.campaignDue() {
+	if r.choice.campaignDue() || !awaitsVotes && r.choice.campaignsEarly() {
 		r.step(r.node.Campaign)
 	}
 	r.followerReads.tick(now)
