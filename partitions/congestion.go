@@ -32,6 +32,8 @@ const (
 // skipsTick reports whether this tick is withheld from Raft.
 func (r *Replica) skipsTick() bool {
 	switch {
+	case r.peers.ticks < r.peers.handoverUntil && r.node.BasicStatus().LeadTransferee != raft.None:
+		return true
 	case r.peers.ticks%CongestedSlowdown == 0:
 		return false
 	case r.role == RoleLeader:
@@ -48,11 +50,23 @@ func (r *Replica) congested(peer id.Replica) bool {
 
 // mayBeStalled reports whether the round-trip time of an overdue replica's link can explain its silence.
 func (r *Replica) mayBeStalled(peer id.Replica) bool {
-	if r.options.RoundTrip == nil || !r.peers.seenWithin(peer, maxStallTicks) {
-		return false
+	return r.peers.seenWithin(peer, maxStallTicks) &&
+		r.peers.seenWithin(peer, overdueTicks+stallRoundTrips*r.roundTripTicks(peer))
+}
+
+// awaitSuccessor stops a leader's clock until the replica that it has told to campaign can have requested
+// its vote. Raft would abort the transfer after one election timeout and accept writes again. The leader
+// would then have the longer log and reject its successor, in every attempt.
+func (r *Replica) awaitSuccessor(peer id.Replica) {
+	r.peers.handoverUntil = r.peers.ticks + min((1+stallRoundTrips)*r.roundTripTicks(peer), maxStallTicks)
+}
+
+// roundTripTicks returns the round-trip time to a replica in whole ticks, which is 0 on a local network.
+func (r *Replica) roundTripTicks(peer id.Replica) int {
+	if r.options.RoundTrip == nil {
+		return 0
 	}
-	roundTripTicks := int(r.options.RoundTrip(r.nodeOf(peer)) / (TickMillis * time.Millisecond))
-	return r.peers.seenWithin(peer, overdueTicks+stallRoundTrips*roundTripTicks)
+	return int(r.options.RoundTrip(r.nodeOf(peer)) / (TickMillis * time.Millisecond))
 }
 
 // quorumDelayed reports whether a majority needs overdue voters, and enough of those are only delayed.

@@ -101,3 +101,39 @@ func TestPreVotesDoNotEndAStall(t *testing.T) {
 		t.Errorf("the leader stepped down: %s", g.describe())
 	}
 }
+
+// With one replica down, the successor needs the vote of the old leader, which is offered writes meanwhile.
+func TestTransferOverASlowLink(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		g := ledByPreferred(t, 1)
+		g.roundTrip = slowRoundTrip
+		g.crash(3)
+		g.produce(1)
+		if _, err := g.members[1].replica.TransferTo(2); err != nil {
+			t.Fatal(err)
+		}
+		g.stall(1, slowRoundTrip) // until the successor has caught up
+		var delayed []sent
+		g.cut = func(from, to id.Replica) bool {
+			m, _ := partitions.ParseMessage(g.currentMessage)
+			if m.Kind() == partitions.KindTransferNow && !lost {
+				delayed = append(delayed, sent{from, to, g.currentMessage})
+			}
+			return m.Kind() == partitions.KindTransferNow
+		}
+		g.settle()
+		g.stall(1, 3*slowRoundTrip)
+		g.produce(1)
+		g.cut, g.network = func(id.Replica, id.Replica) bool { return false }, append(delayed, g.network...)
+		if g.settle(); !lost && g.leader() != 2 {
+			t.Errorf("the successor was not elected: %s", g.describe())
+		}
+		g.tick(partitions.ElectionTicks)
+		leader := g.lead()
+		before := g.members[leader].replica.Status().HighWatermark
+		g.produce(leader)
+		if g.settle(); g.members[leader].replica.Status().HighWatermark <= before {
+			t.Errorf("lost=%v: writes did not resume: %s", lost, g.describe())
+		}
+	}
+}

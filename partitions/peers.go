@@ -34,6 +34,8 @@ type peers struct {
 	lastSeen map[id.Replica]int
 	// lastHeartbeat is the value of ticks before the tick that last sent heartbeats.
 	lastHeartbeat int
+	// handoverUntil is the tick before which a leadership transfer does not time out.
+	handoverUntil int
 	// probing is set while raft handles a message for which triggersProbe is true.
 	probing bool
 }
@@ -184,6 +186,9 @@ func (r *Replica) send(m *pb.Message) {
 	}
 	r.followerReads.sending(m)
 	to := id.Replica(m.GetTo())
+	if m.GetType() == pb.MsgTimeoutNow {
+		r.awaitSuccessor(to)
+	}
 	if m.GetType() == pb.MsgSnap {
 		m = r.fillSnapshot(m)
 		r.peers.snapshots = append(r.peers.snapshots, sentSnapshot{to: to})
