@@ -75,11 +75,19 @@ func TestCandidateOutlastsAStallOfASlowLink(t *testing.T) {
 	const longestTimeout = 2 * partitions.ElectionTicks * partitions.TickMillis * time.Millisecond
 	g.stall(3, longestTimeout)
 	g.stall(2, longestTimeout)
+	var granted sent
 	for len(g.network) > 0 { // the pre-vote
+		if g.network[0].to == 2 {
+			granted = g.network[0]
+		}
 		g.deliver(0)
 	}
 	g.persist(2)
-	g.stall(2, longestTimeout)
+	for range 5 { // the responses to repeated pre-votes arrive late
+		g.stall(2, longestTimeout/5)
+		g.network = append(g.network, granted)
+		g.deliver(len(g.network) - 1)
+	}
 	if g.settle(); g.leader() != 2 || g.members[2].replica.RaftStatus().Term != term+1 {
 		t.Errorf("replica 2 does not lead in term %d: %s", term+1, g.describe())
 	}

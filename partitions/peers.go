@@ -80,9 +80,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if knownNode == 0 {
 		r.addNonMember(Placed{Replica: m.From, Node: from})
 	}
-	// There can be any number of unknown replicas, so they are not counted. Nor is a pre-vote that reaches
-	// the leader: its sender does not hear the leader, and Raft's quorum check ignores it.
-	if knownNode != 0 && (r.role != RoleLeader || m.raft.GetType() != pb.MsgPreVote) {
+	if knownNode != 0 && r.provesContact(m) { // there can be any number of unknown replicas, so they are not counted
 		if r.peers.lastSeen == nil {
 			r.peers.lastSeen = map[id.Replica]int{}
 		}
@@ -112,6 +110,16 @@ func (r *Replica) Step(from id.Node, m Message) {
 		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
 	}
 	r.peers.probing = false
+}
+
+// provesContact reports whether m counts for peers.lastSeen. For a leader, or a candidate that has
+// requested votes, pre-vote messages do not show that their sender hears it, and extend no Raft timeout.
+func (r *Replica) provesContact(m Message) bool {
+	if kind := m.raft.GetType(); kind != pb.MsgPreVote && kind != pb.MsgPreVoteResp {
+		return true
+	}
+	state := r.node.BasicStatus().RaftState
+	return state != raft.StateLeader && state != raft.StateCandidate
 }
 
 // routine reports whether m is an append or acknowledgement of the established leadership. It changes
