@@ -147,7 +147,7 @@ func (c *leaderChoice) withholds(m *pb.Message) bool {
 }
 
 // refused notes that a candidate is behind this replica. If every other voter is demoted, there is then
-// nobody to wait for, and this replica's campaign is due.
+// no reason to wait, and this replica's campaign is due.
 func (c *leaderChoice) refused(candidate id.Replica) {
 	better := func(v id.Replica) bool { return v != candidate && c.cause(v) == NotDemoted }
 	if c.peers.silentTicks > overdueTicks && c.own() >= DemotedSlow && c.cause(candidate) == NotDemoted &&
