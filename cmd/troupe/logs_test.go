@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/gateway/protocol"
 	"troupe/simulation/testenv"
 )
 
@@ -64,6 +65,10 @@ func damagedLog(t *testing.T) (directory string) {
 	t.Helper()
 	directory = t.TempDir()
 	p := brokerAt(t, directory, "127.0.0.1:0")
+	// After its two first records, the catalog gets this one from a timer.
+	awaitTopic(t, p.Gateway, "__catalog", "the broker's advertised address", func(d *protocol.DescribedPartition) bool {
+		return d.HighWatermark >= 3
+	})
 	must(t, "", "topic", "create", "hurt", "--broker", p.Gateway)
 	for _, line := range []string{"first", "second", "third", "fourth"} {
 		must(t, line+"\n", "produce", "hurt", "--broker", p.Gateway)
