@@ -80,6 +80,17 @@ func TestTemporaryBrokersCleanUp(t *testing.T) {
 	}
 }
 
+func TestTemporaryBrokerCleansUpDespiteRepeatedSignals(t *testing.T) {
+	b := startTemporary(t, []string{"TMPDIR=" + t.TempDir()})
+	process, err := os.FindProcess(b.PID)
+	for err == nil { // until it has exited
+		err = process.Signal(syscall.SIGTERM)
+	}
+	if _, err := os.Stat(b.Data); !os.IsNotExist(err) {
+		t.Errorf("it left its directory: %v", err)
+	}
+}
+
 func TestTemporaryBrokerKeepsAGivenDirectory(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()

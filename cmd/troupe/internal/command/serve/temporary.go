@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/signal"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,6 +27,10 @@ func serveTemporary(c *cobra.Command, s *cli.Session, flags *settingFlags) (err 
 	if c.Flags().Changed("config") {
 		return terminal.Usagef("--temporary cannot be used with --config; give settings as flags or with --set")
 	}
+	// A second signal must not skip the cleanup: timeout(1) signals both its child and the process group.
+	repeated := make(chan os.Signal, 1)
+	signal.Notify(repeated, cli.StopSignals()...)
+	defer signal.Stop(repeated)
 	directory, err := os.MkdirTemp("", "troupe-temporary-")
 	if err != nil {
 		return fmt.Errorf("cannot create a temporary directory: %w; set TMPDIR to a writable directory", err)
