@@ -129,7 +129,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 //
 // The records that a damaged log still holds are valid, but its end may not be the partition's, and
 // Kafka's response cannot say so. If there are other replicas, its start may be outdated too, even in
-// the same term, so it does not stand in for the leader of a requested epoch.
+// the same term, so it is not used for a request that names a leader epoch.
 func usableDespiteDamage(a partitions.OffsetAnswer, at partitions.OffsetAt, epoch int32, on catalog.Assignment) bool {
 	if !a.Verified || hasEpoch(epoch) && len(on.All()) > 1 {
 		return false
