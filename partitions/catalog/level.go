@@ -81,6 +81,9 @@ const (
 	Interoperability id.Level = 18
 	// Demotions moves leadership away from brokers that are slow, demoted or behind a broken link.
 	Demotions id.Level = 19
+	// Integrity has replicas compare the contents of their logs, and adds the other formats that keep
+	// restored snapshots, second clusters and wrong clocks from costing records.
+	Integrity id.Level = 20
 )
 
 // levels summarizes the features of each level.
@@ -106,6 +109,7 @@ var levels = [...]string{
 	BoundedHistory:   "removal of old metadata about deleted topics",
 	Interoperability: "queues in standby clusters, exact group offsets in migrations, and more OIDC settings",
 	Demotions:        "demotion of brokers, and detection of slow brokers and broken links",
+	Integrity:        "detection of diverged replicas, and protection against second clusters and wrong clocks",
 }
 
 // NewestLevel is the highest feature level that this release supports.
