@@ -47,6 +47,8 @@ type group struct {
 	roundTrip time.Duration
 	// extended reports that the cluster is at feature level 10.
 	extended bool
+	// beforeIntegrity reports that the cluster is below feature level 20.
+	beforeIntegrity bool
 	// followerReads makes followers ask for read leases.
 	followerReads bool
 	// sums holds, by offset, the state machine's sum on the first replica that reached it.
@@ -118,6 +120,7 @@ func (g *group) start(r id.Replica) {
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		RoundTrip:         func(id.Node) time.Duration { return g.roundTrip },
+		Integrity:         func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))
 	if err != nil {

@@ -19,6 +19,7 @@ type Message struct {
 	raft        *pb.Message
 	mergedBytes int // of entry data, once other appends were merged into this one
 	lease       Lease
+	hint        commitHint
 }
 
 // Kind is the type of a message.

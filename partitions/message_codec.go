@@ -24,6 +24,8 @@ const messageVersion = 1
 //	+-------------------------------------------------------------------------------------+
 //	| checkpoint: length u32, bytes (checkpoint_codec.go)                                 |
 //	+-------------------------------------------------------------------------------------+
+//	| with flag 2: committed index u64, its term u64 (commit_hint.go)                     |
+//	+-------------------------------------------------------------------------------------+
 //
 // Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint. Heartbeats and
@@ -31,8 +33,11 @@ const messageVersion = 1
 const (
 	messageFixed = 3 + 7*8
 	entryFixed   = 8 + 1 + 4
+	hintSize     = 8 + 8
 
 	flagRejected = 1
+	flagHint     = 2 // feature level 20
+	knownFlags   = flagRejected | flagHint
 
 	formNormal        = 0
 	formConfiguration = 1
@@ -43,6 +48,9 @@ func (m Message) Size() int {
 	n := messageFixed + 4 + len(m.raft.GetContext()) + 4 + 4 + len(m.raft.GetSnapshot().GetData())
 	for _, e := range m.raft.GetEntries() {
 		n += entryFixed + len(e.GetData())
+	}
+	if m.hint.index != 0 {
+		n += hintSize
 	}
 	return n
 }
@@ -60,6 +68,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	if r.GetReject() {
 		flags |= flagRejected
 	}
+	if m.hint.index != 0 {
+		flags |= flagHint
+	}
 	dst = append(dst, messageVersion, byte(m.Kind()), flags)
 	for _, v := range [...]uint64{
 		uint64(m.From), uint64(m.To), r.GetTerm(), r.GetLogTerm(), r.GetIndex(), r.GetCommit(), r.GetRejectHint(),
@@ -76,7 +87,11 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 		}
 		dst = appendData(le.AppendUint32(append(dst, form), uint32(len(e.GetData()))), e.GetData())
 	}
-	return appendBytes(dst, r.GetSnapshot().GetData())
+	dst = appendBytes(dst, r.GetSnapshot().GetData())
+	if flags&flagHint != 0 {
+		dst = le.AppendUint64(le.AppendUint64(dst, uint64(m.hint.index)), uint64(m.hint.term))
+	}
+	return dst
 }
 
 func appendBytes(dst, b []byte) []byte {
@@ -101,14 +116,20 @@ func ParseMessage(b []byte) (Message, error) {
 	r.Context = nilIfEmpty(d.take(d.count(1)))
 	r.Entries = d.entries(r.GetIndex())
 	checkpoint := d.take(d.count(1))
+	if flags&flagHint != 0 {
+		m.hint = commitHint{id.Index(d.u64()), id.Term(d.u64())}
+	}
 	switch {
-	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags > flagRejected:
+	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:
 		return Message{}, fmt.Errorf("cannot decode message of %d bytes: %w", len(b), ErrMalformed)
 	case kind != KindAppend && len(r.Entries) > 0, (kind == KindSnapshot) != (len(checkpoint) > 0), m.From == 0 || m.To == 0:
 		return Message{}, fmt.Errorf("invalid %v message with %d entries and a checkpoint of %d bytes: %w",
 			kind, len(r.Entries), len(checkpoint), ErrMalformed)
 	}
 	f.kind = kindToRaft[kind]
+	if _, allowed := m.electionTerm(); flags&flagHint != 0 && (!allowed || m.hint.index == 0) {
+		return Message{}, fmt.Errorf("invalid commit hint in a %v message: %w", kind, ErrMalformed)
+	}
 	if kind == KindSnapshot {
 		c, err := ParseCheckpoint(checkpoint)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// sampleMessages has one message of every kind.
+// sampleMessages has one message of every kind, and one with a commit hint.
 func sampleMessages() []Message {
 	c := &Checkpoint{Index: 40, Term: 3, Configuration: Configuration{Voters: []id.Replica{1, 2, 3}},
 		Nodes: []Placed{{1, 11}, {2, 12}, {3, 13}}, NextOffset: 90, LogStart: 10, Clock: 5}
@@ -36,7 +36,9 @@ func sampleMessages() []Message {
 		}
 		all = append(all, Message{From: 1, To: 2, raft: r})
 	}
-	return all
+	hinted := all[KindVote-1]
+	hinted.hint = commitHint{index: 3, term: 2}
+	return append(all, hinted)
 }
 
 func TestMessagesTravelWhole(t *testing.T) {
@@ -77,6 +79,22 @@ func TestMessageBytes(t *testing.T) {
 		"00000000"
 	if got := hex.EncodeToString(sampleMessages()[0].AppendTo(nil)); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestCommitHintBytes(t *testing.T) {
+	const want = "010702" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" +
+		"0700000000000000" + "0600000000000000" + "0400000000000000" + "00000000" + "00000000" + "00000000" +
+		"0300000000000000" + "0200000000000000"
+	m := sampleMessages()[KindVote-1]
+	m.hint = commitHint{index: 3, term: 2}
+	b := m.AppendTo(nil)
+	if got := hex.EncodeToString(b); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	b[1] = byte(KindPreVoteReply)
+	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
+		t.Errorf("a hint in a granted pre-vote: %v", err)
 	}
 }
 

@@ -100,6 +100,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if !r.choice.admits(m) {
 		return
 	}
+	if r.followHint(m); r.failure != nil {
+		return
+	}
 	if r.learnPromotion(m); r.failure != nil {
 		return
 	}
@@ -183,7 +186,7 @@ func (r *Replica) keepFormerMembers(before []Placed) {
 
 // send adds a Raft message for a peer to the outbox.
 func (r *Replica) send(m *pb.Message) {
-	if m.GetTo() == raft.None { // the response to learnPromotion's heartbeat
+	if m.GetTo() == raft.None { // the response to commitWithoutLeader's heartbeat
 		return
 	}
 	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) {
@@ -206,6 +209,7 @@ func (r *Replica) send(m *pb.Message) {
 	if out.Kind() == 0 {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
+	out.hint = r.hintFor(out)
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }
 

@@ -7,6 +7,7 @@ import (
 )
 
 // learnPromotion commits the next configuration change if a vote request proves that it is committed.
+// It covers the most likely case of commitHint, and works at every feature level.
 //
 // Without this, Raft can deadlock. Suppose that a partition moves from replica 1 to replica 2, and both
 // have applied the joint change. Replica 2 has an entry that leader 1 has not synced yet, and both lose
@@ -30,16 +31,7 @@ func (r *Replica) learnPromotion(m Message) {
 		return
 	}
 	if change := r.log.firstChange(r.applied.index+1, min(candidateLast, r.log.changed)); change != 0 {
-		// Raft takes a commit index only in a leader's message, so this one names no leader. It has the
-		// candidate's term, because a leader of an earlier one may lack the change.
-		current := m.Term()
-		if m.Kind() == KindPreVote && current > 0 {
-			current--
-		}
-		heartbeat := &pb.Message{
-			Type: pb.MsgHeartbeat.Enum(), Term: new(uint64(max(current, r.term))), Commit: new(uint64(change)),
-		}
-		_ = r.step(func() error { return r.node.Step(heartbeat) }) // only responses can fail
+		r.commitWithoutLeader(change, m)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 func TestLearnerFindsOutThatItVotes(t *testing.T) {
 	for seed := range uint64(10) {
 		g := newGroup(t, 400+seed, 1)
+		g.beforeIntegrity = seed < 6
 		g.lead()
 		g.produce(1)
 		g.settle()

@@ -54,6 +54,9 @@ type Options struct {
 	// RoundTrip returns the recent round-trip time to another broker, or 0 if it is unknown or the link is
 	// down. nil: it is unknown.
 	RoundTrip func(id.Node) time.Duration
+	// Integrity reports whether the cluster is known to have reached feature level 20. It decides
+	// only what the replica sends and writes, because a peer may know the level first. nil: it has not.
+	Integrity func() bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -146,6 +149,9 @@ type replicaState struct {
 	applied      applied // the state as of the last applied entry
 	outbox       Outbox
 }
+
+// integrity reports whether the replica may use the formats of feature level 20.
+func (r *replicaState) integrity() bool { return r.options.Integrity != nil && r.options.Integrity() }
 
 // New creates a replica on an open log, and replays the entries after its newest checkpoint. A sole
 // voter campaigns at once. The first Outbox holds the resulting work. The error unwraps to
