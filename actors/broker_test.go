@@ -130,6 +130,7 @@ func TestProducerIDsAreNeverGivenTwice(t *testing.T) {
 		for range requested {
 			w.node.Router().InitProducer(func(p id.Producer, epoch int16, err error) {
 				done++
+				p &^= producerSaltMask // uniqueness must not depend on chance
 				if err != nil || p <= 0 || epoch != 0 || seen[p] {
 					t.Errorf("producer %d, epoch %d, %v, seen before: %v", p, epoch, err, seen[p])
 				}

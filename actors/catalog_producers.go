@@ -32,7 +32,7 @@ func (o *initProducerRequest) reject(err error) { o.complete(0, err) }
 // used up.
 func (c *catalogActor) issueProducerIDs() {
 	for len(c.producerRequests) > 0 && c.nextProducer < c.endProducer {
-		o, p := c.producerRequests[0], c.nextProducer
+		o, p := c.producerRequests[0], producerID(c.cluster, c.nextProducer, c.seams.Clock.Now())
 		c.producerRequests = c.producerRequests[1:]
 		c.nextProducer++
 		c.safely(func() { o.complete(p, nil) })

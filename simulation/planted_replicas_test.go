@@ -65,10 +65,13 @@ var plantedInReplicas = []bug{
 		nodes:   "3",
 	},
 	{
-		name:    "producer ids are given by each leader of the catalog",
-		changes: []change{{"partitions/catalog/commands.go", "	next.NextProducer += id.Producer(c.Count)", "	next.NextProducer++"}},
-		found:   []string{"producer-id-reused"},
-		nodes:   "3",
+		name: "producer ids are given by each leader of the catalog",
+		changes: []change{
+			{"partitions/catalog/commands.go", "	next.NextProducer += id.Producer(c.Count)", "	next.NextProducer++"},
+			{"actors/producer_ids.go", "& producerSaltMask", "& 0"},
+		},
+		found: []string{"producer-id-reused"},
+		nodes: "3",
 	},
 	{
 		name: "what is proposed counts as committed",

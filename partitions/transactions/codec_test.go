@@ -26,7 +26,7 @@ func sampleMessages() []message {
 		&Describe{"t"}, &List{3, []State{Ongoing, CompleteAbort}, "t"},
 		&Initialized{Writer: w}, &Enlisted{Number: 8}, &Ended{Writer: w, Number: 8}, &Described{Transaction: t},
 		&Listed{Transactions: []Transaction{t}, More: true},
-		&timeout{target{"t", 8}}, &done{target{"t", 8}}, &expire{"t", 9}, &evict{"t", 9},
+		&timeout{target{"t", 8}}, &done{target{"t", 8}}, &expire{"t", 9}, &evict{"t", 9}, &setBase{10},
 	}
 }
 
@@ -46,6 +46,12 @@ func sampleMachineAfterEviction() *StateMachine {
 	return f
 }
 
+func sampleMachineWithBase() *StateMachine {
+	f := sampleMachine()
+	f.base = 10
+	return f
+}
+
 func TestFormats(t *testing.T) {
 	var got strings.Builder
 	for _, m := range sampleMessages() {
@@ -53,6 +59,7 @@ func TestFormats(t *testing.T) {
 	}
 	fmt.Fprintf(&got, "snapshot %x\n", sampleMachine().Snapshot())
 	fmt.Fprintf(&got, "snapshot after an eviction %x\n", sampleMachineAfterEviction().Snapshot())
+	fmt.Fprintf(&got, "snapshot with a base %x\n", sampleMachineWithBase().Snapshot())
 	const name = "testdata/formats.txt"
 	if *update {
 		if err := os.WriteFile(name, []byte(got.String()), 0o644); err != nil {
@@ -90,6 +97,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add(sampleMachine().Snapshot())
 	f.Add(sampleMachineAfterEviction().Snapshot())
+	f.Add(sampleMachineWithBase().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if q, err := DecodeRequest(b); err == nil {
 			if again, err := DecodeRequest(EncodeRequest(q)); err != nil || !cmp.Equal(q, again) {

@@ -46,6 +46,8 @@ func decodeCommand(b []byte) (command, error) {
 		c = new(expire)
 	case kindEvict:
 		c = new(evict)
+	case kindSetBase:
+		c = new(setBase)
 	default:
 		return nil, fmt.Errorf("unknown kind %d: %w", b[0], partitions.ErrNewer)
 	}

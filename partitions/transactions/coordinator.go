@@ -234,6 +234,9 @@ func (c *Coordinator) handle(x *call) {
 			c.sync(q.ID)
 			c.conclude(x, q.check(c.machine))
 		}
+	case *Init:
+		c.ensureBase()
+		c.log.gather(q, x)
 	case command:
 		c.log.gather(q, x)
 	}

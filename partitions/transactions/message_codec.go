@@ -37,6 +37,7 @@ const (
 	kindDone    kind = 65
 	kindExpire  kind = 66
 	kindEvict   kind = 67
+	kindSetBase kind = 68
 )
 
 // message is anything with a kind and fields.

@@ -15,8 +15,9 @@ import (
 //	+---------+--------+-------------------+--------------------------+--------------------------+
 //
 // Version 2 is written only after an id was evicted, which needs feature level catalog.Expiry.
+// Version 3 appends StateMachine.base as a varint, and is written only once that is set.
 
-const snapshotVersion = 2
+const snapshotVersion = 3
 
 // Snapshot encodes the state. Equal states have equal encodings.
 func (f *StateMachine) Snapshot() []byte {
@@ -24,15 +25,21 @@ func (f *StateMachine) Snapshot() []byte {
 	for _, name := range f.ids() {
 		all = append(all, f.records[name])
 	}
-	version := byte(snapshotVersion)
-	if f.evicted == 0 {
-		version = 1
+	version := byte(1)
+	switch {
+	case f.base != 0:
+		version = 3
+	case f.evicted != 0:
+		version = 2
 	}
 	c := codec.Writer([]byte{version})
 	codec.Int(c, &f.clock)
 	codec.List(c, &all, func(r **record) { (*r).code(c) })
 	if version > 1 {
 		codec.Int(c, &f.evicted)
+	}
+	if version > 2 {
+		codeBase(c, &f.base)
 	}
 	return c.Written()
 }
@@ -61,9 +68,12 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	})
 	if snapshot[0] > 1 {
 		codec.Int(c, &restored.evicted)
-		if restored.evicted <= 0 {
+		if restored.evicted < 0 || restored.evicted == 0 && snapshot[0] == 2 {
 			c.Refuse()
 		}
+	}
+	if snapshot[0] > 2 {
+		codeBase(c, &restored.base)
 	}
 	if !c.Whole() {
 		return malformed

@@ -22,8 +22,8 @@ func PartitionOf(transactionalID string) id.Partition {
 	return id.Partition{Topic: TopicID, Number: int32(sum % uint32(Partitions))}
 }
 
-// FirstProducer is the lowest producer id of a transactional producer. The catalog assigns the ids
-// of idempotent producers from 0 upwards, and never gets this far.
+// FirstProducer is the lowest producer id of a transactional producer. The ids of idempotent
+// producers are lower.
 const FirstProducer id.Producer = 1 << 52
 
 // MaxEpoch is the highest epoch that a producer gets. The one above is reserved for the markers

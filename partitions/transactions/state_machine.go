@@ -23,6 +23,8 @@ type StateMachine struct {
 	// evicted is the highest producer id that an evicted transactional id had. It is 0 below feature
 	// level catalog.Expiry.
 	evicted id.Producer
+	// base makes producer ids differ between clusters. It is 0 below feature level catalog.Integrity.
+	base id.Offset
 	// firstEpoch is the epoch of a new producer id. It must be the same on all replicas.
 	firstEpoch int16
 }
@@ -80,7 +82,7 @@ func (f *StateMachine) removeIdle(transactionalID string, updated id.Timestamp) 
 
 // newWriter returns a producer id that no other command in the cluster can get.
 func (f *StateMachine) newWriter(transactionalID string, at id.Offset) Writer {
-	n := id.Producer(at)*id.Producer(Partitions) + id.Producer(PartitionOf(transactionalID).Number)
+	n := id.Producer(f.base+at)*id.Producer(Partitions) + id.Producer(PartitionOf(transactionalID).Number)
 	return Writer{Producer: FirstProducer + n, Epoch: f.firstEpoch}
 }
 
