@@ -168,11 +168,13 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 		return
 	}
 	partition := id.Partition{Topic: topic.ID, Number: req.Partition}
+	sequences := sequenceRangeOf(partition, header)
 	if p.request.Acks != 0 { // a client with acks=0 would not learn of the error
 		if err := p.session.redirector.admit(partition, header, p.elapsed); err != nil {
 			if errors.Is(err, errWouldOvertake) {
 				p.session.end(err)
 			}
+			err = p.session.batchFailed(sequences, err)
 			result.LogStartOffset = -1
 			p.reject(result, p.code(err), err)
 			return
@@ -183,6 +185,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	next.Done = func(a partitions.ProduceAnswer) {
 		result.LogStartOffset = int64(a.LogStart)
 		if a.Err != nil {
+			a.Err = p.session.batchFailed(sequences, a.Err)
 			if p.request.Acks == 0 || fence && exchange.Retriable(a.Err) {
 				p.session.end(a.Err)
 			}

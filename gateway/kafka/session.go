@@ -50,6 +50,7 @@ type Session struct {
 	ended         atomic.Pointer[error] // if set, the next request closes the connection with this error
 
 	redirector *redirector
+	gaps       sequenceGaps
 
 	fetchSessions *FetchSessions
 	attached      attachedSessions
