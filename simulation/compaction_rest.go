@@ -60,7 +60,10 @@ func (w *World) finishCompaction() bool {
 func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int32) bool {
 	w, p := c.world, id.Partition{Topic: t.ID, Number: number}
 	h := c.histories[p]
-	if h == nil || h.Unknown || w.damageMap.unhealthy(p) > 0 || w.damageMap.sole(p).Excuses() {
+	if h == nil || h.Unknown || w.mayBeOffline(p) || w.damageMap.sole(p).Excuses() {
+		return true
+	}
+	if _, leader := w.cluster.leads(p); leader != nil && w.damageMap.unrepaired(leader.replica) {
 		return true
 	}
 	aging := c.aging(h)
@@ -107,7 +110,7 @@ func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
 	}
 	for _, b := range cluster.brokers {
 		i := slices.IndexFunc(voters, func(v partitions.Placed) bool { return v.Node == b.identity })
-		if i < 0 || b.dark {
+		if i < 0 || b.dark || c.world.damageMap.unrepaired(voters[i].Replica) {
 			continue
 		}
 		if !b.Up() || b.logs.logs[voters[i].Replica] == nil {

@@ -2,14 +2,13 @@ package simulation
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal"
@@ -39,10 +38,9 @@ func (v victim) compacted() bool {
 	return v.name == manifestFile || strings.HasPrefix(v.name, compaction.SegmentPrefix)
 }
 
-// maybeCorrupt may corrupt one durable file of a topic while the power is off. It spares the
-// catalog and the register, because a single broker can serve nothing without them. It also spares
-// a replica that is already damaged: a second corruption may destroy the evidence of the first,
-// which would then look like a torn write.
+// maybeCorrupt may corrupt one durable file of a replica while the power is off. It spares a
+// replica that is already damaged: a second corruption may destroy the evidence of the first, which
+// would then look like a torn write.
 func (b *Broker) maybeCorrupt() {
 	w := b.world
 	if !w.injecting || b.maybeCorruptJournal() || !chance(b.damage, w.options.Damage) {
@@ -59,8 +57,22 @@ func (b *Broker) maybeCorrupt() {
 	if len(victims) == 0 {
 		return
 	}
-	v := victims[b.damage.IntN(len(victims))]
+	v := drawVictim(victims, b.damage)
 	b.corrupt(v, func(path string) (Fault, int, int) { return b.volume.Damage(path, b.damage) }, w.plan.strike)
+}
+
+// drawVictim draws a topic and then one of its files, so that the many partitions of the coordinators
+// do not get nearly all the damage.
+func drawVictim(victims []victim, r *rand.Rand) victim {
+	var topics []id.TopicID
+	for _, v := range victims {
+		if !slices.Contains(topics, v.partition.Topic) {
+			topics = append(topics, v.partition.Topic)
+		}
+	}
+	topic := topics[r.IntN(len(topics))]
+	victims = slices.DeleteFunc(victims, func(v victim) bool { return v.partition.Topic != topic })
+	return victims[r.IntN(len(victims))]
 }
 
 // corrupt corrupts a file if that is allowed, and reports whether it did. With several brokers, it
@@ -70,7 +82,8 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 	before := b.volume.bytesIn(v.directory)
 	path := v.directory + "/" + v.name
 	what, low, high := hit(path)
-	lost, from := unproven(before, v, low, high)
+	first, from := unproven(before, v, low, high)
+	lost := first > 0
 	forgotten := v.name == hardStateFile && b.unprovenVote(before, v)
 	if w.several() && (lost || forgotten) || !strike(what, b.name+", "+path) {
 		b.volume.restore(path, before[v.name])
@@ -87,8 +100,8 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 		w.replicas.forgetVote(v.owner)
 	}
 	if lost {
-		h.undetectable = true
-		w.replicas.forget(v.partition)
+		h.undetectable, h.At = true, w.scheduler.Now()
+		w.replicas.rewind(v.partition, v.owner, first)
 		w.trace.storageEvent(b.name, "damage", "undetectable", "%v from offset %d: no evidence remains that the damaged data was "+
 			"ever fsynced",
 			v.partition, from)
@@ -113,23 +126,25 @@ func (v *Volume) restore(name string, b []byte) {
 	f.synced, f.data = b, append([]byte(nil), b...)
 }
 
-// victims lists the durable files of all live topics.
+// victims lists the durable files of all live topics. In a cluster, that includes the catalog and the
+// other internal topics. A single broker cannot start without its catalog.
 func (b *Broker) victims() []victim {
 	var all []victim
-	live := slices.DeleteFunc(b.world.allTopics(), func(t *Topic) bool { return t.Deleted })
+	w := b.world
+	topics := w.allTopics()
+	live := func(p id.Partition) bool {
+		has := func(t *Topic) bool { return t.ID == p.Topic && p.Number < t.Partitions && !t.Deleted }
+		return w.several() && p.Topic < catalog.FirstUserTopic || slices.ContainsFunc(topics, has)
+	}
 	for _, path := range sortedKeys(b.volume.durable) {
 		directory := directoryOf(path)
 		name := strings.TrimPrefix(path[len(directory):], "/")
 		if strings.HasSuffix(name, tempSuffix) || len(b.volume.durable[path].synced) == 0 {
 			continue
 		}
-		for _, t := range live {
-			for n := range t.Partitions {
-				owner, ours := strings.CutPrefix(directory, fmt.Sprintf("replicas/%v-p%d-r", t.ID, n))
-				if r, err := strconv.ParseUint(owner, 10, 64); ours && err == nil {
-					all = append(all, victim{id.Partition{Topic: t.ID, Number: n}, directory, id.Replica(r), name})
-				}
-			}
+		p, r, ok := parseReplicaDirectory(strings.TrimPrefix(directory, "replicas/"))
+		if ok && live(p) {
+			all = append(all, victim{p, directory, r, name})
 		}
 	}
 	return all
@@ -179,13 +194,13 @@ func (v *Volume) bytesIn(directory string) map[string][]byte {
 	return files
 }
 
-// unproven reports whether the damaged frames of a segment are the only evidence of their own
+// unproven finds out whether the damaged frames of a segment are the only evidence of their own
 // durability: no other frame, slot or checkpoint proves it. The damage then looks like a torn
-// write, and recovery may drop everything from there on. from is the first offset that may be lost,
-// or -1 if no record is affected.
-func unproven(before map[string][]byte, v victim, low, high int) (lost bool, from id.Offset) {
+// write, and recovery may drop everything from there on. It returns the first entry that may be
+// lost, or 0, and the first such offset, or -1 if no record is affected.
+func unproven(before map[string][]byte, v victim, low, high int) (first id.Index, from id.Offset) {
 	if !v.segment() {
-		return false, -1
+		return 0, -1
 	}
 	proven := id.Index(0)
 	if slot, err := wal.ParseSlots(before[hardStateFile]); err == nil {
@@ -218,14 +233,14 @@ func unproven(before map[string][]byte, v victim, low, high int) (lost bool, fro
 		})
 	}
 	if hit == 0 || hit <= proven {
-		return false, -1
+		return 0, -1
 	}
 	for _, b := range batches {
 		if b.index >= hit {
-			return true, b.base
+			return hit, b.base
 		}
 	}
-	return true, -1
+	return hit, -1
 }
 
 // eachFrame visits every valid frame of a segment, including those after invalid bytes, because

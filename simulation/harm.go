@@ -78,10 +78,10 @@ func (w *World) damaged(p id.Partition, r id.Replica, why string) {
 	w.trace.event("damage", "found", "%v: %s", p, why)
 }
 
-// falseDamage handles a report of damage. If the replica was never damaged, it records a violation
-// and returns true.
+// falseDamage handles a report of damage. If the replica was never damaged, or has been repaired, it
+// records a violation and returns true.
 func (w *World) falseDamage(p id.Partition, r id.Replica, source string, err error) bool {
-	if w.damageMap.byReplica[r] != nil {
+	if w.damageMap.unrepaired(r) {
 		return false
 	}
 	w.violate(oracle.NewViolation("false-damage", "no damage was injected, but %s of replica %d of %v reported: %v",

@@ -82,7 +82,7 @@ func (w *World) checkMetadata(l *kafkaLink, m *kmsg.MetadataResponse) {
 // broker may be reported only if the leader is not listed, because its address is unknown.
 func (w *World) checkLeader(l *kafkaLink, m *kmsg.MetadataResponse, p id.Partition, term id.Term, number int32) {
 	g, node := w.replicas.groups[p], w.kafka.numbers[number]
-	if g == nil || node == 0 || w.damageMap.sole(p) != nil {
+	if g == nil || node == 0 {
 		return // the topic has no ID, or no client has seen that broker's address
 	}
 	leader, ever := g.leaders[term]

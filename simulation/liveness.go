@@ -125,12 +125,12 @@ func (p *Producer) Probe() {
 	p.probed = true
 }
 
-// caughtUp reports whether every reachable voter has applied as much as its leader. It skips
-// partitions with a damaged or lost replica, which depend on repair and replacement.
+// caughtUp reports whether every reachable voter has applied as much as its leader. So one that
+// is quarantined must have been repaired or replaced.
 func (w *World) caughtUp() bool {
 	for _, p := range w.livePartitions() {
 		at, newest := w.cluster.leads(p)
-		if w.damageMap.unhealthy(p) > 0 {
+		if w.mayBeOffline(p) {
 			continue
 		}
 		if newest == nil {

@@ -110,11 +110,11 @@ func newMirroredTopic(w *World, t *Topic) *mirroredTopic {
 	return m
 }
 
-// excused reports whether the partition's only replica was damaged, and so may have lost its tail.
+// excused reports whether the partition's only replica was damaged, and so may accept no writes.
 func (p *mirroredPartition) excused() bool { return p.topic.world.damageMap.sole(p.Partition) != nil }
 
 func (p *mirroredPartition) violate(invariant, format string, values ...any) {
-	if !p.excused() {
+	if !p.topic.world.damageMap.shortened(p.Partition) {
 		p.topic.world.violate(oracle.NewViolation(invariant, "%v: %s", p.Partition, fmt.Sprintf(format, values...)))
 	}
 }

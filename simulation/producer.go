@@ -158,7 +158,7 @@ func (p *Producer) produce() {
 	case p.kind == producingIdempotent && chance(p.random, 1) && p.settled():
 		p.renew()
 		return
-	case s.excused() && len(s.window) == 0:
+	case s.readOnly() && len(s.window) == 0:
 	case p.kind == producingIdempotent && len(s.acked) > 0 && chance(p.random, 5) && p.world.plan.strike(FaultStaleResend, p.client.name):
 		s.resendAcked(s.acked[p.random.IntN(len(s.acked))])
 	case len(s.window) < p.inFlight() && !s.holdsBack() && !s.topic.Deleted:

@@ -28,7 +28,7 @@ func (w *World) expireProducers(admin *Admin) {
 // compareProducers checks that replicas that have applied the same entries track equally many producers.
 func (w *World) compareProducers(p id.Partition) {
 	_, leader := w.cluster.leads(p)
-	if leader == nil || w.damageMap.unhealthy(p) > 0 {
+	if leader == nil {
 		return
 	}
 	want := leader.owner.Status()

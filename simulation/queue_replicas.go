@@ -19,7 +19,7 @@ type appliedEntry struct {
 // checkReplica compares a replica's queues with those of all replicas that have applied the same entries.
 func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	w := x.world
-	if !x.started || applied == l.checkedQueues || w.damageMap.sole(l.partition) != nil {
+	if !x.started || applied == l.checkedQueues {
 		return
 	}
 	if h := w.compaction.histories[l.partition]; h == nil || h.Unknown {

@@ -46,6 +46,7 @@ type group struct {
 	replicas    int        // the number of replicas ever created
 	agesChecked id.Index   // at least this many committed entries are below the last log start that was checked
 	leader      id.Replica // the most recently elected replica
+	stale       staleLeaders
 	// voters is the number of voters of the newest ready leader. prevVoters is the number before
 	// the time changed.
 	voters, prevVoters int
@@ -437,18 +438,6 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 				"its entry at that index has term %d",
 			r, p, term, last, g.term(last), holds))
 	}
-}
-
-// forget drops the history of a partition whose only replica may have lost its tail to undetectable
-// damage.
-func (l *ReplicaChecker) forget(p id.Partition) {
-	delete(l.groups, p)
-	for _, c := range l.replicas { // any order: the replicas are independent
-		if c.partition == p {
-			c.last = entryKey{}
-		}
-	}
-	l.world.compaction.forget(p)
 }
 
 // forgetVote drops a replica's durable hard state, after undetectable damage may have rolled it

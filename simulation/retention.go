@@ -134,12 +134,15 @@ func (w *World) beyondRetention() string {
 	jumped := w.clocksJumped()
 	for _, p := range w.livePartitions() {
 		kept, known := w.retentionOf(p)
-		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.unhealthy(p) > 0 {
+		if !known || !kept.byAge() && !kept.bySize() || w.mayBeOffline(p) {
 			continue
 		}
 		_, newest := w.cluster.leads(p)
 		if newest == nil {
 			return fmt.Sprintf("%v has no leader", p)
+		}
+		if w.damageMap.unrepaired(newest.replica) {
+			continue
 		}
 		s := newest.owner.Status()
 		segment := int64(w.options.SegmentBytes + w.options.CompactionLimits.SegmentBytes)

@@ -16,14 +16,15 @@ type stream struct {
 	producer *Producer
 	topic    *Topic
 	number   int32
-	batches  int        // the number of batches created
-	next     int32      // sequence of the next record
-	window   []*sending // unacknowledged batches, in order
-	broken   bool       // a batch failed, so the whole window must be resent before anything new
-	acked    []*sending // the last few acknowledged batches, oldest first
-	end      id.Offset  // the partition's end, as far as a conditional producer knows
-	term     id.Term    // the highest leader term in any response
-	gap      bool       // a batch was abandoned, for example because the topic was deleted, so a later one may lack its predecessor
+	batches  int           // the number of batches created
+	next     int32         // sequence of the next record
+	window   []*sending    // unacknowledged batches, in order
+	broken   bool          // a batch failed, so the whole window must be resent before anything new
+	acked    []*sending    // the last few acknowledged batches, oldest first
+	ackedAt  time.Duration // when the last batch was acknowledged
+	end      id.Offset     // the partition's end, as far as a conditional producer knows
+	term     id.Term       // the highest leader term in any response
+	gap      bool          // a batch was abandoned, for example because the topic was deleted, so a later one may lack its predecessor
 }
 
 // sending is one batch in flight.
@@ -194,8 +195,10 @@ func (s *stream) handleError(b *sending, term id.Term, err error) {
 // acknowledged, so the broker must know this producer and expect this sequence. That no longer
 // holds after a batch was abandoned.
 func (s *stream) checkSequence(b *sending, err error) {
-	if s.forgotten(b, err) && !s.gap && !s.excused() && !s.producer.world.unsettled() {
-		s.producer.world.violate(oracle.NewViolation("sequence-forgotten",
+	w := s.producer.world
+	overtook := w.unsettled() && b.tried <= s.ackedAt // its predecessor was still in flight
+	if s.forgotten(b, err) && !s.gap && !s.excused() && !overtook && !w.mayBeStale(b.Partition, b.tried) {
+		w.violate(oracle.NewViolation("sequence-forgotten",
 			"producer %d of %v: all batches before sequence %d were acknowledged, but the batch with that sequence "+
 				"failed: %v",
 			b.Producer, b.Partition, b.Sequence, err))
@@ -223,6 +226,7 @@ func outcomeOf(err error) protocol.Outcome {
 func (s *stream) acknowledge(b *sending, base id.Offset) {
 	w := s.producer.world
 	b.Outcome, b.Base, b.Completed = oracle.OutcomeAcknowledged, base, w.scheduler.Now()
+	s.ackedAt = b.Completed
 	w.acknowledged(b.Send)
 	s.drop(b)
 	if s.producer.kind == producingIdempotent {
@@ -289,6 +293,12 @@ func (s *stream) sole() bool {
 	return s.producer.world.damageMap.sole(id.Partition{Topic: s.topic.ID, Number: s.number}) != nil
 }
 
+// readOnly reports whether the partition's only replica has reported damage.
+func (s *stream) readOnly() bool {
+	h := s.producer.world.damageMap.sole(id.Partition{Topic: s.topic.ID, Number: s.number})
+	return h != nil && h.Told
+}
+
 // excused reports whether damage excuses the partition from keeping what it acknowledged.
 func (s *stream) excused() bool {
 	return s.producer.world.damageMap.sole(id.Partition{Topic: s.topic.ID, Number: s.number}).Excuses()
@@ -298,9 +308,10 @@ func (s *stream) excused() bool {
 // duplicate whose offset is no longer known.
 func (s *stream) resendAcked(b *sending) {
 	w := s.producer.world
+	sent := w.scheduler.Now()
 	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		switch {
-		case s.excused():
+		case w.damageMap.sole(b.Partition).Outdates(b.Completed):
 		case err == nil && b.Base >= 0 && result.BaseOffset != b.Base:
 			w.violate(oracle.NewViolation("duplicate",
 				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry was acknowledged at offset %d",
@@ -311,7 +322,7 @@ func (s *stream) resendAcked(b *sending) {
 			w.marks.count(MarkDuplicateForgotten)
 		case errors.Is(err, protocol.CodeOutOfOrderSequence) && s.producer.client.kafka != nil && s.batches-b.number > inFlight:
 			// Kafka's response to a batch that is older than the last five.
-		case w.unsettled():
+		case w.mayBeStale(b.Partition, sent):
 		case errors.Is(err, protocol.CodeOutOfOrderSequence) || errors.Is(err, protocol.CodeUnknownProducer):
 			w.violate(oracle.NewViolation("sequence-forgotten",
 				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry failed: %v",

@@ -153,7 +153,7 @@ func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) 
 	}
 	for _, b := range w.cluster.brokers {
 		i := slices.IndexFunc(voters, func(v partitions.Placed) bool { return v.Node == b.identity })
-		if i < 0 || b.dark || w.damageMap.unhealthy(h.partition) > 0 {
+		if i < 0 || b.dark || w.damageMap.unrepaired(voters[i].Replica) {
 			continue
 		}
 		l := b.logs.logs[voters[i].Replica]

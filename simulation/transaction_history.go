@@ -218,7 +218,7 @@ func (x *transactionWorkload) history(p id.Partition) *keyedHistory {
 // complete.
 func (x *transactionWorkload) checkWrites() *oracle.Violation {
 	for _, b := range x.sent {
-		if !b.acked || b.topic.Deleted || x.world.damageMap.sole(b.partition) != nil {
+		if !b.acked || b.topic.Deleted || x.world.damageMap.shortened(b.partition) {
 			continue
 		}
 		if b.loggedAt < 0 || b.ackedAt >= 0 && b.ackedAt != b.loggedAt {

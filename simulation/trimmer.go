@@ -77,7 +77,8 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) *oracle.Tri
 			}
 		}
 		w.checkPartitionError(trim.Partition, topic, err)
-		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.unsettled() && !w.damageMap.sole(trim.Partition).Excuses() {
+		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.mayBeStale(trim.Partition, trim.Invoked) &&
+			!w.damageMap.sole(trim.Partition).Outdates(trim.Invoked) {
 			w.violate(oracle.NewViolation("watermark-fell",
 				"%s/%d had already reached offset %d, but trimming to that offset failed: %v", topic.Name, number,
 				before, err))

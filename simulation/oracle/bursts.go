@@ -18,7 +18,7 @@ type Burst struct {
 // its connection stays open.
 func (o *Oracle) bursts() *Violation {
 	for _, b := range o.history.Bursts {
-		if o.Harmed[b.Partition].Excuses() {
+		if len(b.Sends) > 0 && o.Harmed[b.Partition].Outdates(b.Sends[0].Invoked) {
 			continue
 		}
 		if v := o.burstOrder(b); v != nil {

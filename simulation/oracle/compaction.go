@@ -73,7 +73,7 @@ func (o *Oracle) keyedLogs() *Violation {
 	for _, p := range slices.SortedFunc(maps.Keys(o.history.Logs), id.Partition.Compare) {
 		if log := o.history.Logs[p]; !log.Unknown {
 			for _, r := range log.Records {
-				if v := o.hold(place{p, r.Offset}, r.Value, "committed"); v != nil {
+				if v := o.hold(place{p, r.Offset}, r.Value, "committed", 0); v != nil {
 					return v
 				}
 			}

@@ -27,7 +27,7 @@ func (o *Oracle) linear() *Violation {
 	covered := map[id.Partition][]end{}
 	for _, s := range o.history.Sends {
 		at, returned := o.effect(s)
-		if at < 0 || o.Harmed[s.Partition] != nil {
+		if at < 0 || o.Harmed[s.Partition].Outdates(s.Invoked) {
 			continue
 		}
 		e := end{at, id.Offset(len(s.Values))}
@@ -35,7 +35,7 @@ func (o *Oracle) linear() *Violation {
 		history[s.Partition] = append(history[s.Partition], operation(s.Client, e, s.Invoked, returned))
 	}
 	for _, l := range o.history.Lists {
-		if l.Exact && o.Harmed[l.Partition] == nil {
+		if l.Exact && !o.Harmed[l.Partition].Outdates(l.Invoked) {
 			history[l.Partition] = append(history[l.Partition], operation(l.Client, end{base: l.Latest}, l.Invoked, l.Completed))
 		}
 	}

@@ -71,12 +71,11 @@ func (o *Oracle) starts() *Violation {
 	return findDecrease("log-start-fell", "log start offset", observed)
 }
 
-// dropLossy drops the observations of partitions that may have lost their tail.
+// dropLossy drops the observations from before a partition may have lost its tail.
 func (o *Oracle) dropLossy(observed map[id.Partition][]observation) {
 	for p, h := range o.Harmed {
-		if h.Lossy {
-			delete(observed, p)
-		}
+		outdated := func(q observation) bool { return h.Outdates(min(q.invoked, q.completed)) }
+		observed[p] = slices.DeleteFunc(observed[p], outdated)
 	}
 }
 
@@ -174,7 +173,9 @@ func (o *Oracle) searches() *Violation {
 			records[p.Partition] = map[id.Offset]Seen{}
 		}
 		for _, r := range p.Records {
-			records[p.Partition][r.Offset] = r
+			if !o.Harmed[p.Partition].loses(r.Offset, p.Completed) {
+				records[p.Partition][r.Offset] = r
+			}
 		}
 	}
 	bound := o.bound()                        // records below it may have been deleted
@@ -188,7 +189,7 @@ func (o *Oracle) searches() *Violation {
 				s.Partition, s.At, Moment(s.Invoked), s.Offset, s.Time, s.HighWatermark, why, r.Offset, r.Stamp)
 		}
 		below := s.Offset
-		if h := o.Harmed[s.Partition]; h != nil && h.Lossy {
+		if o.Harmed[s.Partition].Outdates(s.Invoked) {
 			continue
 		}
 		if s.Time < 0 {

@@ -112,7 +112,7 @@ func (o *Oracle) reads() *Violation {
 					"client %d received offset %d of %v, at or above the high watermark %d of the same response",
 					p.Client, r.Offset, p.Partition, p.HighWatermark)
 			}
-			if v := o.hold(place{p.Partition, r.Offset}, r.Value, "read"); v != nil {
+			if v := o.hold(place{p.Partition, r.Offset}, r.Value, "read", p.Completed); v != nil {
 				return v
 			}
 		}
@@ -126,7 +126,7 @@ func (o *Oracle) reads() *Violation {
 	return nil
 }
 
-func (o *Oracle) hold(at place, v Value, how string) *Violation {
+func (o *Oracle) hold(at place, v Value, how string, when time.Duration) *Violation {
 	send := o.values[v]
 	switch {
 	case send == nil:
@@ -137,7 +137,7 @@ func (o *Oracle) hold(at place, v Value, how string) *Violation {
 	case send.Outcome == OutcomeFailed:
 		return NewViolation("aborted-read", "offset %d of %v holds value %d, whose send definitely failed", at.offset, at.partition, v)
 	}
-	if o.Harmed[at.partition].Forgets(at.offset) {
+	if o.Harmed[at.partition].loses(at.offset, when) {
 		return nil
 	}
 	if before, ok := o.holds[at]; ok {
@@ -159,7 +159,7 @@ func (o *Oracle) acknowledgements() *Violation {
 			continue
 		}
 		for i, v := range s.Values {
-			if broken := o.hold(place{s.Partition, s.Base + id.Offset(i)}, v, "acknowledged"); broken != nil {
+			if broken := o.hold(place{s.Partition, s.Base + id.Offset(i)}, v, "acknowledged", s.Completed); broken != nil {
 				return broken
 			}
 		}
@@ -191,7 +191,7 @@ func (o *Oracle) order() *Violation {
 	last := map[stream]*Send{}
 	frontier := map[id.Partition][]*Send{}
 	for _, s := range o.history.Sends {
-		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || o.Harmed[s.Partition].Forgets(s.Base) {
+		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || o.Harmed[s.Partition].loses(s.Base, s.Completed) {
 			continue
 		}
 		if s.Producer != 0 {
@@ -243,7 +243,9 @@ func realTime(sends []*Send) *Violation {
 func (o *Oracle) losses() *Violation {
 	seen, bound := o.seen(), o.bound()
 	for _, s := range o.history.Sends {
-		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || o.Harmed[s.Partition].Excuses() {
+		// A reader may have passed an offset before it was reused, so those are left to unseen.
+		h := o.Harmed[s.Partition]
+		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || h.told() || h.Forgets(s.Base) {
 			continue
 		}
 		for i, v := range s.Values {
@@ -273,8 +275,9 @@ func (o *Oracle) seen() map[Value]bool {
 func (o *Oracle) unseen() *Violation {
 	seen, bound := o.seen(), o.bound()
 	for _, s := range o.history.Sends {
-		if s.Outcome != OutcomeAcknowledged || s.Quiet || o.deleted[s.Partition] || o.Harmed[s.Partition].Excuses() ||
-			s.Base < 0 && bound[s.Partition] > 0 {
+		h := o.Harmed[s.Partition]
+		if s.Outcome != OutcomeAcknowledged || s.Quiet || o.deleted[s.Partition] || h.told() ||
+			h.loses(s.Base, s.Completed) || s.Base < 0 && (bound[s.Partition] > 0 || h.Outdates(s.Completed)) {
 			continue
 		}
 		for i, v := range s.Values {
