@@ -40,6 +40,10 @@ func TestReadmeCluster(t *testing.T) {
 			s.run(t, home, environment)
 			continue
 		}
+		if !strings.Contains(command, "--bootstrap-expect 3") {
+			t.Errorf("on an empty directory, this can start a second cluster: %s", command)
+		}
+		var starting []func()
 		for _, address := range machine.FindAllString(where, -1) {
 			brokers++
 			addAddress(t, address, brokers)
@@ -52,7 +56,10 @@ func TestReadmeCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 			own := append(slices.Clip(environment), "TROUPE_PEER_ADDRESS="+address+":9643", "TROUPE_GOSSIP_ADDRESS="+address+":9644")
-			serveInBackground(t, directory, own, strings.ReplaceAll(command, "0.0.0.0", address))
+			starting = append(starting, startInBackground(t, directory, own, strings.ReplaceAll(command, "0.0.0.0", address)))
+		}
+		for _, awaitReady := range starting {
+			awaitReady()
 		}
 	}
 	if brokers != 3 {

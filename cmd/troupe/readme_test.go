@@ -129,6 +129,8 @@ func pageSteps(t *testing.T, path string, wanted func(section string) bool) []st
 		case !inside:
 		case isCommand:
 			steps = append(steps, step{command: command})
+		case len(steps) > 0 && strings.HasSuffix(steps[len(steps)-1].command, `\`):
+			steps[len(steps)-1].command += "\n" + line
 		case len(steps) > 0:
 			steps[len(steps)-1].output = append(steps[len(steps)-1].output, line)
 		}
@@ -159,6 +161,12 @@ func normalize(lines []string) []string {
 // broker responds.
 func serveInBackground(t *testing.T, directory string, environment []string, line string) {
 	t.Helper()
+	startInBackground(t, directory, environment, line)()
+}
+
+// startInBackground is like serveInBackground, but leaves the wait to the function that it returns.
+func startInBackground(t *testing.T, directory string, environment []string, line string) (awaitReady func()) {
+	t.Helper()
 	command := exec.Command("sh", "-c", "exec "+line)
 	command.Dir, command.Env = directory, environment
 	problems, err := command.StderrPipe()
@@ -178,10 +186,12 @@ func serveInBackground(t *testing.T, directory string, environment []string, lin
 			t.Errorf("%s, interrupted: %v", line, err)
 		}
 	})
-	select {
-	case <-ready:
-	case last := <-ended:
-		ended <- last
-		t.Fatalf("%s ended: %s", line, last)
+	return func() {
+		select {
+		case <-ready:
+		case last := <-ended:
+			ended <- last
+			t.Fatalf("%s ended: %s", line, last)
+		}
 	}
 }
