@@ -58,9 +58,17 @@ func (b *routingTable) limitUsage() (fullest []partitions.LimitUsage) {
 // partition that this broker leads.
 func (n *Node) LimitUsage() []partitions.LimitUsage { return n.routing.limitUsage() }
 
+// WatchLimits adds limits outside the partitions to those that the broker reports when they are nearly
+// reached. Any goroutine may call usage, and it must not block.
+func (n *Node) WatchLimits(usage func() []partitions.LimitUsage) { n.shared.brokerLimits.Store(&usage) }
+
 // summarizeLimits updates what nearLimits returns. The ticker calls it.
 func (s *shared) summarizeLimits(routing *routingTable) {
-	near := slices.DeleteFunc(routing.limitUsage(), func(u partitions.LimitUsage) bool {
+	all := routing.limitUsage()
+	if usage := s.brokerLimits.Load(); usage != nil && s.level() >= catalog.Integrity {
+		all = append(all, (*usage)()...)
+	}
+	near := slices.DeleteFunc(all, func(u partitions.LimitUsage) bool {
 		return !u.Near() || u.Limit >= partitions.LimitTieredSegments && s.level() < catalog.Safeguards
 	})
 	if len(near) == 0 {
@@ -70,7 +78,8 @@ func (s *shared) summarizeLimits(routing *routingTable) {
 	s.limitsNear.Store(&near)
 }
 
-// nearLimits returns the limits that a partition led here has nearly reached. Do not modify them.
+// nearLimits returns the limits that this broker or a partition led here has nearly reached. Do not
+// modify them.
 func (s *shared) nearLimits() []partitions.LimitUsage {
 	if near := s.limitsNear.Load(); near != nil {
 		return *near

@@ -24,6 +24,8 @@ type shared struct {
 	meter  Meter
 	limits Limits
 	node   id.Node
+	// brokerLimits is set by Node.WatchLimits.
+	brokerLimits atomic.Pointer[func() []partitions.LimitUsage]
 	// incarnation counts the starts of this broker's data directory.
 	incarnation uint64
 	leaders     *leaders

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -15,6 +16,7 @@ const (
 	queueAdvice       = "at the limit, no new records are delivered; find the cause with `troupe queue describe`"
 	deleteQueues      = "delete unused queues with `troupe queue delete`"
 	deleteTopics      = "delete unused topics with `troupe topic delete`"
+	connectionAdvice  = "look for a client that leaks connections, or raise gateway.connections and the open file limit"
 )
 
 // limitTexts has, for each limit, what it counts and what the operator can do.
@@ -54,6 +56,10 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 
 	partitions.LimitSchemaBytes: {"bytes of schemas",
 		"at the limit, no new schemas can be registered; delete unused subjects permanently"},
+
+	partitions.LimitConnections: {"client connections", connectionAdvice},
+	partitions.LimitAddressConnections: {"connections from one address", "at the limit, new ones are refused, and " +
+		"the address is logged; look for a client that leaks connections, or raise gateway.connections_per_address"},
 }
 
 // limitNotices returns one notice for each limit that is nearly reached. It names the fullest place
@@ -65,7 +71,7 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 	}
 	for _, u := range fullest {
 		text, known := limitTexts[u.Limit] // a newer broker may know more limits
-		if place := limitPlace(state, u); known && u.Near() && place != "" {
+		if place := limitPlace(state, view, u); known && u.Near() && place != "" {
 			all = append(all, fmt.Sprintf("%s has %d %s, and the limit is %d; %s",
 				place, u.Used, text.counts, u.Max, text.advice))
 		}
@@ -74,8 +80,11 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 }
 
 // limitPlace names what a limit applies to. It returns "" for a topic that was deleted.
-func limitPlace(state *catalog.State, u partitions.LimitUsage) string {
+func limitPlace(state *catalog.State, view partitions.ClusterView, u partitions.LimitUsage) string {
 	switch t := state.Topics.At(u.Partition.Topic); {
+	case u.Limit == partitions.LimitConnections, u.Limit == partitions.LimitAddressConnections:
+		at := slices.IndexFunc(view.Nodes, func(n partitions.NodeView) bool { return slices.Contains(n.NearLimits, u) })
+		return "broker " + view.Nodes[at].Node.String()
 	case u.Group != "":
 		return fmt.Sprintf("group %q", u.Group)
 	case u.Partition.Topic == 0:

@@ -18,6 +18,9 @@ type Listener struct {
 	// Policy governs logins and permissions. If it is nil, no login is required.
 	Policy *access.Policy
 	Encryption
+	// Spare is by how many connections this listener may exceed the server's limits, as far as the
+	// clients of other listeners have used them.
+	Spare int
 }
 
 // Encryption holds a listener's TLS settings. The zero value means plaintext.
@@ -36,11 +39,14 @@ type port struct {
 	policy     *access.Policy
 	meter      Meter
 	handshakes handshakeSlots // shared by all listeners
+	spare      int            // Listener.Spare
+	open       int            // connections; Server.mu guards it
 }
 
 // portOf returns a listener's settings, with defaults applied.
 func (s *Server) portOf(l Listener) *port {
 	p := &port{Encryption: l.Encryption, protocol: l.Language, policy: l.Policy, meter: s.meter, handshakes: s.handshakes}
+	p.spare = l.Spare
 	if p.protocol == nil {
 		p.protocol = nativeProtocol{s.limits}
 	}

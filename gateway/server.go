@@ -39,6 +39,7 @@ type Server struct {
 	connections  map[*connection]struct{}
 	addresses    map[string]int      // number of connections per address; no zeros
 	rejecting    int                 // rejected clients that are being sent the reason
+	rejectedAt   time.Time           // when a client was last rejected at Limits.Connections
 	limitWarning warning             // about rejected connections
 	warnings     map[string]*warning // about other client problems; see warnRateLimited
 	ended        sync.WaitGroup      // counts connections, including rejected ones that are still open
@@ -80,15 +81,26 @@ func (s *Server) ServeIn(p exchange.Protocol, l net.Listener, more ...Meter) err
 }
 
 // ServeAt is Serve for a listener with its own settings.
-func (s *Server) ServeAt(l Listener) error {
+func (s *Server) ServeAt(l Listener) error { return s.ServeUntil(context.Background(), l) }
+
+// ServeUntil is like ServeAt. When ctx ends, it closes the listener and its connections at once, as if the
+// broker had stopped, and returns ctx's error.
+func (s *Server) ServeUntil(ctx context.Context, l Listener) error {
 	if !s.add(l.Listener) {
 		return errors.Join(ErrServerClosed, l.Close())
 	}
 	defer s.remove(l.Listener)
+	defer context.AfterFunc(ctx, func() { l.Close() })()
 	from := s.portOf(l)
 	for {
 		conn, err := l.Accept()
 		switch {
+		case ctx.Err() != nil:
+			if err == nil {
+				conn.Close()
+			}
+			s.abortClients(from)
+			return ctx.Err()
 		case err == nil:
 			s.take(conn, from)
 		case s.isClosed():
@@ -99,6 +111,17 @@ func (s *Server) ServeAt(l Listener) error {
 			s.log.Warn("cannot accept client connection; retrying", "error", err, "wait", acceptPause.String(),
 				"next", "if the error is `too many open files`, raise the open file limit (ulimit -n)")
 			time.Sleep(acceptPause)
+		}
+	}
+}
+
+// abortClients closes the connections of one listener.
+func (s *Server) abortClients(from *port) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.connections {
+		if c.port == from {
+			c.abort()
 		}
 	}
 }
@@ -115,14 +138,16 @@ func (s *Server) take(conn net.Conn, from *port) {
 		return
 	}
 	c := newConnection(s, conn, from)
-	switch {
-	case len(s.connections) >= s.limits.Connections:
+	switch spare := s.spareConnections(from); {
+	case len(s.connections)-spare >= s.limits.Connections:
+		s.rejectedAt = time.Now()
 		s.rejectConnection(c, "connections", s.limits.Connections)
-	case s.addresses[c.address] >= s.limits.ConnectionsPerAddress:
+	case s.addresses[c.address]-spare >= s.limits.ConnectionsPerAddress:
 		s.rejectConnection(c, "connections_per_address", s.limits.ConnectionsPerAddress)
 	default:
 		s.connections[c] = struct{}{}
 		s.addresses[c.address]++
+		from.open++
 		s.senders.setParking(true)
 		s.ended.Add(1)
 		from.meter.Connected()
@@ -164,6 +189,7 @@ func (s *Server) rejectConnection(c *connection, limit string, value int) {
 func (s *Server) forget(c *connection) {
 	s.mu.Lock()
 	delete(s.connections, c)
+	c.port.open--
 	s.senders.setParking(len(s.connections) > 0)
 	s.addresses[c.address]--
 	if s.addresses[c.address] == 0 {

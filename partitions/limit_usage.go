@@ -7,11 +7,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// Limit identifies a fixed limit on stored state. The values are sent between brokers, and are
-// never reused.
+// Limit identifies a limit on stored state or connections. The values are sent between brokers, and
+// are never reused.
 type Limit uint8
 
-// The limits of one partition, of one coordinator, and of the catalog.
+// The limits of one partition, of one coordinator, of the catalog, and of one broker.
 const (
 	LimitProducers Limit = iota + 1
 	LimitOpenTransactions
@@ -43,6 +43,9 @@ const (
 	LimitSchemaBytes
 	LimitQuotas
 	LimitTieredSegments
+
+	LimitConnections
+	LimitAddressConnections
 )
 
 var limitNames = [...]string{
@@ -73,6 +76,8 @@ var limitNames = [...]string{
 	LimitSchemaBytes:            "schema_bytes",
 	LimitQuotas:                 "quotas",
 	LimitTieredSegments:         "tiered_segments",
+	LimitConnections:            "connections",
+	LimitAddressConnections:     "connections_per_address",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.
@@ -86,8 +91,8 @@ func (l Limit) String() string {
 // LimitUsage says how much of a limit is used.
 type LimitUsage struct {
 	Limit Limit
-	// Partition is where the limit applies. It is zero for the whole cluster, and its Number is -1
-	// for a whole topic.
+	// Partition is where the limit applies. It is zero for a broker or the whole cluster, and its Number
+	// is -1 for a whole topic.
 	Partition id.Partition
 	Group     string // set if the limit applies to one group
 	Used, Max int64

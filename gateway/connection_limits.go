@@ -1,0 +1,59 @@
+package gateway
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+)
+
+// rejectionMemory is how long a rejected client keeps a nearly full server's problem reported. Clients
+// come and go, so such a server is often just below its limit.
+const rejectionMemory = 30 * time.Second
+
+// spareConnections returns by how many connections a listener may exceed the limits. Its own clients
+// never earn it any. The caller holds mu.
+func (s *Server) spareConnections(p *port) int { return min(p.spare, len(s.connections)-p.open) }
+
+// busiestAddress returns the address with the most connections. The caller holds mu.
+func (s *Server) busiestAddress() (busiest string, most int) {
+	for address, n := range s.addresses { // any order: ties go to the lowest address
+		if n > most || n == most && address < busiest {
+			busiest, most = address, n
+		}
+	}
+	return busiest, most
+}
+
+// totalUsage returns the usage of Limits.Connections. The caller holds mu.
+func (s *Server) totalUsage() partitions.LimitUsage {
+	return partitions.LimitUsage{
+		Limit: partitions.LimitConnections, Used: int64(len(s.connections)), Max: int64(s.limits.Connections),
+	}
+}
+
+// LimitUsage returns how much of the limits on connections is used.
+func (s *Server) LimitUsage() []partitions.LimitUsage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := []partitions.LimitUsage{s.totalUsage()}
+	if limit := s.limits.ConnectionsPerAddress; limit < s.limits.Connections {
+		_, most := s.busiestAddress()
+		all = append(all, partitions.LimitUsage{
+			Limit: partitions.LimitAddressConnections, Used: int64(most), Max: int64(limit),
+		})
+	}
+	return all
+}
+
+// Problems returns a message for operators while the server refuses new clients from every address.
+func (s *Server) Problems() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if u := s.totalUsage(); u.Used < u.Max && (!u.Near() || time.Since(s.rejectedAt) > rejectionMemory) {
+		return nil
+	}
+	busiest, _ := s.busiestAddress()
+	return []string{fmt.Sprintf("new clients are refused at the limit of %d connections, and %s has the most; %s",
+		s.limits.Connections, busiest, connectionAdvice)}
+}
