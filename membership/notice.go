@@ -18,11 +18,14 @@ import (
 //	+------+---------+------+----------+-------+
 //	| 0x81 | cluster | node | sender's ip:port ...  MissingBroker
 //	+------+---------+------+-----------------
+//	| 0x82 | cluster | node |                       outdatedStart, from feature level 20
+//	+------+---------+------+
 //
 // Serf's own messages start with a byte below 0x80.
 const (
 	reservationNotice   = 0x80
 	missingBrokerNotice = 0x81
+	outdatedNotice      = 0x82
 	noticeHeaderBytes   = 17
 	reservationBytes    = 33
 )
@@ -43,6 +46,14 @@ type MissingBroker struct {
 	From    string  // From is the sender's gossip address.
 }
 
+// outdatedStart announces that a start of a broker ends because its data directory is a copy.
+type outdatedStart struct {
+	cluster id.Cluster
+	node    id.Node
+}
+
+func (o outdatedStart) encode() []byte { return noticeHeader(outdatedNotice, o.cluster, o.node) }
+
 func noticeHeader(kind byte, cluster id.Cluster, node id.Node) []byte {
 	be := binary.BigEndian
 	return be.AppendUint64(be.AppendUint64([]byte{kind}, uint64(cluster)), uint64(node))
@@ -57,7 +68,7 @@ func (m MissingBroker) encode() []byte {
 	return append(noticeHeader(missingBrokerNotice, m.Cluster, m.Node), m.From...)
 }
 
-// decodeNotice returns a Reservation, a MissingBroker, or nil if b is not a valid notice.
+// decodeNotice returns a Reservation, a MissingBroker, an outdatedStart, or nil if b is invalid.
 func decodeNotice(b []byte) any {
 	be := binary.BigEndian
 	if len(b) < noticeHeaderBytes || be.Uint64(b[1:]) == 0 {
@@ -67,6 +78,8 @@ func decodeNotice(b []byte) any {
 	switch {
 	case b[0] == reservationNotice && len(b) == reservationBytes:
 		return Reservation{Cluster: cluster, Node: node, Reserved: be.Uint64(b[17:]), Nonce: be.Uint64(b[25:])}
+	case b[0] == outdatedNotice && len(b) == noticeHeaderBytes:
+		return outdatedStart{cluster, node}
 	case b[0] == missingBrokerNotice && len(b) <= noticeHeaderBytes+MaxAddressBytes:
 		from := string(b[noticeHeaderBytes:])
 		if at, err := netip.ParseAddrPort(from); err == nil && at.Addr().Zone() == "" {
@@ -93,6 +106,14 @@ func (c *Cluster) AnnounceMissing(node id.Node, address string) {
 	c.sendNotice(address, MissingBroker{Cluster: c.ID(), Node: node, From: c.Gossip()}.encode())
 }
 
+// AnnounceOutdated tells the seeds and all members that this start ends because its data directory is a
+// copy or is out of date.
+func (c *Cluster) AnnounceOutdated() {
+	for _, address := range c.others() {
+		c.sendNotice(address, outdatedStart{c.ID(), c.options.Self.Node}.encode())
+	}
+}
+
 func (c *Cluster) sendNotice(address string, notice []byte) {
 	if c.keys == nil && !onLoopback(address) {
 		return
@@ -102,8 +123,8 @@ func (c *Cluster) sendNotice(address string, notice []byte) {
 	}
 }
 
-// receiveNotice passes on reservations of the admitted start of a member, and MissingBroker notices
-// of other clusters.
+// receiveNotice passes on reservations of the admitted start of a member, outdated starts in this
+// cluster, and MissingBroker notices of other clusters.
 func (c *Cluster) receiveNotice(b []byte) {
 	switch n := decodeNotice(b).(type) {
 	case Reservation:
@@ -111,6 +132,10 @@ func (c *Cluster) receiveNotice(b []byte) {
 		admitted := found && m.Nonce == n.Nonce && m.Incarnation <= n.Reserved
 		if admitted && n.Cluster == c.ID() && c.options.Reservation != nil {
 			c.options.Reservation(n)
+		}
+	case outdatedStart:
+		if n.cluster == c.ID() && c.options.Outdated != nil {
+			c.options.Outdated(n.node)
 		}
 	case MissingBroker:
 		if n.Cluster != c.ID() && c.options.MissingBroker != nil {

@@ -17,6 +17,7 @@ func TestNoticeBytes(t *testing.T) {
 		"81" + "00000000000000c1" + "0000000000000002" + "3132372e302e302e313a39": MissingBroker{
 			Cluster: ours, Node: 2, From: "127.0.0.1:9",
 		},
+		"82" + "00000000000000c1" + "0000000000000002": outdatedStart{ours, 2},
 	} {
 		b := notice.encode()
 		if got := hexadecimal.EncodeToString(b); got != want || decodeNotice(b) != any(notice) {
@@ -31,6 +32,7 @@ func TestNoticeBytes(t *testing.T) {
 func FuzzNotice(f *testing.F) {
 	f.Add(Reservation{Cluster: ours, Node: 2, Reserved: 1001, Nonce: 50}.encode())
 	f.Add(MissingBroker{Cluster: ours, From: "[::1]:9644"}.encode())
+	f.Add(outdatedStart{ours, 2}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if n, ok := decodeNotice(b).(interface{ encode() []byte }); ok && string(n.encode()) != string(b) {
 			t.Errorf("%x decodes as %+v, which encodes differently", b, n)
@@ -45,6 +47,7 @@ func TestNoticesAreFiltered(t *testing.T) {
 	c := &Cluster{self: Member{Node: 1, Cluster: ours}, options: Options{
 		Reservation:   func(r Reservation) { got = append(got, r) },
 		MissingBroker: func(m MissingBroker) { got = append(got, m) },
+		Outdated:      func(n id.Node) { got = append(got, n) },
 	}}
 	c.known.Store(NewView(1, []Member{{Node: 2, Incarnation: 5, Nonce: 50}}))
 	for notice, want := range map[interface{ encode() []byte }]int{
@@ -54,6 +57,8 @@ func TestNoticesAreFiltered(t *testing.T) {
 		Reservation{Cluster: ours + 1, Node: 2, Reserved: 1005, Nonce: 50}: 0,
 		MissingBroker{Cluster: ours + 1, Node: 2, From: "127.0.0.1:9"}:     1,
 		MissingBroker{Cluster: ours, Node: 2, From: "127.0.0.1:9"}:         0,
+		outdatedStart{ours, 2}:     1,
+		outdatedStart{ours + 1, 2}: 0,
 	} {
 		got = nil
 		c.receiveNotice(notice.encode())

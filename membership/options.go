@@ -61,6 +61,8 @@ type Options struct {
 	CheckStart    func(node id.Node, incarnation, nonce uint64) error
 	Reservation   func(Reservation)
 	MissingBroker func(MissingBroker)
+	// Outdated is called, under the same rules, for a broker that has called AnnounceOutdated.
+	Outdated func(id.Node)
 
 	Timing Timing
 	Log    *slog.Logger // nil: none

@@ -129,6 +129,7 @@ func (d *dialedLink) end(err error) {
 		cancel(err)
 	}
 	l.dialed.Delete(d.key)
+	l.reportRefusal(p.node, err)
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
 	case !left:
 		l.peerLog.warn("cannot connect to peer", d.name(), err)

@@ -334,7 +334,7 @@ func TestWithoutTheSecret(t *testing.T) {
 		theirs string // cause in its own log
 		ours   string
 	}{
-		{"wrong secret", []func(*Options){withSecrets(second)}, "wrong secret", "wrong secret"},
+		{"wrong secret", []func(*Options){withSecrets(second)}, "wrong secret", "certificate rejected"},
 		{"no secret", nil, "not reached", "no encryption"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

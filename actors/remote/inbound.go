@@ -96,6 +96,7 @@ func (l *Link) acceptStream(s grpc.ServerStream) (*inbound, error) {
 	}
 	i, err := l.authenticate(md, conn)
 	if err != nil {
+		l.reportRefusal(i.Node, err)
 		return nil, err
 	}
 	if err := s.SendHeader(metadata.Pairs(helloKey, string(appendHello(nil, l.options.Identity)))); err != nil {
@@ -112,7 +113,7 @@ func (l *Link) acceptStream(s grpc.ServerStream) (*inbound, error) {
 }
 
 // authenticate decodes a peer's hello, on either side of a link, and checks it against the peer's
-// certificate and what is known about the node.
+// certificate and what is known about the node. With errTwin, it returns the identity too.
 func (l *Link) authenticate(md metadata.MD, c *secureConn) (Identity, error) {
 	values := md.Get(helloKey)
 	if len(values) != 1 {
@@ -126,7 +127,7 @@ func (l *Link) authenticate(md metadata.MD, c *secureConn) (Identity, error) {
 		return Identity{}, err
 	}
 	if err := l.options.CheckStart(i.Node, i.Incarnation, i.Nonce); err != nil {
-		return Identity{}, fmt.Errorf("%w: %w", err, errTwin)
+		return i, fmt.Errorf("%w: %w", err, errTwin)
 	}
 	if err := l.options.Admit(i); err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", errContested, err)

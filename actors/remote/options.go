@@ -54,6 +54,8 @@ type Options struct {
 	// this node, or another with the same incarnation. It must not block or close the link itself.
 	// It may be nil.
 	Disowned func(error)
+	// Refused is called for each handshake that fails for a RefusalCause. It must not block, and may be nil.
+	Refused func(Refusal)
 	// Receive is called for each frame from an authenticated peer, in the order in which that peer
 	// sent them. It may keep the frame. It must not block, because the frames of all peers pass
 	// through it one at a time.

@@ -130,7 +130,7 @@ func classifyStreamError(err error) error {
 	}
 	switch {
 	case strings.Contains(err.Error(), "remote error: tls: "): // TLS 1.3 reports this after the dialer's handshake has succeeded
-		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errUntrusted, err)
+		return fmt.Errorf("%w: %w", errOwnCertificate, err)
 	case status.Code(err) == twinCode:
 		return fmt.Errorf("%w: %s", errDisowned, status.Convert(err).Message())
 	case status.Code(err) == codes.PermissionDenied:

@@ -32,9 +32,12 @@ var nextSteps = []struct {
 }{
 	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if that fails, give the peer the same " +
 		"--secret-file as the other brokers"},
+	{errDates, "certificate dates", "check the clocks of both brokers; if the peer has a cluster.certificate_file, " +
+		"renew it"},
+	{errOwnCertificate, "certificate rejected", "the peer's log has the reason; check the dates of this broker's " +
+		"certificate, both clocks, and that both have the same --secret-file or CA"},
 	{errUntrusted, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
-		"a CA that all brokers trust. Also check that the brokers' clocks agree. If the remote host is not one of " +
-		"your brokers, block it from this port"},
+		"a CA that all brokers trust. If the remote host is not one of your brokers, block it from this port"},
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +

@@ -148,11 +148,11 @@ func classifyTLSError(err error) error {
 	var alert *net.OpError // how package tls wraps an alert from the other side
 	switch {
 	case err == nil, errors.Is(err, errUntrusted), errors.Is(err, io.EOF):
-		return err
+		return markDates(err)
 	case errors.As(err, &record):
 		return fmt.Errorf("%w: %w", errPlain, err)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errUntrusted, err)
+		return fmt.Errorf("%w: %w", errOwnCertificate, err)
 	}
 	return fmt.Errorf("%w: %w", errHandshake, err)
 }
