@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -32,9 +33,9 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 	for _, m := range members {
 		m.Kill()
 	}
-	web := freeAddress(t)
+	web, kafka, registry := freeAddress(t), freeAddress(t), freeAddress(t)
 	empty := &member{Process: members[0].Process, directory: t.TempDir()}
-	empty.restart(t, "--http", web)
+	empty.restart(t, "--http", web, "--kafka", kafka, "--registry", registry)
 	must(t, "", "topic", "create", "orders", "--partitions", "1", "--broker", empty.Gateway)
 	must(t, "paid\n", "produce", "orders", "--broker", empty.Gateway)
 	restartTogether(t, members[1:]...)
@@ -52,6 +53,15 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 		if out := must(t, "", "consume", "orders", "--until", "end", "--broker", empty.Gateway); out != "paid\n" {
 			t.Errorf("consumed %q", out)
 		}
+		for _, address := range []string{kafka, registry} {
+			await(t, empty.Gateway, address+" closed", func(*client.Client) (bool, error) {
+				conn, err := net.Dial("tcp", address)
+				if err == nil {
+					conn.Close()
+				}
+				return err != nil, nil
+			})
+		}
 	}
 	await(t, empty.Gateway, "fenced", func(*client.Client) (bool, error) {
 		_, err := os.Stat(filepath.Join(empty.data(), "fenced"))
@@ -59,10 +69,11 @@ func TestFirstBrokerWithoutItsDisk(t *testing.T) {
 	})
 	checkFenced()
 	awaitCluster(t, members[1].Gateway, "unaffected", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 2) })
+	awaitCause(t, members[1], members[0], "a second cluster")
 
 	// On another gossip port no notice arrives, so the fence must come from the directory.
 	empty.Kill()
-	empty.restart(t, "--http", web, "--gossip", "127.0.0.1:0")
+	empty.restart(t, "--http", web, "--kafka", kafka, "--registry", registry, "--gossip", "127.0.0.1:0")
 	checkFenced()
 
 	empty.Kill()

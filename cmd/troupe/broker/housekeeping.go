@@ -41,6 +41,7 @@ func (b *service) startHousekeeping() {
 			b.logIfIsolated(&isolated)
 			b.cluster.SetCatalog(b.node.HoldsCatalog())
 			known = b.saveMembers(known)
+			b.reviewRefusals()
 			b.reloadFiles()
 			b.clients.provider.Refresh(b.node.Router().Catalog().Security.OIDC.Issuer)
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {

@@ -104,8 +104,9 @@ func (b *service) join(ctx context.Context) error {
 			return founded, b.directory.SetCluster(founded, 0)
 		},
 		CheckStart: b.reservations.check, Reservation: b.reservations.record, MissingBroker: b.noteMissingBroker,
-		Problem: b.gossipProblem,
-		Log:     b.log,
+		Outdated: func(node id.Node) { b.refusals.note(node, outdatedCause, time.Now()) },
+		Problem:  b.gossipProblem,
+		Log:      b.log,
 	})
 	switch {
 	case errors.Is(err, membership.ErrOption), errors.Is(err, membership.ErrNoSecret):
@@ -169,5 +170,6 @@ func (b *service) gossipProblem(p membership.Problem) {
 		b.stop(p.Err)
 	case errors.Is(p.Err, membership.ErrForeign):
 		b.foreign.Store(&p)
+		b.refusals.noteForeign(p.Member)
 	}
 }

@@ -146,7 +146,8 @@ func (b *service) kafkaStaticConfig(brokerHost string) *kafka.StaticConfig {
 	return static
 }
 
-// serveKafka serves every Kafka listener in the background. Each sends one result to served.
+// serveKafka serves every Kafka listener in the background, until the broker is fenced. One that ends
+// for another reason sends it to served.
 func (b *service) serveKafka(served chan<- error) {
 	standard, setup := b.kafkaAdvertised()
 	sessions := kafka.NewFetchSessions(b.config.Gateway.Limits, rand.Uint64)
@@ -164,7 +165,11 @@ func (b *service) serveKafka(served chan<- error) {
 			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,
 		}
 		at.Meters = []gateway.Meter{b.http.metrics.Kafka}
-		go func() { served <- b.server.ServeAt(at) }()
+		go func() {
+			if err := b.server.ServeUntil(b.unfenced, at); b.unfenced.Err() == nil {
+				served <- err
+			}
+		}()
 	}
 	for i, l := range b.kafka[len(b.kafka)-len(setup.Named):] {
 		b.log.Info("Kafka listener is open", "name", l.config.Name,

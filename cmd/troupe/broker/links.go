@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"troupe/actors"
 	"troupe/actors/remote"
@@ -157,6 +158,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 		Met:      b.knownIncarnations(identity),
 		Remember: b.recordIncarnation,
 		Disowned: b.onNewerIncarnation,
+		Refused:  func(r remote.Refusal) { b.refusals.note(r.Node, refusalCause(identity.Node, r), time.Now()) },
 		Receive: func(from id.Node, frame []byte) {
 			b.links.meter.Received(len(frame))
 			b.node.Receive(from, frame)
@@ -165,6 +167,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			b.links.reachable(n, up)
 			if up {
 				b.linked.Store(true)
+				b.refusals.linked(n)
 			}
 			b.node.Reachable(n, up)
 		},

@@ -71,7 +71,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 			return "still connecting to the other brokers" + doNotStop, false
 		}
 		why = fmt.Sprintf("this broker joined with an empty data directory and is waiting for broker %v, which is "+
-			"down and has %s; restart that broker, or run `troupe cluster decommission %v` if its data is lost",
+			"down and has %s; check that the right disk is mounted here and restart that broker, or run "+
+			"`troupe cluster decommission %v` if its data is lost",
 			n, terminal.Plural(replicas, "replica"), n)
 	}
 	return why + doNotStop, false

@@ -72,6 +72,7 @@ func (b *service) serveRegistry(ctx context.Context, served chan<- error) string
 	})
 	server.Handler = guardPlaintext(b.allowedHosts(), server.Handler)
 	b.registryServer = server
+	context.AfterFunc(b.unfenced, func() { server.Close() })
 	go func() {
 		if err := server.Serve(b.clients.certificates.shared().Listen(b.registryListener)); !errors.Is(err, http.ErrServerClosed) {
 			served <- fmt.Errorf("schema registry: %w", err)

@@ -126,12 +126,16 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 	}
 }
 
+// fence rejects writes, and closes the Kafka and registry listeners. Their clients cannot tell clusters
+// apart, and would take this one's lack of users, topics and schemas as final.
 func (b *service) fence(node *actors.Node, reason string) {
 	const problem = "this broker started a second cluster on an empty data directory and rejects writes"
-	next := fmt.Sprintf("save any records that this broker has acknowledged (reads still work). Then stop the "+
+	next := fmt.Sprintf("its Kafka and schema registry ports are closed. Save any records that it has "+
+		"acknowledged, with `troupe consume` and --secret-file instead of a login. Then stop the "+
 		"broker, move %s aside, and mount the original disk. If that disk is lost, start with an empty directory and "+
 		"%s. If you meant to create a new cluster, just restart with %s",
 		b.config.Data.Directory, b.named("join"), b.named("new-cluster"))
 	node.Fence(problem + ": " + reason + "; " + next)
+	b.signalFence()
 	b.log.Error(problem, "reason", reason, "next", next)
 }

@@ -70,6 +70,10 @@ type service struct {
 	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
 	missingNotices   chan membership.MissingBroker      // buffers one notice
 	orphans          orphans
+	refusals         refusals
+	connections      connectionLimits
+	unfenced         context.Context // ends when the broker is fenced; nil before start
+	signalFence      context.CancelFunc
 	housekeeping     sync.WaitGroup
 	housekeepingDone <-chan struct{}    // closed by endHousekeeping
 	endHousekeeping  context.CancelFunc // nil before housekeeping starts
@@ -144,7 +148,8 @@ func (b *service) start(ctx context.Context) error {
 			AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
 		},
 		Problems: func() []string {
-			return slices.Concat(b.clients.certificates.problems(), b.clients.provider.Problems(), b.orphans.problems())
+			return slices.Concat(b.clients.certificates.problems(), b.clients.provider.Problems(), b.orphans.problems(),
+				b.refusals.problems(), b.connections.problems())
 		},
 		Log:   b.log,
 		Meter: b.http.metrics.Actors,
@@ -152,6 +157,7 @@ func (b *service) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.unfenced, b.signalFence = context.WithCancel(context.Background())
 	probation, err := b.loadProbation(node, founding)
 	if err != nil {
 		return CannotOpen(b.config.Data.Directory, err)
@@ -217,7 +223,11 @@ func (b *service) run(ctx context.Context) error {
 		return err
 	}
 	served := make(chan error, 2+len(b.kafka))
-	go func() { served <- b.server.ServeAt(b.gatewayListener(b.listener, b.config.Gateway.Address)) }()
+	b.connections.server.Store(b.server)
+	b.node.WatchLimits(b.server.LimitUsage)
+	native := b.gatewayListener(b.listener, b.config.Gateway.Address)
+	native.Spare = operatorConnections
+	go func() { served <- b.server.ServeAt(native) }()
 	b.serveKafka(served)
 	registryAddress := b.serveRegistry(ctx, served)
 	defer b.reportCatchUp(ctx)()
@@ -254,6 +264,7 @@ func (b *service) run(ctx context.Context) error {
 func (b *service) close(twin bool) error {
 	var problems []error
 	b.markIfCopy()
+	b.announceIfCopy()
 	if b.http != nil {
 		b.http.wait("the broker is stopping")
 		defer b.http.close()

@@ -128,9 +128,10 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	var down, reported []string
 	var damaged damageLines
 	explained := cluster.Leaderless > 0 || len(cluster.BrokenLinks) > 0 // why a replica may know no leader
-	repeatsDown := func(problem string) bool {                          // the problem only says that a broker known to be down does not respond
+	repeatsDown := func(problem string) bool {                          // downText covers the problem
 		return slices.ContainsFunc(cluster.Nodes, func(n protocol.ClusterNode) bool {
-			return !n.Alive && strings.HasPrefix(problem, "broker "+n.Node.String()+" does not answer")
+			return !n.Alive && (strings.HasPrefix(problem, "broker "+n.Node.String()+" does not answer") ||
+				strings.HasPrefix(problem, RefusalProblem(n.Node, "")))
 		})
 	}
 	for _, n := range cluster.Nodes {
@@ -214,6 +215,9 @@ func (h *Cluster) Want(brokers int) {
 // downText describes a broker that is down, the cause if it is known, and the next step.
 func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterResponse, short map[id.Node]string) string {
 	what := fmt.Sprintf("broker %v is down", down.Node)
+	if cause := refusalOf(cluster, down.Node); cause != "" {
+		return what + ": " + cause
+	}
 	if len(down.Problems) > 0 {
 		what += " (" + strings.Join(down.Problems, "; ") + ")"
 	}
@@ -227,7 +231,7 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 	for _, n := range cluster.Nodes {
 		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
 			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
-				"if broker %v has lost its data, remove it with %s",
+				"check that the right disk is mounted there. Only if broker %v has lost its data, remove it with %s",
 				what, short[n.Node], short[down.Node], decommission)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
@@ -141,7 +142,7 @@ func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) s
 }
 
 func clusterDecommissionCommand(s *cli.Session) *cobra.Command {
-	var wait bool
+	var wait, acceptLoss bool
 	command := &cobra.Command{
 		Use:   "decommission BROKER",
 		Short: "Drain a broker and remove it permanently",
@@ -156,6 +157,9 @@ cancel with
 		Args:    oneBroker,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return withNode(c.Context(), s, arguments[0], func(broker *client.Client, node id.Node) error {
+				if err := checkNotNewest(c.Context(), broker, node, acceptLoss); err != nil {
+					return err
+				}
 				if err := broker.DrainNode(c.Context(), node, true); err != nil {
 					return err
 				}
@@ -180,7 +184,18 @@ cancel with
 	}
 	command.Flags().BoolVar(&wait, "wait", true,
 		"wait until the broker is drained, then remove it; --wait=false only starts the drain")
+	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove a broker that may hold the newest records")
 	return command
+}
+
+// checkNotNewest returns an error if a broker stays away because the others run on older data.
+func checkNotNewest(ctx context.Context, broker *client.Client, node id.Node, acceptLoss bool) error {
+	cluster, err := broker.DescribeCluster(ctx)
+	if err != nil || acceptLoss || !health.MayHoldNewestRecords(cluster, node) {
+		return err
+	}
+	return fmt.Errorf("broker %v may hold the only copy of the newest records, because other brokers run on old "+
+		"snapshots; see `troupe cluster status`, or pass --accept-loss to give those records up", node)
 }
 
 // afterDecommission returns the remaining steps for a decommissioned broker. A replacement with a

@@ -1,0 +1,27 @@
+package health
+
+import (
+	"slices"
+	"testing"
+
+	"troupe/gateway/protocol"
+)
+
+func TestRefusalReplacesTheUsualAdvice(t *testing.T) {
+	dates, newest := []string{RefusalProblem(3, "dates")}, []string{RefusalProblem(3, NewestRecords)}
+	for _, c := range []struct {
+		queried, other []string
+		want           string
+	}{{dates, dates, "dates"}, {nil, dates, "dates"}, {dates, newest, NewestRecords}, {newest, dates, NewestRecords}} {
+		cluster := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{
+			{Node: 1, Alive: true, Problems: c.queried}, {Node: 2, Alive: true, Problems: c.other},
+			{Node: 3, State: "draining", Problems: []string{"it was shut down gracefully"}},
+		}}
+		if got := Assess(cluster).Problems; !slices.Equal(got, []string{"broker 0000000000000003 is down: " + c.want}) {
+			t.Errorf("%+v: %q", c, got)
+		}
+		if got := MayHoldNewestRecords(cluster, 3); got != (c.want == NewestRecords) || MayHoldNewestRecords(cluster, 2) {
+			t.Errorf("%+v: may hold the newest records: %v", c, got)
+		}
+	}
+}
