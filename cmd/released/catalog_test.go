@@ -63,7 +63,7 @@ const releasedEnv = "TROUPE_RELEASED"
 // buildFold builds testdata/fold among the released sources.
 func buildFold(t *testing.T) string {
 	if os.Getenv(releasedEnv) == "" {
-		testenv.Elsewhere(t, "released")
+		testenv.Elsewhere(t, "released-programs")
 	}
 	source := filepath.Join(t.TempDir(), "source")
 	err := Oldest.Extract(t.Context(), source)

@@ -72,7 +72,7 @@ func (b *brokerProcess) try(in string, arguments ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
 	defer cancel()
 	var problems strings.Builder
-	c := exec.CommandContext(ctx, b.program, append(arguments, "--broker", b.address)...)
+	c := exec.CommandContext(ctx, b.program, append([]string{"--broker", b.address}, arguments...)...)
 	c.Env, c.Stdin, c.Stderr = b.environment, strings.NewReader(in), &problems
 	out, err := c.Output()
 	if err != nil {
@@ -90,7 +90,7 @@ func (b *brokerProcess) run(in, line string) string {
 	return out
 }
 
-// contents returns the records, schemas and quotas of TestReleasedPlatform.
+// contents returns the records, schemas and quotas of continuePlatform.
 func (b *brokerProcess) contents() (all []string) {
 	b.t.Helper()
 	for _, topic := range []string{"archive", "typed", "orders"} {
@@ -115,18 +115,25 @@ func (b *brokerProcess) archive(value string) {
 	})
 }
 
-func hasSegments(t *testing.T, store *seaweed.Server) bool {
-	listed, err := store.List(t.Context(), "")
+func hasSegments(t *testing.T, store *seaweed.Server, prefix string) bool {
+	listed, err := store.List(t.Context(), prefix)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return slices.ContainsFunc(listed, func(o seaweed.Object) bool { return path.Ext(o.Key) == ".segment" })
 }
 
-// TestReleasedPlatform lets the last release write a tiered topic, a schema, a quota, a mirror and a
-// backup, and kills it. This version must continue with its directory and bucket, and restore the backup.
+// platform has what the parts of TestReleasedPlatform share.
+type platform struct {
+	store   *seaweed.Server
+	current string // this version's program
+}
+
 func TestReleasedPlatform(t *testing.T) {
-	source, directory := newReleasedCLI(t, Last), t.TempDir()
+	if os.Getenv(releasedEnv) == "" {
+		testenv.Elsewhere(t, "released-programs")
+	}
+	directory := t.TempDir()
 	store, err := seaweed.Start(t.Context(), directory)
 	if errors.Is(err, seaweed.ErrNotInstalled) {
 		testenv.Missing(t, "%v", err)
@@ -138,12 +145,23 @@ func TestReleasedPlatform(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-o", current, "troupe/cmd/troupe").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	p := platform{store, current}
+	t.Run("standby", func(t *testing.T) { continueStandby(t, p) })
+	t.Run("last", func(t *testing.T) { continuePlatform(t, p, Last, int(catalog.Demotions)) })
+	t.Run("level 15", func(t *testing.T) { continuePlatform(t, p, Level15, int(catalog.Tiering)) })
+}
+
+// continuePlatform lets a release write a tiered topic, a schema, a quota, a mirror and a backup, and
+// kills it. This version must continue with its directory and bucket, and restore the backup.
+func continuePlatform(t *testing.T, p platform, release Release, level int) {
+	source, directory, store, current := newReleasedCLI(t, release), t.TempDir(), p.store, p.current
+	prefix := fmt.Sprintf("tier-%d", level)
 	data, backup := filepath.Join(directory, "data"), filepath.Join(directory, "backup")
 	from := " --from " + source.broker.KafkaAddr()
 
-	b := startBroker(t, source.program, data, 1, int(catalog.Tiering), store)
+	b := startBroker(t, source.program, data, 1, level, store)
 	secret := " --secret-file " + filepath.Join(data, "secret")
-	b.run("", "cluster settings --set remote.storage.url=s3://"+seaweed.Bucket+"/tier"+secret)
+	b.run("", "cluster settings --set remote.storage.url=s3://"+seaweed.Bucket+"/"+prefix+secret)
 	b.run("", "topic create archive --set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000")
 	b.archive("old")
 	b.run(`{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}`, "schema register typed-value -")
@@ -172,11 +190,11 @@ func TestReleasedPlatform(t *testing.T) {
 	if got := b.run("", "topic describe orders"); !strings.Contains(got, "mirror") {
 		t.Errorf("the topic is no longer a mirror:\n%s", got)
 	}
-	if !hasSegments(t, store) {
+	if !hasSegments(t, store, prefix) {
 		t.Fatal("the bucket has no segments")
 	}
 	b.run("", "topic alter archive --set retention.ms=1")
-	eventually(t, "the segments to expire", func() bool { return !hasSegments(t, store) })
+	eventually(t, "the segments to expire", func() bool { return !hasSegments(t, store, prefix) })
 
 	data = filepath.Join(directory, "restored")
 	b = startBroker(t, current, data, 2, int(catalog.NewestLevel), store)

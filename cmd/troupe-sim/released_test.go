@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/released"
 	"troupe/simulation"
 	"troupe/simulation/testenv"
 )
@@ -22,7 +21,7 @@ var releasedFlags = []string{
 	"scenario -seed", "disk real", "compaction never", "transactions never", "queues never", "trace", "check-determinism",
 	"fail-fast", "json", "jobs 1", "study failover", "real 2", "growth", "upgrade", "released", "from-last",
 	"troupe --json", "loopback", "worker", "from-level 9", "mirrors never", "schemas never", "tiering never",
-	"save failure.txt", "html run.html", "verbose",
+	"save failure.txt", "html run.html", "verbose", "power-cuts 3", "file-system xfs",
 }
 
 func TestReleasedFlags(t *testing.T) {
@@ -80,7 +79,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 
 // TestReleasedScenarios parses the scenario files of each release.
 func TestReleasedScenarios(t *testing.T) {
-	for _, release := range []released.Release{released.Oldest, released.Level3, released.Level9, released.Last} {
+	for _, release := range releases {
 		tree := string(release) + ":simulation/scenarios"
 		names, err := exec.Command("git", "ls-tree", "--full-tree", "--name-only", tree).Output()
 		if err != nil {

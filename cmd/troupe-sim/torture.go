@@ -17,11 +17,11 @@ import (
 	"troupe/simulation/timeline"
 )
 
-const lastReleaseLevel = 15
+const lastReleaseLevel = 19
 
 // releases has the releases by their feature levels.
 var releases = map[int]released.Release{
-	1: released.Oldest, 3: released.Level3, 9: released.Level9, lastReleaseLevel: released.Last,
+	1: released.Oldest, 3: released.Level3, 9: released.Level9, 15: released.Level15, lastReleaseLevel: released.Last,
 }
 
 // torture runs real brokers under faults, and prints the report.

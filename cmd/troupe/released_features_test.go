@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,11 +16,12 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestReleasedFeatures starts brokers on what feature level 9 left after kill -9: a journal, a
+// TestReleasedFeatures starts brokers on what feature levels 9 and 19 left after kill -9: a journal, a
 // compacted topic, transactions and a queue.
 func TestReleasedFeatures(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
-	for name, count := range map[string]int{"features-one": 1, "features-three": 3} {
+	for name, count := range map[string]int{"features-one": 1, "features-three": 3, "history-three": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
@@ -48,6 +50,9 @@ func TestReleasedFeatures(t *testing.T) {
 				t.Fatalf("(-then +now):\n%s", diff)
 			}
 			continueReleasedFeatures(t, at)
+			if name == "history-three" {
+				continueReleasedHistory(t, at)
+			}
 		})
 	}
 }
@@ -65,6 +70,23 @@ func TestReleasedBackupRestores(t *testing.T) {
 	must(t, "", "backup", "verify", backup)
 	must(t, "", append([]string{"restore", backup}, at...)...)
 	continueReleasedFeatures(t, at)
+}
+
+// continueReleasedHistory checks what feature levels 17 to 19 have stored.
+func continueReleasedHistory(t *testing.T, at []string) {
+	t.Helper()
+	for _, c := range []struct{ line, want string }{
+		{"topic describe __catalog --output json", `"log_start": [1-9]`},
+		{"cluster settings", `oidc.audience_claim +client_id`},
+		{"cluster settings", `oidc.fallback_user_claim +azp`},
+		{"cluster settings", `auto.demotion.enable +false`},
+		{"cluster nodes --output json", `"cause": "operator"`},
+		{"topic create deleted", "deleted"},
+	} {
+		if got := must(t, "", slices.Concat(strings.Fields(c.line), at)...); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("troupe %s does not print %s:\n%s", c.line, c.want, got)
+		}
+	}
 }
 
 // continueReleasedFeatures checks the topics and the queue of the features archives, and uses them.

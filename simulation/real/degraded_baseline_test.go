@@ -17,7 +17,7 @@ import (
 var benchBaseline = flag.String("baseline", "", "TestDegraded's binary without demotions; by default it is built from git")
 
 // beforeDemotions is the last release that demotes no broker.
-const beforeDemotions released.Release = "680d66cabcf8c1f16256ebc3b8f433ba04b51e7f"
+const beforeDemotions = released.Level15
 
 // baselineNoise is the factor by which a figure may exceed the baseline's.
 const baselineNoise = 1.2

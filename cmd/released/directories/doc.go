@@ -7,7 +7,8 @@
 // users.tar.gz is a broker with users and ACLs, and includes their passwords. policies-one.tar.gz
 // and policies-three.tar.gz are at feature level 3, with users, consumer groups and every
 // cleanup.policy. features-one.tar.gz and features-three.tar.gz are at feature level 9, killed
-// with SIGKILL, with a compacted topic, transactions, a queue and a backup.
+// with SIGKILL, with a compacted topic, transactions, a queue and a backup. history-three.tar.gz has
+// the same at feature level 19, with a trimmed catalog, compacted registers and a demoted broker.
 //
 // Each archive has a listing of its contents, and MADE.txt records the commands that created it.
 // Tests in cmd/troupe start current brokers on the archives. The command creates only missing

@@ -19,6 +19,7 @@ func TestProtocolSurface(t *testing.T) {
 	if !*record { // the frames of earlier releases have older versions
 		holdProtocol(t, "-3")
 		holdProtocol(t, "-9")
+		holdProtocol(t, "-15")
 	}
 }
 
