@@ -18,6 +18,9 @@ BUILT    ?= bin/troupe
 # .ci/install puts programs in bin/tools. JDK=directory selects the Java that runs Kafka.
 export PATH := $(if $(JDK),$(abspath $(JDK))/bin:)$(PATH):$(CURDIR)/bin/tools
 
+# Every target but test runs its tests at full size. See simulation/testenv.
+export TEST_LONG := 1
+
 .DEFAULT_GOAL := help
 .PHONY: help build install uninstall packages check-packages run demo test test-long check rest race lint released sim sim-briefly planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
@@ -81,7 +84,7 @@ uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and arm64, and the Helm chart, in bin/packages
 	go run ./cmd/packages -out bin/packages
 
-CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -timeout 30m ./cmd/packages/charttest
+CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -vet=off -timeout 30m ./cmd/packages/charttest
 
 .PHONY: check-kubernetes
 check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a Kubernetes control plane on loopback; needs root and .ci/install nightly
@@ -96,7 +99,7 @@ check-packages: check-deployment
 .PHONY: check-deployment
 check-deployment: bin/troupe
 	$(CHART_TEST)
-	TROUPE_PACKAGES=1 go test -count=1 ./cmd/troupe -run TestPrometheusAlerts
+	TROUPE_PACKAGES=1 go test -count=1 -vet=off ./cmd/troupe -run TestPrometheusAlerts
 
 run: build ## run the demo and keep its brokers running until Ctrl-C
 	@bin/troupe demo --keep
@@ -109,21 +112,17 @@ demo: build ## produce and consume an access log on three brokers while one is k
 # All packages run even if one fails, so that one run reports everything. make lint runs go vet.
 # Compiling takes half of the short tier's time, so the compiler and linker, but not the tests, collect garbage less often.
 # So does that tier's simulation, whose runs are small.
-GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m $(TIER)
+GO_TEST = MAKEFLAGS= GOGC=300 go test -exec 'env -u GOGC' -vet=off -timeout 30m
 # The slowest packages start first. The limit on parallel packages keeps memory under 2 GB.
 SLOW  := cmd/troupe gateway/troupetest actors wal
-# The short tier leaves out tools and suites that take long to compile or run.
-LONG  := cmd/nightly cmd/packages.* cmd/released.* cmd/internal/.* cmd/troupe/.* cmd/troupe-sim.* gateway/kafka/answers gateway/charset \
-  $(addprefix simulation/,real serve simtest.* timeline internal/.*)
 SPACE := $(subst ,, )
-OTHER  = $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(strip $(SLOW) $(if $(TIER),$(LONG))))|simulation)$$')
+PACKAGES = $(SLOW:%=./%) $$(go list ./... | grep -vE '^troupe/($(subst $(SPACE),|,$(SLOW))|simulation)$$')
 
-test: ## run the short tests: units, in-process clusters, the README's commands and five seeds
-	@echo "This takes under 3 minutes on 2 idle cores after make build."
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=-short
+test: ## run every package's short tests: units, in-process clusters, the README's commands and five seeds
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TEST_LONG=
 
 test-long: ## run every test at full size, with real processes, a browser, planted bugs and earlier releases
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TIER=
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation
 
 .PHONY: test-minio
 test-minio: ## run the tests of tiered storage and buckets on MinIO instead of SeaweedFS; needs minio in PATH
@@ -132,21 +131,29 @@ test-minio: ## run the tests of tiered storage and buckets on MinIO instead of S
 
 .PHONY: test-packages test-simulation
 test-packages:
-	@$(GO_TEST) -p $(if $(TIER),3,2) $(SLOW:%=./%) $(OTHER)
+	@$(GO_TEST) -p $(if $(TEST_LONG),2,3) $(PACKAGES)
 
 test-simulation:
-	@nice -n 19 env $(GO_TEST) $(if $(TIER),-exec env) ./simulation
+	@nice -n 19 env $(GO_TEST) $(if $(TEST_LONG),-timeout 2h,-exec env) ./simulation
+
+# What make test-long adds to make test: the tests that the short tier skips or reduces.
+.PHONY: test-remaining-packages test-remaining-simulation
+test-remaining-packages:
+	@tests=$$(go run ./cmd/nightly/longtests $(PACKAGES)) && $(GO_TEST) -p 2 $$tests
+
+test-remaining-simulation:
+	@tests=$$(go run ./cmd/nightly/longtests ./simulation) && $(GO_TEST) -timeout 2h $$tests
 
 check: test rest check-packages fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
-# The checks beyond make test, except packages and fuzzing. .ci/run calls the two in turn. The tests run the fuzzers' seed inputs.
+# The checks beyond make test, except packages and fuzzing. The tests run the fuzzers' seed inputs.
 rest: build tools test-long race
 	@$(MAKE) --no-print-directory --jobs 2 check-processes check-code
 
 # Real brokers leave about half of the CPU time idle, so the checks that only compute run beside them.
 .PHONY: check-processes check-code
 check-processes:
-	@MAKEFLAGS= make --no-print-directory released torture-briefly upgrade check-deployment
+	@MAKEFLAGS= make --no-print-directory released-programs torture-briefly upgrade check-deployment
 
 check-code:
 	@MAKEFLAGS= nice -n 10 make --no-print-directory lint check-modules check-macos sim-briefly
@@ -165,25 +172,33 @@ RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' ac
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector ReadmeCluster ProduceConsume ProduceInterrupted \
   GroupLife Transactions QueueCommands QueueWorkSignals
-GO_RACE := MAKEFLAGS= go test -race -vet=off -timeout 30m -p 1
+GO_RACE := $(GO_TEST) -race -p 1
 
 race:
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 race-gateway race-others
 
-.PHONY: race-gateway race-others
-race-gateway:
+# Of the long tests, this runs only those that are selected by name.
+.PHONY: race-briefly race-build race-gateway race-others
+race-briefly:
+	@$(MAKE) --no-print-directory race TEST_LONG=
+
+# Otherwise both jobs would compile the same packages.
+race-build:
+	GOGC=300 go build -race ./gateway/... ./cmd/troupe ./cmd/troupe-sim
+
+race-gateway: race-build
 	$(GO_RACE) ./gateway/...
 
-race-others:
+race-others: race-build
 	$(GO_RACE) $(CONCURRENT:%=./%)
 	$(GO_RACE) -run "^($$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' $(RACE_FILES) | paste -sd '|' -))$$" ./actors ./wal
 	$(GO_RACE) -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
 	$(GO_RACE) -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
-lint: tools
+lint: staticcheck
 	@unformatted=$$(gofmt -l actors cmd gateway membership partitions simulation wal); \
 	  if [ -n "$$unformatted" ]; then echo "these files are not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
-	go vet ./...
+	GOGC=300 go vet ./...
 	bin/staticcheck ./...
 	go mod tidy -diff
 
@@ -195,15 +210,19 @@ cd $1 && "$(CURDIR)/bin/staticcheck" $2 ./...
 endef
 
 # Tools are separate modules, so that the broker does not depend on their libraries.
-.PHONY: check-modules check-serializers check-macos
-check-modules: tools sim-examples-lint
+.PHONY: check-modules lint-modules test-modules check-serializers check-macos
+check-modules: lint-modules test-modules
+
+lint-modules: staticcheck sim-examples-lint
 	$(call lint-module,cmd/peers)
-	go -C cmd/peers test -vet=off ./...
 	$(call lint-module,cmd/volume)
+
+test-modules:
+	go -C cmd/peers test -vet=off ./...
 	go -C cmd/volume test -vet=off ./...
 
 # Without go mod tidy, which would download 200 modules that only the library's own tests need.
-check-serializers: tools
+check-serializers: staticcheck
 	go -C cmd/interop/clients/serdes/golang vet ./...
 	cd cmd/interop/clients/serdes/golang && "$(CURDIR)/bin/staticcheck" ./...
 
@@ -212,8 +231,13 @@ check-macos:
 	GOOS=darwin GOARCH=arm64 go vet -trimpath ./...
 	GOOS=darwin GOARCH=arm64 go build -trimpath -o /dev/null ./cmd/troupe
 
-released: ## test compatibility with released versions, built from git; skipped if this clone lacks their commits
-	TROUPE_RELEASED=1 go test -count=1 -timeout 15m -v ./cmd/released
+released: released-programs ## test compatibility with the API, data and programs of every release; programs are built from git
+	$(GO_TEST) -p 2 -run 'Released|Surface' ./cmd/released/surface ./cmd/troupe ./cmd/troupe-sim
+
+# The part of make released that make test-long lacks. It is skipped if this clone lacks the releases' commits.
+.PHONY: released-programs
+released-programs:
+	TROUPE_RELEASED=1 go test -count=1 -vet=off -timeout 45m -v ./cmd/released
 
 sim: build ## run SEEDS=500 simulator seeds, a fifth of them with compaction, and a tenth again with real files
 	bin/troupe-sim --seeds $(SEEDS)
@@ -228,7 +252,7 @@ sim-briefly: build
 # run, because Go's build cache is keyed by directory.
 .PHONY: sim-examples sim-examples-seeds sim-examples-install sim-examples-lint
 ACCEPTANCE = ACCEPTANCE_BIN="$(CURDIR)/bin/sim-examples/bin" ACCEPTANCE_SEEDS=$(SEEDS) ACCEPTANCE_SEED=$(SEED) \
-  go -C simulation/examples test -count=1 -timeout 3h -v ./acceptance
+  go -C simulation/examples test -count=1 -vet=off -timeout 3h -v ./acceptance
 
 sim-examples: sim-examples-install ## use troupe-sim test as an application does: the tutorial, planted bugs, SEEDS=500 of their fixes, replay and speed
 	$(ACCEPTANCE) -bench . -benchtime $$(( ($(SEEDS) + 9) / 10 ))x
@@ -251,7 +275,7 @@ sim-next-go: sim-examples-install
 sim-examples-install:
 	@$(MAKE) --no-print-directory install DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
 
-sim-examples-lint: tools
+sim-examples-lint: staticcheck
 	$(call lint-module,simulation/examples,-tags 'planted nightly')
 
 .PHONY: years
@@ -280,10 +304,19 @@ torture-briefly: build bin/volume
 growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
 
-upgrade: build ## test rolling upgrades under load from every release, including the feature level
-	bin/troupe-sim --upgrade
+upgrade: ## test rolling upgrades under load from every release, including the feature level
+	@$(MAKE) --no-print-directory --jobs 1 upgrade-oldest upgrade-others upgrade-last
+
+.PHONY: upgrade-oldest upgrade-others upgrade-last
+upgrade-oldest: build
+	bin/troupe-sim --upgrade --from-level 1
+
+upgrade-others: build
 	bin/troupe-sim --upgrade --from-level 3
 	bin/troupe-sim --upgrade --from-level 9
+	bin/troupe-sim --upgrade --from-level 15
+
+upgrade-last: build
 	bin/troupe-sim --upgrade --from-last
 
 .PHONY: peers
@@ -466,9 +499,9 @@ console-avro: ## produce the access log through Confluent's Avro serializer, and
 	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
 	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestAvroAccessLogInABrowser$$' -args -confluent-python '$(PYTHON_BIN)/python'
 
-interop-check: tools
+interop-check: staticcheck
 	$(call lint-module,cmd/interop)
-	go -C cmd/interop test -count=1 ./...
+	go -C cmd/interop test -count=1 -vet=off ./...
 	@$(MAKE) --no-print-directory -C cmd/interop check
 	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' --ignore ANN \
 	  cmd/peers/rehearsal_shop.py gateway/schema/testdata/generated
@@ -501,9 +534,11 @@ fmt: ## format the code
 	gofmt -w actors cmd gateway membership partitions simulation wal
 
 # The linter and the console's accessibility checker are installed into bin/ at exact versions, so that all machines agree.
-tools:
-	@mkdir -p bin
+.PHONY: staticcheck
+staticcheck:
 	@GOBIN=$(CURDIR)/bin go install $(STATICCHECK)
+
+tools: staticcheck
 	@npm install --prefix bin --no-save --no-package-lock --ignore-scripts --no-audit --no-fund --silent $(AXE) || \
 	  { echo "cannot install $(AXE), which the console's accessibility test needs"; test -z "$$TEST_STRICT"; }
 

@@ -108,7 +108,7 @@ func apart(t *testing.T) bool {
 		return true
 	}
 	t.Parallel()
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testing.Short()))
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testenv.Short()))
 	child.Env = append(os.Environ(), childTest+"=yes")
 	out, err := child.CombinedOutput()
 	if err != nil {

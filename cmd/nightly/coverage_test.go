@@ -17,20 +17,25 @@ const root = "../.."
 
 // needNoRunner matches the Makefile's targets that neither CI nor a part has to run.
 var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
-	`help|fmt|clean|nightly|fuzz-list|bench.*`,
-	`kafka-answers|avro-verdicts|interop-kafka`,          // record what other programs do
-	`run|demo|uninstall|packages`,                        // tests run their commands
-	`check|sim|torture|fuzz-briefly`,                     // other sizes of checks that have a runner
-	`interop-(racks|connect|quotas|tiered|schemas|oidc)`, // single scenarios
+	`help|fmt|clean|nightly|fuzz-list`,
+	// These only measure.
+	`bench|bench-(failover|catch-up|open|quotas|schemas|lookup|backup|compact|transactions|queues|startup|migrate)`,
+	`bench-(idle|protocols|many|peers|tls|nats)`,
+	`kafka-answers|avro-verdicts|interop-kafka`,                  // record what other programs do
+	`run|demo|uninstall|packages`,                                // tests run their commands
+	`sim|torture|fuzz-briefly`,                                   // other sizes of checks that have a runner
+	`check|rest|check-(processes|code|modules)|released|upgrade`, // combine checks that have a runner
+	`interop-(racks|connect|quotas|tiered|schemas|oidc)`,         // single scenarios
 }, "|") + `)$`)
 
 // TestEveryCheckHasARunner compares the checks in the repository with a dry run of CI and all parts.
 // Package simulation tests that its own tests use every scenario and family of planted bugs.
 func TestEveryCheckHasARunner(t *testing.T) {
+	testenv.Long(t)
 	testenv.Need(t, "make")
 	files := readFiles(t)
-	script := files[".ci/run"]
-	for _, p := range parts {
+	script := ""
+	for _, p := range slices.Concat(ciParts, parts) {
 		for _, c := range p.checks {
 			script += c.command + "\n"
 		}
@@ -43,7 +48,7 @@ func TestEveryCheckHasARunner(t *testing.T) {
 		}
 		for _, name := range defined {
 			if !slices.Contains(run, name) {
-				t.Errorf("%s %s has no runner; add it to .ci/run or cmd/nightly/parts.go", kind, name)
+				t.Errorf("%s %s has no runner; add it to ci.go or parts.go in cmd/nightly", kind, name)
 			}
 		}
 	}
@@ -75,6 +80,8 @@ func TestEveryCheckHasARunner(t *testing.T) {
 	require("test of the module", tested, find(`go -C (\S+) test `, plan))
 	require("fuzzer", fuzzers, strings.Split(runMake(t, "fuzz-list"), "\n"))
 	require("search for planted bugs", []string{"all"}, find(`TROUPE_PLANTED=(\w+)`, plan))
+	require("upgrade from the level", find(`(\d+): +released\.`, files["cmd/troupe-sim/torture.go"]),
+		find(`--upgrade --from-level (\d+)`, plan))
 	globbed, _ := fs.Glob(os.DirFS(root), "simulation/scenarios/*.txt")
 	require("simulator scenario", scenarioFiles, globbed)
 
@@ -88,7 +95,7 @@ func TestEveryCheckHasARunner(t *testing.T) {
 // readFiles returns the checkout's files by path. Only those that may define a check have contents.
 func readFiles(t *testing.T) map[string]string {
 	files, checkout := map[string]string{}, os.DirFS(root)
-	wanted := regexp.MustCompile(`(\.go|go\.mod|Makefile|\.ci/run)$`)
+	wanted := regexp.MustCompile(`(\.go|go\.mod|Makefile)$`)
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -111,12 +118,8 @@ func readFiles(t *testing.T) map[string]string {
 
 // dryRun returns the targets and commands that a script's calls of make would run.
 func dryRun(t *testing.T, script string) (plan string) {
-	calls := find(`(?m)^ *make (.+)$`, script)
-	for i := 0; i < len(calls); i++ {
-		output := runMake(t, append([]string{"--dry-run", "--debug=b"}, strings.Fields(calls[i])...)...)
-		plan += output
-		// A dry run follows only the calls that are written as $(MAKE).
-		calls = append(calls, find(`(?m)^MAKEFLAGS= (?:nice -n \d+ )?make (.+)`, output)...)
+	for _, call := range find(`(?m)\bmake (.+)$`, script) {
+		plan += runMake(t, append([]string{"--dry-run", "--debug=b"}, strings.Fields(call)...)...)
 	}
 	return plan
 }

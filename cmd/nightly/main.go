@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,16 +15,21 @@ import (
 )
 
 func main() {
-	r := runner{out: os.Stdout}
+	r, all := runner{out: os.Stdout}, parts
+	flag.BoolVar(&r.ci, "ci", false, "run CI's checks, which ignore -seed and -limit")
 	flag.Uint64Var(&r.seed, "seed", uint64(rand.Int32()), "the first seed")
 	flag.DurationVar(&r.limit, "limit", 45*time.Minute, "the time limit of each part")
-	flag.StringVar(&r.logs, "logs", "bin/nightly-logs", "the directory for the checks' output")
+	flag.StringVar(&r.logs, "logs", "", "the directory for the checks' output (default bin/nightly-logs or bin/ci-logs)")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "Usage: nightly [flags] [PART | CHECK]...")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
-	chosen, err := choose(parts, strings.Join(flag.Args(), " "))
+	if r.ci {
+		all, r.logs = ciParts, cmp.Or(r.logs, "bin/ci-logs")
+	}
+	r.logs = cmp.Or(r.logs, "bin/nightly-logs")
+	chosen, err := choose(all, strings.Join(flag.Args(), " "))
 	exitIf(err, 2)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	results := r.run(ctx, chosen)

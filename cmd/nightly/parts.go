@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// check is a shell command, which runs at the root of the checkout after make build. $SEED stands
-// for the run's first seed.
+// check is a shell command, which runs at the root of the checkout. $SEED stands for
+// the run's first seed.
 type check struct{ name, command string }
 
 // part is a list of checks that share one time limit.
@@ -15,6 +15,9 @@ type part struct {
 	name   string
 	checks []check
 }
+
+// background names the part that runs beside the parts that follow it.
+const background = "background"
 
 const everyWorkload = "--compaction always --transactions always --queues always --mirrors always " +
 	"--schemas always --tiering always"
@@ -43,6 +46,13 @@ var parts = []part{
 		{"growth", "make growth"},
 		{"verifiable-producer", "make verify-kafka"},
 	}},
+	{"loss", []check{
+		{"tiered-faults", "make bench-tiered ARGS=-rounds=0"},
+		{"cold-start", "make bench-volume ROWS=cold-start ARGS=-systems=troupe"},
+	}},
+	{"tests", []check{{"test-long", "make tools test-long"}}},
+	{"race", []check{{"race", "make race"}}},
+	{"compatibility", []check{{"upgrades", "make upgrade-others"}, {"macos", "make check-macos"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired`)},

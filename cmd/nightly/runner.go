@@ -4,11 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,35 +22,90 @@ import (
 // stopTimeout is how long an interrupted check may take to clean up before it is killed.
 const stopTimeout = 30 * time.Second
 
-// runner runs checks one at a time, because many of them depend on timing or use fixed ports.
+// excerptLines is how many lines are printed from each end of a failed check's output.
+const excerptLines = 200
+
+// runner runs checks one at a time, because many of them depend on timing or use fixed ports. Only
+// the background part runs beside others.
 type runner struct {
+	ci    bool // seed and limit do not apply
 	seed  uint64
 	limit time.Duration // of each part
 	logs  string
-	out   io.Writer // receives a line for each check
+	out   io.Writer // receives the progress, and the output of failed checks
 }
 
 // run runs every check, even after a failure. A check that gets no time to run has failed.
-func (r runner) run(ctx context.Context, parts []part) (results table) {
-	fmt.Fprintf(r.out, "The first seed is %d. Each check's output is in %s/CHECK.log.\n", r.seed, r.logs)
-	for _, p := range parts {
-		ctx, cancel := context.WithTimeoutCause(ctx, r.limit, fmt.Errorf("the part took over %v", r.limit))
-		for _, c := range p.checks {
-			start := time.Now()
-			command := strings.ReplaceAll(c.command, "$SEED", strconv.FormatUint(r.seed, 10))
-			fmt.Fprintf(r.out, "%s %s ... ", start.Format(time.TimeOnly), command)
-			output, err := r.execute(ctx, c.name, command)
-			result := row{part: p.name, check: c.name, outcome: passed, took: time.Since(start).Round(time.Second).String()}
-			if err != nil {
-				result.outcome = failed
-				result.detail = fmt.Sprintf("make nightly PARTS=%s SEED=%d  # %v", c.name, r.seed, err)
-			}
-			fmt.Fprintln(r.out, result.outcome)
-			results.add(result, output)
+func (r runner) run(ctx context.Context, parts []part) table {
+	start, progress := time.Now(), log.New(r.out, "", log.Ltime)
+	if !r.ci {
+		progress.Printf("The first seed is %d.", r.seed)
+	}
+	progress.Printf("Each check's output is in %s/CHECK.log.", r.logs)
+	results := make([]table, len(parts))
+	var running sync.WaitGroup
+	for i, p := range parts {
+		if p.name == background {
+			running.Go(func() { results[i] = r.runPart(ctx, p, progress) })
+		} else {
+			results[i] = r.runPart(ctx, p, progress)
 		}
-		cancel()
+	}
+	running.Wait()
+	progress.Printf("The checks took %s.", since(start))
+	return slices.Concat(results...)
+}
+
+func (r runner) runPart(ctx context.Context, p part, progress *log.Logger) (results table) {
+	if !r.ci {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, r.limit, fmt.Errorf("the part took over %v", r.limit))
+		defer cancel()
+	}
+	for _, c := range p.checks {
+		start := time.Now()
+		command := strings.ReplaceAll(c.command, "$SEED", strconv.FormatUint(r.seed, 10))
+		progress.Printf("%s: %s", c.name, command)
+		output, err := r.execute(ctx, c.name, command)
+		result, shown := row{part: p.name, check: c.name, outcome: passed, took: since(start)}, ""
+		if err != nil {
+			result.outcome, result.detail, shown = failed, fmt.Sprintf("%s  # %v", r.repeat(c), err), excerpt(output)
+		}
+		progress.Printf("%s %s after %s\n%s", c.name, result.outcome, result.took, shown)
+		results.add(result, output)
 	}
 	return results
+}
+
+func since(start time.Time) string { return time.Since(start).Round(time.Second).String() }
+
+// repeat returns the command that runs a check alone.
+func (r runner) repeat(c check) string {
+	if r.ci {
+		return ".ci/run " + c.name
+	}
+	return fmt.Sprintf("make nightly PARTS=%s SEED=%d", c.name, r.seed)
+}
+
+// failure matches the lines in which go test names a failure.
+var failure = regexp.MustCompile(`^\s*(--- FAIL|FAIL\s|panic:|WARNING: DATA RACE)`)
+
+// excerpt returns both ends of a long output, and the start of each failure between them.
+func excerpt(output string) string {
+	lines := slices.Collect(strings.Lines(output))
+	var kept strings.Builder
+	end := excerptLines // of the lines that are being kept
+	for i, line := range lines {
+		if failure.MatchString(line) {
+			end = max(end, i+excerptLines/5)
+		}
+		if i < end || i >= len(lines)-excerptLines {
+			kept.WriteString(line)
+		} else if i == end {
+			kept.WriteString("[...]\n")
+		}
+	}
+	return kept.String()
 }
 
 // execute runs a command in its own process group, and returns its output.
@@ -54,15 +113,15 @@ func (r runner) execute(ctx context.Context, name, command string) (string, erro
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("not run: %w", context.Cause(ctx))
 	}
-	log, err := r.createLog(name)
+	file, err := r.createLog(name)
 	if err != nil {
 		return "", err
 	}
-	defer log.Close()
+	defer file.Close()
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", testenv.StrictVariable+"=1", testenv.LogVariable+"="+log.Name())
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", testenv.StrictVariable+"=1", testenv.LogVariable+"="+file.Name())
 	// Through a pipe, so that Wait also waits for the shell's children.
-	cmd.Stdout = io.MultiWriter(log)
+	cmd.Stdout = io.MultiWriter(file)
 	cmd.Stderr = cmd.Stdout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
@@ -75,7 +134,7 @@ func (r runner) execute(ctx context.Context, name, command string) (string, erro
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	output, readErr := os.ReadFile(log.Name())
+	output, readErr := os.ReadFile(file.Name())
 	if err == nil {
 		err = readErr
 	}

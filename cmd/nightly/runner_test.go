@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -64,6 +65,43 @@ func TestTimeLimitFailsTheRestOfAPart(t *testing.T) {
 		part{"a", []check{{"hangs", "trap 'exit 0' TERM; tail -f /dev/null & wait"}, {"next", "true"}}})
 	if err == nil || !strings.HasSuffix(got[0], "the part took over 100ms") || !strings.Contains(got[1], "not run") {
 		t.Errorf("error %v, table %q", err, got)
+	}
+}
+
+// The two ends of a FIFO open only together, so the checks pass only if they run at once.
+func TestCI(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var out strings.Builder
+	results := runner{ci: true, limit: time.Nanosecond, logs: "logs", out: &out}.run(ctx, []part{
+		{"setup", []check{{"fifo", "mkfifo fifo"}}},
+		{background, []check{{"reads", "cat fifo"}, {"late", "false"}}},
+		{"code", []check{{"fails", "echo $((6 * 7)) mistakes; false"}, {"writes", "echo > fifo"}}},
+	})
+	var got []string
+	for _, r := range results {
+		got = append(got, strings.TrimSpace(r.check+" "+string(r.outcome)+" "+r.detail))
+	}
+	want := []string{
+		"fifo passed", "reads passed", "late FAILED .ci/run late  # exit status 1",
+		"fails FAILED .ci/run fails  # exit status 1", "writes passed",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if before, _, _ := strings.Cut(out.String(), "writes: "); !strings.Contains(before, "42 mistakes") {
+		t.Errorf("a failure's output does not precede the next check:\n%s", &out)
+	}
+}
+
+func TestExcerptKeepsFailures(t *testing.T) {
+	noise := strings.Repeat("noise\n", 10*excerptLines)
+	got := excerpt("first\n" + noise + "  --- FAIL: TestX\nreason\n" + noise + "last")
+	for _, want := range []string{"first\n", "[...]\n  --- FAIL: TestX\nreason\n", "\nlast"} {
+		if !strings.Contains(got, want) || strings.Count(got, "\n") > 3*excerptLines {
+			t.Fatalf("the excerpt is too long or lacks %q:\n%s", want, got)
+		}
 	}
 }
 

@@ -31,7 +31,7 @@ func ownNetwork(t *testing.T) bool {
 		testenv.Unsupported(t, "this system gives a test no network of its own: %v", err)
 	}
 	var output strings.Builder
-	again := inOwnNetwork("-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testing.Short()))
+	again := inOwnNetwork("-test.run=^"+t.Name()+"$", "-test.v", "-test.short="+strconv.FormatBool(testenv.Short()))
 	again.Stdout, again.Stderr = &output, &output
 	switch err := again.Run(); {
 	case err != nil:

@@ -127,7 +127,7 @@ func TestManySubjectsAndVersions(t *testing.T) {
 	b := troupetest.Start(t)
 	_, s := serveWith(t, b, Options{Local: true})
 	c, total := registryOf(t, b), 10_000
-	if testing.Short() || testenv.Race {
+	if testenv.Reduced() {
 		total = 200
 	}
 	var writers sync.WaitGroup
