@@ -99,8 +99,14 @@ func (a *abandonedLogs) expire() error {
 		return err
 	}
 	_, reserve := a.space.space()
+	var now id.Timestamp // at 0, no log is too old
+	state := a.newest.Load()
+	incomparable := state != nil && state.Nodes[a.node] != nil && state.Level < catalog.Retention
+	if incomparable || a.clocks.agrees() {
+		now = a.seams.Clock.Now().Time
+	}
 	var kept int64
-	for i, reason := range expiryReasons(logs, &a.limits, a.seams.Clock.Now().Time, space, reserve) {
+	for i, reason := range expiryReasons(logs, &a.limits, now, space, reserve) {
 		l := logs[i]
 		if reason == "" {
 			kept += l.Bytes

@@ -120,6 +120,7 @@ func NewNode(o Options) (*Node, error) {
 		incarnation: o.Incarnation, leaders: newLeaders(), space: &diskSpace{reserve: partitions.Reserve{Bytes: o.DiskReserve}}, check: o.Check, watch: o.Watch,
 		newest: &n.routing.latest,
 	}
+	n.shared.useClusterClock()
 	n.shared.abandoned = newAbandonedLogs(n.shared)
 	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
 	n.shared.creations = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)

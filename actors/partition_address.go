@@ -39,7 +39,8 @@ type address struct {
 	problem         atomic.Pointer[string]
 	lags            atomic.Pointer[[]lag] // followers that lagged at the last check, or nil
 
-	oldestProducer  atomic.Int64                // see Replica.OldestProducerTime
+	oldestProducer  atomic.Int64 // see Replica.OldestProducerTime
+	times           timeRange
 	damageState     atomic.Pointer[damageState] // nil until the replica is quarantined
 	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written

@@ -51,7 +51,8 @@ func (c *compactionRunner) countPlanError(err error) {
 }
 
 func (c *compactionRunner) checkDue() {
-	c.host.active().replica.TickCompaction(c.seams.Clock.Now(), c.clocks.agrees())
+	agreed := c.clocks.agrees() // first, as in retain
+	c.host.active().replica.TickCompaction(c.seams.Clock.Now(), agreed)
 }
 
 func (c *compactionRunner) pollEnd(follower partitions.Placed) {

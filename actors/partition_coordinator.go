@@ -225,8 +225,9 @@ func (c *coordination) tick() {
 		c.pause = 0
 	}
 	if c.term != 0 && c.pause == 0 {
-		c.coordinator.DoubtClock(!c.clocks.agrees())
-		c.coordinator.Tick(c.host.moment())
+		agreed, now := c.clocks.agrees(), c.host.moment()
+		c.coordinator.DoubtClock(!agreed || c.host.active().replica.Misdated(now))
+		c.coordinator.Tick(now)
 	}
 }
 

@@ -137,6 +137,7 @@ func (p *partition) finishTurn() {
 	p.allowDeferral()
 	p.publishLimitUsage()
 	p.publishProducers()
+	p.times.publish(p.current.replica.TimeRange())
 	p.cached.Store(int64(p.current.replica.CachedBytes()))
 	p.tierBacklog.Store(p.current.replica.Tiering().Status().Backlog)
 	if p.check {

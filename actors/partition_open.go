@@ -83,6 +83,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Prove: o.afterFailure, Congested: s.congested, Buffers: s.entryBuffers(), SerialWrites: true, Queues: s.queueConfig,
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts }, FollowerReads: s.followerReads,
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip,
+		Clock:     s.clocks.status,
 		Integrity: func() bool { return s.level() >= catalog.Integrity },
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {

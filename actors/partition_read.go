@@ -100,7 +100,8 @@ func (p *partition) survey(q *partitions.Survey) {
 // retain makes the replica check retention, compaction and tiering.
 func (p *partition) retain() {
 	if p.phase == phaseServing {
-		p.current.replica.Retain(p.seams.Clock.Now(), p.clocks.agrees())
+		agreed := p.clocks.agrees() // first, so that it cannot vouch for a reading from before a correction
+		p.current.replica.Retain(p.seams.Clock.Now(), agreed)
 		p.compaction.checkDue()
 		p.tier.checkDue()
 	}

@@ -1,10 +1,10 @@
 package actors
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"troupe/partitions"
@@ -19,13 +19,14 @@ import (
 //	10 clock     time i64: the sender's wall clock, in milliseconds; its magnitude is below maxClockTime
 //
 // The median is right as long as most clocks are. If there are only two and they disagree, either
-// may be wrong, so neither broker deletes.
+// may be wrong, so neither broker deletes. Nor does a member of a cluster that has heard no other clock.
 const (
 	maxClockTime = 1 << 60
 
 	clockTicks         = 20               // between two frames
 	clockRecent        = 5 * time.Second  // older samples are ignored if there are newer ones
 	clockSampleTimeout = 10 * time.Second // how long a starting broker waits for missing samples
+	clockSettleTime    = 3 * time.Second  // after a pause or a sleep, all samples are fresh again by then
 	maxClockSkew       = id.Timestamp(time.Minute / time.Millisecond)
 )
 
@@ -47,49 +48,117 @@ func (r *frameReader) clock() (id.Timestamp, error) {
 	return t, r.end("clock")
 }
 
-// clocks holds the result of comparing this broker's wall clock with the others. Only the ticker
-// writes it.
+// clocks compares this broker's wall clock with the others. Only the ticker writes it.
 type clocks struct {
-	since   time.Duration          // monotonic time of the first comparison, or 0
-	problem atomic.Pointer[string] // a message for operators; "" if the clocks agree, and nil while that is unknown
+	clusterClock
+	alone func() bool // reports whether the cluster has no other broker
+
+	since    time.Duration // monotonic time at which the wait for samples began, or 0
+	disputed time.Duration // monotonic time since which the clocks disagree, or 0
 }
 
-// agrees reports whether the clock can be trusted for deleting records by age.
-func (c *clocks) agrees() bool {
-	p := c.problem.Load()
-	return p != nil && *p == ""
+// useClusterClock makes all actors read the time through s.clocks.
+func (s *shared) useClusterClock() {
+	s.clocks.Clock, s.seams.Clock = s.seams.Clock, &s.clocks.clusterClock
+	s.clocks.alone = func() bool {
+		state := s.newest.Load()
+		return s.seams.Peers == nil || state != nil && state.Nodes[s.node] != nil && s.otherMembers(state) == 0
+	}
 }
 
-// compareClocks checks whether the local wall clock agrees with the others. A broker without peers
-// trusts its own.
-func (s *shared) compareClocks() {
-	known := s.clocks.problem.Load()
-	if s.seams.Peers == nil {
-		if known == nil {
-			s.clocks.problem.Store(new(string))
+func (s *shared) otherMembers(state *catalog.State) (count int) {
+	for n, node := range state.Nodes { // any order: only counted
+		if n != s.node && node.State != catalog.Gone {
+			count++
 		}
+	}
+	return count
+}
+
+// status implements partitions.Options.Clock. A single broker trusts its own clock.
+func (c *clocks) status() partitions.ClockStatus {
+	if v := c.verdict.Load(); v != nil {
+		return v.ClockStatus
+	}
+	return partitions.ClockStatus{Agreed: c.alone()}
+}
+
+// agrees reports whether the clock can be trusted for deleting anything by age.
+func (c *clocks) agrees() bool { return c.status().Agreed }
+
+// compareClocks checks whether the local wall clock agrees with the others, and which time most show.
+func (s *shared) compareClocks() {
+	c := &s.clocks
+	if c.alone() {
+		c.verdict.Store(nil)
+		c.since, c.disputed = 0, 0
 		return
 	}
 	if s.level() < catalog.Retention {
 		return // brokers do not send their time, and no topic has a retention time
 	}
-	now := s.seams.Clock.Now()
-	if s.clocks.since == 0 {
-		s.clocks.since = max(1, now.Elapsed)
-	}
+	now, last := c.local(), c.verdict.Load()
+	c.since = cmp.Or(c.since, max(1, now.Elapsed))
 	others, all := s.otherClocks(now)
-	if known == nil && !all && now.Elapsed-s.clocks.since < clockSampleTimeout {
-		return
+	if last == nil {
+		_, votes := commonTime(others)
+		if !all && 2*votes <= s.otherMembers(s.newest.Load())+1 && now.Elapsed-c.since < clockSampleTimeout {
+			return
+		}
+		last = new(clockVerdict)
 	}
-	problem := disagreement(others)
-	switch was := known != nil && *known != ""; {
-	case problem != "" && !was:
-		s.log.Warn("clock skew detected", "problem", problem)
-	case problem == "" && was:
+	v := c.judge(*last, now, others)
+	switch {
+	case v.unheard: // the brokers that are down are logged
+	case !v.Agreed && (last.problem == "" || last.unheard):
+		s.log.Warn("clock skew detected", "problem", v.problem)
+	case v.Agreed && last.problem != "" && !last.unheard:
 		s.log.Info("clock skew resolved")
 	}
-	s.clocks.problem.Store(&problem)
+	c.verdict.Store(&v)
 }
+
+// judge returns the verdict that follows v. others has how far the other clocks are ahead of now.
+func (c *clocks) judge(v clockVerdict, now partitions.Moment, others []id.Timestamp) clockVerdict {
+	ahead, votes := commonTime(others)
+	v.unheard, v.problem = len(others) == 0, disagreement(others)
+	majority := !v.unheard && 2*votes > len(others)+1
+	switch {
+	case v.unheard:
+		v.problem = "no other broker has confirmed this broker's clock since it started, so time-based retention " +
+			"is paused; check the clock, and that the other brokers are running"
+	case v.problem == "" && !majority:
+		v.problem = "no majority of the brokers' clocks agrees, so time-based retention is paused; correct the clocks"
+	}
+	if v.Agreed = v.problem == ""; v.Agreed {
+		c.disputed, v.known, v.settled = 0, now, false
+	} else {
+		c.disputed = cmp.Or(c.disputed, max(1, now.Elapsed))
+		v.settled = now.Elapsed-c.disputed >= clockSettleTime
+		// A sample is too low by the time that it took to arrive, so the highest estimate is the best.
+		theirs, held := now.Time+ahead, v.timeAt(now.Elapsed)
+		if majority && (v.known == partitions.Moment{} || v.settled && (theirs > held || !withinSkew(theirs, held))) {
+			v.known = partitions.Moment{Time: theirs, Elapsed: now.Elapsed}
+		}
+	}
+	v.Confirmed = cmp.Or(v.Confirmed, v.known)
+	return v
+}
+
+// commonTime returns how far the median of all clocks is ahead of the local one, and how many of them,
+// including that one, are close to the median.
+func commonTime(others []id.Timestamp) (ahead id.Timestamp, votes int) {
+	all := append(slices.Clone(others), 0)
+	ahead = median(all)
+	for _, t := range all {
+		if withinSkew(t, ahead) {
+			votes++
+		}
+	}
+	return ahead, votes
+}
+
+func withinSkew(a, b id.Timestamp) bool { return max(a-b, b-a) <= maxClockSkew }
 
 // otherClocks returns how far the other brokers' clocks are ahead of the local one, and whether all
 // have reported since this broker started. If no sample is recent, the last ones count: a clock
@@ -122,7 +191,7 @@ func (s *shared) otherClocks(now partitions.Moment) (ahead []id.Timestamp, all b
 // disagreement returns a message for operators if the local clock is too far from the median, and
 // otherwise "". others has how far the other clocks are ahead.
 func disagreement(others []id.Timestamp) string {
-	if m := median(append(slices.Clone(others), 0)); max(m, -m) <= maxClockSkew {
+	if ahead, _ := commonTime(others); withinSkew(ahead, 0) {
 		return ""
 	}
 	by, where := median(others), "behind"
@@ -150,14 +219,18 @@ func median(all []id.Timestamp) id.Timestamp {
 // retentionPaused returns a message for operators if clock skew pauses time-based retention in a
 // partition that is led here, and otherwise "".
 func (s *shared) retentionPaused(a *address) string {
-	if p := s.clocks.problem.Load(); p != nil && a.ages.Load() && a.leads.Load() != 0 {
-		return *p
+	if v := s.clocks.verdict.Load(); v != nil && a.ages.Load() && a.leads.Load() != 0 {
+		return v.problem
 	}
 	return ""
 }
 
-// clockProblem returns that message once for all partitions.
+// clockProblem returns that message once for all partitions. A lasting skew is a problem even if it
+// pauses nothing here.
 func (n *Node) clockProblem() string {
+	if v := n.shared.clocks.verdict.Load(); v != nil && v.settled && !v.unheard {
+		return v.problem
+	}
 	for _, a := range n.routing.published.Load().addresses() {
 		if p := n.shared.retentionPaused(a); p != "" {
 			return p

@@ -62,9 +62,13 @@ func (h *statusBroadcast) tick() {
 		if !m.Alive || m.Node == h.shared.node {
 			continue
 		}
-		h.sendTime(m)
-		switch p := h.peers.to(m.Node); {
-		case p.newLink.Swap(false) || fullBroadcast || !h.greeted[m.Node]:
+		p := h.peers.to(m.Node)
+		greets := p.newLink.Swap(false) || !h.greeted[m.Node]
+		if greets || h.ticks%clockTicks == 0 {
+			h.sendTime(m)
+		}
+		switch {
+		case greets || fullBroadcast:
 			h.greeted[m.Node] = true
 			h.sendHealth(p)
 			h.sendLeaders(p, h.ledPartitions(addresses))
@@ -138,10 +142,10 @@ func (h *statusBroadcast) sendHealth(p *peer) {
 	}
 }
 
-// sendTime periodically sends the local wall clock to a broker whose version supports that frame.
+// sendTime sends the local wall clock to a broker whose version supports that frame.
 func (h *statusBroadcast) sendTime(m membership.Member) {
-	if h.ticks%clockTicks == 0 && h.level() >= catalog.Retention && m.Level >= catalog.Retention {
-		h.peers.to(m.Node).post(encodedFrame(clockFrame(h.seams.Clock.Now().Time)))
+	if h.level() >= catalog.Retention && m.Level >= catalog.Retention {
+		h.peers.to(m.Node).post(encodedFrame(clockFrame(h.clocks.local().Time)))
 	}
 }
 

@@ -38,8 +38,8 @@ func (r *Router) Cluster() partitions.ClusterView { return r.cluster() }
 // Down returns how many brokers of the cluster are down, as seen from here, and how many there are.
 func (r *Router) Down() (down, of int) { return r.down() }
 
-// Now reads the broker's clocks.
-func (r *Router) Now() partitions.Moment { return r.shared.seams.Clock.Now() }
+// Now reads the broker's clocks. If its wall clock is far off, the time is that of the other brokers.
+func (r *Router) Now() partitions.Moment { return r.shared.clocks.forClients() }
 
 // After calls f once after d, on any goroutine. f must not block.
 func (r *Router) After(d time.Duration, f func()) { r.shared.seams.Clock.After(d, f) }

@@ -32,6 +32,7 @@ type ticker struct {
 	sinceLimits   int           // ticks since the last summarizeLimits
 	sinceJournal  int           // ticks since the last tickJournal
 	last          time.Duration // the monotonic time of the last tick
+	timeAhead     bool          // the last checkTimes found a partition with a time in the future
 }
 
 // nextTick is the ticker's own timer.
@@ -86,7 +87,7 @@ func (t *ticker) tick() {
 		t.removals.pace(0)
 	}
 	t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery
-	if t.sinceRetained == 0 {
+	if t.sinceRetained == 0 || t.clocks.verdict.Load() == nil {
 		t.compareClocks()
 	}
 	t.sinceTended = (t.sinceTended + 1) % tendTicks
@@ -110,6 +111,7 @@ func (t *ticker) tick() {
 		}
 	}
 	if t.sinceRetained == 0 {
+		t.checkTimes(all)
 		t.expireProducers(all)
 	}
 	t.caches.shrink(all, cached)

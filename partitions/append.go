@@ -28,6 +28,7 @@ type leading struct {
 
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
+	redater    redater
 }
 
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.

@@ -14,15 +14,16 @@ import (
 
 // applied is the partition's state as of its last applied entry. A checkpoint stores it.
 //
-// Invariants: logStart ≤ next; index and clock never decrease; next grows only by the records of
-// batches and by recorded gaps. next is the high watermark: every offset below it is durable on a
-// quorum, or in a gap.
+// Invariants: logStart ≤ next; index never decreases, and clock only with an EntryRedate; next grows
+// only by the records of batches and by recorded gaps. next is the high watermark: every offset below
+// it is durable on a quorum, or in a gap.
 type applied struct {
 	index         id.Index
 	term          id.Term
 	next          id.Offset
 	logStart      id.Offset
 	clock         id.Timestamp
+	redating      Redating
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -46,7 +47,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
 	a.producers.restoreTimes(c)
-	a.compaction = c.Compaction
+	a.compaction, a.redating = c.Compaction, c.Redating
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
@@ -58,7 +59,7 @@ func (a *applied) checkpoint() *Checkpoint {
 	return &Checkpoint{
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
-		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier,
+		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier, Redating: a.redating,
 	}
 }
 
@@ -91,6 +92,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.stepExpiry(e)
 	case EntryTier:
 		return a.stepTier(e)
+	case EntryRedate:
+		return a.stepRedate(e)
 	}
 	return nil
 }
@@ -180,6 +183,8 @@ func (r *Replica) applyEntry(e Entry) {
 		r.checkpoint.wanted = r.checkpoint.wanted || producers-a.producers.order.Len() >= checkpointExpired
 	case EntryTier:
 		r.checkpoint.wanted = true // as for EntryCompaction
+	case EntryRedate:
+		r.applyRedate(&e)
 	}
 }
 

@@ -47,6 +47,9 @@ type Checkpoint struct {
 	// Tier is the state of tiered storage. Unlike the other fields, it may be later than Index: a base
 	// has the state that allowed the trim, because a snapshot must say where the trimmed records are.
 	Tier tier.State
+
+	// Redating is zero below feature level 20.
+	Redating Redating
 }
 
 // Configuration is Raft's ConfState: the voters and learners. Every list is sorted.

@@ -91,6 +91,7 @@ func FuzzParseCheckpoint(f *testing.F) {
 	f.Add(transactionalCheckpoint().AppendTo(nil))
 	f.Add((&Checkpoint{TracksGaps: true, Gaps: id.Gaps{{First: 1, Next: 2}}}).AppendTo(nil))
 	f.Add((&Checkpoint{Producers: make([]ProducerState, 1), ProducerTimes: []id.Timestamp{3}}).AppendTo(nil))
+	f.Add((&Checkpoint{Redating: Redating{Index: 2, Time: 3, Peaks: []id.Timestamp{4, 5}}}).AppendTo(nil))
 	f.Add((&Checkpoint{Assignment: 5}).AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := ParseCheckpoint(b)

@@ -22,6 +22,7 @@ import (
 //	6 gaps           see gap_tracking.go
 //	7 producer times see producer_expiry.go
 //	8 tiered storage see tier.State
+//	9 redating       see redate.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -38,6 +39,7 @@ var sections = [...]section{
 	6: {encodeGaps, decodeGaps},
 	7: {encodeProducerTimes, decodeProducerTimes},
 	8: {encodeTier, decodeTier},
+	9: {encodeRedating, decodeRedating},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -26,6 +26,7 @@ type compactionLeader struct {
 	first    id.Index
 	proposal *compactionProposal // the one that is not applied yet
 	previous id.Timestamp        // when Through was last raised
+	latest   id.Timestamp        // the highest time on which next or previous may be based
 
 	// holdRequested is set by HoldCompaction, and turned into holdUntil when the time is known.
 	holdRequested bool
@@ -229,11 +230,16 @@ func (c *compactor) plan(now Moment, agreed bool) {
 	case len(l.requests) == 0 && (c.outdated() || now.Elapsed < l.holdUntil):
 		return
 	}
-	point := c.currentPoint()
+	point, believed := c.currentPoint(), c.host.Believe(now).Time
+	if believed < l.latest { // the clock was set back
+		l.next, l.previous = planTrigger{}, min(l.previous, believed)
+	}
+	l.latest = believed
 	p := CompactionPlan{
-		Settings: s, term: c.term, now: c.host.Believe(now).Time, previous: l.previous, requests: l.requests,
+		Settings: s, term: c.term, now: believed, previous: l.previous, requests: l.requests,
 		dirty: logSource{log: c.options.Log, from: max(point.Through, c.applied.logStart), first: c.log.first, last: c.applied.index},
 		clean: c.manifest.Bytes(), logBytes: c.options.Log.Size().Bytes, purged: point.Purged, stable: c.applied.stable(),
+		redated: c.applied.redating.point(),
 	}
 	if agreed {
 		p.purged = max(p.purged, c.applied.compaction.purgeable(p.now, s.DeleteRetention))
@@ -261,7 +267,9 @@ func (c *compactor) planned(p *CompactionPlan, err error, now Moment) {
 		c.respond(p.requests, fmt.Errorf("%w: cannot determine the offset to compact up to: %v", ErrNotReady, err))
 		return
 	}
-	l.next = p.next
+	if p.redated == c.applied.redating.point() {
+		l.next = p.next
+	}
 	if len(p.requests) == 0 && (l.holdRequested || now.Elapsed < l.holdUntil) && p.Proposes() {
 		l.next = planTrigger{}
 		return

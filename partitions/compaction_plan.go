@@ -35,6 +35,7 @@ type CompactionPlan struct {
 	logBytes int64        // LogSize.Bytes
 	purged   id.Offset    // how far tombstones may be removed
 	purges   bool         // raising Purged that far would remove a tombstone
+	redated  redatePoint
 
 	through id.Offset // found, or 0
 	next    planTrigger
@@ -118,7 +119,7 @@ func (p *CompactionPlan) firstDirty(log Log, lo, hi id.Index) (b loggedBatch, fo
 	e, s, found, err := findEntry(log, lo, hi+1, func(e *Entry, s Span) bool {
 		return e.Type == EntryBatch && s.Next > p.dirty.from
 	})
-	return loggedBatch{e.Index, s.Next, e.AppendTime}, found, err
+	return loggedBatch{e.Index, s.Next, p.redated.timeOf(&e)}, found, err
 }
 
 // bytesAfter returns the size of the log from the batch after b on. A pass through b frees the rest,
@@ -134,7 +135,7 @@ func (p *CompactionPlan) bytesAfter(log Log, b loggedBatch) (int64, error) {
 	return StoreOf(log).BytesFrom(next.index)
 }
 
-// newestEligible finds the last batch that may be compacted, by binary search: entry times never
+// newestEligible finds the last batch that may be compacted, by binary search: their times never
 // decrease.
 func (p *CompactionPlan) newestEligible(log Log, oldest loggedBatch) (b loggedBatch, found bool, err error) {
 	for lo, hi := oldest.index, p.dirty.last; lo <= hi; {

@@ -34,9 +34,9 @@
 //     wall clock, so it may be older than the record before it, as in Kafka. Nothing relies on
 //     ordered timestamps: a search by time finds the first record that is new enough, wherever it
 //     is.
-//   - The entry time lets all replicas agree on what has expired. It never decreases. A wall clock
-//     that jumps ahead and is soon corrected advances it by at most a minute. A new leader
-//     continues from the latest entry time in the log.
+//   - The entry time lets all replicas agree on what has expired. A wall clock that jumps ahead and
+//     is soon corrected advances it by at most a minute. A new leader continues from the latest
+//     entry time in the log, and goes back only to repair a time in the future (redate.go).
 //
 // # Features
 //

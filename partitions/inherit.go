@@ -147,6 +147,8 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 		switch {
 		case e.Type == EntryConfiguration || e.Type == EntryTier:
 			*e = Entry{Index: e.Index, Term: e.Term, Type: EntryEmpty}
+		case e.Type == EntryRedate:
+			i.clock = e.AppendTime
 		case e.Type == EntryBatch && i.diverged:
 			e.Type, e.Payload = EntryGap, Gap{First: first, Next: i.next}.AppendTo(nil)
 		}

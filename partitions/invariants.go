@@ -53,7 +53,8 @@ func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) 
 	}
 	holds(l.next == next, "the next offset must equal the end offset of the last proposal", l.next, next)
 	holds(r.applied.tier.End <= r.applied.next, "a leader must have applied all tiered records", r.applied.tier.End, r.applied.next)
-	holds(l.clock >= r.applied.clock, "entry timestamps must not decrease", l.clock, r.applied.clock)
+	holds(l.clock >= r.applied.clock || l.redater.proposed > r.applied.index,
+		"entry timestamps must not decrease", l.clock, r.applied.clock)
 	holds(l.bytes == bytes, "the in-flight byte count must equal the total size of the pending proposals", l.bytes,
 		bytes)
 	holds(r.applied.configuration.votes(r.options.Replica), "a leader must be a voter", r.options.Replica, r.applied.configuration)

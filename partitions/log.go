@@ -33,6 +33,9 @@ const (
 	EntryExpiry EntryType = 9
 	// EntryTier sets the tier.State. It uses no offset, and needs feature level 15.
 	EntryTier EntryType = 10
+	// EntryRedate sets the entry time, even to an earlier one: see redate.go. It uses no offset, and
+	// needs feature level 20.
+	EntryRedate EntryType = 11
 )
 
 // Entry is one entry of the log. It is immutable once it is proposed or read, because its Payload
@@ -41,7 +44,7 @@ type Entry struct {
 	Index      id.Index
 	Term       id.Term
 	Type       EntryType
-	AppendTime id.Timestamp // from entryClock, so it never decreases; 0 for Raft's own entries
+	AppendTime id.Timestamp // from entryClock; 0 for Raft's own entries
 	Payload    []byte
 }
 

@@ -50,7 +50,7 @@ func (r *Replica) OldestProducerTime() id.Timestamp {
 // After an outage or a jump of the clock, even a producer that is still retrying a batch looks idle.
 // So nothing expires until the replica has been open, with a steady clock, for a while.
 func (r *Replica) ExpireProducers(now Moment, idle time.Duration) {
-	if r.writable(false) != nil || r.leading.lastExpiry > r.applied.index {
+	if r.writable(false) != nil || r.leading.lastExpiry > r.applied.index || r.Misdated(now) {
 		return
 	}
 	cutoff := r.Believe(now).Time - id.Timestamp(idle.Milliseconds())

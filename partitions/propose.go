@@ -10,8 +10,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// entryTime returns the time of the next entry that the leader proposes. It never decreases.
-func (r *Replica) entryTime(now Moment) id.Timestamp { return max(r.leading.clock, r.clock.read(now)) }
+// entryTime returns the time of the next entry that the leader proposes.
+func (r *Replica) entryTime(now Moment) id.Timestamp {
+	trusted := r.trustedTime(now)
+	r.clock.used = true
+	return max(r.leading.clock, trusted)
+}
 
 // proposeEntry passes an entry to Raft and returns its index. Before the next proposal, the caller must
 // drain Raft or record the index where nextIndex finds it.

@@ -66,6 +66,8 @@ type queueHost interface {
 	serving() error
 	unsettled(from id.Offset) error
 	entryTime(now Moment) id.Timestamp
+	Believe(now Moment) Moment
+	doubtsTime(now Moment) bool
 	proposeQueueEntry(at id.Timestamp, payload []byte) error
 	keptBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
 }
@@ -100,7 +102,8 @@ func (s *queueServer) bounds() queues.Bounds {
 // current view of the partition.
 func (s *queueServer) ensureLeader(now Moment) (*queues.Leader, queues.View) {
 	view := queues.View{Bounds: s.bounds(), Time: s.host.entryTime(now), Now: now.Elapsed}
-	view.Gaps = &s.applied.gaps
+	view.Gaps, view.Redated = &s.applied.gaps, s.applied.redating.Time
+	view.Ahead, view.Doubted = view.Time-s.host.Believe(now).Time, s.host.doubtsTime(now)
 	if s.leader == nil {
 		s.leader = queues.NewLeader(s, s.lookup, s.term, s.applied.queues, view)
 	}

@@ -51,6 +51,9 @@ type Options struct {
 	// MayCheckpoint reports whether a checkpoint that is not urgent may be saved now. If not, the replica
 	// asks again at each tick, for a few seconds. nil: it may.
 	MayCheckpoint func() bool
+	// Clock returns how the broker's clock compares with the others. nil: it is as the last call of Retain
+	// or TickCompaction said, and is not confirmed.
+	Clock func() ClockStatus
 	// RoundTrip returns the recent round-trip time to another broker, or 0 if it is unknown or the link is
 	// down. nil: it is unknown.
 	RoundTrip func(id.Node) time.Duration

@@ -48,7 +48,10 @@ func (r *Replica) HoldCompactionToCompare() { r.compactor.holdToCompare() }
 
 // TickCompaction does a leader's part of compaction. Call it every second or so, and after Compact.
 // agreed is as for Retain: without it, no decision that protects records by their age is made.
-func (r *Replica) TickCompaction(now Moment, agreed bool) { r.compactor.tick(now, agreed) }
+func (r *Replica) TickCompaction(now Moment, agreed bool) {
+	r.checkTime(now, agreed)
+	r.compactor.tick(now, agreed && !r.Misdated(now))
+}
 
 // Polled takes the compacted end of a replica in Outbox.Polls, or 0 if it did not respond.
 func (r *Replica) Polled(replica id.Replica, end id.Offset) { r.compactor.polled(replica, end) }

@@ -77,13 +77,14 @@ type Survey struct {
 }
 
 // Retain starts a Survey if records may have expired. It does nothing unless the replica leads.
-// Call it about once a second, even if the replica is Idle.
+// Call it about once a second, even if the replica is Idle. It also repairs a wrong entry time.
 //
 // A record's timestamp is compared with the lower of the wall clock and the trusted time (see
 // entryClock). So a clock that jumps ahead deletes nothing until it is trusted, and one that is set
 // back deletes nothing early. Only other brokers can reveal a clock that was already wrong when the
 // replica opened, so nothing is deleted by age unless agreed says that their clocks match.
 func (r *Replica) Retain(now Moment, agreed bool) {
+	r.checkTime(now, agreed)
 	retention := r.options.Settings.Retention
 	if retention == (Retention{}) || r.serving() != nil {
 		return
@@ -97,7 +98,7 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
 		return
 	}
-	clock := min(now.Time, r.clock.read(now))
+	clock := r.Believe(now).Time
 	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(retention.Millis)
 	if retention.BySize {
 		if size := r.options.Log.Size().Bytes + r.applied.tier.Bytes; size > retention.Bytes && size != r.retaining.size {

@@ -9,13 +9,15 @@ import (
 
 // appendedSearch is the state of a Search for OffsetAppended. Append times never decrease along the
 // log, so it is a binary search over the entries. It approaches from the end, where the result usually is.
+// Below an EntryRedate, a time that was too high can only make the result too low.
 //
 // Invariant: the batches below lo were appended before Search.Time. Those from hi on were not, and
 // begin at or above Search.Until.
 type appendedSearch struct {
-	lo, hi id.Index
-	stride id.Index // the max distance of the next probe from hi; 0 in a search by timestamp
-	passed bool     // an entry from before Search.Time was found
+	lo, hi  id.Index
+	stride  id.Index // the max distance of the next probe from hi; 0 in a search by timestamp
+	passed  bool     // an entry from before Search.Time was found
+	redated redatePoint
 }
 
 // narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the
@@ -34,7 +36,7 @@ func (s *Search) narrow(log Log) error {
 			return fmt.Errorf("cannot read the log from entry %d (%v): %w", mid, err, ErrNotReady)
 		case !found:
 			a.hi = mid
-		case e.AppendTime < s.Time:
+		case min(e.AppendTime, a.redated.timeOf(&e)) < s.Time:
 			a.lo, a.passed = e.Index+1, true
 		default:
 			a.hi, s.Until = mid, max(min(s.Until, span.First), s.From)

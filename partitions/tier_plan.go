@@ -52,6 +52,7 @@ type TierPlan struct {
 	tierPlanInput
 	now         id.Timestamp
 	first, last id.Index // the applied entries
+	redated     redatePoint
 
 	until   id.Offset    // the records from tierPlanInput.from to here may be uploaded
 	due     id.Timestamp // when the record at until leaves local retention by age
@@ -79,12 +80,12 @@ func (t *Tiering) Plan(now Moment) *TierPlan {
 			settings: settings, term: t.term, from: t.firstLocal(), stable: t.applied.stable(),
 			segmentBytes: int64(t.limits.TierSegmentBytes),
 		},
-		now: t.host.Believe(now).Time, first: t.log.first, last: t.applied.index,
+		now: t.host.Believe(now).Time, first: t.log.first, last: t.applied.index, redated: t.applied.redating.point(),
 	}
 	if t.applied.tier.Segments < smallTierSegments {
 		p.segmentBytes = min(p.segmentBytes, settings.SegmentBytes)
 	}
-	if p.tierPlanInput == l.last.tierPlanInput && p.now < l.last.due {
+	if p.tierPlanInput == l.last.tierPlanInput && l.last.now <= p.now && p.now < l.last.due {
 		return nil
 	}
 	if p.counted = p.from; p.from == l.last.from && l.last.counted > p.from {
@@ -149,7 +150,7 @@ func (p *TierPlan) searchByAge(log Log) error {
 	}
 	// A timestamp in the future would keep all later records local, so the time of the append decides.
 	s := Search{Time: cutoff, From: at, Until: p.stable, appended: appendedSearch{lo: p.first, hi: p.last + 1, stride: 1}}
-	s.Answer.Offset = p.stable
+	s.Answer.Offset, s.appended.redated = p.stable, p.redated
 	if store := StoreOf(log); store != nil { // see logSource.open
 		s.appended.hi = min(p.last, store.FrontIndex(math.MaxInt64)) + 1
 	}

@@ -176,6 +176,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 			if err := a.step(e); err != nil {
 				return nil, err
 			}
+			redateMachine(stateMachine, &e)
 			if stateMachine != nil && e.Type == EntryBatch {
 				if err, failed := stateMachine.Apply(at, e.Payload).(error); failed {
 					return nil, err

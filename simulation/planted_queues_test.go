@@ -59,7 +59,7 @@ var plantedInQueues = []bug{
 	},
 	{
 		name:    "a new leader ends all delays",
-		changes: []change{{"partitions/queues/timers.go", "left := int64(r.Until - l.view.Time)", "left := int64(0)"}},
+		changes: []change{{"partitions/queues/timers.go", "left := v.remaining(r)", "left := int64(0)"}},
 		found:   []string{"queue-early"}, workloads: "queues", nodes: "3", faults: "stop,move",
 	},
 	{

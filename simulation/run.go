@@ -257,7 +257,7 @@ func (w *World) settle(admin *Admin) {
 
 func (w *World) checkHistory(complete bool) *oracle.Violation {
 	o := oracle.New(&w.history, w.deleted)
-	o.Harmed, o.Clocks = w.damageMap.excuses(), &oracle.Clocks{Start: epoch, Wrong: w.wrongClocks}
+	o.Harmed, o.Clocks = w.damageMap.excuses(), &oracle.Clocks{Start: epoch, Wrong: w.wrongClocks, Believed: w.wrongClocks, Delay: settleTimeout}
 	return o.Judge(complete)
 }
 

@@ -62,6 +62,7 @@ func (k *keyedLog) lead() {
 	k.replica, err = partitions.New(partitions.Options{
 		Partition: testPartition, Replica: testReplica, Node: 9, Log: k.log, Limits: keyedLimits,
 		Settings: keyedSettings, Queues: func(queues.ID) (*queues.Config, bool) { return keyedQueue, false },
+		Integrity: func() bool { return true },
 	}, k.now)
 	must(k.t, err)
 	must(k.t, k.settle())

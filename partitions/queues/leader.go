@@ -38,6 +38,10 @@ type View struct {
 	Time id.Timestamp  // entry time
 	Now  time.Duration // monotonic
 	Gaps *id.Gaps      // the partition's current gaps; may be nil
+
+	Ahead   id.Timestamp // how far Time is ahead of the leader's clock
+	Redated id.Timestamp // the time of the partition's last EntryRedate, or 0
+	Doubted bool         // the leader's clock may be wrong
 }
 
 // count returns how many offsets from start to below end are outside gaps.
@@ -72,6 +76,8 @@ type Leader struct {
 	lookup Lookup
 	term   id.Term
 	view   View
+	// doubted is set while the inherited timers have their full duration, because of View.Doubted.
+	doubted bool
 
 	queues []*queue // in ascending order of their IDs
 	// dropped is Table.Dropped, including the uncommitted updates.
@@ -104,6 +110,7 @@ type call struct {
 // NewLeader returns the leader of a term. The table must reflect all entries of earlier terms.
 func NewLeader(host Host, lookup Lookup, term id.Term, table Table, view View) *Leader {
 	l := &Leader{host: host, lookup: lookup, term: term, view: view, dropped: slices.Clone(table.Dropped), due: true}
+	l.doubted = view.Doubted
 	for _, s := range table.States {
 		l.queues = append(l.queues, l.inherit(s))
 	}
@@ -254,6 +261,12 @@ func (l *Leader) Due(b Bounds) bool { return l.due || len(l.queues) > 0 && b != 
 // once a second even if it is not due.
 func (l *Leader) Serve(view View) {
 	l.view, l.due, l.wakeAt = view, false, Never
+	if l.doubted && !view.Doubted {
+		l.doubted = false
+		for _, q := range l.queues {
+			q.resumeTimers()
+		}
+	}
 	for i := 0; i < len(l.queues); i++ {
 		q := l.queues[i]
 		switch config, deleted := l.lookup(q.Queue); {

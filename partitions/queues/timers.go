@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 // shorter. Its holder could neither renew nor acknowledge during the election.
 const takeoverGrace = 3 * time.Second
 
+// distantEnd is Range.Until if the leader does not know the time. The next leader then starts the timer anew.
+const distantEnd id.Timestamp = 1 << 60
+
 // timed starts the timer of a lock or delay.
 func (q *queue) timed(r Range, d time.Duration) Range {
 	v := &q.leader.view
@@ -18,6 +22,9 @@ func (q *queue) timed(r Range, d time.Duration) Range {
 	r.Millis = int32((d + time.Millisecond - 1) / time.Millisecond)
 	// Entry times are truncated, both here and at the next leader.
 	r.Until, r.deadline = v.Time+id.Timestamp(r.Millis)+2, v.Now+d
+	if v.Doubted {
+		r.Until = distantEnd
+	}
 	return r
 }
 
@@ -25,19 +32,39 @@ func (q *queue) timed(r Range, d time.Duration) Range {
 func (l *Leader) inherit(s *State) *queue {
 	q := newQueue(l, *s)
 	q.Ranges = slices.Clone(s.Ranges)
+	q.resumeTimers()
+	return q
+}
+
+// resumeTimers sets the deadlines from the stored ends. It postpones none that is already set.
+func (q *queue) resumeTimers() {
+	v := &q.leader.view
 	for i := range q.Ranges {
 		r := &q.Ranges[i]
 		if r.Phase != Locked && r.Phase != Delayed {
 			continue
 		}
-		left := int64(r.Until - l.view.Time)
+		left := v.remaining(r)
 		if r.Phase == Locked {
 			left = max(left, takeoverGrace.Milliseconds())
 		}
-		r.deadline = l.view.Now + time.Duration(min(max(left, 0), int64(r.Millis)))*time.Millisecond
+		deadline := v.Now + time.Duration(min(max(left, 0), int64(r.Millis)))*time.Millisecond
+		r.deadline = min(cmp.Or(r.deadline, Never), deadline)
 		q.expiry = min(q.expiry, r.deadline)
 	}
-	return q
+}
+
+// remaining returns an upper bound on the milliseconds that are left of a lock or delay.
+func (v *View) remaining(r *Range) int64 {
+	if v.Doubted || r.Until == distantEnd {
+		return int64(r.Millis)
+	}
+	duration := id.Timestamp(r.Millis) + 2 // as in timed
+	start := r.Until - duration
+	if v.Redated != 0 && (start < v.Redated || start > v.Time) {
+		start = v.Redated
+	}
+	return int64(start + duration - (v.Time - v.Ahead))
 }
 
 // expire ends the locks and delays whose time is over.

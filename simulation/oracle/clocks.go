@@ -14,10 +14,18 @@ type WrongClock struct {
 	Ahead        time.Duration
 }
 
+func (c *WrongClock) overlaps(from, until time.Duration) bool {
+	return c.Since <= until && from <= c.Until
+}
+
 // Clocks describes the brokers' wall clocks during a run.
 type Clocks struct {
 	Start id.Timestamp // the true time at the start of the run
 	Wrong []*WrongClock
+	// While its own clock is wrong, a broker may use the true time or one of the Believed clocks, as it
+	// was up to Delay ago. Once brokers have believed a clock, they may keep to it in the same way.
+	Believed []*WrongClock
+	Delay    time.Duration
 }
 
 // sinceStart converts a timestamp to the time since the start of the run.
@@ -50,7 +58,10 @@ func (o *Oracle) shown(t id.Timestamp, from, until time.Duration) bool {
 		right := o.Clocks.sinceStart(t) - ahead
 		return from-time.Millisecond <= right && right <= until // timestamps are truncated to milliseconds
 	}
-	return between(0, from, until) || slices.ContainsFunc(o.Clocks.Wrong, func(w *WrongClock) bool {
-		return between(w.Ahead, max(from, w.Since), min(until, w.Until))
-	})
+	own := func(w *WrongClock) bool { return between(w.Ahead, max(from, w.Since), min(until, w.Until)) }
+	overlaps := func(w *WrongClock) bool { return w.overlaps(from, until) }
+	believed := func(w *WrongClock) bool { return overlaps(w) && between(w.Ahead, from-o.Clocks.Delay, until) }
+	return between(0, from, until) || slices.ContainsFunc(o.Clocks.Wrong, own) ||
+		between(0, from-o.Clocks.Delay, until) && slices.ContainsFunc(o.Clocks.Wrong, overlaps) ||
+		slices.ContainsFunc(o.Clocks.Believed, believed)
 }

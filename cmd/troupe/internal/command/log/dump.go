@@ -163,6 +163,8 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 		}
 	case partitions.EntryExpiry:
 		d.Type = "producer expiry"
+	case partitions.EntryRedate:
+		d.Type = "redate"
 	case partitions.EntryLogStart:
 		d.Type = "log start"
 		if len(e.Payload) == 8 {

@@ -1,0 +1,19 @@
+package groups
+
+import "troupe/partitions/id"
+
+// Clock returns the newest time of a command.
+func (f *StateMachine) Clock() id.Timestamp { return f.clock }
+
+// Redate applies a partitions.EntryRedate: every empty group starts to age anew.
+func (f *StateMachine) Redate(at id.Timestamp) {
+	f.clock = at
+	for _, g := range f.groups { // any order: independent
+		if len(g.Members) == 0 {
+			g.Emptied = at
+		}
+	}
+	for _, t := range f.pending.transactions { // any order: independent
+		t.Started = min(t.Started, at)
+	}
+}

@@ -1,0 +1,191 @@
+package partitions
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// A leader with a wrong clock can leave an entry time far in the future, and nothing would age until
+// that date. A later leader repairs it with an EntryRedate, which has no payload. The entry's own time
+// becomes the entry time, and everything older counts as written at that moment. That is an upper bound
+// on the true times, so state expires up to one period late, but never early.
+//
+// The leader that goes back may itself be the one with the wrong clock, and the correction of that clock
+// would then age everything at once. So the partition remembers the time that it went back from, and is
+// redated again when a clock reaches it.
+
+const (
+	// maxTimeAhead is how far the entry time may be ahead of the leader's clock. Two clocks that count as
+	// agreeing can differ by this much.
+	maxTimeAhead = id.Timestamp(2 * JumpMost / time.Millisecond)
+	// maxPeaks bounds Redating.Peaks. The lowest one is dropped.
+	maxPeaks = 8
+)
+
+// Redating is the part of the applied state that an EntryRedate changes. It is zero if there was none.
+type Redating struct {
+	Index id.Index     // of the last EntryRedate
+	Time  id.Timestamp // of that entry
+	// Peaks are the entry times that the partition went back from. They ascend, and are above Time. The
+	// slice is shared with checkpoints and never modified.
+	Peaks []id.Timestamp
+}
+
+// datedMachine is a StateMachine whose state expires by the timestamps of its commands.
+type datedMachine interface {
+	// Clock returns the newest of those timestamps.
+	Clock() id.Timestamp
+	// Redate sets the clock, and every time by which something expires.
+	Redate(at id.Timestamp)
+}
+
+// redateMachine applies an entry to m, which may be nil, if it is an EntryRedate.
+func redateMachine(m StateMachine, e *Entry) {
+	if dated, ok := m.(datedMachine); ok && e.Type == EntryRedate {
+		dated.Redate(e.AppendTime)
+	}
+}
+
+// stepRedate applies an EntryRedate.
+func (a *applied) stepRedate(e Entry) error {
+	if len(e.Payload) != 0 {
+		return fmt.Errorf("entry %d redates the partition, but has a payload: %w", e.Index, ErrDamaged)
+	}
+	at := e.AppendTime
+	peaks := append(slices.Clone(a.redating.Peaks), a.clock)
+	slices.Sort(peaks)
+	peaks = slices.DeleteFunc(slices.Compact(peaks), func(t id.Timestamp) bool { return t <= at })
+	a.clock, a.redating = at, Redating{Index: e.Index, Time: at, Peaks: nilIfEmpty(peaks[max(0, len(peaks)-maxPeaks):])}
+
+	for p := a.producers.order.Front(); p != nil; p = p.Next() {
+		p.Value.(*trackedProducer).usedAt = at
+	}
+	for _, t := range a.transactions.open {
+		t.Started = min(t.Started, at) // it is only displayed
+	}
+	if marks := a.compaction.Marks; len(marks) > 0 {
+		a.compaction.Marks = []SettledMark{{marks[len(marks)-1].Offset, at}}
+	}
+	return nil
+}
+
+// redatePoint is the last EntryRedate, for searches of the log.
+type redatePoint struct {
+	index id.Index
+	time  id.Timestamp
+}
+
+func (d *Redating) point() redatePoint { return redatePoint{d.Index, d.Time} }
+
+// timeOf returns the time from which an entry ages. It never decreases along the log.
+func (p redatePoint) timeOf(e *Entry) id.Timestamp {
+	if e.Index < p.index {
+		return p.time
+	}
+	return e.AppendTime
+}
+
+// redater is a leader's state for proposing an EntryRedate.
+type redater struct {
+	proposed id.Index // of the newest one
+	// While the entry time is too far ahead, waiting is set, and since is the monotonic time at which that
+	// was noticed.
+	waiting bool
+	since   time.Duration
+}
+
+// TimeRange returns the times that fit the partition's state: from first to below next. While a leader's
+// clock is outside that range, the owner must call Retain, whatever the topic's settings are.
+func (r *Replica) TimeRange() (first, next id.Timestamp) {
+	newest := r.applied.clock
+	if dated, ok := r.stateMachine.(datedMachine); ok {
+		newest = max(newest, dated.Clock())
+	}
+	switch peaks := r.applied.redating.Peaks; {
+	case r.clock.misdated && r.integrity():
+		next = math.MinInt64
+	case len(peaks) > 0:
+		next = peaks[0]
+	default:
+		next = math.MaxInt64
+	}
+	return newest - maxTimeAhead, next
+}
+
+// Misdated reports whether the state may look older than it is, until an EntryRedate is applied. Nothing
+// must expire meanwhile.
+func (r *Replica) Misdated(now Moment) bool {
+	believed := r.Believe(now).Time
+	_, next := r.TimeRange()
+	return believed >= next
+}
+
+// checkTime makes a leader propose an EntryRedate if one is needed. That works on a full disk, because
+// compaction can free it.
+func (r *Replica) checkTime(now Moment, agreed bool) {
+	r.clock.disputed = !agreed
+	d := &r.leading.redater
+	if !agreed || r.serving() != nil || !r.integrity() || d.proposed > r.applied.index {
+		return
+	}
+	at := r.Believe(now).Time
+	first, next := r.TimeRange()
+	ahead := now.Time < first && at == now.Time
+	if ahead != d.waiting {
+		d.waiting, d.since = ahead, now.Elapsed
+	}
+	// If no other broker confirms the clock, it may just not have been set yet.
+	trusted := r.clockStatus().Confirmed != Moment{} || now.Elapsed-d.since >= JumpTrust
+	switch {
+	case ahead && trusted:
+	case at >= next:
+		at = r.entryTime(now)
+	default:
+		return
+	}
+	if index, err := r.proposeEntry(EntryRedate, at, nil); err == nil { // otherwise the next call tries again
+		*d = redater{proposed: index}
+		r.drain()
+	}
+}
+
+// applyRedate performs the side effects of an EntryRedate in a running replica.
+func (r *Replica) applyRedate(e *Entry) {
+	redateMachine(r.stateMachine, e)
+	r.clock.misdated = false
+	r.compactor.replan()
+}
+
+// The checkpoint section of a Redating, little endian:
+//
+//	+-----------+----------+-----------+------------------+
+//	| index u64 | time i64 | count u32 | count × peak i64 |
+//	+-----------+----------+-----------+------------------+
+func encodeRedating(c *Checkpoint, dst []byte) []byte {
+	d, le := &c.Redating, binary.LittleEndian
+	if d.Index == 0 {
+		return dst
+	}
+	dst = le.AppendUint64(le.AppendUint64(dst, uint64(d.Index)), uint64(d.Time))
+	dst = le.AppendUint32(dst, uint32(len(d.Peaks)))
+	for _, peak := range d.Peaks {
+		dst = le.AppendUint64(dst, uint64(peak))
+	}
+	return dst
+}
+
+func decodeRedating(c *Checkpoint, d *decoder) {
+	c.Redating = Redating{Index: id.Index(d.u64()), Time: id.Timestamp(d.u64())}
+	previous := c.Redating.Time
+	for range d.count(8) {
+		peak := id.Timestamp(d.u64())
+		d.short = d.short || peak <= previous
+		c.Redating.Peaks, previous = append(c.Redating.Peaks, peak), peak
+	}
+	d.short = d.short || c.Redating.Index == 0
+}
