@@ -39,6 +39,7 @@ type group struct {
 	committed   []id.Term
 	next        id.Offset    // the offset after the last committed batch; -1 if unknown
 	time        id.Timestamp // of the newest committed entry that has a timestamp
+	timed       id.Index     // the last entry that was compared with time
 	sequences   map[sequence]id.Index
 	written     []written  // the committed idempotent batches and producer expiries
 	applied     id.Index   // the highest of any replica; beyond committed if its log was damaged
@@ -352,6 +353,10 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 		g.next, g.gaps = -1, g.gaps || i > 1 // index 1 is the initial checkpoint, not an entry
 		return
 	}
+	if len(l.world.wrongClocks) > 0 && (e.kind == partitions.EntryRedate || g.timed != i-1) {
+		g.time = 0 // a missed entry may have been an EntryRedate, too
+	}
+	g.timed = i
 	if e.time != 0 && e.time < g.time { // raft's own entries have no timestamp
 		l.world.violate(oracle.NewViolation("entry-time-fell",
 			"entry %d of %v, applied by replica %d, has timestamp %d, but an earlier entry has the later timestamp %d",
