@@ -57,6 +57,7 @@ import (
 //	42 OpenQueue        as kind 34 | read committed bool, with Mirrors set
 //	43 Demote           node u64 | on bool | at varint
 //	44 MarkSlow         node u64 | at varint | slowness | strikes u8
+//	45 SkipIDs          count varint
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -140,13 +141,17 @@ const (
 	kindDemote   commandKind = 43
 	kindMarkSlow commandKind = 44
 
-	newestKind = kindMarkSlow
+	kindSkipIDs commandKind = 45
+
+	newestKind = kindSkipIDs
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindSkipIDs:
+		return Integrity
 	case k >= kindDemote:
 		return Demotions
 	case k >= kindOpenQueueMirrors:
@@ -273,6 +278,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return DeleteTopic{Topic: id.TopicID(r.uvarint())}
 	case kindReserveProducers:
 		return ReserveProducers{Count: r.varint()}
+	case kindSkipIDs:
+		return SkipIDs{Count: r.varint()}
 	case kindForget:
 		return Forget{Replicas: r.replicas()}
 	case kindPurged:

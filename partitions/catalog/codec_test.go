@@ -139,6 +139,7 @@ var golden = []struct {
 		MarkSlow{Node: 7, At: 1, Evidence: Slowness{300, 2, 3, 4}, Strikes: 5},
 		"012c" + "0700000000000000" + "02" + "ac02020304" + "05",
 	},
+	{SkipIDs{Count: MinSkippedIDs}, "012d" + "8080808020"},
 }
 
 func TestCommandBytes(t *testing.T) {

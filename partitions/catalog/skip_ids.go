@@ -1,0 +1,34 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// SkipIDs is the command that leaves topic, replica, producer and queue IDs unused. A catalog that was
+// restored from snapshots has forgotten the IDs that it issued later, but clients, the bucket and newer
+// snapshots still have them. Unlike Succeed, it needs no new epoch.
+type SkipIDs struct {
+	Count int64 // from MinSkippedIDs to InheritedIDs
+}
+
+// MinSkippedIDs is the assumed limit on the IDs of each kind that were issued after a snapshot.
+const MinSkippedIDs = 1 << 32
+
+func (SkipIDs) kind() commandKind { return kindSkipIDs }
+
+func (c SkipIDs) encode(b []byte) []byte { return binary.AppendVarint(b, c.Count) }
+
+func (c SkipIDs) apply(next *State) (Result, error) {
+	if c.Count < MinSkippedIDs || c.Count > InheritedIDs {
+		return Result{}, fmt.Errorf("cannot skip %d IDs: %w", c.Count, ErrInvalidCommand)
+	}
+	next.NextTopic += id.TopicID(c.Count)
+	next.NextReplica += id.Replica(c.Count)
+	next.NextProducer += id.Producer(c.Count)
+	next.LastQueue += queues.ID(c.Count)
+	return Result{}, nil
+}
