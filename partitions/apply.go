@@ -34,6 +34,7 @@ type applied struct {
 	tier          tier.State // may be later than index: see Checkpoint.Tier
 	gaps          id.Gaps    // for counts only: see gap_tracking.go
 	extended      bool       // it was restored from a checkpoint of feature level 10
+	history       History
 	// aborted has the ranges that the last entry aborted. It is valid until the next step, and is not
 	// part of a checkpoint.
 	aborted []AbortedRange
@@ -52,6 +53,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
 	a.tier = c.Tier
+	a.history = c.history()
 }
 
 // checkpoint copies the state. The result does not include the StateMachine's.
@@ -60,6 +62,7 @@ func (a *applied) checkpoint() *Checkpoint {
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
 		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier, Redating: a.redating,
+		History: a.history,
 	}
 }
 
@@ -72,6 +75,7 @@ func (a *applied) step(e Entry) (err error) {
 		return err
 	}
 	a.index, a.term, a.clock = e.Index, e.Term, max(a.clock, e.AppendTime)
+	a.history.step(e)
 	switch e.Type {
 	case EntryBatch:
 		return a.stepBatch(e)
@@ -269,6 +273,9 @@ func (r *Replica) considerCheckpoint() {
 	if r.extendsCheckpoints() {
 		next.setGaps(r.applied.gaps)
 		r.applied.producers.saveTimes(next)
+	}
+	if !r.integrity() {
+		next.History = History{}
 	}
 	if r.stateMachine != nil {
 		next.Fold = r.stateMachine.Snapshot()

@@ -48,6 +48,9 @@ type Checkpoint struct {
 	// has the state that allowed the trim, because a snapshot must say where the trimmed records are.
 	Tier tier.State
 
+	// History is zero below feature level 20.
+	History History
+
 	// Redating is zero below feature level 20.
 	Redating Redating
 }

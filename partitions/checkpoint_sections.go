@@ -23,6 +23,7 @@ import (
 //	7 producer times see producer_expiry.go
 //	8 tiered storage see tier.State
 //	9 redating       see redate.go
+//	10 history       see History
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -31,15 +32,16 @@ type section struct {
 
 // sections is indexed by tag.
 var sections = [...]section{
-	1: {encodeCompaction, decodeCompaction},
-	2: {encodeRequiredEnd, decodeRequiredEnd},
-	3: {encodeTransactions, decodeTransactions},
-	4: {encodeAborted, decodeAborted},
-	5: {encodeQueues, decodeQueues},
-	6: {encodeGaps, decodeGaps},
-	7: {encodeProducerTimes, decodeProducerTimes},
-	8: {encodeTier, decodeTier},
-	9: {encodeRedating, decodeRedating},
+	1:  {encodeCompaction, decodeCompaction},
+	2:  {encodeRequiredEnd, decodeRequiredEnd},
+	3:  {encodeTransactions, decodeTransactions},
+	4:  {encodeAborted, decodeAborted},
+	5:  {encodeQueues, decodeQueues},
+	6:  {encodeGaps, decodeGaps},
+	7:  {encodeProducerTimes, decodeProducerTimes},
+	8:  {encodeTier, decodeTier},
+	9:  {encodeRedating, decodeRedating},
+	10: {encodeHistory, decodeHistory},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

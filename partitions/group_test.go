@@ -57,6 +57,8 @@ type group struct {
 	observe func(id.Replica, *partitions.Outbox)
 	// workload, if set, runs before each step of injectFaults.
 	workload func()
+	// onFailure, if set, gets the error of a replica that has failed, which is then down.
+	onFailure func(id.Replica, error)
 }
 
 type member struct {
@@ -153,6 +155,11 @@ func (g *group) collect(r id.Replica) {
 	m := g.members[r]
 	m.replica.Check()
 	o := m.replica.Outbox()
+	if o.Failed != nil && g.onFailure != nil {
+		g.onFailure(r, o.Failed)
+		g.crash(r)
+		return
+	}
 	if o.Failed != nil {
 		g.t.Fatalf("replica %d failed: %v", r, o.Failed)
 	}

@@ -20,6 +20,7 @@ type Message struct {
 	mergedBytes int // of entry data, once other appends were merged into this one
 	lease       Lease
 	hint        commitHint
+	point       logPoint // see logCheck
 }
 
 // Kind is the type of a message.

@@ -26,6 +26,8 @@ const messageVersion = 1
 //	+-------------------------------------------------------------------------------------+
 //	| with flag 2: committed index u64, its term u64 (commit_hint.go)                     |
 //	+-------------------------------------------------------------------------------------+
+//	| with flag 4: index u64, term u64, fingerprint u64 (log_check.go)                    |
+//	+-------------------------------------------------------------------------------------+
 //
 // Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint. Heartbeats and
@@ -34,10 +36,12 @@ const (
 	messageFixed = 3 + 7*8
 	entryFixed   = 8 + 1 + 4
 	hintSize     = 8 + 8
+	pointSize    = 8 + 8 + 8
 
 	flagRejected = 1
 	flagHint     = 2 // feature level 20
-	knownFlags   = flagRejected | flagHint
+	flagPoint    = 4 // feature level 20
+	knownFlags   = flagRejected | flagHint | flagPoint
 
 	formNormal        = 0
 	formConfiguration = 1
@@ -51,6 +55,9 @@ func (m Message) Size() int {
 	}
 	if m.hint.index != 0 {
 		n += hintSize
+	}
+	if m.point.index != 0 {
+		n += pointSize
 	}
 	return n
 }
@@ -71,6 +78,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	if m.hint.index != 0 {
 		flags |= flagHint
 	}
+	if m.point.index != 0 {
+		flags |= flagPoint
+	}
 	dst = append(dst, messageVersion, byte(m.Kind()), flags)
 	for _, v := range [...]uint64{
 		uint64(m.From), uint64(m.To), r.GetTerm(), r.GetLogTerm(), r.GetIndex(), r.GetCommit(), r.GetRejectHint(),
@@ -90,6 +100,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	dst = appendBytes(dst, r.GetSnapshot().GetData())
 	if flags&flagHint != 0 {
 		dst = le.AppendUint64(le.AppendUint64(dst, uint64(m.hint.index)), uint64(m.hint.term))
+	}
+	if p := m.point; flags&flagPoint != 0 {
+		dst = le.AppendUint64(le.AppendUint64(le.AppendUint64(dst, uint64(p.index)), uint64(p.term)), p.fingerprint)
 	}
 	return dst
 }
@@ -118,6 +131,10 @@ func ParseMessage(b []byte) (Message, error) {
 	checkpoint := d.take(d.count(1))
 	if flags&flagHint != 0 {
 		m.hint = commitHint{id.Index(d.u64()), id.Term(d.u64())}
+	}
+	if flags&flagPoint != 0 {
+		m.point = logPoint{id.Index(d.u64()), id.Term(d.u64()), d.u64()}
+		d.short = d.short || m.point.index == 0
 	}
 	switch {
 	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:

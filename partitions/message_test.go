@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// sampleMessages has one message of every kind, and one with a commit hint.
+// sampleMessages has one message of every kind, one with a commit hint, and one with a point.
 func sampleMessages() []Message {
 	c := &Checkpoint{Index: 40, Term: 3, Configuration: Configuration{Voters: []id.Replica{1, 2, 3}},
 		Nodes: []Placed{{1, 11}, {2, 12}, {3, 13}}, NextOffset: 90, LogStart: 10, Clock: 5}
@@ -38,7 +38,9 @@ func sampleMessages() []Message {
 	}
 	hinted := all[KindVote-1]
 	hinted.hint = commitHint{index: 3, term: 2}
-	return append(all, hinted)
+	probe := all[KindAppend-1]
+	probe.point = logPoint{7, 5, 9}
+	return append(all, hinted, probe)
 }
 
 func TestMessagesTravelWhole(t *testing.T) {

@@ -89,7 +89,8 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if k := m.Kind(); (k == KindAppend || k == KindHeartbeat || k == KindSnapshot) && m.Term() >= r.term {
 		r.peers.silentTicks = 0
 	}
-	if r.compactor.holdsSnapshot(from, m) {
+	m, admitted := r.logCheck.admit(m)
+	if !admitted || r.compactor.holdsSnapshot(from, m) {
 		return
 	}
 	if routine {
@@ -97,7 +98,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.undrained = true
 		return
 	}
-	if !r.choice.admits(m) {
+	if !r.restored.admits(m) || !r.choice.admits(m) {
 		return
 	}
 	if r.followHint(m); r.failure != nil {
@@ -209,7 +210,7 @@ func (r *Replica) send(m *pb.Message) {
 	if out.Kind() == 0 {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
-	out.hint = r.hintFor(out)
+	out.hint, out.point = r.hintFor(out), r.logCheck.pointFor(m)
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }
 
@@ -268,6 +269,7 @@ func (r *Replica) install(s *pb.Snapshot) *Checkpoint {
 	r.reconfiguration.sealed = c.Assignment == 0
 	r.keepFormerMembers(before)
 	r.log.reset(c)
+	r.logCheck.progress.complete = true
 	r.trimming = trimming{base: c, start: c.LogStart, pending: r.trimming.pending}
 	r.checkpoint.saved, r.checkpoint.start, r.checkpoint.bytes = c.Index, c.LogStart, 0
 	r.compactor.snapshotInstalled()

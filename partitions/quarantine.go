@@ -72,12 +72,15 @@ func (q *Quarantine) TierState() tier.State { return q.tier }
 // Amnesic reports whether the replica may have forgotten a vote or an acknowledged entry. It must
 // then never rejoin under its ID.
 func (q *Quarantine) Amnesic() bool {
-	if q.log == nil || errors.Is(q.Reason, ErrLostEntries) {
+	if q.log == nil || errors.Is(q.Reason, ErrLostEntries) || q.Diverged() {
 		return true
 	}
 	d := q.log.Recovered().Damage
 	return d != nil && d.Kind == DamageAmnesia
 }
+
+// Diverged reports whether the log contradicts its leader's. None of it may then be served.
+func (q *Quarantine) Diverged() bool { return errors.Is(q.Reason, ErrDiverged) }
 
 // Compacted reports whether the log is known to have had a compaction point.
 func (q *Quarantine) Compacted() bool {
@@ -90,6 +93,9 @@ func (q *Quarantine) Compacted() bool {
 
 // String returns the reason for an operator. It omits the partition, whose name is shown beside it.
 func (q *Quarantine) String() string {
+	if q.Diverged() { // without details, so that a broker reports all such replicas in one line
+		return "the log has diverged from the leader's, and will be set aside"
+	}
 	if q.log != nil && q.log.Recovered().Damage != nil {
 		return q.log.Recovered().Damage.Reason
 	}

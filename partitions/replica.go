@@ -60,6 +60,9 @@ type Options struct {
 	// Integrity reports whether the cluster is known to have reached feature level 20. It decides
 	// only what the replica sends and writes, because a peer may know the level first. nil: it has not.
 	Integrity func() bool
+	// Restored is set if all brokers were restored from snapshots, which makes the first election
+	// unanimous. It reports whether a broker, which may be this one, is ready for that election.
+	Restored func(id.Node) bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -137,6 +140,8 @@ type Replica struct {
 
 	followerReads followerReads
 	choice        leaderChoice
+	logCheck      logCheck
+	restored      restoredElection
 }
 
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
@@ -192,6 +197,8 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.choice = leaderChoice{
 		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
 	}
+	r.logCheck = logCheck{logPoints: logPoints{&r.replicaState, &r.trimming}, host: r, node: &r.node, writes: &r.writes}
+	r.restored = restoredElection{replicaState: &r.replicaState, want: &r.reconfiguration.want, pending: o.Restored != nil}
 	if o.Fold != nil {
 		r.stateMachine = o.Fold()
 	}
@@ -215,6 +222,9 @@ func New(o Options, now Moment) (*Replica, error) {
 		return nil, fmt.Errorf("replica %d of %v: replay: %w", o.Replica, o.Partition, r.failure)
 	}
 	r.applied.findLargeGaps(o.Log)
+	if len(r.applied.nodes) > 1 { // so that no election waits for this read, unless it fails now
+		r.applied.history.Fingerprint, r.applied.history.Since, _ = r.logCheck.fingerprintAt(r.applied.index)
+	}
 	if r.compactor.manifest.Through > 0 {
 		r.SaveCheckpoint() // the trim needs one
 	}
@@ -327,6 +337,7 @@ func (r *Replica) Tick(now time.Duration) {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()
+	r.restored.tick(r.leader)
 	r.catchUp.tick(r.applied.index, r.log.last)
 	r.peers.silentTicks++
 	if r.role == RoleLeader {

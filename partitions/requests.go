@@ -190,6 +190,7 @@ type Trim struct {
 	producers    int                 // Limits.Producers, so that the base evicts producers exactly as the replica did
 	stateMachine func() StateMachine // Options.Fold; the base has its own state machine, which applies the dropped entries
 	extended     bool                // the base may have the sections of feature level 10
+	history      bool                // the base may have a History
 	gaps         id.Gaps             // the replica's gaps: those in compacted segments outlive their entries
 
 	required id.Offset  // the replica's compacted end

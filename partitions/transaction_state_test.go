@@ -129,6 +129,7 @@ func TestCheckpointWithoutTransactionsHasNoSection(t *testing.T) {
 	s.write(batch.NoProducer)
 	s.gap(5)
 	s.want(6, 6)
+	s.history = History{} // as a replica does below feature level 20
 	if s.checkpoint().encodeSections() != nil {
 		t.Errorf("got the sections %x", s.checkpoint().encodeSections())
 	}

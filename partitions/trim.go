@@ -37,7 +37,7 @@ func (r *Replica) considerTrim() {
 	}
 	trim := Trim{
 		Base: t.base, Start: r.checkpoint.start, Below: r.checkpoint.saved,
-		required: r.compactor.manifest.Through, tier: r.tiering.durable,
+		required: r.compactor.manifest.Through, tier: r.tiering.durable, history: r.integrity(),
 		producers: r.limits.Producers, stateMachine: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
 	}
 	trim.End = max(trim.required, trim.tier.End)
@@ -186,6 +186,9 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 	}
 	c := a.checkpoint()
 	c.RequiredEnd, c.Tier = t.requiredEnd(c), c.Tier.Newer(t.tier)
+	if !t.history {
+		c.History = History{}
+	}
 	if t.extended {
 		c.setGaps(t.gaps)
 		a.producers.saveTimes(c)
