@@ -27,10 +27,11 @@ import (
 //  4. the directory is renamed.
 //
 // A crash before step 3 leaves an ordinary replica. After it, the holder tells the next start to
-// finish the move instead of deleting the directory.
+// finish the move instead of deleting the directory. A diverged replica's holder has another infix.
 const (
-	holderInfix = "-abandoned-"
-	holderTime  = "20060102T150405Z"
+	holderInfix   = "-abandoned-"
+	divergedInfix = "-diverged-"
+	holderTime    = "20060102T150405Z"
 )
 
 // abandonedLogs tracks the holders in aside/. The operator may move or delete them at any time.
@@ -44,7 +45,7 @@ type abandonedLogs struct {
 }
 
 // holders returns the log that each holder is meant for, without its size, oldest first.
-func (d *Directory) holders() ([]partitions.AbandonedLog, error) {
+func (d *Directory) holders(infix string) ([]partitions.AbandonedLog, error) {
 	aside := filepath.Join(d.path, asideName)
 	names, err := namesIn(aside)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -52,7 +53,7 @@ func (d *Directory) holders() ([]partitions.AbandonedLog, error) {
 	}
 	var all []partitions.AbandonedLog
 	for _, name := range names {
-		replica, stamp, _ := strings.Cut(name, holderInfix)
+		replica, stamp, _ := strings.Cut(name, infix)
 		since, err := time.Parse(holderTime, stamp)
 		if _, _, ok := parseReplicaName(replica); ok && err == nil {
 			all = append(all, partitions.AbandonedLog{
@@ -68,13 +69,17 @@ func (d *Directory) holders() ([]partitions.AbandonedLog, error) {
 // only in the commit journal. It returns the new path, or "" if the replica has no directory. It can
 // be repeated after an error, which unwraps to partitions.ErrDiskFull if it lacked space.
 func (d *Directory) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (string, error) {
+	return d.keepLog(p, r, holderInfix, now)
+}
+
+func (d *Directory) keepLog(p id.Partition, r id.Replica, infix string, now id.Timestamp) (string, error) {
 	if _, err := os.Lstat(d.replica(p, r)); errors.Is(err, os.ErrNotExist) {
 		return "", d.Remove(p, r)
 	}
 	d.abandoned.mu.Lock()
 	defer d.abandoned.mu.Unlock()
 	stamp := time.UnixMilli(int64(now)).UTC().Format(holderTime)
-	holder := filepath.Join(d.path, asideName, replicaName(p, r)+holderInfix+stamp)
+	holder := filepath.Join(d.path, asideName, replicaName(p, r)+infix+stamp)
 	path := filepath.Join(holder, replicaName(p, r))
 	err := d.journal.beforeOpen(r)
 	if err == nil {
@@ -117,12 +122,16 @@ func (d *Directory) moveToHolder(path string) error {
 // finishAbandoning completes the moves that a crash interrupted. It runs before the directories of
 // removed replicas are deleted.
 func (d *Directory) finishAbandoning() error {
-	all, err := d.holders()
+	all, err := d.holders(holderInfix)
 	d.abandoned.any.Store(len(all) > 0 || err != nil)
 	if err != nil {
 		return err
 	}
-	for _, l := range slices.Backward(all) {
+	diverged, err := d.holders(divergedInfix)
+	if err != nil {
+		return err
+	}
+	for _, l := range slices.Backward(append(all, diverged...)) {
 		holder, name := filepath.Split(l.Path)
 		_, r, _ := parseReplicaName(name)
 		if d.register.ids[r].Removed && hasAnyFile(d.replicas(), name) && !hasAnyFile(holder, name) {
@@ -146,7 +155,7 @@ func (d *Directory) Abandoned() (logs []partitions.AbandonedLog, err error) {
 	defer d.background.end()
 	d.abandoned.mu.Lock()
 	defer d.abandoned.mu.Unlock()
-	all, err := d.holders()
+	all, err := d.holders(holderInfix)
 	if err != nil {
 		return nil, err
 	}

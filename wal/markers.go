@@ -21,6 +21,10 @@ const (
 	Fenced Marker = "fenced"
 	// NewMember marks a broker that joined on an empty directory and may be replacing a lost one.
 	NewMember Marker = "new-member"
+	// Readmitted marks an older copy that the operator has accepted, until its broker has rejoined.
+	Readmitted Marker = "readmitted"
+	// Restored is like Readmitted, if all brokers start on such copies.
+	Restored Marker = "restored"
 )
 
 // Marker returns a marker's text, and reports whether the marker is set.
