@@ -65,6 +65,7 @@ type catalogActor struct {
 
 	moves        replicaMoves
 	slow         slowBrokers
+	rejoining    rejoining
 	purger       purger
 	keeper       *bucketKeeper // nil without a bucket
 	bucketChange *bucketChange // the one in progress, or nil
@@ -157,6 +158,8 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 	case forgotten:
 		c.moves.forgotten[m.replica] = true
 		c.reportLostReplicas()
+	case catalogDiverged:
+		c.rejoining.diverged(c, m)
 	case reported:
 		c.noteLostReplicas(m)
 	case rounds:
@@ -239,14 +242,20 @@ func (c *catalogActor) propose(command catalog.Command, p proposal) {
 // proposeAt appends commands that are applied atomically, and only if the log ends at end.
 func (c *catalogActor) proposeAt(end id.Offset, p proposal, first catalog.Command, more ...catalog.Command) {
 	requests := c.requests
-	c.router.Produce(catalog.Partition(), partitions.Produce{
-		Batch: catalog.Batch(first, c.seams.Clock.Now().Time, more...), Acks: partitions.AcksQuorum, ExpectEnd: end,
-	}, func(a partitions.ProduceAnswer) {
+	decide := func(a partitions.ProduceAnswer) {
 		d := &decision{proposal: p, resp: a}
 		if err := requests.pushAlways(d); err != nil {
 			d.reject(err)
 		}
-	})
+	}
+	if _, skips := p.(*rejoining); !skips && c.rejoining.blocks(c) {
+		c.rejoining.propose(c)
+		decide(partitions.ProduceAnswer{Err: errRejoining})
+		return
+	}
+	c.router.Produce(catalog.Partition(), partitions.Produce{
+		Batch: catalog.Batch(first, c.seams.Clock.Now().Time, more...), Acks: partitions.AcksQuorum, ExpectEnd: end,
+	}, decide)
 }
 
 // replicaSettled handles a partition's report of whether it serves.
@@ -306,6 +315,7 @@ func (c *catalogActor) advance() {
 		c.routing.problem.Store(nil)
 	}
 	c.reconcile()
+	c.rejoining.propose(c)
 	c.conclude()
 	c.refreshed()
 	c.ready()
@@ -354,13 +364,17 @@ func (c *catalogActor) crash(err error) {
 	if c.broken != nil {
 		return
 	}
-	c.broken = err
-	problem := err.Error()
-	c.routing.problem.Store(&problem)
 	c.log.Error("catalog stopped permanently", "reason", err,
 		"next", "topics cannot be created, altered or deleted until the broker is restarted; "+
 			"report this as a bug and include the log")
+	c.stopWork(err)
 	c.completeStart(err)
+}
+
+// stopWork makes the actor reject all requests from now on.
+func (c *catalogActor) stopWork(err error) {
+	c.broken = err
+	c.routing.problem.Store(new(err.Error()))
 	c.rejectAll()
 }
 

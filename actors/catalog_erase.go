@@ -43,7 +43,7 @@ func (c *catalogActor) eraseDoomed() {
 			defer func() { s.send(self, m) }()
 			defer s.recoverPanic("erase", func(err error) { m.err = err })
 			if s.seams.Disk.Registered(d.Replica) { // otherwise it was unassigned before it was created
-				m.err = erase(d.Partition, d.Replica)
+				m.err = s.quarantines.remove(d.Partition, d.Replica, erase)
 			}
 		})
 	}

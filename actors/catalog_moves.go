@@ -96,6 +96,7 @@ func (c *catalogActor) rounds() {
 	if c.state == nil {
 		return
 	}
+	c.rejoining.round(c)
 	c.watchBrokers()
 	c.watchDisks()
 	c.watchLevel()
@@ -268,7 +269,7 @@ func (o movedProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 // the catalog has replaced them.
 func (c *catalogActor) reportLostReplicas() {
 	p := &c.moves
-	if len(p.forgotten) == 0 || c.state == nil || c.seams.Peers == nil {
+	if len(p.forgotten) == 0 || c.state == nil || c.seams.Peers == nil || c.rejoining.blocks(c) {
 		return
 	}
 	var all []id.Replica

@@ -6,11 +6,28 @@ import (
 	"slices"
 	"strings"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
 // maxStrays limits how many replicas the message lists.
 const maxStrays = 8
+
+// unlistedReplicas returns the replicas on this disk that the catalog should know, but does not list here.
+func (c *catalogActor) unlistedReplicas() map[id.Replica]id.Partition {
+	held := c.seams.Disk.Held()
+	for _, d := range c.state.Doomed {
+		if d.Node == c.shared.node && d.Partition == held[d.Replica] {
+			delete(held, d.Replica)
+		}
+	}
+	maps.DeleteFunc(held, func(r id.Replica, p id.Partition) bool {
+		a, _ := c.state.Assignment(p)
+		return r >= c.state.NextReplica || c.erasing[r] ||
+			slices.Contains(a.All(), partitions.Placed{Replica: r, Node: c.shared.node})
+	})
+	return held
+}
 
 // reportStrays reports local replicas that a recovered catalog does not list, because the commands
 // that created them were lost with the catalog's majority. They are neither run nor deleted. There
@@ -19,18 +36,7 @@ func (c *catalogActor) reportStrays() {
 	if c.epoch == 0 {
 		return
 	}
-	held := c.seams.Disk.Held()
-	for t := range c.state.Topics.Values() {
-		for _, a := range t.Partitions {
-			for _, p := range a.All() {
-				delete(held, p.Replica)
-			}
-		}
-	}
-	for _, d := range c.state.Doomed {
-		delete(held, d.Replica)
-	}
-	maps.DeleteFunc(held, func(r id.Replica, _ id.Partition) bool { return r >= c.state.NextReplica || c.erasing[r] })
+	held := c.unlistedReplicas()
 	if len(held) == 0 {
 		c.routing.strays.Store(nil)
 		return

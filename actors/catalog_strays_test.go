@@ -34,7 +34,7 @@ func TestStraysAreShown(t *testing.T) {
 	hold(catalog.FirstUserTopic+1, 3)
 	hold(99, 1000)
 	c := &catalogActor{
-		shared: &shared{seams: Seams{Disk: disk}, log: slog.New(slog.DiscardHandler)}, routing: newRoutingTable(), state: &state, epoch: 1 << 32,
+		shared: &shared{node: 7, seams: Seams{Disk: disk}, log: slog.New(slog.DiscardHandler)}, routing: newRoutingTable(), state: &state, epoch: 1 << 32,
 		erasing: map[id.Replica]bool{50: true},
 	}
 	hold(99, 50)

@@ -15,11 +15,12 @@ const journalLostFile = "journal-lost"
 type damageState struct {
 	stalled     bool // see logRepair.stalled
 	journalLost bool
+	noRoom      bool
 }
 
 // publishDamage publishes the damageState of a quarantined partition.
 func (r *logRepair) publishDamage() {
-	state := &damageState{stalled: r.stalled()}
+	state := &damageState{stalled: r.stalled(), noRoom: r.noRoom}
 	if log := r.host.active().log; log != nil && log.Recovered().Damage != nil {
 		state.journalLost = log.Recovered().Damage.File == journalLostFile
 	}
@@ -38,6 +39,7 @@ const (
 	remedyJournalRepair
 	remedyRecover
 	remedyRecoverCatalog
+	remedyRoom
 )
 
 // damageProblems describes the quarantined replicas of this broker, with one message for all that
@@ -77,6 +79,8 @@ func (n *Node) remedyFor(state *catalog.State, a *address) remedy {
 	single := len(assignment.All()) == 1
 	leader, _ := n.shared.leaders.leader(a.partition)
 	switch {
+	case damage.noRoom:
+		return remedyRoom
 	case single && damage.journalLost:
 		return remedyJournalRepair
 	case single:
@@ -102,6 +106,8 @@ func (r remedy) text(partition, directory string) string {
 		return "the broker is asking the other replicas for the damaged data"
 	case remedyFromLeader:
 		return "the repair from the leader is automatic"
+	case remedyRoom:
+		return "the rebuild waits for disk space: free some, or move the replica with `troupe cluster assign`"
 	case remedyLogRepair:
 		return repair + " --partition " + cmp.Or(partition, "TOPIC/N") + " --accept-loss`"
 	case remedyJournalRepair:

@@ -148,6 +148,7 @@ func (w *diskMonitor) measured(m measured) {
 		w.notifyPartitions()
 	}
 	w.abandoned.expireSoon()
+	w.diverged.refreshSoon()
 }
 
 // notifyPartitions makes every partition check the disk's state again.

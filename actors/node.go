@@ -75,6 +75,13 @@ type Options struct {
 	// used in the system.
 	System *actor.ActorSystem
 	Name   string
+	// Readmission says whether the data directory is an older copy. Pass the same value at every start until
+	// the node has called Rejoined, on the pool. Rejoined may be nil.
+	Readmission Readmission
+	Rejoined    func()
+	// Restart asks the owner to stop the node and start a new one, because the catalog's state in memory has
+	// diverged from the cluster's. It must not block. If it is nil, the node reports a problem instead.
+	Restart func(reason error)
 }
 
 // Node is one broker's tree of actors.
@@ -122,6 +129,10 @@ func NewNode(o Options) (*Node, error) {
 	}
 	n.shared.useClusterClock()
 	n.shared.abandoned = newAbandonedLogs(n.shared)
+	n.shared.quarantines = newQuarantines(n.shared)
+	n.shared.diverged = &divergedLogs{shared: n.shared, disk: n.shared.quarantines.disk}
+	n.shared.readmission.withAll = o.Readmission == ReadmittedWithAll
+	n.shared.readmission.active.Store(o.Readmission != NotReadmitted && o.Seams.Peers != nil)
 	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
 	n.shared.creations = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
 	n.shared.removals = newSlots(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
@@ -179,6 +190,7 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 		replicaLimits: n.options.Replicas, node: n.pid, started: ready, slow: newSlowBrokers(n.shared.limits),
 		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
 		hosted: map[id.Replica]*hostedReplica{}, creating: map[id.TopicID][]creation{}, erasing: map[id.Replica]bool{},
+		rejoining: rejoining{rejoined: n.options.Rejoined, restart: n.options.Restart},
 	}
 }
 
@@ -217,7 +229,10 @@ func (n *Node) Problems() []string {
 	if n.options.Problems != nil {
 		all = append(all, n.options.Problems()...)
 	}
-	all = append(all, n.damageProblems()...)
+	if restoring := n.shared.restoreProblem(); restoring != "" {
+		all = append(all, restoring)
+	}
+	all = slices.Concat(all, n.damageProblems(), n.divergenceProblems())
 	view := n.options.Members.View()
 	return append(append(all, n.routing.problems()...), n.routing.lags(func(node id.Node) bool {
 		m, found := view.Member(node)

@@ -284,6 +284,11 @@ func (p *partition) quarantined(q *partitions.Quarantine) {
 	p.alone.Store(true)
 	p.failure = q.Reason
 	p.reportProblem(partitions.QuarantinedPrefix + q.String())
+	p.awaitsRestore.Store(false)
+	if q.Diverged() && p.partition == catalog.Partition() {
+		_, unsaved := p.quarantines.pending(p.replica)
+		p.send(p.catalog, catalogDiverged{applied: p.damage != nil, stored: !unsaved})
+	}
 	p.settle()
 	p.handleHeld()
 	p.repair.advance()
@@ -316,6 +321,8 @@ func (p *partition) advice() string {
 	switch {
 	case errors.Is(p.failure, partitions.ErrNewer):
 		return "run the newer version of Troupe that wrote this data; nothing was changed"
+	case errors.Is(p.failure, partitions.ErrDiverged):
+		return "other brokers were restored from older copies; this replica is rebuilt automatically, and its log is kept"
 	case p.pendingFailure != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
 		return "check the disk; `troupe cluster status` shows whether the other replicas can repair this one, and " +
 			"the command to run if they cannot"
@@ -340,6 +347,7 @@ func (p *partition) fail(err error) {
 	p.count()
 	if errors.Is(err, partitions.ErrDamaged) {
 		p.damage = err
+		p.quarantines.note(p.replica, err)
 	}
 	p.failure, p.phase = err, phaseEnding
 	p.jobs.cancel()
@@ -412,7 +420,9 @@ func (p *partition) logClosed(m closed) {
 		p.phase = phaseWaiting
 		p.tries++
 		p.meter.Restarted()
-		p.settle()
+		if !errors.Is(p.failure, partitions.ErrDiverged) { // a starting broker must not use a diverged catalog
+			p.settle()
+		}
 		p.sendAfter(p.limits.delay(p.tries), p.self, reopen{instance: p.instance})
 	}
 }

@@ -46,6 +46,9 @@ type address struct {
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
 	tierStall       atomic.Pointer[tierStall]   // nil unless the leader has a problem with tiered storage
 
+	rival         atomic.Uint64 // see Replica.Rival
+	awaitsRestore atomic.Bool   // see Replica.AwaitsRestore
+
 	limitGauge limitGauge
 	follower   followerState
 }

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,7 +47,11 @@ func (p *replicaSpec) openLog(s *shared) (partitions.Log, error) {
 			return nil, err
 		}
 	}
-	return s.seams.Disk.Open(at, replica)
+	log, err := s.seams.Disk.Open(at, replica)
+	if err != nil && s.quarantines.reused(at, replica) {
+		return nil, fmt.Errorf("the restored catalog lists a log that this broker does not have: %w", partitions.ErrDamaged)
+	}
+	return log, err
 }
 
 // createLog creates the log of a new replica. A founder gets an initial checkpoint; any other
@@ -72,11 +77,17 @@ func (p *replicaSpec) createLog(s *shared) error {
 // start creates a replica for an open log, or a quarantine if the log is damaged.
 func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*replicaInstance, error) {
 	l := &replicaInstance{log: log}
-	if o.damage != nil {
-		l.quarantine = partitions.NewQuarantine(log, o.damage)
+	if err := s.quarantines.save(p.address.partition, p.address.replica); err != nil {
+		return nil, err
+	}
+	stored, err := s.quarantines.load(p.address.partition, p.address.replica)
+	if err != nil {
+		return nil, err
+	}
+	if damage := cmp.Or(stored.Err(), o.damage); damage != nil {
+		l.quarantine = partitions.NewQuarantine(log, damage)
 		return l, nil
 	}
-	var err error
 	l.replica, err = partitions.New(partitions.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
 		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullRecently,
@@ -84,7 +95,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts }, FollowerReads: s.followerReads,
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip,
 		Clock:     s.clocks.status,
-		Integrity: func() bool { return s.level() >= catalog.Integrity },
+		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -107,6 +107,12 @@ func (p *partition) publishRaftStatus() {
 	if alone := s.Silent > silentTicks; alone != p.alone.Load() {
 		p.alone.Store(alone)
 	}
+	if rival := uint64(p.current.replica.Rival()); rival != p.rival.Load() {
+		p.rival.Store(rival)
+	}
+	if awaits := p.current.replica.AwaitsRestore(); awaits != p.awaitsRestore.Load() {
+		p.awaitsRestore.Store(awaits)
+	}
 	leads := uint64(0)
 	if s.Ready {
 		leads = uint64(s.Term)

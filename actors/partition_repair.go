@@ -31,6 +31,7 @@ type logRepair struct {
 	trimmed int // how many of those failed because the peer had trimmed the entries
 	// unrepairable is set once the log is found to have lost more than entries.
 	unrepairable bool
+	noRoom       bool // for the successor of a diverged replica
 
 	compacted compactedRepair
 }
@@ -105,6 +106,10 @@ func (r *logRepair) advance() {
 	if !r.host.inQuarantine() || r.busy || r.seams.Peers == nil || len(r.host.others()) == 0 {
 		return
 	}
+	if r.host.active().quarantine.Diverged() {
+		r.replaceDiverged()
+		return
+	}
 	if r.host.active().quarantine.Amnesic() {
 		r.requestReplacement()
 		return
@@ -119,6 +124,20 @@ func (r *logRepair) advance() {
 		return
 	}
 	r.fetchEntries(r.holes[0])
+}
+
+// replaceDiverged asks for the replica to be replaced, once the disk has room for a second log.
+func (r *logRepair) replaceDiverged() {
+	r.busy = true
+	r.noRoom = !r.quarantines.reserveRoom(r.replica, r.host.active().log.Size().Bytes)
+	if r.publishDamage(); !r.noRoom {
+		r.host.reportLost()
+		return
+	}
+	r.host.after(r.limits.SpaceEvery, func() {
+		r.busy = false
+		r.advance()
+	})
 }
 
 // stalled reports whether a quarantined log cannot be repaired in place, as far as is known: its

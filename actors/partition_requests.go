@@ -38,6 +38,9 @@ func (p *partition) takeRequests() {
 
 // handle passes on, completes, holds or rejects one request, depending on the phase.
 func (p *partition) handle(q request, now partitions.Moment) {
+	if p.rejectsAsDiverged(q) {
+		return
+	}
 	switch q := q.(type) {
 	case *describeRequest:
 		s := p.status()
@@ -89,6 +92,20 @@ func (p *partition) handle(q request, now partitions.Moment) {
 	default:
 		q.reject(p.notServingError())
 	}
+}
+
+// rejectsAsDiverged rejects a request for the contents of a diverged log, which are wrong for clients and
+// peers alike. It reports whether it has.
+func (p *partition) rejectsAsDiverged(q request) bool {
+	if p.phase != phaseQuarantined || !p.current.quarantine.Diverged() {
+		return false
+	}
+	switch q.(type) {
+	case *describeRequest, giveUp:
+		return false
+	}
+	q.reject(fmt.Errorf("%w: %v", partitions.ErrNotReady, p.current.quarantine))
+	return true
 }
 
 // handleHeld handles the held requests in order of arrival.

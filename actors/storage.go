@@ -366,6 +366,7 @@ func (s *storage) open(o openRequest) (d done) {
 }
 
 func (s *storage) close(o closeRequest) done {
+	s.saveQuarantine()
 	switch {
 	case s.log == nil:
 	case o.discard:
@@ -374,6 +375,12 @@ func (s *storage) close(o closeRequest) done {
 		s.release(s.log.Close)
 	}
 	return done{closed: true, report: closed{instance: o.instance}}
+}
+
+// saveQuarantine stores the replica's quarantine, if it has a new one. After an error, the next open tries again.
+func (s *storage) saveQuarantine() {
+	defer s.recoverPanic("quarantine", func(error) {})
+	_ = s.quarantines.save(s.spec.address.partition, s.spec.address.replica)
 }
 
 // release closes a log. An error is harmless: acknowledged writes are already durable, and the next
@@ -388,5 +395,6 @@ func (s *storage) release(closeLog func() error) {
 
 func (s *storage) remove() (d done) {
 	defer s.recoverPanic("remove", func(err error) { d = done{report: removed{err: err}} })
-	return done{report: removed{err: s.seams.Disk.Remove(s.spec.address.partition, s.spec.address.replica)}}
+	a := s.spec.address
+	return done{report: removed{err: s.quarantines.remove(a.partition, a.replica, s.seams.Disk.Remove)}}
 }

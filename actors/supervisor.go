@@ -31,6 +31,9 @@ type shared struct {
 	leaders     *leaders
 	peers       *peers
 	space       *diskSpace
+	quarantines *quarantines
+	diverged    *divergedLogs
+	readmission readmissionState
 	abandoned   *abandonedLogs
 	catchUp     *catchUpQuota
 	compactions compactionLimiter

@@ -1,0 +1,165 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// Readmission says whether a broker starts on an older copy of its data directory.
+type Readmission uint8
+
+// The kinds of readmission.
+const (
+	NotReadmitted Readmission = iota
+	// ReadmittedAlone replicas vote until a leader shows that they are outdated.
+	ReadmittedAlone
+	// ReadmittedWithAll means that all brokers were restored. Each partition then waits for all of its
+	// replicas, and elects the most recent one.
+	ReadmittedWithAll
+)
+
+// readmissionState is the part of a readmission that partitions read.
+type readmissionState struct {
+	withAll bool
+	active  atomic.Bool // the broker has not rejoined yet
+	current atomic.Bool // its partitions have assignments from the catalog's leader
+}
+
+// restored returns partitions.Options.Restored for a replica that opens now.
+func (s *shared) restored(p id.Partition) func(id.Node) bool {
+	if !s.readmission.withAll || !s.readmission.active.Load() {
+		return nil
+	}
+	return func(n id.Node) bool { return s.linked(n) && (p == catalog.Partition() || s.readmission.current.Load()) }
+}
+
+// restoreProblem returns a message for operators while a restore holds up elections, and otherwise "".
+func (s *shared) restoreProblem() string {
+	if !s.readmission.withAll || !s.readmission.active.Load() {
+		return ""
+	}
+	return "restored from a snapshot: each partition waits for all of its replicas, to elect the most recent one; " +
+		"start all brokers, or see `troupe cluster readmit --help` if one is lost"
+}
+
+// rejoining is the catalog actor's part in bringing back a broker whose disk may belong to another history
+// than the catalog: it was readmitted, or its catalog replica has diverged. The steps are:
+//
+//  1. The catalog skips the IDs that the other history may have used. Until then, the broker proposes
+//     nothing else and has no replica replaced.
+//  2. After ReadmittedWithAll, every replica finds a leader.
+//  3. Logs that the catalog does not list are set aside.
+type rejoining struct {
+	rejoined func()      // Options.Rejoined
+	restart  func(error) // Options.Restart
+
+	proposing bool
+	skipped   bool        // step 1 is complete
+	finishing atomic.Bool // the job of step 3 is queued or running
+}
+
+// catalogDiverged reports that this broker's replica of the catalog is quarantined as diverged.
+type catalogDiverged struct {
+	unlogged
+	// applied is set if the replica has run since the start, so that the broker's state stems from it.
+	applied bool
+	stored  bool // the quarantine is on disk
+}
+
+var errRejoining = fmt.Errorf("%w: this broker was restored from a copy, and has not reached the catalog's leader yet",
+	partitions.ErrNotReady)
+
+// blocks reports whether the broker waits for step 1.
+func (r *rejoining) blocks(c *catalogActor) bool {
+	return c.readmission.active.Load() && !r.skipped && c.state != nil
+}
+
+// diverged handles the divergence of the local catalog replica. Everything in a broker relies on the catalog's
+// state never going back, so only a restart can discard one.
+func (r *rejoining) diverged(c *catalogActor, m catalogDiverged) {
+	if !m.applied {
+		c.readmission.active.Store(true)
+		return
+	}
+	if c.broken != nil {
+		return
+	}
+	const what = "this broker's replica of the catalog has diverged from the leader's"
+	if m.stored && r.restart != nil {
+		err := errors.New(what)
+		c.log.Warn("restarting the broker, to load the catalog from its leader", "reason", err)
+		c.stopWork(err)
+		c.safely(func() { r.restart(err) })
+		return
+	}
+	next := "restart the broker"
+	if !m.stored {
+		next = "keep its data directory, and replace the broker with a new one"
+	}
+	err := errors.New(what + "; " + next)
+	c.log.Error("catalog stopped permanently", "reason", what, "next", next)
+	c.completeStart(err)
+	c.stopWork(err)
+}
+
+// propose starts step 1, if that is due.
+func (r *rejoining) propose(c *catalogActor) {
+	if !r.blocks(c) || r.proposing {
+		return
+	}
+	r.proposing = true
+	// The incarnation makes two restores of the same snapshots continue with different IDs.
+	var command catalog.Command = catalog.SkipIDs{Count: catalog.MinSkippedIDs + int64(c.incarnation%catalog.MinSkippedIDs)}
+	if c.state.Level < catalog.Integrity {
+		command = catalog.ReserveProducers{Count: catalog.MaxReserveAtOnce}
+	}
+	c.propose(command, r)
+}
+
+func (r *rejoining) conclude(c *catalogActor, _ catalog.Result, err error) {
+	r.proposing, r.skipped = false, err == nil
+	c.reconcile()
+}
+
+// round takes the next step, in each of the catalog actor's rounds.
+func (r *rejoining) round(c *catalogActor) {
+	if r.propose(c); !c.readmission.active.Load() || !r.skipped {
+		return
+	}
+	c.readmission.current.Store(true)
+	for _, h := range c.hosted { // any order
+		if !h.settled || h.leaving || h.address.awaitsRestore.Load() {
+			return
+		}
+	}
+	if r.finishing.Swap(true) {
+		return
+	}
+	var strays map[id.Replica]id.Partition
+	if c.state.Level >= catalog.Integrity && c.shared.diverged.disk != nil {
+		strays = c.unlistedReplicas()
+	}
+	s := c.shared
+	s.seams.Pool.Run(WorkOpen, func() {
+		defer r.finishing.Store(false)
+		defer s.recoverPanic("rejoin", func(error) {})
+		for _, replica := range slices.Sorted(maps.Keys(strays)) {
+			if err := s.diverged.keep(strays[replica], replica); err != nil {
+				s.log.Warn("cannot set aside a replica that the catalog does not list", "replica", uint64(replica),
+					"error", err, "next", "this is retried automatically; check the disk if it persists")
+				return
+			}
+		}
+		if r.rejoined != nil {
+			r.rejoined()
+		}
+		s.readmission.active.Store(false)
+	})
+}

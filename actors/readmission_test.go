@@ -1,0 +1,188 @@
+package actors
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/wal"
+)
+
+var _ quarantiningDisk = (*wal.Directory)(nil)
+
+// copiedDisk is a snapshot of a memoryDisk, with the methods of quarantiningDisk.
+type copiedDisk struct {
+	*memoryDisk
+	quarantines map[id.Replica]partitions.StoredQuarantine
+	kept        []string
+	readmission Readmission
+	restarts    int // that its broker has asked for
+}
+
+func (b *testBroker) copyDisk() *copiedDisk {
+	d := &copiedDisk{memoryDisk: newMemoryDisk(), quarantines: map[id.Replica]partitions.StoredQuarantine{}}
+	for r, m := range b.disk.replicas {
+		d.replicas[r] = new(*m)
+		d.replicas[r].disk = d.memoryDisk
+	}
+	d.removed = slices.Clone(b.disk.removed)
+	d.powerLoss()
+	return d
+}
+
+func (d *copiedDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
+	if m := d.replicas[r]; m != nil && m.partition != p {
+		return nil, partitions.ErrMisplaced
+	}
+	return d.memoryDisk.Open(p, r)
+}
+
+func (d *copiedDisk) SaveQuarantine(_ id.Partition, r id.Replica, q partitions.StoredQuarantine) error {
+	d.quarantines[r] = q
+	return nil
+}
+
+func (d *copiedDisk) LoadQuarantine(_ id.Partition, r id.Replica) (partitions.StoredQuarantine, error) {
+	return d.quarantines[r], nil
+}
+
+func (d *copiedDisk) KeepDiverged(p id.Partition, r id.Replica, _ id.Timestamp) (string, error) {
+	d.kept = append(d.kept, p.String())
+	return p.String(), d.Remove(p, r)
+}
+
+func (d *copiedDisk) Diverged() ([]string, error) { return slices.Clone(d.kept), nil }
+
+// restoreDisks kills all brokers, and gives each its copy.
+func (c *testCluster) restoreDisks(how Readmission, disks ...*copiedDisk) {
+	for i, b := range c.brokers {
+		b.kill()
+		b.disk, disks[i].readmission = disks[i].memoryDisk, how
+	}
+	c.configure = func(b *testBroker, o *Options) {
+		d := disks[b.id-1]
+		o.Seams.Disk, o.Readmission = d, d.readmission
+		o.Rejoined, o.Restart = func() { d.readmission = NotReadmitted }, func(error) { d.restarts++ }
+	}
+}
+
+func (b *testBroker) hasProblem(text string) bool {
+	return strings.Contains(strings.Join(b.node.Problems(), "\n"), text)
+}
+
+// withNewerThird restores three stopped brokers. Only the third has the record "between", and what change did.
+func withNewerThird(t *testing.T, how Readmission, change func(*testCluster)) (*testCluster, id.Partition, *copiedDisk) {
+	c, p := recoverable(t)
+	first, second := c.brokers[0].copyDisk(), c.brokers[1].copyDisk()
+	c.leader(p).produce(p, "between")
+	change(c)
+	c.pass(3 * time.Second)
+	third := c.brokers[2].copyDisk()
+	c.restoreDisks(how, first, second, third)
+	c.brokers[0].start()
+	c.brokers[1].start()
+	return c, p, third
+}
+
+func (c *testCluster) wantLastRecord(p id.Partition, value string) {
+	c.t.Helper()
+	if got, want := c.leader(p).everything(p), []string{"a", "b", "c", "d", value}; !slices.Equal(got, want) {
+		c.t.Errorf("records %q, want %q", got, want)
+	}
+}
+
+func TestDivergedLogWaitsForRoomAndIsKept(t *testing.T) {
+	c, p, disk := withNewerThird(t, NotReadmitted, func(*testCluster) {})
+	c.leader(p).produce(p, "after")
+	b, roomy := c.brokers[2], disk.space
+	disk.space.Free = 1
+	b.start()
+	c.until("quarantined", func() bool { return b.hasProblem("the rebuild waits for disk space") })
+
+	// After a restart, no leader is needed to show the conflict again.
+	c.brokers[0].kill()
+	b.kill()
+	c.pass(5 * time.Second)
+	b.start()
+	c.pass(10 * time.Second)
+	if a := b.fetch(p, 0); !b.hasProblem("diverged from the leader's") || len(a.Batches) > 0 || len(disk.kept) > 0 {
+		t.Fatalf("fetched %+v; problems %q", a, b.node.Problems())
+	}
+
+	c.brokers[0].start()
+	disk.space = roomy
+	c.until("set aside", func() bool { return b.hasProblem("diverged logs are set aside (1,") })
+	c.brokers[1].kill()
+	c.wantLastRecord(p, "after")
+	b.kill()
+	b.start()
+	c.until("reported again", func() bool { return b.hasProblem("diverged logs") })
+	disk.kept = nil
+	c.until("no longer reported", func() bool { return !b.hasProblem("diverged") })
+}
+
+func TestDivergedCatalogRestartsItsBroker(t *testing.T) {
+	// Without a readmission, the catalog issues the lost topics' IDs again.
+	for _, how := range []Readmission{ReadmittedAlone, NotReadmitted} {
+		var lost *catalog.Topic
+		c, p, disk := withNewerThird(t, how, func(c *testCluster) {
+			c.create(c.brokers[0], "lost", 1, c.brokers...)
+			lost = c.create(c.brokers[0], "lost-too", 4, c.brokers...)
+		})
+		c.leader(p).produce(p, "after")
+		c.pass(3 * time.Second)
+		created := c.create(c.brokers[0], "new", 2, c.brokers...)
+		if how == ReadmittedAlone && created.ID <= lost.ID {
+			t.Errorf("topic ID %d was issued twice", created.ID)
+		}
+		b := c.brokers[2]
+		b.start()
+		c.until("asked to restart", func() bool { return disk.restarts > 0 })
+		b.kill()
+		b.start()
+		c.until("only logs are left", func() bool {
+			return len(disk.kept) >= 6 && len(b.node.Problems()) == 1 && disk.readmission == NotReadmitted
+		})
+		c.settled("one catalog", func(s *catalog.State) bool { return s.Topic("lost") == nil && s.Topic("new") != nil })
+		c.brokers[0].kill()
+		c.wantLastRecord(p, "after")
+		c.leader(id.Partition{Topic: created.ID, Number: 1})
+		if c.leader(catalog.Partition()); disk.restarts != 1 {
+			t.Errorf("%d restarts", disk.restarts)
+		}
+	}
+}
+
+func TestRestoreOfAllBrokersKeepsTheNewest(t *testing.T) {
+	var late id.Partition
+	c, p, disk := withNewerThird(t, ReadmittedWithAll, func(c *testCluster) {
+		late.Topic = c.create(c.brokers[0], "late", 1, c.brokers...).ID
+		c.leader(late).produce(late, "x")
+	})
+	c.pass(150 * time.Second) // no time limit ends the wait for a broker
+	if !c.brokers[0].hasProblem("start all brokers") {
+		t.Errorf("problems: %q", c.brokers[0].node.Problems())
+	}
+	c.brokers[2].start()
+	c.until("healthy", func() bool {
+		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool { return len(b.node.Problems()) > 0 })
+	})
+	c.brokers[2].kill()
+	c.wantLastRecord(p, "between")
+	if got := c.leader(late).everything(late); len(got) != 1 || disk.readmission != NotReadmitted {
+		t.Errorf("records %q; readmission %v", got, disk.readmission)
+	}
+}
+
+func TestRestoreStopsWaitingForADamagedReplica(t *testing.T) {
+	c, p, disk := withNewerThird(t, ReadmittedWithAll, func(*testCluster) {})
+	disk.quarantines[disk.Replicas(p)[0]] = partitions.StoredQuarantine{Reason: "outdated"}
+	c.brokers[2].start()
+	c.pass(2 * time.Minute)
+	c.leader(p).produce(p, "after")
+	c.wantLastRecord(p, "after")
+}
