@@ -141,6 +141,13 @@ func actorsRespond(node *actors.Node, timeout time.Duration) bool {
 	return seen.Silent <= len(seen.Partitions)
 }
 
+// restarting ends the reports of a broker whose process goes on. After STOPPING, systemd would kill it.
+func (n *notifier) restarting() {
+	n.end()
+	n.reporting.Wait()
+	n.send("STATUS=the broker is restarting", "WATCHDOG=1")
+}
+
 // stopping reports that the broker is shutting down gracefully, which may take up to atMost.
 func (n *notifier) stopping(atMost time.Duration) {
 	n.end()

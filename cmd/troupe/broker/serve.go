@@ -38,6 +38,15 @@ func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer
 	spareProcessors()
 	memory := limitMemory(memlimit.FromCgroup)
 	fitMemory(c)
+	for {
+		if err := serveOnce(ctx, c, problems, ready, memory); !errors.Is(err, errRestart) {
+			return err
+		}
+	}
+}
+
+// serveOnce runs one instance of a broker.
+func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, ready func(Addresses) error, memory string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go manageMemory(ctx) // before partitions open: they need the headroom, too

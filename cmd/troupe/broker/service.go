@@ -66,6 +66,7 @@ type service struct {
 
 	linked           atomic.Bool                        // another broker has accepted this instance
 	disowned         atomic.Bool                        // another broker has rejected this instance as a copy
+	restarting       atomic.Bool                        // the process goes on after close
 	foreign          atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
 	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
 	missingNotices   chan membership.MissingBroker      // buffers one notice
@@ -129,6 +130,10 @@ func (b *service) start(ctx context.Context) error {
 	b.releaseSeams, b.store = release, b.newStore()
 	seams.Store = b.store
 	kafka, kafkaSetup := b.kafkaAdvertised()
+	readmission, err := b.loadReadmission()
+	if err != nil {
+		return CannotOpen(b.config.Data.Directory, err)
+	}
 	node, err := actors.NewNode(actors.Options{
 		Seams:       seams,
 		Cluster:     cluster,
@@ -138,6 +143,9 @@ func (b *service) start(ctx context.Context) error {
 		Members:     b.cluster,
 		Version:     terminal.Version(),
 		Bootstrap:   founding,
+		Readmission: readmission,
+		Rejoined:    b.rejoined,
+		Restart:     b.restart,
 		Level:       b.firstLevel(),
 		Kafka:       kafka,
 		KafkaSetup:  kafkaSetup,
@@ -269,7 +277,9 @@ func (b *service) close(twin bool) error {
 		b.http.wait("the broker is stopping")
 		defer b.http.close()
 	}
-	if b.notifier != nil {
+	if b.restarting.Load() {
+		b.notifier.restarting()
+	} else if b.notifier != nil {
 		b.notifier.stopping(actors.HandOverTime + 2*b.config.Serve.DrainTime + leaveTimeout)
 	}
 	if b.listener != nil {

@@ -17,7 +17,7 @@ import (
 const readmitIncarnations = 1_000_000_000_000
 
 func clusterReadmitCommand(s *cli.Session) *cobra.Command {
-	var acceptLoss bool
+	var acceptLoss, allBrokers bool
 	command := &cobra.Command{
 		Use:   "readmit DIR --accept-loss",
 		Short: "Make the cluster accept a data directory that was rejected as a copy",
@@ -34,29 +34,47 @@ Records that the broker acknowledged after the copy was made are missing from DI
 one replica loses those records. A replicated partition can lose them too if any of its other
 replicas is down.
 
+To restore all brokers from snapshots, run this with --all-brokers on every directory before you
+start any broker. Each partition then waits for all of its replicas, and continues from the most
+recent one. If a broker cannot be restored after all, stop the others and repeat the command
+without that flag.
+
 Before you run this command, stop any broker that runs on another copy of DIR. The command does not
 change any log.`,
-		Example: `  troupe cluster readmit /var/lib/troupe --accept-loss`,
-		Args:    cli.OneDirectory,
+		Example: `  troupe cluster readmit /var/lib/troupe --accept-loss
+  troupe cluster readmit /var/lib/troupe --accept-loss --all-brokers`,
+		Args: cli.OneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			if !acceptLoss {
 				return terminal.Usagef("readmitting an outdated directory can lose acknowledged records; " +
 					"pass --accept-loss to confirm")
 			}
-			return readmit(s, arguments[0])
+			return readmit(s, arguments[0], allBrokers)
 		},
 	}
 	command.Flags().BoolVar(&acceptLoss, "accept-loss", false,
 		"accept the possible loss of records that were acknowledged after DIR was copied")
+	command.Flags().BoolVar(&allBrokers, "all-brokers", false,
+		"all brokers are restored from snapshots: wait for them, and keep the most recent replica of each partition")
 	return command
 }
 
-func readmit(s *cli.Session, path string) (err error) {
+func readmit(s *cli.Session, path string, allBrokers bool) (err error) {
 	d, err := offline.OpenDirectory("cluster readmit", path)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
+	set, other := wal.Readmitted, wal.Restored
+	if allBrokers {
+		set, other = other, set
+	}
+	if err := d.SetMarker(set, "this directory is an older copy, and its broker has not rejoined yet"); err != nil {
+		return err
+	}
+	if err := d.ClearMarker(other); err != nil {
+		return err
+	}
 	// The clock puts this readmission above any earlier one of another copy of the same snapshot.
 	current := d.Identity().Incarnation
 	next := max(current+readmitIncarnations, uint64(max(time.Now().UnixNano(), 0)))
