@@ -47,6 +47,7 @@ var parts = []part{
 		{"verifiable-producer", "make verify-kafka"},
 	}},
 	{"loss", []check{
+		{"restores", "TEST_RESTORES=20 go test -count=1 -timeout 30m ./cmd/troupe -run TestRestoreFromSnapshots"},
 		{"tiered-faults", "make bench-tiered ARGS=-rounds=0"},
 		{"cold-start", "make bench-volume ROWS=cold-start ARGS=-systems=troupe"},
 	}},
