@@ -16,13 +16,13 @@ const rejectionMemory = 30 * time.Second
 func (s *Server) spareConnections(p *port) int { return min(p.spare, len(s.connections)-p.open) }
 
 // busiestAddress returns the address with the most connections. The caller holds mu.
-func (s *Server) busiestAddress() (busiest string, most int) {
+func (s *Server) busiestAddress() (busiest string, count int) {
 	for address, n := range s.addresses { // any order: ties go to the lowest address
-		if n > most || n == most && address < busiest {
-			busiest, most = address, n
+		if n > count || n == count && address < busiest {
+			busiest, count = address, n
 		}
 	}
-	return busiest, most
+	return busiest, count
 }
 
 // totalUsage returns the usage of Limits.Connections. The caller holds mu.
@@ -38,9 +38,9 @@ func (s *Server) LimitUsage() []partitions.LimitUsage {
 	defer s.mu.Unlock()
 	all := []partitions.LimitUsage{s.totalUsage()}
 	if limit := s.limits.ConnectionsPerAddress; limit < s.limits.Connections {
-		_, most := s.busiestAddress()
+		_, count := s.busiestAddress()
 		all = append(all, partitions.LimitUsage{
-			Limit: partitions.LimitAddressConnections, Used: int64(most), Max: int64(limit),
+			Limit: partitions.LimitAddressConnections, Used: int64(count), Max: int64(limit),
 		})
 	}
 	return all

@@ -38,7 +38,7 @@ func TestConnectionLimitIsReported(t *testing.T) {
 		dial().receive()
 		last.conn.Close()
 		expect("just after a rejection", 1, 1)
-		time.Sleep(rejectionMemory + time.Second)
+		s.rejectedAt = s.rejectedAt.Add(-rejectionMemory - time.Second)
 		expect("later", 1, 0)
 	})
 }
