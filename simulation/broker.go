@@ -145,6 +145,7 @@ func (b *Broker) Start() {
 		freeBytes: func() int64 { return b.free }, crash: func() int { return b.rate(w.options.DiskCrash) }, fail: func() int { return b.rate(w.options.DiskError) },
 	}
 	w.trace.event(b.name, "start", "start number %d", b.starts)
+	b.startClock()
 	w.kafka.serves(b)
 	err := b.openDisk()
 	if err == nil {

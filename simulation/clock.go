@@ -6,7 +6,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/simulation/oracle"
 )
 
 // epoch is the true time at which a simulation starts: 2026-01-01 00:00 UTC.
@@ -23,10 +22,10 @@ type Clock struct {
 
 // Drift describes the errors of a broker's clock.
 type Drift struct {
-	ahead time.Duration      // the wall clock's offset, which may be negative; see setClock
-	wrong *oracle.WrongClock // the oracle's record of that offset; nil if there is none
-	pace  int                // scales timer durations, in percent
-	burst int                // the number of upcoming short timers that fire immediately
+	ahead time.Duration // the wall clock's offset, which may be negative; see setClock
+	wrong *wrongClock   // the record of that offset; nil if there is none
+	pace  int           // scales timer durations, in percent
+	burst int           // the number of upcoming short timers that fire immediately
 	// panics, if set, decides whether the next call of Now in a partition's tick panics.
 	panics func() bool
 }
@@ -55,6 +54,9 @@ func (c Clock) Now() partitions.Moment {
 			panic(errInjected)
 		}
 	}
+	if c.drift.wrong != nil {
+		c.drift.wrong.read(now.Elapsed)
+	}
 	now.Time += id.Timestamp(c.drift.ahead / time.Millisecond)
 	return now
 }
@@ -73,16 +75,8 @@ func (c Clock) After(d time.Duration, f func()) (cancel func()) {
 
 // setClock sets the offset of the broker's wall clock, truncated to milliseconds.
 func (b *Broker) setClock(ahead time.Duration) {
-	w := b.world
-	ahead = ahead.Truncate(time.Millisecond)
-	if b.drift.wrong != nil {
-		b.drift.wrong.Until = w.scheduler.Now()
-	}
-	b.drift.ahead, b.drift.wrong = ahead, nil
-	if ahead != 0 {
-		b.drift.wrong = &oracle.WrongClock{Since: w.scheduler.Now(), Until: oracle.Never, Ahead: ahead}
-		w.wrongClocks = append(w.wrongClocks, b.drift.wrong)
-	}
+	b.drift.ahead = ahead.Truncate(time.Millisecond)
+	b.world.noteClock(b)
 }
 
 // sinceEpoch converts a timestamp to the time since the start of the run.

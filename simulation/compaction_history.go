@@ -44,7 +44,7 @@ type keyedHistory struct {
 	// pending holds the appended entries above index.
 	pending map[entryKey]*proposal
 	index   id.Index
-	clock   id.Timestamp // the newest entry timestamp
+	redated *proposal // the newest EntryRedate, or nil
 	// transactions is nil unless the topic has any. Then Records has only the committed records, and
 	// next is the first offset that is not stable.
 	transactions *transactionLog
@@ -239,7 +239,7 @@ func (c *compactionChecker) committed(g *group, last entryKey) {
 	}
 	for _, e := range slices.Backward(entries) {
 		delete(h.pending, entryKey{e.Index, e.Term})
-		h.index, h.clock = e.Index, max(h.clock, e.AppendTime)
+		h.index = e.Index
 		c.apply(h, e)
 	}
 }
@@ -265,6 +265,8 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 		} else if h.transactions == nil {
 			c.applyBatch(h, e, e.Payload)
 		}
+	case partitions.EntryRedate:
+		h.redated = e
 	case partitions.EntryLogStart:
 		h.start = max(h.start, id.Offset(binary.LittleEndian.Uint64(e.Payload)))
 	case partitions.EntryGap:
@@ -354,21 +356,31 @@ func (c *compactionChecker) applyPoint(h *keyedHistory, e *proposal) {
 	h.points = append(h.points, committedPoint{point, e, w.scheduler.Now()})
 	w.trace.event("compaction", "point", "%v: %+v in entry %d", h.partition, point, e.Index)
 	if n := h.below(point.Through); n > h.below(previous.Through) {
-		w.violate(h.checkEligible(n-1, e))
+		w.violate(c.checkEligible(h, n-1, e))
 	}
 	if point.Purged > previous.Purged {
 		w.violate(c.checkPurge(h, point.Purged, e))
 	}
 }
 
-// youngerThan reports whether less than age had passed between two entries, both by their
-// timestamps and in true time. The two differ only if a clock was wrong.
-func (e *proposal) youngerThan(age time.Duration, later *proposal) bool {
-	return int64(later.AppendTime-e.AppendTime) < age.Milliseconds() && later.at-e.at < age
+// tooYoung reports whether less than age had passed between two entries. It does not if their timestamps
+// say otherwise, and wrong clocks explain the difference.
+func (c *compactionChecker) tooYoung(h *keyedHistory, e, later *proposal, age time.Duration) bool {
+	if later.at-e.at >= age {
+		return false
+	}
+	if h.redated != nil && e.Index < h.redated.Index {
+		e = h.redated
+	}
+	w := c.world
+	// An entry gets its timestamp some time before it reaches a log.
+	proposed := max(min(e.at, sinceEpoch(e.AppendTime)-w.scheduler.shift), e.at-clockDelay-w.timeBehind(e.at))
+	_, ahead := w.believedError(later.at)
+	return int64(later.AppendTime-e.AppendTime) < age.Milliseconds() || later.at+ahead-proposed < age
 }
 
 // checkEligible checks that the settings allow a compaction point to cover record i.
-func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
+func (c *compactionChecker) checkEligible(h *keyedHistory, i int, point *proposal) *oracle.Violation {
 	offset, written := h.Records[i].Offset, h.origins[i].entry
 	switch {
 	case h.requested.policy == "":
@@ -379,7 +391,7 @@ func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 			"entry %d of %v compacts the record at offset %d, but compaction was off when that record was appended (at %s) "+
 				"and has stayed off",
 			point.Index, h.partition, offset, oracle.Moment(written.at))
-	case written.youngerThan(h.requested.minLag, point):
+	case c.tooYoung(h, written, point, h.requested.minLag):
 		return oracle.NewViolation("compacted-young",
 			"%v has min.compaction.lag.ms=%d, but entry %d compacts offset %d, which is only %v old",
 			h.partition, h.requested.minLag.Milliseconds(), point.Index, offset, point.at-written.at)
@@ -391,13 +403,14 @@ func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 // no longer served.
 func (c *compactionChecker) checkPurge(h *keyedHistory, purged id.Offset, point *proposal) *oracle.Violation {
 	settled := h.points[slices.IndexFunc(h.points, func(p committedPoint) bool { return p.Settled >= purged })].entry
-	if settled.youngerThan(h.requested.deleteRetention, point) {
+	if c.tooYoung(h, settled, point, h.requested.deleteRetention) {
 		return oracle.NewViolation("purged-early",
 			"%v has delete.retention.ms=%d, but entry %d purges tombstones below offset %d only %v after entry %d "+
 				"started their retention period",
 			h.partition, h.requested.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
 	}
-	if point.at-settled.at < h.requested.deleteRetention && len(c.world.wrongClocks) > 0 {
+	_, ahead := c.world.believedError(point.at)
+	if point.at-settled.at < h.requested.deleteRetention && ahead+c.world.timeBehind(settled.at) > 0 {
 		h.earlyPurges = append(h.earlyPurges, point.at)
 	}
 	return nil

@@ -12,7 +12,6 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
-	"troupe/simulation/oracle"
 )
 
 // restCheckEvery is how often finishCompaction checks the replicas and their files.
@@ -66,7 +65,7 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 	if _, leader := w.cluster.leads(p); leader != nil && w.damageMap.unrepaired(leader.replica) {
 		return true
 	}
-	aging := c.aging(h)
+	aging := w.aging(p)
 	if !aging && h.requested.minLag > 0 {
 		return true
 	}
@@ -81,14 +80,6 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 		w.marks.count(MarkCompactedAtRest)
 	}
 	return h.unfinished == ""
-}
-
-// aging reports whether a partition's entry timestamps follow the true time. They stop advancing
-// after an entry from a clock that was ahead, and a leader does not trust a clock that was behind
-// and has been corrected.
-func (c *compactionChecker) aging(h *keyedHistory) bool {
-	return sinceEpoch(max(epoch, h.clock)) <= c.world.scheduler.Now() &&
-		!slices.ContainsFunc(c.world.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < 0 })
 }
 
 // unfinished returns why a partition is not fully compacted, or "".

@@ -177,6 +177,7 @@ var families = []struct {
 	{planted, ""},
 	{plantedAmongSeveral, ""},
 	{plantedInTiering, "aborted records are uploaded"},
+	{plantedInClocks, "a time in the future is never repaired"},
 	{plantedInFollowers, "a leader redirects to a follower in any rack"},
 	{plantedInSchemas, "a registration ignores its revision"},
 	{plantedInMirrors, "a mirror accepts writes before its cut-over"},

@@ -147,6 +147,7 @@ func (c *Cluster) blackout() {
 	for _, b := range c.brokers {
 		b.losePower("on all brokers")
 	}
+	c.missetAllClocks()
 }
 
 // roll restarts the brokers gracefully, each once the previous one is back.

@@ -184,9 +184,7 @@ func (x *queueWorkload) checkLog(log *queueLog) *oracle.Violation {
 	}
 	log.Records = x.records(log, h)
 	log.Settings, log.Releases, log.Slack = log.queue.settings, log.queue.releases, 2*time.Millisecond
-	if len(w.wrongClocks) > 0 {
-		log.WrongClocksSince = max(w.wrongClocks[0].Since, 1)
-	}
+	log.WrongClocks = w.believedClocks()
 	return log.Check()
 }
 

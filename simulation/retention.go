@@ -26,21 +26,15 @@ func (w *World) retentionOf(p id.Partition) (requestedRetention, bool) {
 	return requestedRetention{}, false
 }
 
-// latestClock returns the highest time that any wall clock shows or has shown recently. A broker
-// may still act on an earlier reading.
+// latestClock returns the highest time that a broker may trust.
 func (w *World) latestClock() id.Timestamp {
-	ahead := time.Duration(0)
-	for _, c := range w.wrongClocks {
-		if c.Until >= w.scheduler.Now()-settleTimeout {
-			ahead = max(ahead, c.Ahead)
-		}
-	}
+	_, ahead := w.believedError(w.scheduler.Now())
 	return w.scheduler.rightNow() + id.Timestamp(ahead/time.Millisecond)
 }
 
 // startProposed checks a new log start offset that no client requested. Retention by size must
 // leave at least retention.bytes. Retention by age must keep batches that were appended too
-// recently, or that have not expired by the most advanced clock. From then on, readers need not
+// recently, or that have not expired by the most advanced credible clock. From then on, readers need not
 // find the records below it.
 func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	w, before := c.world, id.Offset(binary.LittleEndian.Uint64(e.Payload))
@@ -93,7 +87,7 @@ func (c *ReplicaChecker) checkAges(g *group, kept requestedRetention, gone, befo
 		case latest-newest <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young",
 				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d had not expired: "+
-					"its timestamp is %v and the most advanced broker clock had reached only %v "+
+					"its timestamp is %v and the most advanced credible clock had reached only %v "+
 					"(both measured from the start of the run)",
 				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(newest), sinceEpoch(latest)))
 		case age < grace:
@@ -125,13 +119,10 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 
 // withinRetention reports whether every partition is within its retention limits: its first batch has not
 // expired, and its leader's files fit the size limit, allowing for a segment and the checkpoints.
-// The age is not checked after a large clock jump, because a leader trusts such a jump, or its
-// correction, only minutes later.
 func (w *World) withinRetention() bool { return w.beyondRetention() == "" }
 
 // beyondRetention describes the first partition for which withinRetention does not hold, or returns "".
 func (w *World) beyondRetention() string {
-	jumped := w.clocksJumped()
 	for _, p := range w.livePartitions() {
 		kept, known := w.retentionOf(p)
 		if !known || !kept.byAge() && !kept.bySize() || w.mayBeOffline(p) {
@@ -161,7 +152,8 @@ func (w *World) beyondRetention() string {
 				return fmt.Sprintf("%v has more than retention.bytes=%d in the bucket", p, kept.bytes)
 			}
 		}
-		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+retentionSlackMillis {
+		overdue := int64(w.scheduler.rightNow()-first) - kept.millis - retentionSlackMillis
+		if found && kept.byAge() && overdue > 0 && overdue > w.leaderTime(p).lag.Milliseconds() {
 			return fmt.Sprintf("%v starts with a batch that is %d ms old, with retention.ms=%d",
 				p, w.scheduler.rightNow()-first, kept.millis)
 		}

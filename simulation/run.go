@@ -229,7 +229,7 @@ func (w *World) settle(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
-	if !allTrue(w.hooks.drain) || !allTrue(w.hooks.finish) {
+	if !w.checkEntryTimes() || !allTrue(w.hooks.drain) || !allTrue(w.hooks.finish) {
 		return
 	}
 	w.trace.event("run", "read", "all partitions, from the start")
@@ -257,7 +257,7 @@ func (w *World) settle(admin *Admin) {
 
 func (w *World) checkHistory(complete bool) *oracle.Violation {
 	o := oracle.New(&w.history, w.deleted)
-	o.Harmed, o.Clocks = w.damageMap.excuses(), &oracle.Clocks{Start: epoch, Wrong: w.wrongClocks, Believed: w.wrongClocks, Delay: settleTimeout}
+	o.Harmed, o.Clocks = w.damageMap.excuses(), w.clocks()
 	return o.Judge(complete)
 }
 

@@ -10,7 +10,6 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
-	"troupe/simulation/oracle"
 )
 
 // finishTiering runs after the last write. It requires every tiered partition to upload what has left
@@ -144,7 +143,7 @@ func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) 
 		return "still lists a deleted segment"
 	case discards(t) && state.End > h.start:
 		return "still has tiered records"
-	case byAge && !w.clocksJumped() && !w.isMirrorTopic(h.topic) && len(h.Range(local, h.next)) > 0:
+	case byAge && w.aging(h.partition) && !w.isMirrorTopic(h.topic) && len(h.Range(local, h.next)) > 0:
 		return fmt.Sprintf("has not uploaded the records below offset %d", h.next)
 	}
 	voters := w.cluster.voters(h.partition)
@@ -184,12 +183,6 @@ func (l *recordedLog) batchBytes(h *keyedHistory, offset id.Offset) (below, abov
 		}
 	}
 	return below, above
-}
-
-// clocksJumped reports whether a clock has jumped so far that a leader trusts the jump, or its
-// correction, only minutes later.
-func (w *World) clocksJumped() bool {
-	return slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
 }
 
 // firstSegment returns the time by which the tiered segment that holds an offset expires.

@@ -62,7 +62,7 @@ type World struct {
 	healed           time.Duration // when the faults ended, or a broker last went down after that
 	// wrongClocks lists all clock offsets that brokers have had, in the order in which they
 	// started.
-	wrongClocks []*oracle.WrongClock
+	wrongClocks []*wrongClock
 	// adapt, if set, changes the options of every broker. retention, if set, is that of all topics.
 	adapt     func(*actors.Options)
 	retention *requestedRetention
@@ -333,7 +333,7 @@ func (w *World) checkError(t *Topic, err error) {
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and never deleted, but a client received: %v", t.Name, t.ID, err))
 		}
-	case datedAhead(err) && w.clockWasBehind(maxTimestampAhead):
+	case datedAhead(err) && w.timeBehind(w.scheduler.Now()) > maxTimestampAhead:
 	case errors.Is(err, protocol.CodeInternal), errors.Is(err, protocol.CodeMalformed), errors.Is(err, protocol.CodeInvalidRequest),
 		errors.Is(err, protocol.CodeInvalidBatch):
 		w.violate(oracle.NewViolation("refused", "a valid request to %s failed: %v", t.Name, err))
@@ -343,14 +343,6 @@ func (w *World) checkError(t *Topic, err error) {
 // maxTimestampAhead is the default of message.timestamp.after.max.ms: how far a record may be ahead
 // of the broker's clock.
 const maxTimestampAhead = time.Hour
-
-// clockWasBehind reports whether a clock was behind by more than d so recently that a response which
-// arrives now may be based on it.
-func (w *World) clockWasBehind(d time.Duration) bool {
-	return slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool {
-		return c.Ahead < -d && c.Until >= w.scheduler.Now()-settleTimeout
-	})
-}
 
 // datedAhead reports whether a batch was rejected for a timestamp in the future.
 func datedAhead(err error) bool {

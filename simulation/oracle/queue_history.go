@@ -36,6 +36,8 @@ type QueueHistory struct {
 	// WrongClocksSince is when a broker's wall clock first went wrong, or 0 if none did. From then on,
 	// locks and delays may end early when the leader changes.
 	WrongClocksSince time.Duration
+	// WrongClocks have the same effect, but only on the locks and delays that overlap them.
+	WrongClocks []*WrongClock
 	// Slack is how much too early a lock or a delay may end, because timestamps are rounded.
 	Slack time.Duration
 

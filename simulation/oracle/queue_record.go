@@ -61,13 +61,14 @@ func (r *recordHistory) applied(a *QueueAck, d *Delivery) bool {
 	if a.Outcome != OutcomeAcknowledged || !a.mayApply(d) {
 		return false
 	}
-	return a.Lock != 0 || a.Invoked >= d.Completed && !r.Removable && r.queue.soundUntil(a.Completed) &&
+	return a.Lock != 0 || a.Invoked >= d.Completed && !r.Removable && r.queue.sound(d.Invoked, a.Completed) &&
 		a.Completed < r.heldUntil(d, a)
 }
 
-// soundUntil reports whether all wall clocks were correct up to a time.
-func (h *QueueHistory) soundUntil(t time.Duration) bool {
-	return h.WrongClocksSince == 0 || t < h.WrongClocksSince
+// sound reports whether the brokers' time was correct throughout an interval.
+func (h *QueueHistory) sound(from, until time.Duration) bool {
+	return (h.WrongClocksSince == 0 || until < h.WrongClocksSince) &&
+		!slices.ContainsFunc(h.WrongClocks, func(c *WrongClock) bool { return c.overlaps(from, until) })
 }
 
 // expiry returns the earliest time at which the lock of d may expire, if clocks are correct. It

@@ -101,7 +101,7 @@ func (r *recordHistory) checkPairs() *Violation {
 // checkSuccession checks that the record can have been locked for b after it was locked for a.
 func (r *recordHistory) checkSuccession(a, b *Delivery) *Violation {
 	rewound := r.mayBeRewound(a.Invoked, b.Completed)
-	timed := r.queue.soundUntil(b.Completed) || a.Term != 0 && a.Term == b.Term
+	timed := r.queue.sound(a.Invoked, b.Completed) || a.Term != 0 && a.Term == b.Term
 	for _, ack := range r.acks {
 		switch {
 		case !r.applied(ack, a):
@@ -140,7 +140,7 @@ func (r *recordHistory) checkEach() *Violation {
 				!r.mayBeRewound(a.Invoked, d.Completed) {
 				return r.violation("queue-returned", "%v happened after %v had succeeded", d, a)
 			}
-			if a.LockLost && a.Lock == d.Lock && !r.Removable && r.queue.soundUntil(a.Completed) &&
+			if a.LockLost && a.Lock == d.Lock && !r.Removable && r.queue.sound(d.Invoked, a.Completed) &&
 				a.Completed < r.heldUntil(d, nil) {
 				return r.violation("queue-early", "%v failed with a lost lock, but the lock of %v could not expire before %v",
 					a, d, r.heldUntil(d, nil))
@@ -210,7 +210,7 @@ func (r *recordHistory) unfinishedDuring(d *Delivery) *Delivery {
 		if !own.precedes(d) && r.mayBeRewound(d.Invoked, own.Completed) {
 			continue
 		}
-		timed := !r.Removable && (r.queue.soundUntil(d.Completed) || d.Term != 0 && d.Term == own.Term)
+		timed := !r.Removable && (r.queue.sound(own.Invoked, d.Completed) || d.Term != 0 && d.Term == own.Term)
 		acked := slices.ContainsFunc(r.acks, func(a *QueueAck) bool {
 			return a.Invoked > d.Completed && r.applied(a, own)
 		})
