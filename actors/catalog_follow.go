@@ -20,6 +20,7 @@ type catalogFollower struct {
 	wanted   bool
 	inFlight bool
 	nextPeer int // index of the broker to try next while there is no leader
+	rollback rollbackWatch
 }
 
 // followBytes is the max size of one fetch.
@@ -37,6 +38,7 @@ type (
 		unlogged
 		snapshot []byte
 		err      error
+		leaders  bool // it comes from the leader
 	}
 	// followAgain signals that the pause before the next request is over.
 	followAgain struct{ unlogged }
@@ -78,6 +80,7 @@ func (c *catalogActor) fetchUpdates() {
 			panic(&partitions.InvariantError{Invariant: "restoring a catalog snapshot must succeed",
 				Got: err, Want: nil})
 		}
+		t.rollback.suspect = true
 	}
 	t.inFlight = true
 	s, self := c.shared, c.self
@@ -92,6 +95,13 @@ func (c *catalogActor) applyUpdates(a partitions.FetchAnswer) {
 	c.follower.inFlight = false
 	var bounds *partitions.RangeError
 	err := a.Err
+	if c.follower.rollback.fetched(c, err); c.broken != nil {
+		return
+	}
+	if err == nil && len(a.Batches) > 0 && c.follower.rollback.needsSnapshot(c) {
+		c.requestState()
+		return
+	}
 	if err == nil {
 		if err = c.follower.apply(a.Batches); errors.Is(err, partitions.ErrNewer) {
 			c.stopAsTooOld(err)
@@ -161,14 +171,15 @@ func (t *catalogFollower) apply(batches [][]byte) error {
 	return nil
 }
 
-// requestState requests a snapshot, because the log no longer has the records after the known
-// state.
-func (c *catalogActor) requestState() { c.router.send(catalog.Partition(), c.newStateRequest()) }
+// requestState requests the leader's snapshot, because its log cannot continue the known state.
+func (c *catalogActor) requestState() { c.router.send(catalog.Partition(), c.newStateRequest(true)) }
 
-func (c *catalogActor) newStateRequest() *stateRequest {
+func (c *catalogActor) newStateRequest(leaders bool) *stateRequest {
 	c.follower.inFlight = true
 	s, self := c.shared, c.self
-	return &stateRequest{done: func(snapshot []byte, err error) { s.send(self, catalogState{snapshot: snapshot, err: err}) }}
+	return &stateRequest{done: func(snapshot []byte, err error) {
+		s.send(self, catalogState{snapshot: snapshot, err: err, leaders: leaders})
+	}}
 }
 
 // requestAnyState requests a snapshot of the catalog from each live broker in turn. A starting
@@ -186,7 +197,7 @@ func (c *catalogActor) requestAnyState() {
 		return
 	}
 	c.follower.nextPeer++
-	p, q := c.peers.to(others[c.follower.nextPeer%len(others)]), c.newStateRequest()
+	p, q := c.peers.to(others[c.follower.nextPeer%len(others)]), c.newStateRequest(false)
 	f, err := p.prepare(catalog.Partition(), q)
 	if err != nil {
 		q.reject(err)
@@ -211,7 +222,7 @@ func (c *catalogActor) restore(m catalogState) {
 		return
 	}
 	if machine.State().Version > c.follower.machine.State().Version {
-		c.follower.machine = machine
+		c.follower.machine, c.follower.rollback.suspect = machine, !m.leaders
 	}
 	c.publishFollowed()
 	c.fetchUpdates()

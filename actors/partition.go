@@ -175,6 +175,10 @@ func (p *partition) Receive(c actor.Context) {
 		if p.phase == phaseServing {
 			p.current.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)
 		}
+	case rolledBack:
+		if p.running() {
+			p.fail(m.err)
+		}
 	case stopTimeout:
 		p.stopTimeout()
 	case reopen:
@@ -415,6 +419,7 @@ func (p *partition) logClosed(m closed) {
 		p.end(false)
 	case isPermanent(p.failure):
 		p.phase = phaseStopped
+		p.awaitsRestore.Store(false)
 		p.settle()
 	default:
 		p.phase = phaseWaiting

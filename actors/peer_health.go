@@ -163,6 +163,9 @@ func (a *address) leaderless(now time.Duration) bool {
 	return since != 0 && now-time.Duration(since) >= leaderlessTime
 }
 
+// stillOpening starts a problem that other brokers recognize.
+const stillOpening = "still opening "
+
 // opening returns a message for operators about the partitions that are still opening, or "" if
 // none has been for long.
 func (n *Node) opening() string {
@@ -174,7 +177,7 @@ func (n *Node) opening() string {
 		return ""
 	}
 	left, of := n.Opening()
-	return fmt.Sprintf("still opening %d of %s on this broker; partitions with pending requests open first",
+	return fmt.Sprintf(stillOpening+"%d of %s on this broker; partitions with pending requests open first",
 		left, partitionCount(of))
 }
 

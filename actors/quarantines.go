@@ -100,13 +100,15 @@ func (q *quarantines) reserveRoom(r id.Replica, bytes int64) bool {
 	return true
 }
 
-// remove removes a replica with erase, unless it has diverged: then its log is kept. It runs on the pool.
+// remove removes a replica with erase, unless it has diverged, or stems from a copy and may have. Then its
+// log is kept. It runs on the pool.
 func (q *quarantines) remove(p id.Partition, r id.Replica, erase func(id.Partition, id.Replica) error) error {
 	stored, err := q.load(p, r)
 	if err != nil {
 		return err
 	}
-	if stored.Diverged && q.disk != nil {
+	uncompared := q.readmission.active.Load() && stored.Err() == nil
+	if (stored.Diverged || uncompared) && q.disk != nil {
 		erase = q.diverged.keep
 	}
 	if err := erase(p, r); err != nil && !(errors.Is(err, partitions.ErrMisplaced) && q.reused(p, r)) {

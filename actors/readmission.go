@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"troupe/partitions"
@@ -37,7 +38,20 @@ func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	if !s.readmission.withAll || !s.readmission.active.Load() {
 		return nil
 	}
-	return func(n id.Node) bool { return s.linked(n) && (p == catalog.Partition() || s.readmission.current.Load()) }
+	return func(n id.Node) bool {
+		return s.hasOpened(n) && (p == catalog.Partition() || s.readmission.current.Load())
+	}
+}
+
+// hasOpened reports whether a broker is this one, or is up and no longer opens its logs. That can take
+// minutes on a volume that loads its snapshot on demand.
+func (s *shared) hasOpened(n id.Node) bool {
+	if n == s.node {
+		return true
+	}
+	problems, age := s.peers.to(n).health(0)
+	opens := func(problem string) bool { return strings.HasPrefix(problem, stillOpening) }
+	return s.linked(n) && age >= 0 && !slices.ContainsFunc(problems, opens)
 }
 
 // restoreProblem returns a message for operators while a restore holds up elections, and otherwise "".
@@ -55,7 +69,7 @@ func (s *shared) restoreProblem() string {
 //  1. The catalog skips the IDs that the other history may have used. Until then, the broker proposes
 //     nothing else and has no replica replaced.
 //  2. After ReadmittedWithAll, every replica finds a leader.
-//  3. Logs that the catalog does not list are set aside.
+//  3. Logs that the catalog does not list are set aside, as are those that it has removed until then.
 type rejoining struct {
 	rejoined func()      // Options.Rejoined
 	restart  func(error) // Options.Restart
@@ -91,7 +105,7 @@ func (r *rejoining) diverged(c *catalogActor, m catalogDiverged) {
 	if c.broken != nil {
 		return
 	}
-	const what = "this broker's replica of the catalog has diverged from the leader's"
+	const what = "this broker's catalog has diverged from the leader's"
 	if m.stored && r.restart != nil {
 		err := errors.New(what)
 		c.log.Warn("restarting the broker, to load the catalog from its leader", "reason", err)
@@ -139,7 +153,7 @@ func (r *rejoining) round(c *catalogActor) {
 			return
 		}
 	}
-	if r.finishing.Swap(true) {
+	if c.erasures > 0 || r.finishing.Swap(true) {
 		return
 	}
 	var strays map[id.Replica]id.Partition

@@ -186,3 +186,60 @@ func TestRestoreStopsWaitingForADamagedReplica(t *testing.T) {
 	c.leader(p).produce(p, "after")
 	c.wantLastRecord(p, "after")
 }
+
+// The oldest snapshot has the partition's only voter, which needs no other's vote.
+func TestRestoredSoleVoterWaitsForLaterReplicas(t *testing.T) {
+	c, _ := recoverable(t)
+	var created responses[error]
+	c.brokers[0].node.Router().CreateTopic(
+		catalog.CreateTopic{Name: "grows", Partitions: 1, Placements: catalog.PlaceOn(1, 1)},
+		func(_ *catalog.Topic, err error) { created.take(err) })
+	c.until("created", func() bool { return len(created.all) > 0 })
+	first := c.brokers[0].copyDisk()
+	p := id.Partition{Topic: c.brokers[0].node.Router().Catalog().Topic("grows").ID}
+	c.settled("grown", everywhere(3))
+	c.leader(p).produce(p, "x")
+	c.pass(3 * time.Second)
+	c.restoreDisks(ReadmittedWithAll, first, c.brokers[1].copyDisk(), c.brokers[2].copyDisk())
+	for _, b := range c.brokers {
+		b.start()
+	}
+	c.pass(10 * time.Second)
+	if got := c.leader(p).everything(p); len(got) != 1 || c.brokers[0].hasProblem("diverged") {
+		t.Errorf("records %q; problems %q", got, c.brokers[0].node.Problems())
+	}
+}
+
+// A broker without a replica of the catalog keeps running while all replicas go back in time.
+func TestCatalogFollowerDropsALostState(t *testing.T) {
+	for _, overtaken := range []bool{false, true} {
+		c := newStoppedCluster(t, Limits{}, slices.Repeat([]id.Level{catalog.NewestLevel}, 4)...)
+		restarts := 0
+		c.configure = func(_ *testBroker, o *Options) {
+			o.Level, o.Restart = catalog.NewestLevel, func(error) { restarts++ }
+		}
+		c.startAll()
+		c.settled("grown", everywhere(3))
+		follower := c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return !b.node.HoldsCatalog() })]
+		voters := slices.DeleteFunc(slices.Clone(c.brokers), func(b *testBroker) bool { return b == follower })
+		disks := []*copiedDisk{voters[0].copyDisk(), voters[1].copyDisk(), voters[2].copyDisk()}
+		c.create(voters[0], "lost", 1, voters...)
+		for i, b := range voters {
+			b.kill()
+			b.disk = disks[i].memoryDisk
+		}
+		for _, b := range voters {
+			b.start()
+		}
+		leader := c.leader(catalog.Partition())
+		if !overtaken {
+			c.until("asked to restart", func() bool { return restarts == 1 })
+			continue
+		}
+		for _, name := range []id.Topic{"a", "b", "c"} {
+			command := catalog.CreateTopic{Name: name, Partitions: 1, Placements: catalog.PlaceOn(1, leader.id)}
+			leader.node.Router().CreateTopic(command, func(*catalog.Topic, error) {})
+		}
+		c.settled("one catalog", func(s *catalog.State) bool { return s.Topic("lost") == nil && s.Topic("a") != nil })
+	}
+}

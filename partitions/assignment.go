@@ -138,7 +138,7 @@ func (r *Replica) stepReconfiguration() {
 // creation does not wait for an election timeout. The other replicas may not exist yet, so it
 // retries for a while.
 func (r *Replica) campaignIfNew() {
-	neverLed := r.term == initialTerm && r.log.last == initialIndex && r.leader == 0
+	neverLed := r.term == initialTerm && r.log.last == initialIndex && r.leader == 0 && !r.restored.holdsSoleVoter()
 	if neverLed && r.peers.ticks < ElectionTicks && r.choice.founder() == r.options.Replica {
 		r.step(r.node.Campaign)
 	}

@@ -215,7 +215,8 @@ func New(o Options, now Moment) (*Replica, error) {
 	}
 	r.node = raftNode{raw: node, maxUncommitted: r.limits.UncommittedBytes}
 	r.drain()
-	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.votes(o.Replica) && len(c.Outgoing) == 0 {
+	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.votes(o.Replica) && len(c.Outgoing) == 0 &&
+		!r.restored.pending {
 		r.step(r.node.Campaign) // it is the only voter
 	}
 	if r.failure != nil {
@@ -333,7 +334,7 @@ func (r *Replica) Tick(now time.Duration) {
 	// Restarting a campaign before its votes are durable would queue another write on a busy disk,
 	// and could repeat forever.
 	awaitsVotes := r.writes.awaitsVotes(r.role, r.leader)
-	if !awaitsVotes && !r.skipsTick() {
+	if !awaitsVotes && !r.skipsTick() && !r.restored.holdsSoleVoter() {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()

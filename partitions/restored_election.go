@@ -21,7 +21,7 @@ type restoredElection struct {
 	*replicaState
 	want *Assignment // read only
 
-	pending bool         // until the replica has applied an entry of a current leader
+	pending bool         // until the replica has applied an entry of a current leader, or gives up
 	ticks   int          // in which all brokers were ready
 	granted []id.Replica // have agreed to this replica's campaign
 }
@@ -39,25 +39,36 @@ func (e *restoredElection) tick(leader id.Replica) {
 
 // awaited updates pending, and returns it.
 func (e *restoredElection) awaited(leader id.Replica) bool {
-	e.pending = e.pending && (leader == 0 || e.applied.term != e.term)
+	e.pending = e.pending && (leader == 0 || e.applied.term != e.term) && e.ticks < restoredVoteTicks
 	return e.pending
 }
 
 // admits reports whether Raft gets a message.
 func (e *restoredElection) admits(m Message) bool {
-	if !e.pending || m.Kind() != KindPreVoteReply || m.raft.GetReject() || e.ticks >= restoredVoteTicks {
+	if !e.pending || m.Kind() != KindPreVoteReply || m.raft.GetReject() {
 		return true
 	}
 	c := &e.applied.configuration
 	if c.votes(m.From) && !slices.Contains(e.granted, m.From) {
 		e.granted = append(e.granted, m.From)
 	}
+	return e.mayLead()
+}
+
+// holdsSoleVoter reports whether the replica must not campaign yet, because it would need no vote.
+func (e *restoredElection) holdsSoleVoter() bool {
+	c := &e.applied.configuration
+	return e.pending && len(c.Voters) == 1 && len(c.Outgoing) == 0 && !e.mayLead()
+}
+
+func (e *restoredElection) mayLead() bool {
+	c := &e.applied.configuration
 	missing := func(r id.Replica) bool { return r != e.options.Replica && !slices.Contains(e.granted, r) }
 	moved := slices.ContainsFunc(e.want.Replicas, func(p Placed) bool { return !c.votes(p.Replica) })
 	return e.options.Restored(e.options.Node) && (!moved || e.ticks >= restoredMoveTicks) &&
 		!slices.ContainsFunc(c.Voters, missing) && !slices.ContainsFunc(c.Outgoing, missing)
 }
 
-// AwaitsRestore reports whether the replica was opened with Options.Restored, and has not caught up with a
-// leader since.
+// AwaitsRestore reports whether the replica was opened with Options.Restored, and still waits for its
+// first leader.
 func (r *Replica) AwaitsRestore() bool { return r.restored.awaited(r.leader) }
