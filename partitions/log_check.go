@@ -45,6 +45,7 @@ type checkProgress struct {
 	complete bool     // the whole log is verified, and so is whatever this leader adds
 	claimed  id.Index // the leader believes that the replica has acknowledged this index
 	answers  bool     // the leader has sent a point, so it answers questions
+	dropped  logPoint // of the last append, if it was dropped until an answer arrives
 }
 
 // checkHost is what logCheck needs of its replica.
@@ -75,8 +76,12 @@ func (c *logCheck) admit(m Message) (_ Message, ok bool) {
 
 func (c *logCheck) admitFromLeader(m Message) (_ Message, ok bool) {
 	p := &c.progress
-	// A leader that introduces itself again may have won the same term twice.
-	same := p.leader == m.From && p.term == m.Term() && (m.point.index == 0 || m.Kind() != KindAppend)
+	// A leader that introduces itself again may have won the same term twice, unless it only repeats a
+	// dropped append. Starting over for that one would discard the answer that it waits for.
+	same := p.leader == m.From && p.term == m.Term()
+	if same && m.raft.GetType() == pb.MsgApp {
+		same, p.dropped = m.point.index == 0 || m.point == p.dropped, logPoint{}
+	}
 	if same && p.complete || m.Term() < c.term || m.Term() == c.term && c.leads() {
 		return m, true
 	}
@@ -100,6 +105,9 @@ func (c *logCheck) admitFromLeader(m Message) (_ Message, ok bool) {
 	default:
 		previous := logPoint{id.Index(m.raft.GetIndex()), id.Term(m.raft.GetLogTerm()), m.point.fingerprint}
 		ok, err = c.checkAppend(previous, m.point.index != 0, m.raft.Entries)
+		if !ok {
+			p.dropped = m.point
+		}
 	}
 	if err != nil {
 		c.host.fail(err)
