@@ -250,6 +250,12 @@ func TestMoveIsCancelledBesideALostBroker(t *testing.T) {
 				w.now += 24 * 3_600_000
 			}
 			w.round()
+			if !drained && slices.Equal(test.lost, []id.Node{3}) { // the target is dead too, so it is replaced
+				if to := nodesOf(w.at().Replicas); len(to) != 3 || to[0] != 1 || to[1] != 2 || to[2] <= 4 {
+					t.Errorf("%s: assigned to %s, want 1, 2 and a live broker", name, w.places())
+				}
+				continue
+			}
 			if got := w.places(); got != test.want {
 				t.Errorf("%s, drained %v: assigned to %s, want %s", name, drained, got, test.want)
 			}

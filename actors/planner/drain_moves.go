@@ -33,9 +33,17 @@ func newDrainMoves(in *Input, dead []id.Node, current []membership.Assignment) *
 // replace returns nodes with a substitute for each draining or dead one. It returns nil if there is
 // none to replace, or too few other brokers are available.
 func (d *drainMoves) replace(nodes []id.Node) []id.Node {
+	return d.replaceFunc(nodes, func(n id.Node) bool {
+		node := d.input.State.Nodes[n]
+		return slices.Contains(d.dead, n) || node != nil && node.State == catalog.Draining
+	})
+}
+
+// replaceFunc is like replace, for the nodes that satisfy leaves.
+func (d *drainMoves) replaceFunc(nodes []id.Node, leaves func(id.Node) bool) []id.Node {
 	to := slices.Clone(nodes)
 	for i, n := range nodes {
-		if node := d.input.State.Nodes[n]; !slices.Contains(d.dead, n) && (node == nil || node.State != catalog.Draining) {
+		if !leaves(n) {
 			continue
 		}
 		free := slices.DeleteFunc(slices.Clone(d.targets), func(s membership.Site) bool { return slices.Contains(to, s.Node) })

@@ -31,8 +31,8 @@ type Step struct {
 // needs doing, or nothing can be done now.
 //
 // Brokers are registered first, then the feature level is raised, and then moves that might never
-// finish are cancelled. Repair comes before growth, and growth before balance. At most Moves
-// partitions move at once.
+// finish are cancelled or redirected. Repair comes before growth, and growth before balance. At most
+// Moves partitions move at once.
 func (p *Planner) Next(in *Input) []Step {
 	if enlist := p.enlist(in); len(enlist) > 0 {
 		return enlist // placement needs to know them
@@ -55,6 +55,9 @@ func (p *Planner) Next(in *Input) []Step {
 func (p *Planner) assign(in *Input) []Step {
 	if cancelled := p.cancel(in); len(cancelled) > 0 {
 		return cancelled
+	}
+	if redirected := p.redirect(in); len(redirected) > 0 {
+		return redirected
 	}
 	free := p.Moves - countMoving(in.State)
 	repairs := p.repair(in)
@@ -117,7 +120,11 @@ func (p *Planner) repair(in *Input) []Step {
 				present = present && in.available(r.Node)
 			}
 		}
-		if len(lost) == 0 || 2*len(lost) >= len(a.Replicas) || !present || in.Leaderless[at] {
+		voters := len(a.Replicas)
+		if shrinks(a) { // if it has a leader without a majority of those that stay, the others still vote
+			voters += len(a.Leaving)
+		}
+		if len(lost) == 0 || 2*len(lost) >= voters || !present || in.Leaderless[at] {
 			continue
 		}
 		all = append(all, Step{
@@ -217,8 +224,8 @@ func replaced(a catalog.Assignment, dead []id.Node) (all []id.Replica) {
 // replicas are a majority. Those hold everything that was acknowledged, and can remove the dead
 // ones. A replaced replica never comes back, so a majority that is only away must not be replaced.
 //
-// While the partition is moving, the planner does not know which replicas vote. It then waits for
-// its dead brokers, or for the operator.
+// While the partition is moving, the planner does not know which replicas vote. That case is left
+// to cancel and redirect.
 func (in *Input) expendable(a catalog.Assignment, dead []id.Replica) bool {
 	left := 0
 	for _, r := range a.Replicas {

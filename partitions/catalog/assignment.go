@@ -78,8 +78,8 @@ type Moved struct {
 	Gone      []id.Replica
 }
 
-// maxLeaving bounds the leaving replicas of a partition, and so how often a move can be repaired.
-const maxLeaving = 2 * MaxReplicas
+// MaxLeaving bounds the leaving replicas of a partition, and so how often a move can be repaired.
+const MaxLeaving = 2 * MaxReplicas
 
 // All returns every replica that may be a member of the partition: first the assigned ones, then
 // the leaving ones.
@@ -180,9 +180,9 @@ func (c Assign) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("partition %v: a reassignment is still removing %d replicas; wait for it to "+
 			"finish, or reassign the partition to its previous brokers: %w",
 			c.Partition, len(a.Leaving), ErrMoveUnderWay)
-	case len(to.Leaving) > maxLeaving:
+	case len(to.Leaving) > MaxLeaving:
 		return Result{}, fmt.Errorf("partition %v: cannot remove %d replicas at once: the limit is %d: %w",
-			c.Partition, len(to.Leaving), maxLeaving, ErrMoveUnderWay)
+			c.Partition, len(to.Leaving), MaxLeaving, ErrMoveUnderWay)
 	}
 	return Result{Topic: next.assign(c.Partition, to)}, nil
 }

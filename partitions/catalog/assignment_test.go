@@ -214,15 +214,15 @@ func TestReplace(t *testing.T) {
 
 func TestRepairsOfRepairsEnd(t *testing.T) {
 	m := newMoves(t)
-	for range maxLeaving {
+	for range MaxLeaving {
 		m.assign(nil, []id.Replica{m.assignment().Replicas[2].Replica}, 1, 2, 3)
 	}
 	m.assign(ErrMoveUnderWay, []id.Replica{m.assignment().Replicas[2].Replica}, 1, 2, 3)
-	if n := len(m.assignment().Leaving); n != maxLeaving {
+	if n := len(m.assignment().Leaving); n != MaxLeaving {
 		t.Fatalf("%d leave", n)
 	}
 	m.want(DeleteTopic{Topic: 16}, nil)
-	if n := len(m.machine.State().Doomed); n != maxLeaving+3 {
+	if n := len(m.machine.State().Doomed); n != MaxLeaving+3 {
 		t.Fatalf("%d doomed with their topic, want those that were leaving as well", n)
 	}
 }

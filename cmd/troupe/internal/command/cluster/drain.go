@@ -123,6 +123,7 @@ func (s *stallWatch) stalled(value int64) bool {
 // drainStallReason returns the likely reason why a broker's replicas are not moving.
 func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) string {
 	var downNodes []string
+	lost := 0 // down and draining
 	for _, n := range cluster.Nodes {
 		if n.Node == node && !n.Alive && cluster.Leaderless > 0 {
 			return "the broker is down, and partitions without a leader cannot be moved; list them with " +
@@ -131,6 +132,14 @@ func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) s
 		if n.Node != node && !n.Alive && n.State == catalog.Active.String() {
 			downNodes = append(downNodes, n.Node.String())
 		}
+		if !n.Alive && n.State == catalog.Draining.String() && n.Replicas > 0 {
+			lost++
+		}
+	}
+	if len(downNodes) == 0 && lost > 1 {
+		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled`, and " +
+			"if a partition with a leader keeps waiting for a lost broker, choose another with " +
+			"`troupe cluster assign --replace`"
 	}
 	if len(downNodes) == 0 {
 		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled` and " +

@@ -1,0 +1,79 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"troupe/membership"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// redirect changes the moves that wait for a lost broker, and that cancel cannot end. A broker is
+// lost if it is dead, or down and draining.
+func (p *Planner) redirect(in *Input) []Step {
+	lost := p.dead(in)
+	for _, n := range in.State.NodeIDs() {
+		if in.State.Nodes[n].State == catalog.Draining && in.awayFor(n, p.CancelAfter) {
+			lost = append(lost, n)
+		}
+	}
+	lost = slices.DeleteFunc(lost, in.available)
+	if len(lost) == 0 {
+		return nil
+	}
+	var current []membership.Assignment
+	for _, at := range in.State.Partitions() {
+		a, _ := in.State.Assignment(at)
+		current = append(current, membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas)})
+	}
+	var all []Step
+	moves := newDrainMoves(in, lost, current)
+	for _, c := range current {
+		a, _ := in.State.Assignment(c.Partition)
+		gone := replaced(a, lost)
+		if !a.Moving() || len(gone) == 0 {
+			continue
+		}
+		command := catalog.Assign{Partition: c.Partition, If: a.Version, Pinned: a.Pinned}
+		var why string
+		switch {
+		case in.replaceableInMove(a, gone):
+			command.Nodes = moves.replaceFunc(c.Nodes, func(n id.Node) bool { return slices.Contains(lost, n) })
+			command.Replace, why = gone, "moves to another broker: the target of its reassignment is lost"
+		case shrinks(a) && 2*len(gone) >= len(a.Replicas):
+			command.Nodes = nodesOf(slices.Concat(a.Leaving, a.Replicas))
+			why = "stays on its current brokers (reassignment cancelled): the replicas that were to remain are lost"
+		}
+		if command.Nodes != nil {
+			all = append(all, Step{command, fmt.Sprintf("%v %s", in.State.Name(c.Partition), why)})
+		}
+	}
+	return all
+}
+
+// replaceableInMove reports whether a moving partition can do without some of its assigned replicas.
+//
+// The planner does not know which replicas vote. So it relies only on those that the move keeps,
+// which vote at each of its steps. They must be a majority of the new voters, and of the old ones too
+// if one of those is to be replaced.
+func (in *Input) replaceableInMove(a catalog.Assignment, gone []id.Replica) bool {
+	old := func(r id.Replica) bool { return a.Fresh == 0 || r < a.Fresh }
+	kept, voters := 0, len(a.Replicas)
+	for _, r := range a.Replicas {
+		if old(r.Replica) && in.available(r.Node) && !in.Lost[r.Replica] {
+			kept++
+		}
+	}
+	if slices.ContainsFunc(gone, old) {
+		before := slices.DeleteFunc(a.All(), func(r partitions.Placed) bool { return !old(r.Replica) })
+		voters = max(voters, len(before))
+	}
+	return 2*kept > voters && len(a.Leaving)+len(gone) <= catalog.MaxLeaving
+}
+
+// shrinks reports whether a move only removes replicas, all of which can return.
+func shrinks(a catalog.Assignment) bool {
+	return a.Fresh == 0 && len(a.Leaving) > 0 && len(a.Ruined) == 0 && (a.Pinned || len(a.All())%2 == 1)
+}
