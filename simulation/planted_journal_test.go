@@ -30,16 +30,22 @@ var plantedInJournal = []bug{
 	},
 	{
 		name: "early writeback counts as durable",
-		changes: []change{{"wal/journal_writeback.go", "if l.journal.queueWriteback(r) {",
-			"if l.journal.queueWriteback(r) {\nl.durable = l.last"}},
+		changes: []change{{"wal/journal_writeback.go", "if l.journal.queueWriteback(logRange{l, r}) {",
+			"if l.journal.queueWriteback(logRange{l, r}) {\nl.durable = l.last"}},
 		found: []string{"false-damage", "entry-forgotten", "ack-before-durable"},
 		nodes: "1", disk: "real",
 	},
 	{
 		name:    "a replica that catches up relies on writeback",
-		changes: []change{{"wal/catch_up.go", "l.pacer.writeBack(l.sys, r)", "l.pacer.writeBack(l.sys, r)\nl.durable = l.last"}},
+		changes: []change{{"wal/catch_up.go", ".clean += r.n", ".clean += r.n\nl.durable = l.last"}},
 		found:   []string{"false-damage", "entry-forgotten", "ack-before-durable"},
 		nodes:   "3", disk: "real",
+	},
+	{
+		name:    "leave a writeback's error to the next fsync",
+		changes: []change{{"wal/pacer.go", "if errors.Is(err, errors.ErrUnsupported) {", "if err != nil {"}},
+		found:   []string{"false-damage", "entry-forgotten", "ack-before-durable"},
+		nodes:   "1", disk: "real",
 	},
 	{
 		name: "acknowledge the commits that wait for a full journal",

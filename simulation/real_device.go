@@ -76,7 +76,7 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 	case wal.StepSyncAll:
 		err = d.syncAll(err)
 	case wal.StepWriteback:
-		d.writeBack(s, err)
+		err = d.writeBack(s, err)
 	default:
 		if err == nil {
 			err = d.pages(s)
@@ -285,14 +285,33 @@ func (d *realDevice) syncAll(err error) error {
 
 // writeBack models sync_file_range on a file that only grows. Success changes nothing: the pages may still
 // be in the device's cache, and the file's size is not durable. A failure drops the dirty pages.
-func (d *realDevice) writeBack(s wal.Step, err error) {
-	if err == nil || d.dead {
-		return
+// The next fsync repeats an error of the device, but not a failed allocation of blocks.
+func (d *realDevice) writeBack(s wal.Step, err error) error {
+	if d.dead {
+		return err
 	}
-	if p := d.tracker.find(s.Path); p != nil && p.size() > int64(len(p.file.synced)) {
+	p := d.tracker.find(s.Path)
+	if p == nil || p.size() <= int64(len(p.file.synced)) {
+		return err
+	}
+	if err != nil {
 		d.lost[p], d.writebackFailed = true, true
+		return err
 	}
+	from, name := max(s.At, int64(len(p.file.synced))), d.nameOf(s.Path)
+	if size := p.size(); from < size && d.random.IntN(10_000) < allocationErrorFactor*d.fail() &&
+		d.plan.strike(FaultSyncError, d.where("writeback", name)) {
+		d.trace.storageEvent(d.broker, "disk", "I/O error", "during writeback of %s, which no fsync reports", name)
+		p.change()
+		panicOnError(os.Truncate(s.Path, from))
+		panicOnError(os.Truncate(s.Path, size)) // the pages now read as a hole
+		return errInputOutput
+	}
+	return nil
 }
+
+// allocationErrorFactor makes up for how few of the storage operations are writebacks.
+const allocationErrorFactor = 4
 
 // pages returns an error, once, to the fsync of a file whose pages were dropped.
 func (d *realDevice) pages(s wal.Step) error {

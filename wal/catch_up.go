@@ -53,9 +53,13 @@ func (l *Log) flushPaced(b *buffers) error {
 	} else {
 		err = l.writeStaged(b)
 	}
-	if r := l.dirtyRange(); err == nil {
-		l.pacer.writeBack(l.sys, r)
-		l.segments[len(l.segments)-1].clean += r.n
+	if err != nil {
+		return err
 	}
-	return err
+	r := l.dirtyRange()
+	if err := l.pacer.writeBack(l.sys, r); err != nil {
+		return l.poisoned("writeback", err)
+	}
+	l.segments[len(l.segments)-1].clean += r.n
+	return nil
 }

@@ -57,11 +57,15 @@ func (t *tempFile) Append(b []byte) error {
 }
 
 func (t *tempFile) sync() {
-	if t.failed == nil && t.synced < t.size {
-		if p := t.store.log.pacer; p.active() {
-			p.writeBack(t.store.log.sys, fileRange{t.Name(), t.synced, t.size - t.synced})
-		}
-		t.failed, t.synced = markDiskFull(t.store.log.sys.syncFile(t.File)), t.size
+	if t.failed != nil || t.synced == t.size {
+		return
+	}
+	l := t.store.log
+	if l.pacer.active() {
+		t.failed = markDiskFull(l.pacer.writeBack(l.sys, fileRange{t.Name(), t.synced, t.size - t.synced}))
+	}
+	if t.failed == nil {
+		t.failed, t.synced = markDiskFull(l.sys.syncFile(t.File)), t.size
 	}
 }
 

@@ -97,9 +97,10 @@
 // syncfs, only fsyncs are used until the process restarts.
 //
 // There is one error that syncfs never reports. If delayed allocation fails, Linux drops the pages
-// and reports the error only to the fsync that hits it. That requires a completely full disk, so a
-// syncfs starts only while far more space is free than can be written before it ends
-// (sync_all_linux.go).
+// and reports the error only to the fsync or sync_file_range that hits it. One cause is a completely
+// full disk, so a syncfs starts only while far more space is free than can be written before it ends
+// (sync_all_linux.go). The other is a corrupt file system. If a syncfs or the kernel's own writeback
+// hits that, only the checksums show the loss.
 //
 // # Closing the files of an idle log
 //
@@ -330,8 +331,8 @@
 // decision costs only time.
 //
 //   - Segments are written back while they grow (journal_writeback.go), as the kernel may do at any
-//     time. That uses a descriptor of its own. The descriptor that dirtied the pages stays open until
-//     they are synced, so its fsync, or a syncfs, still reports any error.
+//     time. An error counts as a failed fsync, because the next fsync may not repeat it. So after its
+//     fsync, a log waits for the result of a writeback that is in progress.
 //   - Large reads, compaction and replicas that catch up (catch_up.go) keep few bytes in flight while
 //     other logs commit (pacer.go). They write back in the same way, and then fsync as usual.
 //   - On a saturated device, more commits bypass the journal (journal_saturation.go), and their fsyncs

@@ -1,5 +1,7 @@
 package wal
 
+import "sync"
+
 const (
 	// writebackRecords is how much a log collects before its pages are written back, in records of the
 	// largest size. Smaller writes would use up a cloud volume's operations before its bandwidth.
@@ -12,8 +14,65 @@ const (
 // grow. Otherwise the release of a generation would write them all at once, ahead of new commits.
 // journal.mu guards it.
 type writeback struct {
-	queue   []fileRange
+	queue   []logRange
 	running bool // set if the queue is not empty
+}
+
+// logRange is a range of one of a log's segments.
+type logRange struct {
+	log *Log
+	fileRange
+}
+
+// writebackResult is the outcome of a log's background writebacks, which run without l.writing.
+//
+// Invariant: the durable index rises only if wait returns nil after the fsync. A writeback may have
+// dropped pages before that fsync, and not have returned yet.
+type writebackResult struct {
+	mu  sync.Mutex // held during a writeback
+	err error      // the first failure
+	// closed cancels the queued ranges. Their errors would not reach the Log that has the files next.
+	closed bool
+}
+
+// run calls write and records its error, unless the log is closed or a writeback has failed.
+func (w *writebackResult) run(write func() error) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.closed || w.err != nil {
+		return nil
+	}
+	w.err = write()
+	return w.err
+}
+
+// wait returns the first failure, once no writeback is in progress.
+func (w *writebackResult) wait() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.err
+}
+
+// close is wait, after which no writeback starts.
+func (w *writebackResult) close() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closed = true
+	return w.err
+}
+
+// writeBack writes a queued range back. It locks the log only to poison it.
+func (l *Log) writeBack(r fileRange) error {
+	err := l.writebacks.run(func() error { return unpaced.writeBack(l.sys, r) })
+	if err == nil {
+		return nil
+	}
+	l.writing.Lock()
+	defer l.unlock()
+	if l.closed || l.poison != nil {
+		return nil // closeFiles records the failure
+	}
+	return l.poisoned("writeback", err)
 }
 
 // dirtyBytes estimates how much of the last segment is neither on the device nor queued for writeback.
@@ -38,13 +97,13 @@ func (l *Log) startWriteback() {
 	}
 	r := l.dirtyRange()
 	r.n -= (r.at + r.n) % min(journalBlock, enough)
-	if l.journal.queueWriteback(r) {
+	if l.journal.queueWriteback(logRange{l, r}) {
 		l.segments[len(l.segments)-1].clean += r.n
 	}
 }
 
 // queueWriteback reports whether the queue had space for r.
-func (j *journal) queueWriteback(r fileRange) bool {
+func (j *journal) queueWriteback(r logRange) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w := &j.writeback
@@ -59,7 +118,7 @@ func (j *journal) queueWriteback(r fileRange) bool {
 	return true
 }
 
-// writeQueued writes back ranges until none is queued. It locks no log. One range at a time is already little,
+// writeQueued writes back ranges until none is queued. One range at a time is already little,
 // and behind the pacer's other work the queue would never drain.
 func (j *journal) writeQueued() {
 	j.dir.pacer.beginPriority()
@@ -69,11 +128,15 @@ func (j *journal) writeQueued() {
 	w := &j.writeback
 	for len(w.queue) > 0 && !j.closed {
 		r := w.queue[0]
-		w.queue = w.queue[1:]
+		w.queue[0], w.queue = logRange{}, w.queue[1:]
 		j.mu.Unlock()
-		unpaced.writeBack(j.sys, r)
+		err := r.log.writeBack(r.fileRange)
 		j.dir.pacer.continuePriority()
 		j.mu.Lock()
+		if err != nil {
+			j.stats.Errors++
+			j.report(err) // the log is poisoned: its records are replayed after it is closed
+		}
 	}
 	*w = writeback{}
 }

@@ -83,8 +83,9 @@ type Log struct {
 	// of a closed segment have become known.
 	staleTotals bool
 
-	index     segmentIndex
-	compacted compactedStore
+	index      segmentIndex
+	compacted  compactedStore
+	writebacks writebackResult
 }
 
 var _ partitions.Log = (*Log)(nil)
@@ -337,6 +338,9 @@ func (l *Log) syncSegments() error {
 			return err
 		}
 	}
+	if err := l.writebacks.wait(); err != nil {
+		return err
+	}
 	if l.needsDirSync {
 		s := l.segments[len(l.segments)-1]
 		info, err := os.Stat(l.path(s))
@@ -444,6 +448,9 @@ func (l *Log) closeFiles() (err error) {
 	l.fileLock.Unlock()
 	l.compacted.close()
 	l.dropDeferred() // if there are any, leaveJournal has them replayed
+	if failed := l.writebacks.close(); failed != nil && (l.poison == nil || isDiskFullWrite(l.poison)) {
+		err = l.poisoned("writeback", failed)
+	}
 	if l.tail != nil {
 		// tidwall fsyncs again, and leaks its descriptor if that fails. It has no other way to
 		// close.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -171,15 +172,19 @@ type fileRange struct {
 }
 
 // writeBack writes a range's dirty pages to the device, so that a later fsync has little to do. Like
-// the kernel's own writeback, it makes nothing durable, and leaves errors for that fsync to report. So
-// it needs its own descriptor: each learns of an error only once.
-func (p *pacer) writeBack(sys system, r fileRange) {
+// the kernel's own writeback, it makes nothing durable. The caller must treat an error as a failed
+// fsync: the pages may be gone, and no later fsync need say so.
+func (p *pacer) writeBack(sys system, r fileRange) error {
 	f, err := openForReading(r.path)
 	if err != nil {
-		return
+		return nil // the pages stay dirty
 	}
 	defer f.Close()
-	_ = p.transfer(r.n, func(from, to int64) error { return sys.writeBack(f, r.at+from, to-from) })
+	err = p.transfer(r.n, func(from, to int64) error { return sys.writeBack(f, r.at+from, to-from) })
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 // pacedFile is a file whose ReadAt is paced.

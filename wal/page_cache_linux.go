@@ -1,14 +1,31 @@
 package wal
 
 import (
+	"errors"
 	"os"
 
 	"golang.org/x/sys/unix"
 )
 
 // writeRange writes the dirty pages among n bytes of a file to the device, and waits for that.
+// The error unwraps to errors.ErrUnsupported if the call is not available.
 func writeRange(f *os.File, at, n int64) error {
-	return unix.SyncFileRange(int(f.Fd()), at, n, unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
+	return syncFileRange(func(flags int) error { return unix.SyncFileRange(int(f.Fd()), at, n, flags) })
+}
+
+func syncFileRange(call func(flags int) error) error {
+	for {
+		err := call(unix.SYNC_FILE_RANGE_WRITE | unix.SYNC_FILE_RANGE_WAIT_AFTER)
+		switch err {
+		case unix.EINTR:
+			continue
+		case unix.EPERM, unix.EACCES, unix.EINVAL, unix.ESPIPE:
+			if call(0) == err { // this does no I/O, so a sandbox refuses the call itself
+				return errors.ErrUnsupported
+			}
+		}
+		return os.NewSyscallError("sync_file_range", err)
+	}
 }
 
 // isCached tries to read b without waiting for the device. It returns true if the file system cannot tell.

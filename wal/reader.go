@@ -250,7 +250,7 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 	if err == nil && q.lost != nil {
 		err = q.lost
 	}
-	if errors.Is(err, partitions.ErrDamaged) && l.isPoisoned.Load() {
+	if errors.Is(err, partitions.ErrDamaged) && (l.isPoisoned.Load() || l.writebacks.wait() != nil) {
 		// A failed fsync may drop pages that the journal still has. Reopening the log restores them.
 		err = fmt.Errorf("replica %d: %w: %v", l.owner, partitions.ErrPoisoned, err)
 	}

@@ -46,7 +46,7 @@ const (
 	StepAppend                        // to the last segment; fsyncs full segments and starts new ones
 	StepSyncTail                      // of the last segment
 	StepCloseTail                     // fsyncs the last segment once more; do must be called, or its descriptor stays open
-	StepWriteback                     // of a file's dirty pages from At; makes nothing durable, and the next fsync must repeat its error
+	StepWriteback                     // of a file's dirty pages from At; makes nothing durable, and its error counts as a failed fsync
 )
 
 var stepNames = [...]string{"write", "sync", "sync directory", "sync all", "rename", "remove", "truncate", "open tail", "append", "sync tail", "close tail", "writeback"}

@@ -52,6 +52,8 @@ func (l *Log) syncTail() error {
 	if !grouped || !t.covered || l.journal == nil || !l.saturated() && !l.journal.stalled.Load() {
 		return l.tail.Sync()
 	}
-	unpaced.writeBack(l.sys, l.dirtyRange())
+	if err := unpaced.writeBack(l.sys, l.dirtyRange()); err != nil {
+		return err
+	}
 	return t.group.rounds.sync(t.tail.Sync)
 }
