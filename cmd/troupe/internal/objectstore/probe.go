@@ -2,13 +2,10 @@ package objectstore
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/lifecycle"
 )
 
 // Prober is a Store that can also test its bucket.
@@ -19,7 +16,8 @@ type Prober interface {
 	PutCorrupt(ctx context.Context, key string) (rejected bool, err error)
 	// Versioned reports whether the bucket keeps the versions of deleted objects.
 	Versioned(ctx context.Context) (bool, error)
-	// LifecycleRules returns the enabled rules that may apply to objects below the prefix.
+	// LifecycleRules returns the enabled rules that may apply to objects below the prefix. If it
+	// cannot interpret one, it returns an error too.
 	LifecycleRules(ctx context.Context) ([]LifecycleRule, error)
 }
 
@@ -59,34 +57,4 @@ func (b *bucket) Versioned(ctx context.Context) (bool, error) {
 		return err
 	})
 	return c.Enabled(), err
-}
-
-func (b *bucket) LifecycleRules(ctx context.Context) ([]LifecycleRule, error) {
-	var c *lifecycle.Configuration
-	err := b.retry(ctx, opLifecycle, "", func() (err error) {
-		if c, err = b.client.GetBucketLifecycle(ctx, b.name); response(err).Code == "NoSuchLifecycleConfiguration" {
-			return nil
-		}
-		return err
-	})
-	if err != nil || c == nil {
-		return nil, err
-	}
-	var rules []LifecycleRule
-	for _, r := range c.Rules {
-		f := r.RuleFilter
-		prefix := cmp.Or(f.Prefix, f.And.Prefix, r.Prefix)
-		tagged := !f.Tag.IsEmpty() || len(f.And.Tags) > 0 // this package sets no tags
-		if r.Status != "Enabled" || tagged || !strings.HasPrefix(b.prefix, prefix) && !strings.HasPrefix(prefix, b.prefix) {
-			continue
-		}
-		class := r.Transition.StorageClass
-		rules = append(rules, LifecycleRule{
-			ID:              b.quote(r.ID),
-			Expires:         !r.Expiration.IsDaysNull() || !r.Expiration.IsDateNull(),
-			Archives:        class == "GLACIER" || class == "DEEP_ARCHIVE",
-			ExpiresVersions: !r.NoncurrentVersionExpiration.IsDaysNull(),
-		})
-	}
-	return rules, nil
 }

@@ -64,6 +64,7 @@ func (t protocolTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 		}
 		resp.Body = io.NopCloser(bytes.NewReader(body))
 	}
+	copyBody(req.Context(), resp)
 	return resp, nil
 }
 

@@ -121,9 +121,6 @@ func (p *probe) delete(ctx context.Context) error {
 
 func checkLifecycle(rules []objectstore.LifecycleRule, err error) Check {
 	const name = "lifecycle rules"
-	if err != nil {
-		return Check{name, Unknown, "make sure that no rule expires or archives objects: " + err.Error()}
-	}
 	var harmful []string
 	for _, r := range rules {
 		if r.Expires {
@@ -134,6 +131,9 @@ func checkLifecycle(rules []objectstore.LifecycleRule, err error) Check {
 	}
 	if len(harmful) > 0 {
 		return Check{name, Warning, strings.Join(harmful, "; ") + "; exempt the prefix, and use the topics' retention instead"}
+	}
+	if err != nil {
+		return Check{name, Unknown, "make sure that no rule expires or archives objects: " + err.Error()}
 	}
 	return Check{Name: name, Result: OK}
 }

@@ -71,6 +71,9 @@ func (s *faultyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func TestBucket(t *testing.T) {
 	const enabled, expires = "<Status>Enabled</Status>", "<Expiration><Days>30</Days></Expiration>"
+	transition := func(class string) string {
+		return "<Transition><Days>1</Days><StorageClass>" + class + "</StorageClass></Transition>"
+	}
 	for n, c := range []struct {
 		server *faultyServer
 		want   string
@@ -87,6 +90,15 @@ func TestBucket(t *testing.T) {
 		{&faultyServer{rule: enabled + expires + "<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>"}, ""},
 		{&faultyServer{rule: "<Status>Disabled</Status>" + expires}, ""},
 		{&faultyServer{rule: enabled + "<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"},
+			"lifecycle rules warning;"},
+		{&faultyServer{rule: enabled + transition("GLACIER") + transition("STANDARD_IA")}, "lifecycle rules warning;"},
+		{&faultyServer{rule: enabled + transition("STANDARD_IA") + "<AbortIncompleteMultipartUpload/>"}, ""},
+		{&faultyServer{rule: enabled + transition("ColdArchive")}, "lifecycle rules unknown;"},
+		{&faultyServer{rule: expires}, "lifecycle rules warning;"},
+		{&faultyServer{rule: "<Action><Delete/></Action>"}, "lifecycle rules unknown;"},
+		{&faultyServer{rule: "<Action/></Rule><Rule>" + enabled + expires}, "lifecycle rules warning;"},
+		{&faultyServer{rule: enabled + "<Expiration><Hours>1</Hours></Expiration>"}, "lifecycle rules unknown;"},
+		{&faultyServer{rule: enabled + "<AllVersionsExpiration><Days>1</Days></AllVersionsExpiration>"},
 			"lifecycle rules warning;"},
 		{&faultyServer{versioning: "Enabled"}, "versioning warning;"},
 		{&faultyServer{versioning: "Enabled", rule: enabled +

@@ -23,7 +23,8 @@ setting remote.storage.url. With an argument, no broker is needed.
 
 The command writes an object of 256 KiB below the prefix, reads a part of it, lists it and deletes it.
 It checks that the store rejects an upload that does not match its checksums. It warns of lifecycle
-rules that delete or archive objects, and of versioning, if the store reports them.
+rules that delete or archive objects, and of versioning, if the store reports them. If it cannot
+read or interpret the rules, the result is "unknown".
 
 The requests come from this machine, with this command's flags and AWS variables. To test what the
 brokers will do, run it on a broker's machine, with that broker's endpoint and credentials.
