@@ -211,8 +211,17 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 
 // damaged returns the error for bytes that do not verify.
 func (l *Log) damaged(v view, at int64, index id.Index) error {
-	return fmt.Errorf("replica %d, segment %s, byte %d, entry %d: %w",
-		l.owner, segmentName(v.first), at, index, partitions.ErrDamaged)
+	return l.unlessPoisoned(fmt.Errorf("replica %d, segment %s, byte %d, entry %d: %w",
+		l.owner, segmentName(v.first), at, index, partitions.ErrDamaged))
+}
+
+// unlessPoisoned returns a read's error, but ErrPoisoned instead of damage after a failed fsync or
+// writeback. That may have dropped pages that the journal still has. Reopening the log restores them.
+func (l *Log) unlessPoisoned(err error) error {
+	if errors.Is(err, partitions.ErrDamaged) && (l.isPoisoned.Load() || l.writebacks.wait() != nil) {
+		return fmt.Errorf("replica %d: %w: %v", l.owner, partitions.ErrPoisoned, err)
+	}
+	return err
 }
 
 // ReadBatches implements partitions.Log.
@@ -250,11 +259,7 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 	if err == nil && q.lost != nil {
 		err = q.lost
 	}
-	if errors.Is(err, partitions.ErrDamaged) && (l.isPoisoned.Load() || l.writebacks.wait() != nil) {
-		// A failed fsync may drop pages that the journal still has. Reopening the log restores them.
-		err = fmt.Errorf("replica %d: %w: %v", l.owner, partitions.ErrPoisoned, err)
-	}
-	return nil, err
+	return nil, l.unlessPoisoned(err)
 }
 
 // minReadSlack is how many bytes of queue entries a ReadBatches may read whatever its maxBytes.

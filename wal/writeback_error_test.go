@@ -42,6 +42,10 @@ func TestJournalOutlivesAFailedWriteback(t *testing.T) {
 	if err := r.logs[1].Sync(); !errors.Is(err, partitions.ErrPoisoned) || len(r.errors) != 1 {
 		t.Errorf("the next sync returned %v, and the journal reported %v", err, r.errors)
 	}
+	next := r.stories[1].next
+	if _, err := r.logs[1].Entries(next-1, next, 1); !errors.Is(err, partitions.ErrPoisoned) {
+		t.Errorf("a read of the dropped pages returned %v", err)
+	}
 	r.age()
 	r.powerLoss().verify()
 	must(t, r.logs[1].Close())
