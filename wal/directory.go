@@ -46,6 +46,8 @@ type Options struct {
 	// default is 32 where syncfs can be trusted. Elsewhere, and if Steps is set, the default is
 	// never to use syncfs.
 	SyncAllFrom int
+	// NoSyncAll disables syncfs, whatever SyncAllFrom says.
+	NoSyncAll bool
 	// JournalBytes bounds both files of the commit journal together. It is at least 64 KiB. The default
 	// is 1/128 of the disk, from 2 to 128 MiB.
 	JournalBytes int64

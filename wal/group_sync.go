@@ -228,7 +228,7 @@ func newGroup(o *Options, lock *os.File) (*groupSync, error) {
 	if g.syncAllFrom == 0 && o.system == (disk{}) && trustsSyncfs(lock) {
 		g.syncAllFrom = defaultSyncAllFrom
 	}
-	if g.syncAllFrom == 0 {
+	if g.syncAllFrom == 0 || o.NoSyncAll {
 		return g, nil
 	}
 	sys := o.system

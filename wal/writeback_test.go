@@ -73,6 +73,17 @@ func TestAPacedReplicaLeavesTheJournal(t *testing.T) {
 	r.powerLoss().verify()
 }
 
+func TestSyncfsCanBeDisabled(t *testing.T) {
+	for _, disabled := range []bool{false, true} {
+		r := newJournalRig(t, 2, Options{SyncAllFrom: 1, NoSyncAll: disabled}).powerLoss()
+		r.verify()
+		r.commit(1, 100<<10)
+		if (r.cache.syncs["syncfs"] == 0) != disabled {
+			t.Errorf("disabled: %v, syncs: %v", disabled, r.cache.syncs)
+		}
+	}
+}
+
 func TestDefaultSegmentSizesAreStaggered(t *testing.T) {
 	r := newJournalRig(t, 16, Options{})
 	sizes := []int{defaultSegmentBytes * 7 / 8, defaultSegmentBytes}

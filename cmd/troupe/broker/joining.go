@@ -35,6 +35,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 	for {
 		b.directory, err = wal.OpenDirectory(data, wal.Options{
 			Syncs:     b.config.Data.Syncs,
+			NoSyncAll: b.config.Data.DisableSyncfs,
 			Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Holder:    fmt.Sprintf("process %d, clients at %s", os.Getpid(), b.listener.Addr()),
 			AwakeLogs: b.files.logs, Displaced: b.http.metrics.Displaced.Inc,

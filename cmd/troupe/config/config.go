@@ -44,6 +44,8 @@ type Data struct {
 	// abandoned them; 0 bytes means half of the disk.
 	AbandonedRetention time.Duration
 	AbandonedBytes     int
+	// DisableSyncfs gives every file its own fsync.
+	DisableSyncfs bool
 }
 
 // Tiering configures the connection to the bucket of tiered storage, which is a cluster setting. What

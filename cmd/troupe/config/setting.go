@@ -31,6 +31,9 @@ var table = []Setting{
 		"max concurrent disk operations (fsyncs and uncached reads); the broker may combine many fsyncs into one " +
 			"syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
+	{"data.disable_syncfs", "", Switch,
+		"never combine fsyncs into a syncfs call, which also waits for other programs' writes to the file system",
+		"false", func(c *Config) any { return &c.Data.DisableSyncfs }},
 	{"data.scrub_bytes", "", Rate,
 		"read rate, in bytes per second, of the scrub (a background check of old segments for corruption); set to " +
 			"off to disable",
