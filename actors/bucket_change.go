@@ -114,7 +114,7 @@ func (b *bucketChange) examine(s tier.Standing) {
 	switch {
 	case !b.Takeover && b.c.state.IsTierBucket(b.url): // through another broker
 		b.end(nil)
-	case !own && !b.Takeover:
+	case !b.Takeover && (!own || !confirmed && !b.c.tiers.mayResume(s)):
 		b.end(fmt.Errorf("%[1]s was claimed at another time or by another copy of this cluster; if no cluster uses it "+
 			"any longer, run `troupe tier takeover %[1]s`", b.url))
 	case !own && b.challenged != nil && *b.challenged != s.Newest:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"troupe/partitions/catalog"
@@ -19,11 +20,14 @@ const (
 	claimRenewal = time.Hour
 	// maxFrozenTime is how long a change of the bucket may stop uploads. Its broker may have crashed.
 	maxFrozenTime = 5 * time.Minute
+	// maxRequestDoublings limits the back-off of a broker that may list the bucket, but not write to it.
+	maxRequestDoublings = 5
 )
 
 var (
 	errUnconfirmed = errors.New("this broker has not confirmed yet that the cluster owns the bucket")
 	errFrozen      = errors.New("the bucket is being replaced")
+	errSlowCheck   = errors.New("cannot confirm the bucket's owner: the store responds too slowly")
 	errNotOwner    = errors.New("uploads and deletes are stopped")
 )
 
@@ -65,10 +69,14 @@ func (s *shared) mayChangeBucket() (tenure, error) {
 //	          ┌── a running broker of this cluster claims ──┐
 //	request ──┼── no response: this broker claims ──────────┴──► confirmed: polls, and responds to requests
 //	          └── another cluster claims ──► denied
+//
+// A broker that has moved takes only the first or the last path (bucket_site.go).
 type bucketKeeper struct {
 	bucketCalls
 	busy   bool
 	timers int // only the last timer counts
+	// asked is when the last poll or listing began. Its result may be that old.
+	asked time.Duration
 
 	// first is the catalog's last claim at the first check or the last denial. A copy may have it too.
 	first *tier.Claim
@@ -77,9 +85,12 @@ type bucketKeeper struct {
 	// confirmed is set once a later claim than first was seen in the bucket.
 	confirmed bool
 	request   claimRequest
+	refusals  int // consecutive failures to write the request
+	peers     peerWait
 
 	revision uint64    // of the ownership at the last listing
 	polling  bool      // the last listing has granted access, so a poll can extend that
+	hasSite  bool      // recordsSite at that listing
 	held     heldClaim // the last one that has granted access
 	frozen   uint64    // the last Ownership.Frozen, which may last until thawAt
 	thawAt   time.Duration
@@ -127,7 +138,8 @@ func (k *bucketKeeper) check() {
 	if k.busy || k.c.keeper != k {
 		return
 	}
-	k.busy = true
+	k.busy, k.asked = true, k.now()
+	k.polling = k.polling && k.hasSite == k.recordsSite()
 	if o := k.c.state.Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
 		k.list()
 		return
@@ -169,7 +181,7 @@ func (k *bucketKeeper) then(next func()) func(error) {
 }
 
 func (k *bucketKeeper) list() {
-	k.revision, k.polling = k.c.state.Ownership.Revision, false
+	k.revision, k.polling, k.asked = k.c.state.Ownership.Revision, false, k.now()
 	k.compare(func(s tier.Standing, err error) { k.then(func() { k.decide(s) })(err) })
 }
 
@@ -192,13 +204,19 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 			"bucket", k.url, "next", "stop the copy, and run `troupe cluster status`")
 		k.claim(s.Foreign, true)
 	case foreign:
-		k.deny(fmt.Sprintf("another copy of this cluster's data directories owns %s; if this one replaces it, stop "+
-			"the other and run `troupe tier takeover`", k.url))
+		subject := subjectStore
+		if k.c.tiers.hasMoved(s) {
+			subject = subjectTakeover
+		}
+		k.denyAs(subject, fmt.Sprintf("another copy of this cluster's data directories owns %s; if this one replaces "+
+			"it, stop the other and run `troupe tier takeover`", k.url))
 	case s.Missing:
 		k.deny(fmt.Sprintf("%s does not exist; check this broker's endpoint, or run `troupe tier takeover` if the "+
 			"object was lost", tier.Location{Bucket: k.url}.URL(o.Claims[0].Key(k.c.cluster))))
 	case s.Own != last && (k.confirmed || proposed):
 		k.put(last.Key(k.c.cluster), k.then(k.list))
+	case !k.confirmed && !k.c.tiers.mayResume(s):
+		k.awaitPeer(s)
 	case !k.confirmed:
 		k.await(s)
 	case o.Requested || s.Requested || k.renewalDue():
@@ -209,11 +227,13 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 	case o.Frozen != 0 && k.now() >= k.thawAt:
 		o.Frozen = 0
 		k.change(o)
+	case k.recordsSite() && !slices.Contains(s.Sites, k.c.tiers.site):
+		k.put(k.c.tiers.site.Key(k.c.cluster), k.then(k.list))
 	default:
-		if k.polling = true; k.held.Claim != last {
+		if k.polling, k.hasSite = true, k.recordsSite(); k.held.Claim != last {
 			k.held = heldClaim{last, k.now(), k.c.state.Version, k.c.tiers.uploaded.Load()}
 		}
-		k.deleteAll(s.Obsolete)
+		k.deleteAll(append(s.Obsolete, k.obsoleteSites(s)...))
 		k.grant()
 	}
 }
@@ -228,33 +248,52 @@ func (k *bucketKeeper) await(s tier.Standing) {
 	}
 	switch {
 	case q.until == 0 || q.own != s.Own || q.last != o.Last():
-		k.put(s.Own.RequestKey(k.c.cluster), k.then(func() {
+		k.putRequest(s.Own, func() {
 			wait := k.responseTimeout(k.now() - began)
 			if q.doubled || s.Requested && !o.Requested {
 				wait += k.c.limits.TierClaimWait
 			}
 			*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait}
 			k.list()
-		}))
+		})
 	case !o.Requested: // this cluster's brokers must respond even if this one has the wrong endpoint
 		o.Requested = true
 		k.change(o)
 	case k.c.tiers.behind.Load() && !o.Outdated:
 		o.Outdated = true
 		k.change(o)
-	case began >= q.until && o.Outdated:
+	case k.asked >= q.until && o.Outdated:
 		k.deny(fmt.Sprintf("%s has newer records than this cluster's data directories, so they are an old copy; if "+
 			"they replace the original, run `troupe tier takeover`", k.url))
-	case began >= q.until && unproven && k.c.tiers.missed.Load():
+	case k.asked >= q.until && unproven && k.c.tiers.missed.Load():
 		k.deny(fmt.Sprintf("%s has none of this cluster's segments; check this broker's endpoint, or run `troupe tier "+
 			"takeover` if they were lost", k.url))
-	case began >= until:
+	case k.asked >= until:
 		k.claim(s.Own, false)
 	default:
-		k.c.tiers.grant.Store(nil)
-		k.c.routing.bucket.Store(nil)
-		k.end(min(until-began, k.c.limits.TierClaimWait/claimPolls))
+		k.wait(min(max(until-began, 0), k.c.limits.TierClaimWait/claimPolls))
 	}
+}
+
+// putRequest asks the holder of a claim for a new one. It backs off after errors, because a drill may have
+// read-only credentials for good.
+func (k *bucketKeeper) putRequest(c tier.Claim, next func()) {
+	k.put(c.RequestKey(k.c.cluster), func(err error) {
+		k.then(next)(err)
+		if err == nil {
+			k.refusals = 0
+			return
+		}
+		k.end(k.c.limits.TierClaimWait / claimPolls << min(k.refusals, maxRequestDoublings)) // replaces fail's timer
+		k.refusals++
+	})
+}
+
+// wait ends a check that has neither granted nor denied access.
+func (k *bucketKeeper) wait(pause time.Duration) {
+	k.c.tiers.grant.Store(nil)
+	k.c.routing.bucket.Store(nil)
+	k.end(pause)
 }
 
 func (k *bucketKeeper) claim(seen tier.Claim, takeover bool) {
@@ -279,23 +318,29 @@ func (k *bucketKeeper) deleteAll(keys []string) {
 }
 
 // grant ends a check that has found the held claim, and no request. No other cluster claims the bucket
-// within TierClaimWait of that.
+// within TierClaimWait of when the store was asked.
 func (k *bucketKeeper) grant() {
 	poll := k.c.limits.TierClaimWait / claimPolls
 	k.c.tiers.behind.Store(false)
-	k.c.tiers.grant.Store(&bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.now() + (claimPolls-1)*poll})
+	g := bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.asked + (claimPolls-1)*poll}
+	if k.now() >= g.until {
+		g.err = errSlowCheck
+	}
+	k.c.tiers.grant.Store(&g)
 	if k.c.routing.bucket.Swap(nil) != nil {
 		k.c.log.Info("this cluster owns the bucket of tiered storage", "bucket", k.url)
 	}
-	k.end(poll)
+	k.end(max(k.asked+poll-k.now(), 0))
 }
 
 // deny ends a check that has found that this broker must not change the bucket.
-func (k *bucketKeeper) deny(reason string) {
+func (k *bucketKeeper) deny(reason string) { k.denyAs(subjectStore, reason) }
+
+func (k *bucketKeeper) denyAs(subject, reason string) {
 	k.confirmed, k.first, k.mine = false, new(k.c.state.Ownership.Last()), tier.Claim{}
 	err := fmt.Errorf("%w: %s", errNotOwner, reason)
 	k.c.tiers.grant.Store(&bucketGrant{tenure: tenureOf(k.c.state), err: err})
-	problem := "tiered storage: " + err.Error()
+	problem := subject + ": " + err.Error()
 	if old := k.c.routing.bucket.Swap(&problem); old == nil || *old != problem {
 		k.c.log.Error("this broker does not upload to or delete from the bucket of tiered storage", "reason", reason)
 	}

@@ -79,8 +79,9 @@ func TestClaimIsRenewedOnlyAfterChanges(t *testing.T) {
 	owner.pass(claimRenewal + time.Minute)
 	version, changes := owner.state().Version, len(owner.changed)
 	owner.pass(claimRenewal + time.Minute)
-	if claims := owner.bucket.keys(""); owner.state().Version != version || len(owner.changed) != changes || len(claims) != 1 {
-		t.Errorf("an idle cluster has changed %q, and the bucket has %q", owner.changed[changes:], claims)
+	owner.wantSites(1)
+	if keys := owner.bucket.keys(""); owner.state().Version != version || len(owner.changed) != changes || len(keys) != 2 {
+		t.Errorf("an idle cluster has changed %q, and the bucket has %q", owner.changed[changes:], keys)
 	}
 	owner.crash()
 	copied.boot()

@@ -41,6 +41,10 @@ func (s siteStore) of(url string) purgeStore {
 
 func (s siteStore) Put(url, key string, data []byte, done func(error)) {
 	s.site.changed = append(s.site.changed, key)
+	if s.site.readOnly {
+		s.of(url).call(0, func() error { return errors.New("access denied") }, done)
+		return
+	}
 	s.of(url).Put(url, key, data, done)
 }
 
@@ -50,6 +54,9 @@ func (s siteStore) Delete(url, key string, done func(error)) {
 }
 
 func (s siteStore) Get(url, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
+	if delay, respond := s.site.claimDelay, done; delay > 0 && strings.HasSuffix(key, ".claim") {
+		done = func(err error) { s.instance.After(delay, func() { respond(err) }) }
+	}
 	s.of(url).Get(url, key, offset, length, read, done)
 }
 
@@ -64,6 +71,9 @@ type site struct {
 	endpoints map[id.Node]endpoint // of the brokers that have another
 	changed   []string             // the keys of its puts and deletes
 	values    []string             // the records that it must serve
+
+	readOnly   bool          // its puts fail
+	claimDelay time.Duration // of the responses to its reads of a claim
 }
 
 func emptyBucket() *purgeBucket { return &purgeBucket{objects: map[string][]byte{}} }
@@ -88,7 +98,9 @@ func newSiteAt(t *testing.T, brokers int, level id.Level) *site {
 }
 
 func (s *site) connect() {
-	s.configure = func(b *testBroker, o *Options) { o.Level, o.Seams.Store = b.program, siteStore{s, b.instance} }
+	s.configure = func(b *testBroker, o *Options) {
+		o.Level, o.Seams.Store, o.Site = b.program, siteStore{s, b.instance}, tier.NewSite(b.id, "", "")
+	}
 }
 
 // snapshot returns a stopped cluster with copies of the disks.

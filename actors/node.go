@@ -16,6 +16,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/tier"
 )
 
 // Errors from creating and running a node, in addition to those of package partitions.
@@ -43,6 +44,9 @@ type Options struct {
 	// KafkaSetup has the other Kafka listeners and the addressing mode.
 	KafkaSetup catalog.KafkaSetup
 	Version    string // of the program
+	// Site is where this broker runs. If it is zero, a copy of the cluster that starts while the original
+	// is stopped may take over the bucket of tiered storage.
+	Site tier.Site
 	// Bootstrap allows creating a cluster on an empty disk. Without it, a broker with Peers fetches
 	// the catalog from other brokers, and is ready once it has. A broker without Peers returns an
 	// error if its catalog is missing, because its directory may have been lost.
@@ -139,6 +143,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.compactions.large = newSlots(1, o.Seams.Clock, n.shared.send)
 	n.shared.compactions.small = newSlots(1, o.Seams.Clock, n.shared.send)
 	n.shared.tiers = newTierServices(n.shared)
+	n.shared.tiers.site = o.Site
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = newCatchUpQuota(n.shared.limits.CatchUpBytes)

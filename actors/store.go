@@ -36,6 +36,7 @@ const maxUploads = 2
 // tierServices is what the partitions of one broker share for tiered storage.
 type tierServices struct {
 	store    Store
+	site     tier.Site // Options.Site
 	cache    *downloads.Cache
 	uploads  *slots
 	puts     runningPuts

@@ -44,6 +44,10 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 	if err := os.CopyFS(snapshot, os.DirFS(directory)); err != nil {
 		t.Fatal(err)
 	}
+	drill := start(snapshot)
+	drill.await("refusing", func(s *protocol.TierState) bool { return strings.Contains(s.Problem, "a new address") })
+	wantExit(t, cli.ExitUnhealthy, "not healthy", drill.line("cluster", "status", "--exit-when-healthy", "--timeout=1s")...)
+	drill.members[0].Kill()
 	original.members = start(directory).members
 	for range 2 {
 		original.produce(100)

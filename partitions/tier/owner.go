@@ -18,7 +18,8 @@ import (
 // Only the keys matter. A claim is committed to the catalog before it is written, so a claim that the
 // catalog lacks is another cluster's. A copy may have the current claim, though. So a broker trusts only
 // a claim that was made after its own start, and asks for one. A running owner responds, and a copy's
-// catalog never gets that claim. If there is no response, the cluster has restarted, and claims again.
+// catalog never gets that claim. If there is no response, the cluster has restarted, and claims again,
+// unless all its brokers have moved: see Site.
 const (
 	ownerFolder   = "/owner/"
 	claimFormat   = "%010d-%d-%016x.claim"
@@ -113,6 +114,8 @@ type Standing struct {
 	// Obsolete has the keys of the claims before Own, followed by those of their requests. They must be
 	// deleted in this order, so that an earlier owner notices either the request or the loss of its claim.
 	Obsolete []string
+	// Sites says where the owner's brokers last ran.
+	Sites []Site
 }
 
 // Compare compares a listing with the ownership, which must not have changed since the listing began.
@@ -121,6 +124,7 @@ func (o Ownership) Compare(cluster id.Cluster, listed []Object) (s Standing) {
 	if len(o.Claims) > 0 {
 		first = o.Claims[0]
 	}
+	s.Sites = parseSites(cluster, listed)
 	claims, requests := parseClaims(cluster, listed)
 	for _, c := range claims {
 		if s.Newest = c; slices.Contains(o.Claims, c) {

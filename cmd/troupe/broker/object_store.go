@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"os"
+
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/tierstore"
 	"troupe/cmd/troupe/metrics"
+	"troupe/partitions/tier"
 )
 
 // newStore returns the client for tiered storage, and adds its counters to the metrics.
@@ -15,4 +18,15 @@ func (b *service) newStore() *tierstore.Store {
 	})
 	b.http.metrics.WatchStore(func() metrics.StoreCounts { return metrics.StoreCounts(store.Stats()) })
 	return store
+}
+
+// site returns where this broker runs. The bucket stores it, so its inputs must keep their format.
+func (b *service) site() tier.Site {
+	gossip := b.cluster.Gossip()
+	address := gossip + " " + b.listener.Addr().String()
+	if host := hostOf(gossip); isLoopback(host) || isWildcard(host) { // every machine has that address
+		name, _ := os.Hostname()
+		address += " " + name
+	}
+	return tier.NewSite(b.directory.Identity().Node, b.directory.Fingerprint(), address)
 }

@@ -142,6 +142,7 @@ func (b *service) start(ctx context.Context) error {
 		Incarnation: identity.Incarnation,
 		Members:     b.cluster,
 		Version:     terminal.Version(),
+		Site:        b.site(),
 		Bootstrap:   founding,
 		Readmission: readmission,
 		Rejoined:    b.rejoined,

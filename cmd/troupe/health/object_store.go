@@ -7,7 +7,8 @@ import (
 )
 
 // ExcuseObjectStore turns the problems of tiered storage into notices. They do not make it less safe
-// to stop a broker, and new credentials for the store may need a rolling restart.
+// to stop a broker, and new credentials for the store may need a rolling restart. A cluster that
+// needs a takeover stays unhealthy.
 func ExcuseObjectStore(cluster *protocol.DescribeClusterResponse) {
 	Excuse(cluster, isAboutObjectStore)
 }

@@ -62,7 +62,7 @@ In a rolling restart, use --exit-when-healthy after starting each broker. Exit s
 there are no problems and that all replicas are in sync, including the catalog's. You can then stop the
 next broker. The command retries if no broker responds yet. For a new cluster, pass --brokers N so that
 the command waits for all N brokers to join. Problems of tiered storage do not delay a restart, so with
-this flag they are shown as notices.`,
+this flag they are shown as notices, except for a required takeover of the bucket.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3
   troupe cluster status --watch

@@ -13,7 +13,8 @@ import (
 )
 
 const tierTakeoverHelp = `Make this cluster the owner of its bucket, and adopt what was uploaded after its data directories were
-copied. Run it after you have restored all brokers from snapshots, before clients connect. It needs the
+copied. Run it after you have restored all brokers from snapshots, before clients connect. A cluster
+also needs it after the data directory and the address of every broker have both changed. It needs the
 cluster secret, and can be repeated.
 
 The command waits about 10 seconds for the present owner, and fails if that is running. An owner that is

@@ -1,0 +1,75 @@
+package actors
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/tier"
+)
+
+// The subjects of a bucketKeeper's problems. A rolling restart continues in spite of the first.
+const (
+	subjectStore    = "tiered storage"
+	subjectTakeover = "tiered storage needs a takeover"
+)
+
+// peerClaimWaits is how many times Limits.TierClaimWait a restarted peer may take to make a claim.
+const peerClaimWaits = 3
+
+// peerWait is the wait of a broker that cannot make a claim itself: see tier.Site.
+type peerWait struct {
+	last  tier.Claim    // in the catalog; the wait restarts if that changes
+	until time.Duration // monotonic; 0 before the first wait
+}
+
+// mayResume reports whether this broker may make a claim if the owner does not respond.
+func (t *tierServices) mayResume(s tier.Standing) bool {
+	return t.site == tier.Site{} || len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, t.site.Continues)
+}
+
+// hasMoved reports whether the bucket knows this broker, but with another directory and another address.
+func (t *tierServices) hasMoved(s tier.Standing) bool {
+	return !t.mayResume(s) && slices.ContainsFunc(s.Sites, func(old tier.Site) bool { return old.Node == t.site.Node })
+}
+
+// recordsSite reports whether the bucket must have this broker's site.
+func (k *bucketKeeper) recordsSite() bool {
+	return k.c.state.Level >= catalog.Integrity && k.c.tiers.site != tier.Site{}
+}
+
+// obsoleteSites returns the keys of this broker's earlier sites, and of those of removed brokers.
+func (k *bucketKeeper) obsoleteSites(s tier.Standing) (keys []string) {
+	own := k.c.tiers.site
+	for _, site := range s.Sites {
+		n := k.c.state.Nodes[site.Node]
+		if k.recordsSite() && site != own && (site.Node == own.Node || n == nil || n.State == catalog.Gone) {
+			keys = append(keys, site.Key(k.c.cluster))
+		}
+	}
+	return keys
+}
+
+// awaitPeer is await for a broker that has moved or is new. It asks only its own cluster for a claim, and
+// writes nothing to the bucket.
+func (k *bucketKeeper) awaitPeer(s tier.Standing) {
+	o, wait := k.c.state.Ownership, k.c.limits.TierClaimWait
+	if k.peers.until == 0 || k.peers.last != o.Last() {
+		k.peers = peerWait{o.Last(), k.now() + peerClaimWaits*wait}
+	}
+	switch unanswered := o.Last() == *k.first; {
+	case unanswered && !o.Requested:
+		o.Requested = true
+		k.change(o)
+	case unanswered && k.c.tiers.behind.Load() && !o.Outdated:
+		o.Outdated = true
+		k.change(o)
+	case unanswered && k.c.tiers.hasMoved(s) || k.now() >= k.peers.until:
+		k.denyAs(subjectTakeover, fmt.Sprintf("this broker has a new data directory and a new address, so the cluster "+
+			"may be a copy, unless a broker that has kept either one confirms the claim to %s; if the original will "+
+			"never run again, run `troupe tier takeover`; in a drill, give that command a copy of the bucket", k.url))
+	default:
+		k.wait(wait / claimPolls)
+	}
+}

@@ -1,0 +1,169 @@
+package actors
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/tier"
+)
+
+// move gives brokers a directory and an address for their next start. Each began with "".
+func (s *site) move(directory, address string, brokers ...*testBroker) {
+	before := s.configure
+	s.configure = func(b *testBroker, o *Options) {
+		if before(b, o); slices.Contains(brokers, b) {
+			o.Site = tier.NewSite(b.id, directory, address)
+		}
+	}
+}
+
+func (s *site) wantSites(n int) {
+	s.t.Helper()
+	if keys := s.bucket.keys(tier.OwnerPrefix(0xc)); strings.Count(fmt.Sprint(keys), ".site") != n {
+		s.t.Fatalf("the bucket has %q, want %d sites", keys, n)
+	}
+}
+
+// movedCopy stops the cluster, and returns a stopped copy of it in other directories and at other addresses.
+func (s *site) movedCopy() *site {
+	s.upload(2)
+	s.settle()
+	s.crash()
+	copied := s.snapshot()
+	copied.move("copy", "copy", copied.brokers...)
+	return copied
+}
+
+func TestCopyElsewhereLeavesAStoppedOwnerAlone(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		owner := newSite(t, brokers)
+		copied := owner.movedCopy()
+		if brokers > 1 { // as if an empty broker had joined the copy
+			delete(owner.bucket.objects, tier.NewSite(owner.brokers[1].id, "", "").Key(0xc))
+		}
+		for range 2 {
+			copied.boot()
+			copied.pass(time.Second)
+			copied.wantProblem(subjectTakeover)
+			copied.settle()
+			copied.crash()
+		}
+		copied.boot()
+		copied.drill()
+		copied.do(func(r *Router, done func(error)) { r.AbandonPurges(func(_ []string, err error) { done(err) }) })
+		unset := catalog.AlterSettings{Scope: catalog.ScopeCluster, Unset: []string{catalog.RemoteStorageURL}}
+		copied.do(func(r *Router, done func(error)) { r.AlterSettings(unset, done) })
+		copied.wantError(copied.setBucket(firstBucket), "troupe tier takeover")
+		if len(copied.changed) > 0 {
+			t.Fatalf("the copy has changed %q", copied.changed)
+		}
+		owner.boot()
+		owner.upload(1)
+		owner.wantRecords()
+		owner.wantProblem("")
+	}
+}
+
+func TestMovedClusterNeedsOneTakeover(t *testing.T) {
+	original := newSite(t, 3)
+	s := original.movedCopy()
+	original.boot()
+	original.settle()
+	s.boot()
+	s.settle()
+	s.wantProblem(subjectTakeover)
+	s.wantError(s.takeOver("", false), "is running")
+
+	s = original.movedCopy()
+	s.boot()
+	s.write()
+	s.settle()
+	s.wantError(s.takeOver("", false), "")
+	s.wantError(s.repair(partitions.TierAdopt), "")
+	s.upload(1)
+	s.wantProblem("")
+	s.crash()
+	s.boot()
+	s.upload(1)
+	s.wantRecords()
+	s.wantSites(3)
+}
+
+func TestRestartsThatNeedNoTakeover(t *testing.T) {
+	s := newSite(t, 3)
+	s.settle()
+	restart := func(directory, address string, moved ...*testBroker) {
+		t.Helper()
+		s.crash()
+		s.move(directory, address, moved...)
+		s.boot()
+		s.settle()
+		s.wantProblem("")
+		s.upload(1)
+		s.wantSites(3)
+	}
+	restart("", "new", s.brokers...)
+	restart("new", "new", s.brokers...)
+	restart("third", "third", s.brokers[:2]...)
+	for _, b := range s.brokers {
+		b.kill()
+		s.move("fourth", "fourth", b)
+		b.start()
+		s.settle()
+	}
+	restart("fourth", "fifth", s.brokers...)
+	s.wantRecords()
+}
+
+func TestSitesWaitForTheirFeatureLevel(t *testing.T) {
+	s := newSiteAt(t, 3, catalog.Integrity-1)
+	for _, b := range s.brokers {
+		s.wantSites(0)
+		b.kill()
+		b.program = catalog.NewestLevel
+		b.start()
+		s.settle()
+	}
+	s.until("upgraded", func() bool { return s.state().Level == catalog.NewestLevel })
+	s.settle()
+	s.wantSites(3)
+}
+
+func TestSlowResponsesDoNotExtendAGrant(t *testing.T) {
+	owner := newSite(t, 1)
+	owner.settle()
+	copied := owner.snapshot()
+	owns := func(s *site) bool {
+		_, err := s.brokers[0].node.shared.mayChangeBucket()
+		return err == nil
+	}
+	owner.claimDelay = 2 * owner.limits.TierClaimWait
+	owner.pass(time.Second)
+	copied.boot()
+	copied.until("the copy has claimed the bucket", func() bool { return owns(copied) })
+	for range 100 {
+		owner.pass(50 * time.Millisecond)
+		if g := owner.brokers[0].node.shared.tiers.grant.Load(); g.owner == 1 && owns(owner) {
+			t.Fatal("the earlier claim still grants access")
+		}
+	}
+}
+
+func TestReadOnlyCopyBacksOff(t *testing.T) {
+	s := newSite(t, 1)
+	s.crash()
+	s.readOnly, s.changed = true, nil
+	s.boot()
+	s.pass(20 * s.limits.TierClaimWait)
+	if len(s.changed) > 10 {
+		t.Errorf("%d attempts to write", len(s.changed))
+	}
+	s.readOnly = false
+	s.pass(7 * s.limits.TierClaimWait)
+	s.upload(1)
+}

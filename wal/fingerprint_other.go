@@ -1,0 +1,5 @@
+//go:build !linux
+
+package wal
+
+func inodeFingerprint(string) string { return "" }
