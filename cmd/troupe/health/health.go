@@ -215,7 +215,11 @@ func (h *Cluster) Want(brokers int) {
 // downText describes a broker that is down, the cause if it is known, and the next step.
 func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterResponse, short map[id.Node]string) string {
 	what := fmt.Sprintf("broker %v is down", down.Node)
-	if cause := refusalOf(cluster, down.Node); cause != "" {
+	successor := slices.IndexFunc(cluster.Nodes, func(n protocol.ClusterNode) bool {
+		return n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway
+	})
+	// Once a member has taken the address, whatever was refused there no longer runs.
+	if cause := refusalOf(cluster, down.Node); cause != "" && successor < 0 || strings.HasPrefix(cause, NewestRecords) {
 		return what + ": " + cause
 	}
 	if len(down.Problems) > 0 {
@@ -228,12 +232,10 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 	if down.State == catalog.Draining.String() && down.Replicas == 0 {
 		return fmt.Sprintf("%s and has been drained; remove it with %s, or restart it", what, decommission)
 	}
-	for _, n := range cluster.Nodes {
-		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
-			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
-				"check that the right disk is mounted there. Only if broker %v has lost its data, remove it with %s",
-				what, short[n.Node], short[down.Node], decommission)
-		}
+	if successor >= 0 {
+		return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
+			"check that the right disk is mounted there. Only if broker %v has lost its data, remove it with %s",
+			what, short[cluster.Nodes[successor].Node], short[down.Node], decommission)
 	}
 	return fmt.Sprintf("%s; check its log and restart it with the same data directory. If its data is lost, "+
 		"start a new broker with an empty directory and --join, then run %s", what, decommission)

@@ -2,6 +2,7 @@ package health
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"troupe/gateway/protocol"
@@ -22,6 +23,18 @@ func TestRefusalReplacesTheUsualAdvice(t *testing.T) {
 		}
 		if got := MayHoldNewestRecords(cluster, 3); got != (c.want == NewestRecords) || MayHoldNewestRecords(cluster, 2) {
 			t.Errorf("%+v: may hold the newest records: %v", c, got)
+		}
+	}
+}
+
+func TestReplacementEndsARefusal(t *testing.T) {
+	for cause, want := range map[string]string{"a second cluster": "now uses its address", NewestRecords: NewestRecords} {
+		cluster := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{
+			{Node: 1, Alive: true, Problems: []string{RefusalProblem(3, cause)}},
+			{Node: 3, Gateway: "c:1"}, {Node: 4, Gateway: "c:1", Alive: true},
+		}}
+		if got := Assess(cluster).Problems; len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s: got %q, want %q", cause, got, want)
 		}
 	}
 }
