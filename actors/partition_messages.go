@@ -74,8 +74,13 @@ func (p *partition) tick() {
 
 // noteDamage handles err if it reports damage that a read has found. If there are other replicas,
 // the partition transfers its leadership and is then repaired. A sole replica keeps serving,
-// because the rest of its log is intact.
+// because the rest of its log is intact. If the read failed because a background fsync or writeback
+// had, the partition restarts.
 func (p *partition) noteDamage(err error) {
+	if errors.Is(err, partitions.ErrPoisoned) && p.pendingFailure == nil && p.running() {
+		p.pendingFailure = err
+		p.ticking.Store(true)
+	}
 	if p.phase != phaseServing || !errors.Is(err, partitions.ErrDamaged) {
 		return
 	}
@@ -86,14 +91,9 @@ func (p *partition) noteDamage(err error) {
 // clientReadError handles the error of a client's read, and returns the error for the client. That
 // is retriable if a restart or other replicas can fix the cause.
 func (p *partition) clientReadError(err error) error {
-	if errors.Is(err, partitions.ErrPoisoned) { // a background fsync has failed, and no write has noticed yet
-		if p.pendingFailure == nil && p.running() {
-			p.pendingFailure = err
-			p.ticking.Store(true)
-		}
+	if p.noteDamage(err); errors.Is(err, partitions.ErrPoisoned) {
 		return fmt.Errorf("%w: the partition is restarting after a disk error: %v", partitions.ErrNotReady, err)
 	}
-	p.noteDamage(err)
 	if p.pendingFailure == nil || !errors.Is(err, partitions.ErrDamaged) {
 		return err
 	}
