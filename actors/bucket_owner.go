@@ -75,8 +75,8 @@ type bucketKeeper struct {
 	bucketCalls
 	busy   bool
 	timers int // only the last timer counts
-	// asked is when the last poll or listing began. Its result may be that old.
-	asked time.Duration
+	// checkStart is when the last poll or listing began. Its result may be that old.
+	checkStart time.Duration
 
 	// first is the catalog's last claim at the first check or the last denial. A copy may have it too.
 	first *tier.Claim
@@ -138,7 +138,7 @@ func (k *bucketKeeper) check() {
 	if k.busy || k.c.keeper != k {
 		return
 	}
-	k.busy, k.asked = true, k.now()
+	k.busy, k.checkStart = true, k.now()
 	k.polling = k.polling && k.hasSite == k.recordsSite()
 	if o := k.c.state.Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
 		k.list()
@@ -181,7 +181,7 @@ func (k *bucketKeeper) then(next func()) func(error) {
 }
 
 func (k *bucketKeeper) list() {
-	k.revision, k.polling, k.asked = k.c.state.Ownership.Revision, false, k.now()
+	k.revision, k.polling, k.checkStart = k.c.state.Ownership.Revision, false, k.now()
 	k.compare(func(s tier.Standing, err error) { k.then(func() { k.decide(s) })(err) })
 }
 
@@ -262,13 +262,13 @@ func (k *bucketKeeper) await(s tier.Standing) {
 	case k.c.tiers.behind.Load() && !o.Outdated:
 		o.Outdated = true
 		k.change(o)
-	case k.asked >= q.until && o.Outdated:
+	case k.checkStart >= q.until && o.Outdated:
 		k.deny(fmt.Sprintf("%s has newer records than this cluster's data directories, so they are an old copy; if "+
 			"they replace the original, run `troupe tier takeover`", k.url))
-	case k.asked >= q.until && unproven && k.c.tiers.missed.Load():
+	case k.checkStart >= q.until && unproven && k.c.tiers.missed.Load():
 		k.deny(fmt.Sprintf("%s has none of this cluster's segments; check this broker's endpoint, or run `troupe tier "+
 			"takeover` if they were lost", k.url))
-	case k.asked >= until:
+	case k.checkStart >= until:
 		k.claim(s.Own, false)
 	default:
 		k.wait(min(max(until-began, 0), k.c.limits.TierClaimWait/claimPolls))
@@ -318,11 +318,11 @@ func (k *bucketKeeper) deleteAll(keys []string) {
 }
 
 // grant ends a check that has found the held claim, and no request. No other cluster claims the bucket
-// within TierClaimWait of when the store was asked.
+// within TierClaimWait of its start.
 func (k *bucketKeeper) grant() {
 	poll := k.c.limits.TierClaimWait / claimPolls
 	k.c.tiers.behind.Store(false)
-	g := bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.asked + (claimPolls-1)*poll}
+	g := bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.checkStart + (claimPolls-1)*poll}
 	if k.now() >= g.until {
 		g.err = errSlowCheck
 	}
@@ -330,7 +330,7 @@ func (k *bucketKeeper) grant() {
 	if k.c.routing.bucket.Swap(nil) != nil {
 		k.c.log.Info("this cluster owns the bucket of tiered storage", "bucket", k.url)
 	}
-	k.end(max(k.asked+poll-k.now(), 0))
+	k.end(max(k.checkStart+poll-k.now(), 0))
 }
 
 // deny ends a check that has found that this broker must not change the bucket.
