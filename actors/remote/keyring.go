@@ -21,7 +21,7 @@ type keyring struct {
 	mu          sync.Mutex
 	authorities []authority // the first signs; empty with an operator's own certificates
 	own         *tls.Certificate
-	renew       time.Time // when to mint a new own; only with authorities
+	minted      time.Time // when own was minted, by the wall clock; only with authorities
 	roots       *x509.CertPool
 }
 
@@ -57,7 +57,7 @@ func (k *keyring) setSecrets(secrets []Secret) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.authorities, k.roots, k.own, k.renew = authorities, roots, own, now.Add(renewAfter)
+	k.authorities, k.roots, k.own, k.minted = authorities, roots, own, now.Round(0)
 	return nil
 }
 
@@ -73,16 +73,16 @@ func (k *keyring) setCertificates(c Certificates) error {
 }
 
 // certificate returns the certificate to present to a peer. A broker may run for years, so it mints
-// a new one when renewal is due. Every handshake calls it.
+// a new one when renewal is due, or the clock was set back. Every handshake calls it.
 func (k *keyring) certificate() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if now := k.now(); len(k.authorities) > 0 && !now.Before(k.renew) {
+	if now := k.now(); len(k.authorities) > 0 && (now.Before(k.minted) || now.Sub(k.minted) >= renewAfter) {
 		own, err := k.authorities[0].mint(k.self, now)
 		if err != nil {
 			return nil, fmt.Errorf("cannot issue a certificate: %w", err)
 		}
-		k.own, k.renew = own, now.Add(renewAfter)
+		k.own, k.minted = own, now.Round(0)
 	}
 	return k.own, nil
 }

@@ -5,7 +5,7 @@ import "troupe/partitions/id"
 // Clock returns the newest time of a command.
 func (f *StateMachine) Clock() id.Timestamp { return f.clock }
 
-// Redate applies a partitions.EntryRedate: every empty group starts to age anew.
+// Redate applies a partitions.EntryRedate: every empty group ages from that time.
 func (f *StateMachine) Redate(at id.Timestamp) {
 	f.clock = at
 	for _, g := range f.groups { // any order: independent

@@ -12,7 +12,7 @@ import (
 // shorter. Its holder could neither renew nor acknowledge during the election.
 const takeoverGrace = 3 * time.Second
 
-// distantEnd is Range.Until if the leader does not know the time. The next leader then starts the timer anew.
+// distantEnd is Range.Until if the leader does not know the time. The next leader then restarts the timer.
 const distantEnd id.Timestamp = 1 << 60
 
 // timed starts the timer of a lock or delay.

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,6 +23,7 @@ type credentials struct {
 	text         []byte // the contents of all files, to detect changes
 	secrets      []remote.Secret
 	certificates *remote.Certificates // nil unless the operator configured some
+	authorities  []*x509.Certificate  // those in certificates.Roots
 	warnings     []error              // problems that do not prevent using the peer certificates
 }
 
@@ -58,6 +60,7 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 	}
 	if c.Certificate != "" {
 		creds.certificates, creds.warnings, err = loadPeerCertificates(files[c.Certificate], files[c.Key], files[c.Authority])
+		creds.authorities, _ = certfile.Authorities(files[c.Authority]) // an error is among those results
 	}
 	return creds, err
 }
@@ -110,6 +113,7 @@ func (b *service) reloadFiles() {
 	if ends := b.clients.certificates.review(); !ends.IsZero() {
 		b.http.metrics.CertificateEnds.Set(float64(ends.Unix()))
 	}
+	b.reviewExpiry()
 }
 
 // reloadCredentials applies changes to the secret and the peer certificates. A file that cannot be

@@ -6,6 +6,7 @@ import (
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/tierstore"
 	"troupe/cmd/troupe/metrics"
+	"troupe/gateway/certfile"
 	"troupe/partitions/tier"
 )
 
@@ -15,6 +16,9 @@ func (b *service) newStore() *tierstore.Store {
 	store := tierstore.New(objectstore.Options{
 		Endpoint: c.Endpoint, Region: c.Region, Profile: c.Profile, CloudRole: c.CloudRole,
 		Encryption: objectstore.Encryption{Algorithm: c.SSE, KMSKeyID: c.SSEKMSKeyID},
+		LoadedCAs: func(path string, pem []byte) {
+			b.watchAuthorities("object_store_ca", "the object store", certfile.File{Path: path, Data: pem})
+		},
 	})
 	b.http.metrics.WatchStore(func() metrics.StoreCounts { return metrics.StoreCounts(store.Stats()) })
 	return store

@@ -61,6 +61,7 @@ func (b *service) openProvider() (*oidc.Provider, error) {
 		if err != nil {
 			return nil, terminal.Usagef("oidc.ca_file: %v", err)
 		}
+		b.watchAuthorities("oidc_ca", "the OpenID provider", file)
 		options.RootCAs = x509.NewCertPool()
 		for _, authority := range authorities {
 			options.RootCAs.AddCert(authority)

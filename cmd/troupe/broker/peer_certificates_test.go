@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/config"
+	"troupe/cmd/troupe/metrics"
 	"troupe/gateway/certfile"
 )
 
@@ -56,6 +58,13 @@ func TestPeerCertificateFiles(t *testing.T) {
 	check(err)
 	if got := fmt.Sprint(expired.warnings); !strings.Contains(got, "is expired") || !strings.Contains(got, "certificate 1 in") {
 		t.Errorf("warnings: %s", got)
+	}
+	b := &service{log: slog.New(slog.DiscardHandler), clients: &clients{}, http: &httpServer{metrics: metrics.New("", 0)}}
+	for i, creds := range []credentials{valid, expired, valid} {
+		b.credentials = creds
+		if b.reviewExpiry(); len(b.expiry.Problems()) != i%2 {
+			t.Errorf("certificate %d: problems %q", i, b.expiry.Problems())
+		}
 	}
 	if checkReplacement("pair", valid.certificates, expired.certificates) == nil {
 		t.Error("an expired certificate replaces a valid one")

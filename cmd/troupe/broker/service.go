@@ -17,6 +17,7 @@ import (
 	"troupe/actors"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/console"
+	"troupe/cmd/troupe/internal/certwatch"
 	"troupe/cmd/troupe/internal/tierstore"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
@@ -45,6 +46,7 @@ type service struct {
 	http          *httpServer
 	notifier      *notifier
 	files         *openFiles
+	expiry        certwatch.Watch
 	credentials   credentials
 	clients       *clients
 	directory     *wal.Directory
@@ -151,17 +153,10 @@ func (b *service) start(ctx context.Context) error {
 		Kafka:       kafka,
 		KafkaSetup:  kafkaSetup,
 		DiskReserve: int64(b.config.Data.Reserve),
-		Limits: actors.Limits{
-			ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
-			CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
-			AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
-		},
-		Problems: func() []string {
-			return slices.Concat(b.clients.certificates.problems(), b.clients.provider.Problems(), b.orphans.problems(),
-				b.refusals.problems(), b.connections.problems())
-		},
-		Log:   b.log,
-		Meter: b.http.metrics.Actors,
+		Limits:      b.actorLimits(),
+		Problems:    b.problems,
+		Log:         b.log,
+		Meter:       b.http.metrics.Actors,
 	})
 	if err != nil {
 		return err
@@ -345,4 +340,18 @@ func withTimeout(limit time.Duration, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	return step(ctx)
+}
+
+func (b *service) actorLimits() actors.Limits {
+	return actors.Limits{
+		ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
+		CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
+		AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
+	}
+}
+
+// problems returns the broker's problems that its node does not know of.
+func (b *service) problems() []string {
+	return slices.Concat(b.clients.certificates.problems(), b.expiry.Problems(), b.clients.provider.Problems(),
+		b.orphans.problems(), b.refusals.problems(), b.connections.problems())
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"troupe/actors/remote"
+	"troupe/cmd/troupe/internal/certwatch"
 	"troupe/gateway/certfile"
 )
 
@@ -20,12 +21,6 @@ const (
 	validBefore = 24 * time.Hour
 	validAfter  = 14 * 24 * time.Hour
 	renewAfter  = 24 * time.Hour
-)
-
-// The broker warns every warnEvery once the operator's certificate expires within warnBefore.
-const (
-	warnBefore = 14 * 24 * time.Hour
-	warnEvery  = 24 * time.Hour
 )
 
 // Options configure a Store.
@@ -46,7 +41,7 @@ type Store struct {
 	authorities []*remote.ClientAuthority // derived from the secrets; the first one signs
 	contents
 	hosts   []string    // the hosts in the generated certificate, if contents.own is nil
-	renew   time.Time   // when to renew the generated certificate
+	minted  time.Time   // when that certificate was generated, by the wall clock
 	current *tls.Config // for new connections
 	warned  time.Time   // the last warning that contents.own expires
 	// problem is the confirmed error in the files, and lastErr the error of the latest reload. Each
@@ -127,7 +122,7 @@ func (s *Store) rebuildConfig(hosts []string) error {
 		if err != nil {
 			return fmt.Errorf("cannot create the TLS certificate: %w", err)
 		}
-		own, s.hosts, s.renew = minted, hosts, now.Add(renewAfter)
+		own, s.hosts, s.minted = minted, hosts, now.Round(0)
 	}
 	clients := x509.NewCertPool()
 	for _, a := range s.authorities {
@@ -160,14 +155,16 @@ func (s *Store) Review() {
 		s.contents, s.warned = found, time.Time{}
 		s.warn()
 	}
-	if changed || s.own == nil && s.current != nil && (!now.Before(s.renew) || !slices.Equal(hosts, s.hosts)) {
+	due := now.Before(s.minted) || now.Sub(s.minted) >= renewAfter // the clock may have been set back
+	if changed || s.own == nil && s.current != nil && (due || !slices.Equal(hosts, s.hosts)) {
 		err = s.rebuildConfig(hosts)
 	}
 	s.recordProblem(err)
 	if changed && err == nil {
 		s.Log.Info("TLS certificates reloaded")
 	}
-	if s.own != nil && err == nil && now.After(s.own.Leaf.NotAfter.Add(-warnBefore)) && !now.Before(s.warned.Add(warnEvery)) {
+	if s.own != nil && err == nil && now.After(s.own.Leaf.NotAfter.Add(-certwatch.WarnBefore)) &&
+		!now.Before(s.warned.Add(certwatch.WarnEvery)) {
 		s.warned = now
 		s.Log.Warn("TLS certificate expires soon",
 			"at", s.own.Leaf.NotAfter.UTC().Format(time.RFC3339), "file", s.Files.Certificate,
@@ -214,4 +211,15 @@ func (s *Store) Ends() time.Time {
 		return time.Time{}
 	}
 	return s.own.Leaf.NotAfter
+}
+
+// Issuers returns the CAs in use: those in the chain of the operator's certificate, in DER, and the
+// operator's CAs for clients. The caller must not modify them.
+func (s *Store) Issuers() (chain [][]byte, clients []*x509.Certificate) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.own != nil {
+		chain = s.own.Certificate[1:]
+	}
+	return chain, s.clients
 }

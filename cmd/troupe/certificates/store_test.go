@@ -296,3 +296,15 @@ func TestClientsAreNoBrokers(t *testing.T) {
 }
 
 func (f *fixture) secrets() []remote.Secret { return []remote.Secret{f.secret} }
+
+func TestCertificateIsRenewedWhenTheClockIsSet(t *testing.T) {
+	f := open(t, Files{})
+	for _, years := range []int{-1, 2} {
+		f.now = f.now.AddDate(years, 0, 0)
+		f.store.Review()
+		shown, _ := f.handshake(insecureClient())
+		if err := certfile.CheckValidity("the handshake", f.now, shown); err != nil {
+			t.Errorf("at %v: %v", f.now, err)
+		}
+	}
+}

@@ -260,6 +260,13 @@ groups:
           summary: "The TLS certificate of broker {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}"
           next: "Replace the certificate and key files. The broker reloads them automatically."
 
+      - alert: TroupePeerOrCACertificateEnds
+        expr: troupe_cmd_certificate_end_timestamp_seconds > 0 and troupe_cmd_certificate_end_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate ({{ $labels.use }}) of broker {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}"
+          next: "Replace the file that the broker's log names."
+
       # These three are about `troupe backup --every`. Name its scrape job troupe-backup.
       # The time is that of a backup's start, so its age reaches the interval plus the duration.
       - alert: TroupeBackupStale

@@ -205,6 +205,17 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeCertificateEnds", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
 
+  - name: peer certificate expires in 13 days, but not a CA in 15 or none
+    interval: 1m
+    input_series:
+      - {series: 'troupe_cmd_certificate_end_timestamp_seconds{job="troupe", instance="bad", use="peer"}', values: '1123200x9'}
+      - {series: 'troupe_cmd_certificate_end_timestamp_seconds{job="troupe", instance="bad", use="client_ca"}', values: '1296000x9'}
+      - {series: 'troupe_cmd_certificate_end_timestamp_seconds{job="troupe", instance="bad", use="oidc_ca"}', values: '0x9'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupePeerOrCACertificateEnds", alertstate="firing", job="troupe", instance="bad", severity="warning", use="peer"}', value: 1}]
+
   - name: disk 90% full, but not 80%, briefly 90% or not measured
     interval: 1m
     input_series:

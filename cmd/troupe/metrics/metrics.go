@@ -40,6 +40,8 @@ type Metrics struct {
 	oidc atomic.Pointer[func() (int, uint64, uint64)] // see WatchOIDC
 
 	store atomic.Pointer[func() StoreCounts] // see WatchStore
+
+	certificateExpiry *prometheus.GaugeVec
 }
 
 // New returns metrics that start at 0. Partitions are not queried until Watch is called. series is
@@ -64,6 +66,7 @@ func New(version string, series int) *Metrics {
 	m.partitions = &partitionsCollector{node: m.node.Load, series: series}
 	m.registry.MustRegister(build, m.Displaced, m.CertificateEnds, m.partitions,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registerCertificateExpiry()
 	m.registry.MustRegister(&replicationCollector{node: m.node.Load})
 	m.registry.MustRegister(m.Actors.collectors()...)
 	m.registry.MustRegister(m.Gateway.collectors()...)

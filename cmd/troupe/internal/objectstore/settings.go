@@ -30,6 +30,8 @@ type Options struct {
 	CloudRole bool
 	// Encryption is requested for every upload.
 	Encryption Encryption
+	// LoadedCAs, if set, gets the CA bundle that a bucket was opened with.
+	LoadedCAs func(path string, pem []byte)
 
 	// Getenv replaces os.Getenv, except for the variables of CloudRole.
 	Getenv func(name string) string
@@ -107,7 +109,7 @@ func resolveServer(o Options, p profile) (s server, err error) {
 		return s, fmt.Errorf("invalid addressing_style in %s: must be auto, path or virtual", style.source)
 	}
 	if bundle := firstSet(o.variable("AWS_CA_BUNDLE"), p.values["ca_bundle"]); bundle.value != "" {
-		s.roots, err = readRoots(bundle)
+		s.roots, err = o.readRoots(bundle)
 	}
 	return s, err
 }
@@ -119,7 +121,7 @@ func amazonEndpoint(region string) string {
 	return "https://s3." + cmp.Or(region, "us-east-1") + ".amazonaws.com"
 }
 
-func readRoots(bundle setting) (*x509.CertPool, error) {
+func (o Options) readRoots(bundle setting) (*x509.CertPool, error) {
 	text, err := os.ReadFile(bundle.value)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the CA bundle named in %s: %v", bundle.source, err)
@@ -127,6 +129,9 @@ func readRoots(bundle setting) (*x509.CertPool, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("the CA bundle %s, named in %s, has no PEM certificate", bundle.value, bundle.source)
+	}
+	if o.LoadedCAs != nil {
+		o.LoadedCAs(bundle.value, text)
 	}
 	return roots, nil
 }
