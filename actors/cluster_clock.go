@@ -10,7 +10,7 @@ import (
 
 // clusterClock is the Clock of all actors. It shows the local wall clock, unless that is far from the
 // time that other brokers have confirmed (peer_clocks.go). Then it continues the confirmed time with the
-// monotonic clock, so a wrong clock reaches neither the logs nor the clients.
+// monotonic clock.
 type clusterClock struct {
 	Clock // the local one
 	// verdict is never modified. It is nil until the clocks have been compared. Only the ticker replaces it.
@@ -22,7 +22,7 @@ type clockVerdict struct {
 	partitions.ClockStatus
 	// known is the latest reading of the time that a majority has shown. It is zero if Confirmed is.
 	known partitions.Moment
-	// settled is set once the clocks have disagreed for clockSettleTime.
+	// settled is set once running brokers have disagreed with it for clockSettleTime, or from the start.
 	settled bool
 	// unheard is set if no other broker has sent its time.
 	unheard bool
@@ -48,7 +48,7 @@ func (c *clusterClock) Now() partitions.Moment { return c.verdict.Load().correct
 func (c *clusterClock) local() partitions.Moment { return c.Clock.Now() }
 
 // forClients is Now, but follows a jump ahead until the other brokers have contradicted it. Otherwise
-// valid timestamps would be rejected for a moment after the machine has slept.
+// valid timestamps would be rejected, and records backdated, after the machine has slept.
 func (c *clusterClock) forClients() partitions.Moment {
 	v, local := c.verdict.Load(), c.local()
 	if now := v.correct(local); now.Time >= local.Time || v.settled {

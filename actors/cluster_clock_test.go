@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
@@ -51,18 +52,28 @@ func TestABrokerWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 	}
 }
 
-// All clocks jump at once if the machine has slept.
-func TestClientsSeeAJumpOfAllClocksAtOnce(t *testing.T) {
-	c, _ := newGroupsCluster(t)
-	c.pass(2 * time.Second)
-	for _, b := range c.brokers {
-		b.skew = day
-	}
-	for range 100 {
-		if off := c.brokers[0].node.Router().Now().Time - c.now; off != day {
-			t.Fatalf("the time is %d ms ahead", off)
+// While machines sleep, their wall clocks advance and their monotonic clocks do not.
+func TestNoRecordIsBackdatedAfterASleep(t *testing.T) {
+	for _, othersDown := range []bool{false, true} {
+		c, b, p := keeping(t, 3)
+		set := map[string]string{"message.timestamp.type": "LogAppendTime"}
+		b.node.Router().AlterTopic(catalog.AlterTopic{Topic: p.Topic, Set: set}, func(*catalog.Topic, error) {})
+		c.pass(2 * time.Second)
+		for _, other := range c.brokers {
+			if other.skew = day; othersDown && other != b {
+				other.kill()
+			}
 		}
-		c.pass(tickTime)
+		for range 30 {
+			want := c.now + day
+			if now := b.node.Router().Now().Time; now != want {
+				t.Fatalf("others down: %v; the time is %d, want %d", othersDown, now, want)
+			}
+			if !othersDown && b.produce(p, "a").AppendTime < want {
+				t.Fatal("a record was backdated")
+			}
+			c.pass(4 * tickTime)
+		}
 	}
 }
 

@@ -136,7 +136,7 @@ func (j letterJob) initProducer() {
 func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 	r, producer, sequence := j.r, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
-		Topic: source, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.seams.Clock.Now().Time,
+		Topic: source, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.clocks.forClients().Time,
 		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
 	}
 	var b letterBatch

@@ -24,7 +24,7 @@ type partitionRequests struct {
 func (p *partition) takeRequests() {
 	p.stepReplica()
 	p.taken, p.handled = p.queue.pop(p.taken[:0], p.limits.RequestsATurn), 0
-	now := p.seams.Clock.Now()
+	now := p.clocks.forClients()
 	for p.handled < len(p.taken) {
 		p.handle(p.taken[p.handled], now)
 		if p.taken == nil {
@@ -110,7 +110,7 @@ func (p *partition) rejectsAsDiverged(q request) bool {
 
 // handleHeld handles the held requests in order of arrival.
 func (p *partition) handleHeld() {
-	now := p.seams.Clock.Now()
+	now := p.clocks.forClients()
 	for len(p.held) > 0 {
 		p.handle(p.held[0], now)
 		p.held = p.held[1:]

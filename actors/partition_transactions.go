@@ -45,7 +45,7 @@ func (t *transactionSender) enlistBatches(all []partitions.Enlist) {
 	for _, e := range all {
 		// The replica gets the clock's own time, because it stamps the batches that it has held.
 		t.enlist(e, func(a partitions.EnlistAnswer, _ partitions.Moment) {
-			t.host.active().replica.Enlisted(a, t.seams.Clock.Now())
+			t.host.active().replica.Enlisted(a, t.clocks.forClients())
 		})
 	}
 }

@@ -107,7 +107,7 @@ func (s *shared) compareClocks() {
 		}
 		last = new(clockVerdict)
 	}
-	v := c.judge(*last, now, others)
+	v := c.judge(*last, now, others, s.sampledAfter(c.disputed))
 	switch {
 	case v.unheard: // the brokers that are down are logged
 	case !v.Agreed && (last.problem == "" || last.unheard):
@@ -118,8 +118,9 @@ func (s *shared) compareClocks() {
 	c.verdict.Store(&v)
 }
 
-// judge returns the verdict that follows v. others has how far the other clocks are ahead of now.
-func (c *clocks) judge(v clockVerdict, now partitions.Moment, others []id.Timestamp) clockVerdict {
+// judge returns the verdict that follows v. others has how far the other clocks are ahead of now, and fresh
+// is set if one was heard since they began to disagree. Older samples miss a sleep of this machine.
+func (c *clocks) judge(v clockVerdict, now partitions.Moment, others []id.Timestamp, fresh bool) clockVerdict {
 	ahead, votes := commonTime(others)
 	v.unheard, v.problem = len(others) == 0, disagreement(others)
 	majority := !v.unheard && 2*votes > len(others)+1
@@ -134,15 +135,23 @@ func (c *clocks) judge(v clockVerdict, now partitions.Moment, others []id.Timest
 		c.disputed, v.known, v.settled = 0, now, false
 	} else {
 		c.disputed = cmp.Or(c.disputed, max(1, now.Elapsed))
-		v.settled = now.Elapsed-c.disputed >= clockSettleTime
+		v.settled = v.settled || fresh && now.Elapsed-c.disputed >= clockSettleTime
 		// A sample is too low by the time that it took to arrive, so the highest estimate is the best.
 		theirs, held := now.Time+ahead, v.timeAt(now.Elapsed)
 		if majority && (v.known == partitions.Moment{} || v.settled && (theirs > held || !withinSkew(theirs, held))) {
-			v.known = partitions.Moment{Time: theirs, Elapsed: now.Elapsed}
+			v.known, v.settled = partitions.Moment{Time: theirs, Elapsed: now.Elapsed}, true
 		}
 	}
 	v.Confirmed = cmp.Or(v.Confirmed, v.known)
 	return v
+}
+
+// sampledAfter reports whether another broker's time has arrived after a monotonic time.
+func (s *shared) sampledAfter(at time.Duration) bool {
+	return slices.ContainsFunc(s.peers.all(), func(p *peer) bool {
+		sample := p.clock.Load()
+		return sample != nil && sample.at > at
+	})
 }
 
 // commonTime returns how far the median of all clocks is ahead of the local one, and how many of them,

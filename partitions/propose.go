@@ -47,7 +47,7 @@ func (r *Replica) appendMarker(m Marker, w waiter, now Moment) (*inFlight, error
 	b := batch.NewMarker(batch.Marker{
 		Producer: m.Producer, Epoch: m.Epoch, Number: int64(m.Number), Commit: m.Commit,
 		CoordinatorEpoch: int32(m.CoordinatorTerm),
-	}, now.Time)
+	}, r.Believe(now).Time) // a timestamp in the future would block retention
 	l := &r.leading
 	batch.Stamp(b, l.next, r.term)
 	index, err := r.proposeEntry(EntryBatch, r.entryTime(now), b)

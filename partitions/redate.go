@@ -74,6 +74,14 @@ func (a *applied) stepRedate(e Entry) error {
 	return nil
 }
 
+// latestTime returns the highest time that an entry has had.
+func (a *applied) latestTime() id.Timestamp {
+	if peaks := a.redating.Peaks; len(peaks) > 0 {
+		return max(a.clock, peaks[len(peaks)-1])
+	}
+	return a.clock
+}
+
 // redatePoint is the last EntryRedate, for searches of the log.
 type redatePoint struct {
 	index id.Index

@@ -32,7 +32,7 @@ func (t *Tiering) StartUpload(now Moment) *TierUpload {
 	plan, limits := &t.leader.last, t.limits.Compaction.OrDefaults()
 	u := &TierUpload{
 		until: plan.until, maxBytes: plan.segmentBytes, full: plan.bytes >= plan.segmentBytes || t.leader.early,
-		stepBytes: limits.StepBytes, aborted: *t.aborted, appended: t.applied.clock,
+		stepBytes: limits.StepBytes, aborted: *t.aborted, appended: t.applied.latestTime(),
 	}
 	t.leader.draining = plan.bytes < plan.segmentBytes
 	// The last batch and the footer exceed the size.

@@ -82,6 +82,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	t.Cleanup(w.takeRandomness())
 	o := &w.options
 	o.SlowDisk, o.DiskCrash, o.DiskError, o.Damage, o.AwakeLogs = time.Millisecond, 0, 0, 0, 0
+	o.ClockEvery = 0 // the calendar sets the clocks and chooses the faults
 	o.SegmentBytes, o.Journal = 2<<10, JournalOptions{Bytes: journalBytes}
 	o.Tiering = TieringOptions{Latency: 5 * time.Millisecond, FaultRate: 10}
 	w.cluster.network.weather = Weather{

@@ -21,6 +21,6 @@ var plantedInClocks = []bug{
 		name:    "every broker trusts its own clock",
 		changes: []change{{"actors/peer_clocks.go", "return s.seams.Peers == nil ||", "return true ||"}},
 		found:   []string{"deleted-young", "compacted-young", "purged-early"},
-		nodes:   "3", faults: "clock-jump,crash,rolling-restart",
+		nodes:   "3", faults: "clock-jump,crash,rolling-restart", workloads: "compaction",
 	},
 }
