@@ -202,7 +202,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
 	{folder: "cmd/troupe/broker",
 		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "cmd/troupe/console", "cmd/troupe/health", "cmd/troupe/internal/certwatch", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/oidc", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
-			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/transactions", "wal"},
+			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/tier", "partitions/transactions", "wal"},
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
 	{folder: "gateway/charset", banned: []string{"os", "net"}},
