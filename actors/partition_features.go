@@ -36,11 +36,14 @@ type partitionFeatures struct {
 	coordination coordination
 	repair       logRepair
 	tier         tierRunner
+	lastCopy     lastCopyCheck
 }
 
 // features lists the features in the order in which the actor calls them.
-func (f *partitionFeatures) features() [7]feature {
-	return [...]feature{&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair, &f.tier}
+func (f *partitionFeatures) features() [8]feature {
+	return [...]feature{
+		&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair, &f.tier, &f.lastCopy,
+	}
 }
 
 // connectFeatures gives each feature its host, and the other features that it uses.
@@ -54,6 +57,7 @@ func (p *partition) connectFeatures() {
 		coordination: coordination{featureBase: base, host: p, transactions: &p.transactions},
 		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
 		tier:         tierRunner{featureBase: base, host: p},
+		lastCopy:     lastCopyCheck{featureBase: base, host: p},
 	}
 }
 

@@ -158,7 +158,8 @@ func (p *partition) checkpointProblem() string {
 		return ""
 	}
 	return "serving, but the base checkpoint is damaged; if a new replica needs that checkpoint to catch up, this " +
-		"replica will transfer leadership"
+		"replica will transfer leadership; it cannot become the only replica until you rebuild it with " +
+		"`troupe cluster assign --replace`"
 }
 
 // handOver starts a leadership transfer if the replica leads and there are other voters, and
@@ -173,13 +174,17 @@ func (p *partition) handOver() bool {
 	return true
 }
 
-// others returns the nodes of the partition's other replicas.
+// others returns the nodes of the partition's other replicas. If no other is assigned, they are
+// those of the leaving ones, which can change between two calls.
 func (p *partition) others() []id.Node {
 	var all []id.Node
 	for _, r := range p.assignment.Replicas {
 		if r.Node != p.shared.node {
 			all = append(all, r.Node)
 		}
+	}
+	if len(all) == 0 {
+		return p.leavingNodes()
 	}
 	return all
 }

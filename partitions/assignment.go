@@ -37,12 +37,16 @@ type reconfiguration struct {
 	proposed      id.Index
 	sealed        bool // the last applied change is a seal, or the configuration never changed
 	transferDelay int  // ticks until leadership may be transferred
+	lastCopy      lastCopy
 }
 
 // Assign sets the catalog's assignment. It ignores one that is older than the current one.
 func (r *Replica) Assign(a Assignment) {
 	if a.Version < r.reconfiguration.want.Version || r.failure != nil {
 		return
+	}
+	if a.Version != r.reconfiguration.want.Version {
+		r.reconfiguration.lastCopy.verified = false
 	}
 	before := r.reconfiguration.want.Replicas
 	r.reconfiguration.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas)}
@@ -122,8 +126,9 @@ func (r *Replica) stepReconfiguration() {
 	case r.log.baseMissing && s.transferDelay == 0:
 		r.log.baseMissing, s.transferDelay = false, preferAfterTicks
 		r.transferToNext()
-	case s.transferDelay == 0 && r.startTransfer(r.choice.replacement()):
+	case s.transferDelay == 0 && r.lastVoter() != r.options.Replica && r.startTransfer(r.choice.replacement()):
 		s.transferDelay = preferAfterTicks
+	case r.awaitsLastCopy():
 	case len(r.applied.configuration.Outgoing) > 0:
 		r.leaveJoint()
 	case r.settled():
