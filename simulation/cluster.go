@@ -138,6 +138,9 @@ func (c *Cluster) Trouble() {
 		if o.DegradeEvery > 0 {
 			c.repeat(o.DegradeEvery, c.degrade)
 		}
+		if o.Damage > 0 || o.Journal.Damage > 0 {
+			startLastCopies(c.world)
+		}
 		if o.Journal.Damage > 0 {
 			c.repeat(journalLossEvery, c.exposeJournal)
 		}

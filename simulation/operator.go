@@ -98,10 +98,6 @@ func (o *Operator) move() {
 		names, nodes = append(names, present[i].name), append(nodes, present[i].identity)
 	}
 	crash := chance(o.random, 40)
-	fewer := len(nodes) < len(o.assignment(p).Replicas)
-	if fewer && o.world.damageMap.unhealthy(p) > 0 {
-		return // the remaining replicas might be the damaged ones
-	}
 	if p == catalog.Partition() || !o.world.plan.strike(FaultMove, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
 		return
 	}

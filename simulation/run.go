@@ -220,7 +220,9 @@ func (w *World) settle(admin *Admin) {
 	}
 	if w.several() && chance(w.cluster.random, 40) {
 		w.scheduler.Run(w.healed+settleTime, w.over) // until every partition's voters are stable
-		w.cluster.dark()
+		if !w.cluster.loseDuringMove() {
+			w.cluster.dark()
+		}
 	}
 	w.trace.event("run", "write", "to every partition")
 	probe := newProducer(w, len(w.producers), producingIdempotent)
