@@ -31,6 +31,9 @@ var parts = []part{
 		{"every-workload", "bin/troupe-sim --seed $SEED --seeds 40 --disk real " + everyWorkload},
 		{"examples", "make sim-examples-seeds SEED=$SEED SEEDS=50"},
 	}},
+	{"schedules", []check{{"schedules",
+		"TROUPE_SCHEDULES=100000 TROUPE_SCHEDULE_SEED=$SEED " +
+			"go test -count=1 -timeout 40m -run TestShortSchedules ./partitions"}}},
 	{"simtest", []check{
 		{"current-clients", "make sim-applications SEED=$SEED"},
 		{"reported-bugs", "make sim-reported"},
