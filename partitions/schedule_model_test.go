@@ -44,7 +44,8 @@ type schedule struct {
 	floors             map[partitions.Request]id.Offset // end when each request was sent
 }
 
-// chain has, for each index, a hash of the log through that entry. Elements are never overwritten.
+// chain has, for each index, a hash of the log through that entry, above 32 bits with the entry's term.
+// Elements are never overwritten.
 type chain []uint64
 
 func (c chain) with(e partitions.Entry) chain {
@@ -52,7 +53,7 @@ func (c chain) with(e partitions.Entry) chain {
 	for _, v := range [...]uint64{uint64(e.Term), uint64(e.AppendTime), uint64(crc32.ChecksumIEEE(e.Payload))} {
 		sum = (sum ^ sum>>29 ^ v) * 0x9e3779b97f4a7c15
 	}
-	return append(slices.Clip(c[:e.Index]), sum)
+	return append(slices.Clip(c[:e.Index]), sum>>32<<32|uint64(e.Term))
 }
 
 func (c chain) startsWith(d chain) bool {
@@ -269,7 +270,7 @@ func (s *schedule) deliver(i int, again bool) {
 	led := r.status.Role == partitions.RoleLeader
 	r.replica.Step(nodeOf(p.from), m)
 	s.collect(r)
-	if !led && r.status.Role == partitions.RoleLeader && !r.chain.startsWith(p.chain[:p.applied+1]) {
+	if !led && r.status.Role == partitions.RoleLeader && r.visiblyLacks(p.chain[:p.applied+1]) {
 		s.rivalry.overruled = true
 	}
 }

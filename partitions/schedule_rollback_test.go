@@ -84,12 +84,21 @@ func (s *schedule) checkMajority(leader *scheduled) {
 type rivalry struct {
 	oldTerm   id.Term // the highest of any entry that survived the rollback
 	newTerm   id.Term // the highest in which a write was acknowledged since
-	overruled bool    // a candidate has won with the vote of a replica whose applied entries it lacked
+	overruled bool    // a candidate has won with the vote of a replica whose applied entries it visibly lacked
 }
 
-// endIfDisplaced ends the schedule if a leader lacks new records for the one reason that no replica can
-// detect: they were written in a term that an old log had reached, and the deciding voter did not know that
-// they were committed. To it and the candidate, they look like any deposed leader's uncommitted entries.
+// visiblyLacks reports whether a replica can tell that its log does not start with c. Of trimmed entries,
+// it knows only the terms.
+func (r *scheduled) visiblyLacks(c chain) bool {
+	if last := len(c) - 1; last+1 < int(r.status.First) {
+		return uint32(r.chain[last]) != uint32(c[last])
+	}
+	return !r.chain.startsWith(c)
+}
+
+// endIfDisplaced ends the schedule if a leader lacks new records, and its election could not have shown
+// that. They were written in a term that an old log had reached, and either the deciding voter did not know
+// that they were committed, or the candidate had trimmed other entries of the same term there.
 func (s *schedule) endIfDisplaced(leader *scheduled) {
 	v := s.rivalry
 	conflicts := !leader.chain.startsWith(s.committed) && !s.committed.startsWith(leader.chain)

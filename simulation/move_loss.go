@@ -13,7 +13,7 @@ import (
 
 // moveLoss takes a broker away permanently while a partition's voters change, after all other faults are
 // healed. It first cuts off the leader that has applied the joint change, so that the replicas disagree
-// about who votes. Majorities of the old and the new voters remain, so the later phases must succeed.
+// about the voters. Majorities of the old and the new ones remain, so the later phases must succeed.
 type moveLoss struct {
 	world     *World
 	random    *rand.Rand
