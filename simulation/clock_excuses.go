@@ -167,6 +167,9 @@ func (w *World) aging(p id.Partition) bool {
 func (w *World) checkEntryTimes() bool {
 	unrepaired := func() string {
 		for _, p := range slices.SortedFunc(maps.Keys(w.replicas.groups), id.Partition.Compare) {
+			if w.deleted[id.Partition{Topic: p.Topic}] {
+				continue
+			}
 			if t := w.leaderTime(p); t.repairs && w.damageMap.unhealthy(p) == 0 {
 				return fmt.Sprintf("the entry time of %v is %v ahead", p, t.ahead)
 			}
