@@ -165,7 +165,11 @@ func (s *schedule) restart(r *scheduled) {
 func (s *schedule) quarantine(r *scheduled, err error) {
 	if s.explainedByRollback(r, err) {
 		s.note("quarantined", r)
-		r.gone = true
+		if s.lost != nil { // both had reason to fail, and only the operator can restore a quorum
+			s.note("quorum quarantined", r)
+			panic(scheduleFailure(""))
+		}
+		s.lost, r.gone = r, true
 		r.stop()
 		return
 	}
