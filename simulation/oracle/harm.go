@@ -34,5 +34,5 @@ func (h *Harm) Outdates(t time.Duration) bool { return h != nil && h.Lossy && (h
 // loses reports whether the record that an offset had at a time may be lost.
 func (h *Harm) loses(at id.Offset, t time.Duration) bool { return h.Forgets(at) && h.Outdates(t) }
 
-// told reports whether the partition need not serve anything.
-func (h *Harm) told() bool { return h != nil && h.Told }
+// unavailable reports whether the partition need not serve anything.
+func (h *Harm) unavailable() bool { return h != nil && h.Told }

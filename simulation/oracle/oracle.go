@@ -245,7 +245,7 @@ func (o *Oracle) losses() *Violation {
 	for _, s := range o.history.Sends {
 		// A reader may have passed an offset before it was reused, so those are left to unseen.
 		h := o.Harmed[s.Partition]
-		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || h.told() || h.Forgets(s.Base) {
+		if s.Outcome != OutcomeAcknowledged || s.Quiet || s.Base < 0 || h.unavailable() || h.Forgets(s.Base) {
 			continue
 		}
 		for i, v := range s.Values {
@@ -276,7 +276,7 @@ func (o *Oracle) unseen() *Violation {
 	seen, bound := o.seen(), o.bound()
 	for _, s := range o.history.Sends {
 		h := o.Harmed[s.Partition]
-		if s.Outcome != OutcomeAcknowledged || s.Quiet || o.deleted[s.Partition] || h.told() ||
+		if s.Outcome != OutcomeAcknowledged || s.Quiet || o.deleted[s.Partition] || h.unavailable() ||
 			h.loses(s.Base, s.Completed) || s.Base < 0 && (bound[s.Partition] > 0 || h.Outdates(s.Completed)) {
 			continue
 		}
