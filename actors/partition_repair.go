@@ -26,9 +26,9 @@ type logRepair struct {
 
 	holes   []partitions.Hole // the known missing ranges; empty before the first scan
 	busy    bool
-	next    int // which of the other replicas to try next
-	tries   int // failed fetches since the last successful one
-	trimmed int // how many of those failed because the peer had trimmed the entries
+	next    int       // which of the other replicas to try next
+	tries   int       // failed fetches since the last successful one
+	trimmed []id.Node // the peers that have answered since then that they have trimmed the entries
 	// unrepairable is set once the log is found to have lost more than entries.
 	unrepairable bool
 	noRoom       bool // for the successor of a diverged replica
@@ -62,6 +62,7 @@ type (
 	entriesFetched struct {
 		unlogged
 		instance uint64
+		from     id.Node
 		entries  []partitions.Entry
 		err      error
 	}
@@ -189,7 +190,7 @@ func (r *logRepair) fetchEntries(h partitions.Hole) {
 	self, instance := r.host.ref()
 	q := &entriesRequest{lo: h.First, hi: h.Last + 1}
 	q.done = func(entries []partitions.Entry, err error) {
-		s.send(self, entriesFetched{instance: instance, entries: entries, err: err})
+		s.send(self, entriesFetched{instance: instance, from: node, entries: entries, err: err})
 	}
 	s.peers.to(node).request(r.partition, q)
 }
@@ -200,17 +201,18 @@ func (r *logRepair) entriesFetched(g entriesFetched) {
 	case !r.host.inQuarantine():
 	case g.err != nil || len(g.entries) == 0:
 		r.busy = false
-		if errors.Is(g.err, partitions.ErrOffsetOutOfRange) {
-			r.trimmed++
+		if errors.Is(g.err, partitions.ErrOffsetOutOfRange) && !slices.Contains(r.trimmed, g.from) {
+			r.trimmed = append(r.trimmed, g.from)
 		}
 		r.tries++
-		if r.tries == len(r.host.others()) && r.trimmed == r.tries {
+		mayHave := func(n id.Node) bool { return !slices.Contains(r.trimmed, n) }
+		if len(r.trimmed) > 0 && !slices.ContainsFunc(r.host.others(), mayHave) {
 			r.host.reportProblem("quarantined, and no other replica still has the lost entries")
 			r.requestReplacement()
 		}
 		r.retryLater()
 	default:
-		r.tries, r.trimmed = 0, 0
+		r.tries, r.trimmed = 0, nil
 		r.host.storeEntries(g.entries)
 	}
 }

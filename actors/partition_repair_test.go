@@ -135,6 +135,11 @@ func TestLeaderWithDamageStepsAside(t *testing.T) {
 
 // A replica is replaced if all its peers have trimmed the entries that it has lost.
 func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
+	t.Run("all peers answer", func(t *testing.T) { testTrimmedHole(t, false) })
+	t.Run("a peer is down at first", func(t *testing.T) { testTrimmedHole(t, true) })
+}
+
+func testTrimmedHole(t *testing.T, peerDown bool) {
 	c, p := replicated(t)
 	victim := c.brokers[2]
 	if c.leader(p) == victim {
@@ -150,7 +155,14 @@ func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
 	leader.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: 2}, got.take)
 	c.until("deleted", func() bool { return len(got.all) > 0 && leader.memoryOf(p).begins() > bad[0] })
 	c.pass(2 * time.Second)
+	if peerDown {
+		leader.kill()
+	}
 	victim.start()
+	if peerDown {
+		c.pass(5 * time.Second)
+		leader.start()
+	}
 	c.until("replaced", func() bool {
 		a := victim.node.router.find(p)
 		return a != nil && a.replica != old && a.readProblem() == ""
