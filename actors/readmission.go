@@ -43,6 +43,26 @@ func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	}
 }
 
+// afterTermSkip returns partitions.Options.AfterTermSkip. The catalog's leader skips the forgotten IDs itself,
+// because a broker that was not readmitted may send the first command.
+func (s *shared) afterTermSkip(p id.Partition) func() []byte {
+	if p != catalog.Partition() {
+		return nil
+	}
+	return func() []byte {
+		if s.level() < catalog.Integrity {
+			return nil
+		}
+		return catalog.Batch(s.skipIDs(), s.seams.Clock.Now().Time)
+	}
+}
+
+// skipIDs returns the command that skips the IDs which a restored catalog may have forgotten. The
+// incarnation makes two restores of the same snapshots continue with different IDs.
+func (s *shared) skipIDs() catalog.Command {
+	return catalog.SkipIDs{Count: catalog.MinSkippedIDs + int64(s.incarnation%catalog.MinSkippedIDs)}
+}
+
 // hasOpened reports whether a broker is this one, or is up and no longer opens its logs. That can take
 // minutes on a volume that loads its snapshot on demand.
 func (s *shared) hasOpened(n id.Node) bool {
@@ -129,8 +149,7 @@ func (r *rejoining) propose(c *catalogActor) {
 		return
 	}
 	r.proposing = true
-	// The incarnation makes two restores of the same snapshots continue with different IDs.
-	var command catalog.Command = catalog.SkipIDs{Count: catalog.MinSkippedIDs + int64(c.incarnation%catalog.MinSkippedIDs)}
+	command := c.skipIDs()
 	if c.state.Level < catalog.Integrity {
 		command = catalog.ReserveProducers{Count: catalog.MaxReserveAtOnce}
 	}

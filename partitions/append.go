@@ -72,6 +72,9 @@ func (r *Replica) Produce(p Produce, now Moment) {
 		return
 	}
 	h, err := r.admit(p)
+	if err == nil && r.options.AfterTermSkip != nil {
+		err = r.announceTermSkip(now)
+	}
 	if err == nil {
 		err = r.propose(p, h, now)
 	}

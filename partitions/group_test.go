@@ -49,6 +49,8 @@ type group struct {
 	extended bool
 	// beforeIntegrity reports that the cluster is below feature level 20.
 	beforeIntegrity bool
+	// readmitted makes replicas start with Options.Readmitted.
+	readmitted bool
 	// followerReads makes followers ask for read leases.
 	followerReads bool
 	// sums holds, by offset, the state machine's sum on the first replica that reached it.
@@ -121,8 +123,8 @@ func (g *group) start(r id.Replica) {
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
-		RoundTrip:         func(id.Node) time.Duration { return g.roundTrip },
-		Integrity:         func() bool { return !g.beforeIntegrity },
+		RoundTrip:  func(id.Node) time.Duration { return g.roundTrip },
+		Readmitted: g.readmitted, Integrity: func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))
 	if err != nil {

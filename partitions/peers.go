@@ -98,6 +98,12 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.undrained = true
 		return
 	}
+	if skip := r.termSkip.before(m, r.leader); skip != nil {
+		// Raft rejects it only if this replica is no member yet.
+		if _ = r.step(func() error { return r.node.Step(skip) }); r.failure != nil {
+			return
+		}
+	}
 	if !r.restored.admits(m) || !r.choice.admits(m) {
 		return
 	}

@@ -63,6 +63,11 @@ type Options struct {
 	// Restored is set if all brokers were restored from snapshots, which makes the first election
 	// unanimous. It reports whether a broker, which may be this one, is ready for that election.
 	Restored func(id.Node) bool
+	// Readmitted is set if the log may be an older copy, and Restored is not. See termSkip.
+	Readmitted bool
+	// AfterTermSkip, if set, returns a batch that a leader appends before any other, once a readmitted
+	// replica has taken part in an election. It may return nil.
+	AfterTermSkip func() []byte
 }
 
 // Limits bound what a replica holds in memory.
@@ -142,6 +147,7 @@ type Replica struct {
 	choice        leaderChoice
 	logCheck      logCheck
 	restored      restoredElection
+	termSkip      termSkip
 }
 
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
@@ -209,6 +215,8 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.log = newRaftLog(o.Log, found, r.limits.TailBytes)
 	r.log.changed, r.buffers = changed, newEntryBuffers(o)
 	r.role = r.passiveRole()
+	lastTerm, _ := r.logCheck.termAt(r.log.last)
+	r.termSkip = termSkip{replicaState: &r.replicaState, pending: o.Readmitted, from: lastTerm}
 	node, err := raft.NewRawNode(r.raftConfig(found))
 	if err != nil {
 		return nil, fmt.Errorf("replica %d of %v: %w", o.Replica, o.Partition, err)

@@ -1,0 +1,56 @@
+package partitions
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"troupe/partitions/id"
+)
+
+// skippedTerms is twice the assumed limit on a partition's elections since a copy of a disk was made.
+// Kafka's leader epochs have room for 32,767 such skips.
+const skippedTerms = 1 << 16
+
+// termSkip makes a replica on an older copy of its disk skip the terms that it may have forgotten,
+// before it takes part in an election.
+//
+// A majority that lacks committed entries includes such a replica, so what it commits has a higher term
+// than the abandoned history. A log of that history could otherwise look more recent to a voter that
+// has not learned of the commit yet, and replace acknowledged records.
+//
+// The skip waits for an election, because it would depose a leader that still has every entry.
+type termSkip struct {
+	*replicaState
+	pending bool    // until the replica has applied an entry of a current leader
+	from    id.Term // of the last entry when the log was opened
+}
+
+// before returns a message that Raft must get before m, or nil. leader is the known one, or 0.
+func (s *termSkip) before(m Message, leader id.Replica) *pb.Message {
+	s.pending = s.pending && (leader == 0 || s.applied.term != s.term)
+	kind := m.raft.GetType()
+	elects := kind == pb.MsgPreVote || kind == pb.MsgVote || kind == pb.MsgPreVoteResp && !m.raft.GetReject()
+	if !s.pending || !elects || max(s.term, m.Term()) >= s.from+skippedTerms/2 {
+		return nil
+	}
+	// A follower takes only the term from an acknowledgement.
+	self := uint64(s.options.Replica)
+	return (&messageFields{kind: pb.MsgAppResp, from: self, to: self, term: uint64(s.from + skippedTerms)}).link()
+}
+
+// announceTermSkip proposes the batch of Options.AfterTermSkip, if terms were skipped since the last
+// record. The replica must be a ready leader.
+func (r *Replica) announceTermSkip(now Moment) error {
+	last, _ := r.logCheck.termAt(r.applied.history.Since)
+	if last == 0 || r.term < last+skippedTerms/2 || r.leading.next > r.applied.next {
+		return nil
+	}
+	p := Produce{Batch: r.options.AfterTermSkip(), Acks: AcksNone, ExpectEnd: NoExpectation}
+	if p.Batch == nil {
+		return nil
+	}
+	h, err := r.admit(p)
+	if err != nil {
+		return err
+	}
+	return r.propose(p, h, now)
+}
