@@ -96,7 +96,8 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip,
 		Clock:     s.clocks.status,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
-		Readmitted: !s.readmission.withAll && s.readmission.active.Load(), AfterTermSkip: s.afterTermSkip(p.address.partition),
+		Readmitted:    !s.readmission.withAll && s.readmission.active.Load(),
+		AfterTermSkip: s.afterTermSkip(p.address.partition),
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -43,8 +43,8 @@ func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	}
 }
 
-// afterTermSkip returns partitions.Options.AfterTermSkip. The catalog's leader skips the forgotten IDs itself,
-// because a broker that was not readmitted may send the first command.
+// afterTermSkip returns partitions.Options.AfterTermSkip. The catalog's leader skips the forgotten
+// IDs itself, because a broker that was not readmitted may send the first command.
 func (s *shared) afterTermSkip(p id.Partition) func() []byte {
 	if p != catalog.Partition() {
 		return nil

@@ -80,7 +80,7 @@ func newBroker(c *Cluster, number int) *Broker {
 		random: streams.Named(name), pool: streams.Named(name + "'s pool"), damage: streams.Named(name + "'s damage"),
 		scope: &Life{}, instance: &Life{over: true}, device: &Device{}, free: simulatedBytes, drift: Drift{pace: 100}, maxLevel: catalog.NewestLevel,
 	}
-	b.logger = slog.New(logbook{name, c.world.trace, b.registered, &c.world.marks})
+	b.logger = slog.New(logbook{name, c.world.trace, b.registered, &c.world.marks, b.checkLogged})
 	b.newDisk()
 	return b
 }
@@ -211,6 +211,9 @@ func (b *Broker) begin() error {
 	}
 	if w.host != nil {
 		w.host.adapt(&options)
+	}
+	if w.rollback != nil {
+		w.rollback.adapt(b, &options)
 	}
 	if w.adapt != nil {
 		w.adapt(&options)

@@ -39,6 +39,7 @@ func (f Fault) expectedOf(o *Options) bool {
 		f.transactional() && o.Transactions.Producers == 0,
 		f.ofStore() && !o.Tiering.enabled(),
 		f >= FaultDegradedDisk && f <= FaultDemotion && o.DegradeEvery == 0,
+		(f == FaultRollback || f == FaultRestore) && o.Tiering.enabled(),
 		f == FaultJoin && o.Nodes <= 3,
 		// A disk is wiped only while no partition is new, and mirrors are created all the time.
 		f == FaultWipedDisk && o.Mirrors:
@@ -57,6 +58,7 @@ func (m Mark) expectedOf(r *Report) bool {
 		m.tiered() && !o.Tiering.enabled(),
 		m.journaled() && o.Journal.Bytes == 0,
 		m >= MarkDemotedSlow && m <= MarkLinkBroken && o.DegradeEvery == 0,
+		m == MarkDiverged && o.Tiering.enabled(),
 		m == MarkDismissed && o.Nodes <= 3,
 		// Workloads that need a new feature level hurry the upgrade, so it ends before the faults do.
 		m == MarkHalfUpgraded && o.UpgradeEvery < r.Length/4:

@@ -43,7 +43,7 @@ func (v victim) compacted() bool {
 // would then look like a torn write.
 func (b *Broker) maybeCorrupt() {
 	w := b.world
-	if !w.injecting || b.maybeCorruptJournal() || !chance(b.damage, w.options.Damage) {
+	if !w.injecting || w.rollback != nil || b.maybeCorruptJournal() || !chance(b.damage, w.options.Damage) {
 		return
 	}
 	segments, compacted := chance(b.damage, 60), w.options.Compaction && chance(b.damage, 70)
@@ -76,7 +76,7 @@ func drawVictim(victims []victim, r *rand.Rand) victim {
 }
 
 // corrupt corrupts a file if that is allowed, and reports whether it did. With several brokers, it
-// undoes damage that looks like a torn write, because replication is not meant to survive that.
+// undoes damage that looks like a torn write, unless the other replicas make up for it.
 func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high int), strike func(what Fault, where string) bool) bool {
 	w := b.world
 	before := b.volume.bytesIn(v.directory)
@@ -85,7 +85,11 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 	first, from := unproven(before, v, low, high)
 	lost := first > 0
 	forgotten := v.name == hardStateFile && b.unprovenVote(before, v)
-	if w.several() && (lost || forgotten) || !strike(what, b.name+", "+path) {
+	kind, spare := what, id.Index(0)
+	if lost && w.several() && w.injecting {
+		kind, spare = FaultTornDamage, b.spareTail(v)
+	}
+	if w.several() && (lost && spare == 0 || forgotten) || !strike(kind, b.name+", "+path) {
 		b.volume.restore(path, before[v.name])
 		return false
 	}
@@ -98,6 +102,11 @@ func (b *Broker) corrupt(v victim, hit func(path string) (what Fault, low, high 
 	w.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
 	if forgotten {
 		w.replicas.forgetVote(v.owner)
+	}
+	if spare > 0 {
+		h.tornThrough = spare
+		w.replicas.forgetTail(v.owner, first)
+		return true
 	}
 	if lost {
 		h.undetectable, h.At = true, w.scheduler.Now()
@@ -129,13 +138,16 @@ func (v *Volume) restore(name string, b []byte) {
 // victims lists the durable files of all live topics. In a cluster, that includes the catalog and the
 // other internal topics. A single broker cannot start without its catalog.
 func (b *Broker) victims() []victim {
-	var all []victim
 	w := b.world
 	topics := w.allTopics()
-	live := func(p id.Partition) bool {
+	return b.filesOf(func(p id.Partition) bool {
 		has := func(t *Topic) bool { return t.ID == p.Topic && p.Number < t.Partitions && !t.Deleted }
 		return w.several() && p.Topic < catalog.FirstUserTopic || slices.ContainsFunc(topics, has)
-	}
+	})
+}
+
+// filesOf lists the durable files of some partitions.
+func (b *Broker) filesOf(wanted func(id.Partition) bool) (all []victim) {
 	for _, path := range sortedKeys(b.volume.durable) {
 		directory := directoryOf(path)
 		name := strings.TrimPrefix(path[len(directory):], "/")
@@ -143,7 +155,7 @@ func (b *Broker) victims() []victim {
 			continue
 		}
 		p, r, ok := parseReplicaDirectory(strings.TrimPrefix(directory, "replicas/"))
-		if ok && live(p) {
+		if ok && wanted(p) {
 			all = append(all, victim{p, directory, r, name})
 		}
 	}

@@ -124,7 +124,7 @@ func (a *DamageMap) settled(p id.Partition, among func(id.Replica) bool) {
 
 // markIntact records that a replica's log was found undamaged.
 func (a *DamageMap) markIntact(r id.Replica) {
-	if h := a.byReplica[r]; h != nil && h.unhealthy {
+	if h := a.byReplica[r]; h != nil && h.unhealthy && h.tornThrough == 0 {
 		if h.compacted && a.world.several() {
 			a.world.marks.count(MarkCompactedRepaired)
 		}

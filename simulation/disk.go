@@ -15,6 +15,7 @@ import (
 // brokerDisk stores the logs of one broker instance, either in the twin or in wal over real files.
 type brokerDisk interface {
 	actors.Disk
+	quarantineDisk
 	// missing looks for an acknowledged batch in the data that would survive a power loss now. It
 	// returns why the batch is not there, or "".
 	missing(p id.Partition, base id.Offset, sent []byte) string

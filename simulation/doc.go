@@ -112,6 +112,9 @@
 // others must accept writes, hold everything that was acknowledged, and catch up with their
 // leaders.
 //
+// Some runs then have a last phase with checkers of its own, in which disks go back to snapshots
+// (rollback.go). exemptions.go limits what the other faults excuse.
+//
 // Start reading at run.go (the phases of a run), then broker.go and cluster.go (what is replaced),
 // scheduler.go (how the order of steps is drawn), disk.go and volume.go (what a crash loses;
 // real_disk.go and tracker.go do the same for real files), plan.go (which faults happen), and

@@ -26,6 +26,11 @@ func (c *Cluster) checkDurable(to string, acks protocol.Acks, p id.Partition, ba
 		// The batch may have been durable on the replicas that were damaged since.
 		quorum = w.replicas.quorum(p) - len(w.damageMap.damaged(p))
 	}
+	c.checkHolders(to, quorum, p, base, sent)
+}
+
+// checkHolders checks that a batch is durable on at least quorum brokers.
+func (c *Cluster) checkHolders(to string, quorum int, p id.Partition, base id.Offset, sent []byte) {
 	holders := 0
 	var why []string
 	for _, b := range c.brokers {
@@ -39,7 +44,7 @@ func (c *Cluster) checkDurable(to string, acks protocol.Acks, p id.Partition, ba
 		}
 	}
 	if holders < quorum {
-		w.violate(oracle.NewViolation("ack-before-durable",
+		c.world.violate(oracle.NewViolation("ack-before-durable",
 			"partition %v acknowledged %s's batch at offset %d, but the batch is durable on only %d of the %d required "+
 				"brokers: %s",
 			p, to, base, holders, quorum, strings.Join(why, "; ")))

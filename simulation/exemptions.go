@@ -72,7 +72,14 @@ func (l *ReplicaChecker) rewind(p id.Partition, r id.Replica, first id.Index) {
 	maps.DeleteFunc(g.sequences, func(_ sequence, i id.Index) bool { return i >= first })
 	maps.DeleteFunc(g.entries, func(key entryKey, _ entrySum) bool { return key.index >= first })
 	l.forgetTail(r, first)
-	l.world.compaction.forget(p)
+}
+
+// checkTail gives up a partition's keyed history if its only replica was opened without some of those
+// entries. The commit journal often restores them.
+func (w *World) checkTail(p id.Partition, found partitions.Recovered) {
+	if h := w.compaction.histories[p]; h != nil && w.damageMap.shortened(p) && found.Last < h.index {
+		w.compaction.forget(p)
+	}
 }
 
 // forgetTail records that a replica may have lost its entries from first on.

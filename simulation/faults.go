@@ -90,6 +90,9 @@ const (
 	FaultDegradedProcess
 	FaultCutLink
 	FaultDemotion
+	FaultRollback
+	FaultRestore
+	FaultTornDamage
 	faultKinds
 
 	firstOfSeveral = FaultSlowFrame
@@ -179,6 +182,10 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultDegradedProcess: {"degraded-process", "a broker gets a fifth of the CPU time for many seconds"},
 	FaultCutLink:         {"cut-link", "two brokers cannot reach each other for many seconds, but both reach the others"},
 	FaultDemotion:        {"demotion", "the operator demotes a broker, and may promote it later"},
+
+	FaultRollback:   {"rollback", "a broker is restored from a snapshot of its disk"},
+	FaultRestore:    {"restore", "all brokers are restored from snapshots of different moments"},
+	FaultTornDamage: {"torn-damage", "a replica loses durable entries to damage that looks like a torn write"},
 }
 
 // String returns the fault's name.

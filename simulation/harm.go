@@ -26,6 +26,9 @@ type damagedReplica struct {
 	compacted bool
 	// undetectable is set if damage has looked like a torn write, whether or not it hit records.
 	undetectable bool
+	// tornThrough is the last entry that such damage may have taken from a replica in a cluster, until
+	// the replica has it again.
+	tornThrough id.Index
 }
 
 // checkPartitionError checks the error of one partition in a response.
@@ -51,6 +54,7 @@ func (w *World) checkPartitionError(p id.Partition, t *Topic, err error) {
 // opened records the result of a recovery. failed is set if the log had an I/O error in this
 // instance.
 func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered, failed bool) {
+	w.checkTail(p, found)
 	harm := w.damageMap.byReplica[r]
 	if damage := found.Damage; damage != nil {
 		if damage.File == manifestFile && w.replicas.group(p).inheriting {

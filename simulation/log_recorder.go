@@ -30,6 +30,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	l.raft, l.owner = s, r
 	checker := d.broker.world.replicas
 	checker.group(l.partition).stale.turned(s, checker.world.scheduler.Now())
+	checker.world.damageMap.regained(l, s)
 	// A snapshot is applied before it is written. Until then the log is behind, or holds entries
 	// that the snapshot replaces.
 	written := s.First <= l.first && s.Applied < l.first+id.Index(len(l.terms))

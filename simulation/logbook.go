@@ -20,6 +20,7 @@ type logbook struct {
 	// cluster for which it is too old.
 	registered func() bool
 	marks      *Marks
+	check      func(attributes string)
 }
 
 // loggedMarks has the marks that show only in a broker's log, by message.
@@ -59,10 +60,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 			l.broker, err)
 		return nil
 	}
-	// No fault rolls a log back, so this is a bug, even though the broker recovers from it.
-	if strings.Contains(b.String(), partitions.ErrLostEntries.Error()) {
-		l.trace.raised = oracle.NewViolation("entries-lost", "%s:%s", l.broker, b.String())
-	}
+	l.check(b.String())
 	if text := b.String(); strings.Contains(text, simulatedBucket) && strings.Contains(text, partitions.ErrDamaged.Error()) {
 		l.trace.raised = oracle.NewViolation("false-damage", "%s took a fault of the store for damage:%s", l.broker, text)
 	}
@@ -70,6 +68,18 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		l.trace.raised = raised(reason)
 	}
 	return nil
+}
+
+// checkLogged fails the run if a broker logs a quarantine without a cause. Below feature level 20, that
+// is the only sign of one.
+func (b *Broker) checkLogged(text string) {
+	switch w := b.world; {
+	case w.rollback != nil:
+	case strings.Contains(text, partitions.ErrDiverged.Error()):
+		w.trace.raised = oracle.NewViolation("false-quarantine", "%s:%s", b.name, text)
+	case strings.Contains(text, partitions.ErrLostEntries.Error()) && !b.hasTornReplica():
+		w.trace.raised = oracle.NewViolation("entries-lost", "%s:%s", b.name, text)
+	}
 }
 
 // injected reports whether the reason of a logged failure is an injected panic.

@@ -164,6 +164,8 @@ const (
 	MarkDemotedSlow // a broker was demoted for slowness
 	MarkPromoted    // such a demotion ended
 	MarkLinkBroken  // a broker found that one of its links is broken
+
+	MarkDiverged // a replica was quarantined, because its committed entries conflict with its leader's
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -198,6 +200,7 @@ var markNames = [markKinds]string{
 	"pulled", "compacted-repaired",
 	"read-ahead",
 	"demoted-slow", "promoted", "link-broken",
+	"diverged",
 }
 
 // String returns the mark's name.

@@ -188,6 +188,7 @@ var families = []struct {
 	{plantedInRetention, "retention applies under compact alone"},
 	{plantedInGroups, "an omitted instance id means none"},
 	{plantedInKafka, "Metadata names a dead leader that is missing from its list of brokers"},
+	{plantedInRollbacks, "a follower does not compare its log with its leader's"},
 	{plantedInReplicas, "a quorum is the leader's own disk"},
 }
 

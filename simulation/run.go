@@ -199,6 +199,7 @@ func (w *World) runPhases(length time.Duration) {
 	w.long.start()
 	w.scheduler.Run(w.scheduler.Now()+length, w.over)
 	w.settle(admin)
+	w.testRollback()
 }
 
 // settle ends the load and the faults, and checks that the cluster recovers and has kept its

@@ -88,6 +88,9 @@ func (s *Scheduler) At(l *Life, d time.Duration, run func()) (cancel func()) {
 	return func() { t.canceled = true }
 }
 
+// dropAll drops all pending steps and timers.
+func (s *Scheduler) dropAll() { s.ready, s.timers = nil, nil }
+
 // Pause suspends the steps and timers of l.
 func (s *Scheduler) Pause(l *Life) {
 	if !l.paused {

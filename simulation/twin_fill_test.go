@@ -80,7 +80,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 			must(t, log.Close())
 		}
 		directory := twin.twin(twinPartition, twinReplica).directory
-		w.damageMap.byReplica[twinReplica] = &damagedReplica{}
+		w.damageMap.byReplica[twinReplica] = &damagedReplica{unhealthy: true}
 		for range 2 {
 			if name, b := corruptSegment(random, volume.bytesIn(directory)); name != "" {
 				file := filepath.Join(path, "replicas", "t7-p2-r41", name)
@@ -183,7 +183,7 @@ func fillStopped(t *testing.T, w *World, seed uint64, mode, step int) bool {
 	t.Helper()
 	random := Streams{seed}.Named("fill stopped")
 	volume := NewVolume()
-	w.cluster.brokers[0].volume, w.damageMap.byReplica[twinReplica] = volume, &damagedReplica{}
+	w.cluster.brokers[0].volume, w.damageMap.byReplica[twinReplica] = volume, &damagedReplica{unhealthy: true}
 	s := prepared(t, w, random, "ahead")
 	log, err := w.boot(t, random, 0, 0).Open(twinPartition, twinReplica)
 	must(t, err)

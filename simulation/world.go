@@ -18,10 +18,11 @@ import (
 // World holds the complete state of one run.
 type World struct {
 	streams       Streams
-	realFiles     bool     // otherwise the twin stores the logs
-	root          string   // the directory of the real files; empty for the working directory
-	host          *host    // nil unless the clients run outside the scheduler
-	long          *longRun // nil in a short run
+	realFiles     bool      // otherwise the twin stores the logs
+	root          string    // the directory of the real files; empty for the working directory
+	host          *host     // nil unless the clients run outside the scheduler
+	long          *longRun  // nil in a short run
+	rollback      *rollback // nil until that phase begins
 	options       Options
 	trace         *Trace
 	names         *names

@@ -1,0 +1,243 @@
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"troupe/actors"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// rollback is the last phase of some runs, in which disks lose data that they had made durable:
+//
+//	load, faults and snapshots ──► loss ──► load and faults ──► heal ──► one broker dies ──► read
+//
+// The loss can fork a partition's history, and an index and a term then no longer identify an entry.
+// The checkers of the earlier phases rely on that, so this one has its own, for records
+// (rollback_load.go) and for replicas (rollback_checker.go). The disks keep all earlier topics.
+type rollback struct {
+	world   *World
+	random  *rand.Rand
+	brokers []*Broker // in random order; a fault of one disk hits the first
+	load    *rollbackLoad
+	logs    *forkChecker
+	// together is set if all brokers are restored as the manual says, so that the newest logs win.
+	together bool
+	// readmitted has the marker that `troupe cluster readmit` leaves in a data directory.
+	readmitted map[*Broker]actors.Readmission
+}
+
+const (
+	// rollbackPercent of the runs with several brokers end with a rollback, if their cluster is whole.
+	rollbackPercent = 50
+	// rollbackLoadTime is the duration of the load before the loss, and of that after it.
+	rollbackLoadTime = 5 * time.Second
+	// restoreWait is how long restored replicas wait for a voter that a reassignment has removed.
+	restoreWait = 2 * time.Minute
+)
+
+// testRollback runs the phase, if the seed has it.
+func (w *World) testRollback() {
+	random := w.streams.Named("rollback")
+	kind := []Fault{FaultRollback, FaultRollback, FaultRestore, FaultRestore, FaultTornDamage}[random.IntN(5)]
+	if w.over() || !chance(random, rollbackPercent) || !w.mayRollBack() || !w.plan.strike(kind, "in the last phase") {
+		return
+	}
+	x := &rollback{
+		world: w, random: random, brokers: w.cluster.present(), readmitted: map[*Broker]actors.Readmission{},
+		together: kind == FaultRestore && chance(random, 40),
+	}
+	random.Shuffle(len(x.brokers), func(i, j int) { x.brokers[i], x.brokers[j] = x.brokers[j], x.brokers[i] })
+	x.load, x.logs = newRollbackLoad(x), newForkChecker(x)
+	w.trace.event("run", "rollback", "%s", kind.Meaning())
+	if x.setUp() && x.inject(kind) && x.recover() {
+		x.failOver()
+	}
+}
+
+// mayRollBack reports whether the cluster has all its brokers and replicas. One with a bucket would
+// need a takeover, which is not simulated.
+func (w *World) mayRollBack() bool {
+	s := w.operator.catalog()
+	damaged := func(p id.Partition) bool { return w.damageMap.unhealthy(p) > 0 }
+	return len(w.cluster.present()) >= 3 && w.long == nil && !w.options.Tiering.enabled() &&
+		s != nil && s.Level >= catalog.Integrity && len(w.cluster.lostNodes(s)) == 0 &&
+		w.operator.activeBrokers() == len(w.cluster.present()) && !slices.ContainsFunc(w.livePartitions(), damaged)
+}
+
+// setUp ends the earlier clients, restarts the brokers with the phase's checkers and creates its topics.
+func (x *rollback) setUp() bool {
+	w := x.world
+	w.scheduler.dropAll()
+	w.rollback, w.hooks = x, hooks{}
+	w.hooks.describe.add(func() string { return "; " + x.logs.behind() + "; " + x.load.waiting() })
+	for _, b := range x.brokers {
+		for _, wire := range b.wires {
+			wire.client.over = true // it would reconnect
+		}
+		b.dark = false
+		x.powerOff(b)
+	}
+	w.cluster.network.heal()
+	for _, b := range x.brokers {
+		x.startWithin(b, time.Millisecond)
+	}
+	x.load.setUp()
+	return x.reach("rollback setup", x.converged)
+}
+
+func (x *rollback) converged() bool { return x.load.waiting() == "" && x.logs.behind() == "" }
+
+// adapt changes the options of a broker that starts during the phase.
+func (x *rollback) adapt(b *Broker, o *actors.Options) {
+	disk := x.logs.attach(b)
+	o.Seams.Disk, o.Watch = disk, disk.watch
+	o.Limits.CancelAfter, o.Limits.ReplaceAfter = 0, 0 // the defaults
+	o.Readmission, o.Rejoined = x.readmitted[b], func() { delete(x.readmitted, b) }
+	instance := b.instance
+	o.Restart = func(error) { x.world.scheduler.At(instance, 0, func() { b.end(false) }) }
+}
+
+// inject runs the load before the loss, and then causes it.
+func (x *rollback) inject(kind Fault) bool {
+	w, hit := x.world, x.brokers[:1]
+	if kind == FaultRestore {
+		hit = x.brokers
+	}
+	x.trouble()
+	x.load.start()
+	restores := map[*Broker]func(){}
+	for _, b := range hit {
+		x.within(rollbackLoadTime-time.Millisecond, func() {
+			if kind != FaultTornDamage {
+				w.trace.event(b.name, "snapshot", "of its disk")
+				restores[b] = b.snapshot()
+				x.load.countCopies(b)
+			}
+		})
+	}
+	// The worst case for one disk: it forms a majority with a broker that was down, while the others are.
+	outvoted := kind != FaultRestore && chance(x.random, 50)
+	if outvoted {
+		x.within(rollbackLoadTime/2, func() { x.powerOff(x.brokers[1]) })
+	}
+	if !x.run(rollbackLoadTime + time.Second/2) {
+		return false
+	}
+	for i, b := range x.brokers {
+		if i >= len(hit) {
+			x.load.countCopies(b)
+		}
+		if i < len(hit) || outvoted {
+			x.powerOff(b)
+			downtime := maxDowntime
+			if i >= 2 && chance(x.random, 60) {
+				downtime = rollbackLoadTime
+			}
+			x.startWithin(b, downtime)
+		}
+	}
+	for _, b := range hit {
+		x.lose(b, restores[b])
+	}
+	x.load.restart()
+	return true
+}
+
+// lose restores a broker's snapshot and readmits it. Without one, it tears the logs that are written to.
+func (x *rollback) lose(b *Broker, restore func()) {
+	x.logs.rolledBack(b)
+	if restore == nil {
+		b.cutPower() // it may have been killed, with its page cache intact
+		for _, t := range x.load.topics {
+			b.tear(t.partition)
+		}
+		return
+	}
+	restore()
+	x.readmitted[b] = actors.ReadmittedAlone
+	if x.together {
+		x.readmitted[b] = actors.ReadmittedWithAll
+	}
+	x.world.trace.event(b.name, "rolled back", "to its snapshot; readmitted with all brokers: %t", x.together)
+}
+
+// recover runs the load after the loss, ends the faults and checks that the replicas converge.
+func (x *rollback) recover() bool {
+	w := x.world
+	if !x.run(rollbackLoadTime + time.Second) {
+		return false
+	}
+	w.injecting = false
+	w.trace.event("run", "settle", "no more faults are injected")
+	w.cluster.Heal()
+	x.load.stop()
+	if x.together && len(x.logs.moved) > 0 {
+		for end := w.scheduler.Now() + restoreWait; w.scheduler.Now() < end && !x.converged() && !w.over(); {
+			x.run(time.Second)
+		}
+	}
+	if !x.reach("convergence", x.converged) {
+		return false
+	}
+	x.logs.check()
+	return !w.over()
+}
+
+// failOver takes a broker away, and checks that the others accept writes and have every safe record.
+func (x *rollback) failOver() {
+	done := func() bool { return x.load.waiting() == "" }
+	x.powerOff(x.brokers[x.random.IntN(len(x.brokers))])
+	x.load.probe()
+	if x.reach("write after a rollback", done) {
+		x.load.readAll()
+		x.reach("read after a rollback", done)
+	}
+}
+
+// trouble starts the faults of processes, disks and the network.
+func (x *rollback) trouble() {
+	w, c := x.world, x.world.cluster
+	w.injecting = true
+	c.repeat(w.options.CrashEvery, func() { c.any().crash("at a random moment") })
+	if chance(x.random, 50) {
+		c.network.Trouble(c.repeat, c)
+	}
+}
+
+func (x *rollback) powerOff(b *Broker) {
+	b.staysDown = true
+	b.losePower("until it is started again")
+}
+
+func (x *rollback) startWithin(b *Broker, limit time.Duration) {
+	x.within(limit, func() {
+		if b.staysDown = false; b.instance.over {
+			b.Start()
+		}
+	})
+}
+
+func (x *rollback) within(limit time.Duration, f func()) {
+	x.world.scheduler.At(x.world.cluster.scope, time.Duration(x.random.Int64N(int64(limit))), f)
+}
+
+// run lets time pass, and reports whether all invariants have held.
+func (x *rollback) run(d time.Duration) bool {
+	w := x.world
+	w.scheduler.Run(w.scheduler.Now()+d, w.over)
+	return !w.over()
+}
+
+// reach is World.reach for a condition that is too slow to evaluate after every step.
+func (x *rollback) reach(phase string, settled func() bool) bool {
+	reached, next := false, time.Duration(0)
+	return x.world.reach(phase, func() bool {
+		if now := x.world.scheduler.Now(); now >= next {
+			reached, next = settled(), now+pollInterval
+		}
+		return reached
+	})
+}

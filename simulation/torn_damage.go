@@ -1,0 +1,69 @@
+package simulation
+
+import (
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// Damage that destroys the only evidence of its data's durability looks like a torn write. The replica
+// then rejoins without entries that it has acknowledged. Under the ordinary load, a cluster gets such
+// damage while a quorum of the other voters has those entries, so it excuses nothing. The last phase
+// (rollback.go) injects it regardless.
+
+// spareTail returns the last entry of a replica if a quorum of the other voters has made it durable,
+// and otherwise 0.
+func (b *Broker) spareTail(v victim) id.Index {
+	w := b.world
+	if b.logs == nil || b.logs.logs[v.owner] == nil {
+		return 0
+	}
+	l, voters, holders := b.logs.logs[v.owner], b.cluster.voters(v.partition), 0
+	last := l.first + id.Index(len(l.terms)) - 1
+	for _, other := range voters {
+		c := w.replicas.replicas[other.Replica]
+		sound := c != nil && other.Replica != v.owner && !w.damageMap.unrepaired(other.Replica)
+		if sound && c.last.term == l.term(last) && c.last.index >= last {
+			holders++
+		}
+	}
+	if 2*holders <= len(voters) {
+		return 0
+	}
+	return last
+}
+
+// hasTornReplica reports whether a replica of the broker may lack entries because of such damage.
+func (b *Broker) hasTornReplica() bool {
+	for r, h := range b.world.damageMap.byReplica { // any order: one is enough
+		if h.tornThrough > 0 && b.world.replicas.nodeOf(r) == b.identity {
+			return true
+		}
+	}
+	return false
+}
+
+// regained ends the damage of a replica that has applied and stored as much as it lost.
+func (a *DamageMap) regained(l *recordedLog, s partitions.RaftStatus) {
+	if h := a.byReplica[l.replica]; h != nil && h.tornThrough > 0 && min(s.Applied, l.synced) >= h.tornThrough {
+		h.tornThrough = 0
+		a.markIntact(l.replica)
+	}
+}
+
+// tear truncates the last segment of a partition's log by a byte, if that looks like a torn write.
+func (b *Broker) tear(p id.Partition) {
+	for _, v := range slices.Backward(b.filesOf(func(other id.Partition) bool { return other == p })) {
+		if !v.segment() {
+			continue
+		}
+		f := b.volume.files[v.directory+"/"+v.name]
+		end := len(f.synced)
+		if first, _ := unproven(b.volume.bytesIn(v.directory), v, end-1, end); first > 0 {
+			f.damage(FaultCutFile, end-1, 0)
+			b.world.trace.storageEvent(b.name, "damage", "undetectable", "%v from entry %d", p, first)
+		}
+		return
+	}
+}
