@@ -50,7 +50,8 @@ type group struct {
 	// beforeIntegrity reports that the cluster is below feature level 20.
 	beforeIntegrity bool
 	// readmitted makes replicas start with Options.Readmitted.
-	readmitted bool
+	readmitted    bool
+	afterTermSkip func() []byte
 	// followerReads makes followers ask for read leases.
 	followerReads bool
 	// sums holds, by offset, the state machine's sum on the first replica that reached it.
@@ -124,7 +125,8 @@ func (g *group) start(r id.Replica) {
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		RoundTrip:  func(id.Node) time.Duration { return g.roundTrip },
-		Readmitted: g.readmitted, Integrity: func() bool { return !g.beforeIntegrity },
+		Readmitted: g.readmitted, AfterTermSkip: g.afterTermSkip,
+		Integrity:         func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))
 	if err != nil {

@@ -1,6 +1,10 @@
 package partitions_test
 
-import "testing"
+import (
+	"testing"
+
+	"troupe/partitions/batch"
+)
 
 func TestReadmittedReplicasSkipForgottenTerms(t *testing.T) {
 	g := newRolledBack(t, false)
@@ -15,6 +19,27 @@ func TestReadmittedReplicasSkipForgottenTerms(t *testing.T) {
 	g.write(1)
 	if term, forgotten := g.members[1].log.state.Term, g.members[3].log.state.Term; term <= forgotten {
 		t.Errorf("the restored majority is in term %d, but the abandoned history reached term %d", term, forgotten)
+	}
+}
+
+func TestTermSkipIsAnnouncedOnceBeforeOtherBatches(t *testing.T) {
+	g := newRolledBack(t, false)
+	b := batch.NewBuilder(batch.None)
+	b.Append(g.now, nil, []byte("skipped"), nil)
+	announcement, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.afterTermSkip, g.readmitted = func() []byte { return announcement }, true
+	g.restart(1, 2, 3)
+	g.lead()
+	g.readmitted = false
+	for range 2 { // neither of these leaders was readmitted
+		g.restart(1, 2, 3)
+		g.write(2)
+	}
+	if end := g.members[g.lead()].replica.Status().HighWatermark; end != 7 || g.acknowledged[2] != "" {
+		t.Errorf("the log ends at offset %d and clients wrote %v, want only offset 2 added", end, g.acknowledged)
 	}
 }
 
