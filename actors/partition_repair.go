@@ -184,6 +184,10 @@ var errRepaired = errors.New("actors: the log has been repaired")
 // fetchEntries requests a hole's entries from the next replica in turn.
 func (r *logRepair) fetchEntries(h partitions.Hole) {
 	others := r.host.others()
+	if len(others) == 0 {
+		r.busy = false
+		return
+	}
 	node := others[r.next%len(others)]
 	r.next++
 	s := r.shared
