@@ -145,7 +145,7 @@ func (s *schedule) restart(r *scheduled) {
 	o := partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r.id, Node: nodeOf(r.id), Log: r.log, Limits: s.limits,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Integrity: func() bool { return s.integrity },
-		ExtendCheckpoints: func() bool { return true },
+		ExtendCheckpoints: func() bool { return true }, Readmitted: r.restored && s.rivalry.readmitted,
 	}
 	if !s.plain {
 		o.Fold = func() partitions.StateMachine { return new(summing) }

@@ -27,6 +27,7 @@ func (s *schedule) rollback() {
 		s.trimOrTransfer()
 	})
 	s.rolledBack, s.network, s.committed, s.end = true, nil, nil, 0
+	s.rivalry.readmitted = s.oneIn(2)
 	s.now += partitions.TickMillis
 	for i, r := range s.replicas {
 		if r.restored = !s.oneIn(3); r.restored {
@@ -82,9 +83,10 @@ func (s *schedule) checkMajority(leader *scheduled) {
 
 // rivalry is what decides between the logs from before a rollback and those written since.
 type rivalry struct {
-	oldTerm   id.Term // the highest of any entry that survived the rollback
-	newTerm   id.Term // the highest in which a write was acknowledged since
-	overruled bool    // a candidate has won with the vote of a replica whose applied entries it visibly lacked
+	readmitted bool    // the copies know that they are copies and skip terms, so no loss is exempt
+	oldTerm    id.Term // the highest of any entry that survived the rollback
+	newTerm    id.Term // the highest in which a write was acknowledged since
+	overruled  bool    // a candidate has won with the vote of a replica whose applied entries it visibly lacked
 }
 
 // visiblyLacks reports whether a replica can tell that its log does not start with c. Of trimmed entries,
@@ -102,7 +104,7 @@ func (r *scheduled) visiblyLacks(c chain) bool {
 func (s *schedule) endIfDisplaced(leader *scheduled) {
 	v := s.rivalry
 	conflicts := !leader.chain.startsWith(s.committed) && !s.committed.startsWith(leader.chain)
-	if s.rolledBack && conflicts && min(v.newTerm, leader.status.Term) <= v.oldTerm && !v.overruled {
+	if s.rolledBack && !v.readmitted && conflicts && min(v.newTerm, leader.status.Term) <= v.oldTerm && !v.overruled {
 		s.note("displaced", leader)
 		panic(scheduleFailure(""))
 	}
