@@ -24,6 +24,10 @@ func (p *partition) work(message any) {
 				p.reportProblem(m.problem)
 			}
 		}
+	case rolledBack:
+		if p.running() {
+			p.fail(m.err)
+		}
 	case scrub:
 		p.scrub(m)
 	case buildIndex:
