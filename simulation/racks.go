@@ -81,7 +81,11 @@ func (c *Client) nearby(brokers []*Broker) []*Broker {
 	if c.rack == "" || chance(c.random, 20) {
 		return brokers
 	}
-	return slices.DeleteFunc(slices.Clone(brokers), func(b *Broker) bool { return b.rack() != c.rack })
+	near := slices.DeleteFunc(slices.Clone(brokers), func(b *Broker) bool { return b.rack() != c.rack })
+	if len(near) == 0 {
+		return brokers
+	}
+	return near
 }
 
 // rackFetchFrom is the first version of Kafka's Fetch that has a rack.
