@@ -34,9 +34,22 @@ func newSnapshotDrill(t *testing.T) *snapshotDrill {
 	d := &snapshotDrill{t: t, members: cluster(t, 3)}
 	d.brokers = d.members[0].Gateway + "," + d.members[1].Gateway + "," + d.members[2].Gateway
 	d.run("", "topic", "create", "orders", "--partitions", "12", "--replicas", "3")
-	awaitTopic(t, d.members[0].Gateway, string(catalog.Name), "settled", fullyInSync)
+	awaitGrownCatalog(t, d.members)
 	d.awaitHealthy()
 	return d
+}
+
+// awaitGrownCatalog waits until the disks of any two brokers can elect the catalog's leader. The partition
+// counts as settled slightly earlier, while its followers may still need the first broker's vote.
+func awaitGrownCatalog(t *testing.T, members []*member) {
+	t.Helper()
+	awaitTopic(t, members[0].Gateway, string(catalog.Name), "on all three", fullyInSync)
+	await(t, members[0].Gateway, "reassigned", func(*client.Client) (bool, error) {
+		return slices.ContainsFunc(members, func(m *member) bool {
+			log, _ := os.ReadFile(filepath.Join(m.directory, "broker.log"))
+			return strings.Contains(string(log), `reassignment completed","partition":"__catalog/0"`)
+		}), nil
+	})
 }
 
 func (d *snapshotDrill) run(in string, arguments ...string) string {

@@ -34,7 +34,7 @@ func TestStatusNamesOldSnapshots(t *testing.T) {
 	}
 	members := cluster(t, 3)
 	newest, a, b := members[0], members[1], members[2]
-	awaitTopic(t, newest.Gateway, "__catalog", "on all three", fullyInSync)
+	awaitGrownCatalog(t, members)
 	lone, oldA, oldB := a.snapshot(t), a.snapshot(t), b.snapshot(t)
 	healthy := func(c *protocol.DescribeClusterResponse) bool { return health.Assess(c).Healthy }
 	restart := func(m *member) {
