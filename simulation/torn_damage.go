@@ -62,6 +62,9 @@ func (b *Broker) tear(p id.Partition) {
 		end := len(f.synced)
 		if first, _ := unproven(b.volume.bytesIn(v.directory), v, end-1, end); first > 0 {
 			f.damage(FaultCutFile, end-1, 0)
+			if b.world.realFiles { // a later entry in the commit journal can reveal the damage
+				b.world.damageMap.markDamaged(p, v.owner)
+			}
 			b.world.trace.storageEvent(b.name, "damage", "undetectable", "%v from entry %d", p, first)
 		}
 		return
