@@ -3,6 +3,7 @@ package actors
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -33,7 +34,9 @@ func (d *divergedLogs) keep(p id.Partition, r id.Replica) error {
 		if known := d.paths.Load(); known != nil {
 			paths = *known
 		}
-		d.paths.Store(new(append(paths, path)))
+		if !slices.Contains(paths, path) { // a listing may have found it first
+			d.paths.Store(new(append(paths, path)))
+		}
 	}
 	return err
 }
