@@ -94,7 +94,7 @@ func (s *Session) WithClient(ctx context.Context, use func(*client.Client) error
 	}
 	defer broker.Close()
 	_, err = broker.Ping(ctx)
-	if errors.Is(err, client.ErrOutcomeUnknown) && len(addresses) > 1 {
+	if connectionBroke(err) && len(addresses) > 1 {
 		_, err = broker.Ping(ctx) // That broker has just failed, but another one may respond.
 	}
 	if err == nil {
@@ -105,6 +105,16 @@ func (s *Session) WithClient(ctx context.Context, use func(*client.Client) error
 		return fmt.Errorf("%w (%s)", err, user.Hint)
 	}
 	return err
+}
+
+// connectionBroke reports whether a ping failed because its connection ended, before or after it was sent.
+func connectionBroke(err error) bool {
+	if errors.Is(err, client.ErrOutcomeUnknown) {
+		return true
+	}
+	var refusal *client.Error
+	return err != nil && !errors.As(err, &refusal) && !errors.Is(err, context.DeadlineExceeded) &&
+		!errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrTLS) && !errors.Is(err, client.ErrLogin)
 }
 
 // Statusf prints a line of progress to standard error.
