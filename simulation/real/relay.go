@@ -34,11 +34,13 @@ func relayed(p program, action func(*run, context.Context) error) func(*run, con
 		go func() { fed <- feedLines(feed, done) }()
 		err := action(r, ctx)
 		close(done)
-		if err == nil {
-			err = errors.Join(producing.Wait(), consuming.Wait())
-		} else {
-			cancel()
-			_, _ = producing.Wait(), consuming.Wait() // they were killed
+		for _, command := range []*exec.Cmd{producing, consuming} {
+			if err != nil {
+				cancel() // consume would wait forever for the lines of a failed produce
+			}
+			if ended := command.Wait(); err == nil {
+				err = ended
+			}
 		}
 		lines.Close()
 		sent := <-fed
