@@ -16,7 +16,7 @@ import (
 // a retriable error too: on OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka raises its epoch and resends its
 // unacknowledged batches of all partitions, including those that are stored.
 //
-// One failure explains one such error, so a client that never fills the gap is told at its next attempt.
+// One failure explains one such error, so a client that never fills the gap gets it at its next attempt.
 // It is safe for concurrent use.
 type sequenceGaps struct {
 	mu sync.Mutex
