@@ -43,7 +43,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "leave a writeback's error to the next fsync",
-		changes: []change{{"wal/pacer.go", "if errors.Is(err, errors.ErrUnsupported) {", "if err != nil {"}},
+		changes: []change{{"wal/internal/device/pacer.go", "if errors.Is(err, errors.ErrUnsupported) {", "if err != nil {"}},
 		found:   []string{"false-damage", "entry-forgotten", "ack-before-durable"},
 		nodes:   "1", disk: "real",
 	},

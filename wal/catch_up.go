@@ -30,7 +30,7 @@ func (l *Log) noteCatchUp(writes []partitions.Write) {
 }
 
 // isPaced reports whether the current append yields to the commits of other logs.
-func (l *Log) isPaced() bool { return l.catchingUp && l.pacer.active() }
+func (l *Log) isPaced() bool { return l.catchingUp && l.pacer.Active() }
 
 // leaveJournalIfPaced makes the log independent of the journal. A paced append holds the log's lock for up to
 // seconds, and a release that waited for it would let the journal overflow.
@@ -49,7 +49,7 @@ func (l *Log) leaveJournalIfPaced() error {
 func (l *Log) flushPaced(b *buffers) error {
 	var err error
 	if s := l.segments[len(l.segments)-1]; s.size+int64(b.bytes) >= int64(l.segmentBytes) {
-		err = l.pacer.request(int64(b.bytes), func() error { return l.writeStaged(b) }) // tidwall syncs the segment
+		err = l.pacer.Request(int64(b.bytes), func() error { return l.writeStaged(b) }) // tidwall syncs the segment
 	} else {
 		err = l.writeStaged(b)
 	}
@@ -57,9 +57,9 @@ func (l *Log) flushPaced(b *buffers) error {
 		return err
 	}
 	r := l.dirtyRange()
-	if err := l.pacer.writeBack(l.sys, r); err != nil {
+	if err := l.pacer.WriteBack(l.sys.writeBack, r); err != nil {
 		return l.poisoned("writeback", err)
 	}
-	l.segments[len(l.segments)-1].clean += r.n
+	l.segments[len(l.segments)-1].clean += r.N
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/compaction"
+	"troupe/wal/internal/device"
 )
 
 // The compacted segments of a replica are files in its directory, and the file manifest lists them.
@@ -116,7 +117,7 @@ func (s *compactedStore) Open(segment compaction.Segment) (compaction.File, erro
 	f, err := os.Open(s.path(segment.Name()))
 	switch {
 	case err == nil:
-		return pacedFile{f, s.log.pacer}, nil
+		return device.PacedFile{File: f, Pacer: s.log.pacer}, nil
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, err
 	case s.Manifest().Lists(segment):

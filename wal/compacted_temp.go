@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"troupe/partitions/compaction"
+	"troupe/wal/internal/device"
 )
 
 // tempSyncBytes is how much of a temporary file may be unsynced. A large fsync would delay the fsyncs
@@ -61,8 +62,8 @@ func (t *tempFile) sync() {
 		return
 	}
 	l := t.store.log
-	if l.pacer.active() {
-		t.failed = markDiskFull(l.pacer.writeBack(l.sys, fileRange{t.Name(), t.synced, t.size - t.synced}))
+	if l.pacer.Active() {
+		t.failed = markDiskFull(l.pacer.WriteBack(l.sys.writeBack, device.FileRange{Path: t.Name(), At: t.synced, N: t.size - t.synced}))
 	}
 	if t.failed == nil {
 		t.failed, t.synced = markDiskFull(l.sys.syncFile(t.File)), t.size

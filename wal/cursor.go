@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // cursor reads the entries in part of a segment file, with read-ahead.
@@ -36,7 +37,7 @@ func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 	if v.size == 0 {
 		return &cursor{walker: walk(l.owner, nil, from)}, nil // after a snapshot, the file may not exist yet
 	}
-	f, err := openForReading(filepath.Join(l.directory, segmentName(v.first)))
+	f, err := device.OpenForReading(filepath.Join(l.directory, segmentName(v.first)))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, l.damaged(v, 0, v.first)
 	}
@@ -95,7 +96,7 @@ func (c *cursor) need() int {
 func (c *cursor) fill(n int) error {
 	c.base += int64(c.at)
 	b := c.memory(int(min(int64(n), c.size-c.base)))
-	read, err := c.log.pacer.readAt(c.file, b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
+	read, err := c.log.pacer.ReadAt(c.file, b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
 	if err == nil {
 		read = len(b)
 	}

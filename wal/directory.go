@@ -15,6 +15,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // Options configure a Directory. Zero fields take their defaults.
@@ -116,8 +117,8 @@ type Directory struct {
 	creations    *creations
 	level        featureLevel
 	journal      *journal
-	pacer        *pacer
-	device       deviceMonitor
+	pacer        *device.Pacer
+	device       device.Monitor
 	staggered    bool // logs have different segment sizes
 	namesDurable bool // all names that an earlier process created are durable
 	// journalDamage and replayErrors are set while the directory is opened: see JournalDamage and ReplayErrors.
@@ -172,7 +173,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
 	}
-	d.pacer, d.staggered = newPacer(), staggered
+	d.pacer, d.staggered = device.NewPacer(), staggered
 	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
 	var err error
 	if d.lock, err = lockDirectory(path, options.Holder); err != nil {
@@ -190,7 +191,8 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	space, err := d.measure()
 	d.journal = newJournal(d, options.system, space.Total)
 	if options.system == (disk{}) {
-		d.device.path = deviceStatPath(d.lock)
+		number, _ := deviceOf(d.lock) // device 0 has no counters
+		d.device.Path = device.StatPath(number)
 	}
 	if err == nil && space.Free < startBytes {
 		d.spare.release(startBytes, spareBytes/2)

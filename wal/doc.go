@@ -334,7 +334,7 @@
 //     time. An error counts as a failed fsync, because the next fsync may not repeat it. So after its
 //     fsync, a log waits for the result of a writeback that is in progress.
 //   - Large reads, compaction and replicas that catch up (catch_up.go) keep few bytes in flight while
-//     other logs commit (pacer.go). They write back in the same way, and then fsync as usual.
+//     other logs commit (package device). They write back in the same way, and then fsync as usual.
 //   - On a saturated device, more commits bypass the journal (journal_saturation.go), and their fsyncs
 //     are ordered in rounds (sync_rounds.go). Each log still waits for its own fsync.
 //   - Commits may wait for space in a full journal (journal_stall.go). They are not acknowledged

@@ -230,9 +230,9 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	}
 	j.mu.Unlock()
 	bytes := int64(len(g.bytes))
-	j.dir.pacer.beginSync(bytes)
+	j.dir.pacer.BeginSync(bytes)
 	err := j.writer.write(g)
-	j.dir.pacer.endSync(bytes)
+	j.dir.pacer.EndSync(bytes)
 	j.mu.Lock()
 	if err != nil {
 		// The group may be on the disk in part or whole. No group may follow it.

@@ -45,12 +45,12 @@ type journalFlusher struct {
 // are old, and retry what has failed. Call it about twice a second, with a reading of a monotonic
 // clock. It does not block.
 func (d *Directory) TickJournal(now time.Duration) {
-	j, load := d.journal, d.device.load(now)
+	j, load := d.journal, d.device.Load(now)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f := &j.flusher
 	f.now = now
-	d.pacer.tick(load)
+	d.pacer.Tick(load)
 	j.saturation.tick(now, load, j.recordBytes)
 	if d.options.Saturated != nil {
 		j.saturation.on.Store(d.options.Saturated())

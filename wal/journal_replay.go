@@ -12,6 +12,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // A replay writes the bytes of records to the positions in the segments where they were written
@@ -67,9 +68,9 @@ func newRedo(r id.Replica, directory string, c *JournalContents, measure func() 
 func (r *redo) prefetch() {
 	first, last := r.records[0], r.records[len(r.records)-1]
 	segment := filepath.Join(r.directory, segmentName(first.Segment))
-	startRead(fileRange{filepath.Join(r.directory, hardStateName), 0, HardStateBytes})
-	startRead(fileRange{segment, first.At, 1})
-	startRead(fileRange{segment, last.At + int64(len(last.Bytes)), 1})
+	device.StartRead(device.FileRange{Path: filepath.Join(r.directory, hardStateName), At: 0, N: HardStateBytes})
+	device.StartRead(device.FileRange{Path: segment, At: first.At, N: 1})
+	device.StartRead(device.FileRange{Path: segment, At: last.At + int64(len(last.Bytes)), N: 1})
 }
 
 // run replays the records. Between its steps sys must make each file durable.

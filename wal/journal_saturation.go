@@ -3,6 +3,8 @@ package wal
 import (
 	"sync/atomic"
 	"time"
+
+	"troupe/wal/internal/device"
 )
 
 const (
@@ -41,7 +43,7 @@ type saturation struct {
 }
 
 // tick evaluates the time since the last tick.
-func (s *saturation) tick(now time.Duration, load deviceLoad, recordBytes int) {
+func (s *saturation) tick(now time.Duration, load device.Load, recordBytes int) {
 	elapsed := now - s.tickedAt
 	if elapsed <= 0 {
 		return
@@ -50,9 +52,9 @@ func (s *saturation) tick(now time.Duration, load deviceLoad, recordBytes int) {
 	slow := 4*s.pauses < s.groups && time.Duration(s.groups)*slowGroup <= elapsed &&
 		s.bytes >= s.groups*largeGroupRecords*int64(recordBytes)
 	// Groups are also slow on a broker that lacks CPU time, and further fsyncs would make that worse.
-	busy := !load.known || load.utilization >= busyUtilization
-	congested := !load.known || busy && load.writeLatency >= congestedLatency
-	if load.known && congested {
+	busy := !load.Known || load.Utilization >= busyUtilization
+	congested := !load.Known || busy && load.WriteLatency >= congestedLatency
+	if load.Known && congested {
 		s.congestedUntil = now + congestionHold
 	}
 	switch {

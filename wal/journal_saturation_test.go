@@ -3,6 +3,8 @@ package wal
 import (
 	"testing"
 	"time"
+
+	"troupe/wal/internal/device"
 )
 
 func TestSaturation(t *testing.T) {
@@ -28,7 +30,7 @@ func TestSaturation(t *testing.T) {
 		for i, load := 0, c.first; i <= c.seconds; i, load = i+1, c.then {
 			s.groups, s.pauses, s.bytes = load.groups, load.pauses, load.journaledMB*1e6
 			s.bypassed.Store(load.bypassedMB * 1e6)
-			s.tick(time.Duration(i+1)*time.Second, deviceLoad{}, defaultJournalRecordBytes)
+			s.tick(time.Duration(i+1)*time.Second, device.Load{}, defaultJournalRecordBytes)
 		}
 		if got := s.on.Load(); got != c.want {
 			t.Errorf("%s: saturated is %v", c.name, got)
@@ -37,10 +39,10 @@ func TestSaturation(t *testing.T) {
 }
 
 func TestSlowGroupsNeedACongestedDevice(t *testing.T) {
-	for load, want := range map[deviceLoad]bool{
-		{true, 0.98, 8 * time.Millisecond}: true,
-		{true, 0.98, time.Millisecond}:     false,
-		{true, 0.6, 8 * time.Millisecond}:  false,
+	for load, want := range map[device.Load]bool{
+		{Known: true, Utilization: 0.98, WriteLatency: 8 * time.Millisecond}: true,
+		{Known: true, Utilization: 0.98, WriteLatency: time.Millisecond}:     false,
+		{Known: true, Utilization: 0.6, WriteLatency: 8 * time.Millisecond}:  false,
 	} {
 		s := saturation{groups: 20, bytes: 50e6}
 		if s.tick(time.Second, load, defaultJournalRecordBytes); s.on.Load() != want || (s.congestedUntil > 0) != want {

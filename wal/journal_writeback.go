@@ -1,6 +1,10 @@
 package wal
 
-import "sync"
+import (
+	"sync"
+
+	"troupe/wal/internal/device"
+)
 
 const (
 	// writebackRecords is how much a log collects before its pages are written back, in records of the
@@ -21,7 +25,7 @@ type writeback struct {
 // logRange is a range of one of a log's segments.
 type logRange struct {
 	log *Log
-	fileRange
+	device.FileRange
 }
 
 // writebackResult is the outcome of a log's background writebacks, which run without l.writing.
@@ -62,8 +66,8 @@ func (w *writebackResult) close() error {
 }
 
 // writeBack writes a queued range back. It locks the log only to poison it.
-func (l *Log) writeBack(r fileRange) error {
-	err := l.writebacks.run(func() error { return unpaced.writeBack(l.sys, r) })
+func (l *Log) writeBack(r device.FileRange) error {
+	err := l.writebacks.run(func() error { return device.Unpaced.WriteBack(l.sys.writeBack, r) })
 	if err == nil {
 		return nil
 	}
@@ -82,9 +86,9 @@ func (l *Log) dirtyBytes() int64 {
 }
 
 // dirtyRange returns where the dirtyBytes are.
-func (l *Log) dirtyRange() fileRange {
+func (l *Log) dirtyRange() device.FileRange {
 	s := l.segments[len(l.segments)-1]
-	return fileRange{l.path(s), s.clean, l.dirtyBytes()}
+	return device.FileRange{Path: l.path(s), At: s.clean, N: l.dirtyBytes()}
 }
 
 // startWriteback queues the last segment's whole dirty pages, if there are enough. The caller holds
@@ -96,9 +100,9 @@ func (l *Log) startWriteback() {
 		return
 	}
 	r := l.dirtyRange()
-	r.n -= (r.at + r.n) % min(journalBlock, enough)
+	r.N -= (r.At + r.N) % min(journalBlock, enough)
 	if l.journal.queueWriteback(logRange{l, r}) {
-		l.segments[len(l.segments)-1].clean += r.n
+		l.segments[len(l.segments)-1].clean += r.N
 	}
 }
 
@@ -121,8 +125,8 @@ func (j *journal) queueWriteback(r logRange) bool {
 // writeQueued writes back ranges until none is queued. One range at a time is already little,
 // and behind the pacer's other work the queue would never drain.
 func (j *journal) writeQueued() {
-	j.dir.pacer.beginPriority()
-	defer j.dir.pacer.endPriority()
+	j.dir.pacer.BeginPriority()
+	defer j.dir.pacer.EndPriority()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w := &j.writeback
@@ -130,8 +134,8 @@ func (j *journal) writeQueued() {
 		r := w.queue[0]
 		w.queue[0], w.queue = logRange{}, w.queue[1:]
 		j.mu.Unlock()
-		err := r.log.writeBack(r.fileRange)
-		j.dir.pacer.continuePriority()
+		err := r.log.writeBack(r.FileRange)
+		j.dir.pacer.ContinuePriority()
 		j.mu.Lock()
 		if err != nil {
 			j.stats.Errors++

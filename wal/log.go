@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/id"
 
 	tidwall "github.com/tidwall/wal"
+	"troupe/wal/internal/device"
 )
 
 // Log is one replica's log in a directory of its own. It implements partitions.Log.
@@ -23,8 +24,8 @@ type Log struct {
 	owner        id.Replica
 	segmentBytes int
 	level        *featureLevel
-	journal      *journal // nil for the catalog, and for a log that is opened offline
-	pacer        *pacer   // nil for a log that is opened offline
+	journal      *journal      // nil for the catalog, and for a log that is opened offline
+	pacer        *device.Pacer // nil for a log that is opened offline
 	recovered    partitions.Recovered
 	// onRelease is called once, when the log is closed, with the error that poisoned it, if any,
 	// and its durable index.
@@ -177,7 +178,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			next++
 			b.places = append(b.places, l.encode(&b.batch, e))
 			b.bytes += FrameOverhead + len(e.Payload)
-			if b.bytes >= flushBytes || b.bytes >= bulkBytes && l.isPaced() {
+			if b.bytes >= flushBytes || b.bytes >= device.BulkBytes && l.isPaced() {
 				if err := l.flush(b); err != nil {
 					return err
 				}
@@ -466,3 +467,6 @@ func (l *Log) closeFiles() (err error) {
 	l.onRelease(l.poison, l.durable)
 	return err
 }
+
+// CopiesPayloads implements partitions.CopyingLog: entries are encoded into the log's own memory.
+func (l *Log) CopiesPayloads() {}

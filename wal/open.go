@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // opening is the state of opening a replica's log, which takes these steps:
@@ -29,8 +30,8 @@ type opening struct {
 	awake        *awakeLogs
 	level        *featureLevel
 	indexCache   *indexCache
-	journal      *journal // nil: none
-	pacer        *pacer   // nil: none
+	journal      *journal      // nil: none
+	pacer        *device.Pacer // nil: none
 	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
 	// raised to what the survey finds, so that it is remembered if this open fails too.
 	hasFailure bool
@@ -485,16 +486,4 @@ func (o *opening) rewrite() error {
 		}
 	}
 	return nil
-}
-
-func rewriteFile(sys system, path string, b []byte, from int) error {
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := sys.writeAt(f, b[from:], int64(from)); err != nil {
-		return err
-	}
-	return sys.syncFile(f)
 }

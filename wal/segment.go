@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // segment is the in-memory state of one segment file.
@@ -80,14 +81,14 @@ func readSegment(directory string, first id.Index) (SegmentBytes, error) {
 }
 
 // readStart reads up to n bytes from the start of a segment file. It uses buffer if that is large enough.
-func readStart(p *pacer, directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
+func readStart(p *device.Pacer, directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
 	f, err := os.Open(filepath.Join(directory, segmentName(first)))
 	if err != nil {
 		return buffer[:0], err
 	}
 	defer f.Close()
 	buffer = slices.Grow(buffer[:0], int(n))[:n]
-	read, err := p.readAt(f, buffer, 0)
+	read, err := p.ReadAt(f, buffer, 0)
 	if err == io.EOF {
 		err = nil
 	}

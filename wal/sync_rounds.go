@@ -1,6 +1,10 @@
 package wal
 
-import "sync"
+import (
+	"sync"
+
+	"troupe/wal/internal/device"
+)
 
 // syncRounds orders the fsyncs of files whose data is already on the device, so that they share one commit
 // of the file system's journal. The first caller of a round causes that commit, and the others then find
@@ -43,16 +47,16 @@ func (r *syncRounds) join() (round chan struct{}, first bool) {
 // journal stalled.
 func (l *Log) syncTail() error {
 	if dirty := l.dirtyBytes(); !l.catchingUp {
-		l.pacer.beginSync(dirty)
-		defer l.pacer.endSync(dirty)
-		l.pacer.beginPriority()
-		defer l.pacer.endPriority()
+		l.pacer.BeginSync(dirty)
+		defer l.pacer.EndSync(dirty)
+		l.pacer.BeginPriority()
+		defer l.pacer.EndPriority()
 	}
 	t, grouped := l.tail.(*groupedTail)
 	if !grouped || !t.covered || l.journal == nil || !l.saturated() && !l.journal.stalled.Load() {
 		return l.tail.Sync()
 	}
-	if err := unpaced.writeBack(l.sys, l.dirtyRange()); err != nil {
+	if err := device.Unpaced.WriteBack(l.sys.writeBack, l.dirtyRange()); err != nil {
 		return err
 	}
 	return t.group.rounds.sync(t.tail.Sync)

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/id"
 
 	tidwall "github.com/tidwall/wal"
+	"troupe/wal/internal/device"
 )
 
 // system is the set of operating system calls whose failures a log must survive. Tests inject
@@ -61,7 +62,7 @@ func (disk) syncFile(f *os.File) error { return f.Sync() }
 
 func (disk) syncBytes(f *os.File) error { return syncData(f) }
 
-func (disk) writeBack(f *os.File, at, n int64) error { return writeRange(f, at, n) }
+func (disk) writeBack(f *os.File, at, n int64) error { return device.WriteRange(f, at, n) }
 
 func (disk) syncDirectory(path string) error {
 	d, err := os.Open(path)
@@ -252,4 +253,16 @@ func removeUnfinished(directory string) ([]string, error) {
 		}
 	}
 	return names, nil
+}
+
+func rewriteFile(sys system, path string, b []byte, from int) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := sys.writeAt(f, b[from:], int64(from)); err != nil {
+		return err
+	}
+	return sys.syncFile(f)
 }

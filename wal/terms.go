@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // termFinder finds the first index of each term in a log, by binary search over the segments. Terms
@@ -106,12 +107,12 @@ func (t *termFinder) first(i int) (start, error) {
 
 // firstEntry reads only the first entry of a segment, and reports whether it verifies.
 func (t *termFinder) firstEntry(i int) (s start, ok bool) {
-	b, _ := readStart(unpaced, t.directory, t.firsts[i], binary.MaxVarintLen32, nil) // an error recurs in the full read
+	b, _ := readStart(device.Unpaced, t.directory, t.firsts[i], binary.MaxVarintLen32, nil) // an error recurs in the full read
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(t.segmentBytes) {
 		return start{}, false
 	}
-	b, _ = readStart(unpaced, t.directory, t.firsts[i], int64(n)+int64(size), nil)
+	b, _ = readStart(device.Unpaced, t.directory, t.firsts[i], int64(n)+int64(size), nil)
 	w := walk(t.owner, b, t.firsts[i])
 	st, ok, _ := w.next()
 	return start{index: st.index, term: st.frame.Entry.Term}, ok && !st.bad

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // writebacks collects the positions of the writebacks from now on.
@@ -48,7 +49,7 @@ func TestOnlyAReplicaThatCatchesUpIsPaced(t *testing.T) {
 	if paced(2, 0, r.logs[2].owner) {
 		t.Error("a sole voter is paced")
 	}
-	for range pacedTicks {
+	for range device.PacedTicks {
 		r.directory.TickJournal(0)
 	}
 	if got := []bool{paced(3, 0, 0), paced(3, 0, 0)}; slices.Contains(got, true) {

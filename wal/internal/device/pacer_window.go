@@ -1,4 +1,4 @@
-package wal
+package device
 
 import "time"
 
@@ -14,7 +14,7 @@ const (
 	retryTicks = 240
 )
 
-// pacerWindow chooses how many bytes the pacer allows in flight: bulkBytes, doubled for as long as that
+// pacerWindow chooses how many bytes the pacer allows in flight: BulkBytes, doubled for as long as that
 // makes the device's writes less than a quarter slower. A device with much bandwidth or a high latency
 // needs a large window, or background work would fall behind the producers for ever. Without the kernel's
 // counters, the window grows as far as it is used.

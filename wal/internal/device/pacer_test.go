@@ -1,7 +1,6 @@
-package wal
+package device
 
 import (
-	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -9,27 +8,27 @@ import (
 )
 
 func TestPacerLimitsBytesInFlight(t *testing.T) {
-	const readers, each = 5, 3*bulkBytes + 1
+	const readers, each = 5, 3*BulkBytes + 1
 	for _, c := range []struct {
 		name       string
 		committing int64
 		ticks      int
 		want       int64
 	}{
-		{"commits", 1, pacedTicks - 1, bulkBytes},
-		{"no recent commit", 0, pacedTicks, readers * each},
-		{"burst", overloadBytes, overloadTicks - 1, bulkBytes},
+		{"commits", 1, PacedTicks - 1, BulkBytes},
+		{"no recent commit", 0, PacedTicks, readers * each},
+		{"burst", overloadBytes, overloadTicks - 1, BulkBytes},
 		{"overload", overloadBytes, overloadTicks, readers * each},
-		{"after a pause", overloadBytes, 2 * overloadTicks, bulkBytes},
+		{"after a pause", overloadBytes, 2 * overloadTicks, BulkBytes},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p, device := newPacer(), make(chan error)
-			p.beginSync(c.committing)
+			p, device := NewPacer(), make(chan error)
+			p.BeginSync(c.committing)
 			for range c.ticks {
-				p.tick(deviceLoad{})
+				p.Tick(Load{})
 			}
 			if c.committing >= overloadBytes {
-				p.beginSync(1) // commits go on
+				p.BeginSync(1) // commits go on
 			}
 			var requested atomic.Int64
 			for range readers {
@@ -51,18 +50,18 @@ func TestPacerLimitsBytesInFlight(t *testing.T) {
 
 func TestPacedWorkYieldsButDoesNotStarve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPacer()
-		p.beginSync(1)
-		p.beginPriority()
+		p := NewPacer()
+		p.BeginSync(1)
+		p.BeginPriority()
 		var requests atomic.Int64
-		go p.transfer(5*bulkBytes, func(_, _ int64) error { requests.Add(1); return nil })
+		go p.transfer(5*BulkBytes, func(_, _ int64) error { requests.Add(1); return nil })
 		for writes := range int64(2*maxYields + 1) {
 			if synctest.Wait(); requests.Load() != writes/maxYields {
 				t.Errorf("%d requests after %d priority writes", requests.Load(), writes)
 			}
-			p.continuePriority()
+			p.ContinuePriority()
 		}
-		p.endPriority()
+		p.EndPriority()
 		if synctest.Wait(); requests.Load() != 5 {
 			t.Errorf("%d of 5 requests ran on an idle device", requests.Load())
 		}
@@ -71,11 +70,13 @@ func TestPacedWorkYieldsButDoesNotStarve(t *testing.T) {
 
 func TestOnlyAWindowThatIsUsedGrows(t *testing.T) {
 	for perTick, want := range map[int64]int32{4 << 20: 0, 256 << 20: maxDoublings} {
-		p := newPacer()
+		p := NewPacer()
 		for range 200 {
-			p.beginSync(1)
-			must(t, p.transfer(perTick, func(_, _ int64) error { return nil }))
-			p.tick(deviceLoad{})
+			p.BeginSync(1)
+			if err := p.transfer(perTick, func(_, _ int64) error { return nil }); err != nil {
+				t.Fatal(err)
+			}
+			p.Tick(Load{})
 		}
 		if got := p.doublings.Load(); got != want {
 			t.Errorf("%d bytes per tick: %d doublings, want %d", perTick, got, want)
@@ -96,7 +97,7 @@ func TestPacerWindowFitsTheDevice(t *testing.T) {
 		w.tick(c.latency, false)
 		fitting := 0
 		for range 6000 {
-			bytes := bulkBytes << w.doublings
+			bytes := BulkBytes << w.doublings
 			if bytes == c.wantKiB<<10 {
 				fitting++
 			}
@@ -112,29 +113,4 @@ func TestPacerWindowFitsTheDevice(t *testing.T) {
 			t.Errorf("%+v: %d doublings remain after the work", c, w.doublings)
 		}
 	}
-}
-
-func TestSyncRoundsRunEveryFsync(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var rounds syncRounds
-		var started atomic.Int32
-		device := make(chan struct{})
-		round, _ := rounds.join()
-		for range 3 {
-			go func() {
-				own := errors.New("input/output error")
-				if err := rounds.sync(func() error { started.Add(1); <-device; return own }); err != own {
-					t.Errorf("got %v, want the result of the caller's own fsync", err)
-				}
-			}()
-		}
-		if synctest.Wait(); started.Load() != 0 {
-			t.Error("an fsync started before the round's first had ended")
-		}
-		close(round)
-		if synctest.Wait(); started.Load() != 3 {
-			t.Errorf("%d fsyncs are running, want 3", started.Load())
-		}
-		close(device)
-	})
 }

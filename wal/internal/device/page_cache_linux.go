@@ -1,4 +1,4 @@
-package wal
+package device
 
 import (
 	"errors"
@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeRange writes the dirty pages among n bytes of a file to the device, and waits for that.
+// WriteRange writes the dirty pages among n bytes of a file to the device, and waits for that.
 // The error unwraps to errors.ErrUnsupported if the call is not available.
-func writeRange(f *os.File, at, n int64) error {
+func WriteRange(f *os.File, at, n int64) error {
 	return syncFileRange(func(flags int) error { return unix.SyncFileRange(int(f.Fd()), at, n, flags) })
 }
 
@@ -37,10 +37,10 @@ func isCached(f *os.File, b []byte, at int64) bool {
 // disableReadahead makes reads through f ask the device for no more than they need.
 func disableReadahead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) }
 
-// startRead asks the kernel to read a range into the page cache, and does not wait for that.
-func startRead(r fileRange) {
-	if f, err := openForReading(r.path); err == nil {
-		_ = unix.Fadvise(int(f.Fd()), r.at, r.n, unix.FADV_WILLNEED)
+// StartRead asks the kernel to read a range into the page cache, and does not wait for that.
+func StartRead(r FileRange) {
+	if f, err := OpenForReading(r.Path); err == nil {
+		_ = unix.Fadvise(int(f.Fd()), r.At, r.N, unix.FADV_WILLNEED)
 		f.Close()
 	}
 }

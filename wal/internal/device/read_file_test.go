@@ -1,4 +1,4 @@
-package wal
+package device
 
 import (
 	"errors"
@@ -11,13 +11,13 @@ import (
 
 func TestOpenForReading(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "segment")
-	if _, err := openForReading(path); !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), path) {
+	if _, err := OpenForReading(path); !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), path) {
 		t.Fatalf("opening a missing file: got %v, want os.ErrNotExist with the path", err)
 	}
 	if err := os.WriteFile(path, []byte("frames"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := openForReading(path)
+	f, err := OpenForReading(path)
 	if err != nil {
 		t.Fatal(err)
 	}

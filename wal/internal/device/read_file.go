@@ -1,13 +1,13 @@
-package wal
+package device
 
 import (
 	"os"
 	"syscall"
 )
 
-// openForReading is os.Open for a regular file. Every fetch from disk opens a segment, and os.Open
+// OpenForReading is os.Open for a regular file. Every fetch from disk opens a segment, and os.Open
 // spends several system calls on trying to add the file to the network poller.
-func openForReading(path string) (*os.File, error) {
+func OpenForReading(path string) (*os.File, error) {
 	for {
 		fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 		if err == nil {
