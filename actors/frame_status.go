@@ -28,7 +28,7 @@ import (
 //	+-----------------------------------+------------+--------------+-------------+----------------------------+
 //
 // A replica with transactions to report always sends that part, and then that of frame_isolation.go.
-// A replica with gaps always sends both, and then the part of frame_gaps.go.
+// A replica with gaps always sends both, and then the part that appendGaps writes.
 // A tiered replica always sends all three, and then the part of frame_tier.go.
 const (
 	placedBytes     = 2 * 8
@@ -178,4 +178,26 @@ func (r *frameReader) places() (all []partitions.Placed) {
 		all = append(all, r.placed())
 	}
 	return all
+}
+
+// appendGaps appends the part of a status that needs feature level 10. It is omitted without
+// gaps, unless another part follows.
+//
+//	+-----------+---------------------------------+
+//	| count u32 | count × { first i64, next i64 } |
+//	+-----------+---------------------------------+
+func appendGaps(b []byte, gaps id.Gaps) []byte {
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(gaps)))
+	for _, g := range gaps {
+		b = appendNumbers(b, int64(g.First), int64(g.Next))
+	}
+	return b
+}
+
+func (r *frameReader) gaps() (gaps id.Gaps) {
+	for range r.count(2 * 8) {
+		gaps = append(gaps, id.Gap{First: id.Offset(r.u64()), Next: id.Offset(r.u64())})
+	}
+	r.short = r.short || len(gaps) == 0 && len(r.rest) == 0 || !gaps.Valid()
+	return gaps
 }

@@ -149,3 +149,11 @@ func (r *Replica) removeParked(done func(Fetch) bool) {
 	}
 	r.parked = kept
 }
+
+// End returns the offset below which a read with this isolation may return records.
+func (i Isolation) End(highWatermark id.Offset, w Withheld) id.Offset {
+	if i == ReadUncommitted {
+		return highWatermark
+	}
+	return w.StableOffset(highWatermark)
+}
