@@ -37,7 +37,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "a replica that catches up relies on writeback",
-		changes: []change{{"wal/catch_up.go", ".clean += r.n", ".clean += r.n\nl.durable = l.last"}},
+		changes: []change{{"wal/catch_up.go", ".clean += r.N", ".clean += r.N\nl.durable = l.last"}},
 		found:   []string{"false-damage", "entry-forgotten", "ack-before-durable"},
 		nodes:   "3", disk: "real",
 	},
