@@ -17,7 +17,7 @@ const root = "../.."
 
 // needNoRunner matches the Makefile's targets that neither CI nor a part has to run.
 var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
-	`help|fmt|clean|nightly|fuzz-list`,
+	`help|help-all|fmt|clean|nightly|fuzz-list`,
 	// These only measure.
 	`bench|bench-(failover|catch-up|open|quotas|schemas|lookup|backup|compact|transactions|queues|startup|migrate)`,
 	`bench-(idle|protocols|many|peers|tls|nats)`,
@@ -53,11 +53,13 @@ func TestEveryCheckHasARunner(t *testing.T) {
 		}
 	}
 
-	var modules, tested, fuzzers, elsewhere, scenarioFiles []string
+	var modules, tested, fuzzers, elsewhere, scenarioFiles, defined []string
 	for name, text := range files {
 		switch dir := path.Dir(name); {
 		case path.Base(name) == "go.mod" && dir != ".":
 			modules = append(modules, dir)
+		case name == "Makefile" || dir == ".ci":
+			defined = append(defined, find(`(?m)^([a-z-]+):`, text)...)
 		case strings.HasPrefix(name, "simulation/scenarios/"):
 			scenarioFiles = append(scenarioFiles, name)
 		case strings.HasSuffix(name, "_test.go"):
@@ -74,7 +76,7 @@ func TestEveryCheckHasARunner(t *testing.T) {
 		}
 	}
 	targets := find(`Must remake target .(\S+)'`, plan)
-	require("target", slices.DeleteFunc(find(`(?m)^([a-z-]+):`, files["Makefile"]), needNoRunner.MatchString), targets)
+	require("target", slices.DeleteFunc(defined, needNoRunner.MatchString), targets)
 	require("test of the target", elsewhere, targets)
 	require("lint of the module", modules, find(`go -C (\S+) vet `, plan))
 	require("test of the module", tested, find(`go -C (\S+) test `, plan))
@@ -95,7 +97,7 @@ func TestEveryCheckHasARunner(t *testing.T) {
 // readFiles returns the checkout's files by path. Only those that may define a check have contents.
 func readFiles(t *testing.T) map[string]string {
 	files, checkout := map[string]string{}, os.DirFS(root)
-	wanted := regexp.MustCompile(`(\.go|go\.mod|Makefile)$`)
+	wanted := regexp.MustCompile(`(\.go|go\.mod|Makefile|\.mk)$`)
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err

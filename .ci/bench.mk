@@ -1,0 +1,58 @@
+# Benchmarks of real brokers, alone and beside other systems.
+
+NATS_SERVER := github.com/nats-io/nats-server/v2@v2.15.2
+RESULTS     ?= bin/peers-results
+
+bench-failover: ## measure failover time after a leader is killed (20 times) or stopped gracefully
+bench-catch-up: ## measure produce latency while a follower catches up
+bench-protocols: ## compare broker CPU per record for the Kafka and native protocols
+$(addprefix bench-,failover catch-up protocols): bench-%: build
+	bin/troupe bench $*
+
+bench-open: ## measure startup time with 10 GB in 100 partitions, after a stop and after kill -9; data goes in IN=dir
+bench-quotas: ## measure a client that offers ten times its quota, and its neighbour's latency; data goes in IN=dir
+bench-schemas: ## measure lookups by ID among 10,000 schemas on one broker; data goes in IN=dir
+bench-lookup: ## measure a lookup by time in a 20 GB partition after a restart; data goes in IN=dir
+bench-backup: ## compare the throughput of a 10 GB backup with consuming the same data; data goes in IN=dir
+bench-idle: ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
+bench-many: ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
+$(addprefix bench-,open quotas schemas lookup backup idle many): bench-%: build
+	bin/troupe bench $* $(if $(IN),--in $(IN))
+
+bench-degraded: bin/troupe bin/volume ## measure and check how slow brokers are demoted (35 minutes); select with ROWS=regexp, each lasts LENGTH=1m; needs root
+	@$(MAKE) --silent -C cmd/interop producers
+	go test -C simulation/real -vet=off -timeout 0 -v -run '^TestDegraded$$/^($(or $(ROWS),.*))$$' \
+	  -degraded '$(CURDIR)/bin' -length $(or $(LENGTH),1m) -baseline '$(abspath $(BASELINE))'
+
+peers:
+	go -C cmd/peers build -o "$(CURDIR)/bin/peers" .
+
+bench-queues: ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
+bench-migrate: ## compare copying 10 GB from Kafka with MirrorMaker 2, and measure the lag of following; data goes in IN=dir, flags in ARGS=
+bench-tiered: ## check tiered storage with 10 GB under faults, and measure cold reads and latency; needs SeaweedFS; data goes in IN=dir, flags in ARGS=
+$(addprefix bench-,queues migrate tiered): bench-%: build peers
+	bin/peers $* --out $(or $(IN),$(RESULTS)) $(ARGS)
+
+bench-compact: build peers ## measure log compaction of 10 GB, and compare its speed with Kafka's log cleaner; data goes in IN=dir
+	bin/troupe bench compact rest producer $(if $(IN),--in $(IN))
+	bin/peers compact --out $(or $(IN),$(RESULTS))
+
+bench-transactions: build peers ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
+	bin/peers transactions --out $(or $(IN),$(RESULTS))
+
+bench-startup: bin/troupe peers ## compare the time from a temporary broker's start to a group's first record with Kafka's
+	bin/peers startup
+
+bench-peers: build peers ## compare with Apache Kafka, using one client for both (90 minutes); results go in RESULTS=dir, flags in ARGS=
+	bin/peers kafka --out $(RESULTS) $(ARGS)
+
+bench-tls: bin/troupe peers ## run bench-peers with TLS; needs Java 25, in PATH or in JDK=dir
+	bin/peers kafka --tls --out $(RESULTS)/tls $(ARGS)
+
+bench-volume: bin/troupe bin/volume peers ## compare with the last release and Kafka on an emulated cloud volume; select with ROWS=a,b and FS=xfs, ext4 or local, flags in ARGS=; needs root
+	bin/peers volume --rows $(or $(ROWS),all) --fs $(or $(FS),xfs) --out $(RESULTS)/volume-$(or $(FS),xfs) $(ARGS)
+
+bench-nats: build peers ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
+	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
+	bin/peers --out $(RESULTS)
+	bin/peers small --out $(RESULTS)

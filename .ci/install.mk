@@ -1,0 +1,68 @@
+# Installation, and the checks of the packages and the Helm chart.
+
+BUILT ?= bin/troupe
+
+# The packages that the simulator and applications' tests import.
+LIBRARIES := actors gateway membership partitions simulation wal
+
+# A binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
+bin/troupe: go.mod go.sum $(shell find actors cmd/internal cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
+	go build -o $@ ./cmd/troupe
+	@touch $@
+
+bin/troupe-sim: go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
+	go build -o $@ ./cmd/troupe-sim
+	@touch $@
+
+# The simulator is installed too, unless BUILT names a broker binary that has none beside it.
+BUILT_SIM := $(if $(filter bin/troupe,$(BUILT)),bin/troupe-sim,$(wildcard $(BUILT)-sim))
+
+# The standard locations of binaries, man pages and shell completions below a prefix.
+BINARY := $(DESTDIR)$(PREFIX)/bin
+MANUAL := $(DESTDIR)$(PREFIX)/share/man/man1
+BASH   := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+ZSH    := $(DESTDIR)$(PREFIX)/share/zsh/site-functions
+FISH   := $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
+# Applications' tests compile the simulator from this copy of its source.
+SOURCE := $(DESTDIR)$(PREFIX)/share/troupe/src
+
+# $(call install-program,BINARY,NAME)
+define install-program
+install -m 755 "$1" "$(BINARY)/$2"
+@"$1" completion bash > "$(BASH)/$2"
+@"$1" completion zsh > "$(ZSH)/_$2"
+@"$1" completion fish > "$(FISH)/$2.fish"
+@"$1" man "$(MANUAL)"
+endef
+
+install: $(BUILT) $(BUILT_SIM)
+	@mkdir -p "$(BINARY)" "$(BASH)" "$(ZSH)" "$(FISH)"
+	$(call install-program,$(BUILT),troupe)
+ifneq ($(BUILT_SIM),)
+	$(call install-program,$(BUILT_SIM),troupe-sim)
+	@rm -rf "$(SOURCE)" && mkdir -p "$(SOURCE)"
+	@find go.mod go.sum $(LIBRARIES) -type f ! -path '*/.*' ! -path '*/__pycache__/*' \
+	  \( -path 'simulation/examples/*' -o ! -name '*_test.go' ! -path '*/testdata/*' \) | \
+	  tar -cf - -T - | tar -xof - -C "$(SOURCE)"
+	@chmod -R a+rX,go-w "$(SOURCE)"
+endif
+
+uninstall:
+	rm -f $(foreach name,troupe troupe-sim,"$(BINARY)/$(name)" "$(BASH)/$(name)" "$(ZSH)/_$(name)" "$(FISH)/$(name).fish")
+	rm -f "$(MANUAL)/troupe.1" "$(MANUAL)"/troupe-*.1
+	rm -rf "$(SOURCE)"
+
+CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -vet=off -timeout 30m ./cmd/packages/charttest
+
+check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a Kubernetes control plane on loopback; needs root and .ci/install nightly
+	TROUPE_KUBERNETES=1 $(CHART_TEST) -v
+
+# Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
+# the last release's packages to them under load. Also evaluates the alerts over two weeks of metrics.
+check-packages: check-deployment
+	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
+
+# Lints and renders the Helm chart, and runs Prometheus on a cluster.
+check-deployment: bin/troupe
+	$(CHART_TEST)
+	TROUPE_PACKAGES=1 go test -count=1 -vet=off ./cmd/troupe -run TestPrometheusAlerts
