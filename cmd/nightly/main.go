@@ -16,9 +16,9 @@ import (
 
 func main() {
 	r, all := runner{out: os.Stdout}, parts
-	flag.BoolVar(&r.ci, "ci", false, "run CI's checks, which ignore -seed and -limit")
+	flag.BoolVar(&r.ci, "ci", false, "run CI's checks, which ignore -seed")
 	flag.Uint64Var(&r.seed, "seed", uint64(rand.Int32()), "the first seed")
-	flag.DurationVar(&r.limit, "limit", 45*time.Minute, "the time limit of each part")
+	flag.DurationVar(&r.limit, "limit", 45*time.Minute, "the time limit of each part, or with -ci of each check")
 	flag.StringVar(&r.logs, "logs", "", "the directory for the checks' output (default bin/nightly-logs or bin/ci-logs)")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "Usage: nightly [flags] [PART | CHECK]...")

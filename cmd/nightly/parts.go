@@ -10,7 +10,7 @@ import (
 // the run's first seed.
 type check struct{ name, command string }
 
-// part is a list of checks that share one time limit.
+// part is a list of checks. Except in CI, they share one time limit.
 type part struct {
 	name   string
 	checks []check

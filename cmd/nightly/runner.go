@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -28,9 +29,9 @@ const excerptLines = 200
 // runner runs checks one at a time, because many of them depend on timing or use fixed ports. Only
 // the background part runs beside others.
 type runner struct {
-	ci    bool // seed and limit do not apply
+	ci    bool // seed does not apply
 	seed  uint64
-	limit time.Duration // of each part
+	limit time.Duration // of each part, or in CI of each check
 	logs  string
 	out   io.Writer // receives the progress, and the output of failed checks
 }
@@ -108,10 +109,15 @@ func excerpt(output string) string {
 	return kept.String()
 }
 
-// execute runs a command in its own process group, and returns its output.
+// execute runs a command in its own session, and returns its output.
 func (r runner) execute(ctx context.Context, name, command string) (string, error) {
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("not run: %w", context.Cause(ctx))
+	}
+	if r.ci {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, r.limit, fmt.Errorf("the check took over %v", r.limit))
+		defer cancel()
 	}
 	file, err := r.createLog(name)
 	if err != nil {
@@ -123,14 +129,17 @@ func (r runner) execute(ctx context.Context, name, command string) (string, erro
 	// Through a pipe, so that Wait also waits for the shell's children.
 	cmd.Stdout = io.MultiWriter(file)
 	cmd.Stderr = cmd.Stdout
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error {
+		signalSession(cmd.Process.Pid, syscall.SIGTERM)
+		return nil
+	}
 	cmd.WaitDelay = stopTimeout
 	if err := cmd.Start(); err != nil {
-		return "", err
+		return "", cmp.Or(context.Cause(ctx), err)
 	}
 	err = cmd.Wait()
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // The group is usually empty.
+	signalSession(cmd.Process.Pid, syscall.SIGKILL)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

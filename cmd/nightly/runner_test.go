@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"io"
 	"strings"
 	"testing"
@@ -68,13 +67,20 @@ func TestTimeLimitFailsTheRestOfAPart(t *testing.T) {
 	}
 }
 
+func TestCILimitsEachCheck(t *testing.T) {
+	r := runner{ci: true, limit: 100 * time.Millisecond, logs: t.TempDir(), out: io.Discard}
+	for _, result := range r.run(t.Context(), []part{{"a", []check{{"x", "sleep 20"}, {"y", "sleep 20"}}}}) {
+		if result.outcome != failed || !strings.HasSuffix(result.detail, "# the check took over 100ms") {
+			t.Errorf("%+v", result)
+		}
+	}
+}
+
 // The two ends of a FIFO open only together, so the checks pass only if they run at once.
 func TestCI(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	var out strings.Builder
-	results := runner{ci: true, limit: time.Nanosecond, logs: "logs", out: &out}.run(ctx, []part{
+	results := runner{ci: true, limit: time.Minute, logs: "logs", out: &out}.run(t.Context(), []part{
 		{"setup", []check{{"fifo", "mkfifo fifo"}}},
 		{background, []check{{"reads", "cat fifo"}, {"late", "false"}}},
 		{"code", []check{{"fails", "echo $((6 * 7)) mistakes; false"}, {"writes", "echo > fifo"}}},
