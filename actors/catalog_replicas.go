@@ -177,7 +177,7 @@ func stateMachineOf(topic id.TopicID, limits *Limits) func() partitions.StateMac
 }
 
 func assignmentOf(a catalog.Assignment) partitions.Assignment {
-	return partitions.Assignment{Version: a.Version, Replicas: a.Replicas}
+	return partitions.Assignment{Version: a.Version, Replicas: a.Replicas, Moving: a.Moving()}
 }
 
 // configure sends a partition its topic's settings and its assignment, if they have changed.

@@ -18,6 +18,9 @@ type Assignment struct {
 	// log has followed.
 	Version  id.Offset
 	Replicas []Placed // the first is the preferred leader; their number is odd unless the cluster is too small
+	// Moving reports that the catalog waits for Reached, and may then delete other replicas. The log
+	// does not store it.
+	Moving bool
 }
 
 const (
@@ -49,7 +52,7 @@ func (r *Replica) Assign(a Assignment) {
 		r.reconfiguration.lastCopy.verified = false
 	}
 	before := r.reconfiguration.want.Replicas
-	r.reconfiguration.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas)}
+	r.reconfiguration.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas), Moving: a.Moving}
 	if len(before) > 0 && len(a.Replicas) > 0 && before[0].Replica != a.Replicas[0].Replica {
 		r.reconfiguration.transferDelay = 0
 	}
@@ -77,12 +80,22 @@ func (r *Replica) Transfer() {
 // even if they lose their commit index.
 func (r *Replica) Reached() (version id.Offset, ok bool) {
 	s := &r.reconfiguration
-	return s.want.Version, r.ready && r.failure == nil && len(s.want.Replicas) > 0 && r.settled() && s.sealed
+	return s.want.Version, r.ready && r.failure == nil && len(s.want.Replicas) > 0 && r.settled() && r.sealed()
+}
+
+// sealed reports whether the configuration needs no further seal.
+//
+// A cancelled move needs one even if this log shows no change: this leader may be deposed, and its
+// successor may have begun the move. The seal commits the assignment's version, which proves that
+// no leader has done so, and keeps later ones from doing it.
+func (r *Replica) sealed() bool {
+	s := &r.reconfiguration
+	return s.sealed && (!s.want.Moving || s.want.Version <= r.applied.assignment)
 }
 
 // seal proposes a seal unless the configuration has one.
 func (r *Replica) seal() {
-	if !r.reconfiguration.sealed {
+	if !r.sealed() {
 		r.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeUpdateNode, r.options.Replica))
 	}
 }

@@ -27,3 +27,24 @@ func TestReassignmentUnderOverload(t *testing.T) {
 		t.Fatalf("the reassignment did not finish: %s", g.describe())
 	}
 }
+
+// A leader that has missed a move matches the assignment that cancels it. If it reported that without
+// a quorum, the catalog could delete replicas that its successor has made voters.
+func TestDeposedLeaderDoesNotConfirmACancelledMove(t *testing.T) {
+	g := newGroup(t, 1, 3)
+	old := g.lead()
+	g.settle()
+	leader := g.members[old].replica
+	g.cut = func(from, to id.Replica) bool { return from == old || to == old }
+	leader.Assign(partitions.Assignment{Version: 9, Replicas: placed(old, old%3+1, (old+1)%3+1), Moving: true})
+	g.collect(old)
+	g.settle()
+	if _, reached := leader.Reached(); reached {
+		t.Fatalf("a leader without a quorum has reached the assignment: %s", g.describe())
+	}
+	g.cut = func(_, _ id.Replica) bool { return false }
+	g.tick(partitions.ElectionTicks)
+	if version, reached := leader.Reached(); !reached || version != 9 {
+		t.Fatalf("with a quorum, Reached returns %d, %v: %s", version, reached, g.describe())
+	}
+}

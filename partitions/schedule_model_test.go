@@ -183,7 +183,7 @@ func (s *schedule) quarantine(r *scheduled, err error) {
 }
 
 func (s *schedule) assign(voters []partitions.Placed) {
-	s.want = partitions.Assignment{Version: s.want.Version + 1, Replicas: voters}
+	s.want = partitions.Assignment{Version: s.want.Version + 1, Replicas: voters, Moving: s.want.Replicas != nil}
 	for _, r := range s.replicas {
 		if r.replica != nil {
 			r.replica.Assign(s.want)
