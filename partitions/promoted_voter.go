@@ -1,20 +1,22 @@
 package partitions
 
 import (
+	"sort"
+
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partitions/id"
 )
 
 // learnPromotion commits the next configuration change if a vote request proves that it is committed.
-// It covers the most likely case of commitHint, and works at every feature level.
+// It covers the most likely cases of commitHint, and works at every feature level.
 //
 // Without this, Raft can deadlock. Suppose that a partition moves from replica 1 to replica 2, and both
 // have applied the joint change. Replica 2 has an entry that leader 1 has not synced yet, and both lose
 // power. Replica 2's commit index was not synced either, so it restarts as a learner. It rejects
 // replica 1, whose log is shorter, and may not campaign itself.
 //
-// The rule is safe. The candidate's last entry is in this log, at or after the first unapplied change.
+// The rule is safe. The two logs share an entry at or after the first unapplied change.
 // So the candidate has that change, and has applied all earlier ones (see committed). A candidate asks
 // only the voters of its applied configuration, and this replica is none before that change. Therefore
 // the candidate has applied the change, too.
@@ -25,14 +27,28 @@ func (r *Replica) learnPromotion(m Message) {
 	if r.role != RoleLearner || r.applied.configuration.votes(r.options.Replica) {
 		return
 	}
-	candidateLast := id.Index(m.raft.GetIndex())
-	term, err := r.log.term(candidateLast)
-	if err != nil || term != id.Term(m.raft.GetLogTerm()) || candidateLast >= r.log.last {
-		return
+	shared := r.log.lastShared(r.applied.index, id.Index(m.raft.GetIndex()), id.Term(m.raft.GetLogTerm()))
+	if shared == r.log.last {
+		return // the candidate is up to date
 	}
-	if change := r.log.firstChange(r.applied.index+1, min(candidateLast, r.log.changed)); change != 0 {
+	if change := r.log.firstChange(r.applied.index+1, min(shared, r.log.changed)); change != 0 {
 		r.commitWithoutLeader(change, m)
 	}
+}
+
+// lastShared returns the last entry after an index that another log must have too, given that log's
+// last index and term. It returns 0 if none is known. One leader wrote all entries of that term, and
+// the other log is a prefix of that leader's.
+func (l *raftLog) lastShared(after, last id.Index, lastTerm id.Term) id.Index {
+	last = max(min(last, l.last), after)
+	shared := after + id.Index(sort.Search(int(last-after), func(i int) bool {
+		term, err := l.term(after + 1 + id.Index(i))
+		return err != nil || term > lastTerm
+	}))
+	if term, err := l.term(shared); shared == after || err != nil || term != lastTerm {
+		return 0
+	}
+	return shared
 }
 
 // firstChange returns the first configuration change from one index through another. It returns 0 if

@@ -98,6 +98,7 @@ func (s *schedule) run() (failure string) {
 
 // move replaces one voter, and loses the last leader for good meanwhile.
 func (s *schedule) move() {
+	s.integrity = !s.oneIn(4)
 	s.found(3)
 	target := s.replace(s.pick())
 	s.await("the learner catches up", func() bool { return len(target.chain) == len(s.last.chain) })
