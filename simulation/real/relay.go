@@ -25,14 +25,18 @@ func relayed(p program, action func(*run, context.Context) error) func(*run, con
 		}
 		producing, consuming := r.relay(ctx, p, "produce", topic), r.relay(ctx, p, "consume", topic, "-n", fmt.Sprint(relayLines))
 		lines, feed := io.Pipe()
-		var out, problems strings.Builder
+		var problems strings.Builder
+		out := relayOutput{begun: make(chan struct{})}
 		producing.Stdin, producing.Stderr, consuming.Stdout = lines, &problems, &out
 		if err := errors.Join(producing.Start(), consuming.Start()); err != nil {
 			return err
 		}
 		done, fed := make(chan struct{}), make(chan string, 1)
 		go func() { fed <- feedLines(feed, done) }()
-		err := action(r, ctx)
+		err := out.await() // a command does not retry its first connection
+		if err == nil {
+			err = action(r, ctx)
+		}
 		close(done)
 		for _, command := range []*exec.Cmd{producing, consuming} {
 			if err != nil {
@@ -47,12 +51,35 @@ func relayed(p program, action func(*run, context.Context) error) func(*run, con
 		if err != nil {
 			return fmt.Errorf("%w; produce with %s printed: %s", err, p.path, problems.String())
 		}
-		if out.String() != sent {
+		if out.text.String() != sent {
 			r.chronicle.violate("relay", fmt.Sprintf(
 				"produce and consume with %s: the %d bytes produced differ from the %d bytes consumed",
-				p.path, len(sent), out.Len()))
+				p.path, len(sent), out.text.Len()))
 		}
 		return nil
+	}
+}
+
+// relayOutput collects what the consumer prints.
+type relayOutput struct {
+	text  strings.Builder
+	begun chan struct{} // closed once text is not empty
+}
+
+func (o *relayOutput) Write(b []byte) (int, error) {
+	if o.text.Len() == 0 && len(b) > 0 {
+		close(o.begun)
+	}
+	return o.text.Write(b)
+}
+
+// await waits until a line has passed through both commands.
+func (o *relayOutput) await() error {
+	select {
+	case <-o.begun:
+		return nil
+	case <-time.After(time.Minute):
+		return errors.New("consume printed nothing for a minute")
 	}
 }
 
