@@ -66,6 +66,7 @@ func TestLongRunLevelsOff(t *testing.T) {
 func liveHeap() int64 {
 	var stats runtime.MemStats
 	runtime.GC()
+	runtime.GC() // the contents of a sync.Pool survive one collection
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc)
 }
