@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/gateway/internal/fanout"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/groups"
@@ -93,10 +94,10 @@ func (m *lagMeasurement) listGroups() {
 			lanes = append(lanes, []int32{number})
 		}
 	}
-	f := &fanOut[int32, groups.Answer]{
-		window: 1,
-		send:   func(number int32, done func(groups.Answer)) { m.broker.Coordinate(&groups.List{Number: number}, done) },
-		collect: func(_ int32, a groups.Answer) {
+	f := &fanout.Batch[int32, groups.Answer]{
+		Window: 1,
+		Send:   func(number int32, done func(groups.Answer)) { m.broker.Coordinate(&groups.List{Number: number}, done) },
+		Collect: func(_ int32, a groups.Answer) {
 			m.fail(a.Refused())
 			for _, g := range a.(*groups.Listed).Groups {
 				if g.Kind != groups.Share {
@@ -105,17 +106,17 @@ func (m *lagMeasurement) listGroups() {
 			}
 		},
 	}
-	f.run(m.broker, lanes, m.report.query.Timeout, func(timedOut bool) {
+	f.Run(m.broker, lanes, m.report.query.Timeout, func(timedOut bool) {
 		m.failIf(timedOut)
 		m.readGroups()
 	})
 }
 
 func (m *lagMeasurement) readGroups() {
-	f := &fanOut[string, groups.Answer]{
-		window: groupsInFlight,
-		send:   func(name string, done func(groups.Answer)) { m.broker.Coordinate(&groups.Describe{Group: name}, done) },
-		collect: func(name string, a groups.Answer) {
+	f := &fanout.Batch[string, groups.Answer]{
+		Window: groupsInFlight,
+		Send:   func(name string, done func(groups.Answer)) { m.broker.Coordinate(&groups.Describe{Group: name}, done) },
+		Collect: func(name string, a groups.Answer) {
 			switch err := a.Refused(); {
 			case err == nil && a.(*groups.Described).Group.Kind == groups.Share: // a queue has no offsets
 			case err == nil:
@@ -125,7 +126,7 @@ func (m *lagMeasurement) readGroups() {
 			}
 		},
 	}
-	f.run(m.broker, m.names[:], m.report.query.Timeout, func(timedOut bool) {
+	f.Run(m.broker, m.names[:], m.report.query.Timeout, func(timedOut bool) {
 		m.failIf(timedOut)
 		m.readOffsets()
 	})
@@ -147,10 +148,10 @@ func (m *lagMeasurement) readOffsets() {
 		lanes = append(lanes, byLeader[leader])
 	}
 	// Unlike ListOffsets, Describe waits neither for a quorum nor for a partition that is opening.
-	f := &fanOut[id.Partition, partitions.Status]{
-		window: partitionsInFlight,
-		send:   m.broker.Describe,
-		collect: func(p id.Partition, s partitions.Status) {
+	f := &fanout.Batch[id.Partition, partitions.Status]{
+		Window: partitionsInFlight,
+		Send:   m.broker.Describe,
+		Collect: func(p id.Partition, s partitions.Status) {
 			if s.Ready {
 				offsets := &r.topics[p.Topic].partitions[p.Number]
 				offsets.LogStart, offsets.HighWatermark = s.LogStart, s.Withheld.ReadableEnd(s.HighWatermark)
@@ -161,7 +162,7 @@ func (m *lagMeasurement) readOffsets() {
 			}
 		},
 	}
-	f.run(m.broker, lanes, r.query.Timeout, func(bool) {
+	f.Run(m.broker, lanes, r.query.Timeout, func(bool) {
 		// After a failover, the requests above were forwarded to the new coordinator.
 		r.groups = slices.DeleteFunc(r.groups, func(g groupPosition) bool {
 			return !m.selects(groups.PartitionOf(g.name))

@@ -17,7 +17,7 @@ const (
 
 var describeClusterAPI = api{
 	key: 60, name: "DescribeCluster", minVersion: 0, maxVersion: 2, flexible: 0,
-	shape:    []field{fixed(1), fixed(1).from(1), fixed(1).from(2)},
+	shape:    []field{fixed(1), fixed(1).From(1), fixed(1).From(2)},
 	needs:    access.Needs{Anyone: true},
 	ordering: reading,
 	serve:    by((*Session).describeCluster),

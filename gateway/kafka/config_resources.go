@@ -25,7 +25,7 @@ var configResourceTypes = []int8{groupResource, clientMetricsResource, brokerLog
 
 var listConfigResourcesAPI = api{
 	key: 74, name: "ListConfigResources", minVersion: 0, maxVersion: 1, flexible: 0,
-	shape:    []field{values(fixed(1)).from(1)},
+	shape:    []field{values(fixed(1)).From(1)},
 	needs:    access.Needs{Cluster: catalog.OperationDescribeConfigs},
 	ordering: reading,
 	serve:    by((*Session).listConfigResources),

@@ -21,7 +21,7 @@ const configsBytes = 16 << 10
 
 var describeConfigsAPI = api{
 	key: 32, name: "DescribeConfigs", minVersion: 0, maxVersion: 4, flexible: 4,
-	shape:    []field{list(fixed(1), text, values(text)), fixed(1).from(1), fixed(1).from(3)},
+	shape:    []field{list(fixed(1), text, values(text)), fixed(1).From(1), fixed(1).From(3)},
 	needs:    access.Needs{Topic: catalog.OperationDescribeConfigs},
 	ordering: reading,
 	serve:    by((*Session).describeConfigs),

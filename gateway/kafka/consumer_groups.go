@@ -38,7 +38,7 @@ var assignors = []struct{ requested, name string }{{"", ""}, {"uniform", groups.
 var consumerGroupHeartbeatAPI = api{
 	key: 68, name: "ConsumerGroupHeartbeat", minVersion: 0, maxVersion: 1, flexible: 0,
 	shape: []field{
-		text, text, fixed(4), text, text, fixed(4), values(text), text.from(1), text, list(fixed(16), values(fixed(4))),
+		text, text, fixed(4), text, text, fixed(4), values(text), text.From(1), text, list(fixed(16), values(fixed(4))),
 	},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ConsumerGroupHeartbeatRequest) bool {

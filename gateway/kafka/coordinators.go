@@ -27,7 +27,7 @@ const (
 
 var findCoordinatorAPI = api{
 	key: 10, name: "FindCoordinator", minVersion: 0, maxVersion: 6, flexible: 3,
-	shape: []field{text.until(3), fixed(1).from(1), values(text).from(4)},
+	shape: []field{text.Until(3), fixed(1).From(1), values(text).From(4)},
 	needs: access.Needs{Group: catalog.OperationDescribe, Transaction: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.FindCoordinatorRequest) bool {
 		return allowedAll(coordinatorKeys(r), func(key *string) bool {

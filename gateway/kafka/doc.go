@@ -7,7 +7,7 @@
 //   - Replies are sent in the order of the requests, and requests take effect in that order
 //     (ordering.go). Produce with acks=0 gets no reply; if it fails, the connection is closed.
 //   - Requests that change the catalog wait for it to have a leader (controller.go).
-//   - shape.go checks every request before kmsg decodes it, because kmsg allocates whatever length
+//   - Package shape checks every request before kmsg decodes it, as kmsg allocates whatever length
 //     a request claims.
 //   - A connection is closed where Kafka's brokers close it: for unknown APIs and versions, and for
 //     frames that cannot be parsed.

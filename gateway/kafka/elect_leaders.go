@@ -34,7 +34,7 @@ const (
 
 var electLeadersAPI = api{
 	key: 43, name: "ElectLeaders", minVersion: 0, maxVersion: 2, flexible: 2,
-	shape:    []field{fixed(1).from(1), list(text, values(fixed(4))), fixed(4)},
+	shape:    []field{fixed(1).From(1), list(text, values(fixed(4))), fixed(4)},
 	needs:    access.Needs{Cluster: catalog.OperationAlter},
 	ordering: exclusive, needsController: true,
 	serve: by((*Session).electLeaders),

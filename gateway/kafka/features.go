@@ -67,7 +67,7 @@ func describeFeatures(resp *kmsg.ApiVersionsResponse, state *catalog.State) {
 
 var updateFeaturesAPI = api{
 	key: 57, name: "UpdateFeatures", minVersion: 0, maxVersion: 2, flexible: 0,
-	shape:    []field{fixed(4), list(text, fixed(3)), fixed(1).from(1)},
+	shape:    []field{fixed(4), list(text, fixed(3)), fixed(1).From(1)},
 	needs:    access.Needs{Cluster: catalog.OperationAlter},
 	ordering: exclusive, needsController: true,
 	serve: by((*Session).updateFeatures),

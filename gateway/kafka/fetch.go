@@ -27,9 +27,9 @@ func isolationOf(level int8) partitions.Isolation {
 var fetchAPI = api{
 	key: 1, name: "Fetch", minVersion: 4, maxVersion: 18, flexible: 12,
 	shape: []field{
-		fixed(4).until(14), fixed(13), fixed(8).from(7),
-		list(text.until(12), fixed(16).from(13), list(fixed(4), fixed(4).from(9), fixed(8), fixed(4).from(12), fixed(8).from(5), fixed(4))),
-		list(text.until(12), fixed(16).from(13), values(fixed(4))).from(7), text.from(11), tagged(1, fixed(12)),
+		fixed(4).Until(14), fixed(13), fixed(8).From(7),
+		list(text.Until(12), fixed(16).From(13), list(fixed(4), fixed(4).From(9), fixed(8), fixed(4).From(12), fixed(8).From(5), fixed(4))),
+		list(text.Until(12), fixed(16).From(13), values(fixed(4))).From(7), text.From(11), tagged(1, fixed(12)),
 	},
 	needs: access.Needs{Topic: catalog.OperationRead},
 	allowed: checking(func(c *call, seen exchange.CatalogView, r *kmsg.FetchRequest) bool {

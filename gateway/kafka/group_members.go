@@ -21,7 +21,7 @@ const (
 var joinGroupAPI = api{
 	key: 11, name: "JoinGroup", minVersion: 0, maxVersion: 9, flexible: 6,
 	shape: []field{
-		text, fixed(4), fixed(4).from(1), text, text.from(5), text, list(text, blob), text.from(8),
+		text, fixed(4), fixed(4).From(1), text, text.From(5), text, list(text, blob), text.From(8),
 	},
 	needs: access.Needs{Group: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.JoinGroupRequest) bool {
@@ -74,7 +74,7 @@ func (s *Session) joinGroup(c *call, r *kmsg.JoinGroupRequest) {
 
 var syncGroupAPI = api{
 	key: 14, name: "SyncGroup", minVersion: 0, maxVersion: 5, flexible: 4,
-	shape: []field{text, fixed(4), text, text.from(3), text.from(5), text.from(5), list(text, blob)},
+	shape: []field{text, fixed(4), text, text.From(3), text.From(5), text.From(5), list(text, blob)},
 	needs: access.Needs{Group: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.SyncGroupRequest) bool {
 		return allowedGroup(seen, r.Group)
@@ -155,7 +155,7 @@ func frameSlices(q groups.Request) (parts []*[]byte) {
 
 var heartbeatAPI = api{
 	key: 12, name: "Heartbeat", minVersion: 0, maxVersion: 4, flexible: 4,
-	shape: []field{text, fixed(4), text, text.from(3)},
+	shape: []field{text, fixed(4), text, text.From(3)},
 	needs: access.Needs{Group: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.HeartbeatRequest) bool {
 		return allowedGroup(seen, r.Group)
@@ -176,7 +176,7 @@ func (s *Session) heartbeat(c *call, r *kmsg.HeartbeatRequest) {
 
 var leaveGroupAPI = api{
 	key: 13, name: "LeaveGroup", minVersion: 0, maxVersion: 5, flexible: 4,
-	shape: []field{text, text.until(2), list(text, text, text.from(5)).from(3)},
+	shape: []field{text, text.Until(2), list(text, text, text.From(5)).From(3)},
 	needs: access.Needs{Group: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.LeaveGroupRequest) bool {
 		return allowedGroup(seen, r.Group)

@@ -18,7 +18,7 @@ import (
 var offsetCommitAPI = api{
 	key: 8, name: "OffsetCommit", minVersion: 2, maxVersion: 10, flexible: 8,
 	shape: []field{
-		text, fixed(4), text, text.from(7), fixed(8).until(4), list(text.until(9), fixed(16).from(10), list(fixed(12), fixed(4).from(6), text)),
+		text, fixed(4), text, text.From(7), fixed(8).Until(4), list(text.Until(9), fixed(16).From(10), list(fixed(12), fixed(4).From(6), text)),
 	},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.OffsetCommitRequest) bool {
@@ -179,8 +179,8 @@ const commitBytes = 128
 var offsetFetchAPI = api{
 	key: 9, name: "OffsetFetch", minVersion: 1, maxVersion: 10, flexible: 6,
 	shape: []field{
-		text.until(7), list(text, values(fixed(4))).until(7),
-		list(text, text.from(9), fixed(4).from(9), list(text.until(9), fixed(16).from(10), values(fixed(4)))).from(8), fixed(1).from(7),
+		text.Until(7), list(text, values(fixed(4))).Until(7),
+		list(text, text.From(9), fixed(4).From(9), list(text.Until(9), fixed(16).From(10), values(fixed(4)))).From(8), fixed(1).From(7),
 	},
 	needs:    access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
 	ordering: reading,

@@ -42,7 +42,7 @@ const (
 
 var listGroupsAPI = api{
 	key: 16, name: "ListGroups", minVersion: 0, maxVersion: 5, flexible: 3,
-	shape:    []field{values(text).from(4), values(text).from(5)},
+	shape:    []field{values(text).From(4), values(text).From(5)},
 	needs:    access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
 	ordering: reading,
 	serve:    by((*Session).listGroups),
@@ -149,7 +149,7 @@ func typeOf(k groups.Kind, classic string) string {
 
 var describeGroupsAPI = api{
 	key: 15, name: "DescribeGroups", minVersion: 0, maxVersion: 6, flexible: 5,
-	shape: []field{values(text), fixed(1).from(3)},
+	shape: []field{values(text), fixed(1).From(3)},
 	needs: access.Needs{Group: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.DescribeGroupsRequest) bool {
 		return allowedGroups(seen, r.Groups)

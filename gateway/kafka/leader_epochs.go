@@ -13,7 +13,7 @@ import (
 
 var offsetForLeaderEpochAPI = api{
 	key: 23, name: "OffsetForLeaderEpoch", minVersion: 0, maxVersion: 4, flexible: 4,
-	shape: []field{fixed(4).from(3), list(text, list(fixed(4), fixed(4).from(2), fixed(4)))},
+	shape: []field{fixed(4).From(3), list(text, list(fixed(4), fixed(4).From(2), fixed(4)))},
 	needs: access.Needs{Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.OffsetForLeaderEpochRequest) bool {
 		return allowedAll(r.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool {

@@ -31,7 +31,7 @@ type transactionListing struct {
 
 var listTransactionsAPI = api{
 	key: 66, name: "ListTransactions", minVersion: 0, maxVersion: 2, flexible: 0,
-	shape:    []field{values(text), values(fixed(8)), fixed(8).from(1), text.from(2)},
+	shape:    []field{values(text), values(fixed(8)), fixed(8).From(1), text.From(2)},
 	needs:    access.Needs{Transaction: catalog.OperationDescribe},
 	ordering: reading,
 	serve:    by((*Session).listTransactions),

@@ -21,7 +21,7 @@ const routeBytes = 256
 var metadataAPI = api{
 	key: 3, name: "Metadata", minVersion: 0, maxVersion: 13, flexible: 9,
 	shape: []field{
-		list(fixed(16).from(10), text), fixed(1).from(4), fixed(1).from(8).until(10), fixed(1).from(8),
+		list(fixed(16).From(10), text), fixed(1).From(4), fixed(1).From(8).Until(10), fixed(1).From(8),
 	},
 	needs:    access.Needs{Topic: catalog.OperationDescribe},
 	ordering: reading,

@@ -27,7 +27,7 @@ const (
 var listOffsetsAPI = api{
 	key: 2, name: "ListOffsets", minVersion: 1, maxVersion: 11, flexible: 6,
 	shape: []field{
-		fixed(4), fixed(1).from(2), list(text, list(fixed(4), fixed(4).from(4), fixed(8))), fixed(4).from(10),
+		fixed(4), fixed(1).From(2), list(text, list(fixed(4), fixed(4).From(4), fixed(8))), fixed(4).From(10),
 	},
 	needs: access.Needs{Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ListOffsetsRequest) bool {

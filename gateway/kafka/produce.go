@@ -63,7 +63,7 @@ func (w *writtenTopic) settingsOf(t *catalog.Topic) partitions.Settings {
 var produceAPI = api{
 	key: 0, name: "Produce", minVersion: 0, maxVersion: 13, flexible: 9,
 	shape: []field{
-		text.from(3), fixed(6), list(text.until(12), fixed(16).from(13), list(fixed(4), blob)),
+		text.From(3), fixed(6), list(text.Until(12), fixed(16).From(13), list(fixed(4), blob)),
 	},
 	needs: access.Needs{Topic: catalog.OperationWrite, Transaction: catalog.OperationWrite},
 	allowed: checking(func(c *call, seen exchange.CatalogView, r *kmsg.ProduceRequest) bool {

@@ -11,7 +11,7 @@ import (
 
 var initProducerIDAPI = api{
 	key: 22, name: "InitProducerId", minVersion: 0, maxVersion: 5, flexible: 2,
-	shape: []field{text, fixed(4), fixed(10).from(3)},
+	shape: []field{text, fixed(4), fixed(10).From(3)},
 	needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite, Transaction: catalog.OperationWrite},
 	// A transactional producer needs only the ACL for its transactional id.
 	allowed: func(_ *call, seen exchange.CatalogView, r kmsg.Request) bool {

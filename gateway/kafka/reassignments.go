@@ -19,7 +19,7 @@ var errNoReassignment = errors.New("kafka: no reassignment is in progress")
 
 var alterPartitionReassignmentsAPI = api{
 	key: 45, name: "AlterPartitionReassignments", minVersion: 0, maxVersion: 1, flexible: 0,
-	shape:    []field{fixed(4), fixed(1).from(1), list(text, list(fixed(4), values(fixed(4))))},
+	shape:    []field{fixed(4), fixed(1).From(1), list(text, list(fixed(4), values(fixed(4))))},
 	needs:    access.Needs{Cluster: catalog.OperationAlter},
 	ordering: exclusive, needsController: true,
 	serve: by((*Session).reassign),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/kafka/internal/shape"
 	"troupe/gateway/protocol"
 	"troupe/partitions/queues"
 )
@@ -81,8 +82,9 @@ func NewSession(t exchange.ConnConfig, l Protocol) *Session {
 	}
 }
 
-// Errors that close a connection, in addition to errMalformed.
+// Errors that close a connection.
 var (
+	errMalformed  = errors.New("kafka: malformed request")
 	errUnknownAPI = errors.New("kafka: unknown API or version")
 	errNoMemory   = errors.New("kafka: not enough memory for the request")
 )
@@ -162,31 +164,29 @@ func (s *Session) serve(c *call, payload []byte) error {
 	return c.api.serve(s, c, body)
 }
 
+// elementBytes bounds the memory for one element of a request, decoded and in the response.
+const elementBytes = 256
+
 // parse checks the header and the layout of a request, reserves the memory for decoding it, and
 // returns its body.
 func (c *call) parse(payload []byte) (body []byte, err error) {
-	header := walker{rest: payload[fixedHeaderBytes:]}
-	name := header.length(2) // of the client ID, which is never in compact form
-	if client := header.rest[:name]; string(client) != c.session.client {
+	client, body, ok := shape.Header(payload[fixedHeaderBytes:], c.flexible())
+	if string(client) != c.session.client {
 		c.session.client = string(client)
 	}
 	c.client = c.session.client
-	header.skip(name)
-	if c.flexible() {
-		header.tags(nil)
-	}
-	if header.bad {
+	if !ok {
 		return nil, fmt.Errorf("%w: invalid %s header", errMalformed, c.api.name)
 	}
-	elements, err := walk(header.rest, c.version, c.flexible(), c.api.shape)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s version %d", err, c.api.name, c.version)
+	elements, ok := shape.Walk(body, c.version, c.flexible(), c.api.shape)
+	if !ok {
+		return nil, fmt.Errorf("%w: %s version %d", errMalformed, c.api.name, c.version)
 	}
 	// A typical request decodes to a few times its length. Only memory beyond that is charged.
 	if more := elements*elementBytes - 4*len(payload); more > 0 && !c.reserve(more) {
 		return nil, fmt.Errorf("%w: %d elements in %d bytes", errNoMemory, elements, len(payload))
 	}
-	return header.rest, nil
+	return body, nil
 }
 
 // skipRequest sends an empty reply for a request that was not read.

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/kafka/internal/shape"
 )
 
 // fill gives every field of a structure something to encode: two elements for each list, and an
@@ -55,20 +57,18 @@ func TestShapes(t *testing.T) {
 					t.Fatalf("kmsg says of flexible: %v", r.IsFlexible())
 				}
 				body := r.AppendTo(nil)
-				w := walker{rest: body, version: version, flexible: version >= a.flexible}
-				w.structure(a.shape)
-				if w.bad || len(w.rest) != 0 {
-					t.Fatalf("bad: %v, %d of %d bytes are left", w.bad, len(w.rest), len(body))
+				if _, ok := shape.Walk(body, version, version >= a.flexible, a.shape); !ok {
+					t.Fatalf("the whole body of %d bytes is rejected", len(body))
 				}
 				for cut := range body {
-					if _, err := walk(body[:cut], version, version >= a.flexible, a.shape); err == nil {
+					if _, ok := shape.Walk(body[:cut], version, version >= a.flexible, a.shape); ok {
 						t.Errorf("%d of %d bytes pass", cut, len(body))
 					}
 				}
 				for at := range body { // kmsg trusts the count of tags, also in nested structures
 					if wrong := bytes.Clone(body); bytes.HasPrefix(body[at:], []byte("\x63\x05later")) {
 						wrong[at+1] = 0xff
-						if _, err := walk(wrong, version, version >= a.flexible, a.shape); err == nil {
+						if _, ok := shape.Walk(wrong, version, version >= a.flexible, a.shape); ok {
 							t.Errorf("a tag at %d of %d bytes passes unseen", at, len(body))
 						}
 					}
@@ -78,7 +78,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-// walk rejects impossible lengths and counts, on which kmsg would spend gigabytes or minutes.
+// Walk rejects impossible lengths and counts, on which kmsg would spend gigabytes or minutes.
 func TestWalkTakesNoLengthOnTrust(t *testing.T) {
 	many := binary.AppendUvarint(nil, math.MaxUint32)
 	for name, c := range map[string]struct {
@@ -95,7 +95,7 @@ func TestWalkTakesNoLengthOnTrust(t *testing.T) {
 		"length of a tag": {nil, true, append([]byte{1, 0}, many...)},
 		"tags in a tag":   {[]field{tagged(7, fixed(1))}, true, append([]byte{1, 7, byte(1 + len(many)), 0}, many...)},
 	} {
-		if _, err := walk(c.body, 0, c.flexible, c.shape); err == nil {
+		if _, ok := shape.Walk(c.body, 0, c.flexible, c.shape); ok {
 			t.Errorf("%s: passes", name)
 		}
 	}
@@ -113,8 +113,8 @@ func FuzzWalk(f *testing.F) {
 			if a.key != key || version < a.minVersion || version > a.maxVersion {
 				continue
 			}
-			elements, err := walk(body, version, version >= a.flexible, a.shape)
-			if err != nil {
+			elements, ok := shape.Walk(body, version, version >= a.flexible, a.shape)
+			if !ok {
 				return
 			}
 			if elements > 3*len(body) {

@@ -26,7 +26,7 @@ const (
 var shareFetchAPI = api{
 	key: 78, name: "ShareFetch", minVersion: 1, maxVersion: 2, flexible: 0,
 	shape: []field{
-		text, text, fixed(24), fixed(2).from(2),
+		text, text, fixed(24), fixed(2).From(2),
 		list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))), list(fixed(16), values(fixed(4))),
 	},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
@@ -131,7 +131,7 @@ func checkShareFetch(r *kmsg.ShareFetchRequest, acknowledges bool) error {
 var shareAcknowledgeAPI = api{
 	key: 79, name: "ShareAcknowledge", minVersion: 1, maxVersion: 2, flexible: 0,
 	shape: []field{
-		text, text, fixed(4), fixed(1).from(2), list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))),
+		text, text, fixed(4), fixed(1).From(2), list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))),
 	},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareAcknowledgeRequest) bool {

@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/kafka/internal/shape"
 )
 
 // api is the row of one API: everything that the session needs to know about its requests. Each row
@@ -182,3 +183,13 @@ func checking[R kmsg.Request](check func(*call, exchange.CatalogView, R) bool) f
 func describing[R kmsg.Request](describe func(*exchange.Description, R)) func(*exchange.Description, kmsg.Request) {
 	return func(d *exchange.Description, r kmsg.Request) { describe(d, r.(R)) }
 }
+
+// field describes one field of a request.
+type field = shape.Field
+
+// Short names for the shapes in the table's rows.
+var (
+	text, blob, fixed = shape.Text, shape.Blob, shape.Fixed
+	list, values      = shape.List, shape.Values
+	optional, tagged  = shape.Optional, shape.Tagged
+)

@@ -17,7 +17,7 @@ import (
 var createTopicsAPI = api{
 	key: 19, name: "CreateTopics", minVersion: 0, maxVersion: 7, flexible: 5,
 	shape: []field{
-		list(text, fixed(6), list(fixed(4), values(fixed(4))), list(text, text)), fixed(4), fixed(1).from(1),
+		list(text, fixed(6), list(fixed(4), values(fixed(4))), list(text, text)), fixed(4), fixed(1).From(1),
 	},
 	needs:    access.Needs{Topic: catalog.OperationCreate, OrCluster: true},
 	ordering: exclusive, needsController: true,
@@ -179,7 +179,7 @@ func (s *Session) created(result *kmsg.CreateTopicsResponseTopic, t *catalog.Top
 
 var deleteTopicsAPI = api{
 	key: 20, name: "DeleteTopics", minVersion: 0, maxVersion: 6, flexible: 4,
-	shape:    []field{values(text).until(5), list(text, fixed(16)).from(6), fixed(4)},
+	shape:    []field{values(text).Until(5), list(text, fixed(16)).From(6), fixed(4)},
 	needs:    access.Needs{Topic: catalog.OperationDelete, OrCluster: true},
 	ordering: exclusive, needsController: true,
 	serve: by((*Session).deleteTopics),

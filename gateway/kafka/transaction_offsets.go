@@ -19,8 +19,8 @@ const commitTopicIDVersion = 6
 var txnOffsetCommitAPI = api{
 	key: 28, name: "TxnOffsetCommit", minVersion: 0, maxVersion: 6, flexible: 3,
 	shape: []field{
-		text, text, fixed(10), fixed(4).from(3), text.from(3), text.from(3),
-		list(text.until(5), fixed(16).from(6), list(fixed(12), fixed(4).from(2), text)),
+		text, text, fixed(10), fixed(4).From(3), text.From(3), text.From(3),
+		list(text.Until(5), fixed(16).From(6), list(fixed(12), fixed(4).From(2), text)),
 	},
 	needs: access.Needs{Transaction: catalog.OperationWrite, Group: catalog.OperationRead, Topic: catalog.OperationRead},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.TxnOffsetCommitRequest) bool {

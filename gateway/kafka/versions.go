@@ -8,7 +8,7 @@ import (
 
 var apiVersionsAPI = api{
 	key: keyApiVersions, name: "ApiVersions", minVersion: 0, maxVersion: 5, flexible: 3,
-	shape: []field{text.from(3), text.from(3), text.from(5), fixed(4).from(5)},
+	shape: []field{text.From(3), text.From(3), text.From(5), fixed(4).From(5)},
 	needs: access.Needs{Anyone: true}, beforeLogin: true,
 	ordering: exclusive,
 	onRead:   noteClientAge,

@@ -25,7 +25,7 @@ type abortRequest struct {
 
 var writeTxnMarkersAPI = api{
 	key: 27, name: "WriteTxnMarkers", minVersion: 1, maxVersion: 2, flexible: 1,
-	shape:    []field{list(fixed(11), list(text, values(fixed(4))), fixed(4), fixed(1).from(2))},
+	shape:    []field{list(fixed(11), list(text, values(fixed(4))), fixed(4), fixed(1).From(2))},
 	needs:    access.Needs{Cluster: catalog.OperationAlter},
 	ordering: exclusive,
 	serve:    by((*Session).writeTxnMarkers),

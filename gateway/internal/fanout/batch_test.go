@@ -1,14 +1,16 @@
-package gateway
+package fanout
 
 import (
 	"slices"
 	"testing"
 	"time"
+
+	"troupe/gateway/exchange"
 )
 
-// manualTimer is a broker whose timer fires when the test calls it.
+// manualTimer is a clock whose timer fires when the test calls it.
 type manualTimer struct {
-	Broker
+	exchange.Clock
 	fire func()
 }
 
@@ -18,19 +20,19 @@ func TestFanOutWithHungLane(t *testing.T) {
 	var collected []int
 	var hung []func(int)
 	var outcomes []bool
-	f := &fanOut[int, int]{
-		window: 2,
-		send: func(req int, done func(int)) {
+	f := &Batch[int, int]{
+		Window: 2,
+		Send: func(req int, done func(int)) {
 			if req < 0 {
 				hung = append(hung, done)
 				return
 			}
 			done(req * 10)
 		},
-		collect: func(_, resp int) { collected = append(collected, resp) },
+		Collect: func(_, resp int) { collected = append(collected, resp) },
 	}
 	timer := &manualTimer{}
-	f.run(timer, [][]int{{-1, -2, -3, -4, -5}, {1, 2, 3}}, time.Second, func(timedOut bool) {
+	f.Run(timer, [][]int{{-1, -2, -3, -4, -5}, {1, 2, 3}}, time.Second, func(timedOut bool) {
 		outcomes = append(outcomes, timedOut)
 	})
 	if len(hung) != 2 || !slices.Equal(collected, []int{10, 20, 30}) || outcomes != nil {

@@ -1,19 +1,15 @@
-package kafka
+package shape
 
 import (
 	"encoding/binary"
-	"errors"
 	"math"
 )
 
-// errMalformed closes a connection whose request cannot be parsed.
-var errMalformed = errors.New("kafka: malformed request")
-
-// field describes one field of a request, in just enough detail to find its length.
-type field struct {
+// Field describes one field of a request, in just enough detail to find its length.
+type Field struct {
 	kind        kind
 	size        int     // of a fixed field, in bytes; for a tagged field, its tag
-	items       []field // the fields of a list's element, or of a tagged or optional structure
+	items       []Field // the fields of a list's element, or of a tagged or optional structure
 	bare        bool    // the list's elements are single values, not structures
 	first, last int16   // the versions that have it
 }
@@ -29,36 +25,39 @@ const (
 	optionalField
 )
 
-// text and blob are length-prefixed fields. fixed has n bytes, and list has structures with the
-// given fields.
+// Text and Blob are length-prefixed fields.
 var (
-	text = field{kind: textField, last: math.MaxInt16}
-	blob = field{kind: blobField, last: math.MaxInt16}
+	Text = Field{kind: textField, last: math.MaxInt16}
+	Blob = Field{kind: blobField, last: math.MaxInt16}
 )
 
-func fixed(n int) field { return field{size: n, last: math.MaxInt16} }
+// Fixed has n bytes.
+func Fixed(n int) Field { return Field{size: n, last: math.MaxInt16} }
 
-func list(items ...field) field { return field{kind: listField, items: items, last: math.MaxInt16} }
+// List has structures with the given fields.
+func List(items ...Field) Field { return Field{kind: listField, items: items, last: math.MaxInt16} }
 
-// values is a list of single values.
-func values(of field) field {
-	return field{kind: listField, items: []field{of}, bare: true, last: math.MaxInt16}
+// Values is a list of single values.
+func Values(of Field) Field {
+	return Field{kind: listField, items: []Field{of}, bare: true, last: math.MaxInt16}
 }
 
-// optional is a nullable structure, preceded by a byte that says whether it is present.
-func optional(items ...field) field {
-	return field{kind: optionalField, items: items, last: math.MaxInt16}
+// Optional is a nullable structure, preceded by a byte that says whether it is present.
+func Optional(items ...Field) Field {
+	return Field{kind: optionalField, items: items, last: math.MaxInt16}
 }
 
-// tagged is a tagged structure, which follows the other fields if the client sends it. Those that
+// Tagged is a tagged structure, which follows the other fields if the client sends it. Those that
 // kmsg decodes must be declared; it skips the others.
-func tagged(number int, items ...field) field {
-	return field{kind: taggedField, size: number, items: items, last: math.MaxInt16}
+func Tagged(number int, items ...Field) Field {
+	return Field{kind: taggedField, size: number, items: items, last: math.MaxInt16}
 }
 
-// from and until bound the versions that have a field.
-func (f field) from(version int16) field  { f.first = version; return f }
-func (f field) until(version int16) field { f.last = version; return f }
+// From sets the first version that has a field.
+func (f Field) From(version int16) Field { f.first = version; return f }
+
+// Until sets the last version that has a field.
+func (f Field) Until(version int16) Field { f.last = version; return f }
 
 // walker scans a request without allocating. It sets bad at the first invalid field, and never
 // clears it.
@@ -70,22 +69,29 @@ type walker struct {
 	bad      bool
 }
 
-// elementBytes bounds the memory for one element of a request, decoded and in the response.
-const elementBytes = 256
+// Header scans what follows the fixed fields of a request's header. It returns the client ID and the
+// body, and reports whether the header is valid.
+func Header(b []byte, flexible bool) (client, body []byte, ok bool) {
+	w := walker{rest: b}
+	n := w.length(2) // the client ID is never in compact form
+	client = w.rest[:n]
+	w.skip(n)
+	if flexible {
+		w.tags(nil)
+	}
+	return client, w.rest, !w.bad
+}
 
-// walk scans the body of a request and returns its number of elements, or errMalformed if it is
-// truncated or has an invalid length.
-func walk(body []byte, version int16, flexible bool, shape []field) (elements int, err error) {
+// Walk scans the body of a request and returns its number of elements. It reports false if the body
+// is truncated or has an invalid length.
+func Walk(body []byte, version int16, flexible bool, shape []Field) (elements int, ok bool) {
 	w := walker{rest: body, version: version, flexible: flexible}
 	w.structure(shape)
-	if w.bad {
-		return 0, errMalformed
-	}
-	return w.elements, nil
+	return w.elements, !w.bad
 }
 
 // structure scans one structure. In flexible versions it ends with tagged fields.
-func (w *walker) structure(shape []field) {
+func (w *walker) structure(shape []Field) {
 	w.fields(shape)
 	if w.flexible && !w.bad {
 		w.tags(shape)
@@ -93,7 +99,7 @@ func (w *walker) structure(shape []field) {
 }
 
 // fields scans the fields that the version has.
-func (w *walker) fields(shape []field) {
+func (w *walker) fields(shape []Field) {
 	for i := range shape {
 		f := &shape[i]
 		if w.version < f.first || w.version > f.last {
@@ -122,7 +128,7 @@ func (w *walker) fields(shape []field) {
 }
 
 // list scans the elements of a list: structures, or single values, which have no tagged fields.
-func (w *walker) list(f *field) {
+func (w *walker) list(f *Field) {
 	n := w.length(4)
 	w.elements += n
 	each := w.structure
@@ -161,7 +167,7 @@ func (w *walker) length(bytes int) int {
 }
 
 // tags scans the tagged fields of a structure.
-func (w *walker) tags(shape []field) {
+func (w *walker) tags(shape []Field) {
 	n := w.uvarint()
 	if int64(n) > int64(len(w.rest)) {
 		w.bad = true

@@ -1,4 +1,4 @@
-package gateway
+package fanout
 
 import (
 	"sync"
@@ -7,31 +7,31 @@ import (
 	"troupe/gateway/exchange"
 )
 
-// fanOut sends many requests to the broker, with a bounded number in flight and a deadline.
+// Batch sends many requests to the broker, with a bounded number in flight and a deadline.
 // Requests are queued in lanes, one per destination, so that a destination that hangs does not
 // delay the others.
-type fanOut[Req, Resp any] struct {
-	window int // max requests in flight per lane
-	send   func(Req, func(Resp))
-	// collect receives each response under mu. It is not called after done.
-	collect func(Req, Resp)
+type Batch[Req, Resp any] struct {
+	Window int // max requests in flight per lane
+	Send   func(Req, func(Resp))
+	// Collect receives each response under mu. It is not called after done.
+	Collect func(Req, Resp)
 
 	mu      sync.Mutex
 	pending int                 // requests without a response, sent or not
 	done    func(timedOut bool) // nil once it has been called
 }
 
-// lane is the queue of one destination. fanOut.mu guards it.
+// lane is the queue of one destination. Batch.mu guards it.
 type lane[Req any] struct {
 	queue    []Req
 	inFlight int
-	// pumping is set while a goroutine sends from this lane. A response that arrives before send
+	// pumping is set while a goroutine sends from this lane. A response that arrives before Send
 	// returns leaves the next request to that goroutine instead of recursing.
 	pumping bool
 }
 
-// run sends the requests. It calls done once, when all have a response or the timeout has passed.
-func (f *fanOut[Req, Resp]) run(b exchange.Clock, lanes [][]Req, timeout time.Duration, done func(timedOut bool)) {
+// Run sends the requests. It calls done once, when all have a response or the timeout has passed.
+func (f *Batch[Req, Resp]) Run(b exchange.Clock, lanes [][]Req, timeout time.Duration, done func(timedOut bool)) {
 	f.done = done
 	for _, queue := range lanes {
 		f.pending += len(queue)
@@ -49,28 +49,28 @@ func (f *fanOut[Req, Resp]) run(b exchange.Clock, lanes [][]Req, timeout time.Du
 	b.After(timeout, f.finish)
 }
 
-func (f *fanOut[Req, Resp]) pump(l *lane[Req]) {
+func (f *Batch[Req, Resp]) pump(l *lane[Req]) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if l.pumping {
 		return
 	}
 	l.pumping = true
-	for f.done != nil && len(l.queue) > 0 && l.inFlight < f.window {
+	for f.done != nil && len(l.queue) > 0 && l.inFlight < f.Window {
 		req := l.queue[0]
 		l.queue = l.queue[1:]
 		l.inFlight++
 		f.mu.Unlock()
-		f.send(req, func(resp Resp) { f.receive(l, req, resp) })
+		f.Send(req, func(resp Resp) { f.receive(l, req, resp) })
 		f.mu.Lock()
 	}
 	l.pumping = false
 }
 
-func (f *fanOut[Req, Resp]) receive(l *lane[Req], req Req, resp Resp) {
+func (f *Batch[Req, Resp]) receive(l *lane[Req], req Req, resp Resp) {
 	f.mu.Lock()
 	if f.done != nil {
-		f.collect(req, resp)
+		f.Collect(req, resp)
 	}
 	l.inFlight--
 	f.pending--
@@ -83,10 +83,10 @@ func (f *fanOut[Req, Resp]) receive(l *lane[Req], req Req, resp Resp) {
 	f.pump(l)
 }
 
-func (f *fanOut[Req, Resp]) finish() {
+func (f *Batch[Req, Resp]) finish() {
 	f.mu.Lock()
 	done, timedOut := f.done, f.pending > 0
-	f.done, f.collect = nil, nil // the timer keeps f alive, but should not keep the results
+	f.done, f.Collect = nil, nil // the timer keeps f alive, but should not keep the results
 	f.mu.Unlock()
 	if done != nil {
 		done(timedOut)
