@@ -66,7 +66,7 @@ interop-check: staticcheck
 	go -C cmd/interop test -count=1 -vet=off ./...
 	@$(MAKE) --no-print-directory -C cmd/interop check
 	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' --ignore ANN \
-	  cmd/peers/rehearsal_shop.py gateway/schema/testdata/generated
+	  cmd/peers/internal/rehearsal/rehearsal_shop.py gateway/schema/testdata/generated
 
 verify-kafka: build peers ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
 	bin/peers verify --minutes $(or $(MINUTES),1)

@@ -43,7 +43,7 @@ var confined = []struct {
 		"cmd/troupe/internal/objectstore/errors.go", "cmd/troupe/internal/recordjson/parse.go",
 		"gateway/schema/internal/protobuf/load.go", "gateway/tls_handshake.go", "membership/serf_log.go",
 		// The error arrives as text, from another process, a log or a report.
-		"cmd/peers/rehearsal_records.go", "cmd/troupe/internal/command/queue/redrive.go",
+		"cmd/peers/internal/rehearsal/records.go", "cmd/troupe/internal/command/queue/redrive.go",
 		"cmd/troupe/internal/command/serve/dev.go", "cmd/troupe-sim/internal/gotest/build.go",
 		"cmd/troupe-sim/strict.go", "simulation/broker.go", "simulation/logbook.go",
 		"simulation/real/rolling_restart.go", "simulation/real/upgrade_checks.go",

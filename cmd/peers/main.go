@@ -2,182 +2,50 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
-	"strings"
 	"syscall"
-	"time"
 
-	"troupe/cmd/troupe/bench"
+	"troupe/cmd/peers/internal/compact"
+	"troupe/cmd/peers/internal/logins"
+	"troupe/cmd/peers/internal/migrate"
+	"troupe/cmd/peers/internal/nats"
+	"troupe/cmd/peers/internal/rehearsal"
+	"troupe/cmd/peers/internal/startup"
+	"troupe/cmd/peers/internal/suite"
+	"troupe/cmd/peers/internal/tiered"
+	"troupe/cmd/peers/internal/transactions"
+	"troupe/cmd/peers/internal/verify"
+	"troupe/cmd/peers/internal/volume"
 )
+
+var commands = map[string]func(ctx context.Context, arguments []string, out io.Writer) error{
+	"compact":      compact.Run,
+	"kafka":        suite.Versus,
+	"logins":       logins.Run,
+	"migrate":      migrate.Run,
+	"queues":       suite.Queues,
+	"rehearse":     rehearsal.Run,
+	"report":       suite.Report,
+	"small":        nats.Small,
+	"startup":      startup.Run,
+	"tiered":       tiered.Run,
+	"transactions": transactions.Run,
+	"verify":       verify.Run,
+	"volume":       volume.Run,
+}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	command, arguments := compare, os.Args[1:]
-	if len(arguments) > 0 {
-		switch arguments[0] {
-		case "verify":
-			command, arguments = verify, arguments[1:]
-		case "logins":
-			command, arguments = logins, arguments[1:]
-		case "rehearse":
-			command, arguments = rehearse, arguments[1:]
-		case "compact":
-			command, arguments = compact, arguments[1:]
-		case "transactions":
-			command, arguments = transactions, arguments[1:]
-		case "queues":
-			command, arguments = queues, arguments[1:]
-		case "migrate":
-			command, arguments = migrate, arguments[1:]
-		case "tiered":
-			command, arguments = tiered, arguments[1:]
-		case "kafka":
-			command, arguments = versus, arguments[1:]
-		case "volume":
-			command, arguments = onVolumes, arguments[1:]
-		case "report":
-			command, arguments = rewrite, arguments[1:]
-		case "startup":
-			command, arguments = startup, arguments[1:]
-		case "small":
-			command, arguments = small, arguments[1:]
-		}
+	command, arguments := nats.Compare, os.Args[1:]
+	if len(arguments) > 0 && commands[arguments[0]] != nil {
+		command, arguments = commands[arguments[0]], arguments[1:]
 	}
 	if err := command(ctx, arguments, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "peers:", err)
 		os.Exit(1)
 	}
-}
-
-// report is the content of peers.json.
-type report struct {
-	Environment bench.Environment `json:"environment"`
-	Rate        float64           `json:"rate_of_latencies_per_second"`
-	Outcomes    [][]outcome       `json:"outcomes"` // of each system, round by round
-}
-
-// compare measures Troupe and NATS JetStream, each with its own client, and prints the table.
-func compare(ctx context.Context, arguments []string, out io.Writer) error {
-	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
-	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
-	nats := flags.String("nats-server", "bin/nats-server", "path to the nats-server binary")
-	cache := flags.String("cache", "bin", "cache directory for Kafka jars")
-	results := flags.String("out", "", "directory for raw results and logs (default: a new temporary directory)")
-	seconds := flags.Float64("seconds", 8, "duration of each run")
-	rate := flags.Float64("rate", 20_000, "records per second for the latency runs")
-	rounds := flags.Int("rounds", 1, "number of times to measure each system; medians are reported")
-	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
-	beside := flags.Bool("beside-kafka", false,
-		"start Kafka and run the given command instead of measuring; the word KAFKA in the command is replaced by "+
-			"Kafka's address, and PID by the last broker's process ID")
-	brokers := flags.Int("kafka-brokers", 1, "number of brokers for --beside-kafka")
-	if err := flags.Parse(arguments); err != nil {
-		return err
-	}
-	if *beside {
-		return besideKafka(ctx, &kafka{cache: *cache, rules: true}, *brokers, flags.Args(), out)
-	}
-	if strings.Contains(*only, "kafka") {
-		return errors.New("the comparison with Kafka is `peers kafka`")
-	}
-	directory, err := prepare(*results)
-	if err != nil {
-		return err
-	}
-	r := report{Environment: bench.Observe(directory), Rate: *rate}
-	if r.Environment.Fsync, err = bench.ProbeFsync(directory); err != nil {
-		return err
-	}
-	e := r.Environment
-	fmt.Fprintf(out, "%s, %d cores, kernel %s, %s on %s, fsync median %.3f ms, load average %.1f\n"+
-		"records of 100 random bytes, 6 partitions, replication factor 1, 256 KiB batches, linger 5 ms, "+
-		"acks=all, over loopback\n\n",
-		e.CPU, e.Cores, e.Kernel, directory, e.Filesystem, e.Fsync.MedianMS, e.LoadAverage)
-	var systems []system
-	for _, s := range []system{&troupeSystem{*troupe}, &jetStream{*nats, true}, &jetStream{*nats, false}} {
-		if strings.HasPrefix(s.name(), "troupe") || strings.Contains(s.name(), *only) {
-			systems = append(systems, s)
-		}
-	}
-	r.Outcomes = make([][]outcome, len(systems))
-	for round := range max(*rounds, 1) {
-		for i, s := range systems {
-			p := plan{directory: filepath.Join(directory, fmt.Sprintf("%s-%d", s.name(), round+1)), partitions: 6, bytes: 100, rate: *rate,
-				duration: time.Duration(*seconds * float64(time.Second))}
-			fmt.Fprintf(out, "measuring %s", s.name())
-			got, err := measure(ctx, s, p)
-			fmt.Fprintf(out, " (%v)\n", got.Machine)
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if err != nil {
-				got.Problem = err.Error()
-			}
-			r.Outcomes[i] = append(r.Outcomes[i], got)
-		}
-	}
-	fmt.Fprintln(out)
-	return errors.Join(writeJSON(directory, "peers.json", r), writeTable(out, r.Outcomes, *rate),
-		writeLegend(out, directory))
-}
-
-// writeLegend explains the table.
-func writeLegend(out io.Writer, directory string) error {
-	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by the throughput in the row. Each system has its own client, so the ratio
-also reflects the difference between the clients.
-PRODUCED/s and CONSUMED/s are max throughput. Consumers read the records just produced.
-Latency is measured from the scheduled send time to the acknowledgement.
-Raw results: %s
-`, directory)
-	return err
-}
-
-// measure runs one system in its own directory, and then deletes its data but not its results.
-func measure(ctx context.Context, s system, p plan) (outcome, error) {
-	if err := os.MkdirAll(p.directory, 0o755); err != nil {
-		return outcome{}, err
-	}
-	seen := bench.Watch()
-	got, err := s.measure(ctx, p)
-	got.Machine = seen()
-	return got, errors.Join(err, os.RemoveAll(filepath.Join(p.directory, "data")), os.RemoveAll(filepath.Join(p.directory, "jetstream")))
-}
-
-// prepare creates the results directory.
-func prepare(wanted string) (string, error) {
-	if wanted == "" {
-		return os.MkdirTemp("", "troupe-peers-")
-	}
-	absolute, err := filepath.Abs(wanted)
-	if err != nil {
-		return "", err
-	}
-	return absolute, os.MkdirAll(absolute, 0o755)
-}
-
-// describeMachine prints and returns the environment, including the fsync latency in a directory.
-func describeMachine(directory string, out io.Writer) (e bench.Environment, err error) {
-	e = bench.Observe(directory)
-	if e.Fsync, err = bench.ProbeFsync(directory); err == nil {
-		e.Write(out)
-	}
-	return e, err
-}
-
-// writeJSON writes raw results to a file in a directory.
-func writeJSON(directory, name string, results any) error {
-	text, err := json.MarshalIndent(results, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(directory, name), text, 0o644)
 }

@@ -7,7 +7,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -54,23 +54,12 @@ func (t Topic) Move(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	request.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: t.Name}}
+	var request kadm.AlterPartitionAssignmentsReq
 	for p := range int32(t.Partitions) {
-		request.Topics[0].Partitions = append(request.Topics[0].Partitions,
-			kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p, Replicas: []int32{broker}})
+		request.Assign(t.Name, p, []int32{broker})
 	}
-	response, err := request.RequestWith(ctx, c)
-	if err != nil {
-		return err
-	}
-	err = kerr.ErrorForCode(response.ErrorCode)
-	for _, topic := range response.Topics {
-		for _, p := range topic.Partitions {
-			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
-		}
-	}
-	if err != nil {
+	assigned, err := kadm.NewClient(c).AlterPartitionAssignments(ctx, request)
+	if err := errors.Join(err, assigned.Error()); err != nil {
 		return fmt.Errorf("reassign %s: %w", t.Name, err)
 	}
 	return retry(ctx, func() error {

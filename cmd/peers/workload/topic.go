@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"time"
 
-	"troupe/cmd/internal/task"
-
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/cmd/internal/task"
 )
 
 // adminTime limits each administrative operation, including the wait for leaders.
@@ -110,14 +111,9 @@ func (t Topic) checkReady(ctx context.Context, c *kgo.Client) error {
 
 // Delete deletes the topic. The brokers remove its files later.
 func (t Topic) Delete(ctx context.Context, seeds []string) error {
-	request := kmsg.NewPtrDeleteTopicsRequest()
-	request.TopicNames, request.Topics = []string{t.Name}, []kmsg.DeleteTopicsRequestTopic{{Topic: &t.Name}}
 	return withAdmin(ctx, seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
-		response, err := request.RequestWith(ctx, c)
-		if err != nil || len(response.Topics) != 1 {
-			return errors.Join(fmt.Errorf("delete topic %s: no response", t.Name), err)
-		}
-		return kerr.ErrorForCode(response.Topics[0].ErrorCode)
+		_, err := kadm.NewClient(c).DeleteTopic(ctx, t.Name)
+		return err
 	})
 }
 

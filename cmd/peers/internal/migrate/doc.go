@@ -1,0 +1,3 @@
+// Package migrate implements `peers migrate`, which compares `troupe migrate run` with MirrorMaker
+// 2.
+package migrate
