@@ -71,7 +71,7 @@ func (j *jetStream) settings() string {
 // start starts a server on an empty directory.
 func (j *jetStream) start(ctx context.Context, directory string) (*rig.Server, string, error) {
 	if _, err := os.Stat(j.binary); err != nil {
-		return nil, "", rig.Unavailablef("%s not found; run `make bench-peers` to install it", j.binary)
+		return nil, "", rig.Unavailablef("%s not found; run `make bench-nats` to install it", j.binary)
 	}
 	free, err := launch.FreeAddresses(1, 0)
 	if err != nil {

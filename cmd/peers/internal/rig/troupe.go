@@ -19,19 +19,19 @@ func CheckBuilt(binary string) error {
 	return nil
 }
 
-// StartTroupe starts a single broker that speaks either Kafka's protocol or the native one, and
-// returns its address.
+// StartTroupe starts a single broker, and returns the address of its Kafka listener or of its native
+// one.
 func StartTroupe(ctx context.Context, binary, directory string, kafka bool) (*Server, string, error) {
 	if err := CheckBuilt(binary); err != nil {
 		return nil, "", err
 	}
-	free, err := launch.FreeAddresses(3, 0)
+	free, err := launch.FreeAddresses(4, 0)
 	if err != nil {
 		return nil, "", err
 	}
 	b := launch.Broker{Data: filepath.Join(directory, "data"), Native: free[0], Peer: free[1], Gossip: free[2]}
 	if kafka {
-		b.Kafka, b.Native = b.Native, ""
+		b.Kafka, b.Native = b.Native, free[3]
 	}
 	s, err := startBroker(ctx, launch.Troupe{Binary: binary}, []launch.Broker{b}, 0)
 	return s, free[0], err
