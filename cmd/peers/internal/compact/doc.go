@@ -1,3 +1,3 @@
-// Package compact implements `peers compact`, which times log compaction against Kafka's log
-// cleaner.
+// Package compact implements the command `peers compact`, which times log compaction against
+// Kafka's log cleaner.
 package compact

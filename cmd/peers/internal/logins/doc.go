@@ -1,3 +1,3 @@
-// Package logins implements `peers logins`, which tests every authentication mechanism with Kafka's
-// clients.
+// Package logins implements the command `peers logins`, which tests every authentication mechanism
+// with Kafka's clients.
 package logins

@@ -1,3 +1,3 @@
-// Package migrate implements `peers migrate`, which compares `troupe migrate run` with MirrorMaker
-// 2.
+// Package migrate implements the command `peers migrate`, which compares `troupe migrate run` with
+// MirrorMaker 2.
 package migrate

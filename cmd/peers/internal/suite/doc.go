@@ -1,5 +1,5 @@
-// Package suite implements `peers kafka`, `peers report` and `peers queues`, which run clusters of
-// Troupe and Kafka side by side.
+// Package suite implements the commands `peers kafka`, `peers report` and `peers queues`, which run
+// clusters of Troupe and Kafka side by side.
 //
 // # The comparison with Kafka
 //

@@ -1,3 +1,3 @@
-// Package transactions implements `peers transactions`, which compares transactions per second with
-// Kafka, and follows Troupe's memory.
+// Package transactions implements the command `peers transactions`, which compares transactions per
+// second with Kafka, and follows Troupe's memory.
 package transactions

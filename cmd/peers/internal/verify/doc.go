@@ -1,3 +1,3 @@
-// Package verify implements `peers verify`, which runs Kafka's VerifiableProducer while brokers are
-// killed.
+// Package verify implements the command `peers verify`, which runs Kafka's VerifiableProducer while
+// brokers are killed.
 package verify
