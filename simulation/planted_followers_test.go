@@ -4,8 +4,8 @@ package simulation
 var plantedInFollowers = []bug{
 	{
 		name: "a follower serves the records that it has stored, committed or not",
-		changes: []change{{"partitions/fetch.go", "\tif i == ReadUncommitted {\n",
-			"\tif r.role == RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == ReadUncommitted {\n"},
+		changes: []change{{"partitions/fetch.go", "\tif i == ReadUncommitted {\n\t\treturn r.",
+			"\tif r.role == RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == ReadUncommitted {\n\t\treturn r."},
 			{"simulation/broker.go", "Check: true, Watch: b.logs.watch", "Check: false, Watch: b.logs.watch"},
 			{"gateway/exchange/fetch_rest.go", "\tif !e.local {\n\t\treturn f.Until", "\tif f.Follower {\n\t\treturn false\n\t}\n\tif !e.local {\n\t\treturn f.Until"}},
 		found: []string{"follower-uncommitted"},
