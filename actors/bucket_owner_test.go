@@ -24,6 +24,7 @@ func (s *site) drill() {
 }
 
 func TestCopyNeverDisplacesARunningOwner(t *testing.T) {
+	t.Parallel()
 	for name, meanwhile := range map[string]func(*site){
 		"identical":    func(*site) {},
 		"outdated":     func(s *site) { s.upload(3) },
@@ -73,6 +74,7 @@ func TestOldCopyLeavesAStoppedOwnerAlone(t *testing.T) {
 }
 
 func TestClaimIsRenewedOnlyAfterChanges(t *testing.T) {
+	t.Parallel()
 	owner := newSite(t, 1)
 	copied := owner.snapshot()
 	owner.createTiered("later")
@@ -188,6 +190,7 @@ func TestTakeoverAdoptsNewerUploads(t *testing.T) {
 }
 
 func TestTakeoverAfterWritesNeedsAChoice(t *testing.T) {
+	t.Parallel()
 	for _, writes := range []int{1, 5} {
 		for _, keep := range []partitions.TierAction{partitions.TierKeepBucket, partitions.TierKeepLocal} {
 			original, s := restored(t)

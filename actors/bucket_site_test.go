@@ -70,6 +70,7 @@ func TestCopyElsewhereLeavesAStoppedOwnerAlone(t *testing.T) {
 }
 
 func TestMovedClusterNeedsOneTakeover(t *testing.T) {
+	t.Parallel()
 	original := newSite(t, 3)
 	s := original.movedCopy()
 	original.boot()

@@ -123,6 +123,7 @@ func (c *chaos) step() {
 }
 
 func TestEveryCompletionComesOnce(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(40) {
 		c := newChaos(t, seed)
 		for i, n := range c.counts {

@@ -15,6 +15,7 @@ import (
 // against the log. An acknowledged record is there once, at the reported offset, and a rejected one
 // is absent.
 func TestClusterChaos(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { clusterChaos(t, rand.New(rand.NewPCG(seed, 1))) })
 	}

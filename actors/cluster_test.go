@@ -38,6 +38,8 @@ type testBroker struct {
 	incarnations uint64
 	skew         id.Timestamp  // of its wall clock
 	instance     *testInstance // nil while it is down
+	// View formats these only once, because every tick calls it.
+	gatewayAddress, peerAddress string
 	// program is the highest feature level that the broker's version supports. With 0 it supports
 	// the newest, and advertises none.
 	program id.Level
@@ -111,10 +113,14 @@ func (l *testInstance) Queued(to id.Node) int { return l.cluster.queued[[2]id.No
 
 // View implements membership.Feed. All brokers share one view.
 func (c *testCluster) View() *membership.View {
-	var all []membership.Member
+	all := make([]membership.Member, 0, len(c.brokers))
 	for _, b := range c.brokers {
+		if b.peerAddress == "" {
+			b.gatewayAddress, b.peerAddress = fmt.Sprintf("broker-%d:1", b.id), fmt.Sprintf("broker-%d:2", b.id)
+		}
 		all = append(all, membership.Member{
-			Node: b.id, Incarnation: b.incarnations, Gateway: fmt.Sprintf("broker-%d:1", b.id), Peer: fmt.Sprintf("broker-%d:2", b.id), Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
+			Node: b.id, Incarnation: b.incarnations, Gateway: b.gatewayAddress, Peer: b.peerAddress,
+			Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
 			Level: b.program, HoldsLevel: b.holds,
 		})
 	}

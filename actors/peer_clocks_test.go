@@ -79,6 +79,7 @@ func TestRetentionPausesWhileTheClockIsWrong(t *testing.T) {
 // Records expire as long as most clocks, including the leader's, are right. A broker that is down
 // does not delay that.
 func TestRetentionWithSomeClocksWrong(t *testing.T) {
+	t.Parallel()
 	for name, happens := range map[string]func(others []*testBroker){
 		"all are right":          func([]*testBroker) {},
 		"another is ahead":       func(others []*testBroker) { others[0].restart(day) },

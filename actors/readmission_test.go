@@ -158,6 +158,7 @@ func TestDivergedCatalogRestartsItsBroker(t *testing.T) {
 }
 
 func TestRestoreOfAllBrokersKeepsTheNewest(t *testing.T) {
+	t.Parallel()
 	var late id.Partition
 	c, p, disk := withNewerThird(t, ReadmittedWithAll, func(c *testCluster) {
 		late.Topic = c.create(c.brokers[0], "late", 1, c.brokers...).ID

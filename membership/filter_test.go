@@ -63,6 +63,7 @@ func TestFilter(t *testing.T) {
 // TestUnlistedCallsAreRefused has a client with the secret use every serf feature that brokers do
 // not. The keys are unchanged, no member is forgotten, and no broker responds.
 func TestUnlistedCallsAreRefused(t *testing.T) {
+	t.Parallel()
 	key := newKey()
 	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Keys: [][]byte{key}})
 	b := open(t, Options{Self: Member{Node: 2, Cluster: ours}, Keys: [][]byte{key}, Seeds: addresses([]*broker{a})})

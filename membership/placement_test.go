@@ -164,6 +164,7 @@ func TestPlacementDoesNotSeeTheOrderGiven(t *testing.T) {
 }
 
 func TestPlacingAgainChangesNothing(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3 * seeds) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		sites, partitions := drawChaotic(r)
@@ -200,6 +201,7 @@ func drawChaotic(r *rand.Rand) ([]Site, []Assignment) {
 // TestJoiningMovesItsShare checks that a join moves at most 1.3/(N+1) of the replicas at the median
 // of 100 rings, and 1.6/(N+1) at worst.
 func TestJoiningMovesItsShare(t *testing.T) {
+	t.Parallel()
 	for _, racks := range []int{0, 3} {
 		for _, partitions := range []int{48, 200} {
 			for _, n := range []int{3, 6, 9} {
@@ -281,6 +283,7 @@ func TestDrainingKeepsWhatHasNowhereToGo(t *testing.T) {
 // TestFullSitesAreGivenNothing marks some sites of a chaotic cluster full. They may keep their
 // replicas, and the others take the rest.
 func TestFullSitesAreGivenNothing(t *testing.T) {
+	t.Parallel()
 	kept := 0
 	for seed := range uint64(3 * seeds) {
 		r := rand.New(rand.NewPCG(seed, 11))

@@ -173,6 +173,7 @@ func (w *crashedLog) lastBefore(at int) id.Index {
 }
 
 func TestSegmentCutAtEveryByte(t *testing.T) {
+	t.Parallel()
 	w := newCrashedLog(t)
 	whole := w.files[crashedSegment]
 	for at := w.ends[8]; at < len(whole); at++ {
@@ -204,6 +205,7 @@ func TestSegmentZeroFilledFromEveryByte(t *testing.T) {
 }
 
 func TestEveryByteFlipped(t *testing.T) {
+	t.Parallel()
 	w := newCrashedLog(t)
 	whole := w.files[crashedSegment]
 	for _, index := range []id.Index{6, wreckDurable, 13, wreckLast} {

@@ -166,6 +166,7 @@ func (w *journalWorkload) crashNow(r *journalRig, again bool) {
 }
 
 func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			const logs = 3

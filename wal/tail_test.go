@@ -1,6 +1,8 @@
 package wal
 
 import (
+	"bytes"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -16,7 +18,7 @@ import (
 func TestTailWritesTheSameFiles(t *testing.T) {
 	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		plainPath, lentPath, index := t.TempDir(), t.TempDir(), uint64(1)
+		plainPath, lentPath, index := fastDirectory(t), fastDirectory(t), uint64(1)
 		for range 4 { // a smaller segment size finds the last segment above it
 			maxEntry := []int{600, 4 * largeEntryBytes}[seed%2]
 			segmentBytes := maxEntry / 3 << r.IntN(5)
@@ -40,8 +42,9 @@ func TestTailWritesTheSameFiles(t *testing.T) {
 			must(t, plain.Close())
 			must(t, lent.Close())
 		}
-		if diff := cmp.Diff(fileContents(t, plainPath), fileContents(t, lentPath)); diff != "" {
-			t.Fatalf("seed %d: files differ (-plain +lent):\n%s", seed, diff)
+		plain, lent := fileContents(t, plainPath), fileContents(t, lentPath)
+		if !maps.EqualFunc(plain, lent, bytes.Equal) { // cmp.Diff takes seconds for equal files
+			t.Fatalf("seed %d: files differ (-plain +lent):\n%s", seed, cmp.Diff(plain, lent))
 		}
 	}
 }

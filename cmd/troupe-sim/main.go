@@ -20,10 +20,12 @@ const (
 	exitUsage  = 2
 )
 
+// A simulation creates much garbage and has a small live heap. Collecting less often makes it a
+// fifth faster.
+const gcPercent = 400
+
 func main() {
-	// A simulation creates much garbage and has a small live heap. Collecting less often makes it a
-	// fifth faster.
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(gcPercent)
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,9 @@ func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, "--"+workerFlag) || !strings.HasSuffix(os.Args[0], ".test") {
 		main()
 		return
+	}
+	if !testenv.Race {
+		debug.SetGCPercent(gcPercent)
 	}
 	os.Exit(m.Run())
 }

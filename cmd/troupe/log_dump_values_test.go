@@ -44,6 +44,7 @@ func TestDumpedValuesEqualConsumedRecords(t *testing.T) {
 }
 
 func TestDumpedValuesOfADamagedLog(t *testing.T) {
+	t.Parallel()
 	data := filepath.Join(damagedLog(t), "data")
 	flip(t, data, "second")
 	r := troupe(t, "", "log", "dump", data, "--partition", "hurt/0", "--values")

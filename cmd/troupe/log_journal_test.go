@@ -14,6 +14,7 @@ import (
 
 // TestLostJournal follows RECOVERY.md on a single broker whose journal is gone after a crash.
 func TestLostJournal(t *testing.T) {
+	t.Parallel()
 	directory := t.TempDir()
 	data := filepath.Join(directory, "data")
 	p := brokerAt(t, directory, "127.0.0.1:0")

@@ -15,6 +15,7 @@ import (
 )
 
 func TestLogCommandsOnTransactions(t *testing.T) {
+	t.Parallel()
 	data := filepath.Join(damagedLog(t), "data")
 	segment := filepath.Join(data, "replicas", "t16-p0-r2", fmt.Sprintf("%020d", 2))
 	content, err := os.ReadFile(segment)

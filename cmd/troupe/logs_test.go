@@ -85,6 +85,7 @@ func damagedLog(t *testing.T) (directory string) {
 // TestLogCommands runs each command on a log with a flipped bit, and compares the output with a
 // golden file.
 func TestLogCommands(t *testing.T) {
+	t.Parallel()
 	directory := damagedLog(t)
 	s := &transcript{t: t, data: filepath.Join(directory, "data")}
 	replica := filepath.Join(s.data, "replicas", "t16-p0-r2")
@@ -225,6 +226,7 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 // TestCatalogIsNotGivenUp checks that catalog entries are not discarded, because the IDs that they
 // assigned could be reused.
 func TestCatalogIsNotGivenUp(t *testing.T) {
+	t.Parallel()
 	directory := damagedLog(t)
 	data := filepath.Join(directory, "data")
 	log := filepath.Join(data, "replicas", "t1-p0-r1")

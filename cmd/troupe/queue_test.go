@@ -23,7 +23,10 @@ import (
 )
 
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
-func TestQueuePage(t *testing.T) { runPage(t, "../../docs/QUEUES.md") }
+func TestQueuePage(t *testing.T) {
+	t.Parallel()
+	runPage(t, "../../docs/QUEUES.md")
+}
 
 func TestQueueCommands(t *testing.T) {
 	testenv.Long(t)

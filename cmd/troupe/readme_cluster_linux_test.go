@@ -23,6 +23,7 @@ var machine = regexp.MustCompile(`10\.0\.0\.\d+`)
 // unchanged except that all addresses are on one machine here, so each broker listens on its own
 // address instead of the wildcard.
 func TestReadmeCluster(t *testing.T) {
+	t.Parallel()
 	if !ownNetwork(t) {
 		return
 	}

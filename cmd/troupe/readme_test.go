@@ -74,6 +74,7 @@ func (s step) run(t *testing.T, directory string, environment []string) {
 
 // TestReadmeFromGo compiles the README's Go lines in a module of its own, which requires this one as the README says.
 func TestReadmeFromGo(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ import (
 // checks every record, setting, placement and log start offset that was listed then. The brokers
 // then take writes and restart.
 func TestReleasedDirectories(t *testing.T) {
+	t.Parallel()
 	for name, count := range map[string]int{"one": 1, "three": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 
 // TestTopicLife creates, lists, describes and deletes a topic, and checks the errors.
 func TestTopicLife(t *testing.T) {
+	t.Parallel()
 	at := "--broker=" + startBroker(t).Gateway
 	for _, c := range []struct {
 		name     string
@@ -84,6 +85,7 @@ func TestTopicLife(t *testing.T) {
 
 // TestTopicTrim deletes the oldest records by offset and by time, and checks the errors.
 func TestTopicTrim(t *testing.T) {
+	t.Parallel()
 	at := "--broker=" + startBroker(t).Gateway
 	must(t, "", "topic", "create", "pets", "--partitions", "2", at)
 	must(t, "a\nb\nc\n", "produce", "pets", "--partition", "1", at)

@@ -15,6 +15,7 @@ import (
 // A producer and a consumer keep working while the leader of all partitions is killed and
 // restarted. Every acknowledged record is read once and in order.
 func TestLeaderIsKilledUnderLoad(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.StartCluster(t, 3)
 	c := cluster.Client(t)
 	if _, err := c.CreateTopic(t.Context(), "orders", 3, map[string]string{"replicas": "3"}); err != nil {
@@ -73,6 +74,7 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 // A partition is reassigned under load, through a broker that has no replica of it. Nothing is
 // lost, and the client follows the partition.
 func TestPartitionMovesUnderLoad(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.StartCluster(t, 4)
 	c := cluster.Client(t)
 	if _, err := c.CreateTopic(t.Context(), "orders", 1, map[string]string{"replicas": "3"}); err != nil {

@@ -55,6 +55,7 @@ func runMember(t *testing.T, ctx context.Context, c *client.Client, count *tally
 
 // Members join and leave gracefully while records are produced. Each record is delivered once.
 func TestGroupMembersTakeOver(t *testing.T) {
+	t.Parallel()
 	const partitions, records = 6, 600
 	broker := troupetest.Start(t, troupetest.WithTopic("orders", partitions))
 	c := broker.Client(t)

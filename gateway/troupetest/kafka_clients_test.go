@@ -119,6 +119,7 @@ func TestKafkaAndOwnClientsReadEachOther(t *testing.T) {
 // A Kafka client keeps producing and consuming while the leader of all partitions is killed. No
 // record is lost or duplicated.
 func TestKafkaClientsSurviveTheLeader(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.StartCluster(t, 3)
 	if _, err := cluster.Client(t).CreateTopic(t.Context(), "orders", 1, map[string]string{"replicas": "3"}); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ func (s *fetchSize) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E
 }
 
 func TestKafkaClientFetchesIncrementallyAcrossARestart(t *testing.T) {
+	t.Parallel()
 	const partitions, bytesPerPartition = 12, 33
 	b := troupetest.Start(t, troupetest.WithTopic("orders", partitions))
 	var size fetchSize

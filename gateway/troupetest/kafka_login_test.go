@@ -17,6 +17,7 @@ import (
 
 // franz-go logs in with every mechanism, and is subject to its user's ACLs.
 func TestKafkaClientsLogIn(t *testing.T) {
+	t.Parallel()
 	b := startSecured(t)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(b.Authority())

@@ -32,6 +32,7 @@ func setConfig(l *kafkaConn, of kmsg.ConfigResourceType, resource, name, value s
 // TestClusterDefaults sets defaults through both ports, and finds them in new and existing topics
 // after a restart.
 func TestClusterDefaults(t *testing.T) {
+	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("native", 1))
 	c := b.Client(t)
 	if _, err := c.ClusterSettings(t.Context(), map[string]string{"num.partitions": "3"}, nil); err != nil {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestStoppedBrokerKeepsItsPorts(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.StartCluster(t, 1)
 	cluster.Kill(t, 0)
 	b := cluster.Broker(0)

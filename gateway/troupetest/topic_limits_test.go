@@ -105,6 +105,7 @@ func TestLargeRecord(t *testing.T) {
 
 // A batch that is too large is rejected with the name of the limit that it exceeds.
 func TestTooLargeNamesItsLimit(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		limits        gateway.Limits
 		setting, want string

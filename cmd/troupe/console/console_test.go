@@ -128,6 +128,7 @@ var links = regexp.MustCompile(`(?:href|action)="(/[^"#]*)"`)
 // TestEveryPageIsSafe follows every link from the home page, in a cluster full of hostile texts. It
 // looks for markup as a browser's parser would, and must find none beyond the templates' own.
 func TestEveryPageIsSafe(t *testing.T) {
+	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithTopic("a.b_c-d", 2), troupetest.WithTopic("vets", 1))
 	fill(t, b, "pets")
 	fillQueue(t, b.Client(t), "q"+hostile[2], "pets")

@@ -74,6 +74,7 @@ func readAll(t testing.TB, s *httptest.Server, address string) (pages [][]int) {
 // TestSearchFindsEveryRecord searches in both directions, with and without a condition. Each
 // matching record must appear once.
 func TestSearchFindsEveryRecord(t *testing.T) {
+	t.Parallel()
 	const all, every = 30_000, 60
 	b := troupetest.Start(t, troupetest.WithTopic("numbers", 3))
 	write(t, b, "numbers", all, every, client.WithCompression(batch.Zstd))

@@ -172,6 +172,7 @@ func (g *group) subscribe(name string, topics []string) step {
 // broker's choice, so the outcome has only what must hold for any assignment.
 func (g *group) rebalance(b *broker) (o outcome) {
 	var listed kmsg.ListGroupsResponseGroup
+	pause := time.Tick(time.Millisecond) // spinning would take the CPU from the broker
 	// A member learns of a change in the round after the one that made it, so two rounds must be idle.
 	for deadline, idleRounds := time.Now().Add(timeout), 0; idleRounds < 2; {
 		idleRounds++
@@ -193,6 +194,9 @@ func (g *group) rebalance(b *broker) (o outcome) {
 		}
 		if time.Now().After(deadline) {
 			b.t.Fatalf("group %s is not stable after %v: %+v", g.name, timeout, listed)
+		}
+		if idleRounds == 0 {
+			<-pause
 		}
 	}
 	o.add("Group", listed.GroupType+"/"+listed.GroupState)
