@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -292,9 +293,12 @@ func (s Setting) Environment() string {
 	return environmentPrefix + strings.ToUpper(strings.ReplaceAll(s.Name, ".", "_"))
 }
 
+// loadDefaults loads only once, because every command asks for the default of each flag.
+var loadDefaults = sync.OnceValues(func() (*Effective, error) { return Load(Sources{}) })
+
 // Default returns the setting's default value, formatted as input.
 func (s Setting) Default() string {
-	e, err := Load(Sources{})
+	e, err := loadDefaults()
 	if err != nil {
 		panic("config: invalid default value: " + err.Error())
 	}
