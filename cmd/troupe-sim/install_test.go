@@ -29,6 +29,7 @@ func TestCompletions(t *testing.T) {
 
 // TestInstall installs this binary under a prefix with a space, and removes it.
 func TestInstall(t *testing.T) {
+	testenv.Need(t, "make")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
