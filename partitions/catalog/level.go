@@ -84,6 +84,8 @@ const (
 	// Integrity has replicas compare the contents of their logs, and adds the other formats that keep
 	// restored snapshots, second clusters and wrong clocks from costing records.
 	Integrity id.Level = 20
+	// SteadyState adds the files that keep deletions, starts and scrubs from growing with the stored bytes.
+	SteadyState id.Level = 21
 )
 
 // levels summarizes the features of each level.
@@ -110,6 +112,7 @@ var levels = [...]string{
 	Interoperability: "queues in standby clusters, exact group offsets in migrations, and more OIDC settings",
 	Demotions:        "demotion of brokers, and detection of slow brokers and broken links",
 	Integrity:        "detection of diverged replicas, and protection against second clusters and wrong clocks",
+	SteadyState:      "deletions and starts that do not read old records",
 }
 
 // NewestLevel is the highest feature level that this release supports.
