@@ -250,6 +250,7 @@ func (r *Replica) CheckpointSaved(index id.Index) {
 	r.tiering.durable = r.tiering.durable.Newer(r.tiering.saving)
 	r.considerTrim()
 	r.considerCheckpoint()
+	r.checkpointForTrim()
 }
 
 func (r *Replica) considerCheckpoint() {

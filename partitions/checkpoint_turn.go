@@ -40,8 +40,9 @@ func (r *Replica) wantCheckpointSoon() {
 // LimitReplay requests a checkpoint if a restart would have to read a sixteenth of Limits.CheckpointBytes.
 // Call it a few times a minute while the log is written. Otherwise thousands of partitions would leave
 // a crashed broker many gigabytes to read. It skips state machines, whose checkpoints can be large.
+// It also requests one if a file can go, which bounds how long a busy partition keeps deleted records.
 func (r *Replica) LimitReplay() {
-	if r.stateMachine == nil && r.checkpoint.bytes >= r.limits.CheckpointBytes/16 {
+	if r.stateMachine == nil && r.checkpoint.bytes >= r.limits.CheckpointBytes/16 || r.startFreesFile() {
 		r.wantCheckpointSoon()
 		r.considerCheckpoint()
 	}

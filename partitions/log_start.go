@@ -52,13 +52,14 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	return nil
 }
 
-// applyStart follows an EntryLogStart. It requests a checkpoint, because segments may be removed
-// only after one has recorded the new log start.
+// applyStart follows an EntryLogStart. Files may be removed only after a checkpoint has recorded the
+// new log start. A client's deletion always gets one at the leader, so that it outlasts damage to the entry.
 func (r *Replica) applyStart(e Entry, before id.Offset) {
-	if r.applied.logStart > before {
+	own := len(r.starts) > 0 && r.starts[0].index == e.Index
+	if r.applied.logStart > before && (own && r.starts[0].request != 0 || r.trimDue()) {
 		r.wantCheckpointSoon()
 	}
-	if len(r.starts) > 0 && r.starts[0].index == e.Index {
+	if own {
 		r.respondDelete(r.starts[0].request, nil)
 		r.starts = r.starts[1:]
 	}

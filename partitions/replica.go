@@ -238,6 +238,7 @@ func New(o Options, now Moment) (*Replica, error) {
 		r.SaveCheckpoint() // the trim needs one
 	}
 	r.considerTrim() // a stop may have interrupted the last one
+	r.checkpointForTrim()
 	return r, nil
 }
 
@@ -363,18 +364,16 @@ func (r *Replica) Tick(now time.Duration) {
 	if r.checkpoint.turn.tick(r.options.MayCheckpoint) {
 		r.SaveCheckpoint()
 	}
-	if r.trimming.compacted.tick() {
-		r.considerTrim()
-	}
+	r.tickTrim()
 	r.stepReconfiguration()
 	r.flushCommit()
 }
 
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
-// leads it, no request or checkpoint is waiting, no write is deferred, and the assignment is reached.
+// leads it, no request, checkpoint or trim is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
-		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting
+		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimDelayed()
 }
 
 // StateMachine returns the partition's state machine as of the last applied entry, or nil for an
@@ -411,6 +410,7 @@ func (r *Replica) Rest() {
 	r.trimming.start, r.trimming.saved = 0, 0
 	r.checkpointQueueEntries()
 	r.considerTrim()
+	r.checkpointForTrim()
 }
 
 // Close stops the replica. Pending proposals fail with ErrOutcomeUnknown, and other pending

@@ -21,6 +21,7 @@ type trimming struct {
 	partial bool // the last Trim was limited to trimBytes
 
 	compacted compactedTrim
+	pace      trimPace
 }
 
 // trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
@@ -112,12 +113,14 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	r.trimming.pending = false
 	if base.Index < r.trimming.base.Index {
 		r.considerTrim()
+		r.checkpointForTrim()
 		return // a snapshot has replaced the log meanwhile
 	}
 	if base.Index > r.checkpoint.saved {
 		panic(&InvariantError{"the base checkpoint must not be newer than the last saved checkpoint", base.Index, r.checkpoint.saved})
 	}
 	if base.Index > r.trimming.base.Index {
+		r.trimming.pace = trimPace{busy: true}
 		r.trimming.compacted.below = 0 // there may be more
 		if r.trimming.partial {
 			r.trimming.start, r.trimming.saved = 0, 0
@@ -127,6 +130,7 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	r.log.rebase(base)
 	r.aborted.trim(base)
 	r.considerTrim()
+	r.checkpointForTrim()
 }
 
 // Run drops whole segments from the front of the log, and returns the new base, or the old one if

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -363,6 +364,9 @@ func (i *Inspection) inspectFrame(w *surveyor, st step, file string) {
 	}
 	if e.Type == partitions.EntryConfiguration {
 		i.lastConfChange = st.index
+	}
+	if e.Type == partitions.EntryLogStart && len(e.Payload) == 8 && e.Index <= i.slot.HardState.Commit {
+		i.LogStart = max(i.LogStart, id.Offset(binary.LittleEndian.Uint64(e.Payload))) // it may be in no checkpoint
 	}
 	if e.Type == partitions.EntryTier {
 		i.inspectTierEntry(e)

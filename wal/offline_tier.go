@@ -26,7 +26,7 @@ func (i *Inspection) savedTier() (s tier.State) {
 // it ignores the entry while the partition has compacted records.
 func (i *Inspection) inspectTierEntry(e *partitions.Entry) {
 	c := i.newest
-	if c == nil || e.Index <= c.Index || e.Index > i.slot.HardState.Commit || c.Compaction.Through > c.LogStart {
+	if c == nil || e.Index <= c.Index || e.Index > i.slot.HardState.Commit || c.Compaction.Through > i.LogStart {
 		return
 	}
 	if s, err := tier.ParseState(e.Payload); err == nil {

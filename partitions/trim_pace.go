@@ -1,0 +1,83 @@
+package partitions
+
+import "troupe/partitions/id"
+
+// A new log start is durable with its entry, which a restart replays. Only the removal of files needs a
+// checkpoint, so retention causes none until a file can go. Even then, a busy partition leaves the files to
+// its regular checkpoints, because a trim takes six fsyncs however little it removes.
+
+// trimQuietTicks is how long a partition must apply no entry to stop being busy.
+const trimQuietTicks = 1000 / TickMillis
+
+// trimPace tracks whether a partition has been busy since its last trim.
+type trimPace struct {
+	busy  bool
+	index id.Index // the applied index at the last tick
+	quiet int      // ticks since index has changed
+}
+
+// tick reports whether the partition has just stopped being busy.
+func (p *trimPace) tick(applied id.Index) bool {
+	if !p.busy {
+		return false
+	}
+	if p.quiet++; applied != p.index {
+		p.index, p.quiet = applied, 0
+	}
+	p.busy = p.quiet < trimQuietTicks
+	return !p.busy
+}
+
+// trimDelayed reports whether a trim may be waiting for the partition to stop being busy.
+func (r *Replica) trimDelayed() bool {
+	return r.trimming.pace.busy && r.applied.logStart > r.checkpoint.start
+}
+
+// tickTrim resumes the trims that were delayed.
+func (r *Replica) tickTrim() {
+	t := &r.trimming
+	if t.pace.tick(r.applied.index) {
+		r.checkpointForTrim()
+	}
+	if t.compacted.tick() {
+		r.considerTrim()
+	}
+}
+
+// checkpointForTrim requests a checkpoint if a trim is due and needs one.
+func (r *Replica) checkpointForTrim() {
+	if r.trimDue() {
+		r.wantCheckpointSoon()
+		r.considerCheckpoint()
+	}
+}
+
+// trimDue reports whether files can go and should not wait for a regular checkpoint.
+func (r *Replica) trimDue() bool {
+	t := &r.trimming
+	return (r.full != nil || !t.pace.busy && !t.pending && r.checkpoint.pending == 0) && r.startFreesFile()
+}
+
+// startFreesFile reports whether a checkpoint with the applied log start may let a file go.
+func (r *Replica) startFreesFile() bool {
+	t, start := &r.trimming, r.applied.logStart
+	if start <= r.checkpoint.start || r.failure != nil {
+		return false
+	}
+	if compacted := r.compactor.manifest.Segments; len(compacted) > 0 && compacted[0].Next <= start {
+		return true
+	}
+	if t.base == nil {
+		return false
+	}
+	below := r.applied.index
+	if store := r.compactor.store; store != nil {
+		first := store.FrontIndex(1)
+		if index := IndexOf(r.options.Log); index != nil && !index.Complete() {
+			return first <= below // FrontEnd might read the segment
+		}
+		below = min(below, first)
+	}
+	end, err := r.options.Log.FrontEnd(start, below)
+	return err != nil || end > t.base.Index // the trim reports the error
+}
