@@ -14,6 +14,9 @@ var (
 )
 
 func TestDiskFormatsUseTheCatalogsLevels(t *testing.T) {
+	if wal.SteadyStateLevel != catalog.SteadyState {
+		t.Errorf("wal stores terms from level %d, want %d", wal.SteadyStateLevel, catalog.SteadyState)
+	}
 	if wal.RegisterFloorLevel != catalog.BoundedHistory {
 		t.Errorf("wal compacts the register from level %d, want %d", wal.RegisterFloorLevel, catalog.BoundedHistory)
 	}

@@ -17,6 +17,8 @@ const (
 	QueueLevel id.Level = 9
 	// RegisterFloorLevel allows a floor in the register.
 	RegisterFloorLevel id.Level = 17
+	// SteadyStateLevel allows the derived files that keep old logs as cheap as new ones.
+	SteadyStateLevel id.Level = 21
 )
 
 // featureLevel is the cluster's feature level as far as this process knows it. It is not stored: it
