@@ -19,6 +19,7 @@ import (
 //     or above its index does not list it. One that a power loss brings back is removed again.
 //   - Opening verifies the listed files. If one is missing or corrupt, the base takes the place of the
 //     newest checkpoint, and the replica's replay writes the files again.
+//     A quick opening checks only their names. A read that finds a corrupt one has the log reopened.
 const abortedPrefix = "aborted-"
 
 func abortedName(index id.Index) string { return abortedPrefix + segmentName(index) }
@@ -83,6 +84,13 @@ func verifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index)
 // checkAborted reports whether the replica must replay its log from the base, to rebuild a file.
 // Without a base it cannot, which is damage.
 func (o *opening) checkAborted() (rebuild bool, damage *partitions.Damage, err error) {
+	missing := func(f partitions.AbortedFile) bool {
+		_, found := slices.BinarySearch(o.checkpoints.aborted, f.Index)
+		return !found && f.Index > o.checkpoints.dropped()
+	}
+	if o.quick() && !slices.ContainsFunc(o.newest.Aborted.Files, missing) {
+		return false, nil, nil
+	}
 	name, err := verifyAborted(o.directory, o.newest, o.checkpoints.dropped())
 	switch {
 	case !errors.Is(err, partitions.ErrAbortedFile):

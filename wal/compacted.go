@@ -257,7 +257,11 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 		return damage(manifestName, "the manifest of the compacted segments is missing or outdated: it ends at "+
 			"offset %d, but must reach offset %d", o.manifest.Through, o.requiredEnd), nil
 	}
-	for _, segment := range o.manifest.Segments {
+	for i, segment := range o.manifest.Segments {
+		_, listed := slices.BinarySearch(o.names, segment.Name())
+		if listed && o.firstOpen && i < len(o.manifest.Segments)-checkedFiles {
+			continue // reads and the scrub find a wrong size
+		}
 		switch info, err := os.Stat(filepath.Join(o.directory, segment.Name())); {
 		case errors.Is(err, os.ErrNotExist):
 			return damage(segment.Name(), "compacted segment %s is missing", segment.Name()), nil

@@ -103,6 +103,7 @@ func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 <<
 //	    snapshot-<index>        a snapshot that is being installed
 //	    <first index>           segments
 //	    index                   offset and time bounds of the closed segments: index_record.go
+//	    terms                   the first entry of each term: terms_file.go
 //	aside/t7-p0-r12-1/          old files, kept for the operator to delete: offline_repair.go, epoch.go
 //	aside/journal-0-1           the last damaged journals: journal_damaged.go
 //	aside/*-abandoned-<time>/   a replica that a recovery abandoned, kept for a while: abandoned.go
@@ -133,6 +134,7 @@ type Directory struct {
 	closed     bool                // once set, open stays empty
 	creating   map[id.Replica]bool // replicas that are being created
 	fresh      map[id.Replica]bool // replicas that this process created and has not opened yet
+	opened     map[id.Replica]bool // replicas that this process has opened at least once
 	identity   Identity
 	register   *register
 	peerStarts map[id.Node]PeerStart // nil until Met is called
@@ -172,6 +174,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	d := &Directory{
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
+		opened: make(map[id.Replica]bool),
 	}
 	d.pacer, d.staggered = device.NewPacer(), staggered
 	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)

@@ -92,8 +92,34 @@ func (l *Log) lastBefore(i int, from id.Offset, budget *scanBudget) (last int, e
 	return last, err
 }
 
+// firstBatch returns the first batch of segment i, if that may spare a search from an offset the scan
+// of the segment. After a start, retention looks up the oldest batch of every log. Errors are left
+// to the scan.
+func (l *Log) firstBatch(i int, from id.Offset) (s span, ok bool) {
+	v, _ := l.viewAt(i)
+	if v.index != nil || v.bounds.base != from || v.size <= pointBytes {
+		return span{}, false
+	}
+	c, err := l.open(v, 0, v.first, 0)
+	if err != nil {
+		return span{}, false
+	}
+	defer c.close()
+	for !ok && c.base+int64(c.at) < pointBytes {
+		st, more, err := c.next()
+		if err != nil || !more || st.bad {
+			break
+		}
+		s, ok = batchSpan(&st.frame.Entry)
+	}
+	return s, ok
+}
+
 // timeInSegment finds the first batch that is young enough and ends above from, if segment i has one.
 func (l *Log) timeInSegment(i int, t id.Timestamp, from id.Offset) (s span, found bool, err error) {
+	if s, ok := l.firstBatch(i, from); ok && s.newest >= t {
+		return s, true, nil
+	}
 	v, _, err := l.indexed(i)
 	if err != nil {
 		return span{}, false, err

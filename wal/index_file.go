@@ -1,13 +1,10 @@
 package wal
 
 import (
-	"bufio"
 	"errors"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
-	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -52,23 +49,33 @@ func (l *Log) Index() partitions.SegmentIndex { return &l.index }
 
 func (x *segmentIndex) path() string { return filepath.Join(x.log.directory, indexName) }
 
-// load reads the file while an undamaged log opens. Of two records for a segment, the later one counts.
-func (x *segmentIndex) load() {
-	l := x.log
-	if f, err := os.Open(x.path()); err == nil {
-		defer f.Close()
-		in, b := bufio.NewReader(f), make([]byte, indexRecordBytes)
-		for {
-			if _, err := io.ReadFull(in, b); err != nil {
-				break
-			}
-			x.fileBytes.Add(indexRecordBytes)
-			if r, ok := parseIndexRecord(b, l.owner); ok {
-				x.apply(r)
-			}
+// readIndex returns the valid records of a log's index file, and the size of the complete ones.
+func readIndex(directory string, owner id.Replica) (records []indexRecord, bytes int64) {
+	b, _ := os.ReadFile(filepath.Join(directory, indexName)) // after an error, segments are scanned again
+	records = make([]indexRecord, 0, len(b)/indexRecordBytes)
+	for ; len(b) >= indexRecordBytes; b = b[indexRecordBytes:] {
+		bytes += indexRecordBytes
+		if r, ok := parseIndexRecord(b[:indexRecordBytes], owner); ok {
+			records = append(records, r)
 		}
 	}
-	x.unbuilt = l.segments[0].first
+	return records, bytes
+}
+
+// describes reports whether r is a record of the entries from first to below end, in a log with the
+// given terms.
+func (r *indexRecord) describes(first, end id.Index, terms termStarts) bool {
+	return r.first == first && r.end == end && terms.through(end-1).last() <= r.term
+}
+
+// load takes the result of readIndex while an undamaged log opens. Of two records for a segment, the
+// later one counts.
+func (x *segmentIndex) load(records []indexRecord, bytes int64) {
+	x.fileBytes.Store(bytes)
+	for _, r := range records {
+		x.apply(r)
+	}
+	x.unbuilt = x.log.segments[0].first
 	x.nextUnknown()
 }
 
@@ -79,10 +86,7 @@ func (x *segmentIndex) apply(r indexRecord) {
 	if i < 0 || i+1 == len(l.segments) {
 		return
 	}
-	s, terms := l.segments[i], l.recovered.Terms
-	later := sort.Search(len(terms), func(i int) bool { return terms[i].Term > r.term })
-	if s.first == r.first && l.segments[i+1].first == r.end && s.size == int64(r.size) &&
-		(later == len(terms) || terms[later].Index >= r.end) {
+	if s := l.segments[i]; r.describes(s.first, l.segments[i+1].first, l.recovered.Terms) && s.size == int64(r.size) {
 		s.bounds, s.known, s.stored = r.bounds, true, true
 		l.staleTotals = l.staleTotals || r.bounds.queueBytes != 0
 	}
@@ -138,7 +142,7 @@ func (x *segmentIndex) takeUnstored() (records []byte, segments []*segment) {
 	for _, s := range x.unstored {
 		switch i := l.segmentOf(s.first); {
 		case i < 0 || l.segments[i] != s || !s.known || s.stored || s.bounds.damaged || s.size > math.MaxInt32:
-		case l.segments[i+1].first-1 > min(l.commit, l.durable):
+		case l.segments[i+1].first-1 > min(max(l.commit, l.checkpointed), l.durable):
 			waiting = append(waiting, s)
 		default:
 			records, segments, s.stored = x.appendRecord(records, i), append(segments, s), true

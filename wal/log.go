@@ -42,6 +42,8 @@ type Log struct {
 	tail        tail
 	slots       *slots
 	checkpoints *checkpoints
+	// checkpointed is the index of the last checkpoint that was loaded or passed to SaveCheckpoint.
+	checkpointed id.Index
 	// poison is the first failure of a write or fsync. After it memory, page cache and disk may all differ.
 	poison error
 	// isPoisoned is set with poison, for readers, which do not hold writing.
@@ -85,6 +87,7 @@ type Log struct {
 	staleTotals bool
 
 	index      segmentIndex
+	termsFile  termsFile
 	compacted  compactedStore
 	writebacks writebackResult
 }
@@ -107,6 +110,7 @@ func (b *buffers) reset() {
 // place is where an entry will be once its write has succeeded.
 type place struct {
 	index id.Index
+	term  id.Term
 	size  int64
 	span  span
 	batch bool // also set for a gap
@@ -216,7 +220,7 @@ func (l *Log) poisoned(what string, err error) error {
 func (l *Log) encode(b *tidwall.Batch, e *partitions.Entry) place {
 	frame := AppendFrame(nextEntryBuffer(b, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.Write(uint64(e.Index), frame)
-	p := place{index: e.Index, size: entryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
+	p := place{index: e.Index, term: e.Term, size: entryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
 	p.span, p.batch = spanOf(e)
 	return p
 }
@@ -261,6 +265,7 @@ func (l *Log) publish(places []place) {
 		}
 		s.size += p.size
 		l.last = p.index
+		l.termsFile.appended(p.index, p.term)
 		if s.size >= int64(l.segmentBytes) {
 			l.roll()
 		}
@@ -385,6 +390,8 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 		panic(&partitions.InvariantError{
 			Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: l.durable})
 	}
+	l.checkpointed = c.Index
+	l.storeTerms(c.Index) // first, so that no crash leaves a checkpoint without its terms
 	if err := l.checkpoints.save(c); err != nil {
 		return l.replaceFailed("checkpoint", err)
 	}
@@ -408,7 +415,7 @@ func (l *Log) Size() partitions.LogSize {
 	defer l.mu.Unlock()
 	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()
 	size.Segments += len(l.segments)
-	size.Bytes += l.bytesFrom(0) + l.index.fileBytes.Load()
+	size.Bytes += l.bytesFrom(0) + l.index.fileBytes.Load() + l.termsFile.bytes.Load()
 	return size
 }
 
@@ -426,6 +433,9 @@ func (l *Log) Close() error {
 			if err = l.slots.writeSynced(s); err != nil {
 				err = l.poisoned("close", err)
 			}
+		}
+		if err == nil {
+			err = l.prepareStart()
 		}
 	}
 	l.index.flush()

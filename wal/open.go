@@ -38,10 +38,11 @@ type opening struct {
 	// namesDurable is set if no earlier process can have left unsynced names in the directory.
 	namesDurable bool
 	failure      failure
+	firstOpen    bool // this process has not opened the log before
 
 	names        []string
 	firsts       []id.Index // of all segments but the leftovers
-	sizes        []int64    // of the leading segments that discontinuity has checked
+	sizes        []int64    // of the leading segments that checkClosed has checked
 	leftovers    []id.Index // of segments that the base has replaced; still on disk
 	slot         Slot
 	durablePlace int // the position at which slot is certainly durable; -1: none
@@ -50,6 +51,7 @@ type opening struct {
 	base         *partitions.Checkpoint
 	lo           int            // the first segment surveyed, in firsts
 	segments     []SegmentBytes // those surveyed
+	derived      derivedFiles
 	verdict      Verdict
 	recovered    partitions.Recovered
 
@@ -81,6 +83,7 @@ func (o *opening) open() (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.readDerived()
 	if err := o.survey(); err != nil {
 		return nil, err
 	}
@@ -88,12 +91,12 @@ func (o *opening) open() (*Log, error) {
 	if o.compacted, err = o.readManifest(); err != nil {
 		return nil, err
 	}
-	missing, err := o.discontinuity()
-	if err != nil {
-		return nil, err
-	}
 	terms := termFinder{opening: o}
 	if err := terms.find(); err != nil {
+		return nil, err
+	}
+	missing, err := o.discontinuity(terms.found)
+	if err != nil {
 		return nil, err
 	}
 	rebuild, aborted, err := o.checkAborted()
@@ -191,7 +194,7 @@ func (o *opening) checkEmpty() error {
 // survey reads the last two segments, and then earlier ones until they reach back to the durable
 // index and contain an accepted entry. termFinder needs that entry's term to find the terms before
 // it. Still earlier segments were fsynced when they were rolled, and reads detect any damage in
-// them.
+// them. It stops sooner if all earlier segments are settled: see open_closed.go.
 func (o *opening) survey() error {
 	index, _ := checkpointPosition(o.newest)
 	known := Known{
@@ -209,13 +212,15 @@ func (o *opening) survey() error {
 			return err
 		}
 		o.segments = append([]SegmentBytes{s}, o.segments...)
-		if len(o.segments) < 2 && o.lo > 0 {
+		settled := o.settledBefore(o.lo)
+		if len(o.segments) < 2 && o.lo > 0 && !settled {
 			continue
 		}
 		if o.verdict, err = Survey(o.owner, o.segments, known); err != nil {
 			return err
 		}
-		if o.lo == 0 || s.First <= o.verdict.Durable+1 && len(o.verdict.Terms) > 0 {
+		if o.lo == 0 || settled && o.verdict.Damage == nil ||
+			len(o.segments) >= 2 && s.First <= o.verdict.Durable+1 && len(o.verdict.Terms) > 0 {
 			return nil
 		}
 	}
@@ -223,7 +228,7 @@ func (o *opening) survey() error {
 
 // discontinuity checks file names and sizes for entries that are missing before the surveyed
 // segments.
-func (o *opening) discontinuity() (*partitions.Damage, error) {
+func (o *opening) discontinuity(terms termStarts) (*partitions.Damage, error) {
 	index, _ := checkpointPosition(o.newest)
 	if want := index + 1; o.firsts[0] > want {
 		return &partitions.Damage{
@@ -244,20 +249,7 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 	if damage, err := o.headless(); damage != nil || err != nil {
 		return damage, err
 	}
-	for _, first := range o.firsts[:o.lo] {
-		info, err := os.Stat(filepath.Join(o.directory, segmentName(first)))
-		if err != nil {
-			return nil, err
-		}
-		o.sizes = append(o.sizes, info.Size())
-		if info.Size() == 0 {
-			return &partitions.Damage{
-				Kind: partitions.DamageHole, File: segmentName(first), Index: first,
-				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", segmentName(first)),
-			}, nil
-		}
-	}
-	return nil, nil
+	return o.checkClosed(terms)
 }
 
 // headless returns a Damage if records are missing before the first segment: the preceding entry
@@ -335,6 +327,9 @@ func (o *opening) log() *Log {
 	if o.base != nil {
 		l.front, l.terms.Base = o.base.NextOffset, o.base.Term
 	}
+	l.checkpointed, _ = checkpointPosition(o.newest)
+	l.termsFile.starts, l.termsFile.stored = slices.Clone(o.recovered.Terms), o.derived.terms.last()
+	l.termsFile.bytes.Store(o.derived.termsBytes)
 	l.index.log, l.index.cache = l, o.indexCache
 	for i, first := range o.firsts[:o.lo+o.verdict.Segment+1] {
 		s := &segment{first: first}
@@ -380,12 +375,10 @@ func (o *opening) writable() (*Log, error) {
 	l := o.log()
 	end := l.segments[len(l.segments)-1]
 	end.clean = end.size
-	tailBytes := o.segments[o.verdict.Segment]
-	tailBytes.Bytes = tailBytes.Bytes[:o.verdict.At]
-	if end.index, err = scan(o.owner, tailBytes, l.last+1); err != nil {
+	l.index.load(o.derived.records, o.derived.indexBytes)
+	if err := o.indexSurveyed(l); err != nil {
 		return nil, err
 	}
-	l.index.load()
 	l.slots = slotsOf(o.sys, o.directory, o.slot, max(o.durablePlace, 0))
 	return l, nil
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"unicode"
 
 	"golang.org/x/sys/unix"
 )
@@ -60,7 +61,7 @@ func ownerOf(info os.FileInfo) (uid, gid int) {
 
 // checkAccess returns ErrOwner for the first file of a data directory that this process cannot
 // access, since its log could never be opened. It ignores foreign files, and those that a repair
-// has set aside.
+// has set aside. Of a log's numbered files, it checks only the newest of each kind.
 func checkAccess(data string) error {
 	for _, name := range []string{"", lockName, identityName, registerName, replicasName} {
 		if err := mayUse(data, name, true); err != nil {
@@ -87,13 +88,24 @@ func checkAccess(data string) error {
 		if firsts := segmentNames(names); len(firsts) > 0 {
 			written = append(written, segmentName(firsts[len(firsts)-1]))
 		}
-		for _, name := range names {
+		for i, name := range names {
+			if i+checkedFiles < len(names) && fileKind(name) == fileKind(names[i+checkedFiles]) {
+				continue
+			}
 			if err := mayUse(data, filepath.Join(replica, name), slices.Contains(written, name)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// fileKind returns the part of a name before its first digit.
+func fileKind(name string) string {
+	if i := strings.IndexFunc(name, unicode.IsDigit); i >= 0 {
+		return name[:i]
+	}
+	return name
 }
 
 // mayUse returns ErrOwner, with the file's owner and a remedy, if this process cannot read a file

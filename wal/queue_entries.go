@@ -112,6 +112,9 @@ func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
 	l.mu.Unlock()
 	for i >= 0 && from <= last {
 		i = l.nextWithOffsets(i)
+		if v, _ := l.viewAt(i); v.index == nil && v.known && v.bounds.queueBytes == 0 {
+			return max(from, v.first), nil // a scan would find nothing to skip
+		}
 		v, ok, err := l.indexed(i)
 		if !ok {
 			return from, err

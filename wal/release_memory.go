@@ -21,6 +21,20 @@ func (l *Log) Rest() error {
 	if err := l.fenceJournal(); err != nil {
 		return err
 	}
+	defer l.storeTerms(l.checkpointed) // the log may get its second segment
+	return l.rest()
+}
+
+// prepareStart leaves little to read for the next opening of a log that is synced and about to close.
+func (l *Log) prepareStart() error {
+	defer l.storeTerms(l.checkpointed)
+	last := l.segments[len(l.segments)-1]
+	if last.size <= restBytes || !l.level.reached(SteadyStateLevel) {
+		return nil
+	}
+	if l.tail == nil {
+		return l.beginEmptySegment()
+	}
 	return l.rest()
 }
 
@@ -87,7 +101,8 @@ func (l *Log) wake() error {
 }
 
 // maxListedSegments is the number of segments up to which listing the directory is cheaper than avoiding that.
-const maxListedSegments = 128
+// After a start, the listing would read every inode from the device.
+const maxListedSegments = 16
 
 // openTail opens the log for appending.
 func (l *Log) openTail() error {

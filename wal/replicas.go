@@ -128,6 +128,7 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
+		d.opened[r] = true
 		delete(d.failures, r)
 		l.onRelease = func(poison error, durable id.Index) { d.release(r, poison, durable) }
 		return l, nil
@@ -158,6 +159,7 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 		level: &d.level, indexCache: &d.indexCache, journal: d.journal, pacer: d.pacer,
 	}
 	o.failure, o.hasFailure = d.failures[r]
+	o.firstOpen = !d.opened[r]
 	o.namesDurable = d.fresh[r] || d.namesDurable
 	delete(d.fresh, r)
 	return o, nil
@@ -222,6 +224,7 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 	d.register.ids[r] = record
 	delete(d.fresh, r)
 	delete(d.failures, r)
+	delete(d.opened, r)
 	d.mu.Unlock()
 	d.journal.forget(r)
 	return nil

@@ -3,6 +3,7 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -11,13 +12,13 @@ import (
 
 // termFinder finds the first index of each term in a log, by binary search over the segments. Terms
 // never decrease, so there is no other term between two segments that start with the same one, and
-// a log with few terms needs few reads.
+// a log with few terms needs few reads. It searches only the part that the terms file does not cover.
 //
 // If the start of a segment is corrupt, the next valid entry is used, even from a later segment. If
 // a term may have begun inside corrupt bytes, the terms are unknown, which is amnesia.
 type termFinder struct {
 	*opening
-	found  []partitions.TermStart
+	found  termStarts
 	damage *partitions.Damage // of a segment that had to be read
 }
 
@@ -30,7 +31,19 @@ type start struct {
 // find lists the terms of the whole log: those before the surveyed segments, and then the survey's.
 func (t *termFinder) find() error {
 	surveyed := t.verdict.Terms
-	if t.lo > 0 && len(surveyed) > 0 {
+	switch stored := t.derived.terms; {
+	case t.lo == 0:
+	case stored != nil && t.firsts[t.lo] <= t.newest.Index+1:
+		t.found = slices.Clone(stored.through(t.firsts[t.lo] - 1))
+	case len(surveyed) == 0:
+	case stored != nil:
+		after, _ := slices.BinarySearch(t.firsts, t.newest.Index+1)
+		i := after - 1 // the segment with the checkpoint's entry
+		t.found = slices.Clone(stored.through(t.firsts[i]))
+		if err := t.between(i, start{index: t.firsts[i], term: t.found.last()}, t.lo, t.surveyed()); err != nil {
+			return err
+		}
+	default:
 		first, err := t.first(0)
 		if err != nil {
 			return err
@@ -125,7 +138,7 @@ func (t *termFinder) within(i int, next start) error {
 		return err
 	}
 	w := walk(t.owner, s.Bytes, s.First)
-	var last id.Term // of the entry before
+	last := t.found.last() // of the entry before
 	take := func(index id.Index, term id.Term, gap bool) {
 		if gap {
 			kind := partitions.DamageHole
