@@ -293,7 +293,7 @@ func (c *compactionRunner) describe(status *partitions.Status) {
 	s.Waiting = c.stallReason()
 }
 
-// prepareTrim reads the entries that a trim after a pass drops, so that appends need not wait for that.
+// prepareTrim finds the new base of a trim after a pass, so that appends need not wait for that.
 func (c *compactionRunner) prepareTrim(t *partitions.Trim) {
 	began, bytes := c.seams.Clock.Now().Elapsed, int64(0)
 	c.host.runJob(WorkCompact, "prepare trim", func(j job) (err error) {

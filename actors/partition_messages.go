@@ -161,6 +161,9 @@ func (p *partition) carryOutReplica() {
 	if len(out.Writes) > 0 {
 		p.storage.submit(writeRequest{instance: p.instance, writes: out.Writes})
 	}
+	if len(out.Summaries) > 0 {
+		p.saveSummaries(out.Summaries)
+	}
 	if out.Checkpoint != nil {
 		p.saving++
 		p.storage.submit(saveRequest{instance: p.instance, checkpoint: out.Checkpoint})

@@ -101,8 +101,18 @@ func (p *partition) persisted(m persisted) {
 	}
 }
 
-// prepareTrim reads the entries that a trim drops, so that appends need not wait for that. After an error,
-// storage reads them again and reports it.
+// saveSummaries stores the summaries of segments. Nothing waits for that.
+func (p *partition) saveSummaries(all []partitions.Summary) {
+	p.runJob(WorkBackground, "save summaries", func(j job) error {
+		for _, s := range all {
+			partitions.SummariesOf(j.log).Save(s)
+		}
+		return nil
+	}, func(error) {})
+}
+
+// prepareTrim finds the new base of a trim, so that appends need not wait for that. After an error,
+// storage tries again and reports it.
 func (p *partition) prepareTrim(t *partitions.Trim) {
 	p.runJob(WorkCompact, "prepare trim", func(j job) error {
 		_, err := t.Prepare(j.log)

@@ -262,6 +262,9 @@ func (s *storage) trim(o trimRequest) {
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
 		defer s.recoverPanic("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
+		if s.check {
+			o.trim.Check(log)
+		}
 		base, err := o.trim.Run(log)
 		switch {
 		case err == nil:

@@ -136,6 +136,7 @@ func (a *applied) moveStart(e Entry) error {
 // apply applies committed entries. Each must be passed once, in order.
 func (r *Replica) apply(entries []*pb.Entry) {
 	next, stable := r.applied.next, r.applied.stable()
+	r.summarizer.findEnd(r.applied.index)
 	for _, raw := range entries {
 		e := fromRaft(raw)
 		if e.Index != r.applied.index+1 {
@@ -144,6 +145,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		if e.Term != r.applied.term {
 			r.noteEpoch(e.Term, r.applied.next)
 		}
+		r.summarizer.beforeApply(&e)
 		r.applyEntry(e)
 	}
 	if r.applied.next > next || r.applied.stable() > stable {

@@ -142,6 +142,7 @@ type Replica struct {
 	queues       queueServer
 	transactions transactionWriter
 	tiering      Tiering
+	summarizer   summarizer
 
 	followerReads followerReads
 	choice        leaderChoice
@@ -196,6 +197,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
 	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	r.tiering = Tiering{replicaState: &r.replicaState, host: r, aborted: &r.aborted}
+	r.summarizer = summarizer{replicaState: &r.replicaState, store: SummariesOf(o.Log)}
 	r.followerReads = followerReads{
 		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
 		lease: readLease{opened: now.Elapsed, now: now.Elapsed},
@@ -234,11 +236,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	if len(r.applied.nodes) > 1 { // so that no election waits for this read, unless it fails now
 		r.applied.history.Fingerprint, r.applied.history.Since, _ = r.logCheck.fingerprintAt(r.applied.index)
 	}
-	if r.compactor.manifest.Through > 0 {
-		r.SaveCheckpoint() // the trim needs one
-	}
-	r.considerTrim() // a stop may have interrupted the last one
-	r.checkpointForTrim()
+	r.resumeTrim()
 	return r, nil
 }
 

@@ -199,6 +199,13 @@ type Trim struct {
 	compacted bool        // records below End are dropped, too
 	prepared  *Checkpoint // the new base, if Prepare has computed it
 	read      int64       // bytes of payload
+
+	terms    *raftLog  // a copy that has only the terms
+	maxIndex id.Index  // Below, before the trim was limited in size
+	mayWait  bool      // it may wait for a later kept state instead of replaying entries
+	awaits   id.Offset // result: the NextOffset of that state, if it waits
+	kept     bool      // result: the new base is a kept state
+	short    bool      // result: more segments could go than that state covers
 }
 
 // Read is a fetch of batches that are too old for the tail cache. The replica's owner calls Run in
@@ -250,6 +257,8 @@ type Outbox struct {
 	Plan      *CompactionPlan // to be run in the background; then Planned
 	Polls     []Placed        // followers to ask for their compacted end; then Polled for each
 	Pull      *Pull
+
+	Summaries []Summary // to be saved in the log's SummaryStore, in the background
 
 	// Failed is set once, when the replica cannot continue, for example with ErrDamaged. All
 	// pending requests have been failed, and only Status and Close are useful afterwards.

@@ -94,12 +94,15 @@ func (l *tieredLog) FindTime(
 	return findTimeStep(l.Log, t, from, until)
 }
 
-// findExpiry is findTimeStep for retention. Tiered records expire in whole segments, so it needs at
+// findExpiry is findExpiryStep for both tiers. Tiered records expire in whole segments, so it needs at
 // most the manifest. If that is missing, the search ends at once.
 func (s *Survey) findExpiry(log Log) (at id.Offset, stamp id.Timestamp, found bool, err error) {
 	l, tiered := log.(*tieredLog)
-	if !tiered || s.from >= l.view.State.End {
-		return findTimeStep(log, s.cutoff, s.from, s.graced)
+	if !tiered {
+		return findExpiryStep(log, s.cutoff, s.from, s.graced)
+	}
+	if s.from >= l.view.State.End {
+		return findExpiryStep(l.Log, s.cutoff, s.from, s.graced)
 	}
 	switch segment, miss := l.view.FindSegment(s.cutoff, s.from); {
 	case miss != nil:
@@ -110,7 +113,7 @@ func (s *Survey) findExpiry(log Log) (at id.Offset, stamp id.Timestamp, found bo
 	case l.view.State.End >= s.graced:
 		return 0, 0, false, nil
 	}
-	return findTimeStep(l.Log, s.cutoff, l.view.State.End, s.graced)
+	return findExpiryStep(l.Log, s.cutoff, l.view.State.End, s.graced)
 }
 
 // startKeeping is Log.StartKeeping over both tiers.

@@ -2,6 +2,7 @@ package partitions
 
 import (
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
@@ -18,7 +19,10 @@ type trimming struct {
 	start   id.Offset // the log start that the last Trim targeted
 	saved   id.Index  // the newest durable checkpoint at the last Trim
 	pending bool
-	partial bool // the last Trim was limited to trimBytes
+	partial bool  // the last Trim was limited to trimBytes
+	request *Trim // the pending Trim, unless a snapshot was installed since
+	// awaits is the offset of the kept state that the last Trim chose to wait for, or 0.
+	awaits id.Offset
 
 	compacted compactedTrim
 	pace      trimPace
@@ -50,9 +54,23 @@ func (r *Replica) considerTrim() {
 	if r.checkpoint.start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
 		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
 		t.pending, t.start, t.saved = true, r.checkpoint.start, r.checkpoint.saved
+		trim.maxIndex = trim.Below
+		trim.terms = &raftLog{first: r.log.first, last: r.log.last, base: r.log.base, terms: slices.Clone(r.log.terms)}
+		// Compaction promises to remove old values, and internal topics have size limits of their own.
+		trim.mayWait = t.pace.busy && r.full == nil && trim.required <= t.base.NextOffset && r.stateMachine == nil
 		r.limitTrim(&trim)
-		r.outbox.Trim = new(trim)
+		t.request = new(trim)
+		r.outbox.Trim = t.request
 	}
+}
+
+// resumeTrim requests the trim that is due when a replica opens.
+func (r *Replica) resumeTrim() {
+	if r.compactor.manifest.Through > 0 {
+		r.SaveCheckpoint() // the trim needs one
+	}
+	r.considerTrim() // a stop may have interrupted the last one
+	r.checkpointForTrim()
 }
 
 // tierTrimDelayTicks is how long a leader keeps tiered entries for a lagging follower. A snapshot
@@ -105,12 +123,21 @@ func (r *Replica) slowestFollower() id.Index {
 // Trimming reports whether a Trim is pending. No CompactionJob starts meanwhile.
 func (r *Replica) Trimming() bool { return r.trimming.pending }
 
+// finish ends the pending Trim.
+func (t *trimming) finish() {
+	if q := t.request; q != nil {
+		t.partial, t.awaits = t.partial || q.short, q.awaits
+		t.pace.busy = t.pace.busy || t.awaits != 0 // the wait ends with it
+	}
+	t.pending, t.request = false, nil
+}
+
 // Trimmed takes the result of Trim.Run.
 func (r *Replica) Trimmed(base *Checkpoint) {
 	if r.failure != nil {
 		return
 	}
-	r.trimming.pending = false
+	r.trimming.finish()
 	if base.Index < r.trimming.base.Index {
 		r.considerTrim()
 		r.checkpointForTrim()
@@ -134,9 +161,8 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 }
 
 // Run drops whole segments from the front of the log, and returns the new base, or the old one if
-// there is nothing to drop. It computes the new base by applying the dropped entries to the old
-// one, so it reads them once. Errors are the log's, or ErrDamaged if an entry to be dropped is
-// corrupt. That entry is then kept.
+// there is nothing to drop. It reads the dropped entries only if no summary has the new base.
+// Errors are the log's, or ErrDamaged if such an entry is corrupt. That entry is then kept.
 func (t *Trim) Run(log Log) (*Checkpoint, error) {
 	end, err := log.FrontEnd(t.limit(), t.Below)
 	if err != nil || end <= t.Base.Index {
@@ -144,9 +170,12 @@ func (t *Trim) Run(log Log) (*Checkpoint, error) {
 	}
 	base := t.prepared
 	if base == nil {
-		if base, err = t.advance(log, end); err != nil {
+		if base, err = t.findBase(log, end); err != nil {
 			return t.Base, fmt.Errorf("trim through entry %d: %w", end, err)
 		}
+	}
+	if base == t.Base {
+		return base, nil
 	}
 	if err := log.DropFront(base); err != nil {
 		return t.Base, fmt.Errorf("trim through entry %d: %w", end, err)
@@ -188,17 +217,5 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 			}
 		}
 	}
-	c := a.checkpoint()
-	c.RequiredEnd, c.Tier = t.requiredEnd(c), c.Tier.Newer(t.tier)
-	if !t.history {
-		c.History = History{}
-	}
-	if t.extended {
-		c.setGaps(t.gaps)
-		a.producers.saveTimes(c)
-	}
-	if stateMachine != nil {
-		c.Fold = stateMachine.Snapshot()
-	}
-	return c, nil
+	return t.baseOf(a.state(stateMachine)), nil
 }

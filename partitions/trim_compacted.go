@@ -59,8 +59,8 @@ func (t *compactedTrim) tick() bool {
 // Compacted reports whether the trim follows a pass or an upload.
 func (t *Trim) Compacted() bool { return t.compacted }
 
-// Prepare does the reading for Run, and returns how many bytes it read. Unlike Run it may be called
-// while the log is written. It returns 0 if there is nothing to drop.
+// Prepare does the reading for Run, and returns how many bytes it read, but at least 1. Unlike Run it
+// may be called while the log is written. It returns 0 if there is nothing to drop.
 func (t *Trim) Prepare(log Log) (bytes int64, err error) {
 	if store := StoreOf(log); store != nil && t.compacted {
 		if err := store.Roll(t.End); err != nil {
@@ -72,7 +72,7 @@ func (t *Trim) Prepare(log Log) (bytes int64, err error) {
 	if err != nil || end <= t.Base.Index {
 		return 0, err
 	}
-	t.prepared, err = t.advance(log, end)
+	t.prepared, err = t.findBase(log, end)
 	return max(1, t.read), err
 }
 

@@ -30,13 +30,17 @@ func (p *trimPace) tick(applied id.Index) bool {
 
 // trimDelayed reports whether a trim may be waiting for the partition to stop being busy.
 func (r *Replica) trimDelayed() bool {
-	return r.trimming.pace.busy && r.applied.logStart > r.checkpoint.start
+	return r.trimming.pace.busy && (r.applied.logStart > r.checkpoint.start || r.trimming.awaits != 0)
 }
 
 // tickTrim resumes the trims that were delayed.
 func (r *Replica) tickTrim() {
 	t := &r.trimming
 	if t.pace.tick(r.applied.index) {
+		if t.awaits != 0 { // replay instead
+			t.awaits, t.start, t.saved, t.compacted.below = 0, 0, 0, 0
+			r.considerTrim()
+		}
 		r.checkpointForTrim()
 	}
 	if t.compacted.tick() {
@@ -55,7 +59,14 @@ func (r *Replica) checkpointForTrim() {
 // trimDue reports whether files can go and should not wait for a regular checkpoint.
 func (r *Replica) trimDue() bool {
 	t := &r.trimming
-	return (r.full != nil || !t.pace.busy && !t.pending && r.checkpoint.pending == 0) && r.startFreesFile()
+	waits := t.pace.busy || t.pending || r.checkpoint.pending != 0
+	return (!waits || r.full != nil || r.startFreesCompacted()) && r.startFreesFile()
+}
+
+// startFreesCompacted reports whether the first compacted segment waits only for a checkpoint.
+func (r *Replica) startFreesCompacted() bool {
+	all := r.compactor.manifest.Segments
+	return len(all) > 0 && r.checkpoint.start < all[0].Next && all[0].Next <= r.applied.logStart
 }
 
 // startFreesFile reports whether a checkpoint with the applied log start may let a file go.
@@ -67,7 +78,7 @@ func (r *Replica) startFreesFile() bool {
 	if compacted := r.compactor.manifest.Segments; len(compacted) > 0 && compacted[0].Next <= start {
 		return true
 	}
-	if t.base == nil {
+	if t.base == nil || start < t.awaits && r.full == nil {
 		return false
 	}
 	below := r.applied.index

@@ -1,6 +1,6 @@
 package simulation
 
-// Bugs that delete records which the retention settings should keep. `make planted` looks for them.
+// Bugs that delete records or state which retention should keep. `make planted` looks for them.
 var plantedInRetention = []bug{
 	{
 		name: "retention.ms=-1 becomes a limit under compact,delete",
@@ -20,6 +20,16 @@ var plantedInRetention = []bug{
 		name:    "retention.bytes is a maximum",
 		changes: []change{{"partitions/tier_log.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
 		found:   []string{"deleted-too-much", "deleted-young"},
+	},
+	{
+		name:    "a kept state lacks the clock",
+		changes: []change{{"partitions/summary.go", "		s.debt = stateSpacing", "		summary.State.Clock = 0\n		s.debt = stateSpacing"}},
+		found:   []string{"replica: a kept state must equal the replayed state"}, nodes: "1", faults: "none",
+	},
+	{
+		name:    "a kept state in a file lacks the voters",
+		changes: []change{{"partitions/summary.go", "		s.debt = stateSpacing", "		summary.State.Configuration.Voters = nil\n		s.debt = stateSpacing"}},
+		found:   []string{"replica: a kept state must equal the replayed state"}, disk: "real", nodes: "1", faults: "none",
 	},
 	{
 		name:    "records expire without a grace period",

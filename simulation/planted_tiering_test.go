@@ -10,7 +10,7 @@ var plantedInTiering = []bug{
 	},
 	{
 		name:    "a base checkpoint lacks the tier state that allowed the trim",
-		changes: []change{{"partitions/trim.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
+		changes: []change{{"partitions/trim_base.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
 		found:   []string{"tier-forgotten"}, workloads: "tiering",
 	},
 	{

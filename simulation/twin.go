@@ -43,6 +43,7 @@ type Twin struct {
 	phase     wal.Phase
 	terms     wal.KnownTerms     // Highest is not maintained
 	repairing *wal.SegmentRepair // of the segment that is being filled; nil when there is none
+	summaries map[id.Index]partitions.Summary
 }
 
 var _ partitions.Log = (*Twin)(nil)

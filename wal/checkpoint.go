@@ -101,6 +101,7 @@ type checkpoints struct {
 	indices   []id.Index // of the files named checkpoint, ascending
 	bases     []id.Index // of the files named base, ascending
 	aborted   []id.Index // of the files of aborted ranges, ascending
+	summaries summaryFiles
 	bytes     atomic.Int64
 	// damagedBase is the index of a base file that did not verify, or 0. While that is the base, a
 	// checkpoint file with the same index is its only intact copy.
@@ -112,7 +113,7 @@ func openCheckpoints(sys system, directory string, owner id.Replica, names []str
 	return &checkpoints{
 		sys: sys, directory: directory, owner: owner,
 		indices: indicesOf(names, checkpointPrefix), bases: indicesOf(names, basePrefix),
-		aborted: indicesOf(names, abortedPrefix),
+		aborted: indicesOf(names, abortedPrefix), summaries: summaryFiles{indices: indicesOf(names, summaryPrefix)},
 	}
 }
 

@@ -79,6 +79,7 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 		return l.poisoned("prefix truncation", err)
 	}
 	l.index.shrink()
+	l.summaries().sweep()
 	return nil
 }
 

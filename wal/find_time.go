@@ -8,19 +8,20 @@ import (
 
 // FindTime implements partitions.Log. It returns ErrDamaged if bytes that do not verify may have held the batch.
 func (l *Log) FindTime(t id.Timestamp, from, until id.Offset) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	return l.findTime(t, from, until, unlimited())
+	return l.findTime(t, from, until, unlimited(), l.timeInSegment)
 }
 
 // FindTime implements partitions.SegmentIndex.
 func (x *segmentIndex) FindTime(
 	t id.Timestamp, from, until id.Offset, maxBytes int64,
 ) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	return x.log.findTime(t, from, until, &scanBudget{bytes: maxBytes})
+	return x.log.findTime(t, from, until, &scanBudget{bytes: maxBytes}, x.log.timeInSegment)
 }
 
 // findTime reads only the segment with the result, and those before it whose bounds are unknown.
 func (l *Log) findTime(
 	t id.Timestamp, from, until id.Offset, budget *scanBudget,
+	inSegment func(i int, t id.Timestamp, from id.Offset) (span, bool, error),
 ) (at id.Offset, stamp id.Timestamp, found bool, err error) {
 	if err := l.beginRead(); err != nil {
 		return 0, 0, false, err
@@ -59,7 +60,7 @@ func (l *Log) findTime(
 		case b.hasOffsets && b.base >= until:
 			return 0, 0, false, nil
 		case b.hasOffsets && b.newest >= t:
-			if s, ok, err := l.timeInSegment(i, t, from); err != nil || ok {
+			if s, ok, err := inSegment(i, t, from); err != nil || ok {
 				return max(s.base, from), s.newest, ok && s.next <= until, err
 			}
 		}

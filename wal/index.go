@@ -19,6 +19,7 @@ const pointBytes = 16 << 10
 type sparse struct {
 	points []point
 	marks  []mark
+	expiry expiryTable
 	bounds
 }
 
@@ -87,6 +88,7 @@ func (x *sparse) add(at int64, index id.Index, s span) {
 	}
 	x.next, x.newest = s.next, max(x.newest, s.newest)
 	x.damagedEnd = false
+	x.expiry.add(s)
 }
 
 // scan indexes a whole segment. want is the index that must follow its last entry, 0 when that is not known.

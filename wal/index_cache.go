@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// indexCacheBytes holds the sparse indexes of at least 6 GiB of closed segments.
+// indexCacheBytes holds the sparse indexes of about 6 GiB of closed segments.
 const indexCacheBytes = 16 << 20
 
 // indexCache limits the memory of the sparse indexes of closed segments, for all logs of a directory.
@@ -25,7 +25,7 @@ type cachedIndex struct {
 
 // size includes the segment, which the cache keeps in memory after its log has dropped it.
 func (c cachedIndex) size() int {
-	return int(unsafe.Sizeof(c)+unsafe.Sizeof(*c.segment)+unsafe.Sizeof(*c.index)) +
+	return int(unsafe.Sizeof(c)+unsafe.Sizeof(*c.segment)+unsafe.Sizeof(*c.index)) + cap(c.index.expiry.closed) +
 		cap(c.index.points)*int(unsafe.Sizeof(point{})) + cap(c.index.marks)*int(unsafe.Sizeof(mark{}))
 }
 

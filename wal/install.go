@@ -59,6 +59,7 @@ func (l *Log) install(w *partitions.Write) error {
 		return err
 	}
 	l.index.shrink()
+	l.summaries().sweep()
 	s.Phase = PhaseBegun
 	return l.slots.renew(s)
 }

@@ -38,6 +38,9 @@ type keyedLog struct {
 	now     partitions.Moment
 	random  *rand.Rand
 	history []keyedRecord
+
+	checkpoints int // saved so far
+	replayed    int // entries that trims have read
 }
 
 // keyedLimits make a few kilobytes into several segments of several blocks.
@@ -81,7 +84,11 @@ func (k *keyedLog) settle() (err error) {
 				k.replica.Persisted(out.Writes[len(out.Writes)-1].Sequence)
 			}
 		}
+		for _, s := range out.Summaries {
+			k.log.Summaries().Save(s)
+		}
 		if out.Checkpoint != nil && err == nil {
+			k.checkpoints++
 			if err = k.log.SaveCheckpoint(out.Checkpoint); err == nil {
 				k.replica.CheckpointSaved(out.Checkpoint.Index)
 			}
@@ -98,10 +105,11 @@ func (k *keyedLog) settle() (err error) {
 }
 
 func (k *keyedLog) trim(t *partitions.Trim) error {
-	if t.Compacted() {
-		if _, err := t.Prepare(k.log); err != nil {
-			return err
-		}
+	if _, err := t.Prepare(replayCounter{k.log, &k.replayed}); err != nil {
+		return err
+	}
+	if k.log.level.reached(SteadyStateLevel) { // other tests accept losses
+		t.Check(k.log)
 	}
 	base, err := t.Run(k.log)
 	if err == nil {

@@ -147,6 +147,7 @@ func TestReleasedPlatform(t *testing.T) {
 	}
 	p := platform{store, current}
 	t.Run("standby", func(t *testing.T) { continueStandby(t, p) })
+	t.Run("trim", func(t *testing.T) { continueTrimming(t, p) })
 	t.Run("last", func(t *testing.T) { continuePlatform(t, p, Last, int(catalog.Demotions)) })
 	t.Run("level 15", func(t *testing.T) { continuePlatform(t, p, Level15, int(catalog.Tiering)) })
 }
