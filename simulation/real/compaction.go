@@ -2,12 +2,10 @@ package real
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -138,18 +136,10 @@ func (r *run) damageCompacted(ctx context.Context, b *broker) error {
 	at := r.random.IntN(len(damaged))
 	damaged[at] ^= 1 << r.random.IntN(8)
 	r.tracef(b.name, "flipped byte %d of %s", at, path)
-	if err := errors.Join(os.WriteFile(path, damaged, 0o644), b.start(ctx)); err != nil {
+	if err := os.WriteFile(path, damaged, 0o644); err != nil {
 		return err
 	}
-	return r.until(ctx, settleTimeout, errNotHealthy, func(context.Context, *client.Client) string {
-		switch now, err := os.ReadFile(path); {
-		case err != nil && !errors.Is(err, fs.ErrNotExist):
-			return err.Error()
-		case bytes.Equal(now, damaged):
-			return path + " is still corrupt"
-		}
-		return ""
-	})
+	return r.startDamaged(ctx, b, path, damaged)
 }
 
 // keyedHistoryName is the file that holds the history of the compacted topic after a failed run.

@@ -96,13 +96,32 @@ func (r *run) flip(ctx context.Context, b *broker) error {
 		}
 		at := r.random.Int64N(int64(float64(len(content)) * end))
 		r.tracef(b.name, "flipped byte %d of %s", at, path)
-		if err := flipByte(path, at, 1<<r.random.IntN(8)); err != nil {
+		bit := byte(1) << r.random.IntN(8)
+		if err := flipByte(path, at, bit); err != nil {
 			return err
 		}
 		r.report.Flipped++
-		break
+		content[at] ^= bit
+		return r.startDamaged(ctx, b, path, content)
 	}
 	return b.start(ctx)
+}
+
+// startDamaged starts a broker, and waits until it has repaired or removed a file that begins with
+// the damaged bytes. A start reads no old files, so that may take a whole pass of the scrub.
+func (r *run) startDamaged(ctx context.Context, b *broker, path string, damaged []byte) error {
+	if err := b.start(ctx, "--set", "data.scrub_every=15s"); err != nil {
+		return err
+	}
+	return r.until(ctx, settleTimeout, errNotHealthy, func(context.Context, *client.Client) string {
+		switch now, err := os.ReadFile(path); {
+		case err != nil && !errors.Is(err, os.ErrNotExist):
+			return err.Error()
+		case bytes.HasPrefix(now, damaged):
+			return path + " is still corrupt"
+		}
+		return ""
+	})
 }
 
 func flipByte(path string, at int64, bits byte) error {
