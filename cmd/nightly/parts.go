@@ -54,6 +54,9 @@ var parts = []part{
 		{"tiered-faults", "make bench-tiered ARGS=-rounds=0"},
 		{"cold-start", "make bench-volume ROWS=cold-start ARGS=-systems=troupe"},
 	}},
+	{"retention", []check{
+		{"retention-cuts", "make bench-volume ROWS=retention-cuts ARGS=-systems=troupe"}, // five rounds of ten
+	}},
 	{"tests", []check{{"test-long", "make tools test-long"}}},
 	{"race", []check{{"race", "make race"}}},
 	{"compatibility", []check{{"upgrades", "make upgrade-others"}, {"macos", "make check-macos"}}},

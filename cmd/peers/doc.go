@@ -4,7 +4,7 @@
 //
 //	peers kafka          throughput, CPU, latency and memory against Kafka
 //	peers report         the table and chart of `peers kafka`, from its results files
-//	peers volume         load, background work and a cold start on an emulated cloud volume
+//	peers volume         load, background work, retention and starts on an emulated cloud volume
 //	peers                Troupe and NATS JetStream, each with its own client
 //	peers small          hundreds of connections with one record in flight each
 //	peers compact        log compaction against Kafka's log cleaner

@@ -91,7 +91,7 @@ func (p *Process) AwaitListening(ctx context.Context, address string) error {
 			return fmt.Errorf("%s exited before listening on %s (%v); see %s", name, address, p.Cmd.ProcessState, p.logFile)
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not listening on %s: %w", name, address, ctx.Err())
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }

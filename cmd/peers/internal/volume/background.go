@@ -89,14 +89,11 @@ func runBeside(ctx context.Context, s *workload.Stream,
 
 // segments returns the large files of the replicas on the volume.
 func (r *volumeRun) segments() (paths []string) {
-	_ = fs.WalkDir(os.DirFS(r.data), "replicas", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil {
-			if info, err := entry.Info(); err == nil && info.Size() >= 1<<20 {
-				paths = append(paths, filepath.Join(r.data, name))
-			}
+	for path, size := range r.logFiles() {
+		if size >= 1<<20 {
+			paths = append(paths, path)
 		}
-		return nil // the broker may have deleted the file
-	})
+	}
 	return paths
 }
 

@@ -14,8 +14,8 @@ import (
 	"troupe/cmd/internal/launch"
 )
 
-// volumeBytesPerSecond is the bandwidth of the emulated volume.
-const volumeBytesPerSecond = 125e6
+// The limits of the emulated volume.
+const volumeBytesPerSecond, volumeIOPS, volumeGiB = 125e6, 3000, 8
 
 // deviceCounters describes what a device has done.
 type deviceCounters struct{ Operations, Flushes, ReadBytes, WrittenBytes float64 }
@@ -31,6 +31,7 @@ type volume struct {
 	launch.System
 	program, fileSystem string
 	volatile, unlimited bool
+	gibibytes, iops     int
 
 	path      string // of the data directory, from outside the namespace
 	process   *exec.Cmd
@@ -52,11 +53,11 @@ func (v *volume) Prepare(ctx context.Context, brokers []launch.Broker, i int) (e
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return err
 	}
-	mbps, iops := fmt.Sprint(volumeBytesPerSecond/1e6), "3000"
+	mbps, iops := fmt.Sprint(volumeBytesPerSecond/1e6), fmt.Sprint(v.iops)
 	if v.unlimited {
 		mbps, iops = "1000000", "1000000000"
 	}
-	process := exec.Command(v.program, "-fs", v.fileSystem, "-gb", "8", "-mbps", mbps,
+	process := exec.Command(v.program, "-fs", v.fileSystem, "-gb", fmt.Sprint(v.gibibytes), "-mbps", mbps,
 		"-iops", iops, "-latency", "1ms", fmt.Sprint("-volatile=", v.volatile), data)
 	process.Stderr = os.Stderr
 	if v.requests, err = process.StdinPipe(); err != nil {

@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	loadTopic = "load"
 	// volumeRunTime limits a run, so background work that starves is an error.
 	volumeRunTime = 5 * time.Minute
 	// maxLocalBytes ends a run on the local disk early.
@@ -30,14 +31,20 @@ type volumeRun struct {
 	cluster *rig.Cluster
 	figures runFigures
 
-	volume *volume // nil on the local disk
-	data   string  // the first broker's data directory, as this process reaches it
-	topic  workload.Topic
-	stream *workload.Stream
+	volume  *volume // nil on the local disk
+	data    string  // the first broker's data directory, as this process reaches it
+	topic   workload.Topic
+	configs map[string]string // of the topic
+	stream  *workload.Stream
+	opened  time.Time // when every partition had its first records
 }
 
 func (r *volumeRun) run(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, volumeRunTime)
+	limit := volumeRunTime
+	if r.row.group == cutRows {
+		limit += time.Duration(r.plan.cuts) * cutTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	machine := bench.Watch()
 	err := r.row.measure(r, ctx)
@@ -61,6 +68,9 @@ func (r *volumeRun) start(ctx context.Context, brokers int, env ...string) error
 	var sys launch.System = troupe
 	if r.system.isKafka() {
 		k := &rig.Kafka{Cache: r.plan.cache}
+		if r.row.group == retentionRows {
+			k.Extra = kafkaRetention
+		}
 		jars, err := k.Fetch(ctx)
 		if err != nil {
 			return err
@@ -69,8 +79,15 @@ func (r *volumeRun) start(ctx context.Context, brokers int, env ...string) error
 	}
 	if r.plan.fileSystem != localDisk {
 		r.volume = &volume{
-			System: sys, program: r.plan.program, fileSystem: r.plan.fileSystem, volatile: r.row.group == startRows,
-			unlimited: r.system.name == unlimitedSystem,
+			System: sys, program: r.plan.program, fileSystem: r.plan.fileSystem, volatile: r.row.cutsPower(),
+			unlimited: r.system.name == unlimitedSystem, iops: volumeIOPS, gibibytes: volumeGiB,
+		}
+		switch r.row.group {
+		case expiryRows:
+			r.volume.iops = r.row.partitions
+		case retentionRows: // with room for a broker that deletes nothing
+			writing := r.plan.warmUpOf(r.system) + 2*r.plan.duration + r.plan.settle
+			r.volume.gibibytes = max(volumeGiB, int(writing.Seconds()*volumeBytesPerSecond/1e9)+2)
 		}
 		sys = r.volume
 	} else if err := rig.CheckFreeSpace(r.plan.directory); err != nil {
@@ -90,7 +107,7 @@ func (r *volumeRun) start(ctx context.Context, brokers int, env ...string) error
 
 // open creates the row's topic on the first broker, and connects its clients.
 func (r *volumeRun) open(ctx context.Context) (err error) {
-	r.topic = workload.Topic{Name: "load", Partitions: r.row.partitions, Replicas: 1}
+	r.topic = workload.Topic{Name: loadTopic, Partitions: r.row.partitions, Replicas: 1, Configs: r.configs}
 	if len(r.cluster.Seeds) > 1 {
 		r.topic.Broker = r.cluster.Seeds[0]
 	}
@@ -99,7 +116,7 @@ func (r *volumeRun) open(ctx context.Context) (err error) {
 	}
 	r.stream, err = workload.Streaming(r.row.partitions, r.row.rate).OpenStream(ctx, r.cluster.Seeds, r.topic.Name)
 	if err == nil {
-		r.stream.Window = r.plan.window
+		r.stream.Window, r.opened = r.plan.window, time.Now()
 	}
 	return err
 }

@@ -21,8 +21,11 @@ import (
 	"troupe/cmd/troupe/bench"
 )
 
-// The groups of rows. Only loadRows also run with Kafka and on the local disk.
-const loadRows, backgroundRows, startRows = "load", "background", "start"
+// The groups of rows, each with a table of its own. Only loadRows also run on the local disk.
+const (
+	loadRows, backgroundRows, startRows             = "load", "background", "start"
+	retentionRows, expiryRows, restartRows, cutRows = "retention", "expiry", "restart", "cuts"
+)
 
 const (
 	localDisk = "local"
@@ -54,6 +57,12 @@ var volumeRows = []volumeRow{
 	{"trim", backgroundRows, 48, 20e6, (*volumeRun).trim},
 	{"old-read", backgroundRows, 48, 20e6, (*volumeRun).oldRead},
 	{"cold-start", startRows, 2000, 20e6, (*volumeRun).coldStart},
+	{"retention-6", retentionRows, 6, 0, (*volumeRun).retention},
+	{"retention-48", retentionRows, 48, 0, (*volumeRun).retention},
+	{"expiry-750", expiryRows, 750, 750 * workload.StreamRecordBytes, (*volumeRun).expiry},
+	{"expiry-3000", expiryRows, 3000, 3000 * workload.StreamRecordBytes, (*volumeRun).expiry},
+	{"restart", restartRows, 48, 0, (*volumeRun).restart},
+	{"retention-cuts", cutRows, 0, 0, (*volumeRun).retentionCuts},
 }
 
 // volumeSystem is Kafka, or a binary of Troupe.
@@ -66,8 +75,8 @@ type volumePlan struct {
 	program, fileSystem, cache, directory string
 	systems                               []volumeSystem
 	rows                                  []volumeRow
-	rounds                                int
-	duration, warmUp, kafkaWarmUp         time.Duration
+	rounds, cuts                          int
+	duration, warmUp, kafkaWarmUp, settle time.Duration
 	backlogMB, window                     int64
 	profile                               time.Duration
 }
@@ -86,8 +95,11 @@ func parseVolume(arguments []string) (p volumePlan, err error) {
 	flags.DurationVar(&p.duration, "duration", 30*time.Second, "duration of a measurement")
 	flags.DurationVar(&p.warmUp, "warm-up", 3*time.Second, "duration of Troupe's load before a measurement")
 	flags.DurationVar(&p.kafkaWarmUp, "kafka-warm-up", 20*time.Second, "duration of Kafka's load before a measurement")
+	flags.DurationVar(&p.settle, "settle", 15*time.Second, "how long retention deletes before a measurement")
+	flags.IntVar(&p.cuts, "cuts", 10, "number of power cuts in a run of retention-cuts")
 	flags.Int64Var(&p.window, "window", workload.StreamWindow, "max records between the producers and the consumer")
-	flags.Int64Var(&p.backlogMB, "backlog", 1000, "MB of old records for the background work")
+	flags.Int64Var(&p.backlogMB, "backlog", 1000,
+		"MB of old records for the background work; restart stores 0.2 and 2 times as much")
 	flags.DurationVar(&p.profile, "profile", 0,
 		"save Troupe's CPU and allocation profiles of this duration, from the start of each measurement")
 	if err := flags.Parse(arguments); err != nil {
@@ -99,6 +111,8 @@ func parseVolume(arguments []string) (p volumePlan, err error) {
 	case p.rounds < 1 || p.duration <= 0 || min(p.warmUp, p.kafkaWarmUp, p.profile) < 0 || p.profile%time.Second != 0:
 		return p, errors.New("-rounds and -duration must be positive, no duration may be negative, " +
 			"and -profile must be whole seconds")
+	case p.settle < 0 || p.settle > maxLoadTime || p.cuts < 1 || p.cuts > 10_000:
+		return p, fmt.Errorf("-settle must be 0s to %v, and -cuts 1 to 10000", maxLoadTime)
 	case p.window < 1 || p.window > 100_000:
 		return p, errors.New("-window must be 1 to 100000")
 	case p.backlogMB < 300 || p.backlogMB > 3000:
@@ -166,8 +180,10 @@ func (r volumeRow) matches(word string) bool {
 	return word == "all" || word == r.name || word == r.group
 }
 
+func (r volumeRow) cutsPower() bool { return r.group == startRows || r.group == cutRows }
+
 func volumeRowNames() string {
-	names := []string{"all", loadRows, backgroundRows}
+	names := []string{"all", loadRows, backgroundRows, retentionRows, expiryRows}
 	for _, row := range volumeRows {
 		names = append(names, row.name)
 	}
@@ -176,7 +192,7 @@ func volumeRowNames() string {
 
 func (p *volumePlan) entrants(row volumeRow) []volumeSystem {
 	return slices.DeleteFunc(slices.Clone(p.systems), func(s volumeSystem) bool {
-		return s.isKafka() && row.group != loadRows
+		return s.isKafka() && (row.group == backgroundRows || row.cutsPower())
 	})
 }
 
