@@ -11,10 +11,6 @@ import (
 )
 
 const (
-	// By default the journal takes 1/128 of the disk, within these bounds.
-	minDefaultJournalBytes = 2 << 20
-	maxDefaultJournalBytes = 128 << 20
-	minJournalBytes        = 64 << 10
 	// defaultJournalRecordBytes is about where writing the bytes twice takes a disk as long as one
 	// more fsync.
 	defaultJournalRecordBytes = 64 << 10
@@ -22,9 +18,6 @@ const (
 	defaultJournalAge = 30 * time.Second
 	// maxGroupBytes bounds the memory for records that wait.
 	maxGroupBytes = 8 << 20
-	// defaultJournalLogs bounds the time of a replay, which writes several files for each log and
-	// delays the start of all partitions.
-	defaultJournalLogs = 2048
 )
 
 // journal is the commit journal of a data directory: see the package comment. It is in one of three
@@ -38,13 +31,14 @@ const (
 // This file has the commit path. Locks are taken in the order admin, writing, mu. A log's lock may
 // be held when mu is taken, but not with the others.
 type journal struct {
-	dir         *Directory
-	sys         system // without the group: the journal's fdatasync waits for no other
-	fileBytes   int64
-	recordBytes int
-	maxMembers  int // new members are refused from here on, so only groups in progress exceed it
-	age         time.Duration
-	free        atomic.Int64 // bytes on the disk, as last measured
+	dir          *Directory
+	sys          system // without the group: the journal's fdatasync waits for no other
+	fileBytes    int64  // the size of a generation with few logs
+	maxFileBytes int64  // and with many; mu guards it
+	recordBytes  int
+	maxMembers   int // new members are refused from here on, so only groups in progress exceed it
+	age          time.Duration
+	free         atomic.Int64 // bytes on the disk, as last measured
 	// deferredBytes is the memory that the deferred frames of all logs hold.
 	deferredBytes atomic.Int64
 
@@ -128,9 +122,9 @@ type JournalStats struct {
 
 func newJournal(d *Directory, sys system, diskBytes int64) *journal {
 	o := &d.options
-	bytes := cmp.Or(o.JournalBytes, min(max(diskBytes/128, minDefaultJournalBytes), maxDefaultJournalBytes))
+	base, limit := journalFileSizes(o, diskBytes)
 	return &journal{
-		dir: d, sys: sys, fileBytes: wholeBlocks(max(bytes, minJournalBytes) / 2),
+		dir: d, sys: sys, fileBytes: base, maxFileBytes: limit,
 		recordBytes: cmp.Or(o.JournalRecordBytes, defaultJournalRecordBytes), age: cmp.Or(o.JournalAge, defaultJournalAge),
 		maxMembers: defaultJournalLogs, members: map[id.Replica]*journalMember{}, waiting: &journalGroup{}, idle: &journalGroup{},
 	}
@@ -221,6 +215,7 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 		j.saturation.pauses++
 		return nil, false
 	}
+	j.growGeneration()
 	if j.stall(g) {
 		return nil, false
 	}
@@ -280,6 +275,7 @@ func (j *journal) admit(g *journalGroup) bool {
 // rotate starts the next generation. writing and mu are held.
 func (j *journal) rotate() {
 	j.writer.rotate()
+	j.writer.fileBytes = j.fileBytes
 	j.current++
 	j.flusher.rotatedAt = j.flusher.now
 }

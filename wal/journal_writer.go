@@ -36,7 +36,7 @@ func growAligned(b []byte, n int) []byte {
 type journalWriter struct {
 	sys       system
 	direct    bool  // writes may bypass the page cache
-	fileBytes int64 // the max size of a file
+	fileBytes int64 // how much of its file the current generation may use
 	files     [2]*os.File
 	sizes     [2]int64    // durable; at least one block more than any group reaches
 	next      groupHeader // of the next group

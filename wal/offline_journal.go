@@ -15,7 +15,8 @@ import (
 // log as a replay would leave it, by laying the journal's records over the bytes that they read.
 // Only Repair replays the journal.
 
-// journalEntries is the max number of entries that a commit journal can hold.
+// journalEntries bounds the entries of one log that are durable only in the commit journal. They all
+// belong to one segment, so this also covers a journal that has grown for many logs.
 const journalEntries = maxDefaultJournalBytes / FrameOverhead
 
 // readJournal reads the data directory's commit journal, if it has one.

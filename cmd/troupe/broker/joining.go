@@ -55,6 +55,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if err := b.checkNotRefused(); err != nil {
 			return err
 		}
+		b.directory.FitJournal(availableMemory())
 		b.loadReservations()
 		if err := b.loadOwnSecret(); err != nil {
 			return err

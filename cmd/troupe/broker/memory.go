@@ -61,6 +61,15 @@ func memoryLimited() (limit int64, ok bool) {
 	return limit, limit < math.MaxInt64
 }
 
+// availableMemory returns Go's memory limit, or else the machine's memory, or 0 if that is unknown.
+func availableMemory() int64 {
+	if limit, limited := memoryLimited(); limited {
+		return limit
+	}
+	total, _ := memlimit.FromSystem() // 0 after an error
+	return int64(total)
+}
+
 // fitMemory reduces the total buffer space for clients to a quarter of the memory limit, if that is
 // smaller and no size is configured. The default maximum batch size shrinks with it.
 func fitMemory(c *config.Effective) {

@@ -1,0 +1,48 @@
+package wal
+
+const (
+	// By default the journal takes up to 1/128 of the disk. While few logs use it, it also stays
+	// within these bounds.
+	journalDiskShare       = 128
+	minDefaultJournalBytes = 2 << 20
+	maxDefaultJournalBytes = 128 << 20
+	minJournalBytes        = 64 << 10
+	// defaultJournalLogs bounds the time of a replay, which writes several files for each log and
+	// delays the start of all partitions.
+	defaultJournalLogs = 8192
+	// generationBytesPerLog lets a generation grow with its logs. Releasing it costs an fsync for each,
+	// so with a fixed size the journal would carry less, the more logs share it.
+	generationBytesPerLog = 64 << 10
+	// journalMemoryShare keeps that growth within 1/16 of the memory. A replay holds both files, and a
+	// list of their records that can be as large.
+	journalMemoryShare = 16
+)
+
+// journalFileSizes returns the max size of a journal file with few logs, and with any number of them.
+func journalFileSizes(o *Options, diskBytes int64) (base, limit int64) {
+	if o.JournalBytes != 0 {
+		base = wholeBlocks(max(o.JournalBytes, minJournalBytes) / 2)
+		return base, base
+	}
+	share := diskBytes / journalDiskShare
+	base = wholeBlocks(min(max(share, minDefaultJournalBytes), maxDefaultJournalBytes) / 2)
+	return base, max(base, min(wholeBlocks(share/2), defaultJournalLogs*generationBytesPerLog))
+}
+
+// FitJournal limits the commit journal's growth beyond 128 MiB, so that a replay fits into the given
+// memory.
+func (d *Directory) FitJournal(memoryBytes int64) {
+	j := d.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.maxFileBytes = max(j.fileBytes, min(j.maxFileBytes, wholeBlocks(memoryBytes/journalMemoryShare/2)))
+}
+
+// growGeneration raises the size of the current generation to what the members need, as far as the
+// free space stays ample. writing and mu are held.
+func (j *journal) growGeneration() {
+	if j.accepting {
+		wanted := min(int64(len(j.members))*generationBytesPerLog, j.maxFileBytes, wholeBlocks(j.free.Load()/8))
+		j.writer.fileBytes = max(j.writer.fileBytes, wanted)
+	}
+}
