@@ -64,7 +64,7 @@ func (n *Node) WatchLimits(usage func() []partitions.LimitUsage) { n.shared.brok
 
 // summarizeLimits updates what nearLimits returns. The ticker calls it.
 func (s *shared) summarizeLimits(routing *routingTable) {
-	all := routing.limitUsage()
+	all := s.appendScrubUsage(routing.limitUsage())
 	if usage := s.brokerLimits.Load(); usage != nil && s.level() >= catalog.Integrity {
 		all = append(all, (*usage)()...)
 	}

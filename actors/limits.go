@@ -53,7 +53,9 @@ type Limits struct {
 	// ScrubBytes is how many bytes of old segments are verified per second. The default, 0,
 	// disables scrubbing.
 	ScrubBytes int64
-	// ScrubEvery is the time between the starts of two scrub rounds over all logs. Rounds never
+	// ScrubAuto raises that rate as far as a pass needs to finish within ScrubEvery.
+	ScrubAuto bool
+	// ScrubEvery is the time between the starts of two scrub passes over all logs. Passes never
 	// overlap.
 	ScrubEvery time.Duration // default 24 h
 	// ScrubPatience is the timeout for scrubbing one segment. After it, the rest of that log is

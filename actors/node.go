@@ -180,6 +180,7 @@ func (h warningsOnly) WithGroup(name string) slog.Handler {
 // Requests for partitions that are not open yet are held. Start returns ErrOptions if the node was
 // started before or its name is taken.
 func (n *Node) Start(ready func(error)) error {
+	ready = n.shared.scrubState.noteStart(ready)
 	root := &root{shared: n.shared, routing: n.routing, members: n.options.Members, problems: n.Problems, catalogActor: n.newCatalogActor(ready), catalog: n.catalog}
 	props := n.shared.props(root, actor.WithGuardian(&supervisor{n.shared.log}))
 	if _, err := n.shared.system.Root.SpawnNamed(props, n.options.Name); err != nil {
@@ -210,7 +211,10 @@ func (n *Node) Yield(done func()) { n.shared.send(n.pid, yield{done: done}) }
 // Stop stops a started node and returns at once. It may be called once. The node accepts no more
 // requests, finishes those in flight within StopWait, saves a checkpoint of each replica and closes
 // the logs. Then it calls done.
-func (n *Node) Stop(done func()) { n.shared.send(n.pid, halt{done: done}) }
+func (n *Node) Stop(done func()) {
+	n.shared.scrubState.stopping.Store(true)
+	n.shared.send(n.pid, halt{done: done})
+}
 
 // Problems returns messages for operators: why partitions of this broker do not serve or are
 // under-replicated, and the results of Options.Problems. It is empty if the broker is healthy.

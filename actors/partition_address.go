@@ -21,6 +21,7 @@ type address struct {
 	requests        atomic.Uint64 // the last request number
 	ticking         atomic.Bool   // the replica needs ticks
 	cached          atomic.Int64  // bytes that the replica can drop from its cache
+	logBytes        atomic.Int64  // the size of the log at the last measureLog
 	tierBacklog     atomic.Int64  // see partitions.TierStatus.Backlog
 	retains         atomic.Bool   // the replica needs retain messages: its topic has a retention limit, or is compacted or tiered
 	ages            atomic.Bool   // the topic has a time limit, or the partition has a coordinator, whose state expires

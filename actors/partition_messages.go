@@ -30,6 +30,8 @@ func (p *partition) work(message any) {
 		}
 	case scrub:
 		p.scrub(m)
+	case measureLog:
+		p.measureLog()
 	case buildIndex:
 		p.buildIndex()
 	case jobEnded:

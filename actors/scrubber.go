@@ -1,63 +1,86 @@
 package actors
 
 import (
-	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
-	"troupe/partitions/compaction"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
+const (
+	// scrubReviewEvery is the min time between two saves of a pass, and two calculations of its rate.
+	scrubReviewEvery = time.Second
+	// scrubMeasureEvery is how often a pass asks the partitions for their sizes.
+	scrubMeasureEvery = time.Minute
+	// scrubOpenWait is for how long after it begins or resumes a pass waits for partitions to open.
+	scrubOpenWait = 10 * time.Minute
+)
+
+// scrubDisk is implemented by a Disk that stores the scrub's progress and knows its own load. See
+// wal.Directory for the methods.
+type scrubDisk interface {
+	LoadScrubProgress() partitions.ScrubProgress
+	SaveScrubProgress(partitions.ScrubProgress) error
+	Congested() bool
+}
+
 // scrubber is the actor that verifies old segments, one at a time across all partitions, at a
 // limited rate. It finds damage in data that clients do not read, while other replicas can still
-// repair it. Each round covers all logs, including idle ones.
+// repair it. Each pass covers all logs, including idle ones. After a restart it continues the
+// unfinished pass, or begins a new one.
 //
 // Invariant: at most one scrub is in flight, and its number is turn. Results with another number
 // are dropped.
 type scrubber struct {
 	*shared
-	routing *routingTable
-	self    *actor.PID
-	cancel  func()
-	left    []*address    // partitions left in this round; the first is being scrubbed
-	from    id.Index      // position in its log
-	offset  id.Offset     // position in its compacted segments, which come before the log
-	began   time.Duration // monotonic time at which the round started
-	turn    uint64
+	routing  *routingTable
+	disk     scrubDisk // nil if the disk does not implement it
+	self     *actor.PID
+	cancel   func()
+	progress partitions.ScrubProgress
+	turn     uint64
+	rate     int64 // bytes per second
+	// Monotonic times. beganAt is before the broker's start if the pass was resumed.
+	beganAt, requestedAt, reviewedAt, measuredAt, waitUntil time.Duration
+
+	saving     bool // a save is in flight
+	unsaved    bool // another must follow it
+	saveFailed bool // the last one failed
 }
 
 // Messages to the scrubber.
 type (
-	// scrubRound starts a round over all logs.
-	scrubRound struct{ unlogged }
+	// scrubStart loads the progress, once the broker has started.
+	scrubStart struct{ unlogged }
+	// scrubPass begins or resumes a pass over all logs.
+	scrubPass struct {
+		unlogged
+		from partitions.ScrubProgress
+	}
 	// scrubStep signals that the next segment may be read.
 	scrubStep struct {
 		unlogged
 		turn uint64
 	}
-	// scrubbed reports that a partition has verified a segment.
+	// scrubbed reports that a partition has verified a segment, or is skipped.
 	scrubbed struct {
 		unlogged
-		turn   uint64
-		next   id.Index  // 0 at the end of the log, unless offset is set
-		offset id.Offset // the end of the segment, if it was a compacted one
-		bytes  int64
+		turn     uint64
+		more     bool // the partition continues at next
+		next     partitions.ScrubPosition
+		bytes    int64
+		timedOut bool
+	}
+	// scrubSaved reports the end of a save.
+	scrubSaved struct {
+		unlogged
+		err error
 	}
 )
-
-// scrub asks a partition to verify the segment at an index. While that is 0, the compacted segments
-// from offset on come first.
-type scrub struct {
-	unlogged
-	to     *actor.PID
-	turn   uint64
-	from   id.Index
-	offset id.Offset
-}
 
 // Receive handles the timers and the partitions' results.
 func (s *scrubber) Receive(c actor.Context) {
@@ -65,92 +88,137 @@ func (s *scrubber) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		s.self = c.Self()
-		s.cancel = s.sendAfter(s.limits.RestAfter, s.self, scrubRound{})
-	case scrubRound:
-		s.began, s.left, s.from, s.offset = s.seams.Clock.Now().Elapsed, s.routing.published.Load().addresses(), 0, 0
-		s.next()
+		s.disk, _ = s.seams.Disk.(scrubDisk)
+		s.cancel = s.sendAfter(s.limits.RestAfter, s.self, scrubStart{})
+	case scrubStart:
+		s.load()
+	case scrubPass:
+		s.begin(m.from)
 	case scrubStep:
 		if m.turn == s.turn {
 			s.next()
 		}
 	case scrubbed:
 		s.segmentDone(m)
+	case scrubSaved:
+		s.saved(m.err)
 	case *actor.Stopping:
 		s.cancel()
 	}
+}
+
+func (s *scrubber) load() {
+	switch {
+	case !s.scrubState.started.Load():
+		s.cancel = s.sendAfter(scrubReviewEvery, s.self, scrubStart{})
+	case s.disk == nil:
+		s.begin(partitions.ScrubProgress{})
+	default:
+		s.seams.Pool.Run(WorkBackground, func() {
+			var m scrubPass
+			defer func() { s.send(s.self, m) }()
+			defer s.recoverPanic("scrub progress", func(error) {})
+			m.from = s.disk.LoadScrubProgress()
+		})
+	}
+}
+
+func (s *scrubber) begin(from partitions.ScrubProgress) {
+	now := s.seams.Clock.Now().Elapsed
+	s.progress, s.rate = from, s.limits.ScrubBytes
+	s.beganAt, s.reviewedAt, s.waitUntil = now-from.Elapsed, now, now+scrubOpenWait
+	s.scrubState.completed.Store(int64(from.Completed))
+	s.scrubState.beganAt.Store(new(s.beganAt))
+	s.measure(now)
+	s.next()
+}
+
+// split returns the partitions that the pass has finished, and the others.
+func (s *scrubber) split() (done, left []*address) {
+	all := s.routing.published.Load().addresses()
+	i, _ := slices.BinarySearchFunc(all, s.progress.Partition, func(a *address, p id.Partition) int {
+		return a.partition.Compare(p)
+	})
+	return all[:i], all[i:]
 }
 
 // next requests the next segment. A partition that does not respond in time, because it is gone or
 // its disk hangs, is skipped.
 func (s *scrubber) next() {
 	s.turn++
-	if len(s.left) == 0 {
-		passed := s.seams.Clock.Now().Elapsed - s.began
-		s.cancel = s.sendAfter(max(s.limits.ScrubEvery-passed, s.limits.RestAfter), s.self, scrubRound{})
-		return
+	_, left := s.split()
+	switch now := s.seams.Clock.Now(); {
+	case s.scrubState.stopping.Load():
+	case len(left) == 0:
+		s.finish(now)
+	case left[0].opens.Load() != 0 && now.Elapsed < s.waitUntil:
+		s.cancel = s.sendAfter(scrubReviewEvery, s.self, scrubStep{turn: s.turn})
+	default:
+		if left[0].partition != s.progress.Partition {
+			s.progress.Partition, s.progress.Position = left[0].partition, partitions.ScrubPosition{}
+		}
+		s.requestedAt = now.Elapsed
+		s.send(left[0].pid, scrub{to: s.self, turn: s.turn, at: s.progress.Position})
+		s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn, timedOut: true})
 	}
-	s.send(s.left[0].pid, scrub{to: s.self, turn: s.turn, from: s.from, offset: s.offset})
-	s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn})
 }
 
-// minScrubPause applies even after a log with nothing to read. Visiting thousands of them without a
-// pause would keep all CPUs busy.
-const minScrubPause = time.Millisecond
-
-// segmentDone pauses in proportion to the bytes that were read, and then continues.
+// segmentDone advances the pass, which continues after a pause.
 func (s *scrubber) segmentDone(m scrubbed) {
-	if m.turn != s.turn {
+	if m.turn != s.turn || s.scrubState.stopping.Load() {
 		return
 	}
 	s.cancel()
 	s.turn++ // invalidates everything but the timer below
-	s.from, s.offset = m.next, m.offset
-	if m.next == 0 && m.offset == 0 {
-		s.left = s.left[1:]
+	now := s.seams.Clock.Now().Elapsed
+	s.progress.Position, s.progress.Elapsed = m.next, now-s.beganAt
+	if !m.more {
+		s.progress.Partition.Number++
+		s.progress.Position = partitions.ScrubPosition{}
 	}
-	pause := time.Duration(m.bytes) * time.Second / time.Duration(s.limits.ScrubBytes)
-	s.cancel = s.sendAfter(max(pause, minScrubPause), s.self, scrubStep{turn: s.turn})
+	if now-s.reviewedAt >= scrubReviewEvery {
+		s.reviewedAt = now
+		s.adjustRate(now)
+		s.save()
+	}
+	pause := minScrubPause
+	if !m.timedOut {
+		pause = scrubPause(m.bytes, s.rate, now-s.requestedAt, s.disk != nil && s.disk.Congested())
+	}
+	s.cancel = s.sendAfter(pause, s.self, scrubStep{turn: s.turn})
 }
 
-// scrub verifies one segment on the pool for the scrubber. It skips a replica that is not running,
-// whose problem is already known.
-func (p *partition) scrub(m scrub) {
-	if !p.running() {
-		p.send(m.to, scrubbed{turn: m.turn})
+// finish ends the pass, and schedules the next one.
+func (s *scrubber) finish(now partitions.Moment) {
+	s.progress = partitions.ScrubProgress{Completed: now.Time}
+	s.scrubState.completed.Store(int64(now.Time))
+	s.scrubState.beganAt.Store(nil)
+	s.save()
+	wait := max(s.limits.ScrubEvery-(now.Elapsed-s.beganAt), s.limits.RestAfter)
+	s.cancel = s.sendAfter(wait, s.self, scrubPass{from: s.progress})
+}
+
+// save stores the progress on the pool.
+func (s *scrubber) save() {
+	if s.unsaved = s.saving; s.saving || s.disk == nil || s.level() < catalog.SteadyState {
 		return
 	}
-	r := scrubbed{turn: m.turn}
-	p.runJob(WorkBackground, "scrub", func(j job) (err error) {
-		manifest := partitions.ManifestOf(j.log)
-		if i := manifest.Find(m.offset); m.from == 0 && i < len(manifest.Segments) {
-			s := manifest.Segments[i]
-			r.offset, r.bytes = s.Next, s.Size
-			if err := checkSegment(partitions.StoreOf(j.log), s, true); !errors.Is(err, compaction.ErrReplaced) {
-				return err
-			}
-			return nil
-		}
-		r.next, r.bytes, err = j.log.Scrub(m.from)
-		return err
-	}, func(err error) {
-		p.scrubbed(r.bytes, err)
-		p.send(m.to, r)
+	s.saving = true
+	progress := s.progress
+	s.seams.Pool.Run(WorkBackground, func() {
+		var m scrubSaved
+		defer func() { s.send(s.self, m) }()
+		defer s.recoverPanic("scrub progress", func(err error) { m.err = err })
+		m.err = s.disk.SaveScrubProgress(progress)
 	})
 }
 
-// scrubbed reports the result of a scrub. As after a failed read, a sole replica keeps serving the
-// rest of its log, and one with peers steps aside to be repaired.
-func (p *partition) scrubbed(bytes int64, err error) {
-	damaged := errors.Is(err, partitions.ErrDamaged)
-	p.meter.Scrubbed(bytes, damaged)
-	if err != nil && p.running() && p.readProblem() == "" {
-		what := "serving, but its old segments cannot be read: "
-		if damaged {
-			what = "serving, but the scrub found damaged data: "
-		}
-		p.reportProblem(fmt.Sprint(what, err))
+func (s *scrubber) saved(err error) {
+	if err != nil && !s.saveFailed {
+		s.log.Warn("cannot save the progress of the scrub; it will repeat work after a restart", "error", err)
 	}
-	if damaged {
-		p.stepAside(err)
+	s.saving, s.saveFailed = false, err != nil
+	if s.unsaved {
+		s.save()
 	}
 }

@@ -42,6 +42,7 @@ type shared struct {
 	throttle    moveThrottle
 	clocks      clocks
 	fence       fence
+	scrubState  scrubState
 	inflate     inflater
 	excerpts    excerpts
 	ahead       readAhead

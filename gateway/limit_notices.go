@@ -60,6 +60,8 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 	partitions.LimitConnections: {"client connections", connectionAdvice},
 	partitions.LimitAddressConnections: {"connections from one address", "at the limit, new ones are refused, and " +
 		"the address is logged; look for a client that leaks connections, or raise gateway.connections_per_address"},
+	partitions.LimitScrubSeconds: {"seconds spent on one pass of the scrub", "the scrub is behind, so corruption " +
+		"is found later; set data.scrub_bytes to auto, use a faster disk, or raise data.scrub_every"},
 }
 
 // limitNotices returns one notice for each limit that is nearly reached. It names the fullest place
@@ -82,7 +84,8 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 // limitPlace names what a limit applies to. It returns "" for a topic that was deleted.
 func limitPlace(state *catalog.State, view partitions.ClusterView, u partitions.LimitUsage) string {
 	switch t := state.Topics.At(u.Partition.Topic); {
-	case u.Limit == partitions.LimitConnections, u.Limit == partitions.LimitAddressConnections:
+	case u.Limit == partitions.LimitConnections, u.Limit == partitions.LimitAddressConnections,
+		u.Limit == partitions.LimitScrubSeconds:
 		at := slices.IndexFunc(view.Nodes, func(n partitions.NodeView) bool { return slices.Contains(n.NearLimits, u) })
 		return "broker " + view.Nodes[at].Node.String()
 	case u.Group != "":

@@ -9,6 +9,15 @@ import (
 	"troupe/partitions/id"
 )
 
+func TestScrubNoticeNamesTheBroker(t *testing.T) {
+	overdue := []partitions.LimitUsage{{Limit: partitions.LimitScrubSeconds, Used: 90, Max: 60}}
+	view := partitions.ClusterView{Nodes: []partitions.NodeView{{Node: 1}, {Node: 2, NearLimits: overdue}}}
+	got := limitNotices(catalog.NewStateMachine().State(), view, 9, 9)
+	if len(got) != 1 || !strings.HasPrefix(got[0], "broker 0000000000000002 has 90 seconds") {
+		t.Errorf("notices: %q", got)
+	}
+}
+
 func TestLimitNotices(t *testing.T) {
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{

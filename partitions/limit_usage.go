@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/tier"
 )
 
-// Limit identifies a limit on stored state or connections. The values are sent between brokers, and
-// are never reused.
+// Limit identifies a limit on stored state, connections or time. The values are sent between brokers,
+// and are never reused.
 type Limit uint8
 
 // The limits of one partition, of one coordinator, of the catalog, and of one broker.
@@ -48,6 +48,8 @@ const (
 
 	LimitConnections
 	LimitAddressConnections
+	// LimitScrubSeconds is the period in which a pass of the scrub should finish.
+	LimitScrubSeconds
 )
 
 var limitNames = [...]string{
@@ -80,6 +82,7 @@ var limitNames = [...]string{
 	LimitTieredSegments:         "tiered_segments",
 	LimitConnections:            "connections",
 	LimitAddressConnections:     "connections_per_address",
+	LimitScrubSeconds:           "scrub_seconds",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.

@@ -35,8 +35,8 @@ func (b *backgroundCalls) stop() {
 }
 
 // Close releases the directory. Every log must have been closed: otherwise it returns an error that
-// unwraps to ErrOpen. It waits for running calls of Space, CompactRegister, Abandoned and
-// DeleteAbandoned. Later calls of these, and of Open, change no file.
+// unwraps to ErrOpen. It waits for running calls of Space, CompactRegister, SaveScrubProgress,
+// Abandoned and DeleteAbandoned. Later calls of these, and of Open, change no file.
 func (d *Directory) Close() error {
 	d.mu.Lock()
 	open := len(d.open)

@@ -12,7 +12,20 @@ const maxStall = 3 * time.Second
 // mayStall reports whether commits should wait while the journal is full. mu is held.
 func (j *journal) mayStall() bool {
 	f := &j.flusher
-	return f.busy && f.now-f.fullAt < maxStall && (j.saturation.on.Load() || f.now < j.saturation.congestedUntil)
+	return f.busy && f.now-f.fullAt < maxStall && j.congested()
+}
+
+// congested implements Directory.Congested. mu is held.
+func (j *journal) congested() bool {
+	return j.saturation.on.Load() || j.flusher.now < j.saturation.congestedUntil
+}
+
+// Congested reports whether writes have lately had to queue at the device. It does no I/O.
+func (d *Directory) Congested() bool {
+	j := d.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.congested()
 }
 
 // stall reports whether a group has to wait for space. resume then restarts writeGroups. writing and mu

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 )
 
 // scrubBytes is the size of a scrub's reads.
@@ -61,6 +62,9 @@ func (l *Log) scrubSegment(from id.Index) (next id.Index, read int64, err error)
 		return v.want, 0, err
 	}
 	defer c.close()
+	if c.file != nil {
+		defer device.ReadOnce(c.file)()
+	}
 	c.shared = scrubPool.Get().(*[]byte)
 	defer scrubPool.Put(c.shared)
 	for {

@@ -33,7 +33,7 @@ type Data struct {
 	Reserve   int // disk space to keep free, in bytes; 0 means partitions.DefaultReserve
 	Syncs     int // max concurrent fsyncs and uncached reads
 	// ScrubBytes is the rate at which old segments are verified, in bytes per second; 0 disables
-	// the scrub. ScrubEvery is the time between passes.
+	// the scrub, and AutoRate fits a pass into ScrubEvery, the time between the starts of passes.
 	ScrubBytes int
 	ScrubEvery time.Duration
 	// CompactionBytes is the I/O of a compaction pass per second while producers are writing.

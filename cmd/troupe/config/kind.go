@@ -33,7 +33,7 @@ const (
 	Name            Kind = "NAME"
 	Bytes           Kind = "BYTES" // 1048576, 1MiB
 	Reserve         Kind = "auto|BYTES"
-	Rate            Kind = "off|BYTES"
+	Rate            Kind = "auto|off|BYTES"
 	Duration        Kind = "DURATION" // 50ms, 10s, 7d
 	Threshold       Kind = "off|DURATION"
 	Millis          Kind = "TIME" // a Duration in whole milliseconds
@@ -165,11 +165,15 @@ func (k Kind) readNumber(text string, into *int) error {
 		}
 		*into = int(n)
 	case Rate:
+		if text == "auto" {
+			*into = AutoRate
+			return nil
+		}
 		n, err := ParseBytes(text)
 		if text == "off" {
 			n, err = 0, nil
 		} else if err != nil || n == 0 || n > math.MaxInt32 {
-			return errors.New("must be off or a size from 1 to 2147483647 bytes, such as 4MiB")
+			return errors.New("must be auto, off or a size from 1 to 2147483647 bytes, such as 4MiB")
 		}
 		*into = int(n)
 	case Bytes:
@@ -197,6 +201,9 @@ func (k Kind) readNumber(text string, into *int) error {
 	return nil
 }
 
+// AutoRate is the value of a Rate that is set to auto.
+const AutoRate = -1
+
 // zeroWords are the spellings of 0 for the kinds in which it has a special meaning.
 var zeroWords = map[Kind]string{Reserve: "auto", Rate: "off"}
 
@@ -204,6 +211,9 @@ var zeroWords = map[Kind]string{Reserve: "auto", Rate: "off"}
 func (k Kind) numberText(n int) string {
 	switch k {
 	case Bytes, Reserve, Rate:
+		if k == Rate && n == AutoRate {
+			return "auto"
+		}
 		if word, ok := zeroWords[k]; ok && n == 0 {
 			return word
 		}

@@ -40,7 +40,7 @@ func load(t *testing.T, sources Sources) *Effective {
 func TestDefaults(t *testing.T) {
 	e := load(t, Sources{})
 	want := Config{
-		Data: Data{Directory: "./troupe-data", Syncs: 8, ScrubBytes: 4 << 20, ScrubEvery: day, CompactionBytes: 64 << 20,
+		Data: Data{Directory: "./troupe-data", Syncs: 8, ScrubBytes: AutoRate, ScrubEvery: day, CompactionBytes: 64 << 20,
 			AbandonedRetention: 7 * day},
 		Gateway:  Gateway{Address: "127.0.0.1:9642", CertificateName: "cn", Limits: gateway.Limits{}.WithDefaults()},
 		Kafka:    Kafka{Address: "127.0.0.1:9092", Addressing: "auto", CreateTopics: true},

@@ -36,9 +36,9 @@ var table = []Setting{
 		"never combine fsyncs into a syncfs call, which also waits for other programs' writes to the file system",
 		"false", func(c *Config) any { return &c.Data.DisableSyncfs }},
 	{"data.scrub_bytes", "", Rate,
-		"read rate, in bytes per second, of the scrub (a background check of old segments for corruption); set to " +
-			"off to disable",
-		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
+		"read rate, in bytes per second, of the scrub (a background check of old segments for corruption); auto " +
+			"fits a pass into data.scrub_every, at 4MiB or more; set to off to disable",
+		"auto", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
 	{"data.compaction_bytes", "", Bytes,

@@ -37,6 +37,13 @@ groups:
           summary: "The scrub found corrupt segments on broker {{ $labels.instance }}"
           next: "Check the disk, and run `troupe cluster status`. A replicated partition is repaired from its peers automatically. With replication factor 1, stop the broker, run `troupe log verify` and follow RECOVERY.md."
 
+      - alert: TroupeScrubBehind
+        expr: troupe_wal_scrub_overdue_seconds > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrub of broker {{ $labels.instance }} is {{ $value | humanizeDuration }} overdue, so corruption is found later"
+          next: "Set data.scrub_bytes to auto. If it already is, the disk has too little capacity to spare: use a faster one, or raise data.scrub_every."
+
       - alert: TroupeAbandonedReplicas
         expr: troupe_wal_abandoned_bytes > 0
         for: 1m

@@ -86,6 +86,16 @@ tests:
         eval_time: 10h
         exp_samples: [{labels: 'ALERTS{alertname="TroupeDamagedSegments", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
+  - name: scrub behind
+    interval: 1h
+    input_series:
+      - {series: 'troupe_wal_scrub_overdue_seconds{job="troupe", instance="bad"}', values: '0+3600x3'}
+      - {series: 'troupe_wal_scrub_overdue_seconds{job="troupe", instance="good"}', values: '0 0 600 0'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2h
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeScrubBehind", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
+
   - name: abandoned replicas
     interval: 1m
     input_series:

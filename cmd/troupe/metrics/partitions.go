@@ -60,6 +60,11 @@ var (
 		"Disk reserve. The broker rejects writes and new topics while free disk space is below this value.")
 	abandonedDesc = gauge("troupe_wal_abandoned_bytes",
 		"Size of the replicas that recoveries have abandoned, and that the broker keeps in aside/ for a limited time.")
+	scrubCompletedDesc = gauge("troupe_wal_scrub_completed_timestamp_seconds",
+		"When the scrub last completed a pass over all logs. It is 0 before the first, and until the scrub begins "+
+			"after a start.")
+	scrubOverdueDesc = gauge("troupe_wal_scrub_overdue_seconds",
+		"Time by which the scrub's current pass has exceeded data.scrub_every, or 0.")
 	levelDesc = gauge("troupe_actors_feature_level",
 		"Feature level of the cluster, as seen by this broker. "+
 			"`troupe cluster status` shows which brokers block an upgrade to the next level.")
@@ -84,7 +89,7 @@ var roles = []partitions.Role{
 func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicasDesc, followersDesc, lackedDesc, parkedDesc, uncommittedDesc, producersDesc, groupsDesc, groupMembersDesc, logBytesDesc, segmentsDesc,
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc,
-		abandonedDesc} {
+		abandonedDesc, scrubCompletedDesc, scrubOverdueDesc} {
 		to <- d
 	}
 	for _, d := range slices.Concat(compactionDescs, tieringDescs, transactionDescs, queueDescs) {
@@ -137,6 +142,9 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(totalDesc, float64(space.Total))
 	send(reserveDesc, float64(reserve))
 	send(abandonedDesc, float64(node.AbandonedBytes()))
+	completed, overdue := node.ScrubStatus()
+	send(scrubCompletedDesc, float64(completed)/1000)
+	send(scrubOverdueDesc, overdue.Seconds())
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
 	collectTiering(to, seen.Partitions, node.TierUsage())

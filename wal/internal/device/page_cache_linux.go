@@ -37,6 +37,15 @@ func isCached(f *os.File, b []byte, at int64) bool {
 // disableReadahead makes reads through f ask the device for no more than they need.
 func disableReadahead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) }
 
+// ReadOnce precedes a scan of a file that should not displace other data from the page cache. done
+// evicts the file, unless its beginning was cached before.
+func ReadOnce(f *os.File) (done func()) {
+	if isCached(f, make([]byte, 1), 0) {
+		return func() {}
+	}
+	return func() { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+}
+
 // StartRead asks the kernel to read a range into the page cache, and does not wait for that.
 func StartRead(r FileRange) {
 	if f, err := OpenForReading(r.Path); err == nil {

@@ -15,5 +15,8 @@ func WriteRange(*os.File, int64, int64) error { return errors.ErrUnsupported }
 func isCached(*os.File, []byte, int64) bool { return true }
 func disableReadahead(*os.File)             {}
 
+// ReadOnce does nothing.
+func ReadOnce(*os.File) (done func()) { return func() {} }
+
 // StartRead does nothing.
 func StartRead(FileRange) {}

@@ -1,0 +1,90 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// The file "scrub" holds a partitions.ScrubProgress, from feature level 21 on. Little endian:
+//
+//	 0       4        8         9      12          16      24          32        40
+//	+-------+--------+---------+------+-----------+-------+-----------+---------+
+//	| magic | crc32c | version | zero | partition | topic | completed | elapsed |
+//	+-------+--------+---------+------+-----------+-------+-----------+---------+
+//	 40       48           56      64           72      80
+//	+--------+------------+-------+------------+-------+
+//	| offset | end offset | index | last index | bytes |
+//	+--------+------------+-------+------------+-------+
+//
+// The checksum covers the bytes from 8 on. The file is overwritten in place and never fsynced: an
+// outdated or corrupt one only makes the scrub repeat work.
+const (
+	scrubProgressName    = "scrub"
+	scrubProgressMagic   = "\xF5TRU"
+	scrubProgressVersion = 1
+	scrubProgressBytes   = 80
+)
+
+func encodeScrubProgress(p partitions.ScrubProgress) []byte {
+	le, at := binary.LittleEndian, p.Position
+	b := append([]byte(scrubProgressMagic), 0, 0, 0, 0, scrubProgressVersion, 0, 0, 0)
+	b = le.AppendUint32(b, uint32(p.Partition.Number))
+	for _, v := range [...]uint64{
+		uint64(p.Partition.Topic), uint64(p.Completed), uint64(p.Elapsed),
+		uint64(at.Offset), uint64(at.EndOffset), uint64(at.Index), uint64(at.LastIndex), uint64(at.Bytes),
+	} {
+		b = le.AppendUint64(b, v)
+	}
+	le.PutUint32(b[4:], checksum(0, b[8:]))
+	return b
+}
+
+// parseScrubProgress returns the zero value if b is invalid. It ignores trailing bytes, which a save
+// does not remove.
+func parseScrubProgress(b []byte) partitions.ScrubProgress {
+	le := binary.LittleEndian
+	if len(b) < scrubProgressBytes || string(b[:4]) != scrubProgressMagic ||
+		le.Uint32(b[4:]) != checksum(0, b[8:scrubProgressBytes]) || le.Uint32(b[8:]) != scrubProgressVersion {
+		return partitions.ScrubProgress{}
+	}
+	return partitions.ScrubProgress{
+		Partition: id.Partition{Number: int32(le.Uint32(b[12:])), Topic: id.TopicID(le.Uint64(b[16:]))},
+		Completed: id.Timestamp(le.Uint64(b[24:])), Elapsed: time.Duration(le.Uint64(b[32:])),
+		Position: partitions.ScrubPosition{
+			Offset: id.Offset(le.Uint64(b[40:])), EndOffset: id.Offset(le.Uint64(b[48:])),
+			Index: id.Index(le.Uint64(b[56:])), LastIndex: id.Index(le.Uint64(b[64:])), Bytes: int64(le.Uint64(b[72:])),
+		},
+	}
+}
+
+// LoadScrubProgress returns what SaveScrubProgress stored, or the zero value if that is unreadable.
+func (d *Directory) LoadScrubProgress() partitions.ScrubProgress {
+	b, _ := os.ReadFile(filepath.Join(d.path, scrubProgressName)) // the checksum decides
+	return parseScrubProgress(b)
+}
+
+// SaveScrubProgress stores the scrub's progress without an fsync. Calls must not overlap.
+func (d *Directory) SaveScrubProgress(p partitions.ScrubProgress) error {
+	if !d.background.begin() {
+		return partitions.ErrClosed
+	}
+	defer d.background.end()
+	if err := d.checkPath(); err != nil {
+		return err
+	}
+	path := filepath.Join(d.path, scrubProgressName)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, modeIn(d.path))
+	if err != nil {
+		return err
+	}
+	if err = keepOwner(path); err == nil {
+		err = d.options.system.writeAt(f, encodeScrubProgress(p), 0)
+	}
+	return errors.Join(err, f.Close())
+}
