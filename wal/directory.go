@@ -50,7 +50,7 @@ type Options struct {
 	// NoSyncAll disables syncfs, whatever SyncAllFrom says.
 	NoSyncAll bool
 	// JournalBytes bounds both files of the commit journal together. It is at least 64 KiB. The default
-	// is 1/128 of the disk, from 2 to 128 MiB.
+	// is 1/128 of the disk, from 2 to 128 MiB, or to 1 GiB while thousands of logs use it.
 	JournalBytes int64
 	// JournalRecordBytes is the max size of a commit that goes to the journal: 64 KiB by default.
 	JournalRecordBytes int
@@ -94,6 +94,7 @@ func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 <<
 //	lives                       the last seen start of every other broker: peer_starts.go
 //	reservations                the incarnations that other brokers have reserved: reservations.go
 //	founded, fenced, refused    decisions about the whole directory: markers.go
+//	scrub                       how far the logs have been verified: scrub_progress.go
 //	spare                       space reserved for freeing a full disk: spare.go
 //	secret                      used for logins if the cluster has no secret: secret.go
 //	replicas/t7-p0-r12/         one replica's log: topic id, partition, replica id

@@ -387,8 +387,8 @@
 // records that index. The last group commit may then have made entries durable of which no trace
 // remains. So the last hole takes 2³¹ offsets for as many entries as one group commit can hold, and
 // the term is raised past as many elections. The end is also uncertain after the loss of the commit
-// journal, and the margin then includes as many entries as a journal of the largest default size
-// can hold.
+// journal, and the margin then includes as many entries as a journal of 128 MiB can hold. One log
+// has at most one segment of them in a journal of any size.
 //
 // That margin covers everything within the stated limit. A log whose lost end is indistinguishable
 // from a torn write is not a case for repair.
@@ -421,7 +421,7 @@
 //   - Removing entries: truncate.go removes a suffix, drop_front.go removes a deleted prefix, and
 //     install.go replaces the whole log with a snapshot.
 //   - Reading: reader.go reads entries and batches, read_buffers.go pools the buffers of fetches,
-//     and scrub.go verifies data that is not otherwise read.
+//     and scrub.go verifies data that is not otherwise read. scrub_progress.go stores its position.
 //   - Lookups: segment_table.go finds a segment by entry, size or time in logarithmic time,
 //     index_file.go stores the bounds of closed segments, and find_time.go uses both. index.go
 //     locates an entry within a segment, and index_cache.go limits the memory for that.
@@ -434,6 +434,7 @@
 //   - The commit journal: journal_format.go defines its format, journal_log.go decides what goes
 //     into it, journal.go forms the groups, journal_flush.go frees its space, and journal_replay.go
 //     and journal_recovery.go replay it. deferred.go and journal_behind.go defer appends.
+//     journal_size.go decides how large it grows.
 //   - Offline tools: offline_inspect.go inspects a log that no broker has open, offline_loss.go
 //     computes what its damage costs, offline_repair.go repairs it, and offline_compacted*.go do
 //     all three for compacted segments.
