@@ -83,7 +83,8 @@ type Limits struct {
 	AbortedRanges int
 	// Compaction sets the sizes of compaction passes and their output.
 	Compaction compaction.Limits
-	// TrimDelayTicks is how long a leader keeps compacted entries for a lagging follower; default 10 minutes.
+	// TrimDelayTicks is how long a leader keeps compacted entries for a lagging follower, and how
+	// long a trim waits for a kept state; default 10 minutes.
 	TrimDelayTicks int
 	// ComparisonHoldSeconds is how long comparisons can postpone compaction without a break; default 1 hour.
 	ComparisonHoldSeconds int

@@ -11,6 +11,9 @@ type SummaryStore interface {
 	// entry was dropped. last is 0 for the active segment. It does no I/O.
 	SegmentAt(index id.Index) (first, last id.Index)
 
+	// MayDropFirst reports whether Log.FrontEnd may find a segment. It never waits for the disk.
+	MayDropFirst(start id.Offset, below id.Index) bool
+
 	// Save stores the summary of a committed segment, if it can. No error affects the log.
 	Save(s Summary)
 

@@ -29,7 +29,7 @@ type trimming struct {
 }
 
 // trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
-// a large deletion is split into many trims.
+// a large deletion is split into many trims. A trim may exceed it to reach the next kept state.
 const trimBytes = 32 << 20
 
 // considerTrim requests a Trim once a checkpoint with a higher log start is durable, because a

@@ -5,7 +5,7 @@ import (
 )
 
 // compactedTrimBytes is how much of the log one Trim drops after a pass. Appends wait while the files
-// are removed.
+// are removed. Like trimBytes, it may be exceeded to reach a kept state.
 const compactedTrimBytes = 8 << 20
 
 // compactedTrim tracks the trims of entries whose records are in compacted or tiered segments.

@@ -11,9 +11,10 @@ const trimQuietTicks = 1000 / TickMillis
 
 // trimPace tracks whether a partition has been busy since its last trim.
 type trimPace struct {
-	busy  bool
-	index id.Index // the applied index at the last tick
-	quiet int      // ticks since index has changed
+	busy   bool
+	index  id.Index // the applied index at the last tick
+	quiet  int      // ticks since index has changed
+	waited int      // ticks of waiting for a kept state
 }
 
 // tick reports whether the partition has just stopped being busy.
@@ -36,7 +37,11 @@ func (r *Replica) trimDelayed() bool {
 // tickTrim resumes the trims that were delayed.
 func (r *Replica) tickTrim() {
 	t := &r.trimming
-	if t.pace.tick(r.applied.index) {
+	if t.awaits != 0 {
+		t.pace.waited++
+	}
+	if t.pace.tick(r.applied.index) || t.pace.waited > r.limits.TrimDelayTicks {
+		t.pace = trimPace{}
 		if t.awaits != 0 { // replay instead
 			t.awaits, t.start, t.saved, t.compacted.below = 0, 0, 0, 0
 			r.considerTrim()
@@ -81,14 +86,9 @@ func (r *Replica) startFreesFile() bool {
 	if t.base == nil || start < t.awaits && r.full == nil {
 		return false
 	}
-	below := r.applied.index
-	if store := r.compactor.store; store != nil {
-		first := store.FrontIndex(1)
-		if index := IndexOf(r.options.Log); index != nil && !index.Complete() {
-			return first <= below // FrontEnd might read the segment
-		}
-		below = min(below, first)
+	if store := r.summarizer.store; store != nil {
+		return store.MayDropFirst(start, r.applied.index)
 	}
-	end, err := r.options.Log.FrontEnd(start, below)
+	end, err := r.options.Log.FrontEnd(start, r.applied.index)
 	return err != nil || end > t.base.Index // the trim reports the error
 }

@@ -28,6 +28,12 @@ func (t twinSummaries) SegmentAt(index id.Index) (first, last id.Index) {
 	return t.segments[next-1].first, last
 }
 
+// MayDropFirst implements partitions.SummaryStore.
+func (t twinSummaries) MayDropFirst(start id.Offset, below id.Index) bool {
+	end, _ := t.FrontEnd(start, below) // 0 after an error
+	return end != 0
+}
+
 // Save implements partitions.SummaryStore.
 func (t twinSummaries) Save(s partitions.Summary) {
 	if t.summaries == nil {

@@ -213,6 +213,10 @@
 // corrupt record costs one scan of its segment. An offline repair builds a directory without the
 // file. A failed write to it is retried later, and does not poison the log.
 //
+// Summaries follow the same rules (summary.go). One is used only if its segment's entries, size,
+// offsets and newest timestamp match, and its state only if the term does too. A trim copies that
+// state into a base, which is durable before any segment is removed.
+//
 // # A full disk
 //
 // Freeing space itself takes space. On a completely full disk the steps keep their usual order: the
@@ -419,7 +423,8 @@
 //   - Opening and repair: open.go recovers a log after a crash. fill.go restores damaged entries,
 //     as planned by segment_repair.go.
 //   - Removing entries: truncate.go removes a suffix, drop_front.go removes a deleted prefix, and
-//     install.go replaces the whole log with a snapshot.
+//     install.go replaces the whole log with a snapshot. summary*.go and expiry.go let retention
+//     delete segments unread.
 //   - Reading: reader.go reads entries and batches, read_buffers.go pools the buffers of fetches,
 //     and scrub.go verifies data that is not otherwise read. scrub_progress.go stores its position.
 //   - Lookups: segment_table.go finds a segment by entry, size or time in logarithmic time,

@@ -72,6 +72,15 @@ func (s summaryStore) SegmentAt(index id.Index) (first, last id.Index) {
 	return l.segments[i].first, l.segments[i+1].first - 1
 }
 
+// MayDropFirst implements partitions.SummaryStore.
+func (s summaryStore) MayDropFirst(start id.Offset, below id.Index) bool {
+	l := s.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := l.segments[0]
+	return len(l.segments) > 1 && l.segments[1].first <= below+1 && (!first.known || first.bounds.next <= start)
+}
+
 // endingAt returns the position of the closed segment with the given last entry.
 func (s summaryStore) endingAt(last id.Index) (i int, ok bool) {
 	l := s.log
@@ -81,7 +90,8 @@ func (s summaryStore) endingAt(last id.Index) (i int, ok bool) {
 	return next - 1, next > 0 && l.segments[next].first == last+1
 }
 
-// Save implements partitions.SummaryStore.
+// Save implements partitions.SummaryStore. It omits an expiry table that is not in memory, because
+// a start must not scan a segment of every log.
 func (s summaryStore) Save(summary partitions.Summary) {
 	l := s.log
 	if !l.level.reached(SteadyStateLevel) || l.isPoisoned.Load() || l.beginRead() != nil {
@@ -92,9 +102,17 @@ func (s summaryStore) Save(summary partitions.Summary) {
 	if !ok {
 		return
 	}
-	if v, _, err := l.indexed(i); err == nil && !v.index.damaged {
-		s.append(v.first, summaryRecord{summaryKey(v), v.index.expiry.encode(), summary.State}.encode(l.owner))
+	v, _, err := l.bounded(i, unlimited())
+	if err != nil || v.bounds.damaged {
+		return
 	}
+	r := summaryRecord{segment: summaryKey(v), state: summary.State}
+	if v.index != nil && !v.index.damaged {
+		r.expiry = v.index.expiry.encode()
+	} else if _, saved := s.read(v, false); saved {
+		return // before a restart
+	}
+	s.append(v.first, r.encode(l.owner))
 }
 
 // append stores the record of the segment that begins at first.

@@ -169,6 +169,36 @@ func TestLargeStatesAreKeptRarely(t *testing.T) {
 	}
 }
 
+func TestWaitForAStateIsLimited(t *testing.T) {
+	k := newSummarizedLog(t)
+	k.fillSegments(20, 2100)
+	k.deleteBelow(2)
+	for tick := range partitions.DefaultLimits.TrimDelayTicks + 1 {
+		if k.log.front != 1 {
+			t.Fatalf("after %d ticks the files start at offset %d", tick, k.log.front)
+		}
+		if tick%19 == 0 {
+			k.fillSegments(1, 1)
+		}
+		k.replica.Tick(k.now.Elapsed)
+		must(t, k.settle())
+	}
+	if k.log.front != 2 {
+		t.Errorf("the files start at offset %d", k.log.front)
+	}
+}
+
+func TestSummaryAfterARestartScansNothing(t *testing.T) {
+	k := newTimedLog(t, SteadyStateLevel)
+	k.rising(2)
+	first, last := k.log.segments[0], k.log.segments[1].first-1
+	first.cached.Store(nil)
+	k.log.Summaries().Save(partitions.Summary{Last: last})
+	if _, saved := k.log.Summaries().Load(last); !saved || first.cached.Load() != nil {
+		t.Errorf("saved %t, scanned %t", saved, first.cached.Load() != nil)
+	}
+}
+
 func TestOldSegmentsAreReplayedOnce(t *testing.T) {
 	k := newTransactionLog(t, Options{}, 1)
 	k.directory.SetFeatureLevel(SteadyStateLevel - 1)
