@@ -57,6 +57,8 @@ type journal struct {
 	accepting bool
 	full      bool // both generations are in use, and the current one has no space left
 	closed    bool
+	reading   bool  // a replay reads the files, which takes too long for commits to wait
+	grownTo   int64 // the size of the larger file
 	// members are the replicas with records that may still be needed.
 	members map[id.Replica]*journalMember
 	// waiting is the next group. If it has commits, a writeGroups job is scheduled or running, unless
@@ -164,7 +166,7 @@ func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBy
 	}
 	g := j.waiting
 	// An empty file has space for any group, together with the headers that it repeats.
-	if j.full && !j.mayStall() ||
+	if j.reading || j.full && !j.mayStall() ||
 		int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
 		len(j.members)+len(g.commits) >= j.maxMembers && j.members[r.Replica] == nil {
 		j.stats.Overflows++

@@ -68,8 +68,8 @@ func (d *Directory) TickJournal(now time.Duration) {
 	}
 }
 
-// diskIsFull reports whether the journal has to give up its space. A replay needs some, too.
-func (j *journal) diskIsFull() bool { return j.free.Load() < 4*j.fileBytes }
+// diskIsFull reports whether the journal has to give up its space. A replay needs some, too. mu is held.
+func (j *journal) diskIsFull() bool { return j.free.Load() < 4*max(j.fileBytes, j.grownTo) }
 
 // mayCreate reports whether a journal that is off may be created. mu is held.
 func (j *journal) mayCreate() bool {
@@ -179,6 +179,7 @@ func (j *journal) create() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.writer, j.state, j.current, j.accepting, j.full = w, state, state.Generation, err == nil, false
+	j.grownTo = 0
 	return err
 }
 

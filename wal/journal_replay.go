@@ -289,6 +289,8 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 
 // read reads the journal while it is in use. A damaged one stops accepting commits. admin is held.
 func (j *journal) read() (*JournalContents, error) {
+	j.setReading(true)
+	defer j.setReading(false)
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	c, err := readJournal(j.dir.path, j.state)
@@ -312,6 +314,12 @@ func (j *journal) read() (*JournalContents, error) {
 		j.startMaintenance()
 	}
 	return c, nil
+}
+
+func (j *journal) setReading(on bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.reading = on
 }
 
 // isAbandoned reports whether a replica has records that must be replayed.

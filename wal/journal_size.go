@@ -44,5 +44,6 @@ func (j *journal) growGeneration() {
 	if j.accepting {
 		wanted := min(int64(len(j.members))*generationBytesPerLog, j.maxFileBytes, wholeBlocks(j.free.Load()/8))
 		j.writer.fileBytes = max(j.writer.fileBytes, wanted)
+		j.grownTo = max(j.writer.sizes[0], j.writer.sizes[1])
 	}
 }

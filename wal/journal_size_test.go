@@ -59,6 +59,33 @@ func TestJournalGrowsWithItsLogs(t *testing.T) {
 	}
 }
 
+func TestGrownJournalReturnsItsSpaceEarly(t *testing.T) {
+	r := newJournalRig(t, 3, Options{})
+	j := r.directory.journal
+	j.maxFileBytes = 1 << 20
+	for i := range 40 {
+		r.commit(i%3, 100)
+	}
+	j.free.Store(8 * j.fileBytes)
+	if r.age(); hasAnyFile(r.path, journalNames[:]...) {
+		t.Error("the grown files are kept")
+	}
+	r.commit(0, 100)
+	if r.age(); !r.directory.JournalStats().Active {
+		t.Error("no journal of the base size replaces them")
+	}
+	r.powerLoss().verify()
+}
+
+func TestCommitsDoNotWaitWhileTheJournalIsRead(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.directory.journal.setReading(true)
+	if !*r.submit(0, 100) {
+		t.Error("the commit waits for the journal")
+	}
+	r.powerLoss().verify()
+}
+
 func TestJournalTakesThousandsOfLogs(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	j := r.directory.journal
