@@ -51,7 +51,7 @@ type Limits struct {
 	// RestAfter is how long a log must be without writes before it releases its memory.
 	RestAfter time.Duration // default 15 s
 	// ScrubBytes is how many bytes of old segments are verified per second. The default, 0,
-	// disables scrubbing.
+	// disables scrubbing. -1 is short for ScrubAuto with 4 MiB.
 	ScrubBytes int64
 	// ScrubAuto raises that rate as far as a pass needs to finish within ScrubEvery.
 	ScrubAuto bool
@@ -214,6 +214,9 @@ var DefaultLimits = Limits{
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.
 func (l Limits) orDefaults() Limits {
+	if l.ScrubBytes == -1 {
+		l.ScrubBytes, l.ScrubAuto = minAutoScrubBytes, true
+	}
 	fields, defaults := reflect.ValueOf(&l).Elem(), reflect.ValueOf(DefaultLimits)
 	for i := range fields.NumField() {
 		if fields.Field(i).IsZero() {

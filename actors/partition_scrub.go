@@ -32,8 +32,9 @@ func (p *partition) measureLog() {
 // scrub verifies one segment on the pool for the scrubber. It skips a replica that is not running,
 // whose problem is already known.
 func (p *partition) scrub(m scrub) {
-	r := scrubbed{turn: m.turn, next: m.at}
+	r := scrubbed{turn: m.turn, next: m.at, place: partitions.ScrubFinding{Partition: p.partition, Position: m.at}}
 	if !p.running() {
+		r.skipped = true
 		p.send(m.to, r)
 		return
 	}
@@ -47,7 +48,7 @@ func (p *partition) scrub(m scrub) {
 		r.more, err = scrubSegment(j.log, &r.next)
 		return err
 	}, func(err error) {
-		r.bytes = r.next.Bytes - m.at.Bytes
+		r.bytes, r.failed = r.next.Bytes-m.at.Bytes, err != nil
 		p.scrubbed(r.bytes, err)
 		p.send(m.to, r)
 	})

@@ -3,6 +3,8 @@ package actors
 import "time"
 
 const (
+	// minAutoScrubBytes is the default for the lowest automatic rate: 16 reads per second.
+	minAutoScrubBytes = 4 << 20
 	// minScrubPause applies even after a log with nothing to read. Visiting thousands of them without a
 	// pause would keep all CPUs busy.
 	minScrubPause = time.Millisecond
@@ -48,7 +50,7 @@ func (s *scrubber) adjustRate(now time.Duration) {
 	if !s.limits.ScrubAuto {
 		return
 	}
-	done, left := s.split()
+	done, left := s.split(s.progress.Partition)
 	doneBytes, leftBytes := sumLogBytes(done), sumLogBytes(left)
 	rate := scrubRate(doneBytes+leftBytes, leftBytes-s.progress.Position.Bytes, s.progress.Elapsed, s.limits.ScrubEvery)
 	s.rate = max(rate, s.limits.ScrubBytes)

@@ -85,6 +85,30 @@ func TestScrubResumes(t *testing.T) {
 	}
 }
 
+func TestScrubFindingsOutlastRestarts(t *testing.T) {
+	w := newScrubWorld(t, Limits{ScrubBytes: 100}, catalog.SteadyState)
+	w.memory(w.topic, 0).bad[10], w.memory(w.topic, 1).bad[10] = true, true
+	w.pass(DefaultLimits.RestAfter + 40*time.Second)
+	for repaired, want := range []int{2, 1, 0} {
+		w.stop()
+		w.start()
+		if w.pass(DefaultLimits.RestAfter + time.Second); len(w.node.Problems()) != want {
+			t.Fatalf("after %d repairs: %q", repaired, w.node.Problems())
+		}
+		clear(w.memory(w.topic, repaired%2).bad)
+	}
+	if left := w.stored.progress.Findings[0]; left != (partitions.ScrubFinding{}) {
+		t.Errorf("a repaired segment is still listed: %+v", left)
+	}
+}
+
+func TestAutomaticScrubRunsByItself(t *testing.T) {
+	w := newScrubWorld(t, Limits{ScrubBytes: -1}, catalog.SteadyState)
+	if w.pass(DefaultLimits.RestAfter + time.Second); !w.completed() || !w.node.shared.limits.ScrubAuto {
+		t.Errorf("the pass is only at %+v", w.stored.progress)
+	}
+}
+
 func TestScrubWaitsForAnOpeningPartition(t *testing.T) {
 	w := newScrubWorld(t, Limits{ScrubBytes: 1000}, catalog.SteadyState)
 	all := w.node.routing.published.Load().addresses()

@@ -33,17 +33,19 @@ type scrubDisk interface {
 // repair it. Each pass covers all logs, including idle ones. After a restart it continues the
 // unfinished pass, or begins a new one.
 //
-// Invariant: at most one scrub is in flight, and its number is turn. Results with another number
-// are dropped.
+// Invariant: at most one scrub of the pass is in flight, and its number is turn. Results with another
+// number do not advance the pass.
 type scrubber struct {
 	*shared
-	routing  *routingTable
-	disk     scrubDisk // nil if the disk does not implement it
-	self     *actor.PID
-	cancel   func()
-	progress partitions.ScrubProgress
-	turn     uint64
-	rate     int64 // bytes per second
+	routing   *routingTable
+	disk      scrubDisk // nil if the disk does not implement it
+	self      *actor.PID
+	cancel    func()
+	progress  partitions.ScrubProgress
+	turn      uint64
+	rate      int64                     // bytes per second
+	skipped   int                       // partitions in this pass, since the start
+	unchecked []partitions.ScrubFinding // see recheck
 	// Monotonic times. beganAt is before the broker's start if the pass was resumed.
 	beganAt, requestedAt, reviewedAt, measuredAt, waitUntil time.Duration
 
@@ -56,8 +58,10 @@ type scrubber struct {
 type (
 	// scrubStart loads the progress, once the broker has started.
 	scrubStart struct{ unlogged }
-	// scrubPass begins or resumes a pass over all logs.
-	scrubPass struct {
+	// scrubPass begins the next pass over all logs.
+	scrubPass struct{ unlogged }
+	// scrubLoaded carries the progress of the previous run.
+	scrubLoaded struct {
 		unlogged
 		from partitions.ScrubProgress
 	}
@@ -69,11 +73,13 @@ type (
 	// scrubbed reports that a partition has verified a segment, or is skipped.
 	scrubbed struct {
 		unlogged
-		turn     uint64
-		more     bool // the partition continues at next
-		next     partitions.ScrubPosition
-		bytes    int64
-		timedOut bool
+		turn    uint64
+		more    bool // the partition continues at next
+		next    partitions.ScrubPosition
+		bytes   int64
+		place   partitions.ScrubFinding // what was read
+		failed  bool                    // it is damaged or unreadable
+		skipped bool                    // the replica is not running, or did not respond
 	}
 	// scrubSaved reports the end of a save.
 	scrubSaved struct {
@@ -93,6 +99,9 @@ func (s *scrubber) Receive(c actor.Context) {
 	case scrubStart:
 		s.load()
 	case scrubPass:
+		s.begin(s.progress)
+	case scrubLoaded:
+		s.unchecked = m.from.Findings[:]
 		s.begin(m.from)
 	case scrubStep:
 		if m.turn == s.turn {
@@ -100,6 +109,7 @@ func (s *scrubber) Receive(c actor.Context) {
 		}
 	case scrubbed:
 		s.segmentDone(m)
+		s.updateFindings(m)
 	case scrubSaved:
 		s.saved(m.err)
 	case *actor.Stopping:
@@ -115,7 +125,7 @@ func (s *scrubber) load() {
 		s.begin(partitions.ScrubProgress{})
 	default:
 		s.seams.Pool.Run(WorkBackground, func() {
-			var m scrubPass
+			var m scrubLoaded
 			defer func() { s.send(s.self, m) }()
 			defer s.recoverPanic("scrub progress", func(error) {})
 			m.from = s.disk.LoadScrubProgress()
@@ -133,10 +143,10 @@ func (s *scrubber) begin(from partitions.ScrubProgress) {
 	s.next()
 }
 
-// split returns the partitions that the pass has finished, and the others.
-func (s *scrubber) split() (done, left []*address) {
+// split returns the partitions below first, and the others.
+func (s *scrubber) split(first id.Partition) (done, left []*address) {
 	all := s.routing.published.Load().addresses()
-	i, _ := slices.BinarySearchFunc(all, s.progress.Partition, func(a *address, p id.Partition) int {
+	i, _ := slices.BinarySearchFunc(all, first, func(a *address, p id.Partition) int {
 		return a.partition.Compare(p)
 	})
 	return all[:i], all[i:]
@@ -146,7 +156,8 @@ func (s *scrubber) split() (done, left []*address) {
 // its disk hangs, is skipped.
 func (s *scrubber) next() {
 	s.turn++
-	_, left := s.split()
+	s.recheck()
+	_, left := s.split(s.progress.Partition)
 	switch now := s.seams.Clock.Now(); {
 	case s.scrubState.stopping.Load():
 	case len(left) == 0:
@@ -159,7 +170,7 @@ func (s *scrubber) next() {
 		}
 		s.requestedAt = now.Elapsed
 		s.send(left[0].pid, scrub{to: s.self, turn: s.turn, at: s.progress.Position})
-		s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn, timedOut: true})
+		s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn, skipped: true})
 	}
 }
 
@@ -182,7 +193,9 @@ func (s *scrubber) segmentDone(m scrubbed) {
 		s.save()
 	}
 	pause := minScrubPause
-	if !m.timedOut {
+	if m.skipped {
+		s.skipped++
+	} else {
 		pause = scrubPause(m.bytes, s.rate, now-s.requestedAt, s.disk != nil && s.disk.Congested())
 	}
 	s.cancel = s.sendAfter(pause, s.self, scrubStep{turn: s.turn})
@@ -190,12 +203,15 @@ func (s *scrubber) segmentDone(m scrubbed) {
 
 // finish ends the pass, and schedules the next one.
 func (s *scrubber) finish(now partitions.Moment) {
-	s.progress = partitions.ScrubProgress{Completed: now.Time}
+	if s.skipped > 0 {
+		s.log.Warn("the scrub has skipped replicas that were not running or did not respond", "replicas", s.skipped)
+	}
+	s.progress, s.skipped = partitions.ScrubProgress{Completed: now.Time, Findings: s.progress.Findings}, 0
 	s.scrubState.completed.Store(int64(now.Time))
 	s.scrubState.beganAt.Store(nil)
 	s.save()
 	wait := max(s.limits.ScrubEvery-(now.Elapsed-s.beganAt), s.limits.RestAfter)
-	s.cancel = s.sendAfter(wait, s.self, scrubPass{from: s.progress})
+	s.cancel = s.sendAfter(wait, s.self, scrubPass{})
 }
 
 // save stores the progress on the pool.

@@ -13,14 +13,17 @@ import (
 
 // The file "scrub" holds a partitions.ScrubProgress, from feature level 21 on. Little endian:
 //
-//	 0       4        8         9      12          16      24          32        40
-//	+-------+--------+---------+------+-----------+-------+-----------+---------+
-//	| magic | crc32c | version | zero | partition | topic | completed | elapsed |
-//	+-------+--------+---------+------+-----------+-------+-----------+---------+
-//	 40       48           56      64           72      80
-//	+--------+------------+-------+------------+-------+
-//	| offset | end offset | index | last index | bytes |
-//	+--------+------------+-------+------------+-------+
+//	 0       4        8         9      12          20        28              80             496
+//	+-------+--------+---------+------+-----------+---------+---------------+--------------+
+//	| magic | crc32c | version | zero | completed | elapsed | current place | 8 × finding  |
+//	+-------+--------+---------+------+-----------+---------+---------------+--------------+
+//
+// The current place and each finding are:
+//
+//	 0           4       12       20           28      36           44      52
+//	+-----------+-------+--------+------------+-------+------------+-------+
+//	| partition | topic | offset | end offset | index | last index | bytes |
+//	+-----------+-------+--------+------------+-------+------------+-------+
 //
 // The checksum covers the bytes from 8 on. The file is overwritten in place and never fsynced: an
 // outdated or corrupt one only makes the scrub repeat work.
@@ -28,20 +31,30 @@ const (
 	scrubProgressName    = "scrub"
 	scrubProgressMagic   = "\xF5TRU"
 	scrubProgressVersion = 1
-	scrubProgressBytes   = 80
+	scrubProgressBytes   = 496
+	scrubPlaceBytes      = 52
 )
 
 func encodeScrubProgress(p partitions.ScrubProgress) []byte {
-	le, at := binary.LittleEndian, p.Position
+	le := binary.LittleEndian
 	b := append([]byte(scrubProgressMagic), 0, 0, 0, 0, scrubProgressVersion, 0, 0, 0)
-	b = le.AppendUint32(b, uint32(p.Partition.Number))
-	for _, v := range [...]uint64{
-		uint64(p.Partition.Topic), uint64(p.Completed), uint64(p.Elapsed),
-		uint64(at.Offset), uint64(at.EndOffset), uint64(at.Index), uint64(at.LastIndex), uint64(at.Bytes),
-	} {
-		b = le.AppendUint64(b, v)
+	b = le.AppendUint64(le.AppendUint64(b, uint64(p.Completed)), uint64(p.Elapsed))
+	b = appendScrubPlace(b, p.Partition, p.Position)
+	for _, f := range p.Findings {
+		b = appendScrubPlace(b, f.Partition, f.Position)
 	}
 	le.PutUint32(b[4:], checksum(0, b[8:]))
+	return b
+}
+
+func appendScrubPlace(b []byte, p id.Partition, at partitions.ScrubPosition) []byte {
+	b = binary.LittleEndian.AppendUint32(b, uint32(p.Number))
+	for _, v := range [...]uint64{
+		uint64(p.Topic), uint64(at.Offset), uint64(at.EndOffset),
+		uint64(at.Index), uint64(at.LastIndex), uint64(at.Bytes),
+	} {
+		b = binary.LittleEndian.AppendUint64(b, v)
+	}
 	return b
 }
 
@@ -53,13 +66,19 @@ func parseScrubProgress(b []byte) partitions.ScrubProgress {
 		le.Uint32(b[4:]) != checksum(0, b[8:scrubProgressBytes]) || le.Uint32(b[8:]) != scrubProgressVersion {
 		return partitions.ScrubProgress{}
 	}
-	return partitions.ScrubProgress{
-		Partition: id.Partition{Number: int32(le.Uint32(b[12:])), Topic: id.TopicID(le.Uint64(b[16:]))},
-		Completed: id.Timestamp(le.Uint64(b[24:])), Elapsed: time.Duration(le.Uint64(b[32:])),
-		Position: partitions.ScrubPosition{
-			Offset: id.Offset(le.Uint64(b[40:])), EndOffset: id.Offset(le.Uint64(b[48:])),
-			Index: id.Index(le.Uint64(b[56:])), LastIndex: id.Index(le.Uint64(b[64:])), Bytes: int64(le.Uint64(b[72:])),
-		},
+	p := partitions.ScrubProgress{Completed: id.Timestamp(le.Uint64(b[12:])), Elapsed: time.Duration(le.Uint64(b[20:]))}
+	p.Partition, p.Position = parseScrubPlace(b[28:])
+	for i := range p.Findings {
+		p.Findings[i].Partition, p.Findings[i].Position = parseScrubPlace(b[80+i*scrubPlaceBytes:])
+	}
+	return p
+}
+
+func parseScrubPlace(b []byte) (id.Partition, partitions.ScrubPosition) {
+	le := binary.LittleEndian
+	return id.Partition{Number: int32(le.Uint32(b)), Topic: id.TopicID(le.Uint64(b[4:]))}, partitions.ScrubPosition{
+		Offset: id.Offset(le.Uint64(b[12:])), EndOffset: id.Offset(le.Uint64(b[20:])),
+		Index: id.Index(le.Uint64(b[28:])), LastIndex: id.Index(le.Uint64(b[36:])), Bytes: int64(le.Uint64(b[44:])),
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 var goldenScrubProgress = partitions.ScrubProgress{
 	Completed: 1, Elapsed: 2, Partition: id.Partition{Topic: 3, Number: 4},
 	Position: partitions.ScrubPosition{Offset: 5, EndOffset: 6, Index: 7, LastIndex: 8, Bytes: 9},
+	Findings: [8]partitions.ScrubFinding{7: {Partition: id.Partition{Topic: 10}, Position: partitions.ScrubPosition{Bytes: 11}}},
 }
 
 func TestScrubProgressFormat(t *testing.T) {

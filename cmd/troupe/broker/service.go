@@ -342,19 +342,12 @@ func withTimeout(limit time.Duration, step func(context.Context) error) error {
 	return step(ctx)
 }
 
-// minAutoScrubBytes is the lowest rate of an automatic scrub: 16 reads per second.
-const minAutoScrubBytes = 4 << 20
-
 func (b *service) actorLimits() actors.Limits {
-	limits := actors.Limits{
+	return actors.Limits{
 		ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 		CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
 	}
-	if b.config.Data.ScrubBytes == config.AutoRate {
-		limits.ScrubBytes, limits.ScrubAuto = minAutoScrubBytes, true
-	}
-	return limits
 }
 
 // problems returns the broker's problems that its node does not know of.

@@ -201,7 +201,7 @@ func (k Kind) readNumber(text string, into *int) error {
 	return nil
 }
 
-// AutoRate is the value of a Rate that is set to auto.
+// AutoRate is the value of a Rate that is set to auto. It means the same in actors.Limits.
 const AutoRate = -1
 
 // zeroWords are the spellings of 0 for the kinds in which it has a special meaning.

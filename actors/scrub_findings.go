@@ -1,0 +1,47 @@
+package actors
+
+import (
+	"slices"
+
+	"troupe/partitions"
+)
+
+// recheckTurn marks the scrub of an earlier finding. No step of a pass has it.
+const recheckTurn = 0
+
+// recheck verifies the findings from before the start, each once its partition has opened. A damaged
+// replica would otherwise look healthy until a pass reaches that segment again.
+func (s *scrubber) recheck() {
+	s.unchecked = slices.DeleteFunc(s.unchecked, func(f partitions.ScrubFinding) bool {
+		_, left := s.split(f.Partition)
+		if len(left) == 0 || left[0].partition != f.Partition {
+			return true
+		}
+		if left[0].opens.Load() != 0 {
+			return false
+		}
+		s.send(left[0].pid, scrub{to: s.self, turn: recheckTurn, at: f.Position})
+		return true
+	})
+}
+
+// updateFindings saves a segment that has failed, or forgets one that verifies again.
+func (s *scrubber) updateFindings(m scrubbed) {
+	all := s.progress.Findings[:]
+	i := slices.IndexFunc(all, func(f partitions.ScrubFinding) bool { return f.Partition == m.place.Partition })
+	switch {
+	case m.skipped || s.scrubState.stopping.Load():
+		return
+	case m.failed && i >= 0:
+		all[i] = m.place
+	case m.failed:
+		copy(all[1:], all)
+		all[0] = m.place
+	case i >= 0 && all[i] == m.place:
+		copy(all[i:], all[i+1:])
+		all[len(all)-1] = partitions.ScrubFinding{}
+	default:
+		return
+	}
+	s.save()
+}
