@@ -107,10 +107,13 @@ func (r *run) flip(ctx context.Context, b *broker) error {
 	return b.start(ctx)
 }
 
+// frequentScrub makes a broker find damage that precedes the position at which its scrub resumes.
+var frequentScrub = []string{"--set", "data.scrub_every=15s"}
+
 // startDamaged starts a broker, and waits until it has repaired or removed a file that begins with
 // the damaged bytes. A start reads no old files, so that may take a whole pass of the scrub.
 func (r *run) startDamaged(ctx context.Context, b *broker, path string, damaged []byte) error {
-	if err := b.start(ctx, "--set", "data.scrub_every=15s"); err != nil {
+	if err := b.start(ctx, frequentScrub...); err != nil {
 		return err
 	}
 	return r.until(ctx, settleTimeout, errNotHealthy, func(context.Context, *client.Client) string {

@@ -68,8 +68,9 @@ const (
 	rottenTopic = "rotten"
 	// The topic has the smallest possible segments, and more data than fits in one.
 	rottenSegment, rottenBytes = "4MiB", 9 << 20
-	// scrubTime is longer than a broker waits after its start before it scrubs old segments.
-	scrubTime = 20 * time.Second
+	// scrubTime is longer than a broker waits after its start before it resumes a scrub, and then
+	// before it begins the next pass.
+	scrubTime = 40 * time.Second
 )
 
 // rot flips a byte in an old segment that only the scrubber reads.
@@ -79,7 +80,9 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 		return err
 	}
 	defer c.Close()
-	if _, err := c.CreateTopic(ctx, rottenTopic, 1, map[string]string{"replicas": fmt.Sprint(brokers), "segment.bytes": rottenSegment}); err != nil {
+	settings := map[string]string{"replicas": fmt.Sprint(brokers), "segment.bytes": rottenSegment}
+	made, err := c.CreateTopic(ctx, rottenTopic, 1, settings)
+	if err != nil {
 		return err
 	}
 	for range rottenBytes >> 18 {
@@ -90,7 +93,7 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 	if err := b.stop(); err != nil {
 		return err
 	}
-	replicas, err := filepath.Glob(filepath.Join(b.data(), "replicas", "*"))
+	replicas, err := filepath.Glob(filepath.Join(b.data(), "replicas", fmt.Sprintf("t%d-*", uint64(made.TopicID))))
 	if err != nil {
 		return err
 	}
@@ -107,7 +110,7 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 			return err
 		}
 	}
-	if err := b.start(ctx); err != nil {
+	if err := b.start(ctx, frequentScrub...); err != nil {
 		return err
 	}
 	sleep(ctx, scrubTime)
