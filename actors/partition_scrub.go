@@ -76,6 +76,9 @@ func scrubSegment(log partitions.Log, at *partitions.ScrubPosition) (more bool, 
 func (p *partition) scrubbed(bytes int64, err error) {
 	damaged := errors.Is(err, partitions.ErrDamaged)
 	p.meter.Scrubbed(bytes, damaged)
+	if p.rebuildAborted(err) {
+		return
+	}
 	if err != nil && p.running() && p.readProblem() == "" {
 		what := "serving, but its old segments cannot be read: "
 		if damaged {

@@ -19,7 +19,8 @@ import (
 //     or above its index does not list it. One that a power loss brings back is removed again.
 //   - Opening verifies the listed files. If one is missing or corrupt, the base takes the place of the
 //     newest checkpoint, and the replica's replay writes the files again.
-//     A quick opening checks only their names. A read that finds a corrupt one has the log reopened.
+//     A quick opening checks only their names. If a read or the scrub finds a corrupt one, the
+//     log is reopened.
 const abortedPrefix = "aborted-"
 
 func abortedName(index id.Index) string { return abortedPrefix + segmentName(index) }
@@ -50,6 +51,36 @@ func (s abortedStore) ReadAborted(f partitions.AbortedFile) (ranges []partitions
 		return nil, fmt.Errorf("replica %d, file %s: %w", l.owner, abortedName(f.Index), err)
 	}
 	return ranges, nil
+}
+
+// listAborted records the files of a durable checkpoint for the scrub. c may be nil.
+func (l *Log) listAborted(c *partitions.Checkpoint) {
+	if c == nil {
+		return
+	}
+	files := slices.Clone(c.Aborted.Files)
+	for i := range files {
+		files[i].Unsaved = nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.aborted = files
+}
+
+// scrubAborted verifies the files that are named for the entries from lo to below hi.
+func (l *Log) scrubAborted(lo, hi id.Index) error {
+	l.mu.Lock()
+	files := l.aborted
+	l.mu.Unlock()
+	for _, f := range files {
+		if f.Index < lo || f.Index >= hi {
+			continue
+		}
+		if _, err := l.Aborted().ReadAborted(f); err != nil && !errors.Is(err, partitions.ErrNotReady) {
+			return err
+		}
+	}
+	return nil
 }
 
 func readAborted(directory string, index id.Index) ([]byte, error) {

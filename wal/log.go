@@ -85,6 +85,7 @@ type Log struct {
 	// staleTotals is set if segment.batchBytesBefore must be computed again, because the queue entries
 	// of a closed segment have become known.
 	staleTotals bool
+	aborted     []partitions.AbortedFile // of the newest checkpoint; replaced, never modified
 
 	index      segmentIndex
 	termsFile  termsFile
@@ -395,6 +396,7 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 	if err := l.checkpoints.save(c); err != nil {
 		return l.replaceFailed("checkpoint", err)
 	}
+	l.listAborted(c)
 	return nil
 }
 

@@ -327,6 +327,7 @@ func (o *opening) log() *Log {
 	if o.base != nil {
 		l.front, l.terms.Base = o.base.NextOffset, o.base.Term
 	}
+	l.listAborted(o.recovered.Newest)
 	l.checkpointed, _ = checkpointPosition(o.newest)
 	l.termsFile.starts, l.termsFile.stored = slices.Clone(o.recovered.Terms), o.derived.terms.last()
 	l.termsFile.bytes.Store(o.derived.termsBytes)

@@ -91,6 +91,17 @@ func TestCleanStopLeavesNoLargeSegmentToRead(t *testing.T) {
 	}
 }
 
+func TestStopOnAFullDiskBeginsNoSegment(t *testing.T) {
+	b, s := newBench(t, Options{Measure: func() partitions.Space { return partitions.Space{Total: 1 << 30} }}), newStory()
+	b.directory.SetFeatureLevel(SteadyStateLevel)
+	l := b.open()
+	s.commit(t, l, s.batch(restBytes))
+	must(t, l.Close())
+	if len(l.segments) != 1 {
+		t.Errorf("the log has %d segments", len(l.segments))
+	}
+}
+
 func TestSettledDamageIsFoundAndFilled(t *testing.T) {
 	cut := func(size int64) func(string) error {
 		return func(path string) error { return os.Truncate(path, size) }
@@ -170,6 +181,14 @@ func TestStartChecksAbortedFilesByName(t *testing.T) {
 		return l.Recovered().Newest == l.Recovered().Base
 	}
 	zeroFile(t, path)
+	k.bench.restart()
+	l := k.bench.open()
+	next, _, err := l.Scrub(0)
+	for next != 0 && err == nil {
+		next, _, err = l.Scrub(next)
+	}
+	wantErr(t, err, partitions.ErrAbortedFile)
+	must(t, l.Close())
 	k.bench.restart()
 	if first, second := rebuilds(), rebuilds(); first || !second {
 		t.Errorf("a corrupt file is rebuilt at a start: %v, and on reopening: %v", first, second)

@@ -32,6 +32,9 @@ func (l *Log) prepareStart() error {
 	if last.size <= restBytes || !l.level.reached(SteadyStateLevel) {
 		return nil
 	}
+	if spare := l.checkpoints.spare; spare != nil && spare.scarce.Load() {
+		return nil // the next election's entry may still fit into the segment's last block
+	}
 	if l.tail == nil {
 		return l.beginEmptySegment()
 	}

@@ -25,6 +25,9 @@ func (l *Log) Scrub(from id.Index) (next id.Index, read int64, err error) {
 	if next, read, err = l.scrubSegment(from); err == nil && from == 0 {
 		err = l.scrubManifest()
 	}
+	if err == nil {
+		err = l.scrubAborted(from, next)
+	}
 	return next, read, err
 }
 
