@@ -69,6 +69,10 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 	err := d.step(s.Kind.String(), d.nameOf(s.Path), len(s.Bytes))
 	d.done++
 	switch s.Kind {
+	case wal.StepSync, wal.StepSyncDirectory, wal.StepSyncAll, wal.StepSyncTail:
+		d.tracker.syncSteps++
+	}
+	switch s.Kind {
 	case wal.StepWrite:
 		err = d.write(s, do, err)
 	case wal.StepAppend:
@@ -244,6 +248,7 @@ func (d *realDevice) closeTail(s wal.Step, do func() error) error {
 	err := errPower
 	if !d.dead {
 		err = d.step(s.Kind.String(), d.nameOf(s.Path), 0)
+		d.tracker.syncSteps++
 		if d.dead {
 			d.tracker.capture()
 		}

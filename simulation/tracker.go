@@ -21,6 +21,7 @@ type fileTracker struct {
 	top  *inode
 	// corruptedJournal is the id of the commit journal that was damaged last.
 	corruptedJournal uint64
+	syncSteps        int // the steps of all instances that sync a file, a directory or the file system
 }
 
 // inode is a file or directory, independent of its name.

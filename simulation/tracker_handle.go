@@ -25,6 +25,9 @@ type directoryEntry struct {
 // scratch is the buffer for all reads. A process runs one simulation at a time.
 var scratch [256 << 10]byte
 
+// handleBytes counts the I/O through handles, which is the simulator's own and no broker's.
+var handleBytes struct{ read, written int }
+
 func openHandle(path string) *handle { return newHandle(path, syscall.O_RDONLY) }
 
 // createHandle creates a file with the given content.
@@ -34,6 +37,7 @@ func createHandle(path string, content []byte) *handle {
 		n, err := syscall.Write(h.descriptor, content)
 		panicOnError(err)
 		content = content[n:]
+		handleBytes.written += n
 	}
 	return h
 }
@@ -59,6 +63,7 @@ func (h *handle) appendFrom(b []byte, from int64) []byte {
 	for {
 		n, err := syscall.Pread(h.descriptor, scratch[:], from)
 		panicOnError(err)
+		handleBytes.read += n
 		b, from = append(b, scratch[:n]...), from+int64(n)
 		if n < len(scratch) {
 			return b
@@ -73,6 +78,7 @@ func (h *handle) readAt(b []byte, from int64) {
 		err = io.ErrUnexpectedEOF
 	}
 	panicOnError(err)
+	handleBytes.read += n
 }
 
 // entries lists a directory.

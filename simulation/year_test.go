@@ -45,16 +45,23 @@ func TestStateLevelsOffWithinAYear(t *testing.T) {
 func runYear(t *testing.T, seed uint64) {
 	c := newCalendar(t, seed)
 	var samples []usage
+	history := ioHistory{}
 	for c.world.scheduler.Now() < 365*day {
-		measured := (c.today+1)%sampleDays == 0
-		if c.passDay(measured); measured {
+		history.record(c, func() int {
+			for n := range sampleDays {
+				c.passDay(n == sampleDays-1)
+			}
 			samples = append(samples, c.usage())
-		}
+			return samples[len(samples)-1].storedBytes()
+		})
 		if c.today%30 == 0 {
 			t.Logf("day %d: %v", c.today, samples[len(samples)-1])
 		}
 	}
-	for _, problem := range growth(samples) {
+	for _, measure := range sortedKeys(history) {
+		t.Logf("%s per stored byte, by quarter: %.4g", measure, quarterlyMeans(history[measure], 0, 1))
+	}
+	for _, problem := range append(growth(samples), history.growth()...) {
 		t.Error(problem)
 	}
 	c.finish()
@@ -193,6 +200,8 @@ var dailyAllowance = map[gauge]int{
 	{checkpointBytes, "plain/checkpoint"}:         3 * 2,
 	// A partition's last 16 former members. Each month, a lost journal adds one to about 40 partitions.
 	{memoryBytes, "partitions.peers.nonMembers"}: 40 * 16 / 30,
+	// A partition's last 16 terms. Those that rarely change their leader add about two a day in all.
+	{memoryBytes, "partitions.History.Terms"}: 2 * 16,
 }
 
 // growth describes the gauges that have not leveled off. The first quarter of the samples is for
