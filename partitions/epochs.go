@@ -93,11 +93,20 @@ func (r *Replica) EpochAt(at id.Offset) id.Term {
 		return 0
 	}
 	terms, failed := r.log.terms, false
-	next := sort.Search(len(terms), func(i int) bool {
+	startsAfter := func(i int) bool {
 		start, err := r.epochStart(i)
 		failed = failed || err != nil
 		return start > at
-	})
+	}
+	// After a start, each step of a search reads a segment. Most requests are for an end of the log.
+	next := len(terms)
+	switch {
+	case next < 2 || !startsAfter(next-1):
+	case at <= r.applied.logStart && startsAfter(1):
+		next = 1
+	default:
+		next = sort.Search(next, startsAfter)
+	}
 	switch {
 	case failed:
 		return 0

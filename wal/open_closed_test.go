@@ -169,6 +169,25 @@ func TestTermThatBeginsInDamageAfterTheCheckpoint(t *testing.T) {
 	}
 }
 
+// Clients and monitoring list the offsets of all partitions soon after a start.
+func TestEpochsAtTheEndsNeedNoSearch(t *testing.T) {
+	k := newTransactionLog(t, Options{}, 1)
+	for range 8 {
+		k.alternate(20)
+		k.replica.SaveCheckpoint()
+		must(t, k.settle())
+		k.restart(k.files())
+	}
+	terms := k.log.Recovered().Terms
+	for _, s := range k.log.segments[k.log.segmentOf(terms[3].Index):] {
+		zeroFile(t, k.log.path(s))
+	}
+	first, last := k.replica.EpochAt(0), k.replica.EpochAt(k.replica.Bounds().HighWatermark)
+	if first != terms[0].Term || last != k.replica.Status().Term {
+		t.Errorf("got the epochs %d and %d in a log with the terms %v", first, last, terms)
+	}
+}
+
 func TestStartChecksAbortedFilesByName(t *testing.T) {
 	k := newTransactionLog(t, Options{}, 1)
 	k.directory.SetFeatureLevel(SteadyStateLevel)
