@@ -12,6 +12,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -24,6 +25,7 @@ import (
 type tokenClient struct {
 	world    *World
 	broker   *Broker
+	node     id.Node // of broker, at the start
 	protocol tokenProtocol
 	issuer   *tokenProvider
 	random   *rand.Rand
@@ -130,7 +132,7 @@ func (c *tokenClient) emitted([]byte)          {}
 
 func (c *tokenClient) hungUp() {
 	switch {
-	case c.stopped:
+	case c.stopped || c.brokerLeft():
 	case c.renews:
 		c.world.violate(oracle.NewViolation("token-renewal", "%v was disconnected, although it renews its login in time", c))
 	default:
@@ -221,4 +223,10 @@ func (kafkaTokens) outcome(payload []byte) (served, denied bool) {
 	resp := kmsg.DescribeACLsResponse{Version: 1}
 	panicOnError(resp.ReadFrom(payload[4:]))
 	return resp.ErrorCode == 0, resp.ErrorCode == clusterAuthorizationFailed
+}
+
+// brokerLeft reports whether a pending decommission has removed the client's broker.
+func (c *tokenClient) brokerLeft() bool {
+	n := c.world.operator.catalog().Nodes[c.node]
+	return n != nil && n.State == catalog.Gone
 }

@@ -45,7 +45,7 @@ func (w *World) testTokens() {
 			for _, renews := range []bool{true, false} {
 				c := &tokenClient{
 					world: w, broker: b, protocol: p, issuer: issuer, random: random, instance: instance, renews: renews,
-					name: fmt.Sprintf("token-client-%d", len(clients)),
+					name: fmt.Sprintf("token-client-%d", len(clients)), node: b.identity,
 				}
 				clients = append(clients, c)
 				c.connect()
@@ -54,7 +54,7 @@ func (w *World) testTokens() {
 	}
 	w.scheduler.Run(w.scheduler.Now()+tokenTestTime, w.over)
 	for _, c := range clients {
-		if c.stopped = true; !w.over() && (c.logins < 2 || c.served == 0) {
+		if c.stopped = true; !w.over() && !c.brokerLeft() && (c.logins < 2 || c.served == 0) {
 			w.violate(oracle.NewViolation("not-live", "%v logged in %d times and got %d responses within %v",
 				c, c.logins, c.served, tokenTestTime))
 		}
