@@ -371,7 +371,7 @@ func (r *Replica) Tick(now time.Duration) {
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
 // leads it, no request, checkpoint or trim is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
-	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
+	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.sealed() &&
 		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimDelayed()
 }
 
