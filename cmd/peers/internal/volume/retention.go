@@ -118,6 +118,10 @@ func (r *volumeRun) expiry(ctx context.Context) error {
 	if _, err := r.write(ctx, time.Until(r.opened.Add(retention+r.plan.settle))); err != nil {
 		return err
 	}
+	// The kernel writes pages back after 30 s, which must not fall into only one of the measurements.
+	if err := rig.WriteBack(r.data); err != nil {
+		return err
+	}
 	during, err := r.observePhase(ctx, load)
 	if err != nil {
 		return err
