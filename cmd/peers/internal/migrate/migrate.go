@@ -117,7 +117,7 @@ func withTool(ctx context.Context, command *exec.Cmd, target *rig.Cluster, do fu
 		<-p.Exited()
 		cancel()
 	}()
-	if err := do(ctx, &rig.Cluster{Brokers: []*rig.Server{{p}}}); err != nil {
+	if err := do(ctx, &rig.Cluster{Brokers: []*rig.Server{{Process: p}}}); err != nil {
 		return fmt.Errorf("%w; see %s", err, log)
 	}
 	return nil

@@ -69,7 +69,7 @@ func (p *sharePerf) close() error {
 
 // process lets the functions that read /proc measure the JVM.
 func (p *sharePerf) process() *rig.Cluster {
-	return &rig.Cluster{Brokers: []*rig.Server{{&launch.Process{Cmd: p.command}}}}
+	return &rig.Cluster{Brokers: []*rig.Server{{Process: &launch.Process{Cmd: p.command}}}}
 }
 
 // consume has a new share group consume at least the given number of records from the start of a
