@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"sort"
 
 	"troupe/partitions/id"
@@ -85,6 +86,23 @@ func (r *Replica) respondEpochEnd(l ListOffsets) {
 	r.outbox.Offsets = append(r.outbox.Offsets, a)
 }
 
+// frontSearchBytes is about how far the log start can be from the first segment, while a trim waits.
+const frontSearchBytes = 128 << 20
+
+// segmentPrecedes reports whether an offset near the front of the log is known to be in a segment
+// that ends before an entry. It uses only the bounds of the segments.
+func (l *raftLog) segmentPrecedes(at id.Offset, entry id.Index) bool {
+	store, index := StoreOf(l.disk), IndexOf(l.disk)
+	if store == nil || index == nil || !index.Complete() {
+		return false
+	}
+	last := min(entry-1, store.FrontIndex(frontSearchBytes))
+	// In this order, a concurrent trim can only make the result false.
+	below, err := l.disk.FrontEnd(at, last)
+	all, allErr := l.disk.FrontEnd(math.MaxInt64, last)
+	return err == nil && allErr == nil && below < all
+}
+
 // EpochAt returns the term in which the record at an offset was appended, or the leader's own term
 // for the high watermark. It returns 0 if the replica is not a ready leader, cannot read its log,
 // or has the record only in a compacted or tiered segment.
@@ -102,7 +120,7 @@ func (r *Replica) EpochAt(at id.Offset) id.Term {
 	next := len(terms)
 	switch {
 	case next < 2 || !startsAfter(next-1):
-	case at <= r.applied.logStart && startsAfter(1):
+	case at <= r.applied.logStart && (r.log.segmentPrecedes(at, terms[1].Index) || startsAfter(1)):
 		next = 1
 	default:
 		next = sort.Search(next, startsAfter)

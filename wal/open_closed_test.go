@@ -179,7 +179,8 @@ func TestEpochsAtTheEndsNeedNoSearch(t *testing.T) {
 		k.restart(k.files())
 	}
 	terms := k.log.Recovered().Terms
-	for _, s := range k.log.segments[k.log.segmentOf(terms[3].Index):] {
+	must(t, k.log.Index().Build(1<<30))
+	for _, s := range k.log.segments {
 		zeroFile(t, k.log.path(s))
 	}
 	first, last := k.replica.EpochAt(0), k.replica.EpochAt(k.replica.Bounds().HighWatermark)
