@@ -217,6 +217,10 @@
 // offsets and newest timestamp match, and its state only if the term does too. A trim copies that
 // state into a base, which is durable before any segment is removed.
 //
+// The terms file covers only committed entries, and is used only if it agrees with the newest
+// checkpoint (terms_file.go). With it and the index file, a start reads no closed segment that the
+// checkpoint covers (open_closed.go). No torn write can be there, because those entries were durable.
+//
 // # A full disk
 //
 // Freeing space itself takes space. On a completely full disk the steps keep their usual order: the
