@@ -138,6 +138,7 @@ func (r runner) execute(ctx context.Context, name, command string) (string, erro
 	if err := cmd.Start(); err != nil {
 		return "", cmp.Or(context.Cause(ctx), err)
 	}
+	reniceSession(cmd.Process.Pid, command)
 	err = cmd.Wait()
 	signalSession(cmd.Process.Pid, syscall.SIGKILL)
 	if err != nil && ctx.Err() != nil {

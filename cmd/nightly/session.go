@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"strconv"
 	"syscall"
@@ -25,5 +26,15 @@ func signalSession(leader int, signal syscall.Signal) {
 	}
 	for group := range groups {
 		_ = syscall.Kill(-group, signal) // The group may be empty by now.
+	}
+}
+
+// reniceSession gives a session the priority that its command sets with nice. Linux's autogroups
+// otherwise share the CPUs equally between sessions.
+func reniceSession(leader int, command string) {
+	var nice int
+	if _, err := fmt.Sscanf(command, "nice -n %d", &nice); err == nil {
+		// Without autogroups the file is missing, and nice is enough.
+		_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", leader), []byte(strconv.Itoa(nice)), 0)
 	}
 }
