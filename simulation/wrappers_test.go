@@ -36,8 +36,8 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: &actors.Router{}, wrapper: appcheck.RouterObserver{}},
 		{
 			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
-			// It is only read, and a search in the index would miss the tiered records.
-			hides: []string{"Commit", "CopiesPayloads", "Index", "TryCommit"},
+			// It is only read, and a search in the index or the summaries would miss the tiered records.
+			hides: []string{"Commit", "CopiesPayloads", "Index", "Summaries", "TryCommit"},
 		},
 	} {
 		inner, wrapper := reflect.ValueOf(c.inner), reflect.ValueOf(c.wrapper)

@@ -44,7 +44,7 @@ func TestDeleteRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		was, is := before.Partitions[1], after.Partitions[1]
-		freed = is.Segments <= 2 && is.Bytes <= was.Bytes/3
+		freed = is.Segments <= 3 && is.Bytes <= was.Bytes/3 // the stop began an empty segment
 		if is.LogStart != 90 || !freed && time.Now().After(deadline) {
 			t.Fatalf("before: %+v\nafter: %+v", was, is)
 		}
