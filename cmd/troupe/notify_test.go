@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -88,6 +89,13 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	flip(t, filepath.Join(damaged.directory, "data"), "second")
+	// Without these files, the start reads the segment that the stop has closed.
+	terms, _ := filepath.Glob(filepath.Join(damaged.directory, "data", "replicas", "*", "terms"))
+	for _, path := range terms {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	writing, enough := context.WithCancel(t.Context()) // without producers, catch-up is not throttled
 	var writer sync.WaitGroup
