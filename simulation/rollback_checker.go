@@ -82,8 +82,21 @@ func (d *forkDisk) Create(p id.Partition, r id.Replica, initial *partitions.Chec
 	if initial == nil && c.world.injecting && !c.afterLoss() {
 		c.moved[p] = true
 	}
+	if initial != nil && d.requestedBeforeLoss(p.Topic) {
+		delete(c.world.replicas.replicas, r)
+	}
 	c.world.replicas.created(p, r, d.broker.identity)
 	return d.brokerDisk.Create(p, r, initial, s)
+}
+
+// requestedBeforeLoss reports whether a topic may stem from a command in a snapshot's uncommitted tail.
+// That precedes the skip of IDs, so the abandoned history may have given its IDs to another topic.
+func (d *forkDisk) requestedBeforeLoss(topic id.TopicID) bool {
+	s := d.broker.node.Router().Catalog()
+	if !d.checker.afterLoss() || s == nil || s.Topics.At(topic) == nil {
+		return false
+	}
+	return slices.Contains(d.checker.phase.load.unsure, s.Topics.At(topic).Name)
 }
 
 // Open implements actors.Disk.

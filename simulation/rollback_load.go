@@ -23,7 +23,8 @@ type rollbackLoad struct {
 	instance *Life // of the clients, which are replaced after the rollback
 	running  bool
 	topics   []*rollbackTopic
-	names    int // topics requested so far
+	names    int        // topics requested so far
+	unsure   []id.Topic // those requested while the snapshots were taken
 	calls    []*routerCall
 }
 
@@ -153,6 +154,9 @@ func (l *rollbackLoad) createTopic() {
 	l.names++
 	command := catalog.CreateTopic{
 		Name: id.Topic(fmt.Sprintf("restored-%d", l.names)), Partitions: 1, Placements: make([][]id.Node, 1),
+	}
+	if l.running && !x.logs.afterLoss() {
+		l.unsure = append(l.unsure, command.Name)
 	}
 	for _, i := range x.random.Perm(len(x.brokers))[:rollbackReplicas] {
 		command.Placements[0] = append(command.Placements[0], x.brokers[i].identity)
