@@ -30,6 +30,8 @@ type MovePlan struct {
 	Next   []Move // what the cluster will do automatically, in order
 	Held   []Move // for balance; held back while an absent broker may return, unless an operator starts them
 	Away   []id.Node
+	// Crowded lists the brokers whose disks remain nearly full after all of these moves.
+	Crowded []id.Node
 }
 
 // Move is a partition's move from one list of brokers to another. The preferred leader is first.
@@ -38,6 +40,7 @@ type Move struct {
 	Assigned  id.Offset // the assignment version that it starts from or, if in progress, that it follows
 	From, To  []id.Node
 	Why       string // a human-readable reason
+	Bytes     int64  // left to copy, for all new replicas together; 0 if none, or not known
 }
 
 // NodeView is one broker of a cluster.

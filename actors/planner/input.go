@@ -26,6 +26,11 @@ type Input struct {
 	LevelRise LevelRise
 	// Linked reports whether a broker is this one, or was recently seen over a link.
 	Linked func(id.Node) bool
+	// Usage has the sizes of disks and partitions, and write rates. It is nil if none are known.
+	Usage *Usage
+	// BalancingOff holds back the moves for evenness, traffic and free space until an operator starts
+	// them. Repairs, drains and changes of the replication factor continue.
+	BalancingOff bool
 }
 
 // available reports whether a broker can be given work now: both gossip and its link show it as up.
