@@ -21,3 +21,6 @@ type PartitionUsage struct {
 	Bytes     int64 // on the local disk of its largest replica
 	WriteRate int64 // bytes per second, averaged over minutes
 }
+
+// Crowded reports whether the disk is so full that replicas should leave it.
+func (d DiskSpace) Crowded() bool { return d.Total > 0 && 5*d.Free < d.Total }
