@@ -18,10 +18,11 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// benchCluster is the brokers and producers of one row of TestDegraded. It ends with the row.
+// benchCluster is the brokers and producers of one row of a benchmark. It ends with the row.
 type benchCluster struct {
 	*run
 	t         *testing.T
+	keptLogs  string // the directory for the logs of failed rows
 	ctx       context.Context
 	admin     *client.Client
 	producers []*timedProducer
@@ -44,9 +45,14 @@ func startCluster(t *testing.T, d degradation, binaries ...string) *benchCluster
 	if d.volumes {
 		s.devices = &Devices{Program: filepath.Join(*benchBinaries, "volume"), FileSystem: "xfs", Brokers: brokers}
 	}
-	c := &benchCluster{t: t, ctx: t.Context()}
+	return startShape(t, s, d.tunnels, filepath.Join(*benchBinaries, "degraded-logs"))
+}
+
+// startShape starts a cluster on loopback, unless it needs tunnels.
+func startShape(t *testing.T, s shape, tunnels bool, keptLogs string) *benchCluster {
+	c := &benchCluster{t: t, ctx: t.Context(), keptLogs: keptLogs}
 	var err error
-	c.run, err = Config{Seed: 1, Binary: binaries[0], Loopback: !d.tunnels}.newRun(s, func() {})
+	c.run, err = Config{Seed: 1, Binary: s.programs[0].path, Loopback: !tunnels}.newRun(s, func() {})
 	c.must(err)
 	t.Cleanup(c.close)
 	err = c.begin(c.ctx)
@@ -54,7 +60,7 @@ func startCluster(t *testing.T, d degradation, binaries ...string) *benchCluster
 		testenv.Unsupported(t, "%v", u)
 	}
 	c.must(err)
-	if why := c.report.Skipped[needsTunnels]; d.tunnels && why != "" {
+	if why := c.report.Skipped[needsTunnels]; tunnels && why != "" {
 		testenv.Unsupported(t, "%s", why)
 	}
 	c.admin, err = c.client()
@@ -73,7 +79,7 @@ func (c *benchCluster) close() {
 		}
 	}
 	if c.t.Failed() {
-		kept := filepath.Join(*benchBinaries, "degraded-logs", filepath.Base(c.t.Name()))
+		kept := filepath.Join(c.keptLogs, filepath.Base(c.t.Name()))
 		c.must(os.MkdirAll(kept, 0o755))
 		logs, _ := filepath.Glob(filepath.Join(c.directory, "*.log"))
 		for _, path := range logs {

@@ -72,7 +72,7 @@ func (d *DeviceReport) print(line func(name, format string, arguments ...any), f
 
 // addVolume moves a broker that has not started yet to a new volume.
 func (r *run) addVolume(b *broker) (err error) {
-	if b.volume, err = startVolume(r.shape.devices, b.directory, r.random.Uint64()); err == nil {
+	if b.volume, err = startVolume(r.shape.devices, b.directory, r.random.Uint64(), r.shape.volumeFlags); err == nil {
 		b.directory = b.volume.path
 	}
 	return err

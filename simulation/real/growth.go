@@ -28,8 +28,9 @@ const (
 
 // Grow runs three brokers under load, adds two, and decommissions two of the five, including the
 // catalog's leader. No record may be lost or duplicated, and replicas and leaders must be balanced
-// after each change. The changes take as long as they need. Config.Length is the duration of the
-// quiet stages before, between and after them, which show by comparison what the changes cost.
+// after each change, in total and for each topic. The changes take as long as they need.
+// Config.Length is the duration of the quiet stages before, between and after them, which show by
+// comparison what the changes cost.
 func Grow(ctx context.Context, c Config) (*Report, error) {
 	s := shape{replayFlags: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
 	if c.Released != "" {
@@ -59,22 +60,36 @@ func (r *run) wait(ctx context.Context) error {
 	return nil
 }
 
-// join starts new brokers, with empty directories and only the addresses to join.
+// join grows the cluster, and waits until it is balanced.
 func (r *run) join(ctx context.Context) error {
-	seeds := r.seeds(nil)
-	var added []*broker
-	for i := len(r.brokers); i < grown; i++ {
-		b, err := r.broker(i, fmt.Sprintf("broker-%d", i+1))
-		if err != nil {
-			return err
-		}
-		added = append(added, b)
+	added, err := r.prepareBrokers()
+	if err != nil {
+		return err
 	}
-	r.setMembers(slices.Concat(r.brokers, added), nil)
-	if err := concurrently(added, func(b *broker) error { return b.start(ctx, "--join", seeds) }); err != nil {
+	if err := r.add(ctx, added); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
+}
+
+// prepareBrokers prepares a broker with an empty directory at each unused site.
+func (r *run) prepareBrokers() ([]*broker, error) {
+	var added []*broker
+	for i := len(r.brokers); i < r.shape.places; i++ {
+		b, err := r.broker(i, fmt.Sprintf("broker-%d", i+1))
+		if err != nil {
+			return added, err
+		}
+		added = append(added, b)
+	}
+	return added, nil
+}
+
+// add starts new brokers, with only the addresses to join.
+func (r *run) add(ctx context.Context, added []*broker) error {
+	seeds := r.seeds(nil)
+	r.setMembers(slices.Concat(r.brokers, added), nil)
+	return concurrently(added, func(b *broker) error { return b.start(ctx, "--join", seeds) })
 }
 
 // shrink decommissions brokers as an operator would, and stops them once they are removed.
@@ -170,6 +185,42 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 	}
 	shares := sharesOf(cluster, r.nodes())
 	r.report.Stages[len(r.report.Stages)-1].Shares = shares
+	for _, name := range r.topics() {
+		topic, err := c.DescribeTopic(ctx, name)
+		if err != nil {
+			return err.Error()
+		}
+		// Topics are spread only once all brokers are upgraded.
+		if excess := unevenTopic(topic, r.nodes()); excess != "" && r.config.Released == "" {
+			return excess
+		}
+	}
+	return unevenTotals(shares)
+}
+
+// unevenTopic describes a broker that exceeds its share, rounded up, of a topic's replicas or leaders
+// by more than one, or returns "".
+func unevenTopic(topic *protocol.DescribeTopicResponse, nodes []id.Node) string {
+	held, led, total := map[id.Node]int{}, map[id.Node]int{}, 0
+	for _, p := range topic.Partitions {
+		led[p.Leader]++
+		total += len(p.Replicas)
+		for _, n := range p.Replicas {
+			held[n]++
+		}
+	}
+	limit := func(all int) int { return (all+len(nodes)-1)/len(nodes) + 1 }
+	for _, n := range nodes {
+		if held[n] > limit(total) || led[n] > limit(len(topic.Partitions)) {
+			return fmt.Sprintf("broker %v has %d of the %d replicas of %s, and leads %d of its %d partitions",
+				n, held[n], total, topic.Topic, led[n], len(topic.Partitions))
+		}
+	}
+	return ""
+}
+
+// unevenTotals describes a share that deviates by more than maxImbalance, or returns "".
+func unevenTotals(shares []Share) string {
 	for _, s := range shares {
 		if math.Abs(s.OffReplicas) > maxImbalance || math.Abs(s.OffLeaders) > maxImbalance {
 			return fmt.Sprintf(

@@ -109,11 +109,10 @@ func (r *run) missing(ctx context.Context, c *client.Client) string {
 	return ""
 }
 
-// replicas returns a topic's replication factor in a cluster of up to five brokers. The catalog
-// is on all of them.
+// replicas returns a topic's replication factor. The catalog is on up to five brokers.
 func replicas(topic string, nodes int) int {
 	if topic == string(catalog.Name) {
-		return nodes
+		return min(nodes, 5)
 	}
 	return min(nodes, brokers)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -47,13 +48,14 @@ type volumeResponse struct {
 	Unsupported, Missing bool
 	CachedBlocks         int
 	DeviceCounters
+	ReadBytes, WrittenBytes int64
 }
 
-// startVolume creates an empty file system.
-func startVolume(d *Devices, directory string, seed uint64) (*volume, error) {
+// startVolume creates an empty file system. The given flags override the usual ones.
+func startVolume(d *Devices, directory string, seed uint64, flags []string) (*volume, error) {
 	// A broker uses syncfs only while 1 GiB is free.
-	process := exec.Command(d.Program, "-fs", d.FileSystem, "-gb", "2", "-volatile", "-latency", "0",
-		"-seed", fmt.Sprint(seed), directory)
+	usual := []string{"-fs", d.FileSystem, "-gb", "2", "-volatile", "-latency", "0", "-seed", fmt.Sprint(seed)}
+	process := exec.Command(d.Program, slices.Concat(usual, flags, []string{directory})...)
 	process.Stderr, process.SysProcAttr = os.Stderr, childAttributes()
 	requests, err := process.StdinPipe()
 	if err != nil {
