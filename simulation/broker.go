@@ -73,7 +73,7 @@ type Broker struct {
 const maxDowntime = 1500 * time.Millisecond
 
 func newBroker(c *Cluster, number int) *Broker {
-	name := "broker-" + string(rune('a'+number))
+	name := brokerName(number)
 	streams := c.world.streams
 	b := &Broker{
 		world: c.world, cluster: c, number: number, name: name, identity: firstNode + id.Node(number),

@@ -27,8 +27,14 @@ func newNames(w *World) *names {
 	}}
 }
 
-// brokerName returns the name of the broker with a number.
-func brokerName(number int) string { return "broker-" + letter(number) }
+// brokerName returns the name of the broker with a number. After broker-z comes broker-aa.
+func brokerName(number int) string {
+	const alphabet = 26
+	if number >= alphabet {
+		return brokerName(number/alphabet-1) + letter(number%alphabet)
+	}
+	return "broker-" + letter(number)
+}
 
 // topic returns a topic's name, or its ID if no client or broker knows it.
 func (n *names) topic(t id.TopicID) string {

@@ -41,6 +41,7 @@ var parts = []part{
 	}},
 	{"hours", []check{{"hours", "bin/troupe-sim --seed $SEED --seeds 10 --length 1h --shrink 0"}}},
 	{"years", []check{{"years", "make years SEED=$SEED"}}},
+	{"large-clusters", []check{{"large-clusters", "make large-clusters SEED=$SEED"}}},
 	{"planted", []check{{"planted", "make planted"}}},
 	{"fuzz", []check{{"fuzz", "make fuzz FUZZTIME=10000x"}}},
 	{"torture", []check{
