@@ -1,6 +1,7 @@
 package real
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -28,8 +29,8 @@ const (
 const (
 	// rampUp is the start of a load, which is not measured. steadyTime is the measured part.
 	rampUp, steadyTime = 3 * time.Second, 10 * time.Second
-	// restTime is how long a placement must stay the same to count as final.
-	restTime = 4 * time.Second
+	// restTime is how long an even placement must last to count as final, and maxPause an uneven one.
+	restTime, maxPause = 4 * time.Second, 20 * time.Second
 	// busyCores is the share of the machine's CPU time from which the cores count as the limit.
 	busyCores = 0.85
 )
@@ -112,41 +113,45 @@ func measureGrowth(t *testing.T) {
 // change.
 func (c *benchCluster) awaitRest(topics []string) (changed usage) {
 	for last, limit := "", c.chronicle.now()+balanceTimeout; ; sleep(c.ctx, time.Second/2) {
-		placement, pending := c.placement(topics)
+		placement, moving, uneven := c.placement(topics)
 		switch now := c.chronicle.now(); {
 		case now > limit:
-			c.t.Errorf("replicas or leaders still move after %v: %s", balanceTimeout, pending)
+			c.t.Errorf("replicas or leaders still move after %v: %s", balanceTimeout, moving)
 			return changed
-		case pending != "" || placement != last:
+		case moving != "" || placement != last:
 			last, changed = placement, c.usage(c.brokers)
-		case now > changed.at+restTime:
+		case uneven == "" && now > changed.at+restTime:
+			return changed
+		case now > changed.at+maxPause:
+			c.t.Errorf("nothing has moved for %v, although %s", maxPause, uneven)
 			return changed
 		}
 	}
 }
 
-// placement describes where the topics' replicas are, or else what has yet to change.
-func (c *benchCluster) placement(topics []string) (placement, pending string) {
-	cluster, err := c.admin.DescribeCluster(c.ctx)
-	if err != nil {
-		return "", err.Error()
-	}
-	if pending := unevenTotals(sharesOf(cluster, c.nodes())); pending != "" {
-		return "", pending
-	}
+// placement describes where the topics' replicas and leaders are, a move in progress, and a reason
+// for further moves.
+func (c *benchCluster) placement(topics []string) (placement, moving, uneven string) {
 	for _, name := range topics {
 		topic, err := c.admin.DescribeTopic(c.ctx, name)
 		if err != nil {
-			return "", err.Error()
+			return "", err.Error(), ""
 		}
 		for _, p := range topic.Partitions {
-			if !p.Settled || p.Leader != p.Replicas[0] {
-				return "", fmt.Sprintf("%s/%d is assigned to %v, and has %+v", name, p.Partition, p.Replicas, p.Members)
+			if !p.Settled {
+				return "", fmt.Sprintf("%s/%d moves to %v, and has %+v", name, p.Partition, p.Replicas, p.Members), ""
 			}
-			placement += fmt.Sprint(p.Replicas)
+			if p.Leader != p.Replicas[0] {
+				uneven = fmt.Sprintf("%s/%d is not led by its preferred leader", name, p.Partition)
+			}
+			placement += fmt.Sprint(p.Leader, p.Replicas)
 		}
 	}
-	return placement, ""
+	cluster, err := c.admin.DescribeCluster(c.ctx)
+	if err != nil {
+		return "", err.Error(), ""
+	}
+	return placement, "", cmp.Or(unevenTotals(sharesOf(cluster, c.nodes())), uneven)
 }
 
 // backlog is what a broker has to copy, and the bandwidth of all volumes.
