@@ -52,8 +52,8 @@ func newLargeCluster(t *testing.T, seed uint64) *largeCluster {
 	must(t, err)
 	draw := Streams{seed}.Named("large cluster")
 	s.Seed, s.machines = seed, largeBrokers
-	for i, most := range []int{64, 32, 8} {
-		s.topics[i].partitions = between(draw, most/2, most)
+	for i, limit := range []int{64, 32, 8} {
+		s.topics[i].partitions = between(draw, limit/2, limit)
 	}
 	w := newWorld(s.config(nil))
 	t.Cleanup(w.cluster.close)
