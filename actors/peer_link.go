@@ -129,6 +129,16 @@ func (s *shared) cutOff(n id.Node) bool {
 // knownUp reports whether this broker reaches n, or knows of one that does.
 func (s *shared) knownUp(n id.Node) bool { return s.reachable(n) || s.cutOff(n) }
 
+// peerWriteTime returns how long a broker's writes take to become durable, or 0 if that is unknown.
+func (s *shared) peerWriteTime(n id.Node) time.Duration {
+	if p := s.peers.known.Load().byNode[n]; p != nil {
+		if report := p.currentReport(); report != nil {
+			return report.Write
+		}
+	}
+	return 0
+}
+
 // roundTrip returns the recent round-trip time to a broker, or 0 if it is unknown or the link is down.
 func (s *shared) roundTrip(n id.Node) time.Duration {
 	p := s.peers.known.Load().byNode[n]

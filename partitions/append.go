@@ -29,6 +29,9 @@ type leading struct {
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
 	redater    redater
+
+	commits    commitHistory
+	transferAt id.Index // the last entry when a transfer to the preferred leader began
 }
 
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.

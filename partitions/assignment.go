@@ -3,9 +3,7 @@ package partitions
 import (
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 
 	"troupe/partitions/id"
 )
@@ -23,14 +21,9 @@ type Assignment struct {
 	Moving bool
 }
 
-const (
-	// caughtUpEntries is the maximum lag of a replica that counts as caught up. It gets that many
-	// entries within a round trip, which is a harmless delay for a quorum.
-	caughtUpEntries = 32
-	// preferAfterTicks is how long a new leader waits before it transfers leadership to the
-	// preferred leader, and between attempts. A change of the preferred leader ends the wait.
-	preferAfterTicks = 100
-)
+// preferAfterTicks is how long a new leader waits before it transfers leadership to the
+// preferred leader, and between attempts. A change of the preferred leader ends the wait.
+const preferAfterTicks = 100
 
 // reconfiguration tracks a leader's progress toward the assignment.
 //
@@ -217,13 +210,21 @@ func (r *Replica) leaveJoint() {
 }
 
 // transferToPreferred transfers leadership to the preferred leader, if that is able to lead.
+//
+// Raft aborts a transfer after an election timeout, and an overloaded partition can need longer to
+// commit what it has accepted. So the transfer is renewed while that makes progress.
 func (r *Replica) transferToPreferred() {
-	first := r.reconfiguration.want.Replicas[0].Replica
-	if first == r.options.Replica || r.reconfiguration.transferDelay > 0 || !r.choice.accepts(first) || r.compactor.followerBehindSettled(first) {
+	s := &r.reconfiguration
+	first := s.want.Replicas[0].Replica
+	draining := r.leading.transferAt == r.log.last && r.applied.index < r.log.last && !r.catchUp.urgent()
+	if first == r.options.Replica || s.transferDelay > 0 && !draining || !r.choice.accepts(first) ||
+		r.compactor.followerBehindSettled(first) {
 		return
 	}
-	r.reconfiguration.transferDelay = preferAfterTicks
-	r.transferLeadership([]id.Replica{first})
+	s.transferDelay = preferAfterTicks
+	if r.startTransfer(r.successor([]id.Replica{first})) && r.ready {
+		r.leading.transferAt = r.log.last
+	}
 }
 
 // transferToNext transfers leadership to the next caught-up voter, round-robin. The next one may
@@ -239,7 +240,7 @@ func (r *Replica) transferToNext() {
 
 // transferLeadership starts a transfer to the best of the given voters, if any has caught up.
 func (r *Replica) transferLeadership(voters []id.Replica) {
-	r.startTransfer(r.choice.best(voters, r.caughtUp()))
+	r.startTransfer(r.successor(voters))
 }
 
 // startTransfer starts a transfer to a replica, and reports whether that is not 0.
@@ -250,25 +251,14 @@ func (r *Replica) startTransfer(to id.Replica) bool {
 	return to != 0
 }
 
-// caughtUp lists, in order, the members that are active and have caught up, including the leader.
-func (r *Replica) caughtUp() []id.Replica {
-	var caughtUp []id.Replica
-	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
-		if p.IsLearner && r.peerState(p) == StateBehind && r.catchUp.throttled() {
-			return
-		}
-		if id.Replica(peer) == r.options.Replica || r.peers.active(id.Replica(peer)) && p.State == tracker.StateReplicate && id.Index(p.Match)+caughtUpEntries >= r.log.last {
-			caughtUp = append(caughtUp, id.Replica(peer))
-		}
-	})
-	return caughtUp
-}
-
 // reconfigure proposes a change of the configuration.
 func (r *Replica) reconfigure(how pb.ConfChangeTransition, changes ...*pb.ConfChangeSingle) {
 	proposal := &pb.ConfChangeV2{Transition: how.Enum(), Changes: changes, Context: r.reconfiguration.want.appendTo(nil)}
 	if r.node.ProposeConfChange(proposal) != nil {
 		return // a transfer is in progress; the next tick retries
+	}
+	if r.votesAlone() {
+		r.leading.commits = commitHistory{} // it gets no ticks while it is Idle
 	}
 	r.reconfiguration.proposed = r.nextIndex()
 	r.drain()

@@ -45,6 +45,7 @@ type group struct {
 	// congested and roundTrip are what replicas learn about every link.
 	congested bool
 	roundTrip time.Duration
+	writeTime time.Duration // of every broker
 	// extended reports that the cluster is at feature level 10.
 	extended bool
 	// beforeIntegrity reports that the cluster is below feature level 20.
@@ -125,6 +126,7 @@ func (g *group) start(r id.Replica) {
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		RoundTrip:  func(id.Node) time.Duration { return g.roundTrip },
+		WriteTime:  func(id.Node) time.Duration { return g.writeTime },
 		Readmitted: g.readmitted, AfterTermSkip: g.afterTermSkip,
 		Integrity:         func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },

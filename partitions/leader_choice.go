@@ -5,7 +5,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 
 	"troupe/partitions/id"
 )
@@ -49,6 +48,7 @@ type choiceHost interface {
 	nodeOf(id.Replica) id.Node
 	hasFreeSpace(id.Replica) bool
 	following() id.Replica
+	caughtUp() []id.Replica
 }
 
 // cause returns why a replica should not lead.
@@ -106,19 +106,12 @@ func (c *leaderChoice) best(voters, able []id.Replica) (best id.Replica) {
 
 // replacement returns the voter to which a demoted leader should transfer leadership now, or 0.
 //
-// Lag counts from the applied index: behind a slow link, no follower is ever near the end of a busy
-// log. A pending snapshot is finished first, because no other replica may be able to send it.
+// A pending snapshot is finished first, because no other replica may be able to send it.
 func (c *leaderChoice) replacement() id.Replica {
 	if !c.outranked() || len(c.peers.snapshots) > 0 && c.own() != DemotedDisk {
 		return 0
 	}
-	var able []id.Replica
-	c.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
-		current := p.State == tracker.StateReplicate && id.Index(p.Match)+caughtUpEntries >= c.applied.index
-		if r := id.Replica(peer); current && c.peers.active(r) && c.cause(r) < c.own() {
-			able = append(able, r)
-		}
-	})
+	able := slices.DeleteFunc(c.host.caughtUp(), func(r id.Replica) bool { return c.cause(r) >= c.own() })
 	return c.best(c.applied.configuration.Voters, able)
 }
 

@@ -21,6 +21,7 @@ type Message struct {
 	lease       Lease
 	hint        commitHint
 	point       logPoint // see logCheck
+	catchUp     bool
 }
 
 // Kind is the type of a message.
@@ -77,6 +78,18 @@ func (m Message) Term() id.Term { return id.Term(m.raft.GetTerm()) }
 func (m Message) Repeats(earlier Message) bool {
 	return m.Kind() == KindAppend && earlier.Kind() == KindAppend && m.To == earlier.To && m.Term() == earlier.Term() &&
 		m.raft.GetIndex() == earlier.raft.GetIndex() && len(m.raft.Entries) == len(earlier.raft.Entries)
+}
+
+// CatchUp reports whether a message from an Outbox is an append of old entries, which should not
+// delay other traffic. That is not encoded.
+func (m Message) CatchUp() bool { return m.catchUp }
+
+// FirstEntry returns the index of the message's first entry, or 0 if it has none.
+func (m Message) FirstEntry() id.Index {
+	if len(m.raft.GetEntries()) == 0 {
+		return 0
+	}
+	return id.Index(m.raft.GetIndex()) + 1
 }
 
 // Urgent reports whether the message must be sent without waiting to be batched with others. Only

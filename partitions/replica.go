@@ -57,6 +57,9 @@ type Options struct {
 	// RoundTrip returns the recent round-trip time to another broker, or 0 if it is unknown or the link is
 	// down. nil: it is unknown.
 	RoundTrip func(id.Node) time.Duration
+	// WriteTime returns how long another broker's writes take to become durable, or 0 if that is
+	// unknown. nil: it is unknown.
+	WriteTime func(id.Node) time.Duration
 	// Integrity reports whether the cluster is known to have reached feature level 20. It decides
 	// only what the replica sends and writes, because a peer may know the level first. nil: it has not.
 	Integrity func() bool
@@ -346,6 +349,9 @@ func (r *Replica) Tick(now time.Duration) {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()
+	if r.ready {
+		r.leading.commits.tick(r.applied.index)
+	}
 	r.restored.tick(r.leader)
 	r.catchUp.tick(r.applied.index, r.log.last)
 	r.peers.silentTicks++

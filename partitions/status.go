@@ -90,8 +90,8 @@ type PeerStatus struct {
 	Next id.Offset
 }
 
-// StateBehind is the state of a follower whose next entries are no longer in the leader's memory.
-// They are read from disk, within the broker's catch-up quota.
+// StateBehind is the state of a follower whose next entries are overdue, and no longer in the
+// leader's memory. They are read from disk, within the broker's catch-up quota.
 const StateBehind = "behind"
 
 // Counts count what a replica has done since it was opened.
@@ -241,7 +241,7 @@ func (r *Replica) Followers() []PeerStatus {
 		if replica := id.Replica(peer); replica != r.options.Replica {
 			all = append(all, PeerStatus{
 				Placed: Placed{Replica: replica, Node: r.nodeOf(replica)}, Learner: kind == raft.ProgressTypeLearner,
-				Match: id.Index(p.Match), Active: r.peers.active(replica), State: r.peerState(p), Next: noOffset,
+				Match: id.Index(p.Match), Active: r.peers.active(replica), State: r.peerState(replica, p), Next: noOffset,
 			})
 		}
 	})
@@ -250,8 +250,8 @@ func (r *Replica) Followers() []PeerStatus {
 
 // peerState returns a follower's PeerStatus.State. A follower whose progress a new leader does not
 // know yet is not StateBehind.
-func (r *Replica) peerState(p tracker.Progress) string {
-	if next := id.Index(p.Match) + 1; p.State != tracker.StateSnapshot && next > 1 && next <= r.log.last && next < r.log.tail.recent {
+func (r *Replica) peerState(peer id.Replica, p tracker.Progress) string {
+	if p.State != tracker.StateSnapshot && p.Match > 0 && r.beyondTail(p) && r.lags(peer, p) {
 		return StateBehind
 	}
 	return peerStates[p.State]

@@ -23,7 +23,7 @@ type tail struct {
 	limit   int
 	next    id.Offset // the offset after the last item; noOffset before the first batch
 	// recent is where the tail would begin without its last dropApplied, and never above first. A
-	// follower that lacks older entries is StateBehind.
+	// follower that lacks older entries is StateBehind once they are overdue.
 	recent id.Index
 }
 
