@@ -84,6 +84,9 @@ func sampleFrames(t testing.TB) []namedFrame {
 		})},
 		{"pong", pongFrame(pingStamp{1, 2})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
+		{"bulk chunk", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.bulkFrame()},
+		{"barrier", barrier{1, bulkConnection, 2}.frame(frameBarrier)},
+		{"receipt", barrier{1, mainConnection, 2}.frame(frameReceipt)},
 	}
 	requests := []forwarded{
 		&produceRequest{Produce: partitions.Produce{Batch: []byte("a batch"), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}},
@@ -248,6 +251,12 @@ func reencode(b []byte) ([]byte, error) {
 	case framePong:
 		stamp, err := r.pong()
 		return pongFrame(stamp), err
+	case frameBarrier, frameReceipt:
+		b, err := r.barrier()
+		return b.frame(kind), err
+	case frameBulkChunk:
+		p, err := r.chunk()
+		return p.bulkFrame(), err
 	case frameFull:
 		return startFrame(frameFull, 0), r.end("full")
 	case frameClock:
@@ -356,7 +365,7 @@ func TestFramesTravelWhole(t *testing.T) {
 			t.Errorf("%s: %v (-sent +sent on):\n%s", f.name, err, cmp.Diff(hex.Dump(f.bytes), hex.Dump(got)))
 		}
 		// these have no length, so a truncated one may be valid; the link's checksum detects that
-		openEnded := slices.Contains([]string{"messages", "leaders", "lost", "piece"}, f.name)
+		openEnded := slices.Contains([]string{"messages", "leaders", "lost", "piece", "bulk chunk"}, f.name)
 		for cut := range f.bytes {
 			if f.name == "answer 3 with an epoch" && cut == len(f.bytes)-8 {
 				continue // the form without an epoch

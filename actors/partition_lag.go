@@ -39,6 +39,8 @@ func (l lag) compare(m lag) int {
 type lagging struct {
 	ticks int
 	last  []lag
+
+	behind behindFollowers
 }
 
 // watchFollowers is called at every tick.
@@ -47,8 +49,10 @@ func (p *partition) watchFollowers() {
 	if p.lagging.ticks%laggingEvery != 0 {
 		return
 	}
+	followers := p.current.replica.Followers()
+	p.lagging.behind.sample(p, followers)
 	var now []lag
-	for _, f := range p.current.replica.Followers() {
+	for _, f := range followers {
 		if l := (lag{f.Node, !f.Active}); !f.Learner && f.Node != 0 && (l.inactive || f.State == partitions.StateBehind) {
 			now = append(now, l)
 		}

@@ -91,6 +91,7 @@ func (p *partition) postMessages(all []partitions.Message) {
 		if m.Node == 0 || m.Node == p.shared.node {
 			continue
 		}
+		p.lagging.behind.sending(m)
 		if !p.peers.to(m.Node).post(&replicaMessage{address: p.address, carriedMessage: carriedMessage{p.partition, m}}) {
 			p.send(p.self, unreachable{replica: m.To})
 		}

@@ -44,6 +44,9 @@ type peer struct {
 	chunks   chunkAssembly
 	load     linkLoad
 	link     linkState
+
+	bulkChunks chunkAssembly
+	progress   catchUpProgress
 }
 
 func (p *peer) name() string { return fmt.Sprintf("peer-%v", p.node) }
@@ -236,12 +239,10 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return from.receivePing(&body)
 	case framePong:
 		return from.receivePong(&body)
-	case frameChunk:
-		whole, err := from.chunks.add(body, n.shared.limits.ChunkedBytes)
-		if err != nil || whole == nil {
-			return err
-		}
-		return n.receive(from, whole)
+	case frameChunk, frameBulkChunk:
+		return n.receiveChunk(from, kind, body)
+	case frameBarrier, frameReceipt:
+		return from.receiveBarrier(kind, &body)
 	}
 	return fmt.Errorf("unknown frame kind %d: %w", kind, partitions.ErrMalformed)
 }

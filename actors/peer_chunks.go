@@ -257,6 +257,19 @@ type chunkAssembly struct {
 	responding atomic.Bool
 }
 
+// receiveChunk handles a chunk, and the frame that it completes.
+func (n *Node) receiveChunk(from *peer, kind byte, body frameReader) error {
+	assembly := &from.chunks
+	if kind == frameBulkChunk {
+		assembly = &from.bulkChunks
+	}
+	whole, err := assembly.add(body, n.shared.limits.ChunkedBytes)
+	if err != nil || whole == nil {
+		return err
+	}
+	return n.receive(from, whole)
+}
+
 // add adds a chunk, and returns the frame if it is now complete.
 func (a *chunkAssembly) add(r frameReader, limit int) (whole []byte, err error) {
 	p, err := r.chunk()
@@ -284,7 +297,7 @@ func (a *chunkAssembly) add(r frameReader, limit int) (whole []byte, err error) 
 		return nil, nil
 	}
 	whole, a.frame = a.frame, nil
-	if kind, _, _ := openFrame(whole); kind == frameChunk {
+	if kind, _, _ := openFrame(whole); kind == frameChunk || kind == frameBulkChunk {
 		return nil, fmt.Errorf("nested frame chunk: %w", partitions.ErrMalformed)
 	}
 	return whole, nil

@@ -192,6 +192,7 @@ func (*linkEnded) weight() int64 { return 0 }
 
 func (*linkEnded) deliver(c *peerSender) {
 	c.dropChunked(everyFrame)
+	c.bulk.reset()
 	c.rejectPending(func(*forward) bool { return true }, fmt.Errorf("the peer connection to broker %v was closed",
 		c.peer.node))
 }

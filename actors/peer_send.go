@@ -37,6 +37,7 @@ type peerSender struct {
 	leaderChanges uint64 // leaders.changes when pending was last compared with the known leaders
 
 	chunked     chunkedFrames
+	bulk        bulkSender
 	lateReplies []lateReply // oldest first
 }
 
@@ -47,7 +48,9 @@ type messageSource struct {
 }
 
 func newPeerSender(p *peer) *peerSender {
-	return &peerSender{shared: p.shared, peer: p, pending: map[uint64]*forward{}}
+	c := &peerSender{shared: p.shared, peer: p, pending: map[uint64]*forward{}}
+	c.bulk = bulkSender{c: c, streams: map[stream]*bulkStream{}}
+	return c
 }
 
 // flush is the tick of a sender that has pending work.
@@ -79,6 +82,7 @@ func (c *peerSender) serve() {
 	}
 	clear(c.taken)
 	c.taken, c.at = c.taken[:0], 0
+	c.bulk.endTurn()
 	if c.urgent {
 		c.sendMerged()
 	}
@@ -102,7 +106,7 @@ func (c *peerSender) skip(err error) {
 
 // noteBusy publishes whether the sender needs ticks.
 func (c *peerSender) noteBusy() {
-	busy := c.merged.size > 0 || len(c.pending) > 0 || c.chunked.waits() || len(c.lateReplies) > 0
+	busy := c.merged.size > 0 || len(c.pending) > 0 || c.chunked.waits() || len(c.lateReplies) > 0 || c.bulk.busy()
 	if c.busy.Load() != busy {
 		c.busy.Store(busy)
 	}
@@ -111,6 +115,7 @@ func (c *peerSender) noteBusy() {
 // tick is called with every tick while something waits.
 func (c *peerSender) tick() {
 	c.ticks++
+	c.bulk.tick()
 	c.sendMerged()
 	c.sendChunks()
 	c.sendLateReplies()
@@ -179,6 +184,20 @@ func (l *replicaMessage) stream() stream {
 }
 
 func (l *replicaMessage) deliver(c *peerSender) {
+	if !c.bulk.take(l) {
+		l.deliverMain(c)
+	}
+}
+
+// release frees the memory of a message that nothing reads any more.
+func (l *replicaMessage) release() {
+	if lease := l.message.Lease(); lease != nil {
+		lease.Release()
+	}
+}
+
+// deliverMain sends the message over the main connection.
+func (l *replicaMessage) deliverMain(c *peerSender) {
 	switch earlier := c.chunked.last(l.stream()); {
 	case frameHeader+l.size() > MaxFrameBytes:
 		c.sendLargeMessage(l)

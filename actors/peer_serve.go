@@ -162,7 +162,11 @@ func (p *peer) reply(q peerRequest, frame []byte) {
 		p.postAlways(reply{frame})
 		return
 	}
-	if !p.post(reply{frame}) {
+	var item outgoing = reply{frame}
+	if q.kindNumber == reqSegmentChunk {
+		item = bulkReply{reply{frame}}
+	}
+	if !p.post(item) {
 		p.postAlways(reply{q.errorFrame(p.sendQueueFull())})
 	}
 }

@@ -43,8 +43,8 @@ func (n *Network) pair() (i, j int) {
 func (n *Network) inFlight(i, j int) int {
 	frames := 0
 	for _, l := range []*link{n.links[i][j], n.links[j][i]} {
-		if l.connection != nil {
-			frames += len(l.connection.queue)
+		for c := l.connection; c != nil; c = c.bulk {
+			frames += len(c.queue)
 		}
 	}
 	return frames

@@ -26,6 +26,9 @@ type connection struct {
 	queue    [][]byte // frames in flight, in order
 	bytes    int      // the size of queue
 	held     int      // the number of deliveries that wait for a stall to end
+
+	bulk    *connection   // see bulkConnection; nil until it is used, and in that one
+	backlog time.Duration // added to the delay of each frame while faults are injected
 }
 
 // maxQueued limits the bytes in flight on a link. Above it, send fails.
@@ -50,7 +53,7 @@ func (l *link) renew() {
 
 // lose ends the connection without notifying either side.
 func (l *link) lose() {
-	if c := l.connection; c != nil {
+	for c := l.connection; c != nil; c = c.bulk {
 		c.instance.over = true
 		c.queue, c.bytes, c.held = nil, 0, 0
 	}
@@ -73,8 +76,10 @@ func (l *link) learn(after time.Duration) {
 }
 
 // send queues a frame. The sender does not learn whether it arrives.
-func (l *link) send(frame []byte) bool {
-	n, c := l.network, l.connection
+func (l *link) send(frame []byte) bool { return l.sendOver(l.connection, frame) }
+
+func (l *link) sendOver(c *connection, frame []byte) bool {
+	n := l.network
 	if c == nil || c.bytes+len(frame) > maxQueued {
 		return false
 	}
@@ -121,7 +126,7 @@ func repeatable(frame []byte) bool { return len(frame) > 1 && frame[1] == 1 }
 func (l *link) put(c *connection, frame []byte) {
 	c.queue = append(c.queue, frame)
 	c.bytes += len(frame)
-	l.network.scheduler.At(c.instance, l.delay()+l.from.delay+l.to.delay, func() { l.arrive(c) })
+	l.network.scheduler.At(c.instance, l.delay()+c.backlog+l.from.delay+l.to.delay, func() { l.arrive(c) })
 }
 
 func (l *link) delay() time.Duration {
@@ -161,10 +166,12 @@ func (l *link) arrive(c *connection) {
 
 // release schedules the deliveries that a stall has delayed, at random times.
 func (l *link) release() {
-	c := l.connection
-	if c == nil {
-		return
+	for c := l.connection; c != nil; c = c.bulk {
+		l.releaseHeld(c)
 	}
+}
+
+func (l *link) releaseHeld(c *connection) {
 	for ; c.held > 0; c.held-- {
 		l.network.scheduler.At(c.instance, time.Duration(l.network.random.Int64N(int64(20*time.Millisecond))), func() { l.arrive(c) })
 	}

@@ -92,13 +92,19 @@ func (d *dialedLink) up() {
 	defer p.mu.Unlock()
 	if !d.ended {
 		d.upSince = l.now()
-		l.notifyReceiver(reached{p.node, true})
+		p.report(true)
 		l.peerLog.linked(d.name())
 	}
 }
 
 // name describes the peer for the log.
-func (d *dialedLink) name() string { return fmt.Sprintf("node %v at %s", d.to.node, d.address) }
+func (d *dialedLink) name() string {
+	name := fmt.Sprintf("node %v at %s", d.to.node, d.address)
+	if d.to.isBulk() {
+		name += " (bulk connection)"
+	}
+	return name
+}
 
 // end drops the queued frames. After a backoff, the next frame starts a new attempt. Only the first
 // call has an effect.
@@ -122,7 +128,7 @@ func (d *dialedLink) end(err error) {
 	p.failures++
 	p.dialed = nil
 	cancel := d.cancel
-	l.notifyReceiver(reached{p.node, false})
+	p.report(false)
 	p.mu.Unlock()
 
 	if cancel != nil {
@@ -131,6 +137,7 @@ func (d *dialedLink) end(err error) {
 	l.dialed.Delete(d.key)
 	l.reportRefusal(p.node, err)
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
+	case p.isBulk() && !d.upSince.IsZero(): // the main connection reports a peer that has gone
 	case !left:
 		l.peerLog.warn("cannot connect to peer", d.name(), err)
 	case !d.upSince.IsZero():

@@ -38,6 +38,8 @@
 //   - A frame is delivered at most once, whole, and attributed to the node that its stream
 //     authenticated as. The frames from one caller to one node that arrive do so in order. If a
 //     node has two streams, only the newer one's frames are delivered.
+//   - A node may also have a bulk connection (bulk.go). Order and bounds hold for each connection
+//     by itself.
 //   - Send never blocks. The bytes queued for a peer are bounded by PeerBytes until gRPC has taken
 //     them, whatever the library's queues hold. The bytes waiting for Receive are bounded by
 //     windowBytes plus one message per peer, because a stream is not read while its frames are

@@ -34,6 +34,7 @@ type inbound struct {
 	peer  Identity
 	name  *actor.PID // the sender of its frames; unique to this stream
 	guard guard
+	bulk  bool // see SendBulk
 
 	// The last message, and how many of its frames the receiver has taken. The receiver takes all of
 	// them on this stream's goroutine, before RecvMsg is called again.
@@ -109,6 +110,7 @@ func (l *Link) acceptStream(s grpc.ServerStream) (*inbound, error) {
 	name := l.system.NewLocalPID(fmt.Sprintf("%v/%d", i.Node, l.numbers.Add(1)))
 	return &inbound{
 		ServerStream: s, link: l, conn: conn, peer: i, name: name, guard: guard{receiver: l.receiver, peer: name},
+		bulk: len(md.Get(bulkKey)) > 0,
 	}, nil
 }
 

@@ -100,7 +100,10 @@ func (l *Link) start(host string, port int) (err error) {
 		remote.WithEndpointWriterQueueSize(queueFrames),
 		remote.WithEndpointManagerQueueSize(queueFrames),
 		oneAttempt))
-	r := &receiver{link: l, streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, up: map[id.Node]bool{}, ended: l.ended}
+	r := &receiver{
+		link: l, streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{},
+		up: map[id.Node]bool{}, ended: l.ended,
+	}
 	props := actor.PropsFromFunc(r.Receive, actor.WithMailbox(func() actor.Mailbox { return new(inlineMailbox) }))
 	l.receiver, err = l.system.Root.SpawnNamed(props, receiverName)
 	if err != nil {
@@ -144,6 +147,10 @@ func (l *Link) SendParts(to id.Node, parts [][]byte) bool { return l.SendLeased(
 // SendLeased is like SendParts. Unless release is nil, the link calls it at most once, on any
 // goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost.
 func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
+	return l.send(to, parts, release, (*peer).send)
+}
+
+func (l *Link) send(to id.Node, parts [][]byte, release func(), queue func(*peer, queuedFrame) bool) bool {
 	frame := queuedFrame{parts: parts}
 	if release != nil {
 		frame.lease = &frameLease{release: release}
@@ -158,7 +165,7 @@ func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
 	p := l.peers[to]
 	if p != nil && !l.closed {
 		defer l.mu.RUnlock()
-		return p.send(frame)
+		return queue(p, frame)
 	}
 	l.mu.RUnlock()
 	l.mu.Lock()
@@ -171,10 +178,10 @@ func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
 		if len(l.peers) >= maxKnownPeers {
 			return false
 		}
-		p = &peer{link: l, node: to}
+		p = &peer{link: l, node: to, bulk: &peer{link: l, node: to}}
 		l.peers[to] = p
 	}
-	return p.send(frame)
+	return queue(p, frame)
 }
 
 // Queued returns how much of PeerBytes is taken by the frames that wait to be sent to a node.
@@ -200,6 +207,7 @@ func (l *Link) renew(instance Identity) {
 	l.mu.RUnlock()
 	if p != nil {
 		p.renew(instance)
+		p.bulk.renew(instance)
 	}
 }
 

@@ -76,6 +76,9 @@ func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 	s := &outbound{dialed: d, conn: conn}
 	s.handshakeTimer = time.AfterFunc(connectTimeout, func() { s.end(errTimeout) })
 	ctx = metadata.AppendToOutgoingContext(ctx, helloKey, string(appendHello(nil, l.options.Identity)), targetKey, d.to.node.String())
+	if d.to.isBulk() {
+		ctx = metadata.AppendToOutgoingContext(ctx, bulkKey, "1")
+	}
 	stream, err := open(ctx, desc, conn, method, options...)
 	if err == nil {
 		s.ClientStream = stream

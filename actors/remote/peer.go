@@ -23,6 +23,7 @@ const (
 type peer struct {
 	link *Link
 	node id.Node
+	bulk *peer // the same node over its bulk connection; nil in that one
 
 	mu       sync.Mutex
 	dialed   *dialedLink // nil: none yet, or the last one ended
@@ -32,20 +33,26 @@ type peer struct {
 
 // send queues a frame, and starts a link if there is none.
 func (p *peer) send(frame queuedFrame) bool {
+	queued, _ := p.offer(frame)
+	return queued
+}
+
+// offer is like send. linked is false if there is no link, and none can start now.
+func (p *peer) offer(frame queuedFrame) (queued, linked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dialed == nil && !p.begin() {
-		return false
+		return false, false
 	}
 	d := p.dialed
 	n := charge(frame.size)
 	if d.bytes+n > p.link.options.PeerBytes {
-		return false
+		return false, true
 	}
 	d.waiting = append(d.waiting, frame)
 	d.bytes += n
 	p.link.system.Root.Send(d.target, placeholder)
-	return true
+	return true, true
 }
 
 // begin creates a dialedLink, which dials when it gets its first frame. The caller holds p.mu.

@@ -10,14 +10,15 @@ import (
 // receiver is the only actor that links can reach. It calls Receive and Reachable, one call at a
 // time.
 //
-// Invariants: only the frames of each node's newest stream are delivered. A stream arrives before
-// its frames and departs after them.
+// Invariants: only the frames of each node's newest stream of each kind are delivered. A stream
+// arrives before its frames and departs after them.
 type receiver struct {
 	link    *Link
 	streams map[string]*inbound // by name
 	newest  map[id.Node]*inbound
-	up      map[id.Node]bool // as last passed to Reachable
-	ended   chan struct{}    // closed when it has stopped
+	bulk    map[id.Node]*inbound // the newest bulk streams
+	up      map[id.Node]bool     // as last passed to Reachable
+	ended   chan struct{}        // closed when it has stopped
 }
 
 // Messages from the streams to the receiver.
@@ -38,6 +39,9 @@ func (r *receiver) Receive(c actor.Context) {
 		r.arrive(m.in)
 	case departed:
 		delete(r.streams, m.in.name.Id)
+		if r.bulk[m.in.peer.Node] == m.in {
+			delete(r.bulk, m.in.peer.Node)
+		}
 		if r.newest[m.in.peer.Node] == m.in {
 			delete(r.newest, m.in.peer.Node)
 			r.lost(m.in.peer.Node)
@@ -54,6 +58,13 @@ func (r *receiver) Receive(c actor.Context) {
 // first and still arrive last.
 func (r *receiver) arrive(in *inbound) {
 	r.streams[in.name.Id] = in
+	if in.bulk {
+		r.arriveBulk(in)
+		return
+	}
+	if bulk := r.bulk[in.peer.Node]; bulk != nil && bulk.peer.Incarnation < in.peer.Incarnation {
+		r.endBulk(in.peer.Node)
+	}
 	other := r.newest[in.peer.Node]
 	switch {
 	case other == nil:
@@ -82,7 +93,7 @@ func (r *receiver) deliver(name *actor.PID, value []byte) {
 	if in == nil {
 		return
 	}
-	if frame := in.frame(value); r.newest[in.peer.Node] == in {
+	if frame := in.frame(value); r.newest[in.peer.Node] == in || r.bulk[in.peer.Node] == in {
 		r.safely(func() { r.link.options.Receive(in.peer.Node, frame) })
 	}
 }

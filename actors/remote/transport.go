@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxConnections limits inbound connections, whether authenticated or not.
+	// maxConnections limits inbound connections, whether authenticated or not. A broker has two.
 	maxConnections = 1024
 	// maxHandshakes limits one host's unauthenticated connections, so that an outsider cannot take
 	// them all.

@@ -66,12 +66,24 @@ var _ actors.LeasingPeers = (*links)(nil)
 
 // SendLeased implements actors.LeasingPeers.
 func (l *links) SendLeased(to id.Node, parts [][]byte, release func()) bool {
+	link := l.link.Load()
+	return l.count(parts, link != nil && link.SendLeased(to, parts, release))
+}
+
+var _ actors.BulkPeers = (*links)(nil)
+
+// SendBulk implements actors.BulkPeers.
+func (l *links) SendBulk(to id.Node, parts [][]byte, release func()) bool {
+	link := l.link.Load()
+	return l.count(parts, link != nil && link.SendBulk(to, parts, release))
+}
+
+// count records a frame in the metrics, and returns sent.
+func (l *links) count(parts [][]byte, sent bool) bool {
 	bytes := 0
 	for _, part := range parts {
 		bytes += len(part)
 	}
-	link := l.link.Load()
-	sent := link != nil && link.SendLeased(to, parts, release)
 	l.meter.Sent(bytes, sent)
 	return sent
 }

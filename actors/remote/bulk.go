@@ -1,0 +1,51 @@
+package remote
+
+import "troupe/partitions/id"
+
+// bulkKey is the metadata key that marks the stream of a bulk connection.
+const bulkKey = "troupe-link-bulk"
+
+// SendBulk is like SendLeased over a second connection, which has its own queue of PeerBytes and is
+// opened on first use. Its frames delay no others, and are not ordered with them. Reachable does not
+// report it. While it waits to reconnect, its frames take the main connection.
+//
+// The node must know about bulk connections: earlier versions take one for a new main connection.
+func (l *Link) SendBulk(to id.Node, parts [][]byte, release func()) bool {
+	return l.send(to, parts, release, (*peer).sendBulk)
+}
+
+func (p *peer) sendBulk(frame queuedFrame) bool {
+	queued, linked := p.bulk.offer(frame)
+	return queued || !linked && p.send(frame)
+}
+
+// isBulk reports whether p stands for a node's bulk connection.
+func (p *peer) isBulk() bool { return p.bulk == nil }
+
+// report passes the state of a main connection on to Reachable.
+func (p *peer) report(up bool) {
+	if !p.isBulk() {
+		p.link.notifyReceiver(reached{p.node, up})
+	}
+}
+
+// arriveBulk replaces a node's bulk stream, unless a later instance of the node has connected.
+func (r *receiver) arriveBulk(in *inbound) {
+	node := in.peer.Node
+	for _, other := range [...]*inbound{r.newest[node], r.bulk[node]} {
+		if other != nil && other.peer.Incarnation > in.peer.Incarnation {
+			in.abort()
+			return
+		}
+	}
+	r.endBulk(node)
+	r.bulk[node] = in
+}
+
+// endBulk ends a node's bulk stream, if it has one.
+func (r *receiver) endBulk(node id.Node) {
+	if in := r.bulk[node]; in != nil {
+		in.abort()
+		delete(r.bulk, node)
+	}
+}

@@ -1,0 +1,74 @@
+package remote
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"troupe/partitions/id"
+)
+
+func (p *pair) sendBulk(t *testing.T, text string) {
+	t.Helper()
+	if !p.a.SendBulk(2, [][]byte{[]byte(text)}, nil) {
+		t.Fatalf("%q was not taken", text)
+	}
+	if got := p.b.next(t); string(got.frame) != text || got.from != 1 {
+		t.Fatalf("got %q from node %v, want %q", got.frame, got.from, text)
+	}
+}
+
+// The clock stands still, so the bulk connection is not opened again.
+func TestBulkConnectionLeavesTheMainOneAlone(t *testing.T) {
+	still := time.Now()
+	p := newPair(t, withSecrets(first), func(o *Options) { o.Now = func() time.Time { return still } })
+	p.a.reaches(t, reached{2, true})
+	p.b.reaches(t, reached{1, true})
+	p.sendBulk(t, "over the bulk connection")
+	p.undisturbed(t)
+	bulk := p.a.peers[2].bulk
+	bulk.mu.Lock()
+	d := bulk.dialed
+	bulk.mu.Unlock()
+	d.end(errBroken)
+	p.sendBulk(t, "over the main connection")
+	p.undisturbed(t)
+	if n := len(p.a.reach) + len(p.b.reach); n > 0 {
+		t.Errorf("Reachable was called %d times", n)
+	}
+}
+
+func TestFullBulkConnectionDelaysNothing(t *testing.T) {
+	p := newPair(t)
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+	p.move(2, mute.Addr().String()) // only for new connections
+	for frame, n := make([]byte, MaxFrame), 0; p.a.SendBulk(2, [][]byte{frame}, nil); n++ {
+		if n*MaxFrame > p.a.options.PeerBytes {
+			t.Fatal("the queue has no limit")
+		}
+	}
+	if !p.a.Send(2, make([]byte, MaxFrame-1)) || len(p.b.next(t).frame) != MaxFrame-1 {
+		t.Error("a frame on the main connection did not arrive first")
+	}
+}
+
+func TestBulkStreamOfAnEarlierInstanceEnds(t *testing.T) {
+	stream := func(incarnation uint64, bulk bool) *inbound {
+		conn, _ := net.Pipe()
+		return &inbound{peer: Identity{Node: 1, Incarnation: incarnation}, bulk: bulk, conn: &secureConn{conn: conn}, name: &actor.PID{}}
+	}
+	for _, order := range [][]*inbound{{stream(1, true), stream(2, false)}, {stream(2, false), stream(1, true)}} {
+		r := &receiver{streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{}}
+		r.arrive(order[0])
+		r.arrive(order[1])
+		if r.bulk[1] != nil || r.newest[1] == nil {
+			t.Errorf("bulk stream %v, main stream %v", r.bulk[1], r.newest[1])
+		}
+	}
+}
