@@ -16,6 +16,7 @@ import (
 //
 // It implements partitions.CatchUpQuota, and partitions use it concurrently.
 type catchUpQuota struct {
+	auto      bool         // no rate is set, so only catchUpWindows limits the reads
 	tickBytes int64        // the limit per tick while producers are writing
 	left      atomic.Int64 // in the current tick; a deficit carries over to the next
 	spent     atomic.Int64 // since the last tick
@@ -28,15 +29,14 @@ type catchUpQuota struct {
 }
 
 const (
-	// maxReadBytes limits one read while producers are writing, because the partition does nothing
-	// else meanwhile.
+	// maxReadBytes limits one read under a throttle, so that partitions share it evenly.
 	maxReadBytes = 256 << 10
 	// readFactor is the multiple of the write rate that may always be read.
 	readFactor = 4
 )
 
 func newCatchUpQuota(bytesASecond int64) *catchUpQuota {
-	return &catchUpQuota{tickBytes: bytesASecond * int64(tickTime) / int64(time.Second)}
+	return &catchUpQuota{auto: bytesASecond == 0, tickBytes: bytesASecond / int64(time.Second/tickTime)}
 }
 
 // Allowance implements partitions.CatchUpQuota.
@@ -55,8 +55,18 @@ func (p *catchUpQuota) Allowance() int {
 // Spend implements partitions.CatchUpQuota.
 func (p *catchUpQuota) Spend(bytes int, urgent bool) {
 	p.spent.Add(int64(bytes))
-	if !urgent && p.left.Load() != math.MaxInt64 {
-		p.left.Add(-int64(bytes))
+	if !urgent {
+		p.charge(bytes)
+	}
+}
+
+// charge takes bytes from the quota, or returns them if they are negative. It reports whether a limit applies.
+func (p *catchUpQuota) charge(bytes int) bool {
+	for {
+		left := p.left.Load()
+		if left == math.MaxInt64 || p.left.CompareAndSwap(left, left-int64(bytes)) {
+			return left != math.MaxInt64
+		}
 	}
 }
 
@@ -76,7 +86,7 @@ func (p *catchUpQuota) hasWrites() bool { return p.recent > 0 }
 func (p *catchUpQuota) tick() (spent, withheld int64) {
 	left := int64(math.MaxInt64)
 	p.recent = max(p.wrote.Swap(0), p.recent-(p.recent+7)/8)
-	if p.recent > 0 {
+	if p.recent > 0 && !p.auto {
 		left = min(p.left.Load(), 0) + max(p.tickBytes, readFactor*p.recent)
 	}
 	p.left.Store(left)

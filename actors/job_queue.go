@@ -38,11 +38,14 @@ type lane struct {
 }
 
 // laneKinds are the kinds that share a lane, the most urgent first.
-var laneKinds = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}}
+var laneKinds = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}, {WorkCatchUp}}
 
 // NewJobQueue creates a queue for a disk that runs syncs fsyncs, and as many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue {
-	return JobQueue{lanes: [len(laneKinds)]lane{{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs}}}
+	return JobQueue{lanes: [len(laneKinds)]lane{
+		{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs},
+		{limit: syncs},
+	}}
 }
 
 // Add puts a job behind the others of its kind.

@@ -91,7 +91,10 @@ type Limits struct {
 	ChunkedATick int // default 2 MiB: 40 MiB/s
 	// CatchUpBytes is how many bytes per second the broker reads for lagging followers while
 	// producers are writing, or four times the write rate if that is more.
-	CatchUpBytes int64 // default 40 MiB
+	CatchUpBytes int64 // default 0: the receivers set the pace
+	// CatchUpInFlightBytes bounds what the broker has read for lagging followers and they have not
+	// acknowledged. Each receiver may always have one read.
+	CatchUpInFlightBytes int // default 32 MiB
 	// CompactionBytes is how much a compaction pass reads and writes per second while producers write to
 	// this broker, or eight times what they write if that is more. Without producers there is no limit.
 	CompactionBytes int64 // default 64 MiB
@@ -183,7 +186,6 @@ var DefaultLimits = Limits{
 	JoinWait:         30 * time.Minute,
 	ChunkedBytes:     256 << 20,
 	ChunkedATick:     2 << 20,
-	CatchUpBytes:     40 << 20,
 	CompactionBytes:  64 << 20,
 	CompactionRetry:  10 * time.Minute,
 	MinReadAhead:     64 << 10,
@@ -210,6 +212,8 @@ var DefaultLimits = Limits{
 	InternalLogBytes:   16 << 20,
 	DemoteAfter:        5 * time.Second,
 	PromoteAfter:       30 * time.Second,
+
+	CatchUpInFlightBytes: 32 << 20,
 }
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.

@@ -162,10 +162,21 @@ func (q partitionQuota) eachLimit(f func(*rateBucket)) {
 	}
 }
 
-// Allowance implements partitions.CatchUpQuota.
-func (q partitionQuota) Allowance() int {
+// throttleAllowance returns how many bytes the partition's throttle allows now.
+func (q partitionQuota) throttleAllowance() int {
 	allowed := math.MaxInt
 	q.eachLimit(func(b *rateBucket) { allowed = min(allowed, int(min(max(b.tokens, 0), maxReadBytes))) })
+	return allowed
+}
+
+// chargeThrottle takes bytes from the partition's throttle, or returns them if they are negative.
+func (q partitionQuota) chargeThrottle(bytes int) {
+	q.eachLimit(func(b *rateBucket) { b.tokens -= float64(bytes) })
+}
+
+// Allowance implements partitions.CatchUpQuota.
+func (q partitionQuota) Allowance() int {
+	allowed := q.throttleAllowance()
 	if allowed == 0 {
 		return 0
 	}
@@ -176,7 +187,7 @@ func (q partitionQuota) Allowance() int {
 func (q partitionQuota) Spend(bytes int, urgent bool) {
 	q.shared.catchUp.Spend(bytes, urgent)
 	if !urgent {
-		q.eachLimit(func(b *rateBucket) { b.tokens -= float64(bytes) })
+		q.chargeThrottle(bytes)
 	}
 }
 

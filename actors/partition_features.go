@@ -37,12 +37,14 @@ type partitionFeatures struct {
 	repair       logRepair
 	tier         tierRunner
 	lastCopy     lastCopyCheck
+	backlogs     catchUpSender
 }
 
 // features lists the features in the order in which the actor calls them.
-func (f *partitionFeatures) features() [8]feature {
+func (f *partitionFeatures) features() [9]feature {
 	return [...]feature{
 		&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair, &f.tier, &f.lastCopy,
+		&f.backlogs,
 	}
 }
 
@@ -58,6 +60,7 @@ func (p *partition) connectFeatures() {
 		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
 		tier:         tierRunner{featureBase: base, host: p},
 		lastCopy:     lastCopyCheck{featureBase: base, host: p},
+		backlogs:     catchUpSender{featureBase: base, host: p},
 	}
 }
 

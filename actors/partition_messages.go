@@ -196,6 +196,9 @@ func (p *partition) carryOutReplica() {
 	for _, r := range out.Reads {
 		p.read(r)
 	}
+	for _, r := range out.PointReads {
+		p.backlogs.readPoint(r)
+	}
 	p.queues.carryOut(&out)
 	for _, s := range out.Searches {
 		p.search(s)
@@ -251,13 +254,14 @@ func (p *partition) withCurrentBounds(a partitions.FetchAnswer) partitions.Fetch
 	return a
 }
 
-// status describes the partition in any phase.
-func (p *partition) status() partitions.Status {
+// serveDescribe responds with the partition's status in any phase.
+func (p *partition) serveDescribe(q *describeRequest) {
+	var complete func(partitions.Log)
 	s := partitions.Status{Partition: p.partition, Replica: p.replica, Node: p.shared.node, Problem: p.readProblem()}
 	switch {
 	case p.running():
 		p.publishBounds()
-		s = p.current.replica.Describe()
+		s, complete = p.current.replica.BeginDescribe()
 		s.Parked += p.route.watches.waiting()
 		s.Problem = cmp.Or(p.readProblem(), p.retentionPaused(p.address))
 		for _, f := range p.features() {
@@ -270,7 +274,15 @@ func (p *partition) status() partitions.Status {
 	default:
 		s.Role = partitions.RoleOpening
 	}
-	return s
+	s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repair.stalled()
+	if complete == nil {
+		q.respond(s)
+		return
+	}
+	p.runJob(WorkBackground, "find the offsets of followers", func(j job) error {
+		complete(j.log)
+		return nil
+	}, func(error) { q.respond(s) })
 }
 
 // completeParked completes every parked fetch and queue request without records, because the broker

@@ -97,7 +97,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Clock:     s.clocks.status,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
 		Readmitted:    !s.readmission.withAll && s.readmission.active.Load(),
-		AfterTermSkip: s.afterTermSkip(p.address.partition),
+		AfterTermSkip: s.afterTermSkip(p.address.partition), BackgroundReads: true,
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

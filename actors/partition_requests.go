@@ -43,9 +43,7 @@ func (p *partition) handle(q request, now partitions.Moment) {
 	}
 	switch q := q.(type) {
 	case *describeRequest:
-		s := p.status()
-		s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repair.stalled()
-		q.respond(s)
+		p.serveDescribe(q)
 		return
 	case giveUp:
 		p.giveUp(q.of)

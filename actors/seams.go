@@ -57,6 +57,7 @@ const (
 	WorkOpen                   // creating, opening and closing logs
 	WorkBackground             // scrubs, digests, removals and other work that is not latency-sensitive
 	WorkCompact                // steps of compaction passes, of copies of their output, and of uploads
+	WorkCatchUp                // reads for followers that lag
 
 	workKinds = iota
 )

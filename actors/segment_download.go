@@ -13,6 +13,9 @@ import (
 const (
 	// downloadChunks is how many chunks of one download may be in flight or waiting for the disk.
 	downloadChunks = 8
+	// smallChunkBytes is all that a download may have while those of the broker together exceed
+	// Limits.CatchUpInFlightBytes. None waits for another, because a quorum may need it.
+	smallChunkBytes = 32 << 10
 	// downloadRetries is how often in a row a download retries after a timeout or a lost connection.
 	downloadRetries = 3
 )
@@ -66,6 +69,13 @@ func (d *download) advance() {
 	for len(d.segments) > 0 && len(d.chunks) < downloadChunks {
 		s := d.segments[0]
 		length := min(s.Size-d.position, d.t.limits.PullChunkBytes, maxChunkBytes)
+		if d.t.downloading.Load()+length > int64(d.t.limits.CatchUpInFlightBytes) {
+			if len(d.chunks) > 0 {
+				break
+			}
+			length = min(length, smallChunkBytes)
+		}
+		d.t.downloading.Add(length)
 		d.chunks = append(d.chunks, &segmentChunk{segment: s, position: d.position, length: length})
 		d.position += length
 		if d.position == s.Size {
@@ -140,7 +150,8 @@ func (d *download) write() {
 	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j job) error {
 		return d.appendChunks(s, partitions.StoreOf(j.log), chunks)
 	}, func(err error) {
-		d.writing, d.chunks = false, slices.Delete(d.chunks, 0, n)
+		d.writing = false
+		d.dropChunks(n)
 		switch {
 		case d.ended:
 			d.release()
@@ -155,6 +166,14 @@ func (d *download) write() {
 			d.advance()
 		}
 	})
+}
+
+// dropChunks removes the first n chunks.
+func (d *download) dropChunks(n int) {
+	for _, c := range d.chunks[:n] {
+		d.t.downloading.Add(-c.length)
+	}
+	d.chunks = slices.Delete(d.chunks, 0, n)
 }
 
 // appendChunks runs on the pool.
@@ -208,6 +227,7 @@ func (d *download) release() {
 	if d.file != nil {
 		d.file.Discard()
 	}
+	d.dropChunks(len(d.chunks))
 	d.t.download = nil
 	d.done(d.err)
 }

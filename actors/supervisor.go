@@ -56,6 +56,9 @@ type shared struct {
 
 	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits
 	ownReport  atomic.Pointer[demotion.Report]         // the last that the peerMonitor sent, or nil
+
+	catchUpWindows catchUpWindows
+	downloading    atomic.Int64 // bytes in the chunks of all downloads
 }
 
 // supervisor is the supervision strategy of every actor. Actors handle their own panics (see

@@ -69,6 +69,7 @@ func (t *ticker) tick() {
 	if read, withheld := t.catchUp.tick(); read > 0 || withheld > 0 {
 		t.meter.CaughtUp(read, withheld)
 	}
+	t.catchUpWindows.tick(t.roundTrip)
 	t.compactions.tick()
 	t.checkpoints.tick(t.compactions.recent.Load() > 0)
 	t.sinceJournal = (t.sinceJournal + 1) % journalTicks

@@ -1,6 +1,10 @@
 package partitions
 
-import "troupe/partitions/id"
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"troupe/partitions/id"
+)
 
 // CatchUpQuota limits how fast leaders read from disk for followers that lag behind the tail. Many
 // replicas share one, so it must be safe for concurrent use. A denied read is retried on the
@@ -30,6 +34,9 @@ type catchUpReads struct {
 	quota        CatchUpQuota // nil: none
 	applied      id.Index     // at the last tick
 	stalledTicks int          // ticks for which applied has not advanced although the log has more entries
+
+	missed bool        // Raft has asked for entries that need a BacklogRead
+	loaded []*pb.Entry // set during SendBacklog, until Raft takes them
 }
 
 func (p *catchUpReads) tick(applied, last id.Index) {

@@ -272,7 +272,19 @@ func (c *logCheck) countsVote(m Message) bool {
 
 // pointFor returns the point that a message from Raft must carry, if any.
 func (c *logCheck) pointFor(m *pb.Message) logPoint {
-	var at id.Index
+	at := c.pointIndex(m)
+	if at == 0 {
+		return logPoint{}
+	}
+	point, err := c.pointAt(at)
+	if err != nil {
+		return logPoint{} // the follower asks
+	}
+	return point
+}
+
+// pointIndex returns the index of the point that a message from Raft must carry, or 0.
+func (c *logCheck) pointIndex(m *pb.Message) (at id.Index) {
 	switch m.GetType() {
 	case pb.MsgApp:
 		if m.GetLogTerm() < m.GetTerm() && c.unacknowledged(m.GetTo()) {
@@ -284,13 +296,9 @@ func (c *logCheck) pointFor(m *pb.Message) logPoint {
 		}
 	}
 	if at == 0 || !c.integrity() {
-		return logPoint{}
+		return 0
 	}
-	point, err := c.pointAt(at)
-	if err != nil {
-		return logPoint{} // the follower asks
-	}
-	return point
+	return at
 }
 
 // unacknowledged reports whether a follower has acknowledged nothing to this leader.

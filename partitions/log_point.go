@@ -93,6 +93,9 @@ func (l *raftLog) entry(i id.Index) (Entry, error) {
 	if i >= l.tail.first {
 		return fromRaft(l.tail.items[i-l.tail.first].raft), nil
 	}
+	if e, ok := l.points.entry(i); ok {
+		return e, nil
+	}
 	entries, err := l.disk.Entries(i, i+1, 1)
 	if err != nil {
 		return Entry{}, err

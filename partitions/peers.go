@@ -89,6 +89,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if k := m.Kind(); (k == KindAppend || k == KindHeartbeat || k == KindSnapshot) && m.Term() >= r.term {
 		r.peers.silentTicks = 0
 	}
+	if r.holdsForPoint(from, m) {
+		return
+	}
 	m, admitted := r.logCheck.admit(m)
 	if !admitted || r.compactor.holdsSnapshot(from, m) {
 		return
@@ -196,7 +199,7 @@ func (r *Replica) send(m *pb.Message) {
 	if m.GetTo() == raft.None { // the response to commitWithoutLeader's heartbeat
 		return
 	}
-	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) {
+	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) || r.dropsForPoint(m) {
 		return
 	}
 	if m.GetType() == pb.MsgHeartbeat && len(m.Context) == 0 {

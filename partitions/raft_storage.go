@@ -15,7 +15,7 @@ import (
 
 // raftStorage implements raft.Storage, which Raft calls synchronously. It mostly serves from
 // memory: terms are kept as runs, and the tail holds the unapplied entries. It reads the disk only
-// to replay after a restart, and for lagging followers.
+// to replay after a restart, and for lagging followers unless the owner does that (backlog.go).
 type raftStorage struct {
 	log    *raftLog
 	state  HardState
@@ -24,6 +24,8 @@ type raftStorage struct {
 	// applied returns the last applied index. Raft reads entries at or below it only for followers.
 	applied func() id.Index
 	catchUp *catchUpReads
+	// background is Options.BackgroundReads.
+	background bool
 }
 
 // raftLog is the log as Raft sees it: every entry that was appended, whether or not it is durable.
@@ -40,6 +42,7 @@ type raftLog struct {
 	queued      id.Index // the last queue entry appended since the log was opened, or 0
 	baseMissing bool     // a follower needs the base checkpoint, which is missing or corrupt here
 	damage      error    // the read error that may make Raft panic
+	points      pointReads
 }
 
 // newRaftLog starts Raft's view at the base. A new peer gets the base as its snapshot, and then
@@ -76,6 +79,9 @@ func (s *raftStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	}
 	maxBytes := int(min(maxSize, 1<<30))
 	lagging := id.Index(lo) <= s.applied()
+	if lagging && s.background {
+		return s.catchUp.takeLoaded(lo), nil
+	}
 	if lagging {
 		maxBytes = s.catchUp.allowance(maxBytes)
 		if maxBytes == 0 {

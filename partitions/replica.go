@@ -71,6 +71,9 @@ type Options struct {
 	// AfterTermSkip, if set, returns a batch that a leader appends before any other, once a readmitted
 	// replica has taken part in an election. It may return nil.
 	AfterTermSkip func() []byte
+	// BackgroundReads says that the owner reads applied entries for other replicas, so that no call waits for
+	// that: see Backlog and Outbox.PointReads. CatchUp then limits only ReserveCatchUp.
+	BackgroundReads bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -318,7 +321,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 func (r *Replica) raftStorage(found Recovered) *raftStorage {
 	return &raftStorage{
 		log: r.log, state: found.HardState, newest: found.Newest, base: func() *Checkpoint { return r.trimming.base },
-		applied: func() id.Index { return r.applied.index }, catchUp: &r.catchUp,
+		applied: func() id.Index { return r.applied.index }, catchUp: &r.catchUp, background: r.options.BackgroundReads,
 	}
 }
 

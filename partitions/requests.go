@@ -260,6 +260,8 @@ type Outbox struct {
 
 	Summaries []Summary // to be saved in the log's SummaryStore, in the background
 
+	PointReads []*PointRead // to be run in the background; then PointReadDone for each
+
 	// Failed is set once, when the replica cannot continue, for example with ErrDamaged. All
 	// pending requests have been failed, and only Status and Close are useful afterwards.
 	Failed error

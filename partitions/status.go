@@ -197,16 +197,48 @@ func (r *Replica) RaftStatus() RaftStatus {
 // Describe is Status plus the queues and each follower's PeerStatus.Next. It reads the log for each
 // follower that lags behind the tail.
 func (r *Replica) Describe() Status {
-	s := r.Status()
-	s.Queues = r.queues.describe()
-	for i := range s.Peers {
-		s.Peers[i].Next = r.firstMissing(s.Peers[i])
+	s, complete := r.BeginDescribe()
+	if complete != nil {
+		complete(r.log.disk)
 	}
 	return s
 }
 
+// BeginDescribe is Describe without its reads. Unless complete is nil, it must be called before
+// s.Peers is used. It may run on any goroutine.
+func (r *Replica) BeginDescribe() (s Status, complete func(Log)) {
+	s = r.Status()
+	s.Queues = r.queues.describe()
+	var lagging []*PeerStatus
+	tail := r.log.tail.first
+	for i := range s.Peers {
+		p := &s.Peers[i]
+		if p.Next = r.firstMissing(*p); p.Next != noOffset && r.log.first <= p.Match+1 && p.Match+1 < tail {
+			lagging = append(lagging, p)
+		}
+	}
+	if lagging == nil {
+		return s, nil
+	}
+	inTail := lagging[0].Next
+	for _, p := range lagging {
+		p.Next = noOffset // also after an error: a reader of these entries will report the damage
+	}
+	return s, func(log Log) {
+		for _, p := range lagging {
+			switch at, found, err := firstOffset(log, p.Match+1, tail); {
+			case err != nil:
+			case found:
+				p.Next = at
+			default:
+				p.Next = inTail
+			}
+		}
+	}
+}
+
 // firstMissing returns the first offset that a follower is not known to have: that of the first
-// batch after its last entry.
+// batch after its last entry. It ignores the entries between the log's start and the tail.
 func (r *Replica) firstMissing(p PeerStatus) id.Offset {
 	next := p.Match + 1
 	switch known := p.Match > 0 || p.State == peerStates[tracker.StateSnapshot]; {
@@ -217,13 +249,7 @@ func (r *Replica) firstMissing(p PeerStatus) id.Offset {
 	case next < r.log.first:
 		return r.applied.logStart // it needs a snapshot, and then all records
 	}
-	at, found, err := firstOffset(r.log.disk, next, r.log.tail.first)
-	if err != nil {
-		return noOffset // a reader of these entries will report the damage
-	}
-	if !found {
-		at = r.log.tail.from(max(next, r.log.tail.first))
-	}
+	at := r.log.tail.from(max(next, r.log.tail.first))
 	if at == noOffset {
 		return r.applied.next // it lacks only entries without records
 	}

@@ -200,7 +200,7 @@ func drawOptions(r *rand.Rand) Options {
 	if chance(r, 30) {
 		o.ScrubBytes = 1 << between(r, 12, 18)
 	}
-	o.CatchUpBytes = 1 << between(r, 13, 20)
+	o.CatchUpBytes = 1 << between(r, 13, 20) % (1 << 19) // sometimes 0, which is automatic
 	o.ChangeEvery = time.Duration(between(r, 1000, 10_000)) * time.Millisecond
 	return o
 }

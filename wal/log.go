@@ -59,6 +59,7 @@ type Log struct {
 	listedBehind bool
 	// catchingUp is set if the last append had many bytes of committed entries. It stays clear once
 	// caughtUp is set, so that a follower that is merely the slowest does not fall further behind.
+	// Rest clears caughtUp, because the replica may have been cut off.
 	catchingUp, caughtUp bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
 	needsDirSync bool

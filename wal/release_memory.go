@@ -14,6 +14,7 @@ const restBytes = 64 << 10
 func (l *Log) Rest() error {
 	l.writing.Lock()
 	defer l.unlock()
+	l.caughtUp = false
 	// Leaving the journal now, and not in its background flush, lets the caller see a failure.
 	if err := l.writable(); err != nil {
 		return err

@@ -48,7 +48,6 @@ func TestDefaults(t *testing.T) {
 		OIDC:     OIDC{Console: ConsoleLogin{Scopes: "profile,email"}},
 		Peer:     Peer{Address: "127.0.0.1:9643"},
 		Gossip:   Gossip{Address: "127.0.0.1:9644"},
-		Cluster:  Cluster{CatchUpBytes: 40 << 20},
 		HTTP:     HTTP{Address: "127.0.0.1:9645", PartitionSeries: 1000, GroupSeries: 1000},
 		Log:      Log{Level: "info", Format: "auto", SlowRequest: time.Second},
 		Serve:    Serve{DrainTime: 10 * time.Second},

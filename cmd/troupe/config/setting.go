@@ -237,10 +237,10 @@ var table = []Setting{
 	{"cluster.authority_file", "", OptionalPath,
 		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
-	{"cluster.catch_up_bytes", "", Bytes,
+	{"cluster.catch_up_bytes", "", Reserve,
 		"throttle, in bytes per second, for follower catch-up while producers are writing; the broker raises the " +
-			"throttle to at least 4 times the produce throughput",
-		"40MiB", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
+			"throttle to at least 4 times the produce throughput; with auto, the receiver's disk sets the pace",
+		"auto", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
 		"false", func(c *Config) any { return &c.Cluster.HoldFeatureLevel }},

@@ -1,0 +1,174 @@
+package actors
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+const (
+	// A window holds what its receiver acknowledges in catchUpQueueTime and two round trips. So it grows
+	// until the receiver's disk, the sender's or the link is busy, and however many brokers send to one
+	// receiver, that has about catchUpQueueTime of work in memory.
+	catchUpQueueTime = 150 * time.Millisecond
+	minCatchUpWindow = 512 << 10
+	maxCatchUpWindow = 16 << 20
+	// windowReads is how many reads of one window run at once.
+	windowReads = 4
+	// The bounds of one read's size. An entry is read whole.
+	minCatchUpRead = 256 << 10
+	maxCatchUpRead = 1 << 20
+)
+
+// catchUpWindows is the flow control of all that this broker's leaders read for lagging followers. Bytes
+// count from the start of their read until the follower has made them durable, so the receiver's disk sets
+// the pace. Each receiver has a window for each priority, in which partitions take turns. Hence neither a
+// stalled receiver nor a bulk copy holds up a follower that a quorum needs.
+//
+// It is safe for concurrent use.
+type catchUpWindows struct {
+	quota *catchUpQuota
+	limit int // bounds inFlight, except that each window may always have one read
+
+	mu       sync.Mutex
+	windows  []*catchUpWindow // the least recently served first; idle ones are removed
+	inFlight int              // the sum over windows
+}
+
+type catchUpWindow struct {
+	node     id.Node
+	priority partitions.ReadPriority
+
+	size     int
+	inFlight int // the bytes of its tickets
+	reading  int // tickets in ticketReading
+	waiting  []*catchUpTicket
+	acked    int // bytes since the last tick
+	rate     int // the moving average of acked
+}
+
+// catchUpTicket is one read's place in a window. The lock of catchUpWindows guards it.
+type catchUpTicket struct {
+	window  *catchUpWindow
+	start   func(maxBytes int)
+	state   ticketState
+	bytes   int
+	charged bool // bytes were taken from the quota
+}
+
+type ticketState uint8
+
+const (
+	ticketWaiting ticketState = iota
+	ticketReading
+	ticketSent
+	ticketReleased
+)
+
+// request queues a read. start is called when it may begin, on any goroutine, and must neither block nor
+// call c. The caller must release the ticket.
+func (c *catchUpWindows) request(node id.Node, priority partitions.ReadPriority, start func(maxBytes int)) *catchUpTicket {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.IndexFunc(c.windows, func(w *catchUpWindow) bool { return w.node == node && w.priority == priority })
+	if i < 0 {
+		i, c.windows = 0, slices.Insert(c.windows, 0, &catchUpWindow{node: node, priority: priority, size: minCatchUpWindow})
+	}
+	t := &catchUpTicket{window: c.windows[i], start: start}
+	t.window.waiting = append(t.window.waiting, t)
+	c.startReads()
+	return t
+}
+
+// sent ends a ticket's read, and corrects its size.
+func (c *catchUpWindows) sent(t *catchUpTicket, bytes int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endRead(t, bytes)
+	c.startReads()
+}
+
+// release ends a ticket in any state. acked says that the follower has its entries.
+func (c *catchUpWindows) release(t *catchUpTicket, acked bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch w := t.window; {
+	case t.state == ticketWaiting:
+		w.waiting = slices.DeleteFunc(w.waiting, func(other *catchUpTicket) bool { return other == t })
+	case t.state == ticketReading:
+		c.endRead(t, 0)
+	case acked:
+		w.acked += t.bytes
+	}
+	t.state = ticketReleased
+	c.resize(t, 0)
+	c.startReads()
+}
+
+func (c *catchUpWindows) endRead(t *catchUpTicket, bytes int) {
+	if t.charged {
+		c.quota.charge(bytes - t.bytes)
+	}
+	c.quota.spent.Add(int64(bytes))
+	t.state = ticketSent
+	t.window.reading--
+	c.resize(t, bytes)
+}
+
+func (c *catchUpWindows) resize(t *catchUpTicket, bytes int) {
+	c.inFlight += bytes - t.bytes
+	t.window.inFlight += bytes - t.bytes
+	t.bytes = bytes
+}
+
+// startReads starts all reads that may begin, one from each window in turn.
+func (c *catchUpWindows) startReads() {
+	for i := 0; i < len(c.windows); {
+		if w := c.windows[i]; c.startRead(w) {
+			c.windows = append(slices.Delete(c.windows, i, i+1), w)
+		} else {
+			i++
+		}
+	}
+}
+
+func (c *catchUpWindows) startRead(w *catchUpWindow) bool {
+	bytes := min(max(w.size/windowReads, minCatchUpRead), maxCatchUpRead)
+	full := w.inFlight+bytes > w.size || c.inFlight+bytes > c.limit
+	if len(w.waiting) == 0 || w.reading == windowReads || full && w.inFlight > 0 {
+		return false
+	}
+	t := w.waiting[0]
+	if w.priority != partitions.ReadUrgent {
+		if bytes = min(bytes, c.quota.Allowance()); bytes == 0 {
+			return false
+		}
+		t.charged = c.quota.charge(bytes)
+	}
+	w.waiting[0], w.waiting = nil, w.waiting[1:]
+	w.reading++
+	t.state = ticketReading
+	c.resize(t, bytes)
+	t.start(bytes)
+	return true
+}
+
+// tick adapts the windows. The ticker calls it after the quota's tick.
+func (c *catchUpWindows) tick(roundTrip func(id.Node) time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.windows {
+		w.rate, w.acked = (3*w.rate+w.acked)/4, 0
+		// On a busy disk, a window that is smaller than what producers have in flight would lose ground.
+		rate := max(int64(w.rate), c.quota.recent)
+		size := rate * (catchUpQueueTime + 2*roundTrip(w.node)).Milliseconds() / partitions.TickMillis
+		w.size = int(min(max(size, minCatchUpWindow), maxCatchUpWindow))
+	}
+	c.windows = slices.DeleteFunc(c.windows, func(w *catchUpWindow) bool {
+		return w.rate == 0 && w.inFlight == 0 && len(w.waiting) == 0
+	})
+	c.startReads()
+}

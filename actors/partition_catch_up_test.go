@@ -1,0 +1,195 @@
+package actors
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// backlogCluster is a cluster of three in which one broker is down, and has missed more than the
+// leaders keep in memory. It observes the reads of entries.
+type backlogCluster struct {
+	*testCluster
+	away       *testBroker
+	partitions []id.Partition
+
+	inJob      bool
+	actorReads int
+	readBytes  int
+	stalls     func(*testBroker, Work) bool // which jobs wait for resume; nil: none
+	stalled    []func()
+}
+
+const (
+	backlogBatches    = 12
+	backlogBatchBytes = 60 << 10
+)
+
+// backlogSeams is the pool and the disk of one broker.
+type backlogSeams struct {
+	*memoryDisk
+	c        *backlogCluster
+	instance *testInstance
+}
+
+func (s backlogSeams) Run(kind Work, job func()) {
+	if s.c.stalls != nil && s.c.stalls(s.instance.testBroker, kind) {
+		s.c.stalled = append(s.c.stalled, func() { s.Run(kind, job) })
+		return
+	}
+	s.instance.Run(kind, func() {
+		s.c.inJob = true
+		job()
+		s.c.inJob = false
+	})
+}
+
+func (s backlogSeams) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
+	log, err := s.memoryDisk.Open(p, r)
+	if err != nil || p.Topic < catalog.FirstUserTopic || s.instance.testBroker == s.c.away {
+		return log, err
+	}
+	return backlogLog{log, s.c}, nil
+}
+
+type backlogLog struct {
+	partitions.Log
+	c *backlogCluster
+}
+
+func (l backlogLog) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error) {
+	if !l.c.inJob {
+		l.c.actorReads++
+	}
+	entries, err := l.Log.Entries(lo, hi, maxBytes)
+	for _, e := range entries {
+		l.c.readBytes += len(e.Payload)
+	}
+	return entries, err
+}
+
+func newBacklogCluster(t *testing.T, n int32, limits Limits) *backlogCluster {
+	c := &backlogCluster{testCluster: newStoppedCluster(t, limits, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)}
+	c.away = c.brokers[2]
+	c.configure = func(b *testBroker, o *Options) {
+		seams := backlogSeams{b.disk, c, b.instance}
+		o.Seams.Disk, o.Seams.Pool, o.Level, o.Replicas.TailBytes = seams, seams, catalog.NewestLevel, 1
+	}
+	c.startAll()
+	c.settled("the catalog has grown", everywhere(3))
+	topic := c.create(c.brokers[0], "t", n, c.brokers...)
+	for i := range n {
+		c.partitions = append(c.partitions, id.Partition{Topic: topic.ID, Number: i})
+	}
+	c.write(1, 1)
+	c.pass(2 * time.Second)
+	c.away.kill()
+	c.pass(3 * time.Second)
+	c.write(backlogBatches, backlogBatchBytes)
+	c.pass(10 * time.Second) // the windows and the quota follow the write rate
+	c.readBytes = 0
+	return c
+}
+
+func (c *backlogCluster) write(batches, bytes int) {
+	c.t.Helper()
+	for _, p := range c.partitions {
+		for range batches {
+			if a := c.leader(p).produce(p, strings.Repeat("x", bytes)); a.Err != nil {
+				c.t.Fatal(a.Err)
+			}
+		}
+	}
+}
+
+func (c *backlogCluster) resume() {
+	c.stalls = nil
+	for _, run := range c.stalled {
+		run()
+	}
+}
+
+// awaitCatchUp waits until all followers have the backlog, and the windows are gone.
+func (c *backlogCluster) awaitCatchUp() {
+	c.t.Helper()
+	for _, p := range c.partitions {
+		c.until("caught up", func() bool { return c.slowest(p) > backlogBatches })
+	}
+	for _, b := range c.brokers {
+		w := &b.node.shared.catchUpWindows
+		c.until("released", func() bool { return w.inFlight == 0 && len(w.windows) == 0 })
+	}
+}
+
+// slowest returns the first offset that some follower lacks, or -1 if that is unknown.
+func (c *backlogCluster) slowest(p id.Partition) id.Offset {
+	var got responses[partitions.Status]
+	c.leader(p).node.Router().Describe(p, got.take)
+	c.run()
+	peers := got.only(c.t).Peers
+	if len(peers) != 2 {
+		return -1
+	}
+	return min(peers[0].Next, peers[1].Next)
+}
+
+func TestNoActorReadsForAFollower(t *testing.T) {
+	c := newBacklogCluster(t, 3, Limits{})
+	for _, p := range c.partitions {
+		if next := c.slowest(p); next != 1 && next != -1 {
+			t.Errorf("%v: the follower lacks offset %d, want 1", p, next)
+		}
+	}
+	c.away.start()
+	c.awaitCatchUp()
+	if backlog := 3 * backlogBatches * backlogBatchBytes; c.actorReads > 0 || c.readBytes < backlog*9/10 {
+		t.Errorf("%d reads in actors; %d of %d bytes were read", c.actorReads, c.readBytes, backlog)
+	}
+}
+
+func TestCatchUpWaitsForTheReceiversDisk(t *testing.T) {
+	c := newBacklogCluster(t, 12, Limits{})
+	c.stalls = func(b *testBroker, kind Work) bool {
+		return b == c.away && kind == WorkWrite && c.readBytes > backlogBatchBytes
+	}
+	c.away.start()
+	c.pass(3 * time.Second)
+	if limit := 2 * (minCatchUpWindow + backlogBatchBytes); c.readBytes < minCatchUpRead || c.readBytes > limit {
+		t.Errorf("two brokers have read %d bytes for a stalled disk, want up to %d", c.readBytes, limit)
+	}
+	c.resume()
+	c.awaitCatchUp()
+}
+
+func TestCatchUpKeepsAnExplicitRate(t *testing.T) {
+	const rate, seconds = 200 << 10, 3
+	c := newBacklogCluster(t, 1, Limits{CatchUpBytes: rate})
+	for i := range seconds * time.Second / tickTime {
+		c.write(1, 1)
+		if c.pass(tickTime); i == 0 {
+			c.away.start()
+		}
+	}
+	if c.readBytes < rate*(seconds-1) || c.readBytes > rate*seconds+backlogBatchBytes {
+		t.Errorf("%d bytes were read in %d s, at %d per second", c.readBytes, seconds, rate)
+	}
+}
+
+// Neither the throttle nor bulk reads that never end may delay it.
+func TestCatchUpForAQuorumIsNotStarved(t *testing.T) {
+	c := newBacklogCluster(t, 1, Limits{CatchUpBytes: 1})
+	p := c.partitions[0]
+	leader := c.leader(p)
+	c.stalls = func(_ *testBroker, kind Work) bool { return kind == WorkCatchUp }
+	c.away.start()
+	c.pass(time.Second)
+	c.brokers[2-leader.id].kill()
+	got := leader.send(p, "x")
+	if c.pass(time.Second); got.only(t).Err != nil {
+		t.Error(got.only(t).Err)
+	}
+}
