@@ -73,7 +73,7 @@ func (c *connection) begin() {
 	session := c.port.protocol.Begin(exchange.ConnConfig{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
-		Disconnected: func() bool { return peerClosed(c.conn) }, Quota: c.quota,
+		Disconnected: func() bool { return peerClosed(c.conn) }, Quota: c.quota, Await: c.awaitDone,
 	})
 	c.mu.Lock()
 	c.session, c.client = session, client
@@ -349,6 +349,15 @@ func (c *connection) awaitCapacity() bool {
 		c.changed.Wait()
 	}
 	return !c.draining && !c.broken
+}
+
+// awaitDone implements exchange.ConnConfig.Await.
+func (c *connection) awaitDone(done <-chan struct{}, timeout time.Duration) {
+	select {
+	case <-done:
+	case <-time.After(timeout):
+	case <-c.stopped:
+	}
 }
 
 // linger gives the client time to read the last replies. Closing a socket with unread requests in it resets the connection, and the reset can

@@ -9,17 +9,18 @@ import (
 // Budget bounds the memory that the requests of all connections use: frames from their first byte
 // on, and responses.
 //
-// A frame waits for memory, and its socket is not read meanwhile. A response does not wait, but
-// fails with THROTTLED. Memory goes first to the client that holds the least over all its
-// connections, and within a client to the oldest waiting frame. So clients get equal shares when
-// memory is short. A client that holds almost nothing gets memory even if others have taken all of
-// it: enough for a login, a heartbeat or a small request.
+// A frame waits for memory, and its socket is not read meanwhile. A native request without memory
+// for its response fails with THROTTLED; a Kafka request waits: see budget_turns.go. Memory goes
+// first to the client that holds the least over all its connections, and within a client to the
+// oldest waiting frame. So clients get equal shares when memory is short. A client that holds almost
+// nothing gets memory even if others have taken all of it: enough for a login, a heartbeat or a
+// small request.
 //
 // A frame reserves memory in steps as its bytes arrive, so announcing a large frame takes nothing
 // from others. But partly read frames could then deadlock, each waiting for more. Therefore one
 // frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
 // could deadlock in the same way, and have a reserve for that: see tryReserve. The total never
-// exceeds limit plus spare, the reserve and one frame.
+// exceeds limit plus spare, the reserve, the eighth that responses can always use, and one frame.
 //
 // Fetched records may use only a part of the limit: see budget_records.go.
 type Budget struct {
@@ -33,9 +34,12 @@ type Budget struct {
 	used      int
 	reserved  int                 // the part of used that tryReserve has given beyond limit
 	records   int                 // the part of used that is for fetched records
+	responses int                 // the part of used that responseTurns has given
 	accounts  map[string]*Account // those that some connection has open
 	overdrawn *Hold               // of the frame that may exceed limit, or nil
 	waiting   []*waiter           // in order of arrival
+
+	responseTurns, recordTurns turnQueue
 }
 
 // Account is the part of a budget that one client holds, over all its connections.
@@ -43,8 +47,9 @@ type Account struct {
 	budget *Budget
 	name   string
 	// budget.mu guards the rest.
-	open int // connections that use it
-	held int // by all holds of the account
+	open      int // connections that use it
+	held      int // by all holds of the account
+	responses int // its part of budget.responses
 }
 
 // Hold is the part of a budget that one request holds.
@@ -53,17 +58,27 @@ type Hold struct {
 	frame   *[]byte            // from Frame, until RecycleFrame; only the request's current owner uses it
 	leases  []partitions.Lease // of the batches that a fetch has read, until RecycleBatches
 	// budget.mu guards the rest.
-	bytes    int
-	reserved int  // its part of budget.reserved
-	records  int  // its part of budget.records
-	fetches  bool // set by admitRecords: bytes that are taken or returned since then are for records
+	bytes     int
+	reserved  int  // its part of budget.reserved
+	records   int  // its part of budget.records
+	responses int  // its part of budget.responses
+	fetches   bool // once set, bytes that are taken or returned are for records
 }
 
-// waiter is a frame that waits for memory.
+// waiter is a frame or a request that waits for memory.
 type waiter struct {
 	hold    *Hold
 	more    int
-	granted chan struct{} // closed, under budget.mu, when the frame gets its memory
+	granted chan struct{} // closed, under budget.mu, when it gets its memory
+}
+
+func (w *waiter) isGranted() bool {
+	select {
+	case <-w.granted:
+		return true
+	default:
+		return false
+	}
 }
 
 // Shares of the limit.
@@ -76,6 +91,7 @@ const (
 func NewBudget(limit int) *Budget {
 	b := &Budget{limit: limit, spare: limit / spareShare, Short: func() {}, accounts: map[string]*Account{}}
 	b.anonymous = &Account{budget: b}
+	b.responseTurns, b.recordTurns = newTurnQueue(b.takeResponse), newTurnQueue(b.takeRecords)
 	return b
 }
 
@@ -119,11 +135,11 @@ func (b *Budget) Used() int {
 	return b.used
 }
 
-// Waiting returns how many frames are waiting for memory.
+// Waiting returns how many frames and requests are waiting for memory.
 func (b *Budget) Waiting() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.waiting)
+	return len(b.waiting) + b.responseTurns.count + b.recordTurns.count
 }
 
 // Try reserves n more bytes without waiting, and reports whether it succeeded. Waiting frames of
@@ -131,7 +147,7 @@ func (b *Budget) Waiting() int {
 func (h *Hold) Try(n int) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	ok := (b.fits(n) && !b.hasWaiterBefore(h.account) || b.fitsSpare(h, n)) && (!h.fetches || b.fitsRecords(h, n))
+	ok := b.admits(h, n) && (!h.fetches || b.fitsRecords(h, n))
 	if ok {
 		h.add(n)
 	}
@@ -162,25 +178,33 @@ func (h *Hold) tryReserve(n int) bool {
 
 // Wait blocks until it has reserved n more bytes. It returns false if cancel is closed first.
 func (h *Hold) Wait(n int, cancel <-chan struct{}) bool {
+	canceled := false
+	h.awaitAsFrame(n, func(granted <-chan struct{}) {
+		select {
+		case <-granted:
+		case <-cancel:
+			canceled = true // if the bytes are granted too, Release returns them
+		}
+	})
+	return !canceled
+}
+
+// awaitAsFrame waits for n bytes in the queue of frames.
+func (h *Hold) awaitAsFrame(n int, block Block) bool {
 	b := h.account.budget
 	b.mu.Lock()
 	w := &waiter{hold: h, more: n, granted: make(chan struct{})}
 	b.waiting = append(b.waiting, w)
 	b.grant()
 	b.mu.Unlock()
-	select {
-	case <-w.granted:
-		return true
-	case <-cancel:
-	}
+	block(w.granted)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	select {
-	case <-w.granted: // both happened; Release returns the bytes
-	default:
-		b.drop(w)
-		b.grant()
+	if w.isGranted() {
+		return true
 	}
+	b.drop(w)
+	b.grant()
 	return false
 }
 
@@ -199,6 +223,7 @@ func (h *Hold) Release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.add(-h.bytes)
+	h.addResponse(-h.responses)
 	b.reserved -= h.reserved
 	h.reserved = 0
 	if b.overdrawn == h {
@@ -223,9 +248,19 @@ func (h *Hold) add(n int) {
 
 func (b *Budget) fits(n int) bool { return b.used+n <= b.limit }
 
+// admits reports whether h may take n bytes without overtaking a frame.
+func (b *Budget) admits(h *Hold, n int) bool {
+	return b.fits(n) && !b.hasWaiterBefore(h.account) || b.fitsSpare(h, n)
+}
+
+// holdsLittle reports whether h's client would hold little with n more bytes.
+func (b *Budget) holdsLittle(h *Hold, n int) bool {
+	return h.account.held+n <= b.limit/smallClientShare
+}
+
 // fitsSpare reports whether h's client holds so little that it may take n bytes beyond the limit.
 func (b *Budget) fitsSpare(h *Hold, n int) bool {
-	return h.account.held+n <= b.limit/smallClientShare && b.used+n <= b.limit+b.spare
+	return b.holdsLittle(h, n) && b.used+n <= b.limit+b.spare
 }
 
 // hasWaiterBefore reports whether a frame is waiting whose client has priority over a.
@@ -250,7 +285,7 @@ func (b *Budget) next(eligible func(*waiter) bool) *waiter {
 }
 
 // grant gives memory to waiting frames in priority order. When it runs out, one partly read frame
-// may exceed the budget.
+// may exceed the budget. Waiting requests get what is left.
 func (b *Budget) grant() {
 	for w := b.next(anyWaiter); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(anyWaiter) {
 		b.give(w)
@@ -260,6 +295,8 @@ func (b *Budget) grant() {
 		b.overdrawn = begun.hold
 		b.give(begun)
 	}
+	b.responseTurns.grant()
+	b.recordTurns.grant()
 }
 
 func anyWaiter(*waiter) bool { return true }

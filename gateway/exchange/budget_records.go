@@ -21,7 +21,7 @@ func (b *Budget) recordsLimit() int { return b.limit - b.limit/4 }
 // fitsRecords reports whether a hold may take n more bytes for records. The caller holds the lock.
 func (b *Budget) fitsRecords(h *Hold, n int) bool {
 	limit := b.recordsLimit()
-	if h.account.held+n <= b.limit/smallClientShare {
+	if b.holdsLittle(h, n) {
 		limit += b.limit / spareShare
 	}
 	return b.records+n <= limit
@@ -38,6 +38,10 @@ func (h *Hold) admitRecords(maxBytes, reserved int) (allowed, kept int) {
 	if free := b.recordsLimit() - b.records; free < max(b.recordsLimit()/2, maxBytes, reserved) {
 		allowed = min(maxBytes, max(free/responseShare, minResponseBytes))
 		kept = min(reserved, max(allowed, minRecordsReserve))
+	}
+	if h.fetches { // AwaitRecords has admitted it, with little
+		b.mu.Unlock()
+		return min(allowed, reserved), reserved
 	}
 	h.add(-reserved)
 	h.fetches = true

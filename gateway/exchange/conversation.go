@@ -42,6 +42,9 @@ type ConnConfig struct {
 	Disconnected func() bool
 	// Began returns, during Take, when the first byte of the frame arrived. It may be nil.
 	Began func() time.Time
+	// Await blocks until done is closed, the timeout has passed or the connection is closing. It may be
+	// called during Take and by work that was passed to Run. If it is nil, no request waits for memory.
+	Await func(done <-chan struct{}, timeout time.Duration)
 }
 
 // Conversation handles the requests of one client. It has no socket, no goroutine and no clock. One goroutine at a time calls its methods, except for

@@ -45,15 +45,6 @@ type call struct {
 // flexible reports whether the request has compact lengths and tagged fields.
 func (c *call) flexible() bool { return c.version >= c.api.flexible }
 
-// reserve takes more bytes from the shared budget, and reports whether they were available.
-func (c *call) reserve(bytes int) bool {
-	ok := c.hold.Try(bytes)
-	if ok && !c.waited { // the connection counts only what Take returns
-		c.reserved += bytes
-	}
-	return ok
-}
-
 // reply sends the response.
 func (c *call) reply(r kmsg.Response) { c.send(func() protocol.Frame { return c.framed(r) }) }
 

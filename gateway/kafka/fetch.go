@@ -51,7 +51,7 @@ var fetchAPI = api{
 // fetch reads batches, and waits for some if there are none.
 func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	limits, maxBytes := &s.cfg.Limits, c.quota.FetchBytes(min(int(max(r.MaxBytes, 0)), s.cfg.Limits.FetchBytes))
-	f := exchange.FetchRequest{MaxBytes: maxBytes, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(maxBytes)}
+	f := exchange.FetchRequest{MaxBytes: maxBytes, First: s.fetches, Hold: c.hold}
 	f.Isolation, f.Sparse, f.StrictParts = isolationOf(r.IsolationLevel), true, true
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), maxBytes)
@@ -72,7 +72,10 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	if wait := min(int(r.MaxWaitMillis), limits.WaitMillis); wait > 0 && f.MinBytes > 0 && count > 0 {
 		f.Until = s.cfg.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 	}
-	if c.quota.AdmitFetch() != nil || !c.reserve(f.Reserved) {
+	if c.quota.AdmitFetch() == nil {
+		f.Reserved = c.reserveRecords(maxBytes, f.Until)
+	}
+	if f.Reserved == 0 {
 		s.throttle(c, resp, f.Parts)
 		return
 	}

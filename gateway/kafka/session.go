@@ -183,7 +183,7 @@ func (c *call) parse(payload []byte) (body []byte, err error) {
 		return nil, fmt.Errorf("%w: %s version %d", errMalformed, c.api.name, c.version)
 	}
 	// A typical request decodes to a few times its length. Only memory beyond that is charged.
-	if more := elements*elementBytes - 4*len(payload); more > 0 && !c.reserve(more) {
+	if more := elements*elementBytes - 4*len(payload); more > 0 && !c.reserveDecoding(more) {
 		return nil, fmt.Errorf("%w: %d elements in %d bytes", errNoMemory, elements, len(payload))
 	}
 	return body, nil

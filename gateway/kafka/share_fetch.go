@@ -84,7 +84,7 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 			a.Until = s.cfg.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 		}
 		a.Reserved = limits.FetchReserve(a.MaxBytes)
-		if c.quota.AdmitFetch() != nil || !c.reserve(a.Reserved) {
+		if c.quota.AdmitFetch() != nil || !c.tryReserve(a.Reserved) {
 			a, r.throttleMillis = exchange.AcquireRequest{}, int32(s.cfg.Shared.ThrottleMillis())
 		}
 	}

@@ -125,7 +125,7 @@ func (r *shareRequest) enter(member string, change shareChange) (err error) {
 		r.release, keys = keys, nil
 	}
 	// The request's length says nothing about the size of its session. The memory stays held while it waits.
-	if len(keys) > 0 && !r.call.reserve(len(keys)*sharePartBytes) {
+	if len(keys) > 0 && !r.call.tryReserve(len(keys)*sharePartBytes) {
 		keys, r.turn.fetch, r.throttleMillis = nil, 0, int32(s.cfg.Shared.ThrottleMillis())
 	}
 	r.merge(keys)
