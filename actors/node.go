@@ -150,7 +150,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.peers = newPeers(n.shared, n.pid)
 	n.catalog = o.System.NewLocalPID(o.Name + "/catalog")
 	n.requests = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}
-	n.router = &Router{shared: n.shared, routing: n.routing, requests: n.requests, cluster: n.Cluster, down: n.down, members: o.Members}
+	n.router = &Router{shared: n.shared, routing: n.routing, requests: n.requests, view: n.view, down: n.down, members: o.Members}
 	n.shared.router = n.router
 	return n, nil
 }
@@ -282,15 +282,21 @@ func (n *Node) HoldsCatalog() bool {
 }
 
 // Cluster describes the cluster as this broker sees it.
-func (n *Node) Cluster() partitions.ClusterView {
+func (n *Node) Cluster() partitions.ClusterView { return n.view(true) }
+
+// view implements Cluster. Unless ownHealth is set, it omits this broker's problems and usage, which
+// take a visit to each of its replicas.
+func (n *Node) view(ownHealth bool) partitions.ClusterView {
 	v := partitions.ClusterView{Cluster: n.options.Cluster, Epoch: n.options.Epoch, Self: n.options.Node}
 	now := n.shared.seams.Clock.Now().Elapsed
 	seen := &planner.Input{State: n.router.Catalog(), View: n.options.Members.View(), Linked: n.shared.knownUp}
 	for _, m := range n.options.Members.View().Members() {
 		node := partitions.NodeView{Node: m.Node, Gateway: m.Gateway, Peer: m.Peer, Version: m.Version, Alive: m.Alive}
 		if m.Node == n.options.Node {
-			node.Problems, node.Usage = n.Problems(), new(n.shared.usage(n.routing))
-			node.NearLimits = n.shared.nearLimits()
+			if ownHealth {
+				node.Problems, node.Usage = n.Problems(), new(n.shared.usage(n.routing))
+				node.NearLimits = n.shared.nearLimits()
+			}
 			v.Nodes = append(v.Nodes, node)
 			continue
 		}

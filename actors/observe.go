@@ -106,8 +106,12 @@ func (o *observing) record(i int, s partitions.Status) {
 func (o *observing) end() {
 	o.mu.Lock()
 	done := o.done
+	if done == nil {
+		o.mu.Unlock()
+		return
+	}
 	o.done = nil
-	seen := Observation{Problems: o.problems()}
+	seen := Observation{Problems: o.problems(), Partitions: make([]partitions.Status, 0, len(o.responses))}
 	for _, s := range o.responses {
 		if s == nil {
 			seen.Silent++
@@ -116,7 +120,5 @@ func (o *observing) end() {
 		}
 	}
 	o.mu.Unlock()
-	if done != nil {
-		done(seen)
-	}
+	done(seen)
 }

@@ -20,7 +20,7 @@ type Router struct {
 	shared   *shared
 	routing  *routingTable
 	requests *requestQueue[catalogRequest]
-	cluster  func() partitions.ClusterView
+	view     func(ownHealth bool) partitions.ClusterView
 	down     func() (down, of int)
 	members  membership.Feed
 	streams  atomic.Uint64 // the last number that NewStream returned
@@ -33,7 +33,10 @@ type Router struct {
 func (r *Router) Catalog() *catalog.State { return r.routing.published.Load().state }
 
 // Cluster describes the cluster as this broker sees it.
-func (r *Router) Cluster() partitions.ClusterView { return r.cluster() }
+func (r *Router) Cluster() partitions.ClusterView { return r.view(true) }
+
+// Brokers is Cluster without this broker's problems and usage. It visits no partitions.
+func (r *Router) Brokers() partitions.ClusterView { return r.view(false) }
 
 // Down returns how many brokers of the cluster are down, as seen from here, and how many there are.
 func (r *Router) Down() (down, of int) { return r.down() }

@@ -269,7 +269,7 @@ var helloAPI = api{
 // hello handles the first request of a connection.
 func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView) {
 	s.greeted, s.client = true, r.Client
-	view := s.broker.Cluster()
+	view := exchange.Brokers(s.broker)
 	resp := &protocol.HelloResponse{
 		Cluster: view.Cluster, Node: view.Self, APIs: protocol.Versions(), Limits: s.limits.Told(),
 	}

@@ -33,7 +33,16 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 		c.reply(resp)
 		return
 	}
-	view, state := s.numbers.Look(s.cfg.Broker), s.cfg.Broker.Catalog()
+	state := s.cfg.Broker.Catalog()
+	wanted := newSelection(state, r.Topics == nil)
+	for _, t := range r.Topics {
+		wanted.add(t.Topic, t.Partitions)
+	}
+	if bytes := routeBytes * wanted.size(); !c.reserve(bytes) {
+		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoMemory, bytes))
+		return
+	}
+	view := s.numbers.Look(s.cfg.Broker)
 	describe := s.cfg.Broker.DescribeHere
 	if view.numbers == nil {
 		describe = s.cfg.Broker.Describe
@@ -49,26 +58,22 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 	}
 	var selected []id.Partition // parallel to sizes
 	var sizes []*kmsg.DescribeLogDirsResponseDirTopicPartition
-	for t := range state.Topics.Values() {
+	for t, numbers := range wanted.topics() {
 		result := kmsg.NewDescribeLogDirsResponseDirTopic()
 		result.Topic = string(t.Name)
 		// never reallocated, because sizes points into it
-		result.Partitions = make([]kmsg.DescribeLogDirsResponseDirTopicPartition, 0, len(t.Partitions))
-		for number, a := range t.Partitions {
-			if !hasLocalReplica(a, view) || !wantsSize(r, result.Topic, int32(number)) {
+		result.Partitions = make([]kmsg.DescribeLogDirsResponseDirTopicPartition, 0, len(numbers))
+		for _, number := range numbers {
+			if !hasLocalReplica(t.Partitions[number], view) {
 				continue
 			}
-			result.Partitions = append(result.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(number)})
-			selected = append(selected, id.Partition{Topic: t.ID, Number: int32(number)})
+			result.Partitions = append(result.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: number})
+			selected = append(selected, id.Partition{Topic: t.ID, Number: number})
 			sizes = append(sizes, &result.Partitions[len(result.Partitions)-1])
 		}
 		if len(result.Partitions) > 0 {
 			directory.Topics = append(directory.Topics, result)
 		}
-	}
-	if bytes := routeBytes * len(selected); !c.reserve(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoMemory, bytes))
-		return
 	}
 	resp.Dirs = append(resp.Dirs, directory)
 	all := exchange.NewGather(len(selected), func() { c.reply(resp) })
@@ -84,11 +89,4 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 // for the whole cluster always has.
 func hasLocalReplica(a catalog.Assignment, view View) bool {
 	return view.numbers == nil || slices.ContainsFunc(a.All(), func(p partitions.Placed) bool { return p.Node == view.Self })
-}
-
-// wantsSize reports whether a request selects a partition. A null list selects all.
-func wantsSize(r *kmsg.DescribeLogDirsRequest, topic string, number int32) bool {
-	return r.Topics == nil || slices.ContainsFunc(r.Topics, func(t kmsg.DescribeLogDirsRequestTopic) bool {
-		return t.Topic == topic && slices.Contains(t.Partitions, number)
-	})
 }

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/degraded"
@@ -67,9 +68,8 @@ func (v View) listed(n id.Node) bool {
 // crashed. Any other broker can take its requests, and some clients give up after refused connections.
 // A node that is cut off is known to run.
 func (v View) alive(n id.Node) bool {
-	return slices.ContainsFunc(v.Nodes, func(seen partitions.NodeView) bool {
-		return seen.Node == n && seen.Alive && (!seen.Disconnected || seen.CutOff)
-	})
+	i, found := sort.Find(len(v.Nodes), func(i int) int { return cmp.Compare(n, v.Nodes[i].Node) })
+	return found && v.Nodes[i].Alive && (!v.Nodes[i].Disconnected || v.Nodes[i].CutOff)
 }
 
 // leader returns the broker that clients should use for a partition, and the leader epoch. node and
@@ -153,7 +153,7 @@ type OneAddress struct {
 }
 
 // Look returns the single broker.
-func (a OneAddress) Look(b exchange.Broker) View { return a.view(b.Cluster()) }
+func (a OneAddress) Look(b exchange.Broker) View { return a.view(exchange.Brokers(b)) }
 
 func (a OneAddress) view(cluster partitions.ClusterView) View {
 	return View{ClusterView: cluster, Brokers: []Broker{{Host: a.Host, Port: a.Port}}}
@@ -175,7 +175,7 @@ type Advertised struct {
 //
 // A broker that was removed, or is not registered yet, lists only the others, even if none seems alive.
 func (a Advertised) Look(b exchange.Broker) View {
-	state, cluster := b.Catalog(), b.Cluster()
+	state, cluster := b.Catalog(), exchange.Brokers(b)
 	own := a.endpoint(state, cluster.Self)
 	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
 	if state.Level < catalog.NodeLevels || !own.PerBroker {

@@ -161,19 +161,18 @@ func (s *Session) listReassignments(c *call, r *kmsg.ListPartitionReassignmentsR
 		c.reply(resp)
 		return
 	}
-	_, partitions := s.cfg.Broker.Catalog().Count()
-	if bytes := routeBytes * partitions; !c.reserve(bytes) {
+	if bytes := routeBytes * listedMoves(r, s.cfg.Broker.Catalog()).size(); !c.reserve(bytes) {
 		c.hangUp(fmt.Errorf("%w: ListPartitionReassignments needs %d bytes", errNoMemory, bytes))
 		return
 	}
 	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		view := s.numbers.Look(s.cfg.Broker)
-		for t := range seen.Topics.Values() {
+		for t, numbers := range listedMoves(r, seen.State).topics() {
 			result := kmsg.NewListPartitionReassignmentsResponseTopic()
 			result.Topic = string(t.Name)
-			for number, a := range t.Partitions {
-				if a.Moving() && wantsMove(r, result.Topic, int32(number)) {
-					result.Partitions = append(result.Partitions, moving(int32(number), a, view))
+			for _, number := range numbers {
+				if a := t.Partitions[number]; a.Moving() {
+					result.Partitions = append(result.Partitions, moving(number, a, view))
 				}
 			}
 			if len(result.Partitions) > 0 {
@@ -202,9 +201,11 @@ func moving(number int32, a catalog.Assignment, view View) kmsg.ListPartitionRea
 	return result
 }
 
-// wantsMove reports whether a request selects a partition. A null list selects all.
-func wantsMove(r *kmsg.ListPartitionReassignmentsRequest, topic string, number int32) bool {
-	return r.Topics == nil || slices.ContainsFunc(r.Topics, func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
-		return t.Topic == topic && slices.Contains(t.Partitions, number)
-	})
+// listedMoves returns the partitions whose moves a request asks for.
+func listedMoves(r *kmsg.ListPartitionReassignmentsRequest, state *catalog.State) selection {
+	wanted := newSelection(state, r.Topics == nil)
+	for _, t := range r.Topics {
+		wanted.add(t.Topic, t.Partitions)
+	}
+	return wanted
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
 
@@ -18,7 +19,7 @@ func (s *Session) standbyConfigs(state *catalog.State) (all []config) {
 		all = append(all, o)
 	}
 	var addresses []string
-	for _, n := range s.cfg.Broker.Cluster().Nodes {
+	for _, n := range exchange.Brokers(s.cfg.Broker).Nodes {
 		if n.Gateway != "" {
 			addresses = append(addresses, n.Gateway)
 		}

@@ -60,7 +60,7 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	router, measured := node.Router(), make(chan *gateway.LagReport, 1)
-	query := gateway.LagQuery{Coordinator: router.Cluster().Self, Timeout: observeTimeout}
+	query := gateway.LagQuery{Coordinator: router.Brokers().Self, Timeout: observeTimeout}
 	gateway.MeasureLag(router, query, func(r *gateway.LagReport) { measured <- r })
 	report := <-measured
 

@@ -120,7 +120,7 @@ func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 // cutOff reports whether a broker runs behind a broken link, whatever gossip says.
 func (m *PeersMeter) cutOff(n id.Node) bool {
 	node := m.node()
-	return node != nil && slices.ContainsFunc(node.Cluster().Nodes, func(v partitions.NodeView) bool {
+	return node != nil && slices.ContainsFunc(node.Router().Brokers().Nodes, func(v partitions.NodeView) bool {
 		return v.Node == n && v.CutOff
 	})
 }
