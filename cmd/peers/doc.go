@@ -7,6 +7,7 @@
 //	peers volume         load, background work, retention and starts on an emulated cloud volume
 //	peers                Troupe and NATS JetStream, each with its own client
 //	peers small          hundreds of connections with one record in flight each
+//	peers costs          the latency of common requests beside 100 and 10,000 partitions
 //	peers compact        log compaction against Kafka's log cleaner
 //	peers transactions   transactions per second against Kafka, and memory
 //	peers queues         share group throughput against Kafka, and memory by backlog

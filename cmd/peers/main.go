@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"troupe/cmd/peers/internal/compact"
+	"troupe/cmd/peers/internal/costs"
 	"troupe/cmd/peers/internal/logins"
 	"troupe/cmd/peers/internal/migrate"
 	"troupe/cmd/peers/internal/nats"
@@ -23,6 +24,7 @@ import (
 
 var commands = map[string]func(ctx context.Context, arguments []string, out io.Writer) error{
 	"compact":      compact.Run,
+	"costs":        costs.Run,
 	"kafka":        suite.Versus,
 	"logins":       logins.Run,
 	"migrate":      migrate.Run,
