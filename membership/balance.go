@@ -2,152 +2,182 @@ package membership
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 )
 
-// share is the even load of a site. If the units do not divide evenly, low and high differ by one
-// and both count as even, so that nothing moves for a unit to which several sites have an equal
-// claim.
-type share struct{ low, high int }
+// balance evens out one role, first within each topic and then in total. Each shift takes one unit
+// of load from a site to one that has at least two fewer, and makes no topic less even. So it ends.
+//
+// A shift that copies data is a single move, which helps even if no other is carried out. Other
+// shifts may be chains of moves (chain.go).
+type balance struct {
+	*layout
+	role   role
+	copies bool // replicas that have data may move
+	exact  bool // the partitions change anyway, so there is no reason to tolerate a difference
 
-// evenShares distributes total units, each to the site that has the fewest, without exceeding a
-// site's limit or its group's capacity.
-func evenShares(total int, limits, groups, capacity []int) []share {
-	assigned, left := make([]int, len(limits)), slices.Clone(capacity)
-	last := make([]int, len(capacity)) // for each group, the load of the site that got its last unit
-	lastOfAll := 0
-	// next returns the eligible site with the fewest units, or -1.
-	next := func(eligible func(site int) bool) int {
-		best := -1
-		for i := range assigned {
-			if assigned[i] < limits[i] && eligible(i) && (best < 0 || assigned[i] < assigned[best]) {
-				best = i
+	topic *topicLoad  // whose counts are the load; nil for the totals
+	units [][]*placed // for each site, what it could give away
+	done  []bool      // for each site, whether it was found unable to give anything away
+}
+
+// settle shifts load by moving the given partitions, which are in order, until no shift helps.
+func (b balance) settle(movable []*placed) {
+	if len(movable) == 0 || len(b.sites) == 0 {
+		return
+	}
+	topics := byTopic(movable)
+	for before := 0; b.left != before && b.left > 0; {
+		before = b.left
+		for _, ofTopic := range topics {
+			if b.topic = ofTopic[0].topic; b.topic.counts != nil && (b.exact || !b.scope.TotalsOnly) {
+				b.level(ofTopic)
 			}
 		}
-		return best
+		b.topic = nil
+		b.level(movable)
 	}
-	hasCapacity := func(site int) bool { return left[groups[site]] > 0 }
-	for range total {
-		best := next(hasCapacity)
-		if best < 0 {
-			break
+}
+
+func (b *balance) load(site int) int {
+	if b.topic != nil {
+		return b.topic.on(site, b.role)
+	}
+	return b.totals[site][b.role]
+}
+
+// compare orders sites by load, and then by their totals.
+func (b *balance) compare(x, y int) int {
+	return cmp.Or(b.load(x)-b.load(y), b.totals[x][b.role]-b.totals[y][b.role], x-y)
+}
+
+// uneven reports whether two loads differ by enough for a shift.
+func (b *balance) uneven(high, low int) bool {
+	switch {
+	case b.topic != nil || b.exact:
+		return high-low > 1
+	case b.scope.TotalsOnly:
+		return high-low > 1+2*((high-1)/20)
+	}
+	return high-low > 1+low/20
+}
+
+// level makes shifts for the current load, each from the most loaded site that can give.
+func (b *balance) level(movable []*placed) {
+	b.units, b.done = nil, make([]bool, len(b.sites))
+	blocked := map[[2]int]bool{}
+	for b.left > 0 {
+		from, lowest := -1, b.load(0)
+		for site := range b.sites {
+			lowest = min(lowest, b.load(site))
+			if !b.done[site] && (from < 0 || b.compare(site, from) > 0) {
+				from = site
+			}
 		}
-		assigned[best]++
-		left[groups[best]]--
-		last[groups[best]], lastOfAll = assigned[best], assigned[best]
-	}
-	shares := make([]share, len(assigned))
-	for i := range assigned {
-		rivals, served := hasCapacity, lastOfAll
-		if !hasCapacity(i) {
-			rivals, served = func(site int) bool { return groups[site] == groups[i] }, last[groups[i]]
+		if from < 0 || !b.uneven(b.load(from), lowest) {
+			return
 		}
-		shares[i] = share{low: assigned[i], high: assigned[i]}
-		if rival := next(rivals); rival >= 0 && served > 0 {
-			shares[i].low = min(assigned[i], assigned[rival])
-			shares[i].high = min(max(assigned[i], served), limits[i])
+		if b.units == nil {
+			b.units = b.bySite(movable, b.role)
+		}
+		if b.copies {
+			b.shiftReplica(from, blocked)
+		} else {
+			b.shiftChain(b.load(from))
 		}
 	}
-	return shares
 }
 
-// balance evens out loads by moving as few units as possible, one at a time.
-type balance struct {
-	load   []int // of each site
-	shares []share
-	best   func(from, to int) (unit int, found bool)
-	move   func(unit, from, to int)
-}
-
-// slack returns how far a load may differ from the even share. It is 5%, so that with rounding the
-// load stays within 10% of the exact share. If 5% is less than a unit it is 0, which keeps the load
-// within one unit.
-func slack(load int) int { return max(load-1, 0) / 20 }
-
-func (b *balance) above(site int) bool { return b.load[site] > b.shares[site].low }
-func (b *balance) below(site int) bool { return b.load[site] < b.shares[site].high }
-func (b *balance) overloaded(site int) bool {
-	return b.load[site] > b.shares[site].high+slack(b.shares[site].high)
-}
-func (b *balance) underloaded(site int) bool {
-	return b.load[site] < b.shares[site].low-slack(b.shares[site].low)
-}
-
-// settle moves units until no site is overloaded or underloaded, or no permitted move helps. It
-// terminates because every shift reduces the total imbalance.
-func (b *balance) settle() {
-	for b.shift(b.overloaded, b.underloaded) || b.shift(b.overloaded, b.below) || b.shift(b.above, b.underloaded) {
+// shiftReplica moves a site's cheapest replica to the least loaded site that can take one. blocked
+// remembers the pairs of sites for which a long search found none.
+func (b *balance) shiftReplica(from int, blocked map[[2]int]bool) {
+	var targets []int
+	for to := range b.sites {
+		if b.uneven(b.load(from), b.load(to)) && !blocked[[2]int{from, to}] {
+			targets = append(targets, to)
+		}
 	}
+	slices.SortFunc(targets, b.compare)
+	var closedRacks []int // those to which none of the site's replicas may move
+	for _, to := range targets {
+		if slices.Contains(closedRacks, b.racks[to]) || b.sites[to].Full || !b.sites[to].within(0, evenPercent) {
+			continue
+		}
+		if !slices.ContainsFunc(b.units[from], func(p *placed) bool { return b.racksPermit(p, from, to) }) {
+			closedRacks = append(closedRacks, b.racks[to])
+			continue
+		}
+		var best *placed
+		for _, p := range b.units[from] {
+			if b.permits(p, from, to) && p.topic.on(from, b.role) > p.topic.on(to, b.role) && b.cheaper(p, best, from, to) {
+				best = p
+			}
+		}
+		if best != nil {
+			b.pass(best, from, to)
+			return
+		}
+		if len(b.units[from]) > len(b.sites) {
+			blocked[[2]int{from, to}] = true
+		}
+	}
+	b.done[from] = true
 }
 
-// shift moves one unit of load from a source to a sink, along the shortest chain of sites. Each
-// site in between gives up one unit and receives another. It returns false if there is no such
-// chain.
-func (b *balance) shift(source, sink func(site int) bool) bool {
-	sites := make([]int, len(b.load)) // furthest below its share first
-	for i := range sites {
-		sites[i] = i
+// permits reports whether the aims before evenness allow a move.
+func (b *balance) permits(p *placed, from, to int) bool {
+	if b.role == asLeader {
+		return to != from && !b.sites[to].Down
 	}
-	slices.SortStableFunc(sites, func(i, j int) int {
-		return cmp.Compare(b.load[i]-b.shares[i].high, b.load[j]-b.shares[j].high)
-	})
-	if !slices.ContainsFunc(sites, sink) {
+	if !b.copies && p.had(from) && !p.had(to) {
 		return false
 	}
-	steps := make([]step, len(b.load))
-	var queue []int
-	for _, site := range slices.Backward(sites) {
-		if source(site) {
-			queue = append(queue, site)
-			steps[site] = step{reached: true, from: -1}
-		}
-	}
-	for len(queue) > 0 {
-		from := queue[0]
-		queue = queue[1:]
-		for _, to := range sites {
-			if steps[to].reached {
-				continue
-			}
-			unit, found := b.best(from, to)
-			if !found || onPath(steps, from, unit) {
-				continue
-			}
-			steps[to] = step{reached: true, from: from, unit: unit}
-			if sink(to) {
-				b.follow(steps, to)
-				return true
-			}
-			queue = append(queue, to)
-		}
-	}
-	return false
+	return b.racksPermit(p, from, to) && b.accepts(p, to, evenPercent)
 }
 
-// step records how the search reached a site: from which site, by moving which unit.
-type step struct {
-	reached bool
-	from    int // -1 at a source
-	unit    int
-}
-
-// onPath reports whether the path to a site already moves unit. best has not checked that it may
-// move twice.
-func onPath(steps []step, site, unit int) bool {
-	for ; steps[site].from >= 0; site = steps[site].from {
-		if steps[site].unit == unit {
-			return true
-		}
+// pass makes one move.
+func (b *balance) pass(p *placed, from, to int) {
+	aim := AimTotals
+	if b.topic != nil {
+		aim = AimTopic
 	}
-	return false
+	b.move(p, b.role, from, to, aim)
+	i := slices.Index(b.units[from], p)
+	b.units[from], b.units[to] = slices.Delete(b.units[from], i, i+1), append(b.units[to], p)
+	b.left--
 }
 
-// follow moves the units of the path that ends at a site.
-func (b *balance) follow(steps []step, to int) {
-	for ; steps[to].from >= 0; to = steps[to].from {
-		from := steps[to].from
-		b.move(steps[to].unit, from, to)
-		b.load[from]--
-		b.load[to]++
+// cheaper reports whether p should move instead of q, which may be nil. The ring breaks ties.
+func (b *balance) cheaper(p, q *placed, from, to int) bool {
+	if q == nil {
+		return true
+	}
+	x, y := b.cost(p, from, to), b.cost(q, from, to)
+	if order := slices.Compare(x[:], y[:]); order != 0 {
+		return order < 0
+	}
+	order := cmp.Compare(b.ring.distance(p.given.Partition, to), b.ring.distance(q.given.Partition, to))
+	return cmp.Or(order, p.index-q.index) < 0
+}
+
+// smallBytes is the size below which all replicas are equally cheap to move.
+const smallBytes = 1 << 20
+
+// cost ranks the moves between two sites. Earlier elements count first.
+func (b *balance) cost(p *placed, from, to int) [8]int64 {
+	version := int64(p.given.Version)
+	if b.role == asLeader {
+		return [8]int64{int64(count(!p.had(to))), version}
+	}
+	return [8]int64{
+		int64(count(p.had(from)) - count(p.had(to))), // whether it takes a further copy
+		int64(count(p.busy)),
+		int64(count(p.given.Recent)) * version,
+		int64(p.topic.on(to, asReplica) - p.topic.on(from, asReplica)), // the least even topic first
+		int64(bits.Len64(uint64(p.given.Bytes / smallBytes))),          // sizes within a factor of two are alike
+		int64(count(p.aim != 0)),                                       // one replica of a partition at a time
+		int64(count(p.at[0] == from)),                                  // followers first
+		version,
 	}
 }

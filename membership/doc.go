@@ -37,8 +37,9 @@
 // Start with view.go and cluster.go. The pure rules that gossip applies are in admission.go,
 // duplicate_rule.go, filter.go, bootstrap.go, flapping.go and tags.go.
 //
-// Placement is in placement.go, built on ring.go and balance.go. It is a pure function on integers:
-// it uses no clock, randomness, floating point or map order.
+// Placement is in placement.go, which lists its aims. stages.go pursues them on a layout (layout.go),
+// with racks.go, free_space.go, balance.go, chain.go and traffic.go, and ring.go breaks ties. It is a
+// pure function on integers: it uses no clock, randomness, floating point or map order.
 //
 // Goroutines, clocks and the network are in cluster.go, watch.go, rejoin.go, moved_broker.go,
 // merge_delegate.go, notice.go, running_original.go, addresses.go and transport.go. Simulations

@@ -55,12 +55,16 @@ func TestExtendingLeavesLittleToMove(t *testing.T) {
 	}
 }
 
-// TestExtendingFillsNewSites: a new site gets new partitions until it holds as many as the others.
+// TestExtendingFillsNewSites: a new site gets new small topics until it holds as many as the others.
 func TestExtendingFillsNewSites(t *testing.T) {
 	sites := []Site{{Node: 1}, {Node: 2}, {Node: 3}, {Node: 4, Draining: true}}
 	held := map[id.Node]Load{1: {Replicas: 5, Leaders: 5}, 2: {Replicas: 5, Leaders: 5}}
 	got := map[id.Node]int{}
-	for _, a := range Extend(sites, func(n id.Node) Load { return held[n] }, unplaced(8, 1)) {
+	topics := unplaced(8, 1)
+	for i := range topics {
+		topics[i].Partition = id.Partition{Topic: id.TopicID(i)}
+	}
+	for _, a := range Extend(sites, func(n id.Node) Load { return held[n] }, topics) {
 		got[a.Nodes[0]]++
 	}
 	if got[3] != 6 || got[1] != 1 || got[2] != 1 {

@@ -345,12 +345,11 @@ func TestDataMovesLast(t *testing.T) {
 		data := r.IntN(2)
 		partitions[data].Nodes = []id.Node{sites[0].Node}
 		l := newLayout(sites, partitions)
-		at, _ := l.siteOf(sites[0].Node)
-		to, _ := l.siteOf(sites[1].Node)
-		l.put(0, at)
-		l.put(1, at)
-		if moves, found := l.bestReplica(at, to); !found || moves == data {
-			t.Fatalf("seed %d: partition %d would move, and %d has the data", seed, moves, data)
+		at := l.placed[data].was[0]
+		l.placed[0].at, l.placed[1].at = []int{at}, []int{at}
+		b := balance{layout: l, role: asReplica, copies: true}
+		if b.cheaper(l.placed[data], l.placed[1-data], at, (at+1)%len(sites)) {
+			t.Fatalf("seed %d: partition %d would move, and it has the data", seed, data)
 		}
 	}
 }

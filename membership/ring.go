@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -18,45 +17,25 @@ const pointsPerSite = 64
 // ring is a consistent-hash ring with many points per site. A partition prefers sites in the order
 // in which a walk from its own hash meets them. Adding or removing a site does not change the order
 // of the others.
-type ring struct {
-	points []point // ordered by hash
-	sites  int
-}
-
-type point struct {
-	hash uint64
-	site int // its index
-}
+type ring [][pointsPerSite]uint64 // for each site, its points in order
 
 // newRing puts sites on a ring. The points depend on node ids alone, never on the order given.
 func newRing(sites []Site) ring {
-	r := ring{sites: len(sites)}
+	r := make(ring, len(sites))
 	for i, s := range sites {
 		for n := range pointsPerSite {
-			r.points = append(r.points, point{hash: hashOf(uint64(s.Node), uint64(n)), site: i})
+			r[i][n] = hashOf(uint64(s.Node), uint64(n))
 		}
+		slices.Sort(r[i][:])
 	}
-	slices.SortFunc(r.points, func(a, b point) int {
-		return cmp.Or(cmp.Compare(a.hash, b.hash), cmp.Compare(sites[a.site].Node, sites[b.site].Node))
-	})
 	return r
 }
 
-// walk returns every site once, in the order in which p prefers them.
-func (r ring) walk(p id.Partition) []int {
-	order := make([]int, 0, r.sites)
-	met := make([]bool, r.sites)
-	start, _ := slices.BinarySearchFunc(r.points, hashOf(uint64(p.Topic), uint64(p.Number)), func(at point, h uint64) int {
-		return cmp.Compare(at.hash, h)
-	})
-	for i := 0; len(order) < r.sites; i++ {
-		site := r.points[(start+i)%len(r.points)].site
-		if !met[site] {
-			met[site] = true
-			order = append(order, site)
-		}
-	}
-	return order
+// distance returns how far a partition's walk goes until it meets a site.
+func (r ring) distance(p id.Partition, site int) uint64 {
+	start := hashOf(uint64(p.Topic), uint64(p.Number))
+	next, _ := slices.BinarySearch(r[site][:], start)
+	return r[site][next%pointsPerSite] - start
 }
 
 func hashOf(a, b uint64) uint64 {

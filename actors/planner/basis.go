@@ -14,6 +14,8 @@ import (
 // Invariant: Planner.assign returns the same result for inputs with the same basis.
 type basis struct {
 	state      *catalog.State // immutable, so the same pointer is the same state
+	usage      *Usage         // likewise
+	off        bool           // Input.BalancingOff
 	brokers    []condition    // in the order of their ids
 	lost       map[id.Replica]bool
 	leaderless map[id.Partition]bool
@@ -28,7 +30,10 @@ type condition struct {
 }
 
 func (p *Planner) basisOf(in *Input) basis {
-	b := basis{state: in.State, lost: maps.Clone(in.Lost), leaderless: maps.Clone(in.Leaderless)}
+	b := basis{
+		state: in.State, usage: in.Usage, off: in.BalancingOff,
+		lost: maps.Clone(in.Lost), leaderless: maps.Clone(in.Leaderless),
+	}
 	for _, n := range in.State.NodeIDs() {
 		b.brokers = append(b.brokers, condition{
 			available: in.available(n),
@@ -40,6 +45,7 @@ func (p *Planner) basisOf(in *Input) basis {
 }
 
 func (b basis) equal(other basis) bool {
-	return b.state == other.state && slices.Equal(b.brokers, other.brokers) && maps.Equal(b.lost, other.lost) &&
+	return b.state == other.state && b.usage == other.usage && b.off == other.off &&
+		slices.Equal(b.brokers, other.brokers) && maps.Equal(b.lost, other.lost) &&
 		maps.Equal(b.leaderless, other.leaderless)
 }

@@ -1,17 +1,19 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// cancel cancels the moves whose target is down, draining or full, provided that the partition can
-// return to its previous brokers. It is reassigned to them.
+// cancel cancels the moves whose target is down, draining or out of space, and those that delay a
+// rebuild, provided that the partition can return to its previous brokers. It is reassigned to them.
 //
 // Such a move might never finish. While it lasts, the planner does not know which replicas vote, so
 // it can decide nothing else for the partition, not even a move off a draining broker.
@@ -20,14 +22,17 @@ import (
 // partition waits until the target counts as lost, unless that would hold up a drain.
 func (p *Planner) cancel(in *Input) []Step {
 	var all []Step
-	for _, at := range in.State.Partitions() {
-		a, _ := in.State.Assignment(at)
+	sites, lost := in.targets(nil), p.lostBrokers(in)
+	for at, a := range in.assignments {
 		stay, fresh := beforeMove(a)
+		if len(fresh) == 0 {
+			continue
+		}
 		wait := p.CancelAfter
 		if a.Pinned && p.leaves(in, nodesOf(stay), nil) == 0 {
 			wait = p.ReplaceAfter
 		}
-		why := p.whyCancel(in, fresh, wait)
+		why := cmp.Or(p.whyCancel(in, fresh, wait), in.overfills(at, fresh, sites), p.delaysRebuild(in, a, lost))
 		if why == "" || !p.canReturn(in, a, stay) {
 			continue
 		}
@@ -75,6 +80,28 @@ func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed, wait time.Dura
 		}
 	}
 	return ""
+}
+
+// overfills returns the reason to cancel a move whose target is crowded and cannot hold what is still
+// on its way there, or "". Partitions grow while they move, and an operator's move is not checked.
+func (in *Input) overfills(at id.Partition, fresh []partitions.Placed, sites []membership.Site) string {
+	for _, r := range fresh {
+		overflows := func(s membership.Site) bool { return s.Node == r.Node && !s.Full && s.Used > s.Size }
+		if in.disk(r.Node).Crowded() && in.toCopy(at, r.Replica) > 0 && slices.ContainsFunc(sites, overflows) {
+			return fmt.Sprintf("it would fill the disk of target broker %v", r.Node)
+		}
+	}
+	return ""
+}
+
+// delaysRebuild returns the reason to cancel a move that keeps a replica on a lost broker and gives
+// up one that could stay, or "". The lost one cannot be replaced while the move lasts.
+func (p *Planner) delaysRebuild(in *Input, a catalog.Assignment, lost []id.Node) string {
+	gone := replaced(a, lost)
+	if len(gone) == 0 || len(a.Leaving) == 0 || p.leaves(in, nodesOf(a.Leaving), lost) != 0 || in.replaceableInMove(a, gone) {
+		return ""
+	}
+	return "a lost replica is rebuilt first"
 }
 
 // beforeMove splits the replicas of a moving partition into those that it had before and those that

@@ -8,8 +8,9 @@
 // link reaches it.
 //
 // Start reading at planner.go, where Planner.Next lists the steps by priority. input.go has the
-// planner's input, and place_topic.go places new topics. cancel.go cancels moves. drain_moves.go
-// finds targets while brokers are down. disk_full.go and level.go track conditions that must last
+// planner's input, and place_topic.go places new topics. rearrange.go turns the result of placement
+// into commands, with the sizes in usage.go, and slots.go limits how many run. cancel.go and
+// redirect.go end moves that cannot finish. disk_full.go and level.go track conditions that must last
 // before they count. basis.go skips the work while nothing changes. preview.go shows the plan to
 // operators.
 package planner

@@ -28,8 +28,8 @@ type Input struct {
 	Linked func(id.Node) bool
 	// Usage has the sizes of disks and partitions, and write rates. It is nil if none are known.
 	Usage *Usage
-	// BalancingOff holds back the moves for evenness, traffic and free space until an operator starts
-	// them. Repairs, drains and changes of the replication factor continue.
+	// BalancingOff holds back the moves for racks, free space, evenness and traffic until an operator
+	// starts them. Repairs, drains and changes of the replication factor continue.
 	BalancingOff bool
 }
 
@@ -50,12 +50,27 @@ func (in *Input) awayFor(n id.Node, after time.Duration) bool {
 	return away && duration >= after
 }
 
+// assignments iterates over all partitions, in order.
+func (in *Input) assignments(yield func(id.Partition, catalog.Assignment) bool) {
+	for t := range in.State.Topics.Values() {
+		for n, a := range t.Partitions {
+			if !yield(id.Partition{Topic: t.ID, Number: int32(n)}, a) {
+				return
+			}
+		}
+	}
+}
+
 // sites lists the brokers that may hold replicas and satisfy fit, ordered by id.
 func (in *Input) sites(fit func(id.Node) bool) []membership.Site {
 	var all []membership.Site
 	for _, n := range in.State.NodeIDs() {
 		if node := in.State.Nodes[n]; node.State != catalog.Gone && fit(n) {
-			all = append(all, membership.Site{Node: n, Rack: node.Rack, Draining: node.State == catalog.Draining, Full: in.full(n)})
+			disk := in.disk(n)
+			all = append(all, membership.Site{
+				Node: n, Rack: node.Rack, Draining: node.State == catalog.Draining, Full: in.full(n),
+				Size: disk.Total, Used: disk.Total - disk.Free,
+			})
 		}
 	}
 	return all

@@ -32,14 +32,19 @@ func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, repli
 	}
 	sites := in.candidates(replicas)
 	for i := range sites {
-		sites[i].Full = false
+		sites[i].Full, sites[i].Down = false, !in.available(sites[i].Node)
 	}
-	fresh := make([]membership.Assignment, more)
-	for n := range fresh {
-		fresh[n] = membership.Assignment{Partition: id.Partition{Topic: topic, Number: first + int32(n)}, Replicas: replicas}
+	var all []membership.Assignment
+	for n := range first + more {
+		one := membership.Assignment{Partition: id.Partition{Topic: topic, Number: n}, Replicas: replicas}
+		if n < first {
+			a, _ := in.State.Assignment(one.Partition)
+			one.Nodes, one.Replicas, one.Busy = nodesOf(a.Replicas), len(a.Replicas), true
+		}
+		all = append(all, one)
 	}
 	out := make([][]id.Node, more)
-	for i, a := range membership.Extend(sites, in.load, fresh) { // in the order of partitions, as given
+	for i, a := range membership.Extend(sites, in.load, all)[first:] { // in the order of partitions, as given
 		out[i] = a.Nodes
 	}
 	return out, nil
@@ -69,12 +74,8 @@ func (in *Input) candidates(replicas int) []membership.Site {
 	return in.sites(func(n id.Node) bool { return slices.Contains(chosen, n) })
 }
 
-// load returns what a node already holds. One that is unavailable seems to lead more partitions than
-// any other, which makes it the last choice for a preferred leader.
+// load returns what a node already holds.
 func (in *Input) load(n id.Node) membership.Load {
 	held := in.State.Held(n)
-	if !in.available(n) {
-		held.Leaders += catalog.MaxPartitionsInAll
-	}
 	return membership.Load{Replicas: held.Replicas, Leaders: held.Leaders}
 }

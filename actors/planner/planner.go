@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 
 // Planner computes the catalog's next commands from its settings. See Next for their order.
 type Planner struct {
-	Moves        int           // max number of partitions that move at once
+	Moves        int           // max moves at once to one broker, and in the cluster for every eight brokers
 	CancelAfter  time.Duration // how long a broker may be away, or its disk full, before moves to it are cancelled
 	ReplaceAfter time.Duration // how long a broker may be away before its replicas are recreated elsewhere
 	RaiseAfter   time.Duration // how long all brokers must have supported a feature level before it is enabled
@@ -31,8 +30,8 @@ type Step struct {
 // needs doing, or nothing can be done now.
 //
 // Brokers are registered first, then the feature level is raised, and then moves that might never
-// finish are cancelled or redirected. Repair comes before growth, and growth before balance. At most
-// Moves partitions move at once.
+// finish are cancelled or redirected. Repair comes before growth, and growth before balance. See slots
+// for how many partitions move at once.
 func (p *Planner) Next(in *Input) []Step {
 	if enlist := p.enlist(in); len(enlist) > 0 {
 		return enlist // placement needs to know them
@@ -59,28 +58,25 @@ func (p *Planner) assign(in *Input) []Step {
 	if redirected := p.redirect(in); len(redirected) > 0 {
 		return redirected
 	}
-	free := p.Moves - countMoving(in.State)
-	repairs := p.repair(in)
-	if len(repairs) > 0 {
-		return repairs[:min(len(repairs), max(free, 1))] // a repair must not starve behind other moves
+	free := p.newSlots(in)
+	if repairs, _ := p.repair(in); len(repairs) > 0 {
+		if admitted := free.admit(repairs, false); len(admitted) > 0 {
+			return admitted
+		}
+		return repairs[:1] // a repair must not starve behind other moves
 	}
-	if free <= 0 {
-		return nil
+	all := p.rearrange(in, membership.Scope{RequiredOnly: p.holdsBalance(in), Limit: lookahead * free.limit})
+	if first := slices.Concat(all.rebuild, all.required, all.urgent); len(first) > 0 {
+		return free.admit(first, false)
 	}
-	moves, _ := p.rearrange(in)
-	return moves[:min(len(moves), free)]
+	if len(all.leaders) > 0 {
+		return all.leaders // all of them, because a part of an exchange would be undone
+	}
+	return free.admit(all.even, true)
 }
 
-func countMoving(s *catalog.State) (n int) {
-	for t := range s.Topics.Values() {
-		for _, a := range t.Partitions {
-			if a.Moving() {
-				n++
-			}
-		}
-	}
-	return n
-}
+// lookahead is how many changes a round plans for each move that may run. Some cannot start yet.
+const lookahead = 4
 
 // enlist registers brokers that are new to the catalog, or whose rack or supported feature level
 // has changed. It skips a broker that does not support the cluster's level, which could not follow
@@ -105,13 +101,16 @@ func (p *Planner) enlist(in *Input) []Step {
 // repair replaces replicas whose log is lost, if they are a minority, so that the others can commit
 // the change. It waits for a leader. Without one the others may be damaged too, and the replica
 // still serves what it has.
-func (p *Planner) repair(in *Input) []Step {
+//
+// The new replica is on the same broker, if that has room. crowded lists the brokers of replicas for
+// which no broker has.
+func (p *Planner) repair(in *Input) (all []Step, crowded []id.Node) {
 	if len(in.Lost) == 0 {
-		return nil
+		return nil, nil
 	}
-	var all []Step
-	for _, at := range in.State.Partitions() {
-		a, _ := in.State.Assignment(at)
+	var elsewhere []Step
+	sites := in.targets(nil)
+	for at, a := range in.assignments {
 		var lost []id.Replica
 		present := true
 		for _, r := range a.Replicas {
@@ -127,76 +126,21 @@ func (p *Planner) repair(in *Input) []Step {
 		if len(lost) == 0 || 2*len(lost) >= voters || !present || in.Leaderless[at] {
 			continue
 		}
-		all = append(all, Step{
+		step := Step{
 			catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), Replace: lost, If: a.Version, Pinned: a.Pinned},
 			fmt.Sprintf("%v has replicas that lost their logs (replica IDs %v)", in.State.Name(at), lost),
-		})
-	}
-	return all
-}
-
-// rearrange compares the current assignments with the ideal placement, and returns the differences:
-// first moves off dead or draining brokers, then changes of the replication factor, then moves for
-// balance. The last are held back while a broker is away, since it may come back.
-func (p *Planner) rearrange(in *Input) (moves, held []Step) {
-	dead := p.dead(in)
-	sites := in.sites(func(n id.Node) bool { return !slices.Contains(dead, n) })
-	present := in.sites(in.available)
-	brokers := countNotDraining(sites)
-	var current []membership.Assignment
-	for _, at := range in.State.Partitions() {
-		a, _ := in.State.Assignment(at)
-		one := membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas), Replicas: p.replicationFactor(in, at, len(a.Replicas), brokers), Version: a.Version}
-		one.Pinned = a.Pinned
-		if a.Pinned {
-			one.Replicas = max(len(a.Replicas), min(len(a.Replicas)|1, brokers)) // an even number grows when it can
 		}
-		if at == catalog.Partition() && len(a.Replicas) == 1 {
-			one.Version = math.MaxInt64 // the catalog's only replica moves last, because all other moves depend on it
-		}
-		current = append(current, one)
-	}
-	var must, grow, balance []Step
-	drains := newDrainMoves(in, dead, current)
-	for i, to := range membership.Place(sites, current) {
-		a, _ := in.State.Assignment(to.Partition)
-		from := current[i].Nodes
-		if !p.reachable(in, from, to.Nodes) {
-			to.Nodes = drains.replace(from)
-		}
-		if slices.Equal(to.Nodes, from) || len(to.Nodes)%2 == 0 && !a.Pinned || len(to.Nodes) < min(len(from), current[i].Replicas) {
-			continue
-		}
-		command := catalog.Assign{Partition: to.Partition, Nodes: to.Nodes, If: a.Version, Pinned: a.Pinned}
-		command.Replace = replaced(a, dead)
-		if !in.expendable(a, command.Replace) {
-			continue
-		}
-		name := in.State.Name(to.Partition)
-		switch leaves := p.leaves(in, from, dead); {
-		case a.Moving() && len(command.Replace) == 0:
-		case leaves != 0:
-			must = append(must, Step{command, fmt.Sprintf("%v moves off broker %v", name, leaves)})
-		case len(to.Nodes) != len(from):
-			grow = append(grow, Step{command, fmt.Sprintf("%v changes its replication factor from %d to %d",
-				name, len(from), len(to.Nodes))})
-		case slices.ContainsFunc(from, func(n id.Node) bool { return !in.available(n) }): // it needs all of its available replicas
-		case slices.Equal(slices.Sorted(slices.Values(to.Nodes)), slices.Sorted(slices.Values(from))):
-			balance = append(balance, Step{command, fmt.Sprintf("the preferred leader of %v changes to broker %v to "+
-				"balance leadership", name, to.Nodes[0])})
-		default:
-			balance = append(balance, Step{command, fmt.Sprintf("%v is reassigned to even out replica counts", name)})
+		if reserve(sites, in.receivers(step), in.usageOf(at).Bytes) {
+			all = append(all, step)
+		} else {
+			elsewhere, crowded = append(elsewhere, step), append(crowded, in.receivers(step)...)
 		}
 	}
-	if len(present) < len(sites) {
-		return slices.Concat(must, grow), balance
+	moved := in.substitute(elsewhere, sites)
+	if len(moved) == len(elsewhere) {
+		crowded = nil
 	}
-	return slices.Concat(must, grow, balance), nil
-}
-
-// reachable reports whether every broker that would get a new replica is available.
-func (p *Planner) reachable(in *Input, from, to []id.Node) bool {
-	return !slices.ContainsFunc(to, func(n id.Node) bool { return !slices.Contains(from, n) && !in.available(n) })
+	return append(all, moved...), crowded
 }
 
 // leaves returns a node that a partition has to leave; 0 if there is none.

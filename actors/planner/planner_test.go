@@ -17,7 +17,7 @@ import (
 // modelCluster models a cluster: a catalog to which the planner's commands are applied, and which
 // brokers are up.
 type modelCluster struct {
-	t       *testing.T
+	t       testing.TB
 	fold    *catalog.StateMachine
 	next    id.Offset
 	now     id.Timestamp
@@ -27,9 +27,11 @@ type modelCluster struct {
 	disks   map[id.Node]DiskFull
 	unheard map[id.Node]bool // gossip has them alive, and there is no link
 	planner Planner
+	off     bool          // balancing
+	measure func() *Usage // may be nil
 }
 
-func newModelCluster(t *testing.T, brokers ...id.Node) *modelCluster {
+func newModelCluster(t testing.TB, brokers ...id.Node) *modelCluster {
 	w := &modelCluster{
 		t: t, fold: catalog.NewStateMachine(), members: map[id.Node]membership.Member{}, away: map[id.Node]id.Timestamp{},
 		lost: map[id.Replica]bool{}, disks: map[id.Node]DiskFull{}, unheard: map[id.Node]bool{},
@@ -73,8 +75,12 @@ func (w *modelCluster) input() *Input {
 	for n, since := range w.away {
 		away[n] = time.Duration(w.now-since) * time.Millisecond
 	}
+	var usage *Usage
+	if w.measure != nil {
+		usage = w.measure()
+	}
 	return &Input{State: w.fold.State(), View: membership.NewView(1, members), Away: away, Disks: w.disks, Lost: w.lost,
-		Linked: func(n id.Node) bool { return !w.unheard[n] }}
+		Usage: usage, BalancingOff: w.off, Linked: func(n id.Node) bool { return !w.unheard[n] }}
 }
 
 func (w *modelCluster) create(name id.Topic, partitions int32, settings map[string]string) {
@@ -98,6 +104,15 @@ func (w *modelCluster) arrive() {
 			w.apply(a.Moved(at))
 		}
 	}
+}
+
+func countMoving(s *catalog.State) (n int) {
+	for _, a := range (&Input{State: s}).assignments {
+		if a.Moving() {
+			n++
+		}
+	}
+	return n
 }
 
 // settle plans and completes moves until nothing is left to do, and returns the number of

@@ -3,15 +3,16 @@ package planner
 import (
 	"slices"
 
+	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // Preview returns the planner's whole plan, not only its next step.
 func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	var all partitions.MovePlan
-	for _, at := range in.State.Partitions() {
-		a, _ := in.State.Assignment(at)
+	for at, a := range in.assignments {
 		if !a.Moving() {
 			continue
 		}
@@ -19,10 +20,25 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 		if stay, fresh := beforeMove(a); len(fresh) > 0 {
 			m.From = nodesOf(stay)
 		}
+		for _, r := range incoming(a) {
+			m.Bytes += in.toCopy(at, r.Replica)
+		}
 		all.Moving = append(all.Moving, m)
 	}
-	next, held := p.rearrange(in)
-	all.Next, all.Held = movesOf(in.State, next), movesOf(in.State, held)
+	plan := p.rearrange(in, membership.Scope{})
+	moves := map[id.Partition]bool{}
+	for _, s := range slices.Concat(plan.urgent, plan.even) {
+		moves[s.Command.(catalog.Assign).Partition] = true
+	}
+	leaders := slices.DeleteFunc(plan.leaders, func(s Step) bool { return moves[s.Command.(catalog.Assign).Partition] })
+	if p.holdsBalance(in) {
+		// Leaders come last, because the list lacks those of moving partitions, which the others rely on.
+		all.Next, all.Held = in.movesOf(plan.rebuild, plan.required), in.movesOf(plan.urgent, plan.even, leaders)
+	} else {
+		all.Next = in.movesOf(plan.rebuild, plan.required, plan.urgent, leaders, plan.even)
+	}
+	_, crowded := p.repair(in)
+	all.Crowded = slices.Compact(slices.Sorted(slices.Values(append(crowded, plan.crowded...))))
 	for _, n := range in.State.NodeIDs() {
 		if in.State.Nodes[n].State != catalog.Gone && !in.available(n) {
 			all.Away = append(all.Away, n)
@@ -31,12 +47,15 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	return all
 }
 
-func movesOf(s *catalog.State, steps []Step) []partitions.Move {
+func (in *Input) movesOf(steps ...[]Step) []partitions.Move {
 	var all []partitions.Move
-	for _, i := range steps {
-		c := i.Command.(catalog.Assign)
-		a, _ := s.Assignment(c.Partition)
-		all = append(all, partitions.Move{Partition: c.Partition, Assigned: a.Version, From: nodesOf(a.Replicas), To: slices.Clone(c.Nodes), Why: i.Why})
+	for _, s := range slices.Concat(steps...) {
+		c := s.Command.(catalog.Assign)
+		a, _ := in.State.Assignment(c.Partition)
+		all = append(all, partitions.Move{
+			Partition: c.Partition, Assigned: a.Version, From: nodesOf(a.Replicas), To: c.Nodes, Why: s.Why,
+			Bytes: int64(len(in.receivers(s))) * in.usageOf(c.Partition).Bytes,
+		})
 	}
 	return all
 }

@@ -1,56 +1,48 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 
-	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// redirect changes the moves that wait for a lost broker, and that cancel cannot end. A broker is
-// lost if it is dead, or down and draining.
-func (p *Planner) redirect(in *Input) []Step {
+// lostBrokers lists the brokers that are dead, or down and draining.
+func (p *Planner) lostBrokers(in *Input) []id.Node {
 	lost := p.dead(in)
 	for _, n := range in.State.NodeIDs() {
 		if in.State.Nodes[n].State == catalog.Draining && in.awayFor(n, p.CancelAfter) {
 			lost = append(lost, n)
 		}
 	}
-	lost = slices.DeleteFunc(lost, in.available)
+	return slices.DeleteFunc(lost, in.available)
+}
+
+// redirect changes the moves that wait for a lost broker, and that cancel cannot end.
+func (p *Planner) redirect(in *Input) []Step {
+	lost := p.lostBrokers(in)
 	if len(lost) == 0 {
 		return nil
 	}
-	var current []membership.Assignment
-	for _, at := range in.State.Partitions() {
-		a, _ := in.State.Assignment(at)
-		current = append(current, membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas)})
-	}
-	var all []Step
-	moves := newDrainMoves(in, lost, current)
-	for _, c := range current {
-		a, _ := in.State.Assignment(c.Partition)
+	var all, elsewhere []Step
+	for at, a := range in.assignments {
 		gone := replaced(a, lost)
 		if !a.Moving() || len(gone) == 0 {
 			continue
 		}
-		command := catalog.Assign{Partition: c.Partition, If: a.Version, Pinned: a.Pinned}
-		var why string
-		switch {
+		command := catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), If: a.Version, Pinned: a.Pinned}
+		switch name := in.State.Name(at); {
 		case in.replaceableInMove(a, gone):
-			command.Nodes = moves.replaceFunc(c.Nodes, func(n id.Node) bool { return slices.Contains(lost, n) })
-			command.Replace, why = gone, "moves to another broker: the target of its reassignment is lost"
+			command.Replace = gone
+			elsewhere = append(elsewhere, Step{command, name + " moves to another broker: the target of its reassignment is lost"})
 		case shrinks(a) && 2*len(gone) >= len(a.Replicas):
 			command.Nodes = nodesOf(slices.Concat(a.Leaving, a.Replicas))
-			why = "stays on its current brokers (reassignment cancelled): the replicas that were to remain are lost"
-		}
-		if command.Nodes != nil {
-			all = append(all, Step{command, fmt.Sprintf("%v %s", in.State.Name(c.Partition), why)})
+			all = append(all, Step{command, name + " stays on its current brokers (reassignment cancelled): the replicas " +
+				"that were to remain are lost"})
 		}
 	}
-	return all
+	return append(all, in.substitute(elsewhere, in.targets(lost))...)
 }
 
 // replaceableInMove reports whether a moving partition can do without some of its assigned replicas.

@@ -1,0 +1,89 @@
+package planner
+
+import (
+	"slices"
+	"testing"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// Moves for balance take all slots and never finish. Some of them keep a replica on the lost broker.
+func TestStuckMovesDoNotHoldUpRebuilds(t *testing.T) {
+	w := newRackedCluster(t, 6, 1)
+	w.create("t", 96, nil)
+	w.settle()
+	w.join(7, 0)
+	for range 5 {
+		w.round()
+	}
+	if n := countMoving(w.fold.State()); n != w.planner.Moves {
+		t.Fatalf("%d moves run, want %d", n, w.planner.Moves)
+	}
+	stuck := w.fold.State().Version
+	w.planner.Moves = 2
+	w.kill(3)
+	for range 50 {
+		w.round()
+		for at, a := range w.input().assignments {
+			if a.Moving() && a.Version > stuck {
+				w.must(a.Moved(at))
+			}
+		}
+	}
+	if replicas, _ := w.holds(); replicas[3] > 0 {
+		t.Errorf("%d replicas are not rebuilt", replicas[3])
+	}
+}
+
+func TestConcurrentMovesGrowWithTheCluster(t *testing.T) {
+	for joining, want := range map[int]int{1: gentleMoves, 30: 60} {
+		w := newRackedCluster(t, 30, 1)
+		w.create("t", 300, nil)
+		w.settle()
+		w.measureWith(nil, w.sized(gib))
+		for n := range joining {
+			w.join(id.Node(31+n), 0)
+		}
+		for range 10 {
+			w.round()
+		}
+		if n := countMoving(w.fold.State()); n < want || n > gentleMoves*joining+1 { // the catalog is small
+			t.Errorf("%d brokers join, and %d partitions move at once, want at least %d", joining, n, want)
+		}
+	}
+}
+
+func TestBalancingOffLeavesRepairsDrainsAndRebalance(t *testing.T) {
+	for _, atOnce := range []int{1, 4} {
+		w := newRackedCluster(t, 5, 1)
+		w.create("t", 30, nil)
+		w.settle()
+		w.off = true
+		w.join(6, 0)
+		if n := w.settle(); n > 0 {
+			t.Errorf("a join causes %d assignments", n)
+		}
+		damaged := w.at().Replicas[0]
+		w.lost[damaged.Replica] = true
+		if w.settle(); slices.Contains(w.at().Replicas, damaged) {
+			t.Error("a damaged replica is not replaced")
+		}
+		w.must(catalog.Drain{Node: 1, On: true})
+		w.kill(2)
+		w.settle()
+		if replicas, _ := w.holds(); replicas[1]+replicas[2] > 0 {
+			t.Errorf("with 1 drained and 2 lost, brokers hold %v", replicas)
+		}
+		w.must(catalog.Drain{Node: 1})
+		w.settle()
+		for range 100 {
+			held := w.planner.Preview(w.input()).Held
+			for _, m := range held[:min(len(held), atOnce)] {
+				w.must(catalog.Assign{Partition: m.Partition, Nodes: m.To, If: m.Assigned})
+			}
+			w.arrive()
+		}
+		w.checkSpread("after an explicit rebalance")
+	}
+}
