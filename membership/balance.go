@@ -52,15 +52,22 @@ func (b *balance) compare(x, y int) int {
 	return cmp.Or(b.load(x)-b.load(y), b.totals[x][b.role]-b.totals[y][b.role], x-y)
 }
 
+// manySites is the number of sites above which no data is copied between totals that differ by two.
+// Among so many, a join often leaves such a pair, and evening it out would add much to a small share.
+const manySites = 10
+
 // uneven reports whether two loads differ by enough for a shift.
 func (b *balance) uneven(high, low int) bool {
+	tolerance := low / 20
 	switch {
 	case b.topic != nil || b.exact:
-		return high-low > 1
+		tolerance = 0
 	case b.scope.TotalsOnly:
-		return high-low > 1+2*((high-1)/20)
+		tolerance = 2 * ((max(high, 1) - 1) / 20)
+	case b.copies && low > 0 && len(b.sites) > manySites:
+		tolerance = max(tolerance, 1)
 	}
-	return high-low > 1+low/20
+	return high-low > 1+tolerance
 }
 
 // level makes shifts for the current load, each from the most loaded site that can give.

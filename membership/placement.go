@@ -47,7 +47,7 @@ type Assignment struct {
 //  1. Pins hold, and a partition is spread over racks as evenly as their number and sizes permit.
 //  2. No disk is nearly full (free_space.go).
 //  3. Each topic's replicas and preferred leaders are spread evenly.
-//  4. The sites' totals of both differ by at most one, plus 5%.
+//  4. The sites' totals of both differ by at most one or two, plus 5%.
 //  5. Preferred leaders spread the write traffic (traffic.go).
 //
 // Every change serves one aim and harms none before it, so placement comes to rest. Changes of

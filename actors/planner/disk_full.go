@@ -28,10 +28,16 @@ func (d DiskFull) After(round time.Duration, full bool, pause time.Duration) Dis
 	return DiskFull{FullFor: d.FullFor + round}
 }
 
-// full reports whether a node gets no new replicas, because its disk is full or recently was.
+// briefStall is how long a disk may reject writes, and must then accept them, for that to be ignored.
+const briefStall = 15 * time.Second
+
+// full reports whether a node gets no new replicas, because its disk is full or recently was. A slow
+// write also makes a disk report itself as full, which must not stop moves to it for long.
 func (in *Input) full(n id.Node) bool {
-	_, full := in.Disks[n]
-	return full
+	d, full := in.Disks[n]
+	disk := in.disk(n)
+	stalled := d.FullFor < briefStall && d.RoomFor >= briefStall && disk.Total > 0 && !disk.Crowded()
+	return full && !stalled
 }
 
 // fullFor reports whether a node's disk is full, and has been for the given time.

@@ -93,3 +93,17 @@ func TestFullnessOutlastsAMoment(t *testing.T) {
 		}
 	}
 }
+
+func TestBriefStallDoesNotStopAJoin(t *testing.T) {
+	for stall, want := range map[time.Duration]int{time.Second: 9, time.Minute: 0} {
+		w := newRackedCluster(t, 3, 1)
+		w.create("t", 12, nil)
+		w.measureWith(map[id.Node]int64{4: 100 * gib}, w.sized(gib))
+		w.disks[4] = DiskFull{FullFor: stall, RoomFor: briefStall}
+		w.join(4, 0)
+		w.settle()
+		if replicas, _ := w.holds(); replicas[4] != want {
+			t.Errorf("after a stall of %v, the new broker gets %d replicas, want %d", stall, replicas[4], want)
+		}
+	}
+}

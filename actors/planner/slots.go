@@ -13,7 +13,7 @@ const (
 	brokersPerLimit = 8
 	// A broker gets a replica above largeBytes for evenness only while it receives fewer than
 	// gentleMoves. More would share the same disk, and each would finish later.
-	largeBytes  = 64 << 20
+	largeBytes  = 4 << 20
 	gentleMoves = 4
 )
 
