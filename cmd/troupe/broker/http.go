@@ -113,6 +113,8 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 		routes.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		routes.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		routes.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+		routes.Handle("GET /debug/pprof/mutex", mutexProfile)
+		routes.Handle("GET /debug/pprof/block", blockProfile)
 	}
 	return own.RejectRevoked(routes)
 }
