@@ -8,6 +8,7 @@
 //	peers                Troupe and NATS JetStream, each with its own client
 //	peers small          hundreds of connections with one record in flight each
 //	peers costs          the latency of common requests beside 100 and 10,000 partitions
+//	peers crowd          10,000 connections that return after a restart, against Kafka
 //	peers compact        log compaction against Kafka's log cleaner
 //	peers transactions   transactions per second against Kafka, and memory
 //	peers queues         share group throughput against Kafka, and memory by backlog

@@ -10,6 +10,7 @@ import (
 
 	"troupe/cmd/peers/internal/compact"
 	"troupe/cmd/peers/internal/costs"
+	"troupe/cmd/peers/internal/crowd"
 	"troupe/cmd/peers/internal/logins"
 	"troupe/cmd/peers/internal/migrate"
 	"troupe/cmd/peers/internal/nats"
@@ -25,6 +26,7 @@ import (
 var commands = map[string]func(ctx context.Context, arguments []string, out io.Writer) error{
 	"compact":      compact.Run,
 	"costs":        costs.Run,
+	"crowd":        crowd.Run,
 	"kafka":        suite.Versus,
 	"logins":       logins.Run,
 	"migrate":      migrate.Run,
