@@ -10,23 +10,43 @@ import (
 
 // compactionLimiter limits how many compaction passes a broker runs at once, and their I/O rate.
 type compactionLimiter struct {
-	// large and small let one pass run each, so that a long pass does not hold up small partitions.
+	// large and small are separate, so that a long pass does not hold up small partitions.
 	large, small *slots
 
+	passes  atomic.Int64 // that are running; they share the rate limit
 	written atomic.Int64 // bytes of batches that were appended since the last tick, on any replica
 	// recent is the max bytes appended in one tick, decaying by an eighth per tick.
 	recent atomic.Int64
 }
 
 const (
-	// smallPartitionBytes is the size up to which a partition's passes use the small slot.
-	smallPartitionBytes = 64 << 20
+	// costlyPassBytes is how much a pass must have read before it failed, for its retry to wait for space.
+	costlyPassBytes = 64 << 20
+	// concurrentSpaceFactor times the size of their partitions must be free for passes to run together.
+	// A pass writes up to a copy of the records and a file of keys, and as much is left for producers.
+	concurrentSpaceFactor = 4
+	// exclusiveWeight exceeds the space of any disk, so a pass with this weight runs alone.
+	exclusiveWeight = 1 << 60
 	// compactionFactor times the write rate is always allowed, so that compaction keeps up. At the
 	// default dirty ratio a pass reads and writes about 7 bytes for each byte that was appended.
 	compactionFactor = 8
 	// compactionMargin is the space that a pass leaves for producers above the disk reserve.
 	compactionMargin = 16 << 20
 )
+
+// smallCompactions returns the number of slots for small partitions, given that for large ones.
+func smallCompactions(large int) int { return (large + 3) / 4 }
+
+func (s *shared) initCompactionSlots() {
+	l := &s.compactions
+	l.large = newSlots(s.limits.Compactions, s.seams.Clock, s.send)
+	l.small = newSlots(smallCompactions(s.limits.Compactions), s.seams.Clock, s.send)
+	capacity := func() int64 {
+		free, _ := s.checkCompactionSpace(s.compactionFloor())
+		return free / concurrentSpaceFactor
+	}
+	l.large.capacity, l.small.capacity = capacity, capacity
+}
 
 func (l *compactionLimiter) tick() {
 	recent := l.recent.Load()
@@ -41,7 +61,8 @@ func (s *shared) compactionPause(bytes int64, took time.Duration) time.Duration 
 		return 0
 	}
 	rate := max(s.limits.CompactionBytes, compactionFactor*recent*int64(time.Second/tickTime))
-	return max(0, time.Duration(float64(bytes)/float64(rate)*float64(time.Second))-took)
+	share := float64(rate) / float64(max(1, s.compactions.passes.Load()))
+	return max(0, time.Duration(float64(bytes)/share*float64(time.Second))-took)
 }
 
 // compactionFloor returns the free space below which a pass that starts now must stop. Normally a

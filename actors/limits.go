@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/groups"
 	"troupe/partitions/schemas"
+	"troupe/partitions/sizing"
 	"troupe/partitions/transactions"
 )
 
@@ -95,9 +96,16 @@ type Limits struct {
 	// CatchUpInFlightBytes bounds what the broker has read for lagging followers and they have not
 	// acknowledged. Each receiver may always have one read.
 	CatchUpInFlightBytes int // default 32 MiB
-	// CompactionBytes is how much a compaction pass reads and writes per second while producers write to
+	// CompactionBytes is how much all compaction passes read and write per second while producers write to
 	// this broker, or eight times what they write if that is more. Without producers there is no limit.
 	CompactionBytes int64 // default 64 MiB
+	// Compactions is how many passes over partitions above SmallPartitionBytes run at once, if the disk
+	// has space for them. Smaller partitions have a quarter as many passes, rounded up.
+	Compactions         int   // default 1
+	SmallPartitionBytes int64 // default 64 MiB
+	// Uploads and Downloads limit the concurrent transfers of tiered segments.
+	Uploads   int // default 2
+	Downloads int // default 16
 	// CompactionRetry is the longest wait before a failed compaction pass is repeated.
 	CompactionRetry time.Duration // default 10 min
 	// MinReadAhead is the size of the smallest fetch that is worth reading ahead for, in bytes.
@@ -173,7 +181,6 @@ var DefaultLimits = Limits{
 	Removals:         2,
 	RemovalsASecond:  320,
 	OpeningTicks:     60,
-	CacheBytes:       64 << 20,
 	RestAfter:        15 * time.Second,
 	ScrubEvery:       24 * time.Hour,
 	ScrubPatience:    time.Minute,
@@ -190,7 +197,6 @@ var DefaultLimits = Limits{
 	CompactionRetry:  10 * time.Minute,
 	MinReadAhead:     64 << 10,
 	PullChunkBytes:   256 << 10,
-	TierCacheBytes:   80 << 20,
 	TierChunkBytes:   1 << 20,
 	TierSweepAfter:   15 * time.Second,
 	TierClaimWait:    10 * time.Second,
@@ -213,8 +219,8 @@ var DefaultLimits = Limits{
 	DemoteAfter:        5 * time.Second,
 	PromoteAfter:       30 * time.Second,
 
-	CatchUpInFlightBytes: 32 << 20,
-}
+	SmallPartitionBytes: 64 << 20,
+}.WithSizes(sizing.For(sizing.Machine{}))
 
 // orDefaults returns l with DefaultLimits in place of its zero fields.
 func (l Limits) orDefaults() Limits {

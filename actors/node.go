@@ -140,8 +140,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
 	n.shared.creations = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
 	n.shared.removals = newSlots(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
-	n.shared.compactions.large = newSlots(1, o.Seams.Clock, n.shared.send)
-	n.shared.compactions.small = newSlots(1, o.Seams.Clock, n.shared.send)
+	n.shared.initCompactionSlots()
 	n.shared.tiers = newTierServices(n.shared)
 	n.shared.tiers.site = o.Site
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")

@@ -25,6 +25,7 @@ type compactionRunner struct {
 
 	slots   *slots // where a slot is held or awaited; nil otherwise
 	granted bool
+	counted bool // in compactionLimiter.passes
 
 	job       *partitions.CompactionJob
 	onPool    bool
@@ -57,6 +58,7 @@ type compactionHost interface {
 type compactionRetry struct {
 	failures int
 	blocked  bool
+	diskFull bool // the last job ran out of space
 	// freeBytes is the free space that was too little for the last pass. Until giveUp, a pass
 	// starts only with twice that much. Both are 0 if the pass failed for another reason.
 	freeBytes int64
@@ -100,14 +102,12 @@ func (c *compactionRunner) startJob() {
 			c.releaseSlot()
 		}
 	case c.slots == nil:
-		c.slots = c.compactions.large
-		if c.host.active().log.Size().Bytes <= smallPartitionBytes {
-			c.slots = c.compactions.small
-		}
-		self, _ := c.host.ref()
-		c.slots.request(c.replica, self, urgentNone)
+		c.requestSlot()
 	case c.granted:
-		c.job = replica.StartPass()
+		if c.job = replica.StartPass(); c.job != nil {
+			c.counted = true
+			c.compactions.passes.Add(1)
+		}
 	}
 	if c.job != nil {
 		c.began, c.io, c.floor = c.seams.Clock.Now().Elapsed, compaction.Stats{}, c.compactionFloor()
@@ -116,7 +116,24 @@ func (c *compactionRunner) startJob() {
 	}
 }
 
+func (c *compactionRunner) requestSlot() {
+	weight := c.host.active().log.Size().Bytes
+	c.slots = c.compactions.large
+	if weight <= c.limits.SmallPartitionBytes {
+		c.slots = c.compactions.small
+	}
+	if c.passRetry.diskFull { // the size was a poor estimate, or other passes took the space
+		weight = exclusiveWeight
+	}
+	self, _ := c.host.ref()
+	c.slots.requestWeighted(c.replica, self, urgentNone, weight)
+}
+
 func (c *compactionRunner) releaseSlot() {
+	if c.counted {
+		c.counted = false
+		c.compactions.passes.Add(-1)
+	}
 	if c.slots != nil {
 		c.slots.release(c.replica)
 		c.slots, c.granted = nil, false
@@ -229,7 +246,8 @@ func (c *compactionRunner) jobFailed(err error) {
 	now := c.seams.Clock.Now().Elapsed
 	delay := max(c.limits.delay(retry.failures+1), min(now-c.began, c.limits.CompactionRetry))
 	*retry = compactionRetry{failures: retry.failures + 1, blocked: true}
-	if errors.Is(err, partitions.ErrDiskFull) && c.job.Pass() && c.io.Read > smallPartitionBytes {
+	retry.diskFull = errors.Is(err, partitions.ErrDiskFull)
+	if retry.diskFull && c.job.Pass() && c.io.Read > costlyPassBytes {
 		retry.freeBytes, retry.giveUp = c.freeBytes, now+c.limits.CompactionRetry
 	}
 	var again func()

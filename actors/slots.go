@@ -32,11 +32,15 @@ const (
 type slots struct {
 	clock Clock
 	send  func(to *actor.PID, message any)
+	// capacity, if set, bounds the total weight of granted requests. One request always fits, and none
+	// overtakes a heavier one. It is called with mu held.
+	capacity func() int64
 
-	mu    sync.Mutex
-	limit int
-	free  int // negative after a resize below the number of granted slots
-	known map[id.Replica]*slotRequest
+	mu     sync.Mutex
+	weight int64 // of the granted requests
+	limit  int
+	free   int // negative after a resize below the number of granted slots
+	known  map[id.Replica]*slotRequest
 	// interval is the min time between grants, except to partitions that clients wait for. 0
 	// disables pacing.
 	interval time.Duration
@@ -53,6 +57,7 @@ type slotRequest struct {
 	pid     *actor.PID
 	replica id.Replica
 	urgency urgency
+	weight  int64
 	granted bool
 }
 
@@ -100,13 +105,18 @@ func (p *slots) resize(limit int) {
 
 // request asks for a slot. The partition's actor receives slotGranted when it has one.
 func (p *slots) request(replica id.Replica, pid *actor.PID, u urgency) {
+	p.requestWeighted(replica, pid, u, 0)
+}
+
+// requestWeighted is like request, for work that takes a part of the capacity.
+func (p *slots) requestWeighted(replica id.Replica, pid *actor.PID, u urgency, weight int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known[replica] != nil {
 		panic(&partitions.InvariantError{Invariant: "a partition must have at most one pending request for a slot to " +
 			"open or delete its log", Got: replica, Want: nil})
 	}
-	c := &slotRequest{pid: pid, replica: replica, urgency: u}
+	c := &slotRequest{pid: pid, replica: replica, urgency: u, weight: weight}
 	p.known[replica] = c
 	p.waiting[u] = append(p.waiting[u], c)
 	p.grant()
@@ -134,6 +144,7 @@ func (p *slots) release(replica id.Replica) {
 	delete(p.known, replica)
 	if c.granted {
 		p.free++
+		p.weight -= c.weight
 		p.grant()
 	}
 }
@@ -180,17 +191,22 @@ func (p *slots) grant() {
 	for u := range p.waiting {
 		for p.free > 0 && len(p.waiting[u]) > 0 {
 			if c := p.waiting[u][0]; p.known[c.replica] == c && !c.granted && c.urgency == urgency(u) {
-				if c.urgency != urgentClients && !p.takeDue() {
+				if !p.fits(c) || c.urgency != urgentClients && !p.takeDue() {
 					return
 				}
 				c.granted = true
 				p.free--
+				p.weight += c.weight
 				p.send(c.pid, slotGranted{by: p})
 			}
 			p.waiting[u][0] = nil
 			p.waiting[u] = p.waiting[u][1:]
 		}
 	}
+}
+
+func (p *slots) fits(c *slotRequest) bool {
+	return p.capacity == nil || p.free == p.limit || p.weight+c.weight <= p.capacity()
 }
 
 // takeDue counts a grant if one is due, and otherwise schedules grant for when it is. It makes up

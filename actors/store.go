@@ -30,9 +30,6 @@ type Store interface {
 	Delete(bucket, key string, done func(error))
 }
 
-// maxUploads is how many segments a broker holds in memory for uploads.
-const maxUploads = 2
-
 // tierServices is what the partitions of one broker share for tiered storage.
 type tierServices struct {
 	store    Store
@@ -54,12 +51,12 @@ func newTierServices(s *shared) *tierServices {
 	if store == nil {
 		store = noStore{s.seams.Pool}
 	}
-	cache := downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes)
+	cache := downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes, s.limits.Downloads)
 	cache.Tick(s.seams.Clock.Now().Elapsed) // or a download before the first tick would seem to have stalled
 	return &tierServices{
 		store:   store,
 		cache:   cache,
-		uploads: newSlots(maxUploads, s.seams.Clock, s.send),
+		uploads: newSlots(s.limits.Uploads, s.seams.Clock, s.send),
 	}
 }
 

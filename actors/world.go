@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/sizing"
 )
 
 // This file has the implementations that read a real clock, start goroutines or block. Simulations
@@ -41,7 +42,12 @@ func NewStopwatch() func() time.Duration {
 // RealSeams returns the seams of a broker on a real machine. syncs is passed to NewPool, and peers
 // may be nil. Call release after the node has stopped, to end the goroutines that ran its actors and jobs.
 func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) {
-	crew, pool := NewCrew(), &RealPool{queue: NewJobQueue(syncs), maxIdle: idleWorkers}
+	return RealSeamsWithQueue(disk, NewJobQueue(syncs), peers)
+}
+
+// RealSeamsWithQueue is like RealSeams, with a pool that has the limits of an empty queue.
+func RealSeamsWithQueue(disk Disk, queue JobQueue, peers Peers) (seams Seams, release func()) {
+	crew, pool := NewCrew(), &RealPool{queue: queue, maxIdle: idleWorkers}
 	return Seams{
 			Clock: RealClock{}, Disk: disk, Pool: pool, Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
 		}, func() {
@@ -53,10 +59,6 @@ func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) 
 // HandOverTime is how long a stopping broker waits for HandOver. It takes a moment if other brokers
 // are alive.
 const HandOverTime = 2 * time.Second
-
-// workersPerCPU is how many actors a Crew runs at once per CPU. Actors do not block, but
-// occasionally wait for a lock.
-const workersPerCPU = 4
 
 // actorTurns is how many messages an actor handles before it yields the CPU.
 const actorTurns = 300
@@ -82,7 +84,7 @@ type Crew struct {
 }
 
 // NewCrew creates a Crew that is sized for GOMAXPROCS. Its goroutines run until Stop.
-func NewCrew() *Crew { return &Crew{maxWorkers: max(2, runtime.GOMAXPROCS(0)) * workersPerCPU} }
+func NewCrew() *Crew { return &Crew{maxWorkers: sizing.ForThreads(runtime.GOMAXPROCS(0)).Actors} }
 
 // Throughput implements protoactor's Dispatcher.
 func (c *Crew) Throughput() int { return actorTurns }

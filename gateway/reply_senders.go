@@ -1,9 +1,6 @@
 package gateway
 
-import (
-	"runtime"
-	"sync"
-)
+import "sync"
 
 // replySenders sends the brief replies of all connections. One fsync completes the requests of many
 // clients at once, and one goroutine that writes to their sockets in turn needs less CPU than a
@@ -13,9 +10,11 @@ import (
 // connections, one parks instead, because a new goroutine would have to grow its stack again for
 // every reply. The zero value is ready to use.
 type replySenders struct {
+	limit int
+
 	mu      sync.Mutex
 	waiting []*connection // with replies to send, in turn; each is in here at most once
-	working int           // running senders, at most GOMAXPROCS
+	working int           // running senders, at most max(limit, 1)
 	parks   bool          // a sender may park
 	parked  chan struct{} // wakes the parked sender, which does not count as working; nil if there is none
 }
@@ -27,7 +26,7 @@ const senderShare = 32
 func (s *replySenders) add(c *connection) {
 	s.mu.Lock()
 	s.waiting = append(s.waiting, c)
-	startSender := s.working == 0 || len(s.waiting) > s.working*senderShare && s.working < runtime.GOMAXPROCS(0)
+	startSender := s.working == 0 || len(s.waiting) > s.working*senderShare && s.working < s.limit
 	var wake chan struct{}
 	if startSender {
 		s.working++

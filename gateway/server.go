@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/quota"
+	"troupe/partitions/sizing"
 )
 
 // ErrServerClosed is what Serve returns after Close.
@@ -54,6 +56,7 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 		listeners: make(map[net.Listener]struct{}), connections: make(map[*connection]struct{}), addresses: make(map[string]int),
 		warnings: make(map[string]*warning), handshakes: newHandshakeSlots(), logins: &LoginRates{},
 	}
+	s.senders.limit = sizing.ForThreads(runtime.GOMAXPROCS(0)).ReplySenders
 	s.quotas = quota.NewLimiter(func() time.Duration { return broker.Now().Elapsed })
 	s.shared.Bytes.Short = s.shortage.note
 	return s

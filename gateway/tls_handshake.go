@@ -14,6 +14,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/protocol"
+	"troupe/partitions/sizing"
 )
 
 // tlsFirstByte is the first byte of every TLS handshake. No frame of either protocol begins with
@@ -28,8 +29,9 @@ var errPlain = errors.New("gateway: client connected without TLS")
 // waits for its client.
 type handshakeSlots chan struct{}
 
-// newHandshakeSlots allows a quarter of GOMAXPROCS, because a broker may run two threads per CPU.
-func newHandshakeSlots() handshakeSlots { return make(handshakeSlots, max(1, runtime.GOMAXPROCS(0)/4)) }
+func newHandshakeSlots() handshakeSlots {
+	return make(handshakeSlots, sizing.ForThreads(runtime.GOMAXPROCS(0)).Logins)
+}
 
 func (t handshakeSlots) take()     { t <- struct{}{} }
 func (t handshakeSlots) giveBack() { <-t }

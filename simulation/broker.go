@@ -209,6 +209,7 @@ func (b *Broker) begin() error {
 			Compaction: w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
 		},
 	}
+	b.applySizes(&options.Limits, &options.Seams.Pool.(*Pool).queue)
 	if w.host != nil {
 		w.host.adapt(&options)
 	}

@@ -17,6 +17,7 @@ func TestConfigShow(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("TROUPE_LOG_LEVEL", "warn")
+	t.Setenv("TROUPE_SERVE_SIZING_MEMORY", "2GiB") // the same defaults on any machine
 	arguments := []string{"config", "show", "--config", file, "--pprof", "--set", "gateway.connections=5", "--data", "/d"}
 	var values []servecmd.JSONValue
 	decode(t, must(t, "", append(arguments, "--output", "json")...), &values)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"troupe/partitions/catalog"
+	"troupe/partitions/sizing"
 )
 
 // plainLogin is a SASL/PLAIN login, in which the client sends the name and the password.
@@ -71,15 +72,14 @@ func (i *Identity) Password(s *catalog.Security, now time.Duration, name, passwo
 	return failure
 }
 
-// derivations limits concurrent key derivations to a quarter of the CPUs, and at least one. The
-// zero value is ready for use.
+// derivations limits concurrent key derivations. The zero value is ready for use.
 type derivations struct {
 	once sync.Once
 	free chan struct{}
 }
 
 func (d *derivations) do(f func()) {
-	d.once.Do(func() { d.free = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4)) })
+	d.once.Do(func() { d.free = make(chan struct{}, sizing.ForThreads(runtime.GOMAXPROCS(0)).Logins) })
 	d.free <- struct{}{}
 	defer func() { <-d.free }()
 	f()

@@ -8,7 +8,8 @@ import (
 	"troupe/partitions/queues"
 )
 
-// excerptBytes is the size of the caches of Excerpts together.
+// excerptBytes is the size of the caches of Excerpts together. Beyond four, each has a quarter of
+// it, because smaller caches would not hold a large batch.
 const excerptBytes = 32 << 20
 
 // Excerpts divides the partitions among several excerpt.Caches. Their number bounds the concurrent
@@ -23,7 +24,7 @@ type excerptShard struct {
 func newExcerpts(decompressions int) Excerpts {
 	e := make(Excerpts, decompressions)
 	for i := range e {
-		e[i].cache = excerpt.NewCache(excerptBytes / decompressions)
+		e[i].cache = excerpt.NewCache(excerptBytes / min(decompressions, 4))
 	}
 	return e
 }

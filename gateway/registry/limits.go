@@ -3,6 +3,8 @@ package registry
 import (
 	"runtime"
 	"time"
+
+	"troupe/partitions/sizing"
 )
 
 // Limits of one broker. Those of a schema are in package schema, and those of the stored state in
@@ -29,4 +31,4 @@ const (
 )
 
 // workerCount returns how many schemas are parsed or checked at a time. It leaves most CPUs to records.
-func workerCount() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), 4) }
+func workerCount() int { return sizing.ForThreads(runtime.GOMAXPROCS(0)).SchemaWorkers }

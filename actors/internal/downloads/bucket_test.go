@@ -88,8 +88,10 @@ func pack(t *testing.T, p id.Partition, from id.Offset, valueBytes int) (compact
 
 // newCache returns a cache for this bucket with space for some chunks.
 func (b *bucket) newCache(chunks int64) *Cache {
-	return New(b.get, b.buffers.get, chunks*testChunkBytes, testChunkBytes)
+	return New(b.get, b.buffers.get, chunks*testChunkBytes, testChunkBytes, maxActive)
 }
+
+const maxActive = 16
 
 func (b *bucket) get(_, key string, offset, length int64, read func(io.Reader) error, done func(error)) {
 	b.gets, b.bytes = b.gets+1, b.bytes+length

@@ -30,6 +30,7 @@ type Cache struct {
 	get        Getter
 	buffers    func(size int) partitions.Buffer // may return nil
 	chunkBytes int
+	maxActive  int // downloads that run at once; each holds one part that the cache does not count yet
 
 	mu  sync.Mutex
 	now time.Duration // monotonic, as of the last Tick
@@ -45,10 +46,10 @@ type Cache struct {
 
 // New returns a cache with space for the given bytes of segments, and a quarter of that for manifests.
 // Chunks are downloaded into the memory that buffers returns.
-func New(get Getter, buffers func(size int) partitions.Buffer, bytes int64, chunkBytes int) *Cache {
+func New(get Getter, buffers func(size int) partitions.Buffer, bytes int64, chunkBytes, maxActive int) *Cache {
 	return &Cache{
 		get: get, buffers: buffers, chunkBytes: chunkBytes, manifests: lru{limit: bytes / 4}, data: lru{limit: bytes},
-		pending: map[tier.PartID]*download{},
+		pending: map[tier.PartID]*download{}, maxActive: maxActive,
 	}
 }
 

@@ -9,10 +9,8 @@ import (
 	"troupe/partitions/tier"
 )
 
-const (
-	maxActive = 16   // downloads that run at once; each holds one part that the cache does not count yet
-	maxQueued = 1024 // downloads that wait for their turn
-)
+// maxQueued is how many downloads may wait for their turn.
+const maxQueued = 1024
 
 // download fetches consecutive parts of one object with one request. Each part is cached as soon as it
 // has arrived, so a large request delays no reader.
@@ -59,7 +57,7 @@ func (c *Cache) start() {
 func (c *Cache) next() *download {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.queue) == 0 || c.active == maxActive {
+	if len(c.queue) == 0 || c.active == c.maxActive {
 		return nil
 	}
 	d := c.queue[0]

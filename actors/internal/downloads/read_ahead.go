@@ -15,8 +15,6 @@ const (
 	minWindow = 8
 	maxWindow = 64
 	maxSpan   = 16
-	// maxActiveAhead leaves some downloads for the parts that a request waits for.
-	maxActiveAhead = maxActive * 3 / 4
 )
 
 // ReadAhead downloads what a consumer will need after it has read the offsets from first up to next.
@@ -53,7 +51,8 @@ func (c *Cache) ReadAhead(v *tier.View, first, next id.Offset) {
 func (c *Cache) prefetch(misses []*tier.Miss, span int) {
 	c.mu.Lock()
 	for _, m := range misses {
-		if c.active+len(c.queue) < maxActiveAhead && !c.space(m.ID).has(m.ID) {
+		// Some downloads are left for the parts that a request waits for.
+		if c.active+len(c.queue) < c.maxActive*3/4 && !c.space(m.ID).has(m.ID) {
 			c.request(m, span)
 		}
 	}

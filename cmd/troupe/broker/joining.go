@@ -38,7 +38,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 			NoSyncAll: b.config.Data.DisableSyncfs,
 			Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Holder:    fmt.Sprintf("process %d, clients at %s", os.Getpid(), b.listener.Addr()),
-			AwakeLogs: b.files.logs, Displaced: b.http.metrics.Displaced.Inc,
+			AwakeLogs: b.files.logs, Displaced: b.http.metrics.Displaced.Inc, IndexCacheBytes: int(b.sizes.IndexCacheBytes),
 		})
 		if err != nil {
 			return CannotOpen(b.config.Data.Directory, err)
@@ -55,7 +55,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if err := b.checkNotRefused(); err != nil {
 			return err
 		}
-		b.directory.FitJournal(availableMemory())
+		b.directory.FitJournal(b.machine.MemoryBytes)
 		b.loadReservations()
 		if err := b.loadOwnSecret(); err != nil {
 			return err

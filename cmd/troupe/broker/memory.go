@@ -14,7 +14,6 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/terminal"
 )
 
@@ -50,7 +49,7 @@ func limitMemory(allowed func() (uint64, error)) (description string) {
 	case cgroupLimit > math.MaxInt64:
 		return "none"
 	}
-	limit := int64(cgroupLimit) / 10 * 9
+	limit := heapShare(cgroupLimit)
 	debug.SetMemoryLimit(limit)
 	return fmt.Sprintf("%s (the cgroup limit is %s)", terminal.BytesText(limit), terminal.BytesText(int64(cgroupLimit)))
 }
@@ -61,21 +60,20 @@ func memoryLimited() (limit int64, ok bool) {
 	return limit, limit < math.MaxInt64
 }
 
-// availableMemory returns Go's memory limit, or else the machine's memory, or 0 if that is unknown.
-func availableMemory() int64 {
-	if limit, limited := memoryLimited(); limited {
+// heapShare returns the part of a cgroup's limit that Go may use.
+func heapShare(cgroupLimit uint64) int64 { return int64(min(cgroupLimit, math.MaxInt64)) / 10 * 9 }
+
+// availableMemory returns the lower of the machine's total and the limit that limitMemory would
+// choose. Both total and the result are 0 if unknown.
+func availableMemory(total int64, allowed func() (uint64, error)) int64 {
+	limit, limited := memoryLimited()
+	if cgroupLimit, err := allowed(); err == nil && os.Getenv("GOMEMLIMIT") == "" {
+		limit, limited = min(limit, heapShare(cgroupLimit)), true
+	}
+	if limited && (total == 0 || limit < total) {
 		return limit
 	}
-	total, _ := memlimit.FromSystem() // 0 after an error
-	return int64(total)
-}
-
-// fitMemory reduces the total buffer space for clients to a quarter of the memory limit, if that is
-// smaller and no size is configured. The default maximum batch size shrinks with it.
-func fitMemory(c *config.Effective) {
-	if limit, limited := memoryLimited(); limited {
-		c.Gateway.Limits = c.GivenLimits().FitInto(int(limit / 4))
-	}
+	return total
 }
 
 // newHeadroom allocates the ballast. It returns nil under a memory limit, which the ballast would

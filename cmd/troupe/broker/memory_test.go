@@ -9,6 +9,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"troupe/cmd/troupe/config"
+	"troupe/partitions/sizing"
 )
 
 // TestMemoryIsLimited checks that the cgroup limit applies unless GOMEMLIMIT is set. The buffer
@@ -49,8 +50,9 @@ func TestMemoryIsLimited(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			logged := limitMemory(func() (uint64, error) { return c.allowed, c.err })
-			fitMemory(effective)
+			allowed := func() (uint64, error) { return c.allowed, c.err }
+			logged := limitMemory(allowed)
+			effective.SizeFor(sizing.Machine{Cores: 2, MemoryBytes: availableMemory(64<<30, allowed)})
 			if limit := debug.SetMemoryLimit(-1); logged != c.logged || limit != c.limit {
 				t.Errorf("limit %d, told as %q; want %d, %q", limit, logged, c.limit, c.logged)
 			}

@@ -3,6 +3,7 @@ package broker
 import (
 	"os"
 	"runtime"
+	"sync"
 )
 
 // maxSpareProcessors limits the extra processors. With many cores, one is almost always unblocked.
@@ -14,8 +15,20 @@ const maxSpareProcessors = 4
 // After this call, Go no longer follows changes of the CPU limit.
 func spareProcessors() {
 	if os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(withSpare(runtime.GOMAXPROCS(0)))
+		runtime.GOMAXPROCS(threads())
 	}
+}
+
+// usableCores returns GOMAXPROCS as it was before spareProcessors. Go derives it from the CPU affinity
+// and the cgroup's limit.
+var usableCores = sync.OnceValue(func() int { return runtime.GOMAXPROCS(0) })
+
+// threads returns a broker's GOMAXPROCS.
+func threads() int {
+	if os.Getenv("GOMAXPROCS") != "" {
+		return usableCores()
+	}
+	return withSpare(usableCores())
 }
 
 // withSpare returns the GOMAXPROCS for a number of cores.

@@ -37,7 +37,6 @@ func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer
 	terminal.OutliveReader()
 	spareProcessors()
 	memory := limitMemory(memlimit.FromCgroup)
-	fitMemory(c)
 	for {
 		if err := serveOnce(ctx, c, problems, ready, memory); !errors.Is(err, errRestart) {
 			return err
@@ -50,7 +49,10 @@ func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, rea
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go manageMemory(ctx) // before partitions open: they need the headroom, too
+	machine := Machine()
+	sizes := c.SizeFor(machine)
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
+	b.machine, b.sizes = machine, sizes
 	b.shown, b.onReady = consoleSettings(c), ready
 	if len(c.Ignored) > 0 {
 		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))

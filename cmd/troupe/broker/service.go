@@ -25,6 +25,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/sizing"
 	"troupe/wal"
 )
 
@@ -37,6 +38,8 @@ type service struct {
 	shown   []console.Setting        // see consoleSettings
 	log     *slog.Logger
 	memory  string // describes Go's memory limit
+	machine sizing.Machine
+	sizes   sizing.Sizes
 	began   time.Time
 	nonce   uint64                  // distinguishes this instance from one on a copied directory
 	stop    context.CancelCauseFunc // stops the broker from within, with a cause
@@ -112,7 +115,7 @@ func (b *service) open(ctx context.Context) (err error) {
 	if err := b.checkPorts(ctx); err != nil {
 		return err
 	}
-	b.files = shareFiles(FileLimit(), &b.config, b.log)
+	b.files = shareFiles(b.machine.Files, &b.config, b.log)
 	if err := b.openAndJoin(ctx); err != nil {
 		return err
 	}
@@ -124,11 +127,12 @@ func (b *service) open(ctx context.Context) (err error) {
 // it is ready.
 func (b *service) start(ctx context.Context) error {
 	identity, cluster := b.directory.Identity(), b.cluster.ID()
+	b.logSizes()
 	b.files.logShortage(len(b.directory.Held()), b.log)
 	b.exportJournal()
 	b.links = newLinks(b.http.metrics.Peers)
 	founding := b.bootstraps(cluster)
-	seams, release := actors.RealSeams(b.directory, b.config.Data.Syncs, b.links)
+	seams, release := actors.RealSeamsWithQueue(b.directory, b.jobQueue(), b.links)
 	b.releaseSeams, b.store = release, b.newStore()
 	seams.Store = b.store
 	kafka, kafkaSetup := b.kafkaAdvertised()
@@ -347,7 +351,13 @@ func (b *service) actorLimits() actors.Limits {
 		ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 		CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
-	}
+	}.WithSizes(b.sizes)
+}
+
+func (b *service) jobQueue() actors.JobQueue {
+	queue := actors.NewJobQueue(b.config.Data.Syncs)
+	queue.SetSizes(b.sizes)
+	return queue
 }
 
 // problems returns the broker's problems that its node does not know of.

@@ -36,7 +36,7 @@ type Data struct {
 	// the scrub, and AutoRate fits a pass into ScrubEvery, the time between the starts of passes.
 	ScrubBytes int
 	ScrubEvery time.Duration
-	// CompactionBytes is the I/O of a compaction pass per second while producers are writing.
+	// CompactionBytes is the I/O of all compaction passes per second while producers are writing.
 	CompactionBytes int
 	// RequireInitialized rejects an empty directory instead of initializing it for a new broker.
 	RequireInitialized bool
@@ -46,6 +46,7 @@ type Data struct {
 	AbandonedBytes     int
 	// DisableSyncfs gives every file its own fsync.
 	DisableSyncfs bool
+	Compactions   int // max concurrent passes over large partitions
 }
 
 // Tiering configures the connection to the bucket of tiered storage, which is a cluster setting. What
@@ -54,6 +55,7 @@ type Tiering struct {
 	Endpoint, Region, Profile string
 	CloudRole                 bool
 	SSE, SSEKMSKeyID          string
+	Uploads                   int // max concurrent uploads of segments
 }
 
 // validate rejects two sources of credentials, and invalid encryption.
@@ -194,7 +196,9 @@ type Trace struct {
 	Endpoint string // the collector's URL without the OTLP path; "" disables tracing
 }
 
-// Serve configures the broker's shutdown.
+// Serve configures the broker's size and shutdown.
 type Serve struct {
 	DrainTime time.Duration
+	// SizingMemory caps the memory from which defaults are derived, in bytes; 0 means no cap.
+	SizingMemory int
 }

@@ -3,12 +3,15 @@ package config
 import "troupe/gateway"
 
 // GivenLimits returns the gateway's limits as they were set, with zeros in place of defaults.
-func (e *Effective) GivenLimits() gateway.Limits {
+func (e *Effective) GivenLimits() gateway.Limits { return e.given().Gateway.Limits }
+
+// given returns the settings with zeros in place of defaults.
+func (e *Effective) given() Config {
 	var given Config
 	for _, v := range e.Values {
 		if v.From != fromDefault {
 			_ = v.set(&given, v.Text) // Load has accepted it
 		}
 	}
-	return given.Gateway.Limits
+	return given
 }

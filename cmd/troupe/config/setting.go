@@ -17,6 +17,9 @@ type Setting struct {
 	field        func(*Config) any
 }
 
+// grows ends the description of a setting whose default Effective.SizeFor replaces.
+const grows = "; the default grows with the machine"
+
 // table lists every setting in display order. A new setting needs a row here and a field in Config.
 var table = []Setting{
 	{"data.directory", "data", Path, "data directory; created if it does not exist", "./troupe-data",
@@ -30,7 +33,7 @@ var table = []Setting{
 		"auto", func(c *Config) any { return &c.Data.Reserve }},
 	{"data.syncs", "", Count,
 		"max concurrent disk operations (fsyncs and uncached reads); the broker may combine many fsyncs into one " +
-			"syncfs call", "8",
+			"syncfs call; unless this is set, reads grow with the machine", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.disable_syncfs", "", Switch,
 		"never combine fsyncs into a syncfs call, which also waits for other programs' writes to the file system",
@@ -45,6 +48,9 @@ var table = []Setting{
 		"throttle, in bytes per second, for compaction disk I/O while producers are writing; the broker raises the " +
 			"throttle to at least 8 times the produce throughput",
 		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
+	{"data.compactions", "", Count,
+		"max concurrent compaction passes over partitions above 64 MiB" + grows,
+		"1", func(c *Config) any { return &c.Data.Compactions }},
 	{"data.abandoned_retention", "", Duration,
 		"how long a replica that a recovery has abandoned is kept in aside/; it is deleted earlier if the disk is " +
 			"nearly full",
@@ -70,6 +76,8 @@ var table = []Setting{
 	{"tiering.s3_sse_kms_key_id", "s3-sse-kms-key-id", Name,
 		"ID, ARN or alias of the key for aws:kms; if empty, the store chooses the key",
 		"", func(c *Config) any { return &c.Tiering.SSEKMSKeyID }},
+	{"tiering.uploads", "", Count, "max concurrent uploads, each of which holds up to 64 MiB in memory" + grows,
+		"2", func(c *Config) any { return &c.Tiering.Uploads }},
 
 	{"gateway.address", "gateway", Address,
 		"listen address for the native protocol (troupe commands and the Go client); port 0 picks a free port",
@@ -111,14 +119,14 @@ var table = []Setting{
 	{"gateway.decompressed_bytes", "", Bytes, "max size of a batch after decompression", "",
 		func(c *Config) any { return &c.Gateway.Limits.DecompressedBytes }},
 	{"gateway.decompressions", "", Count,
-		"max batches that the broker decompresses at a time; also limits how many it recompresses at a time",
+		"max batches that the broker decompresses at a time; also limits how many it recompresses at a time" + grows,
 		"", func(c *Config) any { return &c.Gateway.Limits.Decompressions }},
 	{"gateway.inflight_requests", "", Count, "max in-flight requests per connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.InflightRequests }},
 	{"gateway.inflight_bytes", "", Bytes, "max memory for in-flight requests and their responses, per connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.InflightBytes }},
 	{"gateway.inflight_bytes_in_all", "", Bytes,
-		"max memory for in-flight requests and their responses, across all connections",
+		"max memory for in-flight requests and their responses, across all connections" + grows,
 		"", func(c *Config) any { return &c.Gateway.Limits.InflightBytesInAll }},
 	{"gateway.fetch_bytes", "", Bytes, "max size of the record batches in one fetch response", "",
 		func(c *Config) any { return &c.Gateway.Limits.FetchBytes }},
@@ -126,8 +134,8 @@ var table = []Setting{
 		func(c *Config) any { return &c.Gateway.Limits.WaitMillis }},
 	{"gateway.parked_fetches", "", Count, "max fetches waiting for records, per connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.ParkedFetches }},
-	{"gateway.parked_fetches_in_all", "", Count, "max fetches waiting for records, across all connections", "",
-		func(c *Config) any { return &c.Gateway.Limits.ParkedFetchesInAll }},
+	{"gateway.parked_fetches_in_all", "", Count, "max fetches waiting for records, across all connections" + grows,
+		"", func(c *Config) any { return &c.Gateway.Limits.ParkedFetchesInAll }},
 	{"gateway.throttle_time", "", Millis, "backoff time sent to a throttled client", "",
 		func(c *Config) any { return &c.Gateway.Limits.ThrottleMillis }},
 	{"gateway.topics", "", Count, "max topics in the cluster, excluding internal topics", "",
@@ -136,7 +144,7 @@ var table = []Setting{
 		func(c *Config) any { return &c.Gateway.Limits.TopicPartitions }},
 	{"gateway.cluster_partitions", "", Count, "max partitions in the cluster", "",
 		func(c *Config) any { return &c.Gateway.Limits.Partitions }},
-	{"gateway.connections", "", Count, "max open client connections", "",
+	{"gateway.connections", "", Count, "max open client connections" + grows, "",
 		func(c *Config) any { return &c.Gateway.Limits.Connections }},
 	{"gateway.connections_per_address", "", Count, "max open client connections per IP address", "",
 		func(c *Config) any { return &c.Gateway.Limits.ConnectionsPerAddress }},
@@ -283,6 +291,10 @@ var table = []Setting{
 	{"serve.drain_time", "drain-time", Duration,
 		"timeout for each of the two steps of a graceful shutdown: finishing client requests, then closing partitions",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
+	{"serve.sizing_memory", "", Reserve,
+		"derive default budgets, caches and worker counts from at most this much memory; auto means all that the " +
+			"process may use",
+		"auto", func(c *Config) any { return &c.Serve.SizingMemory }},
 }
 
 // Settings lists every setting.

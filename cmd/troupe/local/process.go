@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/terminal"
 )
 
@@ -57,6 +58,8 @@ func start(ctx context.Context, cluster []launch.Broker, i int, log string, flag
 		return nil, err
 	}
 	command := launch.Troupe{Binary: self, Flags: flags}.Command(cluster, i)
+	// Local brokers share the machine, so they stay small. A later variable or a flag overrides this.
+	command.Env = append([]string{"TROUPE_SERVE_SIZING_MEMORY=" + config.SmallSizingMemory}, command.Env...)
 	stderr, pipe := io.Pipe()
 	command.Stderr, command.SysProcAttr = pipe, ChildAttributes()
 	p, began := &Process{Exited: make(chan struct{})}, time.Now()

@@ -16,8 +16,9 @@ import (
 // errStalled reports a request that made no progress for Options.StallTimeout.
 var errStalled = errors.New("no response")
 
-// maxIdleConnections is the number of connections that are kept for later requests.
-const maxIdleConnections = 16
+// maxIdleConnections is the number of connections that are kept for later requests. It covers the
+// uploads and downloads of the largest broker; others never open so many.
+const maxIdleConnections = 160
 
 func newTransport(o Options, s server) http.RoundTripper {
 	t := &http.Transport{

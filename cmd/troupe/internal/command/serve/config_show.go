@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/broker"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
@@ -49,6 +50,7 @@ From highest to lowest precedence, settings come from flags, environment variabl
 			for _, warning := range effective.Warnings {
 				fmt.Fprintln(s.Problems, "troupe: warning: "+warning)
 			}
+			effective.SizeFor(broker.Machine())
 			return showConfig(s, effective)
 		},
 	}

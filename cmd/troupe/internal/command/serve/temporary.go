@@ -62,6 +62,7 @@ func temporaryDefaults(directory string) (sources config.Sources) {
 	set("cluster.advertise", "127.0.0.1") // where a container's published ports are
 	set("data.directory", directory)
 	set("log.level", "warn")
+	set("serve.sizing_memory", config.SmallSizingMemory)
 	return sources
 }
 
