@@ -34,11 +34,11 @@ const (
 //
 // Raft is safe in any order, but an append that overtakes another is rejected, and everything in
 // flight is then read and sent again. So a stream changes its connection only after a receipt for
-// what it has sent over the other one. Heartbeats, votes and snapshots do overtake appends.
+// what it has sent over the other one, unless writes wait for it. Heartbeats, votes and snapshots
+// do overtake appends.
 //
 // Invariants: blocked holds the streams that have waiting appends, each once. bytes is the weight of
-// those appends, and at most Limits.ChunkedBytes. A stream that is not in streams has nothing in
-// transit on the bulk connection.
+// those appends, and at most Limits.ChunkedBytes.
 type bulkSender struct {
 	c       *peerSender
 	streams map[stream]*bulkStream
@@ -69,7 +69,7 @@ func (b *bulkSender) enabled() bool {
 	return ok && b.c.level() >= catalog.Capacity
 }
 
-func (b *bulkSender) busy() bool { return len(b.streams) > 0 }
+func (b *bulkSender) busy() bool { return len(b.streams) > 0 || b.inTransit() > 0 }
 
 // take takes over a message if it is a catch-up, or must stay in order with one. The catalog's never
 // are, because a broker needs it before anything else.
@@ -81,6 +81,10 @@ func (b *bulkSender) take(m *replicaMessage) bool {
 		}
 		s = &bulkStream{}
 		b.streams[m.stream()] = s
+	}
+	if m.message.Awaited() {
+		b.expedite(s)
+		return false
 	}
 	wasBlocked := len(s.waiting) > 0
 	switch {
@@ -97,6 +101,18 @@ func (b *bulkSender) take(m *replicaMessage) bool {
 		}
 	}
 	return true
+}
+
+// expedite moves a stream to the main connection at once. Raft sends again what that overtakes.
+func (b *bulkSender) expedite(s *bulkStream) {
+	if len(s.waiting) > 0 {
+		b.blocked = slices.DeleteFunc(b.blocked, func(other *bulkStream) bool { return other == s })
+	}
+	for _, m := range s.waiting {
+		b.bytes -= m.weight()
+		m.deliverMain(b.c)
+	}
+	*s = bulkStream{}
 }
 
 // repeats reports whether an append adds nothing to those that wait or are in transit. Raft repeats
@@ -298,11 +314,19 @@ func (b *bulkSender) reset() {
 }
 
 // bulkReply is a response with compacted data for a replica that is catching up. Its receiver
-// limits how many are in transit, and asks again for one that is lost.
-type bulkReply struct{ reply }
+// asks again for one that is throttled or lost.
+type bulkReply struct {
+	reply
+	request peerRequest
+}
 
 func (r bulkReply) deliver(c *peerSender) {
-	if !c.bulk.enabled() || !c.bulk.sendParts([][]byte{r.encodedFrame}, nil) {
+	switch b := &c.bulk; {
+	case !b.enabled():
 		r.reply.deliver(c)
+	case b.inTransit() < bulkWindow && b.sendParts([][]byte{r.encodedFrame}, nil):
+		b.advance(len(r.encodedFrame) + bulkFrameCharge)
+	default:
+		reply{r.request.errorFrame(c.sendQueueFull())}.deliver(c)
 	}
 }

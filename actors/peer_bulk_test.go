@@ -147,6 +147,25 @@ func TestCatchUpSurvivesALostBulkConnection(t *testing.T) {
 	c.catchUp(1 << 20)
 }
 
+func TestWritesDoNotWaitForAStalledBulkConnection(t *testing.T) {
+	c := newBulkCluster(t, catalog.Capacity, 20, 200<<10)
+	c.until("sent", func() bool { return len(c.queue) > 0 })
+	c.broker(6 - c.leader.id - c.follower.id).kill()
+	c.write(10)
+}
+
+func TestSegmentChunksShareTheBulkWindow(t *testing.T) {
+	c := newBulkCluster(t, catalog.Capacity, 0, 0)
+	chunk := make([]byte, maxChunkBytes)
+	for range 2 * bulkWindow / maxChunkBytes {
+		c.leader.node.shared.peers.to(c.follower.id).reply(peerRequest{kindNumber: reqSegmentChunk}, chunk)
+		c.run()
+	}
+	if c.bulkBytes < bulkWindow || c.bulkBytes > bulkWindow+maxChunkBytes || c.mainBytes >= maxChunkBytes {
+		t.Errorf("%d bytes over the bulk connection, and %d over the main one", c.bulkBytes, c.mainBytes)
+	}
+}
+
 func TestNoBulkConnectionBeforeItsLevel(t *testing.T) {
 	c := newBulkCluster(t, catalog.Capacity-1, 10, 200<<10)
 	if c.catchUp(0); c.bulkBytes > 0 {

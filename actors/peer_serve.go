@@ -164,7 +164,7 @@ func (p *peer) reply(q peerRequest, frame []byte) {
 	}
 	var item outgoing = reply{frame}
 	if q.kindNumber == reqSegmentChunk {
-		item = bulkReply{reply{frame}}
+		item = bulkReply{reply{frame}, q}
 	}
 	if !p.post(item) {
 		p.postAlways(reply{q.errorFrame(p.sendQueueFull())})

@@ -211,12 +211,12 @@ func (r *Replica) leaveJoint() {
 
 // transferToPreferred transfers leadership to the preferred leader, if that is able to lead.
 //
-// Raft aborts a transfer after an election timeout, and an overloaded partition can need longer to
-// commit what it has accepted. So the transfer is renewed while that makes progress.
+// Raft aborts a transfer after an election timeout, and a slow or overloaded replica can need longer
+// for the rest of the log. So the transfer is renewed while that replica keeps its pace.
 func (r *Replica) transferToPreferred() {
 	s := &r.reconfiguration
 	first := s.want.Replicas[0].Replica
-	draining := r.leading.transferAt == r.log.last && r.applied.index < r.log.last && !r.catchUp.urgent()
+	draining := r.leading.transferAt == r.log.last && r.finishing(first)
 	if first == r.options.Replica || s.transferDelay > 0 && !draining || !r.choice.accepts(first) ||
 		r.compactor.followerBehindSettled(first) {
 		return

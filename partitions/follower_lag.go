@@ -115,13 +115,35 @@ func (r *Replica) successor(voters []id.Replica) id.Replica {
 	return best
 }
 
-// isCatchUp reports whether m carries overdue entries for which no write waits.
-func (r *Replica) isCatchUp(m *pb.Message) bool {
-	first := id.Index(m.GetIndex()) + 1
-	if m.GetType() != pb.MsgApp || len(m.Entries) == 0 || first > r.applied.index || !r.ready ||
-		r.catchUp.urgent() || r.node.BasicStatus().LeadTransferee == m.GetTo() {
-		return false
+// finishing reports whether a follower lacks entries, and can be expected to have them soon.
+func (r *Replica) finishing(follower id.Replica) bool {
+	return !r.catchUp.urgent() && slices.Contains(r.replicating(func(peer id.Replica, p tracker.Progress) bool {
+		return id.Index(p.Match) < r.log.last && !r.lags(peer, p)
+	}), follower)
+}
+
+// appendClass says how soon an append is needed.
+type appendClass uint8
+
+const (
+	appendOrdinary appendClass = iota // also any other message
+	appendCatchUp
+	appendAwaited
+)
+
+func (r *Replica) classify(m *pb.Message) appendClass {
+	to, first := id.Replica(m.GetTo()), id.Index(m.GetIndex())+1
+	if m.GetType() != pb.MsgApp {
+		return appendOrdinary
 	}
-	due, exact := r.dueIndex(id.Replica(m.GetTo()))
-	return first <= due && (exact || first < r.log.tail.first)
+	stalled := (!r.ready || r.catchUp.urgent()) && r.applied.configuration.votes(to)
+	if stalled || !r.node.accepting && r.node.BasicStatus().LeadTransferee == m.GetTo() {
+		return appendAwaited
+	}
+	if len(m.Entries) > 0 && first <= r.applied.index {
+		if due, exact := r.dueIndex(to); first <= due && (exact || first < r.log.tail.first) {
+			return appendCatchUp
+		}
+	}
+	return appendOrdinary
 }

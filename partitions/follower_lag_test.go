@@ -113,6 +113,20 @@ func TestTransferOutlastsABacklog(t *testing.T) {
 	}
 }
 
+// Replica 2 responds to heartbeats, but takes no more entries.
+func TestTransferToAStalledReplicaEnds(t *testing.T) {
+	g := newBusyGroup(t, 0, nil)
+	g.load, g.cut = 1, func(_, to id.Replica) bool {
+		return to == 2 && partitions.Kind(g.currentMessage[1]) == partitions.KindAppend
+	}
+	g.run(1)
+	g.assign(2, 2, 1, 3)
+	last := g.last(1)
+	if g.run(partitions.ElectionTicks + 2); g.last(1) == last {
+		t.Errorf("writes still wait: %s", g.describe())
+	}
+}
+
 func TestOnlyOverdueEntriesAreCatchUp(t *testing.T) {
 	for _, needed := range []bool{false, true} {
 		g, leader, laggard, quota := newLaggard(t, 200)

@@ -21,7 +21,7 @@ type Message struct {
 	lease       Lease
 	hint        commitHint
 	point       logPoint // see logCheck
-	catchUp     bool
+	class       appendClass
 }
 
 // Kind is the type of a message.
@@ -82,7 +82,10 @@ func (m Message) Repeats(earlier Message) bool {
 
 // CatchUp reports whether a message from an Outbox is an append of old entries, which should not
 // delay other traffic. That is not encoded.
-func (m Message) CatchUp() bool { return m.catchUp }
+func (m Message) CatchUp() bool { return m.class == appendCatchUp }
+
+// Awaited reports whether a message from an Outbox is an append to a replica for which writes wait.
+func (m Message) Awaited() bool { return m.class == appendAwaited }
 
 // FirstEntry returns the index of the message's first entry, or 0 if it has none.
 func (m Message) FirstEntry() id.Index {

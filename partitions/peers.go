@@ -215,7 +215,7 @@ func (r *Replica) send(m *pb.Message) {
 		r.peers.snapshots = append(r.peers.snapshots, sentSnapshot{to: to})
 		r.counts.SnapshotsSent++
 	}
-	out := Message{From: r.options.Replica, To: to, Node: r.nodeOf(to), raft: m, catchUp: r.isCatchUp(m)}
+	out := Message{From: r.options.Replica, To: to, Node: r.nodeOf(to), raft: m, class: r.classify(m)}
 	if out.Kind() == 0 {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}

@@ -7,7 +7,8 @@ const bulkKey = "troupe-link-bulk"
 
 // SendBulk is like SendLeased over a second connection, which has its own queue of PeerBytes and is
 // opened on first use. Its frames delay no others, and are not ordered with them. Reachable does not
-// report it. While it waits to reconnect, its frames take the main connection.
+// report it. Its frames take the main connection while it waits to reconnect, and after a failed
+// attempt until one succeeds.
 //
 // The node must know about bulk connections: earlier versions take one for a new main connection.
 func (l *Link) SendBulk(to id.Node, parts [][]byte, release func()) bool {
@@ -15,8 +16,23 @@ func (l *Link) SendBulk(to id.Node, parts [][]byte, release func()) bool {
 }
 
 func (p *peer) sendBulk(frame queuedFrame) bool {
+	if p.bulk.retrying() {
+		return p.send(frame)
+	}
 	queued, linked := p.bulk.offer(frame)
 	return queued || !linked && p.send(frame)
+}
+
+// retrying reports whether the last attempt to connect has failed, and starts the next if that is
+// due. A link dials for its first frame, so it gets an empty one, which the receiver discards.
+func (p *peer) retrying() bool {
+	p.mu.Lock()
+	failed, idle := p.dialFailed, p.dialed == nil
+	p.mu.Unlock()
+	if failed && idle {
+		p.send(queuedFrame{})
+	}
+	return failed
 }
 
 // isBulk reports whether p stands for a node's bulk connection.

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,14 @@ func (p *pair) sendBulk(t *testing.T, text string) {
 	}
 }
 
+func (p *pair) breakBulk() {
+	bulk := p.a.peers[2].bulk
+	bulk.mu.Lock()
+	d := bulk.dialed
+	bulk.mu.Unlock()
+	d.end(errBroken)
+}
+
 // The clock stands still, so the bulk connection is not opened again.
 func TestBulkConnectionLeavesTheMainOneAlone(t *testing.T) {
 	still := time.Now()
@@ -28,11 +37,7 @@ func TestBulkConnectionLeavesTheMainOneAlone(t *testing.T) {
 	p.b.reaches(t, reached{1, true})
 	p.sendBulk(t, "over the bulk connection")
 	p.undisturbed(t)
-	bulk := p.a.peers[2].bulk
-	bulk.mu.Lock()
-	d := bulk.dialed
-	bulk.mu.Unlock()
-	d.end(errBroken)
+	p.breakBulk()
 	p.sendBulk(t, "over the main connection")
 	p.undisturbed(t)
 	if n := len(p.a.reach) + len(p.b.reach); n > 0 {
@@ -56,6 +61,26 @@ func TestFullBulkConnectionDelaysNothing(t *testing.T) {
 	if !p.a.Send(2, make([]byte, MaxFrame-1)) || len(p.b.next(t).frame) != MaxFrame-1 {
 		t.Error("a frame on the main connection did not arrive first")
 	}
+}
+
+func TestMainConnectionStandsInWhileDialsHang(t *testing.T) {
+	var passed atomic.Int64
+	p := newPair(t, func(o *Options) { o.Now = func() time.Time { return time.Now().Add(time.Duration(passed.Load())) } })
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+	p.move(2, mute.Addr().String())
+	p.a.SendBulk(2, [][]byte{[]byte("lost")}, nil)
+	for _, address := range []string{mute.Addr().String(), p.b.Addr()} {
+		p.breakBulk()
+		p.move(2, address)
+		passed.Add(int64(maxBackoff))
+		p.sendBulk(t, "during the next attempt")
+	}
+	p.a.log.says(t, "peer connected", "bulk connection")
+	p.sendBulk(t, "over the bulk connection")
 }
 
 func TestBulkStreamOfAnEarlierInstanceEnds(t *testing.T) {

@@ -91,7 +91,7 @@ func (d *dialedLink) up() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !d.ended {
-		d.upSince = l.now()
+		d.upSince, p.dialFailed = l.now(), false
 		p.report(true)
 		l.peerLog.linked(d.name())
 	}
@@ -126,7 +126,7 @@ func (d *dialedLink) end(err error) {
 	}
 	p.retry = now.Add(min(minBackoff<<min(p.failures, 10), maxBackoff))
 	p.failures++
-	p.dialed = nil
+	p.dialed, p.dialFailed = nil, d.upSince.IsZero()
 	cancel := d.cancel
 	p.report(false)
 	p.mu.Unlock()

@@ -29,6 +29,8 @@ type peer struct {
 	dialed   *dialedLink // nil: none yet, or the last one ended
 	failures int         // in a row
 	retry    time.Time
+	// dialFailed is set from the end of a link that never was up, until one is or the node connects.
+	dialFailed bool
 }
 
 // send queues a frame, and starts a link if there is none.
@@ -83,6 +85,6 @@ func (p *peer) renew(instance Identity) {
 		d.end(errReplaced)
 	}
 	p.mu.Lock()
-	p.retry = time.Time{}
+	p.retry, p.dialFailed = time.Time{}, false
 	p.mu.Unlock()
 }

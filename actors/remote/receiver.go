@@ -93,7 +93,7 @@ func (r *receiver) deliver(name *actor.PID, value []byte) {
 	if in == nil {
 		return
 	}
-	if frame := in.frame(value); r.newest[in.peer.Node] == in || r.bulk[in.peer.Node] == in {
+	if frame := in.frame(value); r.newest[in.peer.Node] == in || r.bulk[in.peer.Node] == in && len(frame) > 0 {
 		r.safely(func() { r.link.options.Receive(in.peer.Node, frame) })
 	}
 }
