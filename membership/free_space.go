@@ -83,9 +83,13 @@ func (l *layout) freeSpace(movable []*placed) {
 // relieve moves replicas off a site until it is within a threshold. It takes the smallest replica
 // that suffices, or else the largest. Those below a tenth of the average are not worth a move.
 func (l *layout) relieve(from int, held []*placed, percent int64) {
-	least := l.sites[from].Used / int64(10*len(held)+1)
+	var total int64
+	for _, p := range held {
+		total += p.given.Bytes
+	}
+	negligible := max(total, l.excess(from, percent)) / int64(10*len(held)+1)
 	held = slices.DeleteFunc(slices.Clone(held), func(p *placed) bool {
-		return p.busy || p.given.Bytes <= least || !p.had(from) || !slices.Contains(p.at, from)
+		return p.busy || p.given.Bytes <= negligible || !p.had(from) || !slices.Contains(p.at, from)
 	})
 	slices.SortStableFunc(held, func(p, q *placed) int { return cmp.Compare(p.given.Bytes, q.given.Bytes) })
 	for len(held) > 0 && l.excess(from, percent) > 0 {

@@ -17,11 +17,14 @@ const (
 
 // layout is a placement in progress. It refers to sites by their index.
 type layout struct {
-	scope  Scope
-	sites  []Site // without the draining ones, ordered by node; Used and Leaving follow the changes
-	racks  []int  // for each site, the index of its rack
-	ring   ring
-	placed []*placed // ordered by partition
+	scope     Scope
+	sites     []Site // without the draining ones, ordered by node; Used and Leaving follow the changes
+	racks     []int  // for each site, the index of its rack
+	ring      ring
+	rackSizes []int
+	stranded  []id.Node // draining nodes that are down
+	oddGrowth bool      // a partition that cannot grow fully stops at an odd number
+	placed    []*placed // ordered by partition
 
 	totals    [][2]int  // for each site and role
 	lacksRoom []bool    // for each site, whether a missing replica did not fit
@@ -34,6 +37,7 @@ type placed struct {
 	given      *Assignment
 	topic      *topicLoad
 	index      int       // in layout.placed
+	replicas   int       // how many it should have, on draining nodes if need be
 	want       int       // how many replicas it should have on sites
 	maxPerRack int       // max replicas in one rack
 	was        []int     // sites that have the partition's data
@@ -69,12 +73,12 @@ func (t *topicLoad) on(site int, r role) int {
 
 func newLayout(sites []Site, partitions []Assignment) *layout {
 	l := &layout{placed: make([]*placed, len(partitions))}
-	index, rackSizes := l.addSites(sites)
+	index := l.addSites(sites)
 	all := make([]placed, len(partitions))
 	for i := range partitions {
 		a, p := &partitions[i], &all[i]
-		*p = placed{given: a, want: min(max(a.Replicas, 1), len(l.sites)), busy: a.Busy}
-		p.maxPerRack = minRackLimit(rackSizes, p.want)
+		*p = placed{given: a, busy: a.Busy}
+		l.resize(p, max(a.Replicas, 1))
 		both := make([]int, p.want+len(a.Nodes))
 		p.at, p.was = both[:0:p.want], both[p.want:p.want]
 		for _, node := range a.Nodes {
@@ -106,27 +110,36 @@ func newLayout(sites []Site, partitions []Assignment) *layout {
 	return l
 }
 
-// addSites returns each node's index, which is -1 if it is draining, and the size of each rack.
-func (l *layout) addSites(sites []Site) (index map[id.Node]int, rackSizes []int) {
-	index = make(map[id.Node]int, len(sites))
+// resize sets how many replicas a partition should have.
+func (l *layout) resize(p *placed, replicas int) {
+	p.replicas, p.want = replicas, min(replicas, len(l.sites))
+	p.maxPerRack = minRackLimit(l.rackSizes, p.want)
+}
+
+// addSites returns each node's index, which is -1 if it is draining.
+func (l *layout) addSites(sites []Site) map[id.Node]int {
+	index := make(map[id.Node]int, len(sites))
 	var names []string
 	known := slices.SortedFunc(slices.Values(sites), func(a, b Site) int { return cmp.Compare(a.Node, b.Node) })
 	for _, s := range slices.CompactFunc(known, func(a, b Site) bool { return a.Node == b.Node }) {
 		if s.Draining {
 			index[s.Node] = -1
+			if s.Down {
+				l.stranded = append(l.stranded, s.Node)
+			}
 			continue
 		}
 		if !slices.Contains(names, s.Rack) {
-			names, rackSizes = append(names, s.Rack), append(rackSizes, 0)
+			names, l.rackSizes = append(names, s.Rack), append(l.rackSizes, 0)
 		}
 		rack := slices.Index(names, s.Rack)
-		rackSizes[rack]++
+		l.rackSizes[rack]++
 		index[s.Node] = len(l.sites)
 		l.sites, l.racks = append(l.sites, s), append(l.racks, rack)
 	}
 	l.ring = newRing(l.sites)
 	l.totals, l.lacksRoom = make([][2]int, len(l.sites)), make([]bool, len(l.sites))
-	return index, rackSizes
+	return index
 }
 
 // byTopic splits ordered partitions into their topics.
@@ -196,7 +209,7 @@ func (l *layout) mark(p *placed, aim Aim) {
 	}
 }
 
-// takeChanges ends a stage, and returns what it changed. moved tells whether the stage moves replicas.
+// takeChanges ends a stage, and returns what it changed. moved is set if the stage moves replicas.
 func (l *layout) takeChanges(moved bool) (all []Change) {
 	for _, p := range l.changed {
 		nodes := l.nodesOf(p)
@@ -220,7 +233,7 @@ func (l *layout) nodesOf(p *placed) (nodes []id.Node) {
 	for _, site := range p.at {
 		nodes = append(nodes, l.sites[site].Node)
 	}
-	stay := min(max(p.given.Replicas, 1)-len(nodes), len(p.draining))
+	stay := min(p.replicas-len(nodes), len(p.draining))
 	return append(nodes, p.draining[:stay]...)
 }
 
@@ -229,7 +242,7 @@ func (l *layout) assignments() []Assignment {
 	result := make([]Assignment, len(l.placed))
 	for i, p := range l.placed {
 		result[i] = *p.given
-		result[i].Replicas, result[i].Nodes, result[i].Version = max(p.given.Replicas, 1), l.nodesOf(p), 0
+		result[i].Replicas, result[i].Nodes, result[i].Version = p.replicas, l.nodesOf(p), 0
 	}
 	return result
 }

@@ -103,10 +103,11 @@ type Scope struct {
 }
 
 // Plan is like Place, but returns the changes with their reasons, in stages that can be carried out
-// separately. Leaders may need to change again once replicas have moved.
+// separately. Leaders may need to change again once replicas have moved. A partition that lacks
+// the room for all further replicas grows only to an odd number.
 func Plan(sites []Site, partitions []Assignment, scope Scope) Changes {
 	l := newLayout(sites, partitions)
-	l.scope = scope
+	l.scope, l.oddGrowth = scope, true
 	l.complete()
 	c := Changes{Required: l.takeChanges(true)}
 	if !scope.RequiredOnly {

@@ -28,6 +28,21 @@ func (l *layout) racksPermit(p *placed, from, to int) bool {
 	return l.racks[from] == l.racks[to] || l.inRack(p, to) < p.maxPerRack
 }
 
+// waitsForRack reports whether a drain should wait instead of using the wrong rack. It does if no
+// replica is lost, and a site in the right rack is only down or stalled.
+func (l *layout) waitsForRack(p *placed) bool {
+	if len(p.draining) == 0 || l.hasLost(p) {
+		return false
+	}
+	for site, s := range l.sites {
+		returns := s.Down || s.Full && s.Size > 0 && !s.Crowded()
+		if returns && s.Fits(p.given.Bytes) && !slices.Contains(p.at, site) && l.inRack(p, site) < p.maxPerRack {
+			return true
+		}
+	}
+	return false
+}
+
 // separateRacks moves replicas out of racks that have too many of one partition.
 func (l *layout) separateRacks(movable []*placed) {
 	for _, p := range movable {

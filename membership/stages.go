@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"troupe/partitions/id"
 )
 
 // complete gives every partition its number of replicas.
@@ -14,14 +16,28 @@ func (l *layout) complete() {
 	l.fillAll()
 }
 
-// fillAll adds all missing replicas. It evens out what costs no further copy: where the new replicas
-// go, which of too many remain, and who leads those partitions.
+// fillAll adds all missing replicas. Room goes to lost ones first, then to drains, and then to growth.
+// It evens out what costs no further copy: where the new replicas go, which of too many remain, and
+// the leaders of those partitions.
 func (l *layout) fillAll() {
-	for _, p := range l.placed {
-		if !p.busy {
-			l.fill(p)
+	short := l.filter(func(p *placed) bool { return !p.busy && len(p.at) < p.want })
+	for _, lost := range []bool{true, false} {
+		for _, p := range short {
+			if l.hasLost(p) == lost {
+				l.fill(p, min(p.replicas, len(p.given.Nodes)))
+			}
 		}
 	}
+	for _, p := range short {
+		l.grow(p)
+		l.chooseFirstLeader(p)
+	}
+	for _, p := range l.placed {
+		if !p.busy && (!slices.Equal(p.at, p.was) || len(p.given.Nodes) > min(len(p.at)+len(p.draining), p.replicas)) {
+			l.mark(p, AimReplicas)
+		}
+	}
+	l.changed = l.filter(func(p *placed) bool { return p.aim != 0 })
 	l.left = math.MaxInt
 	balance{layout: l, role: asReplica, exact: true}.settle(l.changed)
 	l.leadChanged()
@@ -44,23 +60,49 @@ func (l *layout) keep(p *placed) {
 	l.tally(p, 1)
 }
 
-// fill adds a partition's missing replicas. A replica in the wrong rack is better than none.
-func (l *layout) fill(p *placed) {
+// hasLost reports whether a partition has a replica that is lost, or on a draining node that is down.
+func (l *layout) hasLost(p *placed) bool {
+	return len(p.was)+len(p.draining) < len(p.given.Nodes) ||
+		slices.ContainsFunc(p.draining, func(n id.Node) bool { return slices.Contains(l.stranded, n) })
+}
+
+// fill adds replicas until a partition has the given number. One in the wrong rack is better than none.
+func (l *layout) fill(p *placed, replicas int) {
+	l.resize(p, replicas)
 	for len(p.at) < p.want {
 		to := l.bestSite(p, -1, func(site int) bool { return l.accepts(p, site, requiredPercent) })
 		if to < 0 {
 			for site, s := range l.sites {
 				l.lacksRoom[site] = l.lacksRoom[site] || !s.Full && !slices.Contains(p.at, site)
 			}
-			break
+			return
+		}
+		if l.inRack(p, to) >= p.maxPerRack && l.waitsForRack(p) {
+			return
 		}
 		l.tally(p, -1)
 		p.at = append(p.at, to)
 		l.tally(p, 1)
 	}
-	if !slices.Equal(p.at, p.was) || len(p.given.Nodes) > min(len(p.at)+len(p.draining), p.given.Replicas) {
-		l.mark(p, AimReplicas)
+}
+
+// grow adds the replicas that a partition should have beyond its previous number.
+func (l *layout) grow(p *placed) {
+	before := p.replicas
+	l.fill(p, max(p.given.Replicas, 1))
+	if !l.oddGrowth || len(p.at) == p.want {
+		return
 	}
+	if len(p.at) > before && len(p.at)%2 == 0 {
+		l.tally(p, -1)
+		p.at = p.at[:len(p.at)-1]
+		l.tally(p, 1)
+	}
+	l.resize(p, max(len(p.at), before))
+}
+
+// chooseFirstLeader gives a partition without data the leader that leads the fewest.
+func (l *layout) chooseFirstLeader(p *placed) {
 	if len(p.was) == 0 && len(p.at) > 0 {
 		l.move(p, asLeader, p.at[0], slices.MinFunc(p.at, func(a, b int) int {
 			own := count(a == p.at[0]) - count(b == p.at[0]) // the counts include p

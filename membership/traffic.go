@@ -53,19 +53,19 @@ func (l *layout) spreadTraffic(movable []*placed) bool {
 
 // offer transfers a leadership if that helps, alone or in exchange for one with at most half its rate.
 func (t *traffic) offer(p *placed, from, to int) bool {
-	rate, most := p.given.WriteRate, t.rates[from]-t.rates[to]-t.rates[from]/trafficMargin
-	if rate/2 > most || t.sites[from].Down || t.sites[to].Down {
+	rate, limit := p.given.WriteRate, t.rates[from]-t.rates[to]-t.rates[from]/trafficMargin
+	if rate/2 > limit || t.sites[from].Down || t.sites[to].Down {
 		return false
 	}
 	staysEven := func(p *placed, from, to int) bool { return p.topic.on(from, asLeader) > p.topic.on(to, asLeader) }
-	if rate <= most && staysEven(p, from, to) && t.totals[from][asLeader] > t.totals[to][asLeader] {
+	if rate <= limit && staysEven(p, from, to) && t.totals[from][asLeader] > t.totals[to][asLeader] {
 		t.transfer(p, from, to)
 		return true
 	}
 	var back *placed
 	for _, q := range t.leads[to] {
 		switch other := q.given.WriteRate; {
-		case other > rate/2 || rate-other > most || q.at[0] != to || !slices.Contains(q.at, from):
+		case other > rate/2 || rate-other > limit || q.at[0] != to || !slices.Contains(q.at, from):
 		case q.topic != p.topic && (!staysEven(p, from, to) || !staysEven(q, to, from)):
 		case back == nil || other < back.given.WriteRate:
 			back = q

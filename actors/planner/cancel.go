@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -22,7 +21,7 @@ import (
 // partition waits until the target counts as lost, unless that would hold up a drain.
 func (p *Planner) cancel(in *Input) []Step {
 	var all []Step
-	sites, lost := in.targets(nil), p.lostBrokers(in)
+	overflow, lost := in.overflow(), p.lostBrokers(in)
 	for at, a := range in.assignments {
 		stay, fresh := beforeMove(a)
 		if len(fresh) == 0 {
@@ -32,7 +31,10 @@ func (p *Planner) cancel(in *Input) []Step {
 		if a.Pinned && p.leaves(in, nodesOf(stay), nil) == 0 {
 			wait = p.ReplaceAfter
 		}
-		why := cmp.Or(p.whyCancel(in, fresh, wait), in.overfills(at, fresh, sites), p.delaysRebuild(in, a, lost))
+		why := cmp.Or(p.whyCancel(in, fresh, wait), p.delaysRebuild(in, a, lost))
+		if i := slices.IndexFunc(fresh, func(r partitions.Placed) bool { return overflow[r.Replica] }); i >= 0 {
+			why = fmt.Sprintf("it would fill the disk of target broker %v", fresh[i].Node)
+		}
 		if why == "" || !p.canReturn(in, a, stay) {
 			continue
 		}
@@ -82,16 +84,35 @@ func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed, wait time.Dura
 	return ""
 }
 
-// overfills returns the reason to cancel a move whose target is crowded and cannot hold what is still
-// on its way there, or "". Partitions grow while they move, and an operator's move is not checked.
-func (in *Input) overfills(at id.Partition, fresh []partitions.Placed, sites []membership.Site) string {
-	for _, r := range fresh {
-		overflows := func(s membership.Site) bool { return s.Node == r.Node && !s.Full && s.Used > s.Size }
-		if in.disk(r.Node).Crowded() && in.toCopy(at, r.Replica) > 0 && slices.ContainsFunc(sites, overflows) {
-			return fmt.Sprintf("it would fill the disk of target broker %v", r.Node)
+// overflow returns the new replicas for which a crowded disk has no room. Partitions grow while they
+// move, and an operator's move is not checked. The room goes to the most urgent moves, and among
+// those to the ones with the least left to copy.
+func (in *Input) overflow() map[id.Replica]bool {
+	type arrival struct {
+		partitions.Placed
+		urgency urgency
+		bytes   int64
+	}
+	var all []arrival
+	for at, a := range in.assignments {
+		for _, r := range incoming(a) {
+			if bytes := in.toCopy(at, r.Replica); bytes > 0 && in.disk(r.Node).Crowded() && !in.full(r.Node) {
+				all = append(all, arrival{r, in.urgencyOfRunning(a), bytes})
+			}
 		}
 	}
-	return ""
+	slices.SortStableFunc(all, func(a, b arrival) int {
+		return cmp.Or(cmp.Compare(b.urgency, a.urgency), cmp.Compare(a.bytes, b.bytes))
+	})
+	over, taken := map[id.Replica]bool{}, map[id.Node]int64{}
+	for _, a := range all {
+		if taken[a.Node]+a.bytes > in.disk(a.Node).Free {
+			over[a.Replica] = true
+		} else {
+			taken[a.Node] += a.bytes
+		}
+	}
+	return over
 }
 
 // delaysRebuild returns the reason to cancel a move that keeps a replica on a lost broker and gives

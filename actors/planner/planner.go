@@ -102,8 +102,8 @@ func (p *Planner) enlist(in *Input) []Step {
 // the change. It waits for a leader. Without one the others may be damaged too, and the replica
 // still serves what it has.
 //
-// The new replica is on the same broker, if that has room. crowded lists the brokers of replicas for
-// which no broker has.
+// The new replica is on the same broker, or on another if that lacks room and the partition is not
+// pinned. crowded lists the brokers of replicas that wait for room.
 func (p *Planner) repair(in *Input) (all []Step, crowded []id.Node) {
 	if len(in.Lost) == 0 {
 		return nil, nil
@@ -130,15 +130,20 @@ func (p *Planner) repair(in *Input) (all []Step, crowded []id.Node) {
 			catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), Replace: lost, If: a.Version, Pinned: a.Pinned},
 			fmt.Sprintf("%v has replicas that lost their logs (replica IDs %v)", in.State.Name(at), lost),
 		}
-		if reserve(sites, in.receivers(step), in.usageOf(at).Bytes) {
+		switch {
+		case reserve(sites, in.receivers(step), in.usageOf(at).Bytes):
 			all = append(all, step)
-		} else {
-			elsewhere, crowded = append(elsewhere, step), append(crowded, in.receivers(step)...)
+		case a.Pinned:
+			crowded = append(crowded, in.receivers(step)...)
+		default:
+			elsewhere = append(elsewhere, step)
 		}
 	}
 	moved := in.substitute(elsewhere, sites)
-	if len(moved) == len(elsewhere) {
-		crowded = nil
+	if len(moved) < len(elsewhere) {
+		for _, step := range elsewhere {
+			crowded = append(crowded, in.receivers(step)...)
+		}
 	}
 	return append(all, moved...), crowded
 }

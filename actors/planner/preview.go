@@ -37,7 +37,8 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	} else {
 		all.Next = in.movesOf(plan.rebuild, plan.required, plan.urgent, leaders, plan.even)
 	}
-	_, crowded := p.repair(in)
+	repairs, crowded := p.repair(in)
+	all.Next = append(in.movesOf(repairs), all.Next...)
 	all.Crowded = slices.Compact(slices.Sorted(slices.Values(append(crowded, plan.crowded...))))
 	for _, n := range in.State.NodeIDs() {
 		if in.State.Nodes[n].State != catalog.Gone && !in.available(n) {

@@ -79,7 +79,7 @@ func (p *Planner) rearrange(in *Input, scope membership.Scope) arrangement {
 func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []membership.Assignment {
 	_, count := in.State.Count()
 	all := make([]membership.Assignment, 0, count+count/8)
-	brokers, up := countNotDraining(sites), countNotDraining(in.sites(in.available))
+	brokers := countNotDraining(sites)
 	var down []id.Node
 	for _, s := range sites {
 		if s.Down {
@@ -89,12 +89,10 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 	for at, a := range in.assignments {
 		one := in.describe(at, a)
 		one.Busy = a.Moving() || len(dead) > 0 && !in.expendable(a, replaced(a, dead))
-		absent := len(replaced(a, down))
-		// Growth waits for brokers that are down, and must not hold up a drain meanwhile.
-		if want := p.wanted(in, at, a, brokers); !one.Busy && (want < one.Replicas || want <= up+absent) {
-			one.Replicas = want
+		if !one.Busy {
+			one.Replicas = p.wanted(in, at, a, brokers)
 		}
-		one.Pinned = a.Pinned || absent > 0 // it needs all of its available replicas
+		one.Pinned = a.Pinned || len(replaced(a, down)) > 0 // it needs all of its available replicas
 		one.Recent = in.State.Version-a.Version < recentRecords &&
 			slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return !slices.Contains(a.Founders, r) })
 		if at == catalog.Partition() && len(a.Replicas) == 1 {

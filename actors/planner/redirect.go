@@ -19,23 +19,31 @@ func (p *Planner) lostBrokers(in *Input) []id.Node {
 	return slices.DeleteFunc(lost, in.available)
 }
 
-// redirect changes the moves that wait for a lost broker, and that cancel cannot end.
+// redirect changes the moves that cancel cannot end: those that wait for a lost broker, and rebuilds
+// whose target has run out of space.
 func (p *Planner) redirect(in *Input) []Step {
-	lost := p.lostBrokers(in)
-	if len(lost) == 0 {
-		return nil
-	}
+	lost, overflow := p.lostBrokers(in), in.overflow()
 	var all, elsewhere []Step
 	for at, a := range in.assignments {
-		gone := replaced(a, lost)
-		if !a.Moving() || len(gone) == 0 {
+		if !a.Moving() {
+			continue
+		}
+		gone, why := replaced(a, lost), "is lost"
+		if len(gone) == 0 && len(a.Ruined) > 0 && !a.Pinned {
+			for _, r := range incoming(a) {
+				if overflow[r.Replica] || in.fullFor(r.Node, p.CancelAfter) {
+					gone, why = append(gone, r.Replica), "has no room"
+				}
+			}
+		}
+		if len(gone) == 0 {
 			continue
 		}
 		command := catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), If: a.Version, Pinned: a.Pinned}
 		switch name := in.State.Name(at); {
 		case in.replaceableInMove(a, gone):
 			command.Replace = gone
-			elsewhere = append(elsewhere, Step{command, name + " moves to another broker: the target of its reassignment is lost"})
+			elsewhere = append(elsewhere, Step{command, name + " moves to another broker: the target of its reassignment " + why})
 		case shrinks(a) && 2*len(gone) >= len(a.Replicas):
 			command.Nodes = nodesOf(slices.Concat(a.Leaving, a.Replicas))
 			all = append(all, Step{command, name + " stays on its current brokers (reassignment cancelled): the replicas " +

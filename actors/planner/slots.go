@@ -49,7 +49,7 @@ func (p *Planner) newSlots(in *Input) *slots {
 	return s
 }
 
-// urgencyOfRunning ranks a running move. One that lacks a target or a majority copies nothing, so
+// urgencyOfRunning ranks a running move. One that lacks a usable target or a majority copies nothing, so
 // urgent moves do not wait for it.
 func (in *Input) urgencyOfRunning(a catalog.Assignment) urgency {
 	down := func(r partitions.Placed) bool { return !in.available(r.Node) }
@@ -58,7 +58,8 @@ func (in *Input) urgencyOfRunning(a catalog.Assignment) urgency {
 	up := slices.DeleteFunc(slices.Clone(old), func(r partitions.Placed) bool {
 		return down(r) || slices.Contains(a.Ruined, r.Replica)
 	})
-	if len(fresh) == 0 || slices.ContainsFunc(fresh, down) || 2*len(up) < len(old) {
+	blocked := func(r partitions.Placed) bool { return down(r) || in.full(r.Node) }
+	if len(fresh) == 0 || slices.ContainsFunc(fresh, blocked) || 2*len(up) < len(old) {
 		return routine
 	}
 	return in.urgencyOf(nodesOf(a.Leaving), len(a.Ruined) > 0)
@@ -92,11 +93,11 @@ func (s *slots) admit(steps []Step, gently bool) (admitted []Step) {
 		c := step.Command.(catalog.Assign)
 		a, _ := s.in.State.Assignment(c.Partition)
 		leaves := slices.DeleteFunc(nodesOf(a.Replicas), func(n id.Node) bool { return slices.Contains(c.Nodes, n) })
-		u, receivers, most := s.in.urgencyOf(leaves, len(c.Replace) > 0), s.in.receivers(step), s.perBroker
+		u, receivers, limit := s.in.urgencyOf(leaves, len(c.Replace) > 0), s.in.receivers(step), s.perBroker
 		if gently && s.in.usageOf(c.Partition).Bytes > largeBytes {
-			most = min(most, gentleMoves)
+			limit = min(limit, gentleMoves)
 		}
-		if s.running[u] < s.limit && !slices.ContainsFunc(receivers, func(n id.Node) bool { return s.receiving[u][n] >= most }) {
+		if s.running[u] < s.limit && !slices.ContainsFunc(receivers, func(n id.Node) bool { return s.receiving[u][n] >= limit }) {
 			s.occupy(u, receivers)
 			admitted = append(admitted, step)
 		}

@@ -87,3 +87,45 @@ func TestBalancingOffLeavesRepairsDrainsAndRebalance(t *testing.T) {
 		w.checkSpread("after an explicit rebalance")
 	}
 }
+
+// The first topic should grow, but only broker 4 has room, for one replica.
+func TestGrowthDoesNotTakeTheRoomOfARebuild(t *testing.T) {
+	w := newRackedCluster(t, 6, 1)
+	w.must(catalog.CreateTopic{Name: "grows", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 5)})
+	w.must(catalog.CreateTopic{Name: "t", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 3)})
+	w.must(catalog.AlterTopic{Topic: catalog.FirstUserTopic, Set: map[string]string{"replicas": "5"}})
+	w.measureWith(map[id.Node]int64{4: 3 * gib}, w.sized(2*gib))
+	w.disks[5], w.disks[6] = DiskFull{}, DiskFull{}
+	w.kill(3)
+	w.settle()
+	if replicas, _ := w.holds(); replicas[3] > 0 {
+		t.Errorf("brokers hold %v", replicas)
+	}
+}
+
+func TestRebuildLeavesATargetThatFills(t *testing.T) {
+	w := newRackedCluster(t, 5, 1)
+	w.must(catalog.CreateTopic{Name: "t", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 3)})
+	w.kill(3)
+	w.round()
+	target := incoming(w.at())[0].Node
+	w.disks[target] = DiskFull{FullFor: w.planner.CancelAfter}
+	w.round()
+	if nodes := nodesOf(w.at().Replicas); slices.Contains(nodes, target) {
+		t.Errorf("it stays on %v, although %v is full", nodes, target)
+	}
+}
+
+func TestDrainKeepsRacksApartDuringARestart(t *testing.T) {
+	w := newRackedCluster(t, 6, 3)
+	w.must(catalog.CreateTopic{Name: "t", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 3)})
+	w.must(catalog.Drain{Node: 1, On: true})
+	w.takeDown(4)
+	if w.round(); w.places() != "1 2 3" {
+		t.Errorf("while the rack's other broker restarts, it moves to %s", w.places())
+	}
+	w.kill(4)
+	if w.round(); w.places() == "1 2 3" {
+		t.Error("it waits for a dead broker")
+	}
+}

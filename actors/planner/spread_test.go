@@ -70,8 +70,8 @@ func (w *modelCluster) checkSpread(when string) {
 			}
 		}
 		check := func(what string, held map[id.Node]int, total int) {
-			if most := slices.Max(slices.Collect(maps.Values(held))); most > (total+brokers-1)/brokers+1 {
-				w.t.Errorf("%s: one of %d brokers has %d of the %d %s of %s", when, brokers, most, total, what, t.Name)
+			if highest := slices.Max(slices.Collect(maps.Values(held))); highest > (total+brokers-1)/brokers+1 {
+				w.t.Errorf("%s: one of %d brokers has %d of the %d %s of %s", when, brokers, highest, total, what, t.Name)
 			}
 		}
 		check("replicas", replicas, all)

@@ -74,7 +74,9 @@ func (in *Input) targets(without []id.Node) []membership.Site {
 			arriving[r.Node] += in.toCopy(at, r.Replica)
 		}
 		for _, r := range a.Leaving {
-			leaving[r.Node] += in.usageOf(at).Bytes
+			if (a.Fresh == 0 || r.Replica < a.Fresh) && !slices.Contains(a.Ruined, r.Replica) { // others may be empty
+				leaving[r.Node] += in.usageOf(at).Bytes
+			}
 		}
 	}
 	sites := in.sites(func(n id.Node) bool { return !slices.Contains(without, n) })
