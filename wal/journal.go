@@ -82,6 +82,8 @@ type journalMember struct {
 	// generation of its newest durable record.
 	oldest, newest uint64
 	durable        uint64 // the sequence of that record
+	// replayAt is the flusher's time from which a release replays the records, if log is nil.
+	replayAt time.Duration
 }
 
 // recorded notes that a record has become durable. A new sequence shows that the log has synced its own

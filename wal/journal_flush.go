@@ -251,13 +251,32 @@ func (j *journal) leave(r id.Replica) {
 	delete(j.members, r)
 }
 
+// removalWait is how long a release waits for the removal of a discarded log, instead of replaying
+// its records. A replay reads the whole journal, and holds up commits meanwhile.
+const removalWait = 5 * time.Second
+
 // abandon records that a log was closed with records that are not obsolete.
-func (j *journal) abandon(r id.Replica) {
+func (j *journal) abandon(r id.Replica, discarded bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if m := j.members[r]; m != nil {
 		m.log = nil
+		if discarded {
+			m.replayAt = j.flusher.now + removalWait
+		}
 	}
+}
+
+// replayIsDue reports whether a closed log has records, and is not about to be removed.
+func (j *journal) replayIsDue() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, m := range j.members { // any order: one is enough
+		if m.log == nil && m.replayAt <= j.flusher.now {
+			return true
+		}
+	}
+	return false
 }
 
 // release releases the generations up to flusher.through, if no member needs them.
@@ -267,8 +286,10 @@ func (j *journal) release() error {
 	if j.closed {
 		return nil
 	}
-	if err := errors.Join(slices.Collect(maps.Values(j.replayAbandoned()))...); err != nil {
-		return err
+	if j.replayIsDue() {
+		if err := errors.Join(slices.Collect(maps.Values(j.replayAbandoned()))...); err != nil {
+			return err
+		}
 	}
 	j.mu.Lock()
 	through, needed := j.flusher.through, false
@@ -278,7 +299,7 @@ func (j *journal) release() error {
 	next, drained := JournalState{ID: j.state.ID, Generation: through + 1}, through == j.current
 	j.mu.Unlock()
 	switch {
-	case needed: // by a poisoned log that is still open; the next tick tries again
+	case needed: // by a poisoned log that is still open, or a discarded one; the next tick tries again
 		return nil
 	case drained:
 		return j.remove()

@@ -193,7 +193,7 @@ func (l *Log) flushGeneration(generation uint64) error {
 func (l *Log) leaveJournal() {
 	switch {
 	case l.mayBeReplayed():
-		l.journal.abandon(l.owner)
+		l.journal.abandon(l.owner, l.poison == nil)
 	case l.journaled.sequence != 0:
 		l.journal.leave(l.owner)
 	}
