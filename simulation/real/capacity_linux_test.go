@@ -32,7 +32,7 @@ const (
 	// restTime is how long an even placement must last to count as final, and maxPause an uneven one.
 	restTime, maxPause = 4 * time.Second, 20 * time.Second
 	// busyCores is the share of the machine's CPU time from which the cores count as the limit.
-	busyCores = 0.85
+	busyCores = 0.9
 )
 
 // TestCapacity measures growth and rebuilds on slow volumes. docs/FIGURES.md describes its rows.
