@@ -64,6 +64,9 @@ type catalogActor struct {
 	nextProducer, endProducer id.Producer
 
 	moves        replicaMoves
+	planning     planning
+	previews     previews
+	reporter     capacityReporter
 	slow         slowBrokers
 	rejoining    rejoining
 	purger       purger
@@ -160,18 +163,32 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.reportLostReplicas()
 	case catalogDiverged:
 		c.rejoining.diverged(c, m)
+	case bucketEvent:
+		m.run()
+	case halt:
+		c.halt(m.done)
+	default:
+		c.receivePlacement(m)
+	}
+}
+
+// receivePlacement handles the messages that feed and run the planner.
+func (c *catalogActor) receivePlacement(message any) {
+	switch m := message.(type) {
 	case reported:
 		c.noteLostReplicas(m)
+	case diskMeasured:
+		c.reporter.diskMeasured(c, m)
 	case rounds:
 		c.rounds()
 	case brokerJoined:
 		c.planSoon()
 	case planAgain:
 		c.planAgain()
-	case bucketEvent:
-		m.run()
-	case halt:
-		c.halt(m.done)
+	case plannerResult:
+		c.planning.finish(c, m)
+	case previewed:
+		c.previews.finish(c, m)
 	}
 }
 
@@ -395,6 +412,10 @@ func (c *catalogActor) rejectAll() {
 	for _, o := range c.refresh.requests {
 		queued = append(queued, o)
 	}
+	for _, q := range slices.Concat(c.previews.serving, c.previews.waiting) {
+		queued = append(queued, q)
+	}
+	c.previews.serving, c.previews.waiting = nil, nil
 	if c.bucketChange != nil {
 		queued, c.bucketChange = append(queued, c.bucketChange), nil
 	}

@@ -23,7 +23,8 @@ func (s *shared) level() id.Level {
 
 // watchLevel tracks, in each round, how long the cluster has been ready for a higher feature level.
 func (c *catalogActor) watchLevel() {
-	now := planner.LevelRise{To: c.plannerInput().AttainableLevel(), Links: c.peers.begun.Load()}
+	seen := planner.Input{State: c.state, View: c.moves.members.View(), Linked: c.reachable}
+	now := planner.LevelRise{To: seen.AttainableLevel(), Links: c.peers.begun.Load()}
 	if last := c.moves.levelRise; last.To == now.To && last.Links == now.Links {
 		now.For = last.For + c.limits.RoundsEvery
 	}

@@ -28,7 +28,8 @@ type replicaMoves struct {
 	reporting map[id.Partition]bool      // a Moved is in flight
 	forgotten map[id.Replica]bool        // local replicas whose log is lost
 
-	lost      map[id.Replica]bool // as reported to this broker by all brokers
+	lost      map[id.Replica]bool         // as reported to this broker by all brokers
+	lostIn    map[id.Replica]id.Partition // has the same keys
 	away      map[id.Node]time.Duration
 	disks     map[id.Node]planner.DiskFull
 	levelRise planner.LevelRise
@@ -42,6 +43,7 @@ func newReplicaMoves(l Limits, m membership.Feed) replicaMoves {
 		planner: planner.Planner{Moves: l.Moves, CancelAfter: l.CancelAfter, ReplaceAfter: l.ReplaceAfter, RaiseAfter: l.RaiseAfter}, members: m,
 		reached: map[id.Partition]id.Offset{}, reporting: map[id.Partition]bool{}, forgotten: map[id.Replica]bool{},
 		lost: map[id.Replica]bool{}, away: map[id.Node]time.Duration{}, disks: map[id.Node]planner.DiskFull{},
+		lostIn: map[id.Replica]id.Partition{},
 	}
 }
 
@@ -99,6 +101,7 @@ func (c *catalogActor) rounds() {
 	c.rejoining.round(c)
 	c.watchBrokers()
 	c.watchDisks()
+	c.dropReplacedReplicas()
 	c.watchLevel()
 	c.slow.round(c)
 	c.reportLostReplicas()
@@ -155,11 +158,16 @@ func (c *catalogActor) watchBrokers() {
 	}
 }
 
-// plannerInput returns this broker's current view of the cluster.
+// plannerInput returns a copy of this broker's current view of the cluster, without the usage.
 func (c *catalogActor) plannerInput() *planner.Input {
+	p, linked := &c.moves, map[id.Node]bool{c.shared.node: true}
+	for _, peer := range c.peers.all() {
+		linked[peer.node] = c.reachable(peer.node)
+	}
 	return &planner.Input{
-		State: c.state, View: c.moves.members.View(), Away: c.moves.away, Disks: c.moves.disks, Lost: c.moves.lost,
-		LevelRise: c.moves.levelRise, Linked: c.reachable, Leaderless: c.leaderlessWithLostReplicas(),
+		State: c.state, View: p.members.View(), Away: maps.Clone(p.away), Disks: maps.Clone(p.disks),
+		Lost: maps.Clone(p.lost), Leaderless: c.leaderlessWithLostReplicas(), LevelRise: p.levelRise,
+		Linked: func(n id.Node) bool { return linked[n] }, BalancingOff: !c.state.Balances(),
 	}
 }
 
@@ -170,7 +178,7 @@ func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
 		return nil
 	}
 	all := map[id.Partition]bool{}
-	for _, at := range c.state.Partitions() {
+	for _, at := range c.moves.lostIn { // any order: into a map
 		a, _ := c.state.Assignment(at)
 		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return c.moves.lost[r.Replica] }) {
 			continue
@@ -182,20 +190,6 @@ func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
 		}
 	}
 	return all
-}
-
-// proposeMoves runs the planner if this broker leads the catalog and has reconciled its newest
-// state, and proposes the steps one at a time. If a step invalidates a later one, the catalog
-// rejects the later one.
-func (c *catalogActor) proposeMoves() {
-	p := &c.moves
-	if len(p.steps) > 0 || !c.own.leading() || c.state.Version != c.routing.latest.Load().Version {
-		return
-	}
-	p.steps = p.planner.Next(c.plannerInput())
-	if len(p.steps) > 0 {
-		planProposal{p.steps[0]}.propose(c)
-	}
 }
 
 // planProposal proposes one step of the planner.
@@ -290,23 +284,36 @@ func (c *catalogActor) reportLostReplicas() {
 	}
 }
 
-// noteLostReplicas records a broker's lost replicas, if the catalog assigns them to that broker. It
-// drops the entries of replicas that are no longer assigned.
-func (c *catalogActor) noteLostReplicas(m reported) {
-	if c.state == nil {
-		return
-	}
-	p, assigned := &c.moves, map[id.Replica]id.Node{}
-	for _, at := range c.state.Partitions() {
+// dropReplacedReplicas forgets the lost replicas that are no longer assigned.
+func (c *catalogActor) dropReplacedReplicas() {
+	for lost, at := range c.moves.lostIn { // any order: each on its own
 		a, _ := c.state.Assignment(at)
-		for _, r := range a.Replicas {
-			assigned[r.Replica] = r.Node
+		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return r.Replica == lost }) {
+			delete(c.moves.lost, lost)
+			delete(c.moves.lostIn, lost)
 		}
 	}
-	maps.DeleteFunc(p.lost, func(r id.Replica, _ bool) bool { return assigned[r] == 0 })
+}
+
+// noteLostReplicas records a broker's lost replicas, if the catalog assigns them to that broker.
+func (c *catalogActor) noteLostReplicas(m reported) {
+	p := &c.moves
+	if c.state == nil || !slices.ContainsFunc(m.replicas, func(r id.Replica) bool { return !p.lost[r] }) {
+		return
+	}
+	assigned := map[id.Replica]id.Partition{}
+	for t := range c.state.Topics.Values() {
+		for number := range t.Partitions {
+			for _, r := range t.Partitions[number].Replicas {
+				if r.Node == m.from {
+					assigned[r.Replica] = id.Partition{Topic: t.ID, Number: int32(number)}
+				}
+			}
+		}
+	}
 	for _, r := range m.replicas {
-		if assigned[r] == m.from && !p.lost[r] {
-			p.lost[r] = true
+		if at, found := assigned[r]; found && !p.lost[r] {
+			p.lost[r], p.lostIn[r] = true, at
 			c.log.Warn("replica lost its log; it is replaced once its partition has a leader", "replica", uint64(r), "broker", m.from.String())
 		}
 	}

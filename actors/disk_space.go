@@ -74,6 +74,7 @@ func (e diskFull) Unwrap() error { return partitions.ErrDiskFull }
 type diskMonitor struct {
 	*shared
 	routing *routingTable
+	catalog *actor.PID
 	self    *actor.PID
 	cancel  func()
 	watch   func() // cancels the timer of watchWrites
@@ -117,6 +118,7 @@ func (w *diskMonitor) Receive(c actor.Context) {
 	case measured:
 		w.cancel = w.sendAfter(w.limits.SpaceEvery, w.self, measure{})
 		w.measured(m)
+		w.send(w.catalog, diskMeasured{failed: w.failed})
 	case *actor.Stopping:
 		w.cancel()
 		w.watch()

@@ -39,6 +39,7 @@ const frameVersion = 1
 //	13 limits    limit_usage.go; from feature level 10 on
 //	14 ping      frame_ping.go; from feature level 19 on
 //	15 pong      likewise
+//	16 capacity  frame_capacity.go; from feature level 22 on
 //	20 to 22     frame_bulk.go; from feature level 22 on
 //
 //	partition    topic u64 | number u32
@@ -59,6 +60,7 @@ const (
 	frameLimits       = 13
 	framePing         = 14
 	framePong         = 15
+	frameCapacity     = 16
 
 	frameBarrier   = 20
 	frameReceipt   = 21

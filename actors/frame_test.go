@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/actors/internal/capacity"
 	"troupe/actors/internal/demotion"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -73,6 +74,12 @@ func sampleFrames(t testing.TB) []namedFrame {
 		{"full", startFrame(frameFull, 0)},
 		{"clock", clockFrame(0x0102030405060708)},
 		{"usage", usageFrame(partitions.Usage{DiskFree: 1, DiskTotal: 2, DiskReserve: 3, UnderReplicated: 4})},
+		{"capacity", capacityFrame(&capacity.Report{
+			Measured: true, FileSystem: 1, Free: 2, CopyRate: 3,
+			Replicas: []capacity.Replica{
+				{ID: 4, Partition: id.Partition{Topic: 17, Number: 2}, Bytes: 5, WriteRate: 6}, {ID: 7, Incoming: true},
+			},
+		})},
 		{"limits", limitsFrame([]partitions.LimitUsage{
 			{Limit: partitions.LimitGroupMembers, Partition: id.Partition{Topic: 2, Number: 3}, Group: "g", Used: 4, Max: 5},
 		})},
@@ -236,6 +243,9 @@ func reencode(b []byte) ([]byte, error) {
 	case frameHealth:
 		problems, err := r.health()
 		return healthFrame(problems), err
+	case frameCapacity:
+		report, err := r.capacity()
+		return capacityFrame(report), err
 	case frameUsage:
 		u, err := r.usage()
 		return usageFrame(u), err

@@ -13,10 +13,12 @@ const (
 	oldestEvery = 8
 	// compactJobs is how many jobs of WorkCompact run at once: the two passes of a broker, and trims and copies.
 	compactJobs = 6
+	// planJobs is how many jobs of WorkPlan run at once: the next step, and a preview.
+	planJobs = 2
 )
 
 // JobQueue holds the jobs that wait for a Pool, and decides which starts next. Writes, openings,
-// compaction and the rest each have a lane, so that they do not block each other. Within a lane,
+// compaction, plans and the rest each have a lane, so that none blocks another. Within a lane,
 // the oldest job of the most urgent kind goes first. Every eighth time the oldest of any kind does,
 // so that no kind starves.
 type JobQueue struct {
@@ -38,13 +40,15 @@ type lane struct {
 }
 
 // laneKinds are the kinds that share a lane, the most urgent first.
-var laneKinds = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}, {WorkCatchUp}}
+var laneKinds = [...][]Work{
+	{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}, {WorkCatchUp}, {WorkPlan},
+}
 
 // NewJobQueue creates a queue for a disk that runs syncs fsyncs, and as many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue {
 	return JobQueue{lanes: [len(laneKinds)]lane{
 		{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs},
-		{limit: syncs},
+		{limit: syncs}, {limit: planJobs},
 	}}
 }
 

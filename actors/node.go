@@ -317,6 +317,7 @@ func (n *Node) view(ownHealth bool) partitions.ClusterView {
 		v.Nodes = append(v.Nodes, node)
 	}
 	n.shared.describeDemotions(&v, seen.State)
+	v.FillingDisks = n.shared.capacities.fillingDisks()
 	v.NextLevel, v.Behind = seen.NextLevel()
 	return v
 }
@@ -373,7 +374,7 @@ func (r *root) Receive(c actor.Context) {
 			monitor: peerMonitor{shared: r.shared, routing: r.routing, members: r.members},
 		}, "ticker")
 		r.spawn(c, r.catalogActor, "catalog")
-		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing}, "disk-monitor")
+		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing, catalog: r.catalog}, "disk-monitor")
 		for _, p := range r.peers.all() { // links may exist before the node starts
 			r.start(c, p)
 		}

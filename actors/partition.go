@@ -297,6 +297,7 @@ func (p *partition) quarantined(q *partitions.Quarantine) {
 // settle releases the opening slot, and reports to the catalog actor whether the partition serves.
 func (p *partition) settle() {
 	p.slots.release(p.replica)
+	p.measureLog()
 	p.opens.Store(0)
 	p.send(p.catalog, settled{address: p.address, serving: p.phase == phaseServing})
 }

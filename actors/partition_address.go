@@ -22,6 +22,8 @@ type address struct {
 	ticking         atomic.Bool   // the replica needs ticks
 	cached          atomic.Int64  // bytes that the replica can drop from its cache
 	logBytes        atomic.Int64  // the size of the log at the last measureLog
+	resized         atomic.Bool   // that size may have changed
+	appendedBytes   atomic.Int64  // a running total of the entries' payloads
 	tierBacklog     atomic.Int64  // see partitions.TierStatus.Backlog
 	retains         atomic.Bool   // the replica needs retain messages: its topic has a retention limit, or is compacted or tiered
 	ages            atomic.Bool   // the topic has a time limit, or the partition has a coordinator, whose state expires

@@ -35,12 +35,17 @@ func (p *partition) work(message any) {
 	case buildIndex:
 		p.buildIndex()
 	case jobEnded:
+		p.resized.Store(true)
 		p.jobEnded(m)
 	case resume:
 		if m.instance == p.instance && p.logOpen() {
 			m.do()
 		}
 	default:
+		switch message.(type) {
+		case persisted, saved, trimmed:
+			p.resized.Store(true)
+		}
 		p.storageReported(message)
 		for _, f := range p.features() {
 			f.handle(message)
@@ -161,6 +166,7 @@ func (p *partition) carryOutReplica() {
 	p.publishBounds()
 	p.postMessages(out.Messages)
 	if len(out.Writes) > 0 {
+		p.countAppended(out.Writes)
 		p.storage.submit(writeRequest{instance: p.instance, writes: out.Writes})
 	}
 	if len(out.Summaries) > 0 {

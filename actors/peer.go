@@ -179,6 +179,7 @@ func (n *Node) Reachable(node id.Node, up bool) {
 		p.newLink.Store(true)
 		return
 	}
+	n.shared.capacities.linkEnded(node)
 	p.incoming.endWaits()
 	p.postAlways(&linkEnded{})
 }
@@ -229,6 +230,8 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return n.receiveHealth(from, &body)
 	case frameUsage:
 		return from.receiveUsage(&body)
+	case frameCapacity:
+		return n.receiveCapacity(from, &body)
 	case frameLimits:
 		return from.receiveLimits(&body)
 	case frameFull:

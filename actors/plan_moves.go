@@ -2,14 +2,22 @@ package actors
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
+	"troupe/actors/planner"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // Plan reports the cluster's running, upcoming and blocked moves, as this broker sees them. It
-// changes nothing: the catalog's leader carries out the moves, a few at a time.
+// changes nothing: the catalog's leader carries out the moves, a few at a time. Concurrent calls may
+// share a plan, so do not modify it.
 //
-// Errors: partitions.ErrNotReady while the catalog is not loaded.
+// Errors: partitions.ErrNotReady while the catalog is not loaded, and partitions.ErrThrottled if
+// Limits.Proposals calls are waiting.
 func (r *Router) Plan(done func(partitions.MovePlan, error)) {
 	r.submitToCatalog(&planRequest{done: done})
 }
@@ -20,15 +28,99 @@ type planRequest struct {
 }
 
 func (q *planRequest) begin(c *catalogActor) {
-	if c.state == nil {
+	switch p := &c.previews; {
+	case c.state == nil:
 		q.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+	case len(p.waiting) >= c.limits.Proposals:
+		q.reject(fmt.Errorf("too many requests are waiting for the plan: %w", partitions.ErrThrottled))
+	default:
+		p.waiting = append(p.waiting, q)
+		p.start(c)
+	}
+}
+
+func (q *planRequest) reject(err error) { q.done.call(partitions.MovePlan{}, err) }
+
+// While a disk is nearly full, or replicas must move, a broker previews the plan every fillingEvery,
+// plus fillingPause per partition, to see whether there is room.
+const (
+	fillingEvery = 2 * time.Second
+	fillingPause = time.Millisecond
+)
+
+// previews is the catalog actor's state for computing whole plans on the pool, one at a time.
+//
+// Invariant: a request gets a plan that was started after it arrived.
+type previews struct {
+	running          bool
+	serving, waiting []*planRequest // for the running preview, and for the next
+	checkAt          time.Duration  // when watchDisks may start one
+}
+
+// previewed carries a plan from the pool.
+type previewed struct {
+	unlogged
+	plan    partitions.MovePlan
+	filling []partitions.FillingDisk
+	err     error
+}
+
+func (p *previews) start(c *catalogActor) {
+	if p.running {
 		return
 	}
-	q.complete(c.moves.planner.Preview(c.plannerInput()), nil)
+	_, count := c.state.Count()
+	p.checkAt = c.seams.Clock.Now().Elapsed + fillingEvery + time.Duration(count)*fillingPause
+	p.running, p.serving, p.waiting = true, p.waiting, nil
+	s, self, settings, in, reports := c.shared, c.self, c.moves.planner, c.plannerInput(), c.capacities.reports(c.state)
+	s.seams.Pool.Run(WorkPlan, func() {
+		var m previewed
+		defer func() { s.send(self, m) }()
+		defer s.recoverPanic("plan preview", func(err error) { m.err = err })
+		in.Usage = reports.Usage(in.State)
+		m.plan = settings.Preview(in)
+		m.plan.SecondsLeft, m.filling = reports.SecondsLeft(m.plan, in.Usage), fillingDisks(m.plan, in.Usage.Disks)
+	})
 }
 
-func (q *planRequest) complete(p partitions.MovePlan, err error) {
-	q.done.call(p, err)
+func (p *previews) finish(c *catalogActor, m previewed) {
+	c.capacities.filling.Store(new(m.filling))
+	for _, q := range p.serving {
+		c.safely(func() { q.done.call(m.plan, m.err) })
+	}
+	p.running, p.serving = false, nil
+	if len(p.waiting) > 0 {
+		p.start(c)
+	}
 }
 
-func (q *planRequest) reject(err error) { q.complete(partitions.MovePlan{}, err) }
+// watchDisks keeps capacityTable.filling up to date.
+func (p *previews) watchDisks(c *catalogActor, disks map[id.Node]planner.DiskSpace) {
+	needsRoom := len(c.moves.lost) > 0
+	for n, node := range c.state.Nodes { // any order: one suffices
+		replaced := node.State == catalog.Active && c.moves.away[n] >= c.limits.ReplaceAfter
+		needsRoom = needsRoom || disks[n].Crowded() || node.State == catalog.Draining || replaced
+	}
+	if !needsRoom {
+		c.capacities.filling.Store(nil)
+	} else if c.seams.Clock.Now().Elapsed >= p.checkAt {
+		p.start(c)
+	}
+}
+
+// fillingDisks returns the disks that lack room under a plan, unless an operator acts.
+func fillingDisks(plan partitions.MovePlan, disks map[id.Node]planner.DiskSpace) (all []partitions.FillingDisk) {
+	for _, n := range slices.Sorted(maps.Keys(disks)) {
+		d, remains := disks[n], slices.Contains(plan.Crowded, n)
+		if !d.Crowded() && !remains || slices.Contains(plan.Away, n) {
+			continue
+		}
+		leaves := func(m partitions.Move) bool { return slices.Contains(m.From, n) && !slices.Contains(m.To, n) }
+		if remains || slices.ContainsFunc(plan.Held, leaves) && !slices.ContainsFunc(plan.Next, leaves) {
+			all = append(all, partitions.FillingDisk{
+				Node: n, Percent: int(100 - 100*d.Free/d.Total), Deferred: !remains, TooSmall: !d.Crowded(),
+			})
+		}
+	}
+	return all
+}

@@ -107,7 +107,10 @@ func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic
 
 // plannerInput returns what the planner needs to place replicas, as seen from here.
 func (r *Router) plannerInput(state *catalog.State) *planner.Input {
-	return &planner.Input{State: state, View: r.members.View(), Linked: r.shared.reachable, Disks: r.shared.disks(state)}
+	return &planner.Input{
+		State: state, View: r.members.View(), Linked: r.shared.reachable, Disks: r.shared.disks(state),
+		Usage: r.shared.capacities.disks.Load(),
+	}
 }
 
 // AlterTopic proposes new settings for a topic. It completes when this broker knows them and has

@@ -31,6 +31,7 @@ type shared struct {
 	leaders     *leaders
 	peers       *peers
 	space       *diskSpace
+	capacities  capacityTable
 	quarantines *quarantines
 	diverged    *divergedLogs
 	readmission readmissionState

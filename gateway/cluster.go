@@ -35,6 +35,7 @@ func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.Descr
 		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}
 	resp.Notices = append(resp.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
 	resp.Notices = append(resp.Notices, demotionNotices(view)...)
+	resp.Notices = append(resp.Notices, diskNotices(state, view)...)
 	for _, l := range view.BrokenLinks {
 		resp.BrokenLinks = append(resp.BrokenLinks, protocol.BrokenLink(l))
 	}

@@ -26,6 +26,7 @@ func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.Cat
 		state := s.broker.Catalog()
 		c.reply(&protocol.PlanMovesResponse{
 			Moving: plannedMoves(state, p.Moving), Next: plannedMoves(state, p.Next), Held: plannedMoves(state, p.Held), Away: p.Away,
+			SecondsLeft: p.SecondsLeft, BalancingOff: !state.Balances(),
 		})
 	})
 }
@@ -37,7 +38,8 @@ func plannedMoves(state *catalog.State, moves []partitions.Move) []protocol.Plan
 		if t := state.Topics.At(m.Partition.Topic); t != nil {
 			all = append(all, protocol.PlannedMove{
 				Topic: string(t.Name), TopicID: t.ID, Partition: m.Partition.Number, Assigned: m.Assigned, From: m.From, To: m.To,
-				Why: strings.TrimPrefix(m.Why, state.Name(m.Partition)+" "), // the partition has its own fields
+				Why:   strings.TrimPrefix(m.Why, state.Name(m.Partition)+" "), // the partition has its own fields
+				Bytes: m.Bytes,
 			})
 		}
 	}
@@ -53,5 +55,5 @@ func planBytes(state *catalog.State) (bytes int) {
 	return bytes
 }
 
-// planWhyBytes bounds the reason of a move.
-const planWhyBytes = 128
+// planWhyBytes bounds the reason and the size of a move.
+const planWhyBytes = 128 + 16

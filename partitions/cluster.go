@@ -22,6 +22,16 @@ type ClusterView struct {
 	// BrokenLinks has the links that this broker or one that it reaches reports as broken. Each is also
 	// among the Problems of one of its ends.
 	BrokenLinks []BrokenLink
+	// FillingDisks is ordered by node, and empty below feature level 22.
+	FillingDisks []FillingDisk
+}
+
+// FillingDisk is a disk that is nearly full, and that no automatic move will free.
+type FillingDisk struct {
+	Node     id.Node
+	Percent  int  // how much the replicas use of the space that is available to them
+	Deferred bool // the moves in MovePlan.Held would free it
+	TooSmall bool // it is not nearly full yet, but lacks room for the replicas of a rebuild or a drain
 }
 
 // MovePlan lists a cluster's partition moves, as one broker sees them.
@@ -32,6 +42,9 @@ type MovePlan struct {
 	Away   []id.Node
 	// Crowded lists the brokers whose disks remain nearly full after all of these moves.
 	Crowded []id.Node
+	// SecondsLeft is how long Moving and Next take at the current rate of copying. It is 0 if there is
+	// nothing to copy, or no progress to judge by.
+	SecondsLeft int64
 }
 
 // Move is a partition's move from one list of brokers to another. The preferred leader is first.

@@ -11,6 +11,8 @@ type Space struct {
 	Directory string // for messages
 	Free      int64  // bytes that the broker may still write
 	Total     int64  // bytes of the whole disk
+	// FileSystem is the same for all brokers that share this free space. It is 0 if unknown.
+	FileSystem uint64
 }
 
 // Reserve is the disk space that is kept free for work that must continue on a full disk:

@@ -25,6 +25,8 @@ type Cluster struct {
 	renewed int  // the number of node IDs given to machines that came back with an empty disk
 	swept   int  // the number of broker starts at the last sweepActors
 	founded bool // set once any broker has become ready
+
+	smallDisks map[int]int64 // the bytes of logs that fit on a disk, by the broker's number
 }
 
 // The cluster ID, and the node ID of the first broker. The other brokers' IDs are consecutive.
@@ -34,7 +36,7 @@ const (
 )
 
 func newCluster(w *World) *Cluster {
-	c := &Cluster{world: w, random: w.streams.Named("cluster"), scope: &Life{}}
+	c := &Cluster{world: w, random: w.streams.Named("cluster"), scope: &Life{}, smallDisks: map[int]int64{}}
 	c.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	c.network = newNetwork(w.options.Nodes, w.scheduler, w.streams.Named("network"), w.trace, w.plan, w.options.Weather)
 	c.network.injecting = func() bool { return w.injecting }
@@ -147,6 +149,9 @@ func (c *Cluster) Trouble() {
 		if o.Compaction {
 			c.repeat(absenceEvery, c.keepAway)
 		}
+	}
+	if o.hasSmallDisks() {
+		c.shrinkDisks()
 	}
 	if o.FullEvery > 0 {
 		c.repeat(o.FullEvery, func() { c.any().fill() })

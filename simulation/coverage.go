@@ -59,6 +59,7 @@ func (m Mark) expectedOf(r *Report) bool {
 		m.journaled() && o.Journal.Bytes == 0,
 		m >= MarkDemotedSlow && m <= MarkLinkBroken && o.DegradeEvery == 0,
 		m == MarkDiverged && o.Tiering.enabled(),
+		m == MarkMovedForSpace && !o.hasSmallDisks(),
 		m == MarkDismissed && o.Nodes <= 3,
 		// Workloads that need a new feature level hurry the upgrade, so it ends before the faults do.
 		m == MarkHalfUpgraded && o.UpgradeEvery < r.Length/4:

@@ -49,6 +49,9 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	if mark, found := loggedMarks[r.Message]; found {
 		l.marks.count(mark)
 	}
+	if r.Message == "planned" && strings.Contains(b.String(), "disk space") {
+		l.marks.count(MarkMovedForSpace)
+	}
 	if injected(reason) {
 		return nil
 	}

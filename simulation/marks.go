@@ -166,6 +166,8 @@ const (
 	MarkLinkBroken  // a broker found that one of its links is broken
 
 	MarkDiverged // a replica was quarantined, because its committed entries conflict with its leader's
+
+	MarkMovedForSpace // the planner moved a replica off a nearly full disk
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -201,6 +203,7 @@ var markNames = [markKinds]string{
 	"read-ahead",
 	"demoted-slow", "promoted", "link-broken",
 	"diverged",
+	"moved-for-space",
 }
 
 // String returns the mark's name.

@@ -423,5 +423,6 @@ func measureDisk(path string) (partitions.Space, error) {
 		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", path, err)
 	}
 	block := blockBytes(&s)
-	return partitions.Space{Directory: path, Free: int64(s.Bavail) * block, Total: int64(s.Blocks) * block}, nil
+	free, total := int64(s.Bavail)*block, int64(s.Blocks)*block
+	return partitions.Space{Directory: path, Free: free, Total: total, FileSystem: fileSystemID(path, total)}, nil
 }

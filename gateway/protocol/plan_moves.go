@@ -9,8 +9,11 @@ type PlanMovesRequest struct{}
 type PlanMovesResponse struct {
 	Moving []PlannedMove // in progress
 	Next   []PlannedMove // to be started automatically, in this order
-	Held   []PlannedMove // rebalancing moves that are deferred while a broker is down
+	Held   []PlannedMove // rebalancing moves that are deferred while a broker is down, or by BalancingOff
 	Away   []id.Node     // the down brokers that Held is waiting for
+	// SecondsLeft is how long Moving and Next take at the current rate of copying, or 0 if unknown.
+	SecondsLeft  int64
+	BalancingOff bool // the cluster setting auto.balance.enable is false
 }
 
 // PlannedMove is the reassignment of one partition. From and To list the preferred leader first.
@@ -22,6 +25,7 @@ type PlannedMove struct {
 	From      []id.Node // for a reassignment in progress, the previous brokers as far as they are known
 	To        []id.Node
 	Why       string // human-readable reason
+	Bytes     int64  // left to copy; 0 if none, or not known
 }
 
 // API returns APIPlanMoves.
@@ -39,6 +43,8 @@ func (m *PlanMovesResponse) layout() []field {
 		listField("next", &m.Next, maxResponseItems),
 		listField("held", &m.Held, maxResponseItems),
 		appendField("away", &m.Away, maxResponseItems, (*writer).hexNode, (*reader).node),
+		intField("seconds_left", &m.SecondsLeft, 0),
+		boolField("balancing_off", &m.BalancingOff),
 	}
 }
 
@@ -54,6 +60,7 @@ func (m *PlannedMove) layout() []field {
 		nodesField("from", &m.From),
 		nodesField("to", &m.To),
 		textField("why", &m.Why),
+		intField("bytes", &m.Bytes, 0),
 	}
 }
 

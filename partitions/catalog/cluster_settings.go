@@ -41,6 +41,7 @@ var brokerTable = newTable([]Setting{
 
 // clusterTable holds the settings that can be set for the whole cluster.
 var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, oidcTable, []Setting{
+	balanceSetting,
 	bucketSetting,
 	demotionSetting,
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,

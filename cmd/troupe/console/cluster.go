@@ -118,6 +118,8 @@ func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 // movesPage lists the running, pending and deferred reassignments.
 type movesPage struct {
 	Lists    []moveList
+	Left     string      // the bytes and the time left
+	Off      bool        // automatic balancing is off
 	Quiet    bool        // there are no moves of any kind
 	Deferred bool        // some moves wait for a broker that is down
 	Down     []brokerRow // brokers that are down and still have replicas assigned
@@ -151,12 +153,13 @@ func (v *visit) moves() error {
 	if err != nil {
 		return err
 	}
-	p := &movesPage{Deferred: len(plan.Held) > 0, Quiet: len(plan.Moving)+len(plan.Next)+len(plan.Held) == 0, Lists: []moveList{
+	p := &movesPage{Deferred: len(plan.Held) > 0 && !plan.BalancingOff, Quiet: len(plan.Moving)+len(plan.Next)+len(plan.Held) == 0, Lists: []moveList{
 		{Title: "In progress", Under: true, Explained: "Old replicas are removed only after the new ones are in sync."},
 		{Title: "Pending", Explained: "The cluster starts these reassignments automatically, in this order."},
-		{Title: "Deferred", Explained: "These reassignments only improve balance, so they wait while a broker is down. " +
-			"To start them now, run troupe cluster rebalance."},
+		{Title: "Deferred", Explained: "These reassignments improve balance or free disk space. They wait while " +
+			"a broker is down or automatic balancing is off. To start them now, run troupe cluster rebalance."},
 	}}
+	p.Left, p.Off = health.WorkLeft(plan), plan.BalancingOff
 	for _, n := range v.view.Nodes {
 		if !n.Alive && n.Replicas > 0 {
 			p.Down = append(p.Down, v.brokerRow(n))

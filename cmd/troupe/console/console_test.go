@@ -295,12 +295,14 @@ func TestGroupReset(t *testing.T) {
 // TestMovesTellWhatMatters checks that running reassignments show their progress, and waiting ones
 // their reason.
 func TestMovesTellWhatMatters(t *testing.T) {
-	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason"}, Lacks: "12 records"}
+	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason", Bytes: 30 << 20}, Lacks: "12 records"}
 	for _, under := range []bool{true, false} {
 		var page strings.Builder
 		must(t, templates.ExecuteTemplate(&page, "moves", &pageData{Data: &movesPage{Lists: []moveList{{Under: under, Moves: []moveRow{move}}}}}))
 		if text := page.String(); strings.Contains(text, move.Lacks) != under || strings.Contains(text, move.Why) == under {
 			t.Errorf("under way %v: %s", under, text)
+		} else if !strings.Contains(text, sizeAny(move.Bytes)) {
+			t.Errorf("no size in %s", text)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMe
 			reason = "the target needs a bucket of its own"
 		case name == catalog.DefaultReplicationFactor, name == "min.insync.replicas":
 			reason = "it depends on the number of brokers"
-		case name == catalog.AutoDemotionEnable:
+		case name == catalog.AutoDemotionEnable, name == catalog.AutoBalanceEnable:
 			reason = "it depends on the brokers' hardware and network"
 		case inUse:
 			reason = "the target has topics of its own"

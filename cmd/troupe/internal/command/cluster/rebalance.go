@@ -32,14 +32,16 @@ func clusterRebalanceCommand(s *cli.Session) *cobra.Command {
 		Use:   "rebalance",
 		Short: "Rebalance replicas and leaders now, or show the plan",
 		Long: `The cluster balances replicas and leaders automatically, a few partitions at a time. While a broker
-is down, the cluster defers balancing because the broker may come back.
+is down, the cluster defers balancing because the broker may come back. It also defers balancing
+while the cluster setting auto.balance.enable is false.
 
 This command starts the deferred reassignments now, except those that involve a broker that is down.
 It then waits until no reassignment is running or planned. If you interrupt the command, it cancels
 the unfinished reassignments that it started. Automatic reassignments continue.
 
 --dry-run shows the plan without changing anything. Each reassignment is labelled "moving" (in
-progress), "next" (planned) or "held" (deferred). The output also names the brokers that are down.`,
+progress), "next" (planned) or "held" (deferred), and has the size that is left to copy. The output
+also estimates the time left, and names the brokers that are down.`,
 		Example: `  troupe cluster rebalance --dry-run
   troupe cluster rebalance --moves 2`,
 		Args: cobra.NoArgs,
@@ -82,6 +84,7 @@ type PlannedMove struct {
 	From      []string `json:"from"`
 	To        []string `json:"to"`
 	Why       string   `json:"why"`
+	Bytes     int64    `json:"bytes"` // left to copy; 0 if none, or not known
 }
 
 // showPlan prints the planned reassignments.
@@ -93,12 +96,18 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 		moves []protocol.PlannedMove
 	}{{"moving", plan.Moving}, {"next", plan.Next}, {"held", plan.Held}} {
 		for _, m := range list.moves {
-			all = append(all, PlannedMove{m.Topic, m.Partition, list.state, nodeTexts(m.From), nodeTexts(m.To), m.Why})
+			all = append(all, PlannedMove{m.Topic, m.Partition, list.state, nodeTexts(m.From), nodeTexts(m.To), m.Why, m.Bytes})
 			nodes = slices.Concat(nodes, m.From, m.To)
 		}
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"moves": all, "away": nodeTexts(plan.Away)})
+		return s.JSON(map[string]any{
+			"moves": all, "away": nodeTexts(plan.Away), "seconds_left": plan.SecondsLeft, "balancing_off": plan.BalancingOff,
+		})
+	}
+	if plan.BalancingOff {
+		fmt.Fprintf(s.Problems, "automatic balancing is off (%s=false); `troupe cluster rebalance` starts the held "+
+			"reassignments\n", catalog.AutoBalanceEnable)
 	}
 	if len(plan.Away) > 0 {
 		fmt.Fprintf(s.Problems, "down, but may come back: broker %s\n", strings.Join(nodeTexts(plan.Away), ", broker "))
@@ -112,9 +121,19 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 	}
 	var rows [][]string
 	for _, m := range all {
-		rows = append(rows, []string{m.Topic, fmt.Sprint(m.Partition), m.State, shortened(m.From, short), shortened(m.To, short), m.Why})
+		size := "-"
+		if m.Bytes > 0 {
+			size = terminal.BytesText(m.Bytes)
+		}
+		rows = append(rows, []string{
+			m.Topic, fmt.Sprint(m.Partition), m.State, shortened(m.From, short), shortened(m.To, short), size, m.Why,
+		})
 	}
-	return s.Table([]string{"TOPIC", "PARTITION", "STATE", "FROM", "TO", "REASON"}, rows)
+	err := s.Table([]string{"TOPIC", "PARTITION", "STATE", "FROM", "TO", "SIZE", "REASON"}, rows)
+	if left := health.WorkLeft(plan); left != "" {
+		fmt.Fprintln(s.Problems, left)
+	}
+	return err
 }
 
 // printEmptyPlan reports that nothing is planned or, for a draining broker that still has replicas,

@@ -19,16 +19,21 @@ func TestPlanIsShown(t *testing.T) {
 	var out, problems bytes.Buffer
 	s := &cli.Session{Session: terminal.Session{Output: "table", Out: &out, Problems: &problems}}
 	plan := &protocol.PlanMovesResponse{Moving: move("one"), Next: move("two"), Held: move("three"), Away: []id.Node{0xc << 60}}
+	plan.Moving[0].Bytes, plan.Held[0].Bytes, plan.SecondsLeft, plan.BalancingOff = 30<<20, 50<<20, 200, true
 	if err := showPlan(s, plan, &protocol.DescribeClusterResponse{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, w := range []string{"one    0          moving  a000  b000  balance", "two    0          next ", "three  0          held "} {
+	for _, w := range []string{"one    0          moving  a000  b000  30 MiB  balance", "two    0          next ", "three  0          held "} {
 		if !strings.Contains(out.String(), w) {
 			t.Errorf("%q is not in\n%s", w, &out)
 		}
 	}
-	if !strings.Contains(problems.String(), "c000000000000000") {
-		t.Error(problems.String())
+	for _, w := range []string{
+		"c000000000000000", "automatic balancing is off", "30 MiB left to copy, about 3 minutes at", "50 MiB deferred",
+	} {
+		if !strings.Contains(problems.String(), w) {
+			t.Errorf("%q is not in\n%s", w, &problems)
+		}
 	}
 	problems.Reset()
 	stuck := &protocol.DescribeClusterResponse{Nodes: []protocol.ClusterNode{

@@ -1,0 +1,124 @@
+package actors
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"troupe/actors/internal/capacity"
+	"troupe/actors/planner"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// These bound the cost of reports for each measurement of the disk, whatever the cluster's size.
+const (
+	// leaderReplicas is about how many replicas are sampled, and reported to the catalog's leader.
+	leaderReplicas = 250
+	// otherReplicas is about how many are reported to the other brokers, in at most otherReports.
+	otherReplicas = 4000
+	otherReports  = 4
+)
+
+// openingWait is how long a replica that does not open after a start may hold back balancing.
+const openingWait = 2 * time.Minute
+
+// reportPeriod returns how many measurements of its disk a broker takes for each new report.
+func reportPeriod(replicas int) int { return 1 + replicas/leaderReplicas }
+
+// capacityReporter is the catalog actor's state for this broker's capacity reports. The catalog's
+// leader gets each one. The other brokers take turns, so that any of them can place a topic and
+// show the plan.
+type capacityReporter struct {
+	sampler capacity.Sampler
+	report  *capacity.Report // the newest, or nil
+	wait    int              // measurements until the next one
+	leader  id.Node          // the catalog's leader that it was sent to
+	turn    int              // counts the reports to other brokers
+}
+
+// diskMeasured tells the catalog actor that the disk monitor has just measured, or failed to. A
+// report is made only then, so that its free space agrees with its list of replicas.
+type diskMeasured struct {
+	unlogged
+	failed bool
+}
+
+func (r *capacityReporter) diskMeasured(c *catalogActor, m diskMeasured) {
+	if c.state == nil || c.state.Level < catalog.Capacity || c.halting != nil || c.broken != nil {
+		return
+	}
+	if r.wait--; r.wait <= 0 {
+		r.renew(c, m)
+	}
+	if r.wait == 1 {
+		for _, a := range c.routing.published.Load().addresses() {
+			if a.resized.Swap(false) {
+				c.send(a.pid, measureLog{})
+			}
+		}
+	}
+	if c.seams.Peers != nil {
+		r.send(c)
+	}
+	disks := c.capacities.reports(c.state).Disks()
+	c.capacities.disks.Store(&planner.Usage{Disks: disks})
+	c.previews.watchDisks(c, disks)
+}
+
+// renew makes a new report.
+func (r *capacityReporter) renew(c *catalogActor, m diskMeasured) {
+	samples := make([]capacity.Sample, 0, len(c.hosted))
+	for _, replica := range slices.Sorted(maps.Keys(c.hosted)) {
+		a := c.hosted[replica].address
+		assignment, _ := c.state.Assignment(a.partition)
+		samples = append(samples, capacity.Sample{
+			ID: replica, Partition: a.partition, Bytes: a.logBytes.Load(), Written: a.appendedBytes.Load(),
+			Incoming: capacity.IsIncoming(assignment, replica),
+		})
+	}
+	now := c.seams.Clock.Now().Elapsed
+	opening := (r.report == nil || r.report.Opening) &&
+		slices.ContainsFunc(c.routing.published.Load().addresses(), func(a *address) bool {
+			since := time.Duration(a.opens.Load())
+			return since != 0 && now-since < openingWait
+		})
+	r.report, r.wait, r.leader = r.sampler.Report(now, samples), reportPeriod(len(samples)), 0
+	r.report.Opening = opening
+	if space, reserve := c.space.space(); !m.failed && space.Total > 0 {
+		r.report.Measured, r.report.Free, r.report.FileSystem = true, max(0, space.Free-reserve), space.FileSystem
+	}
+	c.capacities.put(c.shared.node, r.report, now)
+}
+
+// send sends the report to the catalog's leader, unless it has it, and to the brokers whose turn it is.
+func (r *capacityReporter) send(c *catalogActor) {
+	leader, _ := c.leaders.leader(catalog.Partition())
+	var others []*peer
+	for _, m := range c.moves.members.View().Members() {
+		switch {
+		case m.Node == c.shared.node || m.Level < catalog.Capacity || !c.linked(m.Node):
+		case m.Node != leader:
+			others = append(others, c.peers.to(m.Node))
+		case leader != r.leader:
+			r.leader = leader
+			c.peers.to(leader).post(encodedFrame(capacityFrame(r.report)))
+		}
+	}
+	for range min(len(others), otherReports, max(1, otherReplicas/max(1, len(r.report.Replicas)))) {
+		r.turn++
+		others[r.turn%len(others)].post(encodedFrame(capacityFrame(r.report)))
+	}
+}
+
+// countAppended adds to address.appendedBytes.
+func (a *address) countAppended(writes []partitions.Write) {
+	bytes := 0
+	for i := range writes {
+		for k := range writes[i].Entries {
+			bytes += len(writes[i].Entries[k].Payload)
+		}
+	}
+	a.appendedBytes.Add(int64(bytes))
+}

@@ -1,0 +1,41 @@
+package health
+
+import (
+	"strings"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/protocol"
+)
+
+// WorkLeft says how much a plan has left to copy and how long that takes, or returns "" if it copies
+// nothing.
+func WorkLeft(plan *protocol.PlanMovesResponse) string {
+	var parts []string
+	if left := bytesToCopy(plan.Moving) + bytesToCopy(plan.Next); left > 0 {
+		parts = append(parts, terminal.BytesText(left)+" left to copy, "+timeLeft(plan.SecondsLeft))
+	}
+	if held := bytesToCopy(plan.Held); held > 0 {
+		parts = append(parts, terminal.BytesText(held)+" deferred")
+	}
+	return strings.Join(parts, "; ")
+}
+
+func bytesToCopy(moves []protocol.PlannedMove) (bytes int64) {
+	for _, m := range moves {
+		bytes += m.Bytes
+	}
+	return bytes
+}
+
+func timeLeft(seconds int64) string {
+	unit, name := int64(1), "second"
+	switch {
+	case seconds <= 0:
+		return "time left unknown until the copies make progress"
+	case seconds >= 3*3600:
+		unit, name = 3600, "hour"
+	case seconds >= 2*60:
+		unit, name = 60, "minute"
+	}
+	return "about " + terminal.Plural((seconds+unit/2)/unit, name) + " at the current rate"
+}

@@ -1,0 +1,56 @@
+package simulation
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+)
+
+// hasSmallDisks reports whether a run has disks of unequal sizes. That needs a spare broker to which
+// replicas can move.
+func (o *Options) hasSmallDisks() bool { return o.FullEvery > 0 && o.Nodes > 3 }
+
+// shrinkDisks gives one or two brokers a small disk until the faults end. Runs write very different
+// amounts, so its size follows from what the broker holds after a few seconds.
+func (c *Cluster) shrinkDisks() {
+	w, random := c.world, c.world.streams.Named("small disks")
+	for range between(random, 1, 2) {
+		b, percent := c.brokers[random.IntN(len(c.brokers))], int64(between(random, 110, 200))
+		w.scheduler.At(c.scope, time.Duration(between(random, 2000, 8000))*time.Millisecond, func() {
+			if !w.injecting || !b.Up() {
+				return
+			}
+			size := b.logs.storedBytes() * percent / 100
+			if w.plan.strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
+				c.smallDisks[b.number] = size
+				w.trace.event(b.name, "small disk", "it has room for %d bytes of logs", size)
+			}
+		})
+	}
+}
+
+// Space implements actors.Disk. A small disk keeps an eighth of its logs' size free, so that the
+// load continues if no replica can move.
+func (d *logRecorder) Space() (partitions.Space, error) {
+	space, err := d.brokerDisk.Space()
+	if size := d.broker.cluster.smallDisks[d.broker.number]; size > 0 && d.broker.world.injecting {
+		stored := d.storedBytes()
+		room := max(size-stored, stored/8)
+		total := (stored + room) * 20 / 19 // with the default reserve
+		if space.Free >= partitions.DefaultReserve(space.Total) {
+			space.Free, space.Total = total-stored, total
+		}
+	}
+	return space, err
+}
+
+// storedBytes returns the size of the logs that this instance has opened and not removed.
+func (d *logRecorder) storedBytes() (bytes int64) {
+	for r := range d.Held() { // any order: it only adds
+		if l := d.logs[r]; l != nil {
+			bytes += l.Size().Bytes
+		}
+	}
+	return bytes
+}
