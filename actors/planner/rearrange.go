@@ -86,7 +86,9 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 			down = append(down, s.Node)
 		}
 	}
+	moving := false
 	for at, a := range in.assignments {
+		moving = moving || a.Moving()
 		one := in.describe(at, a)
 		one.Busy = a.Moving() || len(dead) > 0 && !in.expendable(a, replaced(a, dead))
 		if !one.Busy {
@@ -99,6 +101,11 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 			one.Recent, one.Version = true, math.MaxInt64 // it moves last, because all other moves depend on it
 		}
 		all = append(all, one)
+	}
+	// Running moves keep changing the totals, and each change of the catalog's leader interrupts them.
+	own := slices.IndexFunc(all, func(a membership.Assignment) bool { return a.Partition == catalog.Partition() })
+	if moving && own >= 0 {
+		all[own].Pinned = true
 	}
 	return all
 }

@@ -129,3 +129,18 @@ func TestDrainKeepsRacksApartDuringARestart(t *testing.T) {
 		t.Error("it waits for a dead broker")
 	}
 }
+
+func TestCatalogKeepsItsLeaderDuringMoves(t *testing.T) {
+	w := newRackedCluster(t, 3, 1)
+	own, _ := w.fold.State().Assignment(catalog.Partition())
+	nodes := nodesOf(own.Replicas)
+	w.must(catalog.CreateTopic{Name: "t", Partitions: 4, Placements: catalog.PlaceOn(4, nodes[0]), Pinned: true})
+	at := id.Partition{Topic: catalog.FirstUserTopic}
+	w.must(catalog.Assign{Partition: at, Nodes: nodes, If: catalog.AnyVersion, Pinned: true})
+	if plan := w.round(); plan != "" {
+		t.Errorf("during a move: %s", plan)
+	}
+	if w.arrive(); w.round() == "" {
+		t.Error("after the move, one broker still leads everything")
+	}
+}
