@@ -193,3 +193,18 @@ func TestCatchUpForAQuorumIsNotStarved(t *testing.T) {
 		t.Error(got.only(t).Err)
 	}
 }
+
+func TestDownloadsShareABudget(t *testing.T) {
+	c := newWALCluster(t, 3, Limits{CatchUpInFlightBytes: 1})
+	away, peak := c.leaveBehind(), int64(0)
+	away.start()
+	held := &away.node.shared.downloading
+	c.onChunkRequest(func(id.Node, *chunkRequest) bool {
+		peak = max(peak, held.Load())
+		return false
+	})
+	c.until("caught up", func() bool { return c.local(away).Counts.SnapshotsInstalled == 1 })
+	if peak != c.limits.PullChunkBytes || held.Load() != 0 {
+		t.Errorf("up to %d bytes were held, want one chunk; %d remain", peak, held.Load())
+	}
+}

@@ -163,6 +163,9 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 		for i := range more {
 			left -= ReadCost(&more[i])
 		}
+		if left < 0 {
+			break
+		}
 	}
 	return entries, nil
 }
@@ -188,7 +191,11 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 		return nil, false, err
 	}
 	defer c.close()
+	l.pacer.LimitReadahead(c.file)
 	for left := maxBytes; lo < min(hi, v.want); {
+		if len(entries) > 0 && c.need()-FrameOverhead-binary.MaxVarintLen32 > left {
+			return entries, true, nil // the next entry cannot fit, so it is not read
+		}
 		st, ok, err := c.next()
 		if err != nil {
 			return entries, false, err

@@ -66,6 +66,7 @@ func (l *Log) scrubSegment(from id.Index) (next id.Index, read int64, err error)
 	}
 	defer c.close()
 	if c.file != nil {
+		l.pacer.LimitReadahead(c.file)
 		defer device.ReadOnce(c.file)()
 	}
 	c.shared = scrubPool.Get().(*[]byte)

@@ -25,6 +25,8 @@ const (
 	usedWindows = 24
 	// maxYields is how many priority writes a paced request lets pass.
 	maxYields = 6
+	// probeStride is a large prime, which scatters the probes of the page cache.
+	probeStride = 2654435761
 )
 
 // Pacer keeps the I/O that no acknowledgement waits for from filling the device's queue, where commits
@@ -47,6 +49,8 @@ type Pacer struct {
 	committing atomic.Int64 // bytes that are being synced
 	peaked     atomic.Bool  // committing has reached overloadBytes since the last tick
 	peakTicks  atomic.Int32 // consecutive ticks with peaked set, modulo 2*overloadTicks
+
+	probes atomic.Uint64
 }
 
 // Unpaced is a pacer that paces nothing.
@@ -155,12 +159,25 @@ func (p *Pacer) transfer(n int64, do func(from, to int64) error) error {
 	return nil
 }
 
+// LimitReadahead keeps even small reads through f from starting the kernel's readahead while I/O is paced.
+// That queues megabytes at once, and any later read of those pages continues it.
+func (p *Pacer) LimitReadahead(f *os.File) {
+	if f != nil && p.Active() {
+		disableReadahead(f)
+	}
+}
+
 // ReadAt is f.ReadAt. It is paced unless the page cache has the bytes.
 func (p *Pacer) ReadAt(f *os.File, b []byte, at int64) (read int, err error) {
-	if len(b) < minPacedReadBytes || !p.Active() || isCached(f, b[len(b)-1:], at+int64(len(b))-1) {
+	if len(b) < minPacedReadBytes || !p.Active() {
 		return f.ReadAt(b, at)
 	}
-	disableReadahead(f)
+	disableReadahead(f) // a probe would start it too
+	// A probe that fails loads its page, and so would deceive the next reader of the same range.
+	last, other := int64(len(b))-1, int64(p.probes.Add(probeStride)%uint64(len(b)))
+	if isCached(f, b[:1], at+last) && isCached(f, b[:1], at+other) {
+		return f.ReadAt(b, at)
+	}
 	err = p.transfer(int64(len(b)), func(from, to int64) error {
 		n, err := f.ReadAt(b[from:to], at+from)
 		read += n
