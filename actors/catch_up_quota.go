@@ -7,8 +7,7 @@ import (
 )
 
 // catchUpQuota limits how much this broker's leaders read from disk per tick for lagging followers.
-// Without it, a returning broker would be sent everything at once, competing with producers for
-// disk, CPU and network: their p99 latency was measured at thirteen times its usual value.
+// It applies only if the operator has set a rate.
 //
 // While producers are writing, the limit is a fixed rate, but at least four times the write rate:
 // two followers and a new replica of one partition may lag at once, and each must gain ground.
@@ -22,6 +21,7 @@ type catchUpQuota struct {
 	spent     atomic.Int64 // since the last tick
 	withheld  atomic.Int64 // reads denied since the last tick
 	wrote     atomic.Int64 // since the last tick, by producers
+	polled    atomic.Bool  // a read was denied that does not wait in catchUpWindows
 
 	// recent is the max bytes written in one tick, decaying by an eighth per tick. Only the ticker
 	// uses it.

@@ -10,12 +10,14 @@ import (
 )
 
 const (
-	// A window holds what its receiver acknowledges in catchUpQueueTime and two round trips. So it grows
-	// until the receiver's disk, the sender's or the link is busy, and however many brokers send to one
-	// receiver, that has about catchUpQueueTime of work in memory.
+	// A window holds what its receiver acknowledges in catchUpQueueTime, a round trip and the window's
+	// latency. So it grows until the receiver's disk, the sender's or the link is busy, and what a
+	// receiver has in memory depends on its speed, not on the number of partitions.
 	catchUpQueueTime = 150 * time.Millisecond
 	minCatchUpWindow = 512 << 10
 	maxCatchUpWindow = 16 << 20
+	// maxLatencyTicks bounds the latency that a window allows for.
+	maxLatencyTicks = 1000 / partitions.TickMillis
 	// windowReads is how many reads of one window run at once.
 	windowReads = 4
 	// The bounds of one read's size. An entry is read whole.
@@ -36,6 +38,8 @@ type catchUpWindows struct {
 	mu       sync.Mutex
 	windows  []*catchUpWindow // the least recently served first; idle ones are removed
 	inFlight int              // the sum over windows
+	ticks    int
+	yields   bool // this tick's quota is left to copies of compacted segments
 }
 
 type catchUpWindow struct {
@@ -48,6 +52,10 @@ type catchUpWindow struct {
 	waiting  []*catchUpTicket
 	acked    int // bytes since the last tick
 	rate     int // the moving average of acked
+	// latency is the ticks from the start of a read to its acknowledgement. It does not rise while the
+	// window has grown above its floor, because it would then include the window's own queue.
+	latency int
+	grown   bool
 }
 
 // catchUpTicket is one read's place in a window. The lock of catchUpWindows guards it.
@@ -56,6 +64,7 @@ type catchUpTicket struct {
 	start   func(maxBytes int)
 	state   ticketState
 	bytes   int
+	began   int  // the tick of its start
 	charged bool // bytes were taken from the quota
 }
 
@@ -102,6 +111,9 @@ func (c *catchUpWindows) release(t *catchUpTicket, acked bool) {
 		c.endRead(t, 0)
 	case acked:
 		w.acked += t.bytes
+		if took := min(c.ticks-t.began, maxLatencyTicks); took < w.latency || !w.grown {
+			w.latency = took
+		}
 	}
 	t.state = ticketReleased
 	c.resize(t, 0)
@@ -143,28 +155,43 @@ func (c *catchUpWindows) startRead(w *catchUpWindow) bool {
 	}
 	t := w.waiting[0]
 	if w.priority != partitions.ReadUrgent {
-		if bytes = min(bytes, c.quota.Allowance()); bytes == 0 {
+		if bytes = min(bytes, c.quota.Allowance()); bytes == 0 || c.yields {
 			return false
 		}
 		t.charged = c.quota.charge(bytes)
 	}
 	w.waiting[0], w.waiting = nil, w.waiting[1:]
 	w.reading++
-	t.state = ticketReading
+	t.state, t.began = ticketReading, c.ticks
 	c.resize(t, bytes)
 	t.start(bytes)
 	return true
+}
+
+// copiesTo reports whether bulk reads for a broker are waiting or in flight.
+func (c *catchUpWindows) copiesTo(node id.Node) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.windows, func(w *catchUpWindow) bool {
+		return w.node == node && w.priority == partitions.ReadBulk && (w.inFlight > 0 || len(w.waiting) > 0)
+	})
 }
 
 // tick adapts the windows. The ticker calls it after the quota's tick.
 func (c *catchUpWindows) tick(roundTrip func(id.Node) time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.ticks++
+	if c.quota.left.Load() > 0 {
+		c.yields = !c.yields && c.quota.polled.Swap(false)
+	}
 	for _, w := range c.windows {
 		w.rate, w.acked = (3*w.rate+w.acked)/4, 0
 		// On a busy disk, a window that is smaller than what producers have in flight would lose ground.
 		rate := max(int64(w.rate), c.quota.recent)
-		size := rate * (catchUpQueueTime + 2*roundTrip(w.node)).Milliseconds() / partitions.TickMillis
+		span := catchUpQueueTime + roundTrip(w.node) + time.Duration(w.latency)*tickTime
+		size := rate * span.Milliseconds() / partitions.TickMillis
+		w.grown = size > minCatchUpWindow && rate > c.quota.recent
 		w.size = int(min(max(size, minCatchUpWindow), maxCatchUpWindow))
 	}
 	c.windows = slices.DeleteFunc(c.windows, func(w *catchUpWindow) bool {

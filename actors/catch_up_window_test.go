@@ -40,16 +40,17 @@ func TestCatchUpWindowsFollowTheirReceivers(t *testing.T) {
 	const ticks, limit = 400, 32 << 20
 	for _, test := range []struct{ receivers, tickBytes, delay, wantInFlight, wantPercent int }{
 		{1, 0, 0, minCatchUpWindow, 0},
-		{1, 500_000, 0, 2 << 20, 90},
+		{1, 500_000, 0, 3 << 20, 90},
 		{1, 10_000_000, 0, maxCatchUpWindow, 90},
 		{1, 3_000_000, 4, maxCatchUpWindow, 80},
+		{1, 1_000_000, 8, maxCatchUpWindow, 70},
 		{10, 10_000_000, 0, limit + 10*maxCatchUpRead, 10},
 	} {
 		c := catchUpWindows{quota: newCatchUpQuota(0), limit: limit}
 		receivers, peak := make([]testReceiver, test.receivers), 0
 		for now := range ticks {
 			c.quota.tick()
-			c.tick(func(id.Node) time.Duration { return time.Duration(test.delay) * tickTime })
+			c.tick(func(id.Node) time.Duration { return 0 })
 			for i := range receivers {
 				receivers[i].node, receivers[i].tickBytes = id.Node(i+1), test.tickBytes
 				receivers[i].tick(&c, now, test.delay)
@@ -64,5 +65,21 @@ func TestCatchUpWindowsFollowTheirReceivers(t *testing.T) {
 		if c.request(1, partitions.ReadUrgent, func(int) {}).state != ticketReading {
 			t.Errorf("%+v: an urgent read waits", test)
 		}
+	}
+}
+
+func TestCatchUpWindowsShareTheQuotaWithDownloads(t *testing.T) {
+	c := catchUpWindows{quota: newCatchUpQuota(20_000), limit: 1 << 20}
+	r, left := testReceiver{node: 1, tickBytes: 1 << 20}, int64(0)
+	for now := range 10 {
+		c.quota.written(1)
+		c.quota.polled.Store(true)
+		c.quota.tick()
+		c.tick(func(id.Node) time.Duration { return 0 })
+		r.tick(&c, now, 0)
+		left += c.quota.spendAll()
+	}
+	if left != 5000 {
+		t.Errorf("downloads got %d of 10000 bytes", left)
 	}
 }

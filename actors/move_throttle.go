@@ -180,7 +180,10 @@ func (q partitionQuota) Allowance() int {
 	if allowed == 0 {
 		return 0
 	}
-	return min(allowed, q.shared.catchUp.Allowance())
+	if allowed = min(allowed, q.shared.catchUp.Allowance()); allowed == 0 {
+		q.shared.catchUp.polled.Store(true)
+	}
+	return allowed
 }
 
 // Spend implements partitions.CatchUpQuota.

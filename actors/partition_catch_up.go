@@ -8,7 +8,7 @@ import (
 )
 
 // catchUpAckTicks is how long unacknowledged entries count toward their window. One replica that is stuck
-// must not stop the others on its broker.
+// must not stop the others on its broker. It gets no more until those are acknowledged or lost.
 const catchUpAckTicks = 5000 / partitions.TickMillis
 
 // catchUpSender reads a leader's log on the pool for followers that lag, as catchUpWindows admits it.
@@ -35,7 +35,9 @@ func (c *catchUpSender) tick() {
 	c.paused = false
 	for _, p := range c.parts {
 		if p.last != 0 {
-			p.ticks++
+			if p.ticks++; p.ticks == catchUpAckTicks {
+				c.catchUpWindows.release(p.ticket, false)
+			}
 		}
 	}
 }
@@ -48,8 +50,10 @@ func (c *catchUpSender) endTurn() (needsTicks bool) {
 	c.backlogs = replica.AppendBacklogs(c.backlogs[:0])
 	c.parts = slices.DeleteFunc(c.parts, c.releaseIfEnded)
 	for _, b := range c.backlogs {
-		unsent := func(p *backlogPart) bool { return p.follower == b.Replica && p.last == 0 }
-		if b.Readable && !c.paused && !slices.ContainsFunc(c.parts, unsent) {
+		blocks := func(p *backlogPart) bool {
+			return p.follower == b.Replica && (p.last == 0 || p.ticks >= catchUpAckTicks)
+		}
+		if b.Readable && !c.paused && !slices.ContainsFunc(c.parts, blocks) {
 			c.request(b)
 		}
 	}
@@ -71,7 +75,7 @@ func (c *catchUpSender) releaseIfEnded(p *backlogPart) (ended bool) {
 	b := c.backlog(p.follower)
 	acked := p.last != 0 && b.Match >= p.last
 	if p.last != 0 {
-		ended = acked || b.Next <= p.last || p.ticks >= catchUpAckTicks
+		ended = acked || b.Next <= p.last
 	} else {
 		ended = !p.reading && (!b.Readable || b.Priority > p.priority)
 	}

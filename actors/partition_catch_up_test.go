@@ -111,6 +111,7 @@ func (c *backlogCluster) resume() {
 	for _, run := range c.stalled {
 		run()
 	}
+	c.stalled = nil
 }
 
 // awaitCatchUp waits until all followers have the backlog, and the windows are gone.
@@ -206,5 +207,22 @@ func TestDownloadsShareABudget(t *testing.T) {
 	c.until("caught up", func() bool { return c.local(away).Counts.SnapshotsInstalled == 1 })
 	if peak != c.limits.PullChunkBytes || held.Load() != 0 {
 		t.Errorf("up to %d bytes were held, want one chunk; %d remain", peak, held.Load())
+	}
+}
+
+// The only other voter lags, and each read takes longer than an election.
+func TestElectionOutlastsSlowReads(t *testing.T) {
+	c := newBacklogCluster(t, 1, Limits{})
+	p := c.partitions[0]
+	old := c.leader(p)
+	old.kill()
+	c.away.start()
+	for range 8 {
+		c.stalls = func(_ *testBroker, kind Work) bool { return kind == WorkRead }
+		c.pass(2 * time.Second)
+		c.resume()
+	}
+	if leader, _ := leaderOf(c.away, p); leader != 3-old.id {
+		t.Errorf("broker %d leads, want %d", leader, 3-old.id)
 	}
 }

@@ -285,7 +285,7 @@ func (p *partition) serveDescribe(q *describeRequest) {
 		q.respond(s)
 		return
 	}
-	p.runJob(WorkBackground, "find the offsets of followers", func(j job) error {
+	p.runJob(WorkRead, "find the offsets of followers", func(j job) error {
 		complete(j.log)
 		return nil
 	}, func(error) { q.respond(s) })

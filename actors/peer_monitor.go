@@ -19,6 +19,9 @@ const (
 	idlePingTicks = 30
 	// linkHoldTicks is how long a broker stays demoted after its links work again.
 	linkHoldTicks = 200 // 10 s
+	// maxCatchUpHold is how long after its start a broker gets no leadership back while it catches up.
+	// Its disk is busy, and producers wait for a leader's disk.
+	maxCatchUpHold = 5 * time.Minute
 )
 
 // peerMonitor measures the other brokers, exchanges reports with them, and publishes which brokers are
@@ -98,6 +101,9 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 
 		cause := recordedCause(state, p.node)
 		if member, _ := view.Member(p.node); !member.Alive || !connected(report, m.heard, seen.Starting) {
+			cause = max(cause, partitions.DemotedUnsteady)
+		}
+		if seen.Behind && report != nil && report.Uptime < maxCatchUpHold && m.catchUpWindows.copiesTo(p.node) {
 			cause = max(cause, partitions.DemotedUnsteady)
 		}
 		if report != nil { // it would not keep a leadership, even if its catalog is only behind

@@ -36,9 +36,9 @@ const (
 	ReadUrgent                     // the partition's writes, so no throttle applies
 )
 
-func (r *Replica) readPriority() ReadPriority {
+func (r *Replica) readPriority(peer id.Replica) ReadPriority {
 	switch {
-	case r.catchUp.urgent():
+	case r.catchUp.urgent() || r.node.BasicStatus().LeadTransferee == uint64(peer):
 		return ReadUrgent
 	case !r.ready || r.stateMachine != nil:
 		return ReadPrompt
@@ -64,7 +64,7 @@ func (r *Replica) AppendBacklogs(all []Backlog) []Backlog {
 		r.catchUp.missed = r.catchUp.missed || readable
 		all = append(all, Backlog{
 			Placed: Placed{Replica: follower, Node: r.nodeOf(follower)}, Match: id.Index(p.Match), Next: next,
-			Readable: readable, Priority: r.readPriority(),
+			Readable: readable, Priority: r.readPriority(follower),
 		})
 	})
 	return all

@@ -51,6 +51,9 @@ func (l logPoints) pointAt(i id.Index) (logPoint, error) {
 	if i > l.log.last {
 		return logPoint{index: i}, nil
 	}
+	if point, ok := l.log.points.point(i); ok {
+		return point, nil
+	}
 	sum, _, err := l.fingerprintAt(i)
 	if errors.Is(err, ErrOffsetOutOfRange) { // a trim is in progress
 		err = nil

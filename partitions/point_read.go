@@ -47,6 +47,19 @@ func (p *PointRead) Run(log Log) {
 type pointReads struct {
 	running []*PointRead
 	done    *PointRead // set during PointReadDone
+	// known has the last results at applied indexes. A vote needs the same point as its pre-vote, and an
+	// election would never end if each waited for a slow read.
+	known []logPoint
+}
+
+// point returns the result of an earlier read.
+func (p *pointReads) point(i id.Index) (_ logPoint, ok bool) {
+	for _, point := range p.known {
+		if point.index == i {
+			return point, true
+		}
+	}
+	return logPoint{}, false
 }
 
 // entry returns an entry that was just read.
@@ -80,10 +93,10 @@ func (r *Replica) pointRead(peer id.Replica, index id.Index) *PointRead {
 		return nil
 	}
 	from := r.logCheck.firstRead(index)
-	if from == 0 || from > r.applied.index {
+	if _, known := reads.point(index); known || from == 0 || from > r.applied.index {
 		return nil
 	}
-	priority := r.readPriority()
+	priority := r.readPriority(peer)
 	for _, p := range reads.running {
 		if p.peer == peer && p.index == index && p.Priority >= priority {
 			return p
@@ -129,6 +142,11 @@ func (r *Replica) PointReadDone(p *PointRead) {
 	reads := &r.log.points
 	reads.running = slices.DeleteFunc(reads.running, func(q *PointRead) bool { return q == p })
 	reads.done = p
+	if len(p.entries) > 0 && p.index <= r.applied.index {
+		if point, err := r.logCheck.pointAt(p.index); err == nil && point.index != 0 {
+			reads.known = append(reads.known[max(len(reads.known)+1-maxPointReads, 0):], point)
+		}
+	}
 	if p.held.raft != nil {
 		r.Step(p.node, p.held)
 	}

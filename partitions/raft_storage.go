@@ -180,6 +180,7 @@ func (l *raftLog) append(entries []*pb.Entry) []Entry {
 func (l *raftLog) reset(c *Checkpoint) {
 	l.base, l.first, l.last, l.terms = TermStart{c.Index, c.Term}, c.Index+1, c.Index, nil
 	l.changed, l.tail = c.Index, newTail(l.first, l.tail.limit)
+	l.points.known = nil
 }
 
 // rebase drops the entries up to base, which were removed from disk.

@@ -156,7 +156,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.instance }} has {{ $value }} lagging followers that are not catching up"
-          next: "Raise the setting cluster.catch_up_bytes. Run `troupe cluster partitions --unsettled` to see the lag of each replica."
+          next: "Raise cluster.catch_up_bytes if it is set; otherwise check disks and network. Run `troupe cluster partitions --unsettled` to see the lag of each replica."
 
       # A retry of a failed pass clears the gauge while it runs, so the rule looks back for 5 minutes.
       - alert: TroupeCompactionStalled
