@@ -1,7 +1,9 @@
 package wal
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"testing"
 
@@ -18,7 +20,11 @@ func TestPacedEntriesReadNoMoreThanTheyNeed(t *testing.T) {
 	l, entries := r.logs[0], r.stories[0].batches(15, size)
 	must(t, l.Append([]partitions.Write{{Entries: entries}}))
 	must(t, l.Sync())
-	f, err := os.Open(l.path(l.segments[0]))
+	// The rig's directory is in memory.
+	path, onDisk := l.path(l.segments[0]), filepath.Join(t.TempDir(), "segment")
+	content, err := os.ReadFile(path)
+	must(t, errors.Join(err, os.WriteFile(onDisk, content, 0o600), os.Remove(path), os.Symlink(onDisk, path)))
+	f, err := os.Open(onDisk)
 	must(t, err)
 	defer f.Close()
 	must(t, f.Sync())

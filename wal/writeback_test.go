@@ -46,7 +46,8 @@ func TestOnlyAReplicaThatCatchesUpIsPaced(t *testing.T) {
 	if got := []bool{paced(1, 0, 0), paced(1, 0, 0), paced(1, 1, 0), paced(1, 0, 0)}; !slices.Equal(got, []bool{true, true, true, false}) {
 		t.Errorf("a follower that catches up with its third write: %v", got)
 	}
-	if must(t, r.logs[1].Rest()); !paced(1, 0, 0) {
+	must(t, r.logs[1].Rest())
+	if paced(1, 0, 0); !r.logs[1].isPaced() { // a write that ends its segment needs no writeback
 		t.Error("a follower that was cut off is not paced")
 	}
 	if paced(2, 0, r.logs[2].owner) {
