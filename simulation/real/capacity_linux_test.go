@@ -71,7 +71,29 @@ func startOnVolumes(t *testing.T, spare, mbps, gibibytes int) (*benchCluster, []
 		}
 		return ""
 	}))
+	c.awaitRegistration()
 	return c, spares
+}
+
+// awaitRegistration waits until the catalog has the Kafka listeners of all running brokers. They are
+// ready before that.
+func (c *benchCluster) awaitRegistration() {
+	c.must(c.until(c.ctx, settleTimeout, errNotHealthy, func(ctx context.Context, admin *client.Client) string {
+		cluster, err := admin.DescribeCluster(ctx)
+		if err != nil {
+			return err.Error()
+		}
+		registered := 0
+		for _, n := range cluster.Nodes {
+			if n.State == "active" && n.Kafka != "" && slices.Contains(c.nodes(), n.Node) {
+				registered++
+			}
+		}
+		if registered < len(c.brokers) {
+			return "a broker is not registered"
+		}
+		return ""
+	}))
 }
 
 // measureGrowth doubles a cluster in which only the oldest topic is written.
@@ -166,6 +188,7 @@ func (l backlog) measureRebuild(t *testing.T) {
 	away := c.pick(false)
 	share, used := l.measure(c, away, spares[0], func() {
 		c.must(c.add(c.ctx, spares))
+		c.awaitRegistration()
 		c.operate("cluster decommission --wait=false " + away.node.String())
 	})
 	switch {
