@@ -203,6 +203,7 @@ const successorTimeout = 4 * time.Second
 func (c *Cluster) Heal() {
 	c.network.heal()
 	c.gossip.heal()
+	clear(c.smallDisks)
 	c.world.store.heal()
 	for _, b := range c.brokers {
 		if !b.dark {

@@ -11,23 +11,29 @@ import (
 // replicas can move.
 func (o *Options) hasSmallDisks() bool { return o.FullEvery > 0 && o.Nodes > 3 }
 
-// shrinkDisks gives one or two brokers a small disk until the faults end. Runs write very different
-// amounts, so its size follows from what the broker holds after a few seconds.
+// shrinkDisks keeps the disk of one broker nearly full until the faults end. Runs write very different
+// amounts, so its size follows from what the broker holds. Other faults hold back most moves, so it
+// shrinks again whenever replicas have left it.
 func (c *Cluster) shrinkDisks() {
 	w, random := c.world, c.world.streams.Named("small disks")
-	for range between(random, 1, 2) {
-		b, percent := c.brokers[random.IntN(len(c.brokers))], int64(between(random, 110, 200))
-		w.scheduler.At(c.scope, time.Duration(between(random, 2000, 8000))*time.Millisecond, func() {
-			if !w.injecting || !b.Up() {
-				return
-			}
-			size := b.logs.storedBytes() * percent / 100
-			if w.plan.strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
-				c.smallDisks[b.number] = size
-				w.trace.event(b.name, "small disk", "it has room for %d bytes of logs", size)
-			}
-		})
+	b := c.brokers[random.IntN(w.options.Nodes-w.options.Late)]
+	var shrink func()
+	shrink = func() {
+		if !w.injecting {
+			return
+		}
+		w.scheduler.At(c.scope, 3*time.Second, shrink)
+		if !b.Up() {
+			return
+		}
+		size := b.logs.storedBytes() * int64(between(random, 110, 130)) / 100
+		if before := c.smallDisks[b.number]; (before == 0 || size < before) &&
+			w.plan.strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
+			c.smallDisks[b.number] = size
+			w.trace.event(b.name, "small disk", "it has room for %d bytes of logs", size)
+		}
 	}
+	w.scheduler.At(c.scope, time.Second, shrink)
 }
 
 // Space implements actors.Disk. A small disk keeps an eighth of its logs' size free, so that the
