@@ -20,7 +20,7 @@ var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
 	`help|help-all|fmt|clean|nightly|fuzz-list`,
 	// These only measure.
 	`bench|bench-(failover|catch-up|open|quotas|schemas|lookup|backup|compact|transactions|queues|startup|migrate)`,
-	`bench-(idle|protocols|many|crowd|peers|tls|nats)`,
+	`bench-(idle|protocols|many|peers|tls|nats)`,
 	`kafka-answers|avro-verdicts|interop-kafka`,                  // record what other programs do
 	`run|demo|uninstall|packages`,                                // tests run their commands
 	`sim|torture|fuzz-briefly`,                                   // other sizes of checks that have a runner
