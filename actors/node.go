@@ -146,6 +146,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = newCatchUpQuota(n.shared.limits.CatchUpBytes)
+	n.shared.catchUpWindows = catchUpWindows{quota: n.shared.catchUp, limit: n.shared.limits.CatchUpInFlightBytes}
 	n.shared.peers = newPeers(n.shared, n.pid)
 	n.catalog = o.System.NewLocalPID(o.Name + "/catalog")
 	n.requests = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}

@@ -103,7 +103,6 @@ type known struct {
 }
 
 func newPeers(s *shared, node *actor.PID) *peers {
-	s.catchUpWindows = catchUpWindows{quota: s.catchUp, limit: s.limits.CatchUpInFlightBytes}
 	p := &peers{shared: s, node: node}
 	p.known.Store(&known{})
 	return p
