@@ -351,12 +351,17 @@ func (c *connection) awaitCapacity() bool {
 	return !c.draining && !c.broken
 }
 
-// awaitDone implements exchange.ConnConfig.Await.
+// awaitDone implements exchange.ConnConfig.Await. The caller may be the reader, so nothing else would
+// notice that the client has left.
 func (c *connection) awaitDone(done <-chan struct{}, timeout time.Duration) {
-	select {
-	case <-done:
-	case <-time.After(timeout):
-	case <-c.stopped:
+	for ; timeout > 0 && !peerClosed(c.conn); timeout -= time.Second {
+		select {
+		case <-done:
+			return
+		case <-c.stopped:
+			return
+		case <-time.After(min(timeout, time.Second)):
+		}
 	}
 }
 

@@ -34,12 +34,12 @@ type Budget struct {
 	used      int
 	reserved  int                 // the part of used that tryReserve has given beyond limit
 	records   int                 // the part of used that is for fetched records
-	responses int                 // the part of used that responseTurns has given
+	responses int                 // the part of used that counts against the responses' share
 	accounts  map[string]*Account // those that some connection has open
 	overdrawn *Hold               // of the frame that may exceed limit, or nil
 	waiting   []*waiter           // in order of arrival
 
-	responseTurns, recordTurns turnQueue
+	requestTurns, responseTurns, recordTurns turnQueue
 }
 
 // Account is the part of a budget that one client holds, over all its connections.
@@ -91,6 +91,7 @@ const (
 func NewBudget(limit int) *Budget {
 	b := &Budget{limit: limit, spare: limit / spareShare, Short: func() {}, accounts: map[string]*Account{}}
 	b.anonymous = &Account{budget: b}
+	b.requestTurns = newTurnQueue(b.takeRequest)
 	b.responseTurns, b.recordTurns = newTurnQueue(b.takeResponse), newTurnQueue(b.takeRecords)
 	return b
 }
@@ -139,7 +140,7 @@ func (b *Budget) Used() int {
 func (b *Budget) Waiting() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.waiting) + b.responseTurns.count + b.recordTurns.count
+	return len(b.waiting) + b.requestTurns.count + b.responseTurns.count + b.recordTurns.count
 }
 
 // Try reserves n more bytes without waiting, and reports whether it succeeded. Waiting frames of
@@ -178,33 +179,25 @@ func (h *Hold) tryReserve(n int) bool {
 
 // Wait blocks until it has reserved n more bytes. It returns false if cancel is closed first.
 func (h *Hold) Wait(n int, cancel <-chan struct{}) bool {
-	canceled := false
-	h.awaitAsFrame(n, func(granted <-chan struct{}) {
-		select {
-		case <-granted:
-		case <-cancel:
-			canceled = true // if the bytes are granted too, Release returns them
-		}
-	})
-	return !canceled
-}
-
-// awaitAsFrame waits for n bytes in the queue of frames.
-func (h *Hold) awaitAsFrame(n int, block Block) bool {
 	b := h.account.budget
 	b.mu.Lock()
 	w := &waiter{hold: h, more: n, granted: make(chan struct{})}
 	b.waiting = append(b.waiting, w)
 	b.grant()
 	b.mu.Unlock()
-	block(w.granted)
+	select {
+	case <-w.granted:
+		return true
+	case <-cancel:
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if w.isGranted() {
-		return true
+	select {
+	case <-w.granted: // both happened; Release returns the bytes
+	default:
+		b.drop(w)
+		b.grant()
 	}
-	b.drop(w)
-	b.grant()
 	return false
 }
 
@@ -260,7 +253,7 @@ func (b *Budget) holdsLittle(h *Hold, n int) bool {
 
 // fitsSpare reports whether h's client holds so little that it may take n bytes beyond the limit.
 func (b *Budget) fitsSpare(h *Hold, n int) bool {
-	return b.holdsLittle(h, n) && b.used+n <= b.limit+b.spare
+	return b.holdsLittle(h, n) && b.used-min(b.responses, b.spare)+n <= b.limit+b.spare
 }
 
 // hasWaiterBefore reports whether a frame is waiting whose client has priority over a.
@@ -285,8 +278,9 @@ func (b *Budget) next(eligible func(*waiter) bool) *waiter {
 }
 
 // grant gives memory to waiting frames in priority order. When it runs out, one partly read frame
-// may exceed the budget. Waiting requests get what is left.
+// may exceed the budget. Requests that were read go before them, and large responses after them.
 func (b *Budget) grant() {
+	b.requestTurns.grant()
 	for w := b.next(anyWaiter); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(anyWaiter) {
 		b.give(w)
 	}

@@ -24,7 +24,7 @@ func (b *Budget) fitsRecords(h *Hold, n int) bool {
 	if b.holdsLittle(h, n) {
 		limit += b.limit / spareShare
 	}
-	return b.records+n <= limit
+	return b.records+max(b.responses-b.spare, 0)+n <= limit
 }
 
 // admitRecords is called once before a request reads up to maxBytes of records, for which the hold

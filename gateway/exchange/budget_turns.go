@@ -6,24 +6,23 @@ import "slices"
 // memory of their responses. They have their own queues and never hold up a frame: clients that
 // all list a large cluster at once, or that do not read, cannot stall producers.
 //
-// Large responses may use three quarters of the budget, and those of one client half of it. They
-// can always use an eighth, even beyond the limit, so that frames cannot starve them, and so that
-// waiting requests whose frames fill the budget do not deadlock.
+// Large responses share three quarters of the budget with fetched records, and those of one client
+// may use half of it. They can always use an eighth, even beyond the limit, so that nothing starves
+// them, and so that waiting requests whose frames fill the budget do not deadlock.
 
 // Block blocks until granted is closed, or until the request should wait no longer.
 type Block func(granted <-chan struct{})
 
-// AwaitRequest reserves n bytes for decoding a request, and reports whether it succeeded. It waits
-// as the request's frame does.
+// AwaitRequest reserves n bytes for decoding a request, and reports whether it succeeded.
 func (h *Hold) AwaitRequest(n int, block Block) bool {
 	b := h.account.budget
 	switch {
 	case h.Try(n):
 		return true
-	case n > b.spare: // it could hold up every frame
+	case n > b.spare/2:
 		return h.awaitTurn(&b.responseTurns, n, block)
 	}
-	return h.awaitAsFrame(n, block)
+	return h.awaitTurn(&b.requestTurns, n, block)
 }
 
 // AwaitResponse reserves n bytes for a response, and reports whether it succeeded.
@@ -62,6 +61,10 @@ func (h *Hold) awaitTurn(q *turnQueue, n int, block Block) bool {
 		b.mu.Unlock()
 		return false
 	}
+	if h.responses > 0 && q.take(h, n) == turnTaken { // those in the queue may wait for what it holds
+		b.mu.Unlock()
+		return true
+	}
 	q.add(w)
 	q.grant()
 	b.mu.Unlock()
@@ -89,14 +92,30 @@ const (
 	turnPassed                   // other clients may go first
 )
 
+// takeRequest is the take function of requestTurns. If the budget is full, requests may use half of
+// the responses' eighth. The other half lets those requests finish.
+func (b *Budget) takeRequest(h *Hold, n int) turnResult {
+	switch {
+	case b.fits(n), b.fitsSpare(h, n):
+	case b.responses+n <= b.spare/2, h.responses > 0 && b.responses+n <= b.spare:
+		h.addResponse(n)
+	case b.holdsLittle(h, n):
+		return turnKept
+	default:
+		return turnPassed
+	}
+	h.add(n)
+	return turnTaken
+}
+
 // takeResponse is the take function of responseTurns.
 func (b *Budget) takeResponse(h *Hold, n int) turnResult {
 	if own := h.account.responses; own > h.responses && own+n > b.limit/2 {
 		return turnPassed
 	}
-	inShare := b.responses == h.responses || b.responses+n <= b.limit-b.limit/4
+	inShare := b.responses == h.responses || b.responses+b.records+n <= b.recordsLimit()
 	switch {
-	case inShare && b.fits(n), b.responses+n <= b.spare:
+	case inShare && b.admits(h, n), b.responses+n <= b.spare:
 	case n > b.spare: // it may never fit
 		return turnPassed
 	default:
@@ -107,7 +126,7 @@ func (b *Budget) takeResponse(h *Hold, n int) turnResult {
 	return turnTaken
 }
 
-// addResponse changes how many of a hold's bytes are for a large response.
+// addResponse changes how many of a hold's bytes count against the responses' share.
 func (h *Hold) addResponse(n int) {
 	h.responses += n
 	h.account.responses += n

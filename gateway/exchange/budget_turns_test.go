@@ -88,3 +88,34 @@ func TestHugeResponseHoldsUpNoOtherClient(t *testing.T) {
 		t.Error("it got no memory from an empty budget")
 	}
 }
+
+func TestUnreadResponsesAndRecordsLeaveRoomForFrames(t *testing.T) {
+	b := NewBudget(64 * mib)
+	a := b.Account("a")
+	fillWithResponses(a)
+	for h := a.Hold(); h.AwaitRecords(mib, notAtAll) > 0; h = a.Hold() {
+		h.admitRecords(mib, mib)
+	}
+	fillWithResponses(b.Account("b"))
+	if !a.Hold().Try(8 * mib) {
+		t.Errorf("%d MiB are in use", b.Used()/mib)
+	}
+}
+
+func TestDecodedRequestFinishesWhenFramesFillTheBudget(t *testing.T) {
+	b := NewBudget(64 * mib)
+	b.Hold().Try(64 * mib)
+	first := b.Hold()
+	if !first.AwaitRequest(4*mib, notAtAll) {
+		t.Fatal("no request can be decoded")
+	}
+	granted := b.Hold().AwaitRequest(mib, func(<-chan struct{}) {
+		if !first.AwaitResponse(1000, notAtAll) {
+			t.Error("the first request waits behind the second, which waits for it")
+		}
+		first.Release()
+	})
+	if !granted {
+		t.Error("the second request got no memory")
+	}
+}

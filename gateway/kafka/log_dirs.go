@@ -33,16 +33,19 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 		c.reply(resp)
 		return
 	}
-	state := s.cfg.Broker.Catalog()
+	view, state := s.numbers.Look(s.cfg.Broker), s.cfg.Broker.Catalog()
 	wanted := newSelection(state, r.Topics == nil)
 	for _, t := range r.Topics {
 		wanted.add(t.Topic, t.Partitions)
 	}
-	if bytes := routeBytes * wanted.size(); !c.reserve(bytes) {
+	count := wanted.size()
+	if view.numbers != nil {
+		count = min(count, state.Held(view.Self).Replicas)
+	}
+	if bytes := routeBytes * count; !c.reserve(bytes) {
 		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoMemory, bytes))
 		return
 	}
-	view := s.numbers.Look(s.cfg.Broker)
 	describe := s.cfg.Broker.DescribeHere
 	if view.numbers == nil {
 		describe = s.cfg.Broker.Describe

@@ -11,11 +11,12 @@ import (
 	"troupe/partitions"
 )
 
-// exhaust takes all memory, including what a frame may take beyond the limit.
+// exhaust takes all free memory, including what responses may take beyond the limit.
 func exhaust(s *Session) *exchange.Hold {
-	h := s.cfg.Shared.Bytes.Hold()
-	h.Try(s.cfg.Limits.InflightBytesInAll)
-	h.Wait(1, nil)
+	budget, limit := s.cfg.Shared.Bytes, s.cfg.Limits.InflightBytesInAll
+	h := budget.Hold()
+	h.AwaitResponse(limit/8, func(<-chan struct{}) {})
+	h.Try(limit - budget.Used())
 	return h
 }
 
@@ -28,9 +29,7 @@ func TestNoRequestHangsUpIfMemoryIsFreedInTime(t *testing.T) {
 		s.cfg.Await = func(<-chan struct{}, time.Duration) { // only the waiter gets memory
 			waits++
 			others.Release()
-			others = shared.Bytes.Hold()
-			others.Try(s.cfg.Limits.InflightBytesInAll - shared.Bytes.Used())
-			others.Wait(1, nil)
+			others = exhaust(s)
 		}
 		_, err := s.Take(encodeFullRequest(a, a.maxVersion), shared.Bytes.Hold(), time.Time{})
 		others.Release()
