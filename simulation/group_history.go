@@ -51,6 +51,9 @@ func (w *World) recordCommit(m *Member, p id.Partition, at id.Offset) *oracle.Gr
 // recordGroupOffset records the committed offset that a member received when it started to read a
 // partition.
 func (w *World) recordGroupOffset(m *Member, p id.Partition, invoked time.Duration, at id.Offset) {
+	if at < 0 && w.deleted[p] {
+		return // a topic's offsets are deleted with it
+	}
 	if at > 0 {
 		w.marks.count(MarkTakenOver)
 	}

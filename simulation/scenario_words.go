@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -277,8 +278,11 @@ func (p *script) role(leads bool) ([]*Broker, error) {
 	if err != nil || leads {
 		return leader, err
 	}
+	a, _ := leader[0].node.Router().Catalog().Assignment(at)
 	for _, b := range p.world.cluster.brokers {
-		if b != leader[0] && !b.instance.over && b.logs.of(at) != nil {
+		// The log of a replica that has moved away is still recorded.
+		assigned := slices.ContainsFunc(a.All(), func(r partitions.Placed) bool { return r.Node == b.identity })
+		if b != leader[0] && !b.instance.over && assigned && b.logs.of(at) != nil {
 			return []*Broker{b}, nil
 		}
 	}

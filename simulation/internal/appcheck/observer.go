@@ -172,6 +172,7 @@ func (o guardedObserver) TransactGuarded(q transactions.Request, g exchange.Guar
 
 // unobserved has the other optional interfaces of a production router. The checker needs none of their calls.
 type unobserved interface {
+	exchange.BrokerLister
 	exchange.Demoter
 	exchange.FollowerRouter
 	exchange.Placer
