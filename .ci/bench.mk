@@ -44,6 +44,11 @@ bench-compact: build peers ## measure log compaction of 10 GB, and compare its s
 bench-transactions: build peers ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
 	bin/peers transactions --out $(or $(IN),$(RESULTS))
 
+bench-costs: ## check that common requests take as long beside 10,000 partitions as beside 100
+bench-crowd: ## compare 10,000 connections that return after a restart with Kafka
+$(addprefix bench-,costs crowd): bench-%: bin/troupe peers
+	bin/peers $*
+
 bench-startup: bin/troupe peers ## compare the time from a temporary broker's start to a group's first record with Kafka's
 	bin/peers startup
 

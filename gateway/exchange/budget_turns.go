@@ -36,9 +36,9 @@ func (h *Hold) AwaitResponse(n int, block Block) bool {
 // AwaitRecords reserves n bytes for the records of a fetch, or fewer if memory is short. It returns
 // how many, which is 0 if it got none.
 func (h *Hold) AwaitRecords(n int, block Block) int {
-	b, least := h.account.budget, min(n, minRecordsReserve)
+	b, minBytes := h.account.budget, min(n, minRecordsReserve)
 	b.mu.Lock()
-	plenty := b.admits(h, n) && b.fitsRecords(h, least)
+	plenty := b.admits(h, n) && b.fitsRecords(h, minBytes)
 	if plenty {
 		h.add(n)
 	}
@@ -46,8 +46,8 @@ func (h *Hold) AwaitRecords(n int, block Block) int {
 	switch {
 	case plenty:
 		return n
-	case h.awaitTurn(&b.recordTurns, least, block):
-		return least
+	case h.awaitTurn(&b.recordTurns, minBytes, block):
+		return minBytes
 	}
 	return 0
 }

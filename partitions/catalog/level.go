@@ -86,7 +86,7 @@ const (
 	Integrity id.Level = 20
 	// SteadyState adds the files that keep deletions, starts and scrubs from growing with the stored bytes.
 	SteadyState id.Level = 21
-	// Capacity adds the reports and settings that balance topics and disks, and that pace catch-ups.
+	// Capacity adds the reports and settings that balance topics and disks, and the bulk connection.
 	Capacity id.Level = 22
 )
 
@@ -115,7 +115,7 @@ var levels = [...]string{
 	Demotions:        "demotion of brokers, and detection of slow brokers and broken links",
 	Integrity:        "detection of diverged replicas, and protection against second clusters and wrong clocks",
 	SteadyState:      "deletions and starts that do not read old records",
-	Capacity:         "balancing by topic and by free space, and catch-ups at the pace of the receiver",
+	Capacity:         "balancing by topic and by free space, and a second connection for catch-ups",
 }
 
 // NewestLevel is the highest feature level that this release supports.
