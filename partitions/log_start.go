@@ -36,6 +36,10 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	if before == EverythingSoFar {
 		before = r.applied.next
 	}
+	// If the leader's disk is the slowest, followers apply and serve committed records before it does.
+	if before > r.applied.next && before <= r.leading.next && id.Index(r.node.BasicStatus().GetCommit()) > r.applied.index {
+		return fmt.Errorf("the leader has not written the records before offset %d yet: %w", before, ErrNotReady)
+	}
 	if before < 0 || before > r.applied.next {
 		return r.Bounds().OutOfRange(before)
 	}
