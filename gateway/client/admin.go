@@ -71,7 +71,12 @@ func (c *Client) AddPartitions(ctx context.Context, topic string, partitions int
 		return 0, err
 	}
 	c.topics.reached(resp.Catalog) // older metadata lacks the new partitions
-	c.topics.refresh(topic)
+	if (*c.topics.known.Load())[topic] != nil {
+		// The caller may use the new partitions at once. They exist even if this lookup fails.
+		if _, err := c.topics.learn(ctx, topic); err != nil {
+			c.topics.refresh(topic)
+		}
+	}
 	return resp.Partitions, nil
 }
 
