@@ -51,6 +51,7 @@ func RetentionTime(h *batch.Header, appended id.Timestamp) id.Timestamp {
 type retaining struct {
 	surveying bool         // a Survey is running
 	due       id.Timestamp // when the first record expires; 0 if unknown
+	dueAt     id.Offset    // the log start for which due was found
 	size      int64        // the log's size when a Survey last found nothing to delete by size
 	appended  appendMarks
 }
@@ -97,6 +98,9 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 	s.graced = min(s.graced, s.until)
 	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
 		return
+	}
+	if r.retaining.dueAt != s.from {
+		r.retaining.due = 0 // the deleted records may have expired later than those that follow
 	}
 	clock := r.Believe(now).Time
 	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(retention.Millis)
@@ -165,7 +169,7 @@ func (r *Replica) Surveyed(s *Survey, now Moment) {
 		r.DeleteRecords(DeleteRecords{Before: s.keep}, now)
 	case s.Miss == nil:
 		if s.byAge {
-			r.retaining.due = s.due
+			r.retaining.due, r.retaining.dueAt = s.due, s.from
 		}
 		if s.size > 0 {
 			r.retaining.size = s.size
