@@ -49,17 +49,42 @@ func (o *Oracle) owners() *Violation {
 	return nil
 }
 
+// lateCommits returns the commits with an unknown outcome that alone explain a fetched offset. Such
+// a commit may have reached the coordinator after later ones of its member, through another broker.
+func (o *Oracle) lateCommits() []*GroupCommit {
+	type position struct {
+		shared
+		at id.Offset
+	}
+	unexplained := map[position]bool{}
+	for _, a := range o.history.Offsets {
+		unexplained[position{shared{a.Group, a.Partition}, a.Offset}] = true
+	}
+	for _, c := range o.history.Commits {
+		if c.Completed != Never {
+			delete(unexplained, position{shared{c.Group, c.Partition}, c.Offset})
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(o.history.Commits), func(c *GroupCommit) bool {
+		return !unexplained[position{shared{c.Group, c.Partition}, c.Offset}]
+	})
+}
+
 // committed checks that every offset that a group fetched was committed for that topic ID, and that
 // the offsets never decrease.
 func (o *Oracle) committed() *Violation {
 	wanted, observed := map[shared]map[id.Offset]bool{}, map[shared][]observation{}
+	late := o.lateCommits()
 	for _, c := range o.history.Commits {
 		s := shared{c.Group, c.Partition}
 		if wanted[s] == nil {
 			wanted[s] = map[id.Offset]bool{protocol.NoOffset: true}
 		}
 		wanted[s][c.Offset] = true
-		if c.Completed != Never {
+		overwrites := func(l *GroupCommit) bool {
+			return shared{l.Group, l.Partition} == s && l.Member == c.Member && l.Invoked < c.Invoked
+		}
+		if c.Completed != Never && !slices.ContainsFunc(late, overwrites) {
 			observed[s] = append(observed[s], observation{invoked: c.Invoked, completed: c.Completed, at: c.Offset})
 		}
 	}
