@@ -236,7 +236,9 @@ func (c *forkChecker) behind() string {
 			}
 		}
 	}
-	if len(s.Doomed) > 0 {
+	// A broker that lost its disk before it had registered can never report a removal.
+	removable := func(d catalog.Doomed) bool { return s.Nodes[d.Node] != nil }
+	if slices.ContainsFunc(s.Doomed, removable) {
 		return fmt.Sprintf("the replicas %v are not removed", s.Doomed)
 	}
 	return ""
