@@ -62,7 +62,7 @@ var parts = []part{
 	{"race", []check{{"race", "make race"}}},
 	{"compatibility", []check{{"upgrades", "make upgrade-others"}, {"macos", "make check-macos"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
-	{"capacity", []check{{"capacity", "make bench-capacity"}}},
+	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired`)},
 	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier
