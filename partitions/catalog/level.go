@@ -88,6 +88,8 @@ const (
 	SteadyState id.Level = 21
 	// Capacity adds the reports and settings that balance topics and disks, and the bulk connection.
 	Capacity id.Level = 22
+	// CoordinatorSettings adds cluster-wide settings for groups and transactions, and ACLs for subnets.
+	CoordinatorSettings id.Level = 23
 )
 
 // levels summarizes the features of each level.
@@ -116,6 +118,8 @@ var levels = [...]string{
 	Integrity:        "detection of diverged replicas, and protection against second clusters and wrong clocks",
 	SteadyState:      "deletions and starts that do not read old records",
 	Capacity:         "balancing by topic and by free space, and a second connection for catch-ups",
+
+	CoordinatorSettings: "cluster-wide defaults for groups, longer transaction timeouts, and ACLs for subnets",
 }
 
 // NewestLevel is the highest feature level that this release supports.
