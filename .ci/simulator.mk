@@ -21,7 +21,7 @@ sim-examples-seeds: sim-examples-install
 sim-applications: sim-examples-install tools ## run SEEDS=500 with the current Go clients, and test a service with SQLite and an outbox
 	$(call lint-module,simulation/examples/outbox,-tags planted)
 	go -C simulation/examples/outbox test -short -vet=off -tags synctests ./...
-	$(ACCEPTANCE) -tags nightly -run 'TestCurrentClientsPass|TestOutbox'
+	$(ACCEPTANCE) -tags nightly -run 'TestCurrentClientsPass|TestLongFaults|TestOutbox'
 
 sim-reported: sim-examples-install ## search old versions of Go clients for their publicly reported bugs
 	$(ACCEPTANCE) -tags nightly -run TestReportedBugsAreFound

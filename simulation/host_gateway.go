@@ -56,10 +56,28 @@ func (g hostedGateway) begin(c *hostedConn, send func(gateway.Reply), hangUp fun
 	if c.protocol == hosting.Native {
 		return gateway.Begin(config)
 	}
-	return kafkaSession{kafka.NewSession(config, kafka.Protocol{
+	s := kafkaSession{kafka.NewSession(config, kafka.Protocol{
 		Numbers: mappedPorts{kafka.Advertised{Here: b.listener()}, c.machine.Ports}, CreatesTopics: true,
 		FetchSessions: b.fetchSessions, ShareSessions: b.shareSessions,
 	}), config.Shared}
+	if h, ok := c.handler.(hosting.ErrorHandler); ok {
+		return versionWatcher{s, h}
+	}
+	return s
+}
+
+// versionWatcher reports the requests that a session refuses for their API or version.
+type versionWatcher struct {
+	kafkaSession
+	handler hosting.ErrorHandler
+}
+
+// Receive handles a request.
+func (w versionWatcher) Receive(payload []byte) (reserved int, err error) {
+	if request := w.Unsupported(payload); request != "" {
+		w.handler.Unsupported(request)
+	}
+	return w.kafkaSession.Receive(payload)
 }
 
 // mappedPorts advertises the brokers at the ports that one machine uses for them.

@@ -22,7 +22,7 @@ func TestServeRejectsInvalidCommandLines(t *testing.T) {
 		"cannot be used with":          {"--topic", "orders", "--scenario", scenario},
 		"processes are: app-1, app-2":  {"--scenario", scenario, "--instances", "2", "true"},
 		"other than the scenario":      {"--scenario", scenario, "--html", scenario},
-		"must be one of acknowledged-": {"--forbid", "duplicates"},
+		"must be one of unsupported-": {"--forbid", "duplicates"},
 	} {
 		var out bytes.Buffer
 		if code := run(append([]string{"serve"}, arguments...), &out, &out); code != exitUsage || !strings.Contains(out.String(), want) {

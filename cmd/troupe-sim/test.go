@@ -24,7 +24,7 @@ starts your producers and consumers with package troupe/simulation/simtest:
       simtest.Run(t, "brokers 3\ntopic orders partitions 3", func(s *simtest.Sim) error {
           s.Go("shop", sendOrders)
           s.Service("billing", billOrders) // its client connects with Process.Dial
-          s.Faults(15 * time.Second)
+          s.Faults(time.Minute)
           return nil
       })
   }
@@ -37,7 +37,7 @@ failure is run again to check that it replays, shrunk to the faults that it need
 
 The tests are built with an edited copy of a few files of the Go runtime, which is kept in your cache directory
 or in $TROUPE_SIM_CACHE. The installed toolchain is not changed. Go 1.26 and 1.27 are supported. Plain "go test"
-needs no edits and injects the same faults, but its histories differ from run to run.
+needs no edits and injects the same faults, but its histories differ from run to run, and it cannot refuse real sockets.
 
 Exit codes: 0 all tests passed, 1 a test failed or could not run, 2 invalid command line.`
 

@@ -9,7 +9,7 @@
 //			s.Service("billing", func(p *simtest.Process) {
 //				runBilling(p.Context(), db.For(p), kgo.SeedBrokers(p.Brokers()...), kgo.Dialer(p.Dial))
 //			})
-//			s.Faults(15 * time.Second)
+//			s.Faults(time.Minute)
 //			return s.Eventually(time.Minute, db.EveryOrderBilled)
 //		})
 //	}
@@ -24,6 +24,9 @@
 // must create its clients, channels and timers inside the test function. With plain `go test`,
 // waiting for a mutex stops the clock too, and the test is skipped. That affects Sarama and kafka-go, and
 // franz-go without `-tags synctests`. The simulated brokers do not support TLS.
+//
+// `troupe-sim test` refuses real sockets and name lookups, and fails the run. Plain `go test` can
+// refuse only the DNS queries of the default resolver.
 //
 // # Environment
 //

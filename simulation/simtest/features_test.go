@@ -248,13 +248,13 @@ func TestFailuresAreNamed(t *testing.T) {
 		{"2s crash app for 1s", faults, "invalid", "never ran"},
 		{"", func(s *Sim) error { s.Go("app", idle); s.Go("app", idle); panic("unreachable") }, "invalid", "two processes"},
 		{"", func(s *Sim) error { s.Go("my app", idle); return nil }, "invalid", "one word"},
-		{"", func(s *Sim) error { s.Allow("lots"); return nil }, "invalid", "must be one of acknowledged-lost"},
+		{"", func(s *Sim) error { s.Allow("lots"); return nil }, "invalid", "must be one of unsupported-version"},
 		{"", func(s *Sim) error { s.Faults(-1); return nil }, "invalid", "negative"},
 		{"", await(0, func(p *Process) error { p.Processed("nothing", 0, 0); return nil }), "invalid", "nothing"},
 		{"", await(0, func(*Process) error { panic("boom") }), "panic", "app panicked: boom\ntroupe/simulation/simtest.TestF"},
 		{"", func(*Sim) error { panic("boom") }, "panic", "the test function panicked: boom"},
 		{"", func(s *Sim) error { return s.Eventually(time.Second, ledger{0}.complete) }, "test", "1s: order 0"},
-		{"", leak, "goroutine-leak", "1 goroutine [select (no cases)]:\ntroupe/simulation/simtest.TestF"},
+		{"", leak, "goroutine-leak", "1 goroutine of app [select (no cases)]:\ntroupe/simulation/simtest.TestF"},
 		{"", func(s *Sim) error { s.Allow("goroutine-leak"); return leak(s) }, "", ""},
 	} {
 		r := Once(t, Config{Scenario: c.scenario}, c.test)

@@ -1,10 +1,14 @@
 package simtest
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"regexp"
 	"runtime"
+	"runtime/pprof"
 	"slices"
+	"strconv"
 	"strings"
 
 	"troupe/simulation/internal/overlay"
@@ -25,6 +29,29 @@ type goroutine struct {
 	state  string   // such as "chan receive (durable)"
 	bubble string   // the number of its synctest bubble, or ""
 	frames []string // a function and its position in each, innermost first
+	// process is the name of its process. It is empty for the test function's goroutines, callbacks of
+	// AfterFunc, and goroutines with profiler labels of their own.
+	process     string
+	id, creator string // goroutine numbers
+}
+
+func (g goroutine) owner() string { return cmp.Or(g.process, "the test or a callback") }
+
+// labelGoroutines assigns the calling goroutine and its descendants to a process.
+func labelGoroutines(process string) {
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("process", process)))
+}
+
+// processOf returns the process that a goroutine's header names, or "".
+func processOf(header string) string {
+	m := processLabel.FindStringSubmatch(header)
+	if m == nil {
+		return ""
+	}
+	if name, err := strconv.Unquote(m[1]); err == nil {
+		return name
+	}
+	return m[1]
 }
 
 // The limits of a report.
@@ -34,7 +61,9 @@ const (
 )
 
 var (
-	goroutineHeader = regexp.MustCompile(`^goroutine \d+ [^\[]*\[([^,\]]+)(?:.*synctest bubble (\d+))?`)
+	goroutineHeader = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[([^,\]]+)(?:.*synctest bubble (\d+))?`)
+	// processLabel matches the formats of Go 1.26 and 1.27, which quotes only where it must.
+	processLabel = regexp.MustCompile(`\{"?process"?: (.+)\}`)
 	// synctestFrame matches the functions in which the bubble's own goroutines wait for its end.
 	synctestFrame = regexp.MustCompile(`^testing/synctest\.(Test|testingSynctestTest)\b`)
 	// frameNoise matches arguments, addresses and goroutine numbers.
@@ -48,7 +77,7 @@ func parseGoroutines(dump string) (all []goroutine) {
 	inside := false
 	for i, line := range lines {
 		if m := goroutineHeader.FindStringSubmatch(line); m != nil {
-			all, inside = append(all, goroutine{state: m[1], bubble: m[2]}), true
+			all, inside = append(all, goroutine{id: m[1], state: m[2], bubble: m[3], process: processOf(line)}), true
 		}
 		inside = inside && line != ""
 		if !inside || !strings.HasPrefix(line, "\t") {
@@ -56,6 +85,7 @@ func parseGoroutines(dump string) (all []goroutine) {
 		}
 		if function := lines[i-1]; !strings.HasPrefix(function, "runtime.") && !strings.HasPrefix(function, "internal/") {
 			g := &all[len(all)-1]
+			_, g.creator, _ = strings.Cut(function, " in goroutine ") // in the last frame
 			g.frames = append(g.frames, frameNoise.ReplaceAllString(function, "")+"\n"+frameNoise.ReplaceAllString(line, ""))
 		}
 	}
@@ -100,6 +130,9 @@ func describeGoroutines(all []goroutine) string {
 			frames = append(frames[:maxFrames-2:maxFrames-2], "...", frames[len(frames)-1])
 		}
 		stack := fmt.Sprintf("[%s]:\n%s", strings.TrimSuffix(g.state, " (durable)"), strings.Join(frames, "\n"))
+		if g.process != "" {
+			stack = "of " + g.process + " " + stack
+		}
 		if counts[stack]++; counts[stack] == 1 {
 			stacks = append(stacks, stack)
 		}
@@ -116,11 +149,17 @@ func describeGoroutines(all []goroutine) string {
 
 // leaked returns the failure for goroutines that have outlived the run.
 func leaked(left []goroutine) *stage.Failure {
+	var owners []string
+	for _, g := range left {
+		owners = append(owners, g.owner())
+	}
+	slices.Sort(owners)
 	return &stage.Failure{Check: checkLeak, Message: fmt.Sprintf(
-		"%s had not ended %v after the run\nEvery goroutine must end once its process's context is canceled, and "+
+		"%s of %s had not ended %v after the run\nEvery goroutine must end once its process's context is canceled, and "+
 			"every client must be closed.\nClose what processes share with Sim.Cleanup. "+
 			"If the leak is in a library, call Allow(%q) on the Sim.%s",
-		count(len(left), "goroutine"), exitLimit, checkLeak, describeGoroutines(left))}
+		count(len(left), "goroutine"), strings.Join(slices.Compact(owners), ", "), exitLimit, checkLeak,
+		describeGoroutines(left))}
 }
 
 // blockedTest returns the failure for a test function that waits for something that never happens.

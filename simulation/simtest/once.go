@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"net"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -36,7 +38,8 @@ type Result struct {
 	// Err is nil if the run passed.
 	Err error
 	// Check names the failure: a built-in check such as "lost", or "test", "panic", "invalid",
-	// "scenario", "goroutine-leak", "stopped-clock" or "troupe-bug". It is empty if the run passed.
+	// "scenario", "goroutine-leak", "stopped-clock", "real-network" or "troupe-bug". It is empty if
+	// the run passed.
 	Check string
 	// Notes lists findings that did not fail the run, and likely mistakes in the test.
 	Notes []string
@@ -54,8 +57,9 @@ type Result struct {
 // Once runs test once, in this process, and returns the result instead of failing t. Most tests
 // should use [Run].
 //
-// Once replaces [crypto/rand.Reader] while it runs, so do not use it in parallel tests. Clients that
-// keep channels or timers in global variables, such as Sarama, work only in a process's first run.
+// Once replaces [crypto/rand.Reader] and [net.DefaultResolver] while it runs, so do not use it in
+// parallel tests. Clients that keep channels or timers in global variables, such as Sarama, work
+// only in a process's first run.
 func Once(t *testing.T, c Config, test func(*Sim) error) Result {
 	t.Helper()
 	o, err := readOptions()
@@ -118,6 +122,7 @@ var oneRun sync.Mutex
 func (b *bubble) watch(t *testing.T, stall time.Duration) *outcome {
 	oneRun.Lock()
 	defer oneRun.Unlock()
+	defer prepareProcess()()
 	defer prepareRuntime(b.config.Scenario.Seed)()
 	if stall == 0 {
 		return b.run(t)
@@ -153,6 +158,17 @@ func (b *bubble) watch(t *testing.T, stall time.Duration) *outcome {
 		}
 		stuck := inBubble(allGoroutines(), *id.Load())
 		return &outcome{Failure: stoppedClock(stuck), Scenario: scenario.Load().String()}
+	}
+}
+
+// prepareProcess guards the default resolver, and makes stack dumps show the goroutines' labels.
+func prepareProcess() (restore func()) {
+	resolver, settings := net.DefaultResolver, os.Getenv("GODEBUG")
+	net.DefaultResolver = guarded(resolver)
+	_ = os.Setenv("GODEBUG", strings.TrimPrefix(settings+",tracebacklabels=1", ",")) // the name is valid
+	return func() {
+		net.DefaultResolver = resolver
+		_ = os.Setenv("GODEBUG", settings)
 	}
 }
 
@@ -206,6 +222,9 @@ func (b *bubble) simulate() *outcome {
 		return invalid(err)
 	}
 	s := &Sim{stage: st, seed: c.Scenario.Seed, over: make(chan struct{})}
+	s.guard = &guard{stage: st, bubble: currentGoroutine().bubble}
+	activeGuard.Store(s.guard)
+	defer activeGuard.CompareAndSwap(s.guard, nil)
 	s.serve(b.test)
 	st.Settle(settleLimit)
 	failure, notes := st.Verdict(true)
@@ -219,7 +238,9 @@ func (b *bubble) simulate() *outcome {
 	st.Close()
 	synctest.Wait()
 	go s.cleanUp()
-	if left := awaitGoroutines(c.Progress); len(left) > 0 && !s.allowLeaks && !s.aborted.Load() && o.Failure == nil {
+	left := awaitGoroutines(c.Progress)
+	o.Failure = cmp.Or(o.Failure, s.guard.failure.Load()) // a refusal can follow the verdict
+	if len(left) > 0 && !s.allowLeaks && !s.aborted.Load() && o.Failure == nil {
 		o.Failure = leaked(left)
 	}
 	if err := c.Recorder.Flush(); err != nil {

@@ -22,6 +22,7 @@ import (
 // Time also passes while the test function calls [time.Sleep] or waits for a channel.
 type Sim struct {
 	stage *stage.Stage
+	guard *guard
 	seed  uint64
 	over  chan struct{} // closed when the run has ended
 	// effects serializes the functions that are passed to Process.Effect.
@@ -129,7 +130,8 @@ func (s *Sim) Service(name string, main func(*Process)) {
 
 func (s *Sim) start(program stage.Program, main func(*Process)) {
 	program.Main = func(p *stage.Process) {
-		overlay.OnFatal(p.Name(), func(reason any) bool {
+		labelGoroutines(p.Name())
+		overlay.OnFatal(func(reason any) bool {
 			s.aborted.Store(true)
 			return p.Abort(reason)
 		})
@@ -141,6 +143,9 @@ func (s *Sim) start(program stage.Program, main func(*Process)) {
 // Faults injects faults for d, and then ends them all: brokers and processes restart, and the
 // network heals. The seed chooses the faults in advance, among the processes that have been started,
 // unless the run has a scenario. A scenario's times count only the time within calls of Faults.
+//
+// If d is a minute or more, every fourth seed has one fault of 50 to 70 s, which outlasts clients'
+// usual timeouts.
 func (s *Sim) Faults(d time.Duration) { s.do(func() { s.stage.Faults(d) }) }
 
 // Sleep lets d of virtual time pass.
@@ -187,19 +192,22 @@ func (s *Sim) Forbid(checks ...string) {
 }
 
 // Allow keeps the named checks from failing the run, such as "never-caught-up" or "goroutine-leak".
+// With "real-network", real sockets and name lookups work from then on.
 func (s *Sim) Allow(checks ...string) {
 	s.do(func() { s.stage.Rules.Allow = append(s.stage.Rules.Allow, s.kinds(checks, true)...) })
 }
 
-// kinds parses the names of checks, and applies the one for leaks. An unknown name fails the run.
+// kinds parses the names of checks, and applies those of this package. An unknown name fails the run.
 func (s *Sim) kinds(names []string, allow bool) (kinds []appcheck.Kind) {
 	for _, name := range names {
 		if name == checkLeak {
 			s.allowLeaks = allow
+		} else if name == checkNetwork {
+			s.guard.allowed.Store(allow)
 		} else if kind, err := appcheck.ParseKind(name); err == nil {
 			kinds = append(kinds, kind)
 		} else {
-			s.stage.Fail(stage.Failed(stage.CheckInvalid, fmt.Sprintf("%v, %s", err, checkLeak)))
+			s.stage.Fail(stage.Failed(stage.CheckInvalid, fmt.Sprintf("%v, %s, %s", err, checkLeak, checkNetwork)))
 		}
 	}
 	return kinds

@@ -16,6 +16,7 @@ import (
 func mistakes(t *testing.T) module {
 	m := emptyModule(t)
 	m.write("sub/mistakes_test.go", m.read("testdata/mistakes_test.go"))
+	m.write("sub/network_test.go", m.read("testdata/network_test.go"))
 	m.succeed("go mod init example.com/mistakes")
 	m.fail("troupe-sim test ./sub", "cannot build", "troupe-sim init")
 	m.succeed("troupe-sim init")
@@ -34,6 +35,26 @@ func TestMistakesHaveClearMessages(t *testing.T) {
 	}
 	m.write("sub/broken_test.go", "package mistakes\n\nvar n int = missing\n")
 	m.fail("troupe-sim test ./...", "cannot build the tests of example.com/mistakes/sub", "undefined: missing")
+}
+
+func TestMistakesCannotReachTheRealNetwork(t *testing.T) {
+	results := mistakes(t).results("./sub -run Network --seed 1", 1)
+	const dial, lookup = "app tried to dial tcp4 127.0.0.1:", "app tried to look up kafka.test."
+	for test, want := range map[string]string{
+		"dial": dial, "localhost": dial, "retry": dial, "fatal": dial, "shutdown": dial,
+		"udp": "dial udp 127.0.0.1:", "listen": "listen on tcp 127.0.0.1:0", "packets": "listen on udp 127.0.0.1:0",
+		"name": lookup, "host": lookup, "cname": lookup, "srv": lookup, "mx": lookup, "ns": lookup, "txt": lookup,
+		"address": "look up 127.0.0.1",
+	} {
+		runs := results["TestNetwork/"+test]
+		if len(runs) != 1 || runs[0].Check != "real-network" || !runs[0].Exact ||
+			!strings.Contains(runs[0].Violation, want) || !strings.Contains(runs[0].Violation, "network_test.go") {
+			t.Errorf("%s: got %+v; want %q and the caller's stack", test, runs, want)
+		}
+	}
+	if runs := results["TestNetworkOptOut"]; len(runs) != 1 || runs[0].Check != "" {
+		t.Errorf("with the opt-out: %+v", runs)
+	}
 }
 
 func TestOnlyARunningProcessCanFail(t *testing.T) {

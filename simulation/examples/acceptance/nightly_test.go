@@ -116,6 +116,13 @@ func TestCurrentClientsPass(t *testing.T) {
 	}
 }
 
+// Every fourth seed has a long fault, once the faults last a minute.
+func TestLongFaultsRaiseNoFalseAlarm(t *testing.T) {
+	m := exampleModule(t)
+	m.patch([]string{"fixture/shop.go"}, "-\ts.Faults(Length)\n+\ts.Faults(time.Minute)\n")
+	m.results("./bugs ./clients "+seedFlags(max(4, seeds(t)/25)), 0)
+}
+
 func TestOutbox(t *testing.T) {
 	m := copyExamples(t, "fixture")
 	m.dir = filepath.Join(m.dir, "outbox")

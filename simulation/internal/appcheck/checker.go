@@ -37,6 +37,7 @@ type Checker struct {
 	works        []*work
 	transactions []*transaction
 	orders       []*order
+	unsupported  []anomaly
 
 	// coordinators replay the partitions of the groups' topic.
 	coordinators [groups.Partitions]*groups.StateMachine
@@ -64,6 +65,9 @@ func (c *Checker) Findings(rules Rules, final bool) []Finding {
 		checkRepeatedWork(r, p, l)
 	}
 	l.checkAttribution(r)
+	for _, a := range c.unsupported {
+		r.add(a)
+	}
 	for _, log := range c.logs {
 		log.checkWrites(r, final)
 		log.checkRetries(r)

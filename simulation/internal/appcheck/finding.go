@@ -52,10 +52,13 @@ const (
 	NeverCommitted Kind = "never-committed"
 	// Idle is a service that wrote and received no record.
 	Idle Kind = "idle"
+	// UnsupportedVersion is a request that a broker refused for its API or version.
+	UnsupportedVersion Kind = "unsupported-version"
 )
 
 // Kinds lists the checks in the order of Findings, with causes before their effects.
 var Kinds = []Kind{
+	UnsupportedVersion,
 	AcknowledgedLost, ProducerNeverRecovered, Lost, Skipped, CommittedBeforeProcessed, CommitBeyondFetched, Reordered,
 	ProcessedTwice, ProcessedAfterRevocation, AppendedTwice, CommitWentBack, TransactionLeftOpen, ConsumerGaveUp,
 	NeverCaughtUp, WriteFailed, NeverCommitted, Idle, AmbiguousGroup,

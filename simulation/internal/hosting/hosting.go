@@ -128,6 +128,8 @@ type Handler interface {
 type ErrorHandler interface {
 	// Rejected is called when the broker sends a response with errors.
 	Rejected(api string, codes []protocol.Code)
+	// Unsupported is called when the broker refuses a request for its API or version, which request names.
+	Unsupported(request string)
 }
 
 // ErrImpossible marks an action that cannot happen now, such as killing a broker that is down.

@@ -1,10 +1,6 @@
 package overlay
 
-import (
-	"context"
-	"runtime/pprof"
-	"unsafe"
-)
+import "unsafe"
 
 // fatal is shared with the edited runtime, which calls it before a panic or os.Exit in a bubble ends the program.
 // If it returns true, only the goroutine ends.
@@ -20,12 +16,11 @@ func labels() unsafe.Pointer
 // handlers has the arguments of OnFatal in the current run. It needs no lock, because Seed turns preemption off.
 var handlers map[unsafe.Pointer]func(reason any) bool
 
-// OnFatal sets the handler for the calling goroutine and those that descend from it. It receives the value of an
+// OnFatal sets the handler for the goroutines that share the caller's profiler labels. It receives the value of an
 // unrecovered panic, or nil for os.Exit, and reports whether the program continues without that goroutine.
 // OnFatal does nothing unless Seed is in effect.
-func OnFatal(process string, handler func(reason any) bool) {
+func OnFatal(handler func(reason any) bool) {
 	if state.on {
-		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("process", process)))
 		handlers[labels()] = handler
 	}
 }

@@ -328,6 +328,9 @@ func (h *handler) Rejected(api string, codes []protocol.Code) {
 	h.process.observer.Rejected(string(h.remote), api, codes)
 }
 
+// Unsupported implements hosting.ErrorHandler.
+func (h *handler) Unsupported(request string) { h.process.observer.Unsupported(request) }
+
 // Closed implements hosting.Handler.
 func (h *handler) Closed() {
 	what := "dial refused"

@@ -101,7 +101,7 @@ func (s *Stage) newDrawing(earlier int) *drawing {
 
 // steps draws the faults from start until start+length.
 func (d *drawing) steps(start, length time.Duration) (steps []simulation.Step) {
-	kinds, end := d.kinds(), start+length
+	kinds, end := d.kinds(faultKinds), start+length
 	// add returns when the fault ends.
 	add := func(kind *faultKind, name string, at time.Duration) time.Duration {
 		lasts := min(d.between(kind.shortest, kind.longest), (end - at).Truncate(tick))
@@ -112,7 +112,7 @@ func (d *drawing) steps(start, length time.Duration) (steps []simulation.Step) {
 		if d.busy[key] = at + lasts; kind.action == aimedCrash {
 			name += fmt.Sprint(" after ", 1+d.random.IntN(maxDrawnEffects))
 		}
-		steps = append(steps, simulation.Step{At: at, Action: fmt.Sprintf(kind.action+" for %v", name, lasts)})
+		steps = append(steps, simulation.Step{At: at, Action: fmt.Sprintf(kind.action+" for %v", name, lasts), For: lasts})
 		return at + lasts
 	}
 	gap := max(min(meanGap, length/3), 2*length/maxDrawnSteps, 2*tick)
@@ -130,10 +130,10 @@ func (d *drawing) steps(start, length time.Duration) (steps []simulation.Step) {
 }
 
 // kinds draws the kinds that the seed uses, and lists each as often as its weight.
-func (d *drawing) kinds() (kinds []*faultKind) {
+func (d *drawing) kinds(all []faultKind) (kinds []*faultKind) {
 	for len(kinds) == 0 {
-		for i := range faultKinds {
-			if kind := &faultKinds[i]; d.random.IntN(100) >= omitPercent && len(d.names[kind.target]) > 0 {
+		for i := range all {
+			if kind := &all[i]; d.random.IntN(100) >= omitPercent && len(d.names[kind.target]) > 0 {
 				kinds = append(kinds, slices.Repeat([]*faultKind{kind}, kind.weight)...)
 			}
 		}

@@ -36,8 +36,12 @@ func (s *Stage) Faults(d time.Duration) {
 	}
 	if !plan.scripted {
 		steps := plan.scenario.Steps()
-		drawn := s.newDrawing(len(steps)).steps(plan.elapsed, d)
-		plan.scenario = plan.scenario.WithSteps(append(steps, drawn...))
+		if drawing := s.newDrawing(len(steps)); plan.needsLongFault(d) {
+			steps = append(steps, drawing.stepsWithLongFault(plan.elapsed, d)...)
+		} else {
+			steps = append(steps, drawing.steps(plan.elapsed, d)...)
+		}
+		plan.scenario = plan.scenario.WithSteps(steps)
 	}
 	if s.config.Planned != nil {
 		s.config.Planned(plan.scenario)
@@ -74,7 +78,10 @@ func (s *Stage) execute(step simulation.Step) {
 	s.record(timeline.Event{Kind: timeline.KindStep, Source: "scenario", Detail: line})
 	var err error
 	if step.Process == nil {
-		err = s.cluster.Do(step.Action)
+		if err = s.cluster.Do(step.Action); err == nil && isLong(step) {
+			s.disturbAll()
+			s.endAfter(step.For, s.disturbAll)
+		}
 	} else if p := s.find(step.Process.Process); p != nil {
 		err = s.strike(p, *step.Process)
 	} else {
@@ -123,6 +130,12 @@ func (s *Stage) strike(p *program, f simulation.ProcessFault) error {
 	default:
 		return fmt.Errorf("unknown action %q", f.Kind)
 	}
+	s.endAfter(f.For, undo)
+	return nil
+}
+
+// endAfter calls undo once: after d, or when all faults end.
+func (s *Stage) endAfter(d time.Duration, undo func()) {
 	ended := false
 	end := func() {
 		if !ended {
@@ -131,8 +144,7 @@ func (s *Stage) strike(p *program, f simulation.ProcessFault) error {
 		}
 	}
 	s.schedule.ongoing = append(s.schedule.ongoing, end)
-	s.cluster.After(f.For, end)
-	return nil
+	s.cluster.After(d, end)
 }
 
 // disturb counts a network fault of a process until undo is called. The connections that have lost

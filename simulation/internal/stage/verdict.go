@@ -130,6 +130,9 @@ func (s *Stage) Verdict(final bool) (failure *Failure, notes []appcheck.Finding)
 	}
 	s.cluster.Record(timeline.Event{Kind: timeline.KindViolation, Source: "check", What: own.Check, Detail: own.Message})
 	if failure == nil || own.Check != CheckTest {
+		if failure != nil && failure.Check == string(appcheck.UnsupportedVersion) {
+			notes = append(notes, findings[0]) // the likely cause of a panic
+		}
 		return own, notes
 	}
 	failure.Message += "\nthe test failed too: " + own.Message

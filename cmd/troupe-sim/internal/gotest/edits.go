@@ -4,49 +4,98 @@ package gotest
 // edited functions with those of a listed release, and run `make sim-examples` with it.
 var releases = []string{"go1.26", "go1.27"}
 
-// An edit replaces text that occurs exactly once in a file of package runtime. In replacement, @
+// An edit replaces text that occurs exactly once in a file below GOROOT/src. In replacement, @
 // stands for that text.
 //
 // Edits add no lines, so stack traces still match the installed source. They also leave the export
-// data of package runtime as it is, so only its direct importers are compiled again.
+// data of package runtime as it is, so only its direct importers, and the packages that depend on
+// net, are compiled again.
 type edit struct{ file, find, replacement string }
 
 var edits = []edit{
 	// Hash keys, and everything else that is drawn at startup, are the same in every process.
-	{"rand.go", "globalRand.state.Init(*seed)", "simState.version = simVersion; clear(seed[:]); @"},
+	{"runtime/rand.go", "globalRand.state.Init(*seed)", "simState.version = simVersion; clear(seed[:]); @"},
 	// The seed decides math/rand, map order, the choice among ready cases of a select, and the order
 	// of timers that expire together.
-	{"rand.go", "func rand() uint64 {", "@ if simSeeded() { return simDraw(simRandStream()) };"},
-	{"rand.go", "func maps_rand() uint64 {",
+	{"runtime/rand.go", "func rand() uint64 {", "@ if simSeeded() { return simDraw(simRandStream()) };"},
+	{"runtime/rand.go", "func maps_rand() uint64 {",
 		"@ if simSeeded() { return simMix(simState.seed ^ uint64(getg().bubble.now)) };"},
-	{"select.go", "cheaprandn(uint32(norder + 1))", "simPick(simSelect, uint32(norder+1))"},
-	{"time.go", "t.rand = cheaprand()", "t.rand = simPick(simTimers, 1<<31)"},
+	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "simPick(simSelect, uint32(norder+1))"},
+	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = simPick(simTimers, 1<<31)"},
 	// It also decides crypto/rand on Linux, beneath the variable Reader, which libraries copy.
-	{"vgetrandom_linux.go", "func vgetrandom(p []byte, flags uint32) (ret int, supported bool) {",
+	{"runtime/vgetrandom_linux.go", "func vgetrandom(p []byte, flags uint32) (ret int, supported bool) {",
 		"@ if simFill(p) { return len(p), true };"},
 	// Packages that seed a generator from the clock as they are initialized see the start of virtual time.
-	{"time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
+	{"runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
 		"@ if simInitializing() { return 946684800, 0, nanotime() };"},
 	// A loop around a select that is always ready lets other goroutines run.
-	{"select.go", "nsends, nrecvs int, block bool) (int, bool) {", "@ simYield();"},
+	{"runtime/select.go", "nsends, nrecvs int, block bool) (int, bool) {", "@ simYield();"},
 	// A panic or os.Exit in a simulated process that has crashed ends only its goroutine.
-	{"panic.go", "preprintpanics(&p)", "if simSurvives(e) { runningPanicDefers.Add(-1); gp._panic = nil; goexit1() }; @"},
-	{"proc.go", "func os_beforeExit(exitCode int) {", "@ if simSurvives(nil) { Goexit() };"},
+	{"runtime/panic.go", "preprintpanics(&p)",
+		"if simSurvives(e) { runningPanicDefers.Add(-1); gp._panic = nil; goexit1() }; @"},
+	{"runtime/proc.go", "func os_beforeExit(exitCode int) {", "@ if simSurvives(nil) { Goexit() };"},
 	// A goroutine runs until it blocks, and goroutines outside the bubble do not reorder the run queue.
-	{"proc.go", "func retake(now int64) uint32 {", "@ if simState.on { return 0 };"},
-	{"proc.go", "pp.schedtick%61 == 0", "!simState.on && @"},
-	{"proc.go", "func runqput(pp *p, gp *g, next bool) {", "@ if simState.on && gp.bubble == nil { next = false };"},
+	{"runtime/proc.go", "func retake(now int64) uint32 {", "@ if simState.on { return 0 };"},
+	{"runtime/proc.go", "pp.schedtick%61 == 0", "!simState.on && @"},
+	{"runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {",
+		"@ if simState.on && gp.bubble == nil { next = false };"},
 	// A mutex measures starvation in virtual time, and virtual time passes while it is awaited.
-	{"sema.go", "func internal_sync_nanotime() int64 {", "@ if simSeeded() { return getg().bubble.now };"},
-	{"synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\twasRunning",
+	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "@ if simSeeded() { return getg().bubble.now };"},
+	{"runtime/synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\twasRunning",
 		"simState.on && gp.waitreason.isMutexWait() || @"},
-	{"synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\tisRunning",
+	{"runtime/synctest.go", "gp.waitreason.isIdleInSynctest() {\n\t\t\tisRunning",
 		"simState.on && gp.waitreason.isMutexWait() || @"},
 	{additionsFile, "package runtime", `@; import _ "unsafe"`},
+
+	// The simulator can refuse every socket and every name lookup, including those of the C library.
+	{"net/sock_posix.go", "s, err := sysSocket(family, sotype, proto)",
+		"if err := simSocket(net, laddr, raddr); err != nil { return nil, err }; @"},
+	{"net/lookup.go", "resolverFunc := r.lookupIP", "if err := simLookup(host); err != nil { return nil, err }; @"},
+	lookupEdit("host string) (addrs []string, err error) {", "host", "nil"),
+	lookupEdit("name string) (string, error) {", "name", `""`),
+	lookupEdit("name string) (string, []*SRV, error) {", "name", `"", nil`),
+	lookupEdit("name string) ([]*MX, error) {", "name", "nil"),
+	lookupEdit("name string) ([]*NS, error) {", "name", "nil"),
+	lookupEdit("name string) ([]string, error) {", "name", "nil"),
+	lookupEdit("addr string) ([]string, error) {", "addr", "nil"),
+	{netAdditionsFile, "package net", `@; import _ "unsafe"`},
 }
 
+// lookupEdit guards the resolver's method whose signature ends with find. zeros precede its error.
+func lookupEdit(find, name, zeros string) edit {
+	return edit{"net/lookup_unix.go", find, "@ if err := simLookup(" + name + "); err != nil { return " + zeros + ", err };"}
+}
+
+const netAdditionsFile = "net/hook.go"
+
+// netAdditions is appended to netAdditionsFile. simRefuse must match package simulation/internal/overlay.
+const netAdditions = `
+//go:linkname simRefuse
+var simRefuse func(action string) error
+
+func simSocket(network string, local, remote sockaddr) error {
+	switch {
+	case simRefuse == nil:
+		return nil
+	case remote != nil:
+		return simRefuse("dial " + network + " " + remote.String())
+	case local != nil:
+		return simRefuse("listen on " + network + " " + local.String())
+	}
+	return simRefuse("open a socket for " + network)
+}
+
+// localhost needs no name server. A dial that follows is refused with its port.
+func simLookup(name string) error {
+	if simRefuse == nil || name == "localhost" {
+		return nil
+	}
+	return simRefuse("look up " + name)
+}
+`
+
 // additionsFile is the last file of package runtime in the compiler's order.
-const additionsFile = "write_err.go"
+const additionsFile = "runtime/write_err.go"
 
 // additions is appended to additionsFile. That position and the linkname directives keep the
 // indexes of the runtime's symbols, which are part of its export data. simVersion, simState and simFatal

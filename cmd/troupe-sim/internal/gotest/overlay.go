@@ -48,13 +48,13 @@ func (t toolchain) outsideModuleCache(cache string) (string, error) {
 	return link, nil
 }
 
-func (t toolchain) runtimeDir() string { return filepath.Join(t.GOROOT, "src", "runtime") }
+func (t toolchain) sourceDir() string { return filepath.Join(t.GOROOT, "src") }
 
-// editRuntime returns the edited files of package runtime by name.
+// editRuntime returns the edited files by their paths below sourceDir.
 func (t toolchain) editRuntime() (map[string]string, error) {
 	files := map[string]string{}
 	for _, e := range edits {
-		path := filepath.Join(t.runtimeDir(), e.file)
+		path := filepath.Join(t.sourceDir(), e.file)
 		if _, ok := files[e.file]; !ok {
 			text, err := os.ReadFile(path)
 			if err != nil {
@@ -70,6 +70,7 @@ func (t toolchain) editRuntime() (map[string]string, error) {
 		files[e.file] = strings.Replace(files[e.file], e.find, strings.Replace(e.replacement, "@", e.find, 1), 1)
 	}
 	files[additionsFile] += additions
+	files[netAdditionsFile] += netAdditions
 	return files, nil
 }
 
@@ -102,7 +103,7 @@ func writeOverlay(t toolchain, cache string) (overlay, error) {
 	o.created = err != nil
 	replace := map[string]string{}
 	for name := range files { // any order: it fills a map
-		replace[filepath.Join(t.runtimeDir(), name)] = filepath.Join(o.dir, name)
+		replace[filepath.Join(t.sourceDir(), name)] = filepath.Join(o.dir, name)
 	}
 	index, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
@@ -159,7 +160,7 @@ func (o overlay) buildFlags() []string {
 	// The compiler records the runtime's files as $GOROOT/..., but overlaid ones by their full path.
 	// That difference would reach the export data, and every package would be compiled again.
 	if !strings.ContainsAny(o.dir, "';") {
-		flags = append(flags, "-gcflags=runtime='-trimpath="+o.dir+"=>$GOROOT/src/runtime'")
+		flags = append(flags, "-gcflags=runtime='-trimpath="+o.dir+"=>$GOROOT/src'")
 	}
 	return flags
 }

@@ -21,7 +21,7 @@ func copyToolchain(t *testing.T) toolchain {
 	copied := installed
 	copied.GOROOT = t.TempDir()
 	for _, e := range edits {
-		write(t, filepath.Join(copied.runtimeDir(), e.file), read(t, filepath.Join(installed.runtimeDir(), e.file)))
+		write(t, filepath.Join(copied.sourceDir(), e.file), read(t, filepath.Join(installed.sourceDir(), e.file)))
 	}
 	return copied
 }
@@ -53,12 +53,12 @@ func wantError(t *testing.T, err error, parts ...string) {
 
 func TestOverlayEditsCopiesAndKeepsLineNumbers(t *testing.T) {
 	tools, cache := copyToolchain(t), t.TempDir()
-	before := read(t, filepath.Join(tools.runtimeDir(), "proc.go"))
+	before := read(t, filepath.Join(tools.sourceDir(), "runtime/proc.go"))
 	o, err := writeOverlay(tools, cache)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if read(t, filepath.Join(tools.runtimeDir(), "proc.go")) != before {
+	if read(t, filepath.Join(tools.sourceDir(), "runtime/proc.go")) != before {
 		t.Error("the toolchain was changed")
 	}
 	var index struct{ Replace map[string]string }
@@ -66,12 +66,12 @@ func TestOverlayEditsCopiesAndKeepsLineNumbers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, e := range edits {
-		original := filepath.Join(tools.runtimeDir(), e.file)
+		original := filepath.Join(tools.sourceDir(), e.file)
 		edited := read(t, index.Replace[original])
 		if _, err := parser.ParseFile(token.NewFileSet(), e.file, edited, 0); err != nil {
 			t.Error(err)
 		}
-		edited = strings.TrimSuffix(edited, additions)
+		edited = strings.TrimSuffix(strings.TrimSuffix(edited, additions), netAdditions)
 		if old := read(t, original); edited == old || strings.Count(edited, "\n") != strings.Count(old, "\n") {
 			t.Errorf("%s is unchanged, or its lines have moved", e.file)
 		}
@@ -84,7 +84,7 @@ func TestOverlayHasAStablePathAndRepairsItself(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(first.dir, "select.go")
+	path := filepath.Join(first.dir, "runtime/select.go")
 	want := read(t, path)
 	write(t, path, want[:100])
 	second, err := writeOverlay(tools, cache)
@@ -127,7 +127,7 @@ func TestOverlayRefusesChangedSource(t *testing.T) {
 	const line = "t.rand = cheaprand()"
 	for replacement, want := range map[string]string{"t.rand = 0": "0 times", line + "; " + line: "2 times"} {
 		tools, cache := copyToolchain(t), t.TempDir()
-		path := filepath.Join(tools.runtimeDir(), "time.go")
+		path := filepath.Join(tools.sourceDir(), "runtime/time.go")
 		write(t, path, strings.Replace(read(t, path), line, replacement, 1))
 		_, err := writeOverlay(tools, cache)
 		wantError(t, err, path, line, want, "unmodified toolchain")
