@@ -21,6 +21,8 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 		err = fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
 	case state.Level < catalog.Access:
 		err = r.plannerInput(state).Below("users and ACLs need", catalog.Access)
+	case state.Level < catalog.CoordinatorSettings && catalog.RulesLevel(c) == catalog.CoordinatorSettings:
+		err = r.plannerInput(state).Below("ACLs for subnets need", catalog.CoordinatorSettings)
 	case state.Level < catalog.OIDC && catalog.RulesLevel(c) == catalog.OIDC:
 		err = r.plannerInput(state).Below("ACLs for Group:NAME need", catalog.OIDC)
 	case state.Level < catalog.RulesLevel(c):

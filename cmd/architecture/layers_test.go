@@ -66,6 +66,7 @@ var layers = []layer{
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/catalog", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/queues", "partitions/sorted", "partitions/tier"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		exempt:    []string{"partitions/catalog/rule_host.go"}, // it parses addresses, and connects to none
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/codec", imports: []string{"partitions/id"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
@@ -130,7 +131,7 @@ var layers = []layer{
 	{folder: "gateway/certfile", banned: []string{"net", "os/exec"}, clockless: true, sequential: true},
 	{folder: "gateway/exchange",
 		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "gateway/access", "gateway/internal/quota", "gateway/protocol", "gateway/schema/wire"},
-		banned:  []string{"os", "net"}, exempt: []string{"gateway/exchange/rule_host.go"}, clockless: true}, // likewise
+		banned:  []string{"os", "net"}, clockless: true},
 	{folder: "gateway/kafka",
 		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/quota"},
 		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/troupetest", "github.com/go-jose/go-jose/v4"},

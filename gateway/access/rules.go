@@ -53,7 +53,7 @@ func grantsOf(r *catalog.Rule) grants {
 	}
 }
 
-// wildcard matches all users, all hosts and, as a literal name, all resources.
+// wildcard matches all users and, as a literal name, all resources.
 const wildcard = "*"
 
 // index holds the rules of one Security by subject. A connection keeps only those that apply to it.
@@ -61,6 +61,7 @@ type index struct {
 	of       *catalog.Security
 	subjects map[subject]*rules
 	groups   map[subject]*rules // with the group's name as the user
+	hosts    catalog.HostIndex
 }
 
 // subject is the user and the host that a rule is for.
@@ -111,6 +112,7 @@ func newIndex(s *catalog.Security) *index {
 			in[of] = new(rules)
 		}
 		in[of].add(r)
+		x.hosts.Add(r.Host)
 	}
 	for _, in := range []map[subject]*rules{x.subjects, x.groups} {
 		for _, r := range in {
@@ -123,22 +125,22 @@ func newIndex(s *catalog.Security) *index {
 }
 
 // forGroups returns the rules that apply to the members of some groups at a host.
-func (x *index) forGroups(groups []string, host string) (all []*rules) {
-	for _, group := range groups {
-		for _, of := range []subject{{group, wildcard}, {group, host}} {
-			if r := x.groups[of]; r != nil {
-				all = append(all, r)
-			}
-		}
-	}
-	return all
+func (x *index) forGroups(groups []string, host string) []*rules {
+	return x.find(x.groups, groups, host)
 }
 
 // forSubject returns the rules that apply to a user at a host.
-func (x *index) forSubject(user, host string) (all []*rules) {
-	for _, of := range []subject{{user, wildcard}, {user, host}, {wildcard, wildcard}, {wildcard, host}} {
-		if r := x.subjects[of]; r != nil {
-			all = append(all, r)
+func (x *index) forSubject(user, host string) []*rules {
+	return x.find(x.subjects, []string{user, wildcard}, host)
+}
+
+func (x *index) find(in map[subject]*rules, names []string, client string) (all []*rules) {
+	hosts := x.hosts.AppendCovering(make([]string, 0, 4), client)
+	for _, name := range names {
+		for _, host := range hosts {
+			if r := in[subject{name, host}]; r != nil {
+				all = append(all, r)
+			}
 		}
 	}
 	return all

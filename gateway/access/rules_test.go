@@ -28,7 +28,7 @@ func naive(s *catalog.Security, user, host string, op catalog.Operation, of cata
 	}
 	allowed := false
 	for _, r := range s.Rules {
-		applies := r.Resource == of && (r.Principal == "User:"+user || r.Principal == "User:*") && (r.Host == host || r.Host == "*") &&
+		applies := r.Resource == of && (r.Principal == "User:"+user || r.Principal == "User:*") && catalog.HostCovers(r.Host, host) &&
 			(r.Pattern == catalog.PatternPrefixed && strings.HasPrefix(name, r.Name) || r.Pattern == catalog.PatternLiteral && (r.Name == name || r.Name == "*"))
 		switch {
 		case !applies:
@@ -50,7 +50,7 @@ func randomRule(r *rand.Rand) catalog.Rule {
 		Pattern:    pick(r, catalog.PatternLiteral, catalog.PatternPrefixed),
 		Name:       word(r),
 		Principal:  pick(r, "User:ann", "User:ann", "User:bob", "User:*"),
-		Host:       pick(r, "*", "*", "10.0.0.1", "10.0.0.2"),
+		Host:       pick(r, "*", "*", "10.0.0.1", "10.0.0.2", "10.0.0.0/8", "10.9.9.9/8", "10.0.0.0/31", "10.0.0.2/31"),
 		Operation:  catalog.Operation(2 + r.IntN(11)),
 		Permission: pick(r, catalog.PermissionAllow, catalog.PermissionAllow, catalog.PermissionAllow, catalog.PermissionDeny),
 	}

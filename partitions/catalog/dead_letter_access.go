@@ -87,7 +87,7 @@ func (s *Security) topicReader(p Principal) func(topic string) bool {
 	for i := range s.Rules {
 		r := &s.Rules[i]
 		if r.Resource == ResourceTopic && (r.Operation == OperationRead || r.Operation == OperationAll) &&
-			principals[r.Principal] && (r.Host == p.Host || r.Host == "*") {
+			principals[r.Principal] && HostCovers(r.Host, p.Host) {
 			rules = append(rules, r)
 		}
 	}

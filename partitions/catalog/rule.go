@@ -18,7 +18,7 @@ type Rule struct {
 	Pattern    PatternType
 	Name       string // of the resource; "*" with PatternLiteral matches all of its type
 	Principal  string // "User:ann", "User:*" for all users, or "Group:dev"
-	Host       string // the client's address as netip.Addr formats it, never IPv4-mapped; "*" matches any
+	Host       string // the client's address or subnet, as CanonicalHost returns it; "*" matches any
 	Operation  Operation
 	Permission Permission
 }
@@ -144,9 +144,6 @@ const UserPrincipal = "User:"
 // Anonymous is the user name that rules use for clients without a login, as in Kafka.
 const Anonymous = "ANONYMOUS"
 
-// maxAddressBytes bounds the text form of an IP address, including a zone.
-const maxAddressBytes = 64
-
 // Validate returns ErrInvalidRule if the rule is invalid.
 func (r Rule) Validate() error {
 	invalid := func(format string, a ...any) error { return fmt.Errorf(format+": %w", append(a, ErrInvalidRule)...) }
@@ -166,8 +163,8 @@ func (r Rule) Validate() error {
 		return invalid("invalid %v name %q in ACL: must be 1 to %d bytes of UTF-8", r.Resource, r.Name, MaxNameBytes)
 	case r.checkPrincipal() != nil:
 		return invalid("invalid ACL principal %q: %v", r.Principal, r.checkPrincipal())
-	case r.Host != "*" && (r.Host == "" || len(r.Host) > maxAddressBytes || strings.Trim(r.Host, "0123456789abcdef.:") != ""):
-		return invalid("invalid ACL host %q: must be an IP address or \"*\"", r.Host)
+	case !validHost(r.Host):
+		return invalid("invalid ACL host %q: must be an IP address, a subnet such as 10.0.0.0/8, or \"*\"", r.Host)
 	}
 	return nil
 }
@@ -244,8 +241,8 @@ func (c DeleteRules) change(s *Security, _ id.Offset) (*Security, error) {
 	return &next, nil
 }
 
-// RulesLevel returns the feature level that a command needs for the principals and resource types
-// of its rules, or 0 if it has no rules.
+// RulesLevel returns the feature level that a command needs for the hosts, principals and resource
+// types of its rules, or 0 if it has no rules.
 func RulesLevel(c SecurityCommand) id.Level {
 	var rules []Rule
 	switch c := c.(type) {
@@ -256,6 +253,9 @@ func RulesLevel(c SecurityCommand) id.Level {
 	default:
 		return 0
 	}
+	if slices.ContainsFunc(rules, func(r Rule) bool { return isSubnet(r.Host) }) {
+		return CoordinatorSettings
+	}
 	if slices.ContainsFunc(rules, func(r Rule) bool { return strings.HasPrefix(r.Principal, GroupPrincipal) }) {
 		return OIDC
 	}
@@ -265,12 +265,15 @@ func RulesLevel(c SecurityCommand) id.Level {
 	return Access
 }
 
-// applyRules rejects rules for subjects and groups below their feature levels. Earlier releases
-// reject them too, as invalid, so all replicas agree.
+// applyRules rejects rules for subjects, groups and subnets below their feature levels. Earlier
+// releases reject them too, as invalid, so all replicas agree.
 func applyRules(c SecurityCommand, next *State) (Result, error) {
 	level, what := RulesLevel(c), "an ACL for a subject"
-	if level == OIDC {
+	switch level {
+	case OIDC:
 		what = "an ACL for Group:NAME"
+	case CoordinatorSettings:
+		what = "an ACL for a subnet"
 	}
 	if err := next.requireLevel(level, what); err != nil {
 		return Result{}, err

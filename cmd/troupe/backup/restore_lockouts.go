@@ -16,7 +16,7 @@ func lockoutACLs(all []ACL) (acls []ACL) {
 	for _, c := range clientsOf(broad) {
 		denied := access.SubjectLockout(func(op catalog.Operation, of catalog.ResourceType) bool {
 			return slices.ContainsFunc(broad, func(a ACL) bool {
-				return (a.User == "*" || a.User == c.user) && (a.Host == "*" || a.Host == c.host) &&
+				return (a.User == "*" || a.User == c.user) && catalog.HostCovers(a.Host, c.host) &&
 					a.Resource == of.String() && (a.Operation == "all" || a.Operation == op.String())
 			})
 		})

@@ -32,3 +32,11 @@ func TestPartialRestoreKeepsLockouts(t *testing.T) {
 	}
 	wantEqual(t, denied, map[string]string{"eve": "all", "bob": "delete"})
 }
+
+func TestLockoutByNestedSubnets(t *testing.T) {
+	deny := func(host, resource string) ACL {
+		return ACL{User: "bob", Host: host, Deny: true, Operation: "delete", Resource: resource, Name: "*"}
+	}
+	got := lockoutACLs([]ACL{deny("10.0.0.0/8", "topic"), deny("10.1.0.0/16", "group"), deny("192.0.2.1", "group")})
+	wantEqual(t, got, []ACL{deny("10.1.0.0/16", subjectResource)})
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // aclExport holds the source's ACLs in the target's terms.
@@ -142,7 +142,12 @@ func (m *Migration) exportKafkaACLs(ctx context.Context) (aclExport, error) {
 	if err != nil {
 		return aclExport{}, err
 	}
-	return translateACLs(resp.Resources, func(topic string) bool { return fenced[topic] || fencedLater[topic] }), nil
+	target, err := m.Target.DescribeCluster(ctx)
+	if err != nil {
+		return aclExport{}, err
+	}
+	isFenced := func(topic string) bool { return fenced[topic] || fencedLater[topic] }
+	return translateACLs(resp.Resources, id.Level(target.Level), isFenced), nil
 }
 
 // lacksAPI reports whether the source is known not to support a request.
@@ -154,8 +159,11 @@ func (s *Source) lacksAPI(ctx context.Context, req kmsg.Request) bool {
 		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() })
 }
 
-// translateACLs leaves out the fences of cut-overs, which would lock out the producers that move.
-func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(topic string) bool) (e aclExport) {
+// translateACLs leaves out the fences of cut-overs, which would lock out the producers that move. level
+// is the target's.
+func translateACLs(resources []kmsg.DescribeACLsResponseResource, level id.Level,
+	fenced func(topic string) bool,
+) (e aclExport) {
 	var allows []protocol.Rule
 	for _, resource := range resources {
 		for _, acl := range resource.ACLs {
@@ -164,15 +172,16 @@ func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(to
 				Pattern: catalog.PatternType(resource.ResourcePatternType), Principal: acl.Principal, Host: acl.Host,
 				Operation: catalog.Operation(acl.Operation), Permission: catalog.Permission(acl.PermissionType),
 			}
-			if address, err := netip.ParseAddr(r.Host); err == nil {
-				r.Host = address.Unmap().String()
-			}
+			r.Host = catalog.CanonicalHost(r.Host)
 			reason, lostDeny := "", false
 			if resource.ResourceType == kmsg.ACLResourceTypeDelegationToken ||
 				resource.ResourceType == kmsg.ACLResourceTypeUser || acl.Operation > kmsg.ACLOperationIdempotentWrite {
 				reason = "Troupe does not have the feature that it controls"
 			} else if err := r.Validate(); err != nil {
 				reason = partitions.Reason(err, catalog.ErrInvalidRule)
+				lostDeny = r.Permission != catalog.PermissionAllow
+			} else if needed := catalog.RulesLevel(catalog.PutRules{Rules: []catalog.Rule{r}}); level < needed {
+				reason = fmt.Sprintf("the target is below feature level %d", needed)
 				lostDeny = r.Permission != catalog.PermissionAllow
 			}
 			rule := protocol.Rule{

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 func TestTranslateACLs(t *testing.T) {
@@ -32,12 +33,17 @@ func TestTranslateACLs(t *testing.T) {
 		{User: "ann", Host: "::1", Operation: "write", Resource: "topic", Name: "orders"},
 		{User: "Group:sales", Host: "*", Operation: "write", Resource: "topic", Name: "orders"},
 	}
-	if e := translateACLs(resources, fenced); !slices.Equal(e.rules, want) || len(e.warnings) != 1 {
+	if e := translateACLs(resources, catalog.NewestLevel, fenced); !slices.Equal(e.rules, want) || len(e.warnings) != 1 {
 		t.Errorf("got %+v", e)
 	}
 
 	add(deny, "User:ann", "10.0.0.0/8", topic, "orders")
-	e := translateACLs(resources, fenced)
+	add(allow, "User:ann", "2001:DB8:0::/32", topic, "orders")
+	e := translateACLs(resources, catalog.NewestLevel, fenced)
+	if len(e.rules) != 5 || e.rules[1].Host != "10.0.0.0/8" || e.rules[4].Host != "2001:db8::/32" {
+		t.Errorf("with subnets, got %+v", e)
+	}
+	e = translateACLs(resources, catalog.CoordinatorSettings-1, fenced)
 	if !slices.Equal(e.rules, want[:1]) || !strings.HasPrefix(e.warnings[len(e.warnings)-1], "no allow ACL is copied") {
 		t.Errorf("with a deny that cannot be copied, got %+v", e)
 	}

@@ -48,9 +48,12 @@ func TestPlanAndCutoverFindObstaclesBeforeTheFence(t *testing.T) {
 	f.expectRefusal(long)
 	f.Selection.ExcludeGroups = []string{long}
 	f.createACL(kmsg.ACLPermissionTypeDeny, "10.0.0.0/8", kmsg.ACLOperationRead)
-	f.expectLine(f.planned().Problems, "10.0.0.0/8")
+	f.expect(fmt.Sprint(f.planned().Problems), "[]")
+	f.createACL(kmsg.ACLPermissionTypeDeny, "app.example", kmsg.ACLOperationRead)
+	f.expectLine(f.planned().Problems, "app.example")
 	f.expectRefusal("--accept-dropped-denials")
 	f.must(f.cutOverWith(CutoverOptions{Fence: true, AcceptDroppedDenials: true}))
+	f.expectLine([]string{fmt.Sprint(f.Target.ListRules(f.ctx))}, "10.0.0.0/8")
 }
 
 func TestGroupThatTheUserMayNotDescribeIsListed(t *testing.T) {

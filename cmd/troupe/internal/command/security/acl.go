@@ -72,7 +72,8 @@ func aclPutCommand(s *cli.Session, deny bool) *cobra.Command {
   troupe acl deny eve all    # lock a user out, also from all subjects`
 	}
 	command.Args, command.ValidArgsFunction = userAndRights, aclArguments(s)
-	command.Flags().StringVar(&host, "host", "*", "apply the ACL only to clients that connect from this IP `ADDRESS`")
+	command.Flags().StringVar(&host, "host", "*",
+		"apply the ACL only to clients that connect from this IP `ADDRESS`, or from a subnet such as 10.0.0.0/8")
 	command.RunE = func(c *cobra.Command, arguments []string) error {
 		rules, err := parseRuleArgs(arguments, host)
 		if err != nil {
@@ -203,7 +204,7 @@ only USER, the command removes all of the user's ACLs.
 					return err
 				}
 				rules = slices.DeleteFunc(rules, func(r client.Rule) bool {
-					elsewhere := host != "" && r.Host != host
+					elsewhere := host != "" && r.Host != catalog.CanonicalHost(host)
 					return elsewhere || wanted != nil && !slices.ContainsFunc(wanted, func(m client.Rule) bool { return sameSubject(m, r) })
 				})
 				if len(rules) == 0 {
@@ -217,7 +218,7 @@ only USER, the command removes all of the user's ACLs.
 		},
 	}
 	command.Flags().StringVar(&host, "host", "",
-		"remove only the ACLs for this client IP `ADDRESS`; use '*' for the ACLs that have no host restriction")
+		"remove only the ACLs for exactly this IP `ADDRESS` or subnet; use '*' for the ACLs that have no host restriction")
 	return command
 }
 
