@@ -80,7 +80,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		if len(topics) > 0 && seen.QueueDefaultStart(r.Queue, topics[0].ID) == queues.StartLatest {
 			start = "latest"
 		}
-		resp.Defaults = queueDefaults(resp.Settings, start)
+		resp.Defaults = queueDefaults(seen.ScopedValues(catalog.ScopeGroup, r.Queue), start)
 	}
 	all := exchange.NewGather(2, func() { c.reply(resp) })
 	s.queues.Members(r.Queue, func(members int, err error) {
@@ -101,19 +101,19 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 	})
 }
 
-// queueDefaults returns the settings of native workers that are not among those set.
-func queueDefaults(set map[string]string, start string) map[string]string {
+// queueDefaults returns the settings of native workers that are not set on the queue itself.
+func queueDefaults(settings []catalog.Value, start string) map[string]string {
 	membersOnly := []string{catalog.QueueSessionTimeout, catalog.QueueHeartbeatInterval, "share.assignment.interval.ms"}
 	defaults := map[string]string{}
-	for _, setting := range catalog.ScopeGroup.Settings() {
+	for _, setting := range settings {
 		name := setting.Name
-		if _, isSet := set[name]; isSet || slices.Contains(membersOnly, name) {
+		if setting.Chosen || slices.Contains(membersOnly, name) {
 			continue
 		}
 		if name == catalog.QueueOffsetReset {
 			defaults[name] = start
 		} else if strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.") {
-			defaults[name] = setting.Default
+			defaults[name] = setting.Value
 		}
 	}
 	return defaults

@@ -155,7 +155,7 @@ func WithTransactionalID(transactionalID string) Option {
 
 // WithTransactionTimeout sets how long a transaction can stay open before the cluster aborts it. It
 // bounds how long a crashed program holds back consumers. The default is 1 minute, and brokers accept
-// up to 1 hour.
+// up to the cluster setting transaction.max.timeout.ms, which is 1 hour by default.
 func WithTransactionTimeout(d time.Duration) Option {
 	return func(s *settings) { s.transactionTimeout = d }
 }

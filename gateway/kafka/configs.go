@@ -13,7 +13,6 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/partitions/transactions"
 )
 
 // configsBytes bounds the size of one resource in a response, without the values set on a topic.
@@ -203,7 +202,9 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 		if o.sources == nil && !catalog.KafkaHas(o.Name) {
 			continue // Kafka would reject it from a tool that copies the settings there
 		}
-		o.from(kmsg.ConfigSourceDefaultConfig, "group."+o.Name, o.Default)
+		synonym := catalog.GroupDefaultPrefix + o.Name
+		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, synonym, state.ClusterSettings)
+		o.from(kmsg.ConfigSourceDefaultConfig, synonym, o.Default)
 		all = append(all, o)
 	}
 	return all
@@ -253,22 +254,11 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 	}
 	static("broker.id", name, "the id of this broker in the Kafka protocol", catalog.TypeInt)
 	static("node.id", name, "same as broker.id", catalog.TypeInt)
-	all = slices.Concat(all, transactionConfigs(), s.staticConfigs(state))
+	static("transaction.two.phase.commit.enable", "false", "two-phase commit is not supported", catalog.TypeBoolean)
+	all[len(all)-1].sources[0].Source = kmsg.ConfigSourceDefaultConfig
+	all = append(all, s.staticConfigs(state)...)
 	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
-}
-
-// transactionConfigs lists the limits of transactions, which cannot be changed.
-func transactionConfigs() (all []config) {
-	add := func(name string, value any, kind catalog.SettingType, description string) {
-		o := config{Setting: catalog.Setting{Name: name, Type: kind, Description: description}, readOnly: true}
-		o.from(kmsg.ConfigSourceDefaultConfig, name, fmt.Sprint(value))
-		all = append(all, o)
-	}
-	add("transaction.max.timeout.ms", transactions.MaxTimeout.Milliseconds(), catalog.TypeInt,
-		"the longest transaction.timeout.ms that a producer can have")
-	add("transaction.two.phase.commit.enable", false, catalog.TypeBoolean, "two-phase commit is not supported")
-	return all
 }
 
 // ownNumber returns the name that this broker has in config requests.

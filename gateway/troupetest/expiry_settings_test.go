@@ -24,3 +24,22 @@ func TestExpirySettingsOnBothPorts(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestGroupsDescribeTheClustersDefault(t *testing.T) {
+	const name, group = catalog.QueueDeliveryLimit, kmsg.ConfigResourceTypeGroupConfig
+	l := dialKafka(t, troupetest.Start(t))
+	if err := setConfig(l, kmsg.ConfigResourceTypeBroker, "", "group."+name, "9"); err != nil {
+		t.Fatal(err)
+	}
+	if err := setConfig(l, group, "own", name, "3"); err != nil {
+		t.Fatal(err)
+	}
+	_, all := configsOf(t, l, 4, group, "new")
+	if got := all[name]; *got.Value != "9" || got.Source != kmsg.ConfigSourceDynamicDefaultBrokerConfig {
+		t.Errorf("without a value of its own: %+v", got)
+	}
+	_, all = configsOf(t, l, 4, group, "own")
+	if got := all[name]; *got.Value != "3" || len(got.ConfigSynonyms) != 3 {
+		t.Errorf("with a value of its own: %+v", got)
+	}
+}

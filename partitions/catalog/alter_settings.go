@@ -79,7 +79,11 @@ func (s *State) Stored(scope Scope, name string) map[string]string {
 
 // ScopedValues describes every setting of the cluster, a broker or a group, ordered by name.
 func (s *State) ScopedValues(scope Scope, name string) []Value {
-	return scope.table().values(s.Stored(scope, name), nil)
+	var inherited map[string]string
+	if scope == ScopeGroup {
+		inherited = withGroupDefaults(nil, s.ClusterSettings)
+	}
+	return scope.table().values(s.Stored(scope, name), inherited)
 }
 
 // Check returns the error with which the given state would reject the command's settings, or nil.
@@ -117,15 +121,16 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case err != nil:
 	case c.Scope == ScopeCluster:
 		err = cmp.Or(checkClusterSettings(settings), checkSessionBounds(settings), checkOIDCSettings(settings),
-			s.checkTieredTopics(settings))
+			s.checkTieredTopics(settings), s.checkGroupDefaults(settings))
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
 		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
 			"of another broker or group first: %w",
 			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
-		err = cmp.Or(c.checkSessionTimeouts(s, settings), checkGroupSettings(settings))
+		effective := withGroupDefaults(settings, s.ClusterSettings)
+		err = cmp.Or(c.checkSessionTimeouts(s, settings), checkGroupSettings(effective))
 		if err == nil && s.Level >= Queues {
-			err = c.checkQueueSettings(s, settings)
+			err = c.checkQueueSettings(s, effective)
 		}
 	}
 	return settings, err

@@ -29,12 +29,14 @@ const (
 	MaxPartitions = 10_000 // of one topic
 	// MaxPartitionsInAll bounds the partitions of all topics. A list of all of them, with five
 	// replicas each, must fit in one protocol frame.
-	MaxPartitionsInAll    = 50_000
-	MaxReplicas           = 5   // of one partition
-	MaxNameBytes          = 249 // of a topic's name
-	MaxReserveAtOnce      = 1 << 20
-	firstProducer         = id.Producer(1)
-	maxSettingsPerCommand = 64 // more than the number of setting names
+	MaxPartitionsInAll = 50_000
+	MaxReplicas        = 5   // of one partition
+	MaxNameBytes       = 249 // of a topic's name
+	MaxReserveAtOnce   = 1 << 20
+	firstProducer      = id.Producer(1)
+	// maxSettingsPerCommand exceeds the number of names in any table. Releases before CoordinatorSettings
+	// decode only 64. Below that level there are fewer names, so all replicas reject a longer list.
+	maxSettingsPerCommand = 128
 )
 
 // State is the cluster's metadata: topics, their settings and the locations of their replicas. It

@@ -40,7 +40,7 @@ var brokerTable = newTable([]Setting{
 })
 
 // clusterTable holds the settings that can be set for the whole cluster.
-var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, oidcTable, []Setting{
+var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, CoordinatorTable(), oidcTable, []Setting{
 	balanceSetting,
 	bucketSetting,
 	demotionSetting,
@@ -125,9 +125,15 @@ func (in inheritance) of(t *Topic) map[string]string {
 	return in.other
 }
 
-// setClusterSettings replaces the cluster settings, and with them what every topic inherits.
+// setClusterSettings replaces the cluster settings, and with them what topics and queues inherit.
 func (s *State) setClusterSettings(settings map[string]string) {
+	affectsQueues := len(QueueOverrides(s.ClusterSettings, settings)) > 0
 	s.ClusterSettings = settings
+	if affectsQueues {
+		for name := range s.Queues.Keys() {
+			s.reconfigureQueue(name)
+		}
+	}
 	s.setOIDC()
 	in := inheritedFrom(settings)
 	for t := range s.Topics.Values() {

@@ -132,20 +132,23 @@ func (c AlterSettings) checkSessionTimeouts(s *State, settings map[string]string
 
 // ClampSessionTimeouts moves the session timeouts among a group's settings into this cluster's
 // bounds, and shortens a heartbeat interval that is no longer below its timeout. A restore needs
-// this, because the cluster that was backed up may have had other bounds.
+// this, because the cluster that was backed up may have had other bounds and defaults.
 func (s *State) ClampSessionTimeouts(settings map[string]string) {
 	for _, b := range sessionBounds {
-		value, set := settings[b.timeout]
-		if !set {
+		value, hasTimeout := settings[b.timeout]
+		_, hasHeartbeat := settings[b.heartbeat]
+		if b.timeout == "" || !hasTimeout && !hasHeartbeat {
 			continue
 		}
+		dependsOnCluster := !hasTimeout || !hasHeartbeat
 		n, valid := parseCount(value, "ms")
 		low, high := b.in(s.ClusterSettings)
 		if clamped := min(max(n, low), high); valid && clamped != n {
-			settings[b.timeout] = fmt.Sprint(clamped)
-			if groupValues(settings).number(b.heartbeat) >= clamped {
-				settings[b.heartbeat] = fmt.Sprint(max(clamped/3, groupTable.lookup(b.heartbeat).min))
-			}
+			settings[b.timeout], dependsOnCluster = fmt.Sprint(clamped), true
+		}
+		if dependsOnCluster && b.timesOut(settings, s.ClusterSettings) {
+			timeout := withGroupDefaults(settings, s.ClusterSettings).number(b.timeout)
+			settings[b.heartbeat] = fmt.Sprint(max(timeout/3, groupTable.lookup(b.heartbeat).min))
 		}
 	}
 }

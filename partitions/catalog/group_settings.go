@@ -78,11 +78,12 @@ func checkGroupSettings(settings map[string]string) error {
 	return nil
 }
 
-// GroupNumber returns the value of an integer setting of a group, and reports whether it is set.
+// GroupNumber returns the value of an integer setting of a group, and reports whether it is set for
+// that group or for the cluster.
 func (s *State) GroupNumber(group, name string) (int64, bool) {
 	v, ok := s.GroupSettings.At(group)[name]
 	if !ok {
-		return 0, false
+		return s.ClusterNumber(GroupDefaultPrefix + name)
 	}
 	return storedNumber(v), true
 }

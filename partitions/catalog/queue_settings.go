@@ -98,6 +98,10 @@ func (t *Topic) AcceptsDeadLetters() bool { return t.Settings[DeadLettersEnable]
 // QueueConfig where speed matters.
 func (s *State) QueueSettings(name string) queues.Config {
 	stored := groupValues(s.GroupSettings.At(name))
+	internal := strings.HasPrefix(name, RedrivePrefix)
+	if !internal {
+		stored = withGroupDefaults(stored, s.ClusterSettings)
+	}
 	c := queues.Config{
 		Name:            name,
 		LockDuration:    stored.duration(QueueLockDuration),
@@ -107,7 +111,7 @@ func (s *State) QueueSettings(name string) queues.Config {
 		ReadCommitted:   stored[QueueIsolationLevel] == "read_committed",
 		KeyOrder:        stored[QueueOrder] == "key",
 		StoreKeys:       s.Level >= QueueKeys,
-		Internal:        strings.HasPrefix(name, RedrivePrefix),
+		Internal:        internal,
 		Backoff:         stored.duration(QueueBackoff),
 		MaxBackoff:      max(stored.duration(QueueBackoff), stored.duration(QueueMaxBackoff)),
 		DeadLetterTopic: id.Topic(stored[QueueDeadLetterTopic]),
@@ -185,7 +189,9 @@ func UpgradeGroupSettings(stored map[string]string, level id.Level) map[string]s
 			delete(settings, name)
 		}
 	}
-	if settings.number(QueueHeartbeatInterval) >= settings.number(QueueSessionTimeout) {
+	// A timeout that depends on the cluster's settings is left to ClampSessionTimeouts.
+	known := level < CoordinatorSettings || settings[QueueSessionTimeout] != ""
+	if known && settings.number(QueueHeartbeatInterval) >= settings.number(QueueSessionTimeout) {
 		delete(settings, QueueHeartbeatInterval)
 	}
 	return settings

@@ -83,7 +83,7 @@ func (s *State) QueueDefaultStart(name string, topic id.TopicID) queues.StartPol
 func (s *State) QueuesOf(topic id.TopicID) []string { return s.queueIndex.readers.At(topic) }
 
 // QueueConfig is a queues.Lookup. It does not allocate, and later states return the same pointer
-// until the queue's group settings are altered.
+// until the queue's group settings or their defaults are altered.
 func (s *State) QueueConfig(q queues.ID) (config *queues.Config, deleted bool) {
 	config = s.queueIndex.configs.At(q)
 	return config, config == nil && q != 0 && q <= s.LastQueue

@@ -56,10 +56,13 @@ type joining struct {
 }
 
 // The first members of a new group start in the same epoch. After each one, the group waits
-// joinPause for another, up to maxJoinPause in total.
+// joinPause for another, up to maxJoinPause in total, unless catalog.InitialRebalanceDelay is set.
 const (
 	joinPause    = 50 * time.Millisecond
 	maxJoinPause = 200 * time.Millisecond
+	// maxInitialDelay is the total with that setting. It is below the time for which brokers keep a
+	// join waiting, or the group might never start.
+	maxInitialDelay = 5 * time.Minute
 )
 
 // resumeClassic takes over a group from an earlier coordinator.

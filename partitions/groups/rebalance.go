@@ -19,7 +19,8 @@ func (c *Coordinator) startJoining(g *activeGroup) {
 	stored := c.machine.Group(g.name)
 	k.joining, k.missing, k.initialDeadline = true, 0, 0
 	if stored == nil || len(stored.Members) == 0 {
-		k.initialDeadline = c.now.Elapsed + maxJoinPause
+		_, total := c.initialDelay()
+		k.initialDeadline = c.now.Elapsed + total
 		c.timers.start(&k.deadline, c.now.Elapsed+joinPause)
 		return
 	}
@@ -97,7 +98,11 @@ func (c *Coordinator) join(g *activeGroup, a *memberSession, req *pendingRequest
 	k.protocolType = q.Type
 	c.renewSession(a)
 	if k.initialDeadline != 0 {
-		c.timers.start(&k.deadline, min(c.now.Elapsed+joinPause, k.initialDeadline))
+		// A client gives up its join soon after its rebalance timeout.
+		timeout := max(time.Duration(a.classic.next.Rebalance)*time.Millisecond, maxJoinPause)
+		k.initialDeadline = min(k.initialDeadline, c.now.Elapsed+timeout)
+		pause, _ := c.initialDelay()
+		c.timers.start(&k.deadline, min(c.now.Elapsed+pause, k.initialDeadline))
 	}
 	c.proceed(g)
 }

@@ -9,7 +9,7 @@ import (
 // A group's settings are in the catalog. The session timeout and the heartbeat interval apply to
 // consumers with group.protocol=consumer, from their next heartbeat on. Other members choose their own.
 
-// setting returns a duration that is set for a group, or else fallback.
+// setting returns a duration that is set for a group or for all groups, or else fallback.
 func (c *Coordinator) setting(group, name string, fallback time.Duration) time.Duration {
 	if c.topics != nil {
 		if millis, set := c.topics.GroupNumber(group, name); set {
@@ -17,6 +17,14 @@ func (c *Coordinator) setting(group, name string, fallback time.Duration) time.D
 		}
 	}
 	return fallback
+}
+
+// initialDelay returns how long an empty classic group waits for one more member, and for all.
+func (c *Coordinator) initialDelay() (pause, total time.Duration) {
+	if delay, set := c.topics.ClusterDuration(catalog.InitialRebalanceDelay); set {
+		return delay, maxInitialDelay
+	}
+	return joinPause, maxJoinPause
 }
 
 // sessionTimeout returns the session timeout of incremental members, in milliseconds.

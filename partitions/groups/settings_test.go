@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -83,6 +84,54 @@ func TestSessionTimeoutBoundsSettings(t *testing.T) {
 		expect(t, kind.String(), h.answers[h.sendJoin(kind.String(), kind)].Refused(), nil)
 		if got := h.machine.Group(kind.String()).Members[0].Session; got != want {
 			t.Errorf("%v: got a session timeout of %d ms, want %d", kind, got, want)
+		}
+	}
+}
+
+func TestInitialRebalanceDelay(t *testing.T) {
+	for _, c := range []struct {
+		delay   string
+		members int           // that join 2 s apart, with a rebalance timeout of 60 s
+		wait    time.Duration // after the last one
+	}{{"3000", 3, 3 * time.Second}, {"3000", 30, 2 * time.Second}, {"2147483647", 1, time.Minute}} {
+		h := newHost(t, Limits{})
+		h.configureCluster(map[string]string{catalog.InitialRebalanceDelay: c.delay})
+		var joins []partitions.Request
+		for range c.members {
+			h.pass(2 * time.Second)
+			joins = append(joins, h.send(joinRequest(h.name(), "range")))
+		}
+		if h.pass(c.wait - 100*time.Millisecond); h.answers[joins[0]] != nil {
+			t.Fatalf("%+v: the group started early", c)
+		}
+		h.pass(200 * time.Millisecond)
+		var members []string
+		for _, n := range joins {
+			a := answer[*ClassicJoined](h, n)
+			if members = append(members, a.Member); a.Err != nil || a.Epoch != 1 {
+				t.Fatalf("%+v: %+v", c, a)
+			}
+		}
+		h.begin(append([]string{h.name()}, members...)...) // later rebalances do not wait
+	}
+}
+
+func TestClusterDefaultsOfGroups(t *testing.T) {
+	h, s := newHost(t, Limits{}), atNewestLevel("t:2")
+	s.ClusterSettings = map[string]string{
+		"group.consumer.session.timeout.ms": "60000", "group.consumer.heartbeat.interval.ms": "7000",
+		"group.share.session.timeout.ms": "70000", "group.share.heartbeat.interval.ms": "8000",
+	}
+	s.GroupSettings = s.GroupSettings.With("own", map[string]string{catalog.GroupSessionTimeout: "50000"})
+	h.c.Know(s)
+	for _, c := range []struct {
+		group          string
+		kind           Kind
+		session, every int32
+	}{{"consumer", Heartbeat, 60_000, 7000}, {"share", Share, 70_000, 8000}, {"own", Heartbeat, 50_000, 7000}} {
+		a := answer[*Beaten](h, h.sendJoin(c.group, c.kind))
+		if session := h.machine.Group(c.group).Members[0].Session; session != c.session || a.Every != c.every {
+			t.Errorf("%+v: got a session timeout of %d ms and %+v", c, session, a)
 		}
 	}
 }

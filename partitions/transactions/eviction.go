@@ -18,7 +18,7 @@ import (
 // them in this order, and within each class the longest idle first:
 //
 //  1. Ids that never began a transaction, and are idle for startupTime.
-//  2. Ids that are idle for evictableAfter.
+//  2. Ids that are idle for evictableAfter, and for longer than their transaction timeout.
 //  3. The other ids that never began a transaction. Their producers may be about to begin one. If
 //     they came first, producers that start together would evict each other.
 //
@@ -110,7 +110,7 @@ func (c *Coordinator) evictable() []*record {
 			unused = append(unused, r)
 		case !began:
 			starting = append(starting, r)
-		case idleFor(r) > evictableAfter:
+		case idleFor(r) > evictableAfter && !r.awaitsProducer(idleFor(r)):
 			old = append(old, r)
 		}
 	}
@@ -126,6 +126,13 @@ func (c *Coordinator) evictable() []*record {
 		}
 	}
 	return slices.Concat(unused, old, starting)
+}
+
+// awaitsProducer reports whether an id with a timeout above MaxTimeout is still needed. A job that is
+// down for that long repeats its last commit when it resumes. The margin is that of evictableAfter.
+func (r *record) awaitsProducer(idleFor time.Duration) bool {
+	extra := millis(r.timeoutMillis) - MaxTimeout
+	return extra > 0 && idleFor <= evictableAfter+extra
 }
 
 // evict removes an idle transactional id before it expires, unless it was used after the given

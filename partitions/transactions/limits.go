@@ -11,7 +11,7 @@ import (
 
 // Fixed limits.
 const (
-	// MaxTimeout is the longest transaction timeout. It is Flink's default.
+	// MaxTimeout is the default of catalog.TransactionMaxTimeout. It is Flink's default timeout.
 	MaxTimeout = time.Hour
 	// MaxIDBytes limits the length of a transactional id.
 	MaxIDBytes = 1024
@@ -43,12 +43,12 @@ func (l Limits) orDefaults() Limits {
 	return l
 }
 
-// expiry returns how long an unused id is kept.
-func (c *Coordinator) expiry() time.Duration {
+// expiry returns how long an unused id is kept, and reports whether the cluster sets that.
+func (c *Coordinator) expiry() (time.Duration, bool) {
 	if d, set := c.catalog.ClusterDuration(catalog.TransactionalIDExpiration); set {
-		return d
+		return d, true
 	}
-	return c.limits.Expiry
+	return c.limits.Expiry, false
 }
 
 // CheckID returns ErrInvalidID unless a transactional id has 1 to MaxIDBytes bytes.
@@ -62,9 +62,10 @@ func CheckID(transactionalID string) error {
 // admit checks an Init against the limits. Commands in flight can exceed Limits.IDs by at most
 // Limits.Waiting.
 func (c *Coordinator) admit(q *Init) error {
-	if q.TimeoutMillis <= 0 || millis(q.TimeoutMillis) > MaxTimeout {
-		return fmt.Errorf("transaction.timeout.ms is %d, but must be from 1 to %d: %w",
-			q.TimeoutMillis, MaxTimeout.Milliseconds(), ErrInvalidTimeout)
+	longest, _ := c.catalog.ClusterDuration(catalog.TransactionMaxTimeout)
+	if q.TimeoutMillis <= 0 || millis(q.TimeoutMillis) > longest {
+		return fmt.Errorf("transaction.timeout.ms is %d, but must be from 1 to %d (the cluster setting %s): %w",
+			q.TimeoutMillis, longest.Milliseconds(), catalog.TransactionMaxTimeout, ErrInvalidTimeout)
 	}
 	if c.machine.records[q.ID] != nil {
 		return nil

@@ -89,12 +89,13 @@ func (c *Coordinator) expireIDs() {
 	if t.clockSuspect || c.now.Elapsed < t.nextExpiry {
 		return
 	}
-	expiry := c.expiry()
+	expiry, set := c.expiry()
 	t.nextExpiry = c.now.Elapsed + min(expiryInterval, max(expiry, searchPause))
 	var unused []string
 	for name, r := range c.machine.records { // any order: sorted below
 		idleFor := millis(c.now.Time - r.updated)
-		if r.idle() && (idleFor >= expiry || idleFor >= TemporaryExpiry && temporary(name)) {
+		expired := idleFor >= expiry && (set || !r.awaitsProducer(idleFor))
+		if r.idle() && (expired || idleFor >= TemporaryExpiry && temporary(name)) {
 			unused = append(unused, name)
 		}
 	}

@@ -177,3 +177,26 @@ func TestQueueFormat(t *testing.T) {
 		wantError(t, err, `queue "q"`)
 	}
 }
+
+func TestRestoredQueuesKeepTheirDefaults(t *testing.T) {
+	t.Parallel()
+	const limit = "share.delivery.count.limit"
+	ctx, dir := t.Context(), t.TempDir()
+	from := troupetest.Start(t, troupetest.WithTopic("jobs", 1)).Client(t)
+	must(from.ClusterSettings(ctx, settings{"group." + limit: "50"}, nil))
+	must(from.CreateQueue(ctx, "own", []string{"jobs"}, settings{limit: "7"}))
+	check(from.RestoreQueue(ctx, "plain", []string{"jobs"}))
+	check(from.RestoreQueue(ctx, "shared", []string{"jobs"}))
+	create(t, from, dir)
+	empty, used := troupetest.Start(t).Client(t), troupetest.Start(t, troupetest.WithTopic("other", 1)).Client(t)
+	check(used.RestoreQueue(ctx, "shared", []string{"other"}))
+	for to, want := range map[*client.Client][]string{empty: {"7/", "/50", "/50"}, used: {"7/", "50/", "/5"}} {
+		must(restore(ctx, to, dir, RestoreOptions{}))
+		var got []string
+		for _, name := range []string{"own", "plain", "shared"} {
+			q := must(to.DescribeQueue(ctx, name))
+			got = append(got, q.Settings[limit]+"/"+q.Defaults[limit])
+		}
+		wantEqual(t, got, want)
+	}
+}

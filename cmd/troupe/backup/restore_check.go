@@ -22,6 +22,9 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 	}
 	err := r.checkTiering()
 	if err == nil {
+		err = r.keepQueueDefaults(ctx)
+	}
+	if err == nil {
 		err = r.checkReaders(ctx)
 	}
 	if err == nil {

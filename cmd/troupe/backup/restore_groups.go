@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // groups returns the groups to restore, with the offsets to commit for them.
@@ -49,6 +50,38 @@ func (r *restoration) groups() (all []Group) {
 		}
 	}
 	return all
+}
+
+// keepQueueDefaults gives new queues the defaults of the backup's cluster as their own settings, where
+// this cluster's will differ. Under a lower delivery limit or a shorter lock, they could skip records.
+func (r *restoration) keepQueueDefaults(ctx context.Context) error {
+	after := map[string]string{}
+	maps.Copy(after, r.target.Settings)
+	maps.Copy(after, r.settings)
+	overrides, queues := catalog.QueueOverrides(r.manifest.Settings, after), r.queues()
+	if len(overrides) == 0 || len(queues) == 0 {
+		return nil
+	}
+	_, existing, err := r.listReaders(ctx)
+	if err != nil {
+		return err
+	}
+	groups := slices.Clone(r.manifest.Groups)
+	for _, q := range queues {
+		if _, exists := existing[q.Name]; exists || q.internal() {
+			continue
+		}
+		i := slices.IndexFunc(groups, func(g Group) bool { return g.Name == q.Name })
+		if i < 0 {
+			i, groups = len(groups), append(groups, Group{Name: q.Name})
+		}
+		settings := maps.Clone(overrides)
+		maps.Copy(settings, groups[i].Settings)
+		groups[i].Settings = settings
+	}
+	adjusted := *r.manifest
+	adjusted.Groups, r.manifest = groups, &adjusted
+	return nil
 }
 
 // restoreGroup stores the settings and offsets that a group does not have in the cluster.

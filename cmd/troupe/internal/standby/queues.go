@@ -52,6 +52,10 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	if err != nil {
 		return err
 	}
+	overrides, err := p.queueOverrides(ctx)
+	if err != nil {
+		return err
+	}
 	c := queueCopier{p, mirrored}
 	for name, q := range targets {
 		if !slices.Contains(p.ExcludeGroups, name) {
@@ -65,10 +69,37 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
 				"pass --exclude-group", name, catalog.Interoperability)
 		default:
+			settings := maps.Clone(overrides)
+			maps.Copy(settings, q.Settings)
+			q.Settings = settings
 			err = cmp.Or(err, c.copy(ctx, q, targets[name]))
 		}
 	}
 	return err
+}
+
+// queueOverrides returns the source's defaults for queues where the target's differ. Under a lower
+// delivery limit or a shorter lock, a queue could skip records after a failover.
+func (p *Pass) queueOverrides(ctx context.Context) (map[string]string, error) {
+	source, err := clusterSettings(ctx, p.Source)
+	if err != nil {
+		return nil, sourceError(err)
+	}
+	target, err := clusterSettings(ctx, p.Target)
+	return catalog.QueueOverrides(source, target), err
+}
+
+// clusterSettings falls back to the costlier export for an administrator without describe-configs.
+func clusterSettings(ctx context.Context, c *client.Client) (map[string]string, error) {
+	settings, err := c.ClusterSettings(ctx, nil, nil)
+	if !errors.Is(err, protocol.CodeNotAuthorized) {
+		return settings, err
+	}
+	all, err := c.ExportMetadata(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	return all.Settings, nil
 }
 
 type queueCopier struct {
