@@ -88,7 +88,9 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	if p.exports, err = m.exportTopics(ctx, p.topics); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{p.planTopics, p.planLimits, p.planGroups, p.planAccess, p.planQuotas} {
+	for _, step := range []func(context.Context) error{
+		p.planTopics, p.planLimits, p.planGroups, p.planSettings, p.planAccess, p.planQuotas,
+	} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
