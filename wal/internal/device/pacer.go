@@ -118,20 +118,26 @@ func (p *Pacer) Active() bool {
 		(p.committing.Load() < overloadBytes || p.peakTicks.Load() < overloadTicks)
 }
 
-// Request waits until n more bytes may be in flight, and calls do. A request above the limit runs alone.
+// Request waits until n more bytes may be in flight, and calls do. A request counts as at most
+// requestBytes, however large it is.
 func (p *Pacer) Request(n int64, do func() error) error {
-	n = min(n>>p.doublings.Load(), BulkBytes)
+	doublings := p.doublings.Load()
+	n = min(n, requestBytes(doublings)) >> doublings
 	p.used.Add(n)
 	p.acquire(n)
 	defer p.release(n)
 	return do()
 }
 
+// requestBytes returns the size of one request. Every window but the smallest holds two, so that the
+// device has work while a caller copies bytes or waits for a CPU.
+func requestBytes(doublings int32) int64 { return BulkBytes << max(doublings-1, 0) }
+
 func (p *Pacer) acquire(n int64) {
 	p.turn <- struct{}{}
 	p.room.L.Lock()
 	defer p.room.L.Unlock()
-	for p.inFlight+n > BulkBytes || p.priority > 0 && p.yields < maxYields && p.doublings.Load() == 0 {
+	for p.inFlight+n > BulkBytes || p.priority > 0 && p.yields < maxYields && p.doublings.Load() <= 1 {
 		p.room.Wait()
 	}
 	p.inFlight, p.yields = p.inFlight+n, 0
@@ -151,7 +157,7 @@ func (p *Pacer) transfer(n int64, do func(from, to int64) error) error {
 		if !p.Active() {
 			return do(from, n)
 		}
-		to = min(from+BulkBytes<<p.doublings.Load(), n)
+		to = min(from+requestBytes(p.doublings.Load()), n)
 		if err := p.Request(to-from, func() error { return do(from, to) }); err != nil {
 			return err
 		}

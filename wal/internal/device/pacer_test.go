@@ -48,6 +48,23 @@ func TestPacerLimitsBytesInFlight(t *testing.T) {
 	}
 }
 
+func TestGrownWindowOverlapsLargeRequests(t *testing.T) {
+	for doublings, want := range []int32{1, 2, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			p, device := NewPacer(), make(chan error)
+			defer close(device)
+			p.doublings.Store(int32(doublings))
+			var running atomic.Int32
+			for range 3 {
+				go p.Request(4*BulkBytes, func() error { running.Add(1); return <-device })
+			}
+			if synctest.Wait(); running.Load() != want {
+				t.Errorf("%d doublings: %d requests run, want %d", doublings, running.Load(), want)
+			}
+		})
+	}
+}
+
 func TestPacedWorkYieldsButDoesNotStarve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPacer()
@@ -84,12 +101,25 @@ func TestOnlyAWindowThatIsUsedGrows(t *testing.T) {
 	}
 }
 
+func TestWindowRestsAfterReachingABandwidthLimit(t *testing.T) {
+	var w pacerWindow
+	slow := 0
+	for range 1000 {
+		slow += w.doublings
+		w.tick(time.Duration(1+4*w.doublings)*time.Millisecond, true)
+	}
+	if slow > 100 {
+		t.Errorf("writes were slow in %d of 1000 ticks", slow)
+	}
+}
+
 func TestPacerWindowFitsTheDevice(t *testing.T) {
 	for _, c := range []struct {
 		latency       time.Duration
 		mbps, wantKiB int
 	}{
 		{time.Millisecond, 125, 256},
+		{time.Millisecond, 200, 512},
 		{4 * time.Millisecond, 500, 2048},
 		{100 * time.Microsecond, 3000, 4096},
 	} {

@@ -7,8 +7,12 @@ const (
 	maxDoublings = 5
 	// fastLatency is a write latency that is always acceptable.
 	fastLatency = 1500 * time.Microsecond
+	// overlapLatency is acceptable for the first doubling, without which the device is idle between two
+	// requests. It is just too short for two requests to a small cloud volume, which one keeps busy.
+	overlapLatency = 4 * time.Millisecond
 	// On a slower device, trying a larger window delays commits for a tick, so only long work does it:
 	// first after probeTicks, and then stepTicks after a success or retryTicks after a failure.
+	// Any device waits stepTicks after a failure: a volume at its bandwidth limit is fast just below it.
 	probeTicks = 60
 	stepTicks  = 10
 	retryTicks = 240
@@ -21,7 +25,14 @@ const (
 type pacerWindow struct {
 	doublings int
 	reference time.Duration // the moving average of the write latency with the smallest window
-	holdTicks int           // until it may grow if twice the latency would not be fast
+	holdTicks int           // until it may grow if twice the latency would not be acceptable
+}
+
+func acceptableLatency(doublings int) time.Duration {
+	if doublings == 1 {
+		return overlapLatency
+	}
+	return fastLatency
 }
 
 // tick takes the mean write latency since the last tick, and whether paced I/O has used the window.
@@ -32,9 +43,9 @@ func (w *pacerWindow) tick(latency time.Duration, used bool) {
 	switch {
 	case !used:
 		w.doublings, w.holdTicks = max(w.doublings-1, 0), probeTicks
-	case w.doublings > 0 && latency > max(fastLatency, w.reference+w.reference/4):
+	case w.doublings > 0 && latency > max(acceptableLatency(w.doublings), w.reference+w.reference/4):
 		w.doublings, w.holdTicks = w.doublings-1, retryTicks
-	case w.holdTicks > 0 && 2*latency > fastLatency:
+	case w.holdTicks > retryTicks-stepTicks, w.holdTicks > 0 && 2*latency > acceptableLatency(w.doublings+1):
 		w.holdTicks--
 	default:
 		w.doublings, w.holdTicks = min(w.doublings+1, maxDoublings), stepTicks
