@@ -34,3 +34,20 @@ func TestBalanceLeavesWhatWasAssignedByHand(t *testing.T) {
 		}
 	}
 }
+
+func TestAssignmentToANewBrokerSurvivesItsRegistration(t *testing.T) {
+	w := newModelCluster(t, 1, 2, 3)
+	w.settle()
+	w.create("t", 1, map[string]string{"replicas": "3"})
+	at, nodes := id.Partition{Topic: catalog.FirstUserTopic}, []id.Node{2, 3, 4}
+	w.bringUp(4)
+	if r := w.apply(catalog.Assign{Partition: at, Nodes: nodes, If: catalog.AnyVersion}); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	w.arrive()
+	w.cutLink(4) // so that the planner cannot register it yet
+	w.settle()
+	if a, _ := w.fold.State().Assignment(at); !slices.Equal(nodesOf(a.Replicas), nodes) {
+		t.Errorf("the partition was assigned to %v, and is on %v", nodes, nodesOf(a.Replicas))
+	}
+}

@@ -44,6 +44,12 @@ func (in *Input) alive(n id.Node) bool {
 	return found && m.Alive
 }
 
+// awaitsRegistration reports whether a replica is on a broker that has just joined. Placement does not
+// know that broker yet, and would move the replica away.
+func (in *Input) awaitsRegistration(r partitions.Placed) bool {
+	return in.State.Nodes[r.Node] == nil && (in.alive(r.Node) || in.Linked(r.Node))
+}
+
 // awayFor reports whether a node has been away for at least the given time.
 func (in *Input) awayFor(n id.Node, after time.Duration) bool {
 	duration, away := in.Away[n]

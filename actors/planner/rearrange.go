@@ -90,7 +90,8 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 	for at, a := range in.assignments {
 		moving = moving || a.Moving()
 		one := in.describe(at, a)
-		one.Busy = a.Moving() || len(dead) > 0 && !in.expendable(a, replaced(a, dead))
+		one.Busy = a.Moving() || slices.ContainsFunc(a.Replicas, in.awaitsRegistration) ||
+			len(dead) > 0 && !in.expendable(a, replaced(a, dead))
 		if !one.Busy {
 			one.Replicas = p.wanted(in, at, a, brokers)
 		}
