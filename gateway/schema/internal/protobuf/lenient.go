@@ -20,11 +20,13 @@ import (
 // maxMissingImports limits the imports without a reference, each of which is compiled as a file.
 const maxMissingImports = 100
 
-// lenientCompiler accepts four things that protoc refuses, and that clients of Confluent's registry
+// lenientCompiler accepts five things that protoc refuses, and that clients of Confluent's registry
 // rely on:
 //
 //   - A built-in type or option that is used without its import. The import is added.
 //   - An import without a reference, if none of its types is used. It stands for an empty file.
+//   - A type from a reference that does not have its import's name. An import with the reference's
+//     name is added, by which clients find it.
 //   - An unknown option. It stays uninterpreted.
 //   - A name whose first part is shadowed, as confluent.field_meta is in the package io.confluent.
 //     It is qualified.
@@ -34,6 +36,8 @@ type lenientCompiler struct {
 	// declared has the paths of the files that declare each message, enum and extension.
 	declared map[protoreflect.FullName][]string
 	missing  []string
+	// referenced is like declared, for all references. It is built on first use.
+	referenced map[protoreflect.FullName][]string
 }
 
 func (imports importSet) compileLeniently(root *source) (linker.Result, error) {
@@ -112,10 +116,25 @@ func (c *lenientCompiler) add(path string, f *source) error {
 		*name, err = "."+full, cmp.Or(err, c.require(builtin))
 		return true
 	}
+	resolveType := func(scope protoreflect.FullName, name *string) {
+		if name == nil || resolve(scope, name) || err != nil {
+			return
+		}
+		var reference string
+		if reference, err = c.findMisnamed(scope, *name); reference != "" && !visible[reference] {
+			file.Dependency, err = append(file.Dependency, reference), c.require(reference)
+			c.reveal(reference, visible)
+			resolve(scope, name)
+		}
+	}
 	for _, e := range elementsOf(file) {
-		if field, ok := e.Interface().(*descriptorpb.FieldDescriptorProto); ok {
-			resolve(e.scope, field.TypeName)
-			resolve(e.scope, field.Extendee)
+		switch d := e.Interface().(type) {
+		case *descriptorpb.FieldDescriptorProto:
+			resolveType(e.scope, d.TypeName)
+			resolveType(e.scope, d.Extendee)
+		case *descriptorpb.MethodDescriptorProto:
+			resolveType(e.scope, d.InputType)
+			resolveType(e.scope, d.OutputType)
 		}
 		f.unknown = append(f.unknown, e.takeUnknownOptions(resolve, f.parsed))
 	}
