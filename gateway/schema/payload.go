@@ -55,3 +55,7 @@ func (s *Schema) MessageOf(payload []byte) string {
 	}
 	return ""
 }
+
+// StandardTimestamp converts the timestamps that Encode accepts, such as "2024-02-29 13:45:00+01", to
+// the form of RFC 3339. It does not add a missing time zone, and returns any other text unchanged.
+func StandardTimestamp(text string) string { return format.StandardTimestamp(text) }

@@ -89,7 +89,7 @@ func parseTimeOfDay(text string, now time.Time) (time.Time, bool) {
 
 // isoDate matches ISO 8601 and its common variants: a date with an optional time of day and zone.
 var isoDate = regexp.MustCompile(
-	`^(\d{4}-\d\d-\d\d)(?:(?:[Tt]| +)(\d?\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|z|UTC|GMT|[+-]\d\d:?\d\d)?)?$`)
+	`^(\d{4}-\d\d-\d\d)(?:(?:[Tt]| +)(\d?\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$`)
 
 // parseDate parses text that matches isoDate.
 func parseDate(text string, now time.Time) (time.Time, bool) {
@@ -105,7 +105,7 @@ func parseDate(text string, now time.Time) (time.Time, bool) {
 	case "Z", "z", "UTC", "GMT":
 		location, zone = time.UTC, ""
 	default:
-		layout += "-0700"
+		layout += "-0700"[:len(zone)]
 	}
 	t, err := time.ParseInLocation(layout, day+" "+minute+second+zone, location)
 	return t, err == nil

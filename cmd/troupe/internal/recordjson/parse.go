@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"troupe/gateway/client"
+	"troupe/gateway/schema"
 )
 
 // Parsed is the record that a line describes.
@@ -150,7 +151,8 @@ func fieldBytes(name string, raw json.RawMessage, coded *string) ([]byte, error)
 	return []byte(text), err
 }
 
-// parseTime parses an RFC 3339 time, or milliseconds since 1970. It returns the zero time for null.
+// parseTime parses a time with a zone, as in RFC 3339 or SQL, or milliseconds since 1970. It returns
+// the zero time for null.
 func parseTime(raw json.RawMessage) (time.Time, error) {
 	if isNull(raw) {
 		return time.Time{}, nil
@@ -165,11 +167,11 @@ func parseTime(raw json.RawMessage) (time.Time, error) {
 	digits, rest, _ := strings.Cut(text, "-")
 	if year, err := strconv.Atoi(digits); err == nil && len(digits) >= 4 && len(digits) <= 9 {
 		near := 2000 + year%400
-		t, err := time.Parse(time.RFC3339, fmt.Sprintf("%d-%s", near, rest))
+		t, err := time.Parse(time.RFC3339, schema.StandardTimestamp(fmt.Sprintf("%d-%s", near, rest)))
 		if t = t.UTC().AddDate(year-near, 0, 0); err == nil && !t.Before(time.UnixMilli(-1)) {
 			return t, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf(`invalid "time" %.40s: must be a time from 1970 on, such as "2015-05-17T10:05:03Z", `+
-		"or milliseconds since 1970", raw)
+	return time.Time{}, fmt.Errorf(`invalid "time" %.40s: must be a time from 1970 on with a zone, `+
+		`such as "2015-05-17T10:05:03Z", or milliseconds since 1970`, raw)
 }

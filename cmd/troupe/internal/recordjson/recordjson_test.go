@@ -95,3 +95,16 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// TestSQLTimes parses the forms that a schema's timestamps can have. A zone is never guessed.
+func TestSQLTimes(t *testing.T) {
+	for clock, valid := range map[string]bool{
+		" 10:05:03Z": true, "T10:05:03+0000": true, " 12:05:03+02": true, " 10:05:03.000 UTC": true,
+		"t10:05:03z": true, " 04:35:03 -0530": true, " 10:05:03": false, " 10:05:03 CET": false, "": false,
+	} {
+		got, err := Parse([]byte(`{"value":"v","time":"2015-05-17` + clock + `"}`))
+		if (err == nil) != valid || valid && got.Time.Unix() != 1431857103 {
+			t.Errorf("%q: got %v and %v", clock, got.Time, err)
+		}
+	}
+}
