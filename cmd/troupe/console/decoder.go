@@ -200,36 +200,6 @@ func (r *decodedRecord) part(part schemaclient.Part) *decodedPart {
 	return &r.parts[part]
 }
 
-// matches reports whether the record matches all conditions. It decodes only what they compare.
-func (r *decodedRecord) matches(conditions []condition) bool {
-	compared := *r.Record
-	for _, c := range conditions {
-		switch c.Field[0] {
-		case 'k':
-			compared.Key = r.comparable(schemaclient.Key)
-		case 'v':
-			compared.Value = r.comparable(schemaclient.Value)
-		}
-		if !c.matches(&compared) {
-			return false
-		}
-	}
-	return true
-}
-
-// comparable returns what filters see of a key or value. A decoded string loses its quotes, as a
-// field's does.
-func (r *decodedRecord) comparable(part schemaclient.Part) []byte {
-	switch text := r.part(part).JSON; {
-	case len(text) == 0:
-		return dataOf(r.Record, part)
-	case text[0] == '"':
-		return append([]byte{}, unquote(text)...)
-	default:
-		return text
-	}
-}
-
 // decodeRecord decodes the key and value of a page's only record.
 func (v *visit) decodeRecord(stored *batch.Record) *decodedRecord {
 	r, d := &decodedRecord{Record: stored}, v.newDecoder()

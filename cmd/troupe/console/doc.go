@@ -6,8 +6,8 @@
 // The console is a client of the broker that it runs in. Each page sends its requests through a
 // gateway.Session, so it gets the same permissions and errors as any other client. Pages are
 // rendered by html/template and work without JavaScript; the script only refreshes them. Data from
-// the cluster is never treated as markup or code: there is no template.HTML, query language or
-// interpreter.
+// the cluster is never treated as markup or code: there is no template.HTML, and filters only
+// compare.
 //
 // Start reading at console.go (the routes), then page.go (how a page is served and refreshed),
 // conversation.go (requests to the broker) and search.go (how records are found without slowing

@@ -86,7 +86,7 @@ func (v *visit) sendFetched(s *search, at int, p *protocol.FetchedPartition) (in
 	if left > 0 {
 		err = v.sendFragment("omitted", omission{one.Partition, left})
 	}
-	if err == nil && !noted && s.decoder.undecoded.Count > 0 && len(s.conditions) > 0 { // a filter may hide them
+	if err == nil && !noted && s.decoder.undecoded.Count > 0 && s.filter != nil { // a filter may hide them
 		err = v.sendFragment("tail-undecoded", s.decoder.undecoded)
 	}
 	if err == nil && len(rows) > 0 {
@@ -101,7 +101,7 @@ func (s *search) unpack(ctx context.Context, one *offsetRange, p *protocol.Fetch
 		return nil, 0, err
 	}
 	defer s.pace.end(ctx)
-	s.decoder.beginFetch()
+	s.beginFetch(ctx)
 	met := s.matched
 	for _, b := range p.Batches {
 		if _, _, err := s.scanBatch(ctx, b, one.Partition, one.From, p.HighWatermark, maxFollowLag, &rows); err != nil {

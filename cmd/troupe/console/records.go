@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/internal/position"
+	"troupe/cmd/troupe/internal/recordfilter"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -22,12 +23,17 @@ type recordsPage struct {
 	Partitions                   []int32
 	Partition, From, Until, Sort string
 	Conditions                   []condition // plus an empty one to fill in
+	Expression                   string
 	Operators                    []operator
 	Follows                      bool
-	Searches                     bool // there are conditions
 	MayWrite                     bool
 	Decodes                      bool     // the registry may have schemas
 	Blocked                      *heldRow // the oldest transaction that hides records of the chosen partitions, or nil
+
+	// The parsed form, if it is valid.
+	valid       bool
+	from, until position.Position
+	filter      *recordfilter.Filter // may be nil
 }
 
 // searchFooter is the summary below the records.
@@ -107,9 +113,8 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 	s.mayWrite, s.decoder, p.Decodes = p.MayWrite, v.newDecoder(), v.checkRegistry() == nil
 	v.registry.turn = s.pace // the search decodes only during its turn
 	s.sparse = compactionOf(t) != nil || v.usesTransactions()
-	s.conditions, err = readConditions(query)
-	p.Conditions, p.Searches = append(slices.Clone(s.conditions), condition{Field: "value"})[:min(len(s.conditions)+1, maxConditions)], len(s.conditions) > 0
-	if err == nil {
+	if err = p.parse(query, time.Now()); err == nil {
+		s.filter = p.filter
 		failures, err = v.resolveRanges(s, p, query.Get("left"))
 	}
 	if err == nil && p.Follows && len(s.left) > maxPartitionsPerRequest {
@@ -120,46 +125,26 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 	if err != nil && !v.setFormError(err) {
 		return nil, nil, nil, err
 	}
+	p.valid = err == nil
 	return p, s, failures, nil
 }
 
-// command returns the closest equivalent troupe command.
-func (p *recordsPage) command() string {
-	words := []string{"consume", shell(p.Topic)}
-	if p.Partition != "" {
-		words = append(words, "--partition", shell(p.Partition))
+// parse reads the form's filter and range.
+func (p *recordsPage) parse(query url.Values, now time.Time) (err error) {
+	conditions := readConditions(query)
+	p.Conditions = append(conditions, condition{Field: "value"})[:min(len(conditions)+1, maxConditions)]
+	p.Expression = strings.TrimSpace(query.Get("filter"))
+	if p.filter, err = buildFilter(conditions, p.Expression); err != nil {
+		return err
 	}
-	switch {
-	case p.Follows:
-		words = append(words, "--from end")
-	default:
-		words = append(words, "--from", shell(cmp.Or(strings.TrimSpace(p.From), "start")), "--until end")
+	if p.Follows {
+		p.from.Kind, p.until.Kind = position.End, position.End
+		return nil
 	}
-	if p.Decodes {
-		words = append(words, "--decode")
+	if p.from, err = parsePosition(p.From, position.Start, now); err == nil {
+		p.until, err = parsePosition(p.Until, position.End, now)
 	}
-	return strings.Join(words, " ")
-}
-
-// readConditions parses the repeated query parameters field, is and what. It skips a condition that
-// lacks a required value, which is the form's empty row.
-func readConditions(query url.Values) ([]condition, error) {
-	var all []condition
-	fields, compared, values := query["field"], query["is"], query["what"]
-	for i := range min(len(fields), len(compared), len(values)) {
-		c := condition{strings.TrimSpace(fields[i]), compared[i], values[i]}
-		if c.Field == "" || c.Value == "" && c.Operator != "there" && c.Operator != "away" {
-			continue
-		}
-		if err := c.check(); err != nil {
-			return all, err
-		}
-		all = append(all, c)
-	}
-	if len(all) > maxConditions {
-		return all[:maxConditions], &formError{fmt.Sprintf("too many filters: the limit is %d", maxConditions)}
-	}
-	return all, nil
+	return err
 }
 
 // resolveRanges determines the offsets to read in each partition. It returns an error message for
@@ -167,14 +152,6 @@ func readConditions(query url.Values) ([]condition, error) {
 func (v *visit) resolveRanges(s *search, p *recordsPage, left string) (failures []string, err error) {
 	if left != "" {
 		s.left, err = readLeft(left)
-		return nil, err
-	}
-	from, err := parsePosition(p.From, position.Start, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	until, err := parsePosition(p.Until, position.End, time.Now())
-	if err != nil {
 		return nil, err
 	}
 	numbers := p.Partitions
@@ -185,11 +162,11 @@ func (v *visit) resolveRanges(s *search, p *recordsPage, left string) (failures 
 		}
 		numbers = []int32{n}
 	}
-	begins, err := v.offsets(p.Topic, numbers, from)
+	begins, err := v.offsets(p.Topic, numbers, p.from)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := v.offsets(p.Topic, numbers, until)
+	ends, err := v.offsets(p.Topic, numbers, p.until)
 	if err != nil {
 		return nil, err
 	}
@@ -199,6 +176,11 @@ func (v *visit) resolveRanges(s *search, p *recordsPage, left string) (failures 
 			continue
 		}
 		s.left = append(s.left, offsetRange{Partition: number, From: begins[i].Offset, Until: max(begins[i].Offset, ends[i].Offset)})
+	}
+	if p.from.Kind == position.Offset && len(failures) == 0 { // the CLI refuses an offset that is out of range
+		byStart := func(a, b offsetRange) int { return cmp.Compare(a.From, b.From) }
+		lowest, highest := slices.MinFunc(s.left, byStart).From, slices.MaxFunc(s.left, byStart).From
+		p.from.Offset = min(max(p.from.Offset, lowest), highest)
 	}
 	return failures, nil
 }
@@ -239,7 +221,7 @@ func (v *visit) find(s *search, failures []string) error {
 	defer cancel()
 	total, found, why := s.total(), 0, ""
 	var err error
-	if len(s.conditions) == 0 {
+	if s.filter == nil {
 		var rows []*row
 		if rows, err = s.first(ctx, v.conversation, recordsShown); err == nil {
 			found, err = len(rows), v.sendFragment("rows", rows)
@@ -253,7 +235,7 @@ func (v *visit) find(s *search, failures []string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		why, err = "time", nil
 	}
-	end := &searchFooter{Found: found, Read: s.read, Left: s.total(), Searched: len(s.conditions) > 0, Why: why, Newest: s.newest, Sparse: s.sparse, Errors: slices.Concat(failures, s.damaged)}
+	end := &searchFooter{Found: found, Read: s.read, Left: s.total(), Searched: s.filter != nil, Why: why, Newest: s.newest, Sparse: s.sparse, Errors: slices.Concat(failures, s.damaged)}
 	end.Undecoded = s.decoder.undecoded
 	if err != nil {
 		end.Errors = append(end.Errors, err.Error())
@@ -266,7 +248,7 @@ func (v *visit) find(s *search, failures []string) error {
 	return v.sendFragment("records-end", end)
 }
 
-// filter runs a search with conditions. It reads one window of each partition in turn, and reports
+// filter runs a search with a filter. It reads one window of each partition in turn, and reports
 // progress periodically.
 func (v *visit) filter(ctx context.Context, s *search, total int64) (found int, why string, err error) {
 	lastProgress := time.Now()

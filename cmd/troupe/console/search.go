@@ -9,32 +9,33 @@ import (
 	"strconv"
 	"strings"
 
+	"troupe/cmd/troupe/internal/recordfilter"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
-// search scans offset ranges of a topic's partitions for records that match its conditions. It
+// search scans offset ranges of a topic's partitions for records that match its filter. It
 // fetches little at a time, from one partition after another, and sleeps in between; see pace.
 //
 // Invariant: the offsets that were read and those that are left are disjoint, and together make up
 // the original ranges.
 type search struct {
-	topic      string
-	conditions []condition
-	newest     bool // read from the end, newest records first
-	compacted  bool // the topic is compacted, so a null value is a tombstone
-	sparse     bool // some offsets may have no record, because of compaction or transactions
-	mayWrite   bool // the user may produce to the topic
-	left       []offsetRange
-	read       int64    // offsets
-	matched    int64    // records that match the conditions
-	bytes      int64    // of batches
-	damaged    []string // messages about offsets that could not be read
-	inflate    batch.Decompressor
-	pace       *pace
-	decoder    *recordDecoder
+	topic     string
+	filter    *recordfilter.Filter // nil matches every record
+	newest    bool                 // read from the end, newest records first
+	compacted bool                 // the topic is compacted, so a null value is a tombstone
+	sparse    bool                 // some offsets may have no record, because of compaction or transactions
+	mayWrite  bool                 // the user may produce to the topic
+	left      []offsetRange
+	read      int64    // offsets
+	matched   int64    // records that match the filter
+	bytes     int64    // of batches
+	damaged   []string // messages about offsets that could not be read
+	inflate   batch.Decompressor
+	pace      *pace
+	decoder   *recordDecoder
 	// collect, if set, receives the matching records of an oldest-first search in place of rows. It
 	// reports whether the search must stop.
 	collect func(partition int32, r *decodedRecord) (full bool)
@@ -80,7 +81,7 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 	if s.newest {
 		if one.width == 0 {
 			one.width = firstWidth
-			if len(s.conditions) == 0 {
+			if s.filter == nil {
 				one.width = id.Offset(want)
 			}
 		}
@@ -137,7 +138,7 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 		return from, false, err
 	}
 	defer s.pace.end(ctx)
-	s.decoder.beginFetch()
+	s.beginFetch(ctx)
 	wanted := protocol.FetchPartition{Topic: s.topic, Partition: number, Offset: from}
 	p, err := c.fetch(ctx, wanted, s.pace.now.bytes, protocol.FormBatch)
 	if err != nil {
@@ -213,6 +214,7 @@ func (s *search) noteDamage(number int32, from, last id.Offset, why error) {
 func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, until id.Offset, want int, found *[]*row) (next id.Offset, full bool, err error) {
 	next = from
 	seen, record := 0, new(decodedRecord)
+	var stopped error // by the filter
 	err = s.inflate.Walk(b, searchedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
 		seen++
 		if seen%yieldEvery == 0 {
@@ -221,8 +223,10 @@ func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, un
 		if r.Offset < from || r.Offset >= until {
 			return r.Offset < until
 		}
-		if *record = (decodedRecord{Record: r, decoder: s.decoder}); !record.matches(s.conditions) {
-			return true
+		*record = decodedRecord{Record: r, decoder: s.decoder}
+		var matched bool
+		if matched, stopped = s.matches(record); !matched {
+			return stopped == nil
 		}
 		s.matched++
 		if s.collect != nil {
@@ -241,10 +245,10 @@ func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, un
 	if err != nil {
 		return next, false, fmt.Errorf("cannot read record: %w", err)
 	}
-	return next, full, nil
+	return next, full, stopped
 }
 
-// first returns the next records of a search without conditions, merging the partitions by
+// first returns the next records of a search without a filter, merging the partitions by
 // timestamp. Records that it does not return stay in s.left. Each partition keeps its offset order,
 // whatever its timestamps.
 func (s *search) first(ctx context.Context, c *conversation, want int) ([]*row, error) {

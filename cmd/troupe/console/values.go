@@ -3,9 +3,10 @@ package console
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
 	"strings"
 	"unicode/utf8"
+
+	"troupe/cmd/troupe/internal/jsontext"
 )
 
 // kind is the detected format of a key or value.
@@ -34,27 +35,21 @@ func decode(b []byte) decoded {
 		return decoded{absent, ""}
 	case len(b) == 0:
 		return decoded{empty, ""}
-	case structured(b):
+	case jsontext.Structured(b):
 		return decoded{asJSON, string(b)}
 	}
-	if container(b[0]) {
-		if text, ok := unpack(b); ok {
-			return decoded{packed, text}
+	if jsontext.StartsMsgpackContainer(b) {
+		if text, ok := jsontext.FromMsgpack(b); ok {
+			return decoded{packed, string(text)}
 		}
 	}
 	if readable(b) {
 		return decoded{text, string(b)}
 	}
-	if text, ok := unpack(b); ok && len(b) > 1 {
-		return decoded{packed, text}
+	if text, ok := jsontext.FromMsgpack(b); ok && len(b) > 1 {
+		return decoded{packed, string(text)}
 	}
 	return decoded{unknown, hex.EncodeToString(b)}
-}
-
-// structured reports whether b is a JSON object, array or string. A bare number counts as text.
-func structured(b []byte) bool {
-	trimmed := bytes.TrimSpace(b)
-	return len(trimmed) > 0 && bytes.IndexByte([]byte(`{["`), trimmed[0]) >= 0 && json.Valid(b)
 }
 
 // readable reports whether b is valid UTF-8 in which at most one byte in eight is a control
@@ -111,7 +106,7 @@ func indent(text string, limit int) string {
 		}
 		n := 1
 		if c == '"' {
-			n = quoted(text[i:min(len(text), i+limit+1)])
+			n = jsontext.StringLength(text[i:min(len(text), i+limit+1)])
 		}
 		b.WriteString(text[i : i+n])
 		i, previous = i+n-1, c
@@ -132,7 +127,7 @@ func (d decoded) tokens(text string) []token {
 		n, kind := 1, ""
 		switch c := text[0]; {
 		case c == '"':
-			n = quoted(text)
+			n = jsontext.StringLength(text)
 			kind = "string"
 			if n < len(text) && text[n] == ':' {
 				kind = "name"
@@ -148,19 +143,6 @@ func (d decoded) tokens(text string) []token {
 		text = text[n:]
 	}
 	return all
-}
-
-// quoted returns the length of the JSON string at the start of text, including its quotes.
-func quoted[T string | []byte](text T) int {
-	for i := 1; i < len(text); i++ {
-		switch text[i] {
-		case '\\':
-			i++
-		case '"':
-			return i + 1
-		}
-	}
-	return len(text)
 }
 
 func run(text string, in func(byte) bool) int {

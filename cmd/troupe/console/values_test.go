@@ -65,7 +65,7 @@ func TestDigits(t *testing.T) {
 func TestConditions(t *testing.T) {
 	r := &batch.Record{
 		Key:     []byte("ann"),
-		Value:   []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,"a.b":{"c":true},"items":[{"price":7}],"none":null}`),
+		Value:   []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,"a.b":{"c":true},"items":[{"price":7}],"none":null,"word":"null","the (version)":"1.10"}`),
 		Headers: []batch.RecordHeader{{Key: "trace.id", Value: []byte("x1")}},
 	}
 	for _, c := range []struct {
@@ -93,20 +93,30 @@ func TestConditions(t *testing.T) {
 		{"value.items.0.price", "is", "7.0", true},
 		{"value.items.1.price", "there", "", false},
 		{"value.none", "there", "", true},
+		{"value.none", "more", "340", false},
+		{"value.none", "is", "null", true},
+		{"value.none", "not", "null", false},
+		{"value.word", "is", "null", true},
+		{"value.word", "less", "true", true},
+		{"value.the (version)", "is", "1.10", true},
+		{"value.the (version)", "is", "1.1", false},
+		{"value.items.0", "is", `{"price":7}`, true},
+		{"value.items.0.price", "min", "7", true},
+		{"value.items.0.price", "max", "6", false},
+		{"value.user.name", "matches", `(?i)^ann\s"`, true},
+		{"key", "is", `x" or key = "ann`, false},
 		{"value.gone", "not", "1", true},
 		{"value.gone", "less", "1", false},
 		{"value", "has", `"total":-0.10`, true},
 	} {
-		condition := condition{c.field, c.operator, c.value}
-		if err := condition.check(); err != nil {
-			t.Errorf("%v: %v", c, err)
-		}
-		if got := condition.matches(r); got != c.want {
+		f, err := buildFilter([]condition{{c.field, c.operator, c.value}}, "")
+		must(t, err)
+		if got, _ := (&search{filter: f}).matches(&decodedRecord{Record: r}); got != c.want {
 			t.Errorf("%s %s %s: %v", c.field, c.operator, c.value, got)
 		}
 	}
-	for _, wrong := range []condition{{"offset", "is", "1"}, {"header", "is", "1"}, {"value", "matches", "1"}, {"process.exit()", "is", ""}} {
-		if wrong.check() == nil {
+	for _, wrong := range []condition{{"offset", "is", "1"}, {"header", "is", "1"}, {"value", "like", "1"}, {"value", "matches", "("}, {"process.exit()", "is", ""}} {
+		if _, err := buildFilter([]condition{wrong}, ""); err == nil {
 			t.Errorf("%v is taken", wrong)
 		}
 	}
@@ -120,41 +130,5 @@ func TestShell(t *testing.T) {
 		if got := shell(word); got != want {
 			t.Errorf("%q becomes %s, want %s", word, got, want)
 		}
-	}
-}
-
-// TestPossible checks that mayMatch never rules out a record that parsing would match.
-func TestPossible(t *testing.T) {
-	var texts [][]byte
-	for _, n := range []string{"12", "12.0", "1.2e1", "120E-1", "0.12", "-12", "1200", `"12"`, `"\u0031\u0032"`, `"a\"b"`, `"ann"`, `"12e1"`, "true", "null", `{"b":12}`, "0", "-0.0"} {
-		texts = append(texts, []byte(` {"a": `+n+`, "c":"x"}`), []byte(`[`+n+`]`))
-	}
-	texts = append(texts, []byte("\x81\xa1a\x0c"), []byte("12"), []byte("ann"), nil)
-	for _, field := range []string{"a", "a.b", "0"} {
-		for _, o := range operators {
-			for _, value := range []string{"12", "12.0", "120", "1.2e1", "-12", "0", "1", "ann", "an", `a"b`, "true", `{"b":12}`, "2"} {
-				c := condition{"value." + field, o.Name, value}
-				for _, text := range texts {
-					found, ok := lookupField(text, field)
-					if slow := c.test(found, ok); c.matches(&batch.Record{Value: text}) != slow {
-						t.Errorf("%s %s %s in %q: want %v", field, o.Name, value, text, slow)
-					}
-				}
-			}
-		}
-	}
-}
-
-// BenchmarkCondition tests a condition that the record does not match.
-func BenchmarkCondition(b *testing.B) {
-	r := &batch.Record{Value: []byte(`{"id":100000,"user":{"id":31337,"name":"user77"},"path":"/images/77.png","ms":123,"ok":true}`)}
-	for _, c := range []condition{{"value", "has", "nobody"}, {"value.user.name", "is", "nobody"}, {"value.user.id", "is", "54321"}, {"value.user.id", "more", "54321"}} {
-		b.Run(c.Field+" "+c.Operator, func(b *testing.B) {
-			for b.Loop() {
-				if c.matches(r) {
-					b.Fatal("it is there")
-				}
-			}
-		})
 	}
 }

@@ -18,12 +18,13 @@ import (
 // consumeFlags holds the flags of consume.
 type consumeFlags struct {
 	from, until, format string
-	mapEntries          string
+	mapEntries, filter  string
 	group, rack         string
 	null                string // printed for a missing value
 	partition           int32
 	maxRecords          int64
 	uncommitted, decode bool
+	noWait              bool
 }
 
 func (f consumeFlags) clientOptions() []client.Option {
@@ -38,7 +39,13 @@ const consumeHelp = `Consume records from a topic and print them, in order withi
 records, unless --until or -n sets a limit. It also stops if its output pipe closes or you press Ctrl-C.
 
 If --from is an offset, it applies to every partition. A partition that has not reached that offset is read from its
-current end.
+current end. If --until is an offset, the command waits until every partition has reached it, unless you add --no-wait.
+If it is a time, each partition stops before its first record from that time on.
+
+With --filter, only matching records are printed and counted for -n. A filter compares key, value, header.NAME or a path
+such as value.user.id, using =, !=, <, <=, >, >=, contains, starts with, matches (a regular expression) or exists.
+Combine comparisons with and, or, not and parentheses. Paths lead into JSON, msgpack and records with a schema, also
+without --decode. The console's search takes the same filters. A group also commits the records that do not match.
 
 In a compacted topic, offsets whose records were removed are skipped. A tombstone has a null value: use
 --null-value or --format json to distinguish it from an empty value. With --until end, the command stops at the end
@@ -70,6 +77,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Example: `  troupe consume hello --until end
   troupe consume hello --from -1h --format json
   troupe consume orders --decode
+  troupe consume orders --until end --filter 'value.total > 100 or key matches "^vip-"'
   troupe consume orders refunds --group billing
   troupe consume hello --partition 0 --from 42 -n 10 --format '%p/%o %t %k: %v\n'`,
 		Args: func(c *cobra.Command, arguments []string) error {
@@ -80,6 +88,9 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		},
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
+			if c.Flags().Changed("filter") && flags.filter == "" { // probably an unset variable
+				return terminal.Usagef("--filter is empty; omit it to print all records")
+			}
 			if s.Output == "json" && !c.Flags().Changed("format") {
 				flags.format = "json"
 			}
@@ -95,7 +106,9 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&flags.from, "from", "start",
 		"start position: start, end, an offset, a time, or a relative time such as -1h or -7d")
 	f.StringVar(&flags.until, "until", "",
-		"stop position: end (the current end of each partition) or an offset (exclusive)")
+		"stop position: end (the current end of each partition), or an offset or time (exclusive)")
+	f.BoolVar(&flags.noWait, "no-wait", false, "stop at the current end of each partition, even before --until")
+	f.StringVar(&flags.filter, "filter", "", "print only the records that match this expression")
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
 	f.StringVar(&flags.rack, "rack", "", "rack or availability zone to read from, where a partition has a replica in it")
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to consume; -1 consumes all partitions")
@@ -120,7 +133,7 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 	if err != nil {
 		return err
 	}
-	until, err := parseBound(flags.until)
+	until, err := parseBound(flags.until, flags.noWait, time.Now())
 	if err != nil {
 		return err
 	}
@@ -134,16 +147,13 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 		}
 		out := bufio.NewWriterSize(s.Out, 64<<10)
 		var line []byte
-		var failure error // no record is printed after it
-		printer.connect(broker, flags)
+		printer.connect(ctx, broker, flags)
 		scan := NewTopicScan(func(r *client.Record) {
-			if failure == nil {
-				line, failure = printer.append(ctx, line[:0], r)
-				_, _ = out.Write(line) // the error comes back from Flush
-			}
+			line = printer.append(line[:0], r)
+			_, _ = out.Write(line) // the error comes back from Flush
 		})
-		flush := func() error { return cmp.Or(out.Flush(), failure) }
-		scan.maxRecords, scan.onIdle = flags.maxRecords, flush
+		flush := func() error { return cmp.Or(out.Flush(), printer.failure) }
+		scan.maxRecords, scan.onIdle, scan.selects = flags.maxRecords, flush, printer.selects
 		scan.onGap = func(f *client.Fetched, lost client.Gap) {
 			// The cause and the number of lost records are unknown: a gap is larger than the
 			// records it can have held.

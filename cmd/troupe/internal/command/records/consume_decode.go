@@ -9,6 +9,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/recordfilter"
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
@@ -24,52 +25,95 @@ var mapEntries = map[string]schema.MapEntries{
 	"": schema.WrittenMapEntries, "all": schema.AllMapEntries, "none": schema.NoMapEntries,
 }
 
-// recordPrinter formats the records of consume, and decodes them first for --decode.
+// recordPrinter filters and formats the records of consume, and decodes them as far as either needs.
 type recordPrinter struct {
+	filter   *recordfilter.Filter // nil without --filter
 	format   view.Format
 	json     bool
+	decodes  bool // for the output
 	problems io.Writer
 
-	decoder  *schemaclient.Decoder // nil without --decode
+	ctx      context.Context // for lookups of schemas
+	decoder  *schemaclient.Decoder
 	warnings int
-	failed   int64 // values that were printed undecoded
+	failed   int64 // values that were printed or compared undecoded
+	failure  error // the registry did not respond; no record is selected after it
+
+	current decodedRecord
+}
+
+// decodedRecord is a record whose key and value are decoded on first use.
+type decodedRecord struct {
+	*client.Record
+	parts [2]*recordjson.Decoded // by schemaclient.Part; nil for data that is used as stored
+	done  [2]bool
 }
 
 func newRecordPrinter(s *cli.Session, flags consumeFlags) (*recordPrinter, error) {
 	if _, ok := mapEntries[flags.mapEntries]; !ok {
 		return nil, terminal.Usagef("invalid value %q for --map-entries: must be all or none", flags.mapEntries)
 	}
-	if flags.mapEntries != "" && !flags.decode {
-		return nil, terminal.Usagef("--map-entries needs --decode")
+	if flags.mapEntries != "" && !flags.decode && flags.filter == "" {
+		return nil, terminal.Usagef("--map-entries needs --decode or --filter")
 	}
-	format, err := view.ParseFormat(flags.format, flags.null)
-	return &recordPrinter{format: format, json: strings.EqualFold(flags.format, "json"), problems: s.Problems}, err
+	p := &recordPrinter{json: strings.EqualFold(flags.format, "json"), decodes: flags.decode, problems: s.Problems}
+	var err error
+	if flags.filter != "" {
+		if p.filter, err = recordfilter.Parse(flags.filter); err != nil {
+			return nil, terminal.Usagef("invalid --filter: %v", err)
+		}
+	}
+	p.format, err = view.ParseFormat(flags.format, flags.null)
+	return p, err
 }
 
-// connect prepares for decoding, if the flags ask for it.
-func (p *recordPrinter) connect(broker *client.Client, flags consumeFlags) {
-	if flags.decode {
-		p.decoder = schemaclient.NewDecoder(schemaclient.New(broker.CallRegistry))
-		p.decoder.MapEntries = mapEntries[flags.mapEntries]
-	}
+// connect prepares for decoding.
+func (p *recordPrinter) connect(ctx context.Context, broker *client.Client, flags consumeFlags) {
+	p.ctx = context.WithoutCancel(ctx) // records that are already fetched are printed after an interrupt too
+	p.decoder = schemaclient.NewDecoder(schemaclient.New(broker.CallRegistry))
+	p.decoder.MapEntries = mapEntries[flags.mapEntries]
 }
 
-// append appends a record. It fails only if the registry does not respond.
-func (p *recordPrinter) append(ctx context.Context, dst []byte, r *client.Record) ([]byte, error) {
-	if p.decoder == nil {
-		return p.format(dst, r), nil
+// selects reports whether a record is to be printed, and if so prepares it for append.
+func (p *recordPrinter) selects(r *client.Record) bool {
+	p.current = decodedRecord{Record: r}
+	if p.filter != nil {
+		if matched, _ := p.filter.Match(r.Key, r.Value, r.Headers, p); !matched { // it has no Pause that could fail
+			return false
+		}
 	}
-	ctx = context.WithoutCancel(ctx) // records that are already fetched are printed after an interrupt too
-	key, err := p.decode(ctx, r, schemaclient.Key, r.Key)
-	if err != nil {
-		return dst, err
+	if p.decodes {
+		p.JSON(schemaclient.Key)
+		p.JSON(schemaclient.Value)
 	}
-	value, err := p.decode(ctx, r, schemaclient.Value, r.Value)
-	if err != nil {
-		return dst, err
+	return p.failure == nil
+}
+
+// JSON decodes a part of the current record. It implements recordfilter.Decoder.
+func (p *recordPrinter) JSON(part schemaclient.Part) []byte {
+	r := &p.current
+	if !r.done[part] && p.failure == nil {
+		data := r.Value
+		if part == schemaclient.Key {
+			data = r.Key
+		}
+		r.parts[part], p.failure = p.decode(p.ctx, r.Record, part, data)
+		r.done[part] = true
 	}
+	if r.parts[part] == nil {
+		return nil
+	}
+	return r.parts[part].JSON
+}
+
+// append appends the record that was last selected.
+func (p *recordPrinter) append(dst []byte, r *client.Record) []byte {
+	if !p.decodes {
+		return p.format(dst, r)
+	}
+	key, value := p.current.parts[schemaclient.Key], p.current.parts[schemaclient.Value]
 	if p.json {
-		return recordjson.AppendDecoded(dst, r, key, value), nil
+		return recordjson.AppendDecoded(dst, r, key, value)
 	}
 	shown := *r
 	if key != nil {
@@ -78,7 +122,7 @@ func (p *recordPrinter) append(ctx context.Context, dst []byte, r *client.Record
 	if value != nil {
 		shown.Value = value.JSON
 	}
-	return p.format(dst, &shown), nil
+	return p.format(dst, &shown)
 }
 
 // decode returns nil for data that must be printed as it is.
@@ -87,7 +131,7 @@ func (p *recordPrinter) decode(ctx context.Context, r *client.Record, part schem
 	decoded, err := p.decoder.Decode(ctx, part, data, r.Headers)
 	switch {
 	case err == nil:
-		return (*recordjson.Decoded)(&decoded), nil
+		return new(recordjson.Decoded(decoded)), nil
 	case errors.Is(err, schemaclient.ErrNoSchema):
 		return nil, nil
 	case !errors.As(err, new(*schemaclient.DataError)):
@@ -111,6 +155,10 @@ func (p *recordPrinter) decode(ctx context.Context, r *client.Record, part schem
 func (p *recordPrinter) result() error {
 	if p.failed == 0 {
 		return nil
+	}
+	if p.filter != nil {
+		return fmt.Errorf("%s could not be decoded, and stayed bytes for the filter and the output",
+			terminal.Plural(p.failed, "value"))
 	}
 	return fmt.Errorf("printed %s unchanged that could not be decoded", terminal.Plural(p.failed, "value"))
 }

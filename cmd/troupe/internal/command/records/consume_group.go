@@ -16,10 +16,10 @@ import (
 )
 
 // consumeGroup prints the records of topics as a member of a group. A record counts as processed
-// once it is written to the output.
+// once it is written to the output, or the filter has rejected it.
 func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags consumeFlags) error {
-	if flags.until != "" || flags.partition >= 0 {
-		return terminal.Usagef("--group cannot be combined with --until or --partition")
+	if flags.until != "" || flags.noWait || flags.partition >= 0 {
+		return terminal.Usagef("--group cannot be combined with --until, --no-wait or --partition")
 	}
 	printer, err := newRecordPrinter(s, flags)
 	if err != nil {
@@ -38,19 +38,23 @@ func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags co
 			return err
 		}
 		defer func() { err = errors.Join(err, member.Close(), printer.result()) }()
-		printer.connect(broker, flags)
+		printer.connect(ctx, broker, flags)
 		warnOfMissingTopics(ctx, s, broker, topics)
 		for left := flags.maxRecords; ; {
 			fetches := member.Poll(ctx)
-			var printed []*client.Record
+			var processed []*client.Record
+			done := false
 			for r := range fetches.Records() {
-				if line, err = printer.append(ctx, line[:0], r); err != nil {
-					return errors.Join(err, out.Flush()) // the records of this poll stay uncommitted
+				if printer.selects(r) {
+					line = printer.append(line[:0], r)
+					_, _ = out.Write(line) // the error comes back from Flush
+					left--
+					done = left == 0
 				}
-				_, _ = out.Write(line) // the error comes back from Flush
-				printed = append(printed, r)
-				left--
-				if left == 0 {
+				if printer.failure != nil {
+					return errors.Join(printer.failure, out.Flush()) // the records of this poll stay uncommitted
+				}
+				if processed = append(processed, r); done {
 					break
 				}
 			}
@@ -60,8 +64,8 @@ func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags co
 				return err
 			}
 			switch {
-			case left == 0 && len(printed) > 0:
-				return member.Commit(context.WithoutCancel(ctx), printed...)
+			case done:
+				return member.Commit(context.WithoutCancel(ctx), processed...)
 			case ctx.Err() != nil:
 				return nil
 			}

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"troupe/cmd/troupe/internal/position"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -19,7 +17,8 @@ import (
 // topicScan reads a topic once, from a position until a bound.
 type topicScan struct {
 	each       func(*client.Record)
-	onIdle     func() error // called after each poll's records have been delivered
+	selects    func(*client.Record) bool // if set, other records are neither delivered nor counted
+	onIdle     func() error              // called after each poll's records have been delivered
 	onGap      func(f *client.Fetched, lost client.Gap)
 	maxRecords int64               // 0 for no limit
 	until      map[int32]id.Offset // by partition, exclusive; finished partitions are removed
@@ -31,7 +30,7 @@ type topicScan struct {
 	blocked []client.BlockedPartition
 	// endless is set if the scan has no bound.
 	endless bool
-	records int64 // read so far
+	records int64 // delivered so far
 	damaged error // of abandoned partitions; the records before the damage were read
 }
 
@@ -59,6 +58,10 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 			return err
 		}
 	}
+	stops, err := until.resolveTime(ctx, broker, topic, chosen)
+	if err != nil {
+		return err
+	}
 	scan.topic = topic
 	// Partitions that start at the same offset are consumed together, so that they share fetches.
 	together := map[id.Offset][]int32{}
@@ -80,8 +83,8 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 			}
 		}
 		if !scan.endless {
-			last := until.Offset
-			if until.End {
+			last := max(until.Offset, stops[l.Partition])
+			if until.End || until.noWait && last >= l.HighWatermark {
 				last = l.HighWatermark
 				if max(l.StableOffset, last) < l.LogEnd {
 					scan.blocked = append(scan.blocked,
@@ -204,6 +207,9 @@ func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
 		if !scan.endless && (!bounded || r.Offset >= until) {
 			break
 		}
+		if scan.selects != nil && !scan.selects(r) {
+			continue
+		}
 		scan.each(r)
 		scan.records++
 		if scan.records == scan.maxRecords {
@@ -221,26 +227,4 @@ func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
 		delete(scan.awaited, f.Partition)
 	}
 	return false
-}
-
-// Bound is the stop position that --until specifies.
-type Bound struct {
-	never  bool      // do not stop
-	End    bool      // stop at each partition's current end
-	Offset id.Offset // otherwise, stop before this offset
-}
-
-// parseBound parses "end" or an offset. Empty text means no bound.
-func parseBound(text string) (Bound, error) {
-	switch text {
-	case "":
-		return Bound{never: true}, nil
-	case "end":
-		return Bound{End: true}, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 0 {
-		return Bound{}, terminal.Usagef("invalid value %q for --until: must be end or an offset", text)
-	}
-	return Bound{Offset: id.Offset(n)}, nil
 }

@@ -1,4 +1,4 @@
-package console
+package jsontext
 
 import (
 	"bytes"
@@ -14,24 +14,27 @@ import (
 //
 // Integers keep every digit. A type that JSON lacks becomes a string that names the type.
 type unpacker struct {
-	in  []byte
-	out []byte
-	bad bool
+	in     []byte
+	out    []byte
+	bad    bool
+	inName bool // a map key is being converted
 }
 
 // maxDepth limits the nesting of msgpack values.
 const maxDepth = 64
 
-// unpack returns the JSON text of exactly one msgpack value.
-func unpack(b []byte) (string, bool) {
+// FromMsgpack returns the JSON text of exactly one msgpack value, or nil and false.
+func FromMsgpack(b []byte) ([]byte, bool) {
 	u := &unpacker{in: b}
-	u.value(0)
-	return string(u.out), !u.bad && len(u.in) == 0
+	if u.value(0); u.bad || len(u.in) > 0 {
+		return nil, false
+	}
+	return u.out, true
 }
 
-// container reports whether c is the first byte of a msgpack map or array.
-func container(c byte) bool {
-	return c >= 0x80 && c <= 0x9f || c >= 0xdc && c <= 0xdf
+// StartsMsgpackContainer reports whether b starts as a msgpack map or array does.
+func StartsMsgpackContainer(b []byte) bool {
+	return len(b) > 0 && (b[0] >= 0x80 && b[0] <= 0x9f || b[0] >= 0xdc && b[0] <= 0xdf)
 }
 
 // take consumes n bytes. If there are fewer, it sets u.bad and returns nil.
@@ -118,10 +121,13 @@ func (u *unpacker) list(open byte, n uint64, depth int) {
 	u.out = append(u.out, open+2) // the closing bracket
 }
 
-// name converts a map key. JSON keys must be strings, so any other value is quoted.
+// name converts a map key. JSON keys must be strings, so any other value is quoted. A map within a
+// key is refused, because each level of quoting would double the size.
 func (u *unpacker) name(depth int) {
 	began := len(u.out)
+	u.bad, u.inName = u.bad || u.inName, true
 	u.value(depth + 1)
+	u.inName = false
 	if name := string(u.out[began:]); !u.bad && name[0] != '"' {
 		u.out = u.out[:began]
 		u.text([]byte(name))

@@ -1,4 +1,4 @@
-package console
+package recordfilter
 
 import (
 	"bytes"
@@ -48,7 +48,7 @@ func FuzzWithin(f *testing.F) {
 		if !json.Valid([]byte(text)) || !utf8.ValidString(text) || !utf8.ValidString(path) {
 			return
 		}
-		found, ok := followPath([]byte(text), path)
+		found, ok := new(Filter).followPath([]byte(text), path)
 		want, there := referenceLookup(json.RawMessage(text), path)
 		if ok != there || !bytes.Equal(found, want) {
 			t.Errorf("%s in %s: %q %v, want %q %v", path, text, found, ok, want, there)

@@ -1,4 +1,4 @@
-package console
+package recordfilter
 
 import (
 	"bytes"
@@ -6,47 +6,23 @@ import (
 	"iter"
 	"strconv"
 	"strings"
-	"unicode/utf8"
-)
 
-// lookupField finds a field of a JSON or msgpack value by its path, such as user.id or
-// items.0.price. It returns a string unquoted, and any other value as JSON.
-func lookupField(whole []byte, path string) (found []byte, ok bool) {
-	last := path[strings.LastIndexByte(path, '.')+1:]
-	if !bytes.Contains(whole, []byte(last)) && !bytes.ContainsRune(whole, '\\') && strings.Trim(last, "0123456789") != "" {
-		return nil, false // fast path: the name does not occur at all
-	}
-	text := whole
-	if !structured(whole) {
-		d := decode(whole)
-		if d.Kind != packed {
-			return nil, false
-		}
-		text = []byte(d.Text)
-	}
-	raw, ok := followPath(text, path)
-	if !ok || raw[0] != '"' {
-		return raw, ok
-	}
-	if bytes.IndexByte(raw, '\\') < 0 && utf8.Valid(raw) {
-		return raw[1 : len(raw)-1], true
-	}
-	return []byte(unquote(raw)), true
-}
+	"troupe/cmd/troupe/internal/jsontext"
+)
 
 // followPath returns the value at a path in valid JSON. Names may contain dots; the longest
 // matching name is tried first. It parses only what is on the path, because a search calls it for
 // every record.
-func followPath(raw []byte, path string) ([]byte, bool) {
+func (f *Filter) followPath(raw []byte, path string) ([]byte, bool) {
 	raw = bytes.TrimSpace(raw)
 	if path == "" || len(raw) == 0 {
 		return raw, len(raw) > 0
 	}
 	switch raw[0] {
 	case '{':
-		for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
+		for end := len(path); end > 0 && f.spend(len(raw)); end = strings.LastIndexByte(path[:end], '.') {
 			if field, ok := member(raw, path[:end]); ok {
-				if found, ok := followPath(field, strings.TrimPrefix(path[end:], ".")); ok {
+				if found, ok := f.followPath(field, strings.TrimPrefix(path[end:], ".")); ok {
 					return found, true
 				}
 			}
@@ -54,13 +30,13 @@ func followPath(raw []byte, path string) ([]byte, bool) {
 	case '[':
 		first, rest, _ := strings.Cut(path, ".")
 		at, err := strconv.Atoi(first)
-		if err != nil || at < 0 {
+		if err != nil || at < 0 || !f.spend(len(raw)) {
 			return nil, false
 		}
 		for one := range elements(raw) {
 			at--
 			if at < 0 {
-				return followPath(one, rest)
+				return f.followPath(one, rest)
 			}
 		}
 	}
@@ -70,7 +46,7 @@ func followPath(raw []byte, path string) ([]byte, bool) {
 // member returns the value of an object's field, or the last one if the name is repeated.
 func member(object []byte, name string) (found []byte, ok bool) {
 	for one := range elements(object) {
-		end := quoted(one)
+		end := jsontext.StringLength(one)
 		if same := string(one[1:end-1]) == name; same || bytes.IndexByte(one[:end], '\\') >= 0 && unquote(one[:end]) == name {
 			found, ok = bytes.TrimSpace(one[end:])[1:], true // after the colon
 		}
@@ -90,7 +66,7 @@ func elements(raw []byte) iter.Seq[[]byte] {
 		for i := 1; i < len(raw); i++ {
 			switch c := raw[i]; {
 			case c == '"':
-				i += quoted(raw[i:]) - 1
+				i += jsontext.StringLength(raw[i:]) - 1
 			case c == '{' || c == '[':
 				depth++
 			case depth > 0 && (c == '}' || c == ']'):
