@@ -12,8 +12,9 @@ import (
 //
 // Invariant: messages are handled one at a time, and a frame after all that were posted before it.
 type inlineMailbox struct {
-	invoker actor.MessageInvoker
-	running sync.Mutex // held while a message is handled
+	receiver *receiver
+	invoker  actor.MessageInvoker
+	running  sync.Mutex // held while a message is handled
 
 	mu     sync.Mutex
 	queued []func()
@@ -22,7 +23,7 @@ type inlineMailbox struct {
 // PostUserMessage implements actor.Mailbox. Only frames have a sender, and so an envelope.
 func (m *inlineMailbox) PostUserMessage(message any) {
 	if frame, ok := message.(*actor.MessageEnvelope); ok {
-		m.run(frame)
+		m.receiver.deliver(m.run(frame))
 		return
 	}
 	m.enqueue(func() { m.invoker.InvokeUserMessage(message) })
@@ -42,8 +43,9 @@ func (m *inlineMailbox) enqueue(invoke func()) {
 	}
 }
 
-// run handles the queued messages, and then the frame unless it is nil.
-func (m *inlineMailbox) run(frame *actor.MessageEnvelope) {
+// run handles the queued messages, and then the frame unless it is nil. The caller must deliver a
+// frame's result.
+func (m *inlineMailbox) run(frame *actor.MessageEnvelope) (d delivery) {
 	m.running.Lock()
 	defer m.running.Unlock()
 	m.mu.Lock()
@@ -55,7 +57,9 @@ func (m *inlineMailbox) run(frame *actor.MessageEnvelope) {
 	}
 	if frame != nil {
 		m.invoker.InvokeUserMessage(frame)
+		d, m.receiver.accepted = m.receiver.accepted, delivery{}
 	}
+	return d
 }
 
 // RegisterHandlers implements actor.Mailbox.

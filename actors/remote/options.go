@@ -58,7 +58,7 @@ type Options struct {
 	Refused func(Refusal)
 	// Receive is called for each frame from an authenticated peer, in the order in which that peer
 	// sent them. It may keep the frame. It must not block, because the frames of all peers pass
-	// through it one at a time.
+	// through it one at a time, unless ConcurrentPeers is set.
 	Receive func(from id.Node, frame []byte)
 	// Reachable is called with true when this broker's link to a node comes up, and with false when
 	// it ends or cannot be established, in which case queued frames may be lost. If the node's link
@@ -70,6 +70,8 @@ type Options struct {
 	PeerBytes int
 	Log       *slog.Logger     // nil: nothing is logged
 	Now       func() time.Time // nil: the system's clock
+	// ConcurrentPeers lets Receive run for different peers at once.
+	ConcurrentPeers bool
 }
 
 // complete validates the options and fills in defaults.

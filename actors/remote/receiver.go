@@ -1,17 +1,20 @@
 package remote
 
 import (
+	"sync"
+
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"troupe/partitions/id"
 )
 
-// receiver is the only actor that links can reach. It calls Receive and Reachable, one call at a
-// time.
+// receiver is the only actor that links can reach. It calls Reachable, and decides which frames are
+// delivered. Their streams call Receive outside the actor, so that parsing is not limited to one core.
 //
 // Invariants: only the frames of each node's newest stream of each kind are delivered. A stream
-// arrives before its frames and departs after them.
+// arrives before its frames and departs after them. Any other message waits for the deliveries of
+// all earlier frames.
 type receiver struct {
 	link    *Link
 	streams map[string]*inbound // by name
@@ -19,6 +22,17 @@ type receiver struct {
 	bulk    map[id.Node]*inbound // the newest bulk streams
 	up      map[id.Node]bool     // as last passed to Reachable
 	ended   chan struct{}        // closed when it has stopped
+
+	turns      map[id.Node]*sync.Mutex // held during Receive; all share node 0's without ConcurrentPeers
+	accepted   delivery                // of the current frame, until the mailbox takes it
+	deliveries sync.WaitGroup          // those that are accepted and have not ended
+}
+
+// delivery is a pending call of Receive. The zero value is a discarded frame.
+type delivery struct {
+	from  id.Node
+	frame []byte
+	turn  *sync.Mutex
 }
 
 // Messages from the streams to the receiver.
@@ -32,9 +46,12 @@ type (
 )
 
 func (r *receiver) Receive(c actor.Context) {
+	if m, ok := c.Message().(*wrapperspb.BytesValue); ok {
+		r.accepted = r.accept(c.Sender(), m.Value)
+		return
+	}
+	r.deliveries.Wait()
 	switch m := c.Message().(type) {
-	case *wrapperspb.BytesValue:
-		r.deliver(c.Sender(), m.Value)
 	case arrived:
 		r.arrive(m.in)
 	case departed:
@@ -87,15 +104,36 @@ func (r *receiver) lost(node id.Node) {
 	}
 }
 
-// deliver passes a frame to Receive, unless a newer stream from its node has arrived.
-func (r *receiver) deliver(name *actor.PID, value []byte) {
+// accept returns a frame's delivery, unless a newer stream from its node has arrived.
+func (r *receiver) accept(name *actor.PID, value []byte) delivery {
 	in := r.streams[name.GetId()]
 	if in == nil {
+		return delivery{}
+	}
+	from, frame := in.peer.Node, in.frame(value)
+	if current := r.newest[from] == in || r.bulk[from] == in && len(frame) > 0; !current {
+		return delivery{}
+	}
+	var key id.Node
+	if r.link.options.ConcurrentPeers {
+		key = from
+	}
+	if r.turns[key] == nil {
+		r.turns[key] = new(sync.Mutex)
+	}
+	r.deliveries.Add(1)
+	return delivery{from: from, frame: frame, turn: r.turns[key]}
+}
+
+// deliver passes an accepted frame to Receive. It runs outside the actor.
+func (r *receiver) deliver(d delivery) {
+	if d.turn == nil {
 		return
 	}
-	if frame := in.frame(value); r.newest[in.peer.Node] == in || r.bulk[in.peer.Node] == in && len(frame) > 0 {
-		r.safely(func() { r.link.options.Receive(in.peer.Node, frame) })
-	}
+	defer r.deliveries.Done()
+	d.turn.Lock()
+	defer d.turn.Unlock()
+	r.safely(func() { r.link.options.Receive(d.from, d.frame) })
 }
 
 // safely runs a callback and recovers from a panic, which must not cost other peers' frames. The

@@ -175,6 +175,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			b.links.meter.Received(len(frame))
 			b.node.Receive(from, frame)
 		},
+		ConcurrentPeers: true,
 		Reachable: func(n id.Node, up bool) {
 			b.links.reachable(n, up)
 			if up {
