@@ -106,6 +106,9 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.cfg.Client, Epoch: r.MemberEpoch,
 		Rebalance: max(0, r.RebalanceTimeoutMillis),
 	}
+	if seen.Level >= catalog.MemberRacks {
+		q.Rack = orEmpty(r.RackID)
+	}
 	for _, same := range []struct {
 		absent bool
 		field  groups.Same
@@ -248,7 +251,7 @@ func (c *call) describeConsumers(result *kmsg.ConsumerGroupDescribeResponseGroup
 	bytes := groupBytes
 	for i := range a.Group.Members {
 		m := &a.Group.Members[i]
-		bytes += memberBytes + len(m.Pattern) + 4*(len(m.Owned)+len(m.Target))
+		bytes += memberBytes + len(m.Pattern) + len(m.Rack) + 4*(len(m.Owned)+len(m.Target))
 		for _, t := range m.Topics {
 			bytes += len(t)
 		}
@@ -266,6 +269,7 @@ func (c *call) describeConsumers(result *kmsg.ConsumerGroupDescribeResponseGroup
 		one := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.ID, InstanceID: orNull(m.Instance), MemberEpoch: m.Epoch, ClientID: m.Client, ClientHost: "/" + m.Host,
 			SubscribedTopicRegex: &m.Pattern, Assignment: assigned(m.Owned, state), TargetAssignment: assigned(m.Target, state), MemberType: 1,
+			RackID: orNull(m.Rack),
 		}
 		if m.UsesClassic() {
 			one.MemberType = 0

@@ -90,6 +90,8 @@ const (
 	Capacity id.Level = 22
 	// CoordinatorSettings adds cluster-wide settings for groups and transactions, and ACLs for subnets.
 	CoordinatorSettings id.Level = 23
+	// MemberRacks adds the racks of the members of heartbeat groups.
+	MemberRacks id.Level = 23
 )
 
 // levels summarizes the features of each level.

@@ -61,7 +61,7 @@ func (l *Limits) checkBeat(q *Beat, incremental bool) error {
 	if err := l.checkGroupName(q.Group); err != nil {
 		return err
 	}
-	if err := l.checkNames(q.Member, q.Instance, q.Client, q.Host, q.Pattern); err != nil {
+	if err := l.checkNames(q.Member, q.Instance, q.Client, q.Host, q.Pattern, q.Rack); err != nil {
 		return err
 	}
 	if err := l.checkSession(q.Session); err != nil && !incremental {

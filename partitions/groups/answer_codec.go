@@ -73,11 +73,20 @@ func (a unstableFetched) code(c *codec.Coder) {
 	}
 }
 
-func (a *Described) kind() kind { return kindDescribed }
+func (a *Described) kind() kind {
+	if hasRacks(a.Group.Kind, a.Group.Members) {
+		return kindDescribedRacks
+	}
+	return kindDescribed
+}
 
 func (a *Described) code(c *codec.Coder) {
+	racks := a.kind() == kindDescribedRacks
 	a.Group.code(c)
 	codec.Uint(c, &a.State)
+	if racks {
+		codeConsumerRacks(c, a.Group.Kind, a.Group.Members)
+	}
 }
 
 func (a *Listed) kind() kind { return kindListed }

@@ -38,6 +38,7 @@ const (
 	kindChangeShare   commandKind = 12
 	kindDiscard       commandKind = 13
 	kindCopyCommits   commandKind = 14
+	kindChangeRacks   commandKind = 15
 )
 
 func encodeCommand(k command) []byte {
@@ -56,6 +57,7 @@ func decodeCommand(b []byte) (command, error) {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
 			new(pend), new(end), &change{Kind: Share}, new(discard), new(copyCommits),
+			&change{Put: []Member{{Rack: expectRack}}},
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
@@ -76,6 +78,9 @@ func (k *change) kind() commandKind {
 	if k.Kind == Share {
 		return kindChangeShare
 	}
+	if hasRacks(k.Kind, k.Put) {
+		return kindChangeRacks
+	}
 	return kindChange
 }
 
@@ -92,6 +97,7 @@ func (*end) kind() commandKind           { return kindEnd }
 func (*discard) kind() commandKind       { return kindDiscard }
 
 func (k *change) code(c *codec.Coder) {
+	racks := k.kind() == kindChangeRacks
 	codec.Text(c, &k.Group)
 	codec.Int(c, &k.From)
 	codec.Int(c, &k.Epoch)
@@ -103,6 +109,9 @@ func (k *change) code(c *codec.Coder) {
 	codec.List(c, &k.Put, func(e *Member) { e.code(c) })
 	codec.List(c, &k.Gone, func(e *string) { codec.Text(c, e) })
 	codeRacks(c, k.Kind, k.Put)
+	if racks {
+		codeConsumerRacks(c, k.Kind, k.Put)
+	}
 }
 
 func (k *convert) code(c *codec.Coder) {

@@ -62,7 +62,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x0f"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x10"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}
@@ -119,6 +119,7 @@ func TestSnapshotsKeepTheirBytes(t *testing.T) {
 // FuzzCommands checks that a decoded command encodes to the same bytes, and that applying it keeps
 // the invariants.
 func FuzzCommands(f *testing.F) {
+	f.Add(encodeCommand(rackChange))
 	for _, k := range commands() {
 		f.Add(encodeCommand(k))
 	}
@@ -136,6 +137,7 @@ func FuzzCommands(f *testing.F) {
 // FuzzSnapshot checks that a restored state keeps the invariants, and encodes to the same bytes.
 func FuzzSnapshot(f *testing.F) {
 	f.Add(everything().Snapshot())
+	f.Add(withRack(f).machine.Snapshot())
 	f.Add(everythingPending().Snapshot())
 	f.Add(withShareGroup(everythingPending()).Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -95,7 +95,8 @@ type Member struct {
 	// Since has, for each of Owned, the epoch in which the member got it.
 	Since []int32
 
-	// Rack is stored only in a share group. Of the fields above, its members use Topics, Epoch and Target.
+	// Rack is not stored for the classic protocol. Of the fields above, the members of a share group
+	// use Topics, Epoch and Target.
 	Rack string
 }
 

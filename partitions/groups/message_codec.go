@@ -36,6 +36,8 @@ const (
 	kindShareBeat kind = 16
 	// This needs feature level catalog.Interoperability.
 	kindCopyOffsets kind = 17
+	// This needs feature level catalog.MemberRacks.
+	kindBeatWithRack kind = 18
 
 	kindDone            kind = 32
 	kindClassicJoined   kind = 33
@@ -48,6 +50,7 @@ const (
 	kindListed          kind = 40
 	kindFetchedUnstable kind = 41 // only for kindFetchReportPending
 	kindOffsetsCopied   kind = 42
+	kindDescribedRacks  kind = 43 // only after a kindBeatWithRack
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -64,7 +67,7 @@ func DecodeRequest(b []byte) (Request, error) {
 		new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets),
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
 		new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
-		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending},
+		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending}, &Beat{Rack: expectRack},
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {
 			return q, decodeFields(q, b)
@@ -87,6 +90,9 @@ func DecodeAnswer(q Request, b []byte, respErr error) (Answer, error) {
 	if fetched, is := a.(*Fetched); is && len(b) > 0 && kind(b[0]) == kindFetchedUnstable {
 		return a, decodeFields(unstableFetched{fetched}, b)
 	}
+	if described, is := a.(*Described); is && len(b) > 0 && kind(b[0]) == kindDescribedRacks {
+		described.Group.Members = []Member{{Rack: expectRack}}
+	}
 	if len(b) == 0 || kind(b[0]) != a.kind() {
 		return nil, fmt.Errorf("groups: the response does not match a request of kind %d: %w",
 			q.kind(), partitions.ErrMalformed)
@@ -94,11 +100,17 @@ func DecodeAnswer(q Request, b []byte, respErr error) (Answer, error) {
 	return a, decodeFields(a, b)
 }
 
-// decodeFields decodes the fields of a message, which must use all of b.
-func decodeFields(m interface{ code(c *codec.Coder) }, b []byte) error {
+// coded is a request or a response.
+type coded interface {
+	kind() kind
+	code(c *codec.Coder)
+}
+
+// decodeFields decodes the fields of a message, which must use all of b and suit its kind.
+func decodeFields(m coded, b []byte) error {
 	c := codec.Reader(b[1:])
 	m.code(c)
-	if !c.Whole() {
+	if !c.Whole() || m.kind() != kind(b[0]) {
 		return fmt.Errorf("groups: cannot decode message of kind %d: %w", b[0], partitions.ErrMalformed)
 	}
 	return nil

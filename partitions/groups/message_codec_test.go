@@ -22,7 +22,7 @@ func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if v.Type() != reflect.TypeFor[Member]() || v.Type().Field(i).Name != "Rack" { // only in share groups
+			if v.Type() != reflect.TypeFor[Member]() || v.Type().Field(i).Name != "Rack" { // see TestRackBytes
 				fill(v.Field(i))
 			}
 		}
@@ -71,6 +71,8 @@ func TestMessagesSurviveTheirCodec(t *testing.T) {
 
 // FuzzMessages checks that a decoded message encodes to the same bytes.
 func FuzzMessages(f *testing.F) {
+	f.Add(EncodeRequest(&Beat{Rack: "r"}))
+	f.Add(EncodeAnswer(&Described{Group: Group{Members: rackChange.Put}}))
 	for _, q := range requests {
 		f.Add(EncodeRequest(q))
 		f.Add(EncodeAnswer(q.Refuse(nil)))

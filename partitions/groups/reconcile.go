@@ -139,7 +139,7 @@ func (r *revision) release(m *Member, q *report) {
 func (q *report) member() *Member {
 	return &Member{
 		ID: q.Member, Instance: q.Instance, Client: q.Client, Host: q.Host, Session: q.Session, Rebalance: q.Rebalance,
-		Topics: q.Topics, Pattern: q.Pattern, Assignor: q.Assignor, Protocols: q.protocols(),
+		Topics: q.Topics, Pattern: q.Pattern, Assignor: q.Assignor, Protocols: q.protocols(), Rack: q.Rack,
 	}
 }
 
@@ -151,7 +151,7 @@ func (m *Member) wantsSame(as *Member) bool {
 // isChangedBy reports whether a Beat differs from the member's stored state.
 func (m *Member) isChangedBy(q *report) bool {
 	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
-		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || len(m.givesUp(q)) > 0 ||
+		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || m.Rack != q.Rack || len(m.givesUp(q)) > 0 ||
 		!slices.EqualFunc(m.Protocols, q.protocols(), func(a, b Protocol) bool { return a.Name == b.Name })
 }
 

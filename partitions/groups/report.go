@@ -55,6 +55,9 @@ func (q *report) fill(m *Member) {
 		if q.incremental && q.Instance == "" {
 			q.Instance = m.Instance
 		}
+		if q.Rack == "" && q.join == nil {
+			q.Rack = m.Rack
+		}
 	}
 	if q.Rebalance == 0 {
 		q.Rebalance = q.Session

@@ -70,6 +70,7 @@ type (
 		Owned                                 []id.Partition // that the member is currently reading
 		Wait                                  int32          // milliseconds; 0: respond at once
 		Same                                  Same           // the fields that the client omits because they are unchanged
+		Rack                                  string         // "" leaves it unchanged; needs catalog.MemberRacks
 	}
 	// ShareBeat is the heartbeat of a share group's member. It joins with epoch 0, and leaves with
 	// EpochLeaves. The response is Beaten: see NeedsAssignment. It needs feature level

@@ -65,7 +65,12 @@ func (q *Beat) At() id.Partition { return PartitionOf(q.Group) }
 // Refuse returns a Beaten.
 func (q *Beat) Refuse(err error) Answer { return &Beaten{Outcome: Outcome{err}} }
 
-func (q *Beat) kind() kind { return kindBeat }
+func (q *Beat) kind() kind {
+	if q.Rack != "" {
+		return kindBeatWithRack
+	}
+	return kindBeat
+}
 
 func (q *Beat) code(c *codec.Coder) {
 	codec.Text(c, &q.Group)
@@ -82,6 +87,9 @@ func (q *Beat) code(c *codec.Coder) {
 	codec.List(c, &q.Owned, c.Partition)
 	codec.Int(c, &q.Wait)
 	codec.Uint(c, &q.Same)
+	if q.Rack != "" {
+		codec.Text(c, &q.Rack)
+	}
 }
 
 // At returns the group's partition.

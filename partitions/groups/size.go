@@ -36,7 +36,7 @@ func (m *Member) size() int {
 	for _, t := range m.Topics {
 		n += 4 + len(t)
 	}
-	return n + partitionBytes*(len(m.Owned)+len(m.Target))
+	return n + len(m.Rack) + partitionBytes*(len(m.Owned)+len(m.Target))
 }
 
 func (o *Commit) size() int { return 32 + len(o.Metadata) }

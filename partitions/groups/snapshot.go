@@ -17,19 +17,26 @@ import (
 // testdata/snapshot.txt pins the bytes. While a transaction is open, the version is 2 and the open
 // transactions follow: see pending_codec.go. With a share group the version is 3, and a byte after the
 // groups is 1 if open transactions follow, and otherwise 0. With copied offsets the version is 4, which
-// is version 3 followed by the bytes of codeCopies.
+// is version 3 followed by the bytes of codeCopies. If a consumer has a rack, the version is 5, which is
+// version 4 followed by the racks of each group: see rack_codec.go.
 
 const (
 	plainSnapshotVersion   = 1
 	pendingSnapshotVersion = 2
 	shareSnapshotVersion   = 3
-	snapshotVersion        = 4
+	copiesSnapshotVersion  = 4
+	snapshotVersion        = 5
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
+	for _, g := range f.groups { // any order: one is enough
+		if hasRacks(g.Kind, g.Members) {
+			return snapshotVersion
+		}
+	}
 	if len(f.copies) > 0 {
-		return snapshotVersion
+		return copiesSnapshotVersion
 	}
 	for _, g := range f.groups { // any order: one is enough
 		if g.Kind == Share {
@@ -58,8 +65,11 @@ func (f *StateMachine) Snapshot() []byte {
 	if open {
 		f.writePending(c)
 	}
-	if version == snapshotVersion {
+	if version >= copiesSnapshotVersion {
 		f.codeCopies(c, all)
+	}
+	for i := 0; version == snapshotVersion && i < len(all); i++ {
+		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
 	return c.Written()
 }
@@ -96,8 +106,11 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	if open {
 		restored.readPending(c)
 	}
-	if snapshot[0] == snapshotVersion {
+	if snapshot[0] >= copiesSnapshotVersion {
 		restored.codeCopies(c, all)
+	}
+	for i := 0; snapshot[0] == snapshotVersion && i < len(all); i++ {
+		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
