@@ -68,6 +68,7 @@ type Session struct {
 	// Only Take touches what follows.
 	client string // the client ID in the newest request
 	login  login
+	alias  alias
 	// retriesEnd is set once the client is known to retry an EndTxn: see stampEndTxn.
 	retriesEnd bool
 }
@@ -154,6 +155,9 @@ func (s *Session) serve(c *call, payload []byte) error {
 		return errLoginRequired
 	}
 	if err := s.checkSession(c); err != nil {
+		return err
+	}
+	if err := s.checkAlias(); err != nil {
 		return err
 	}
 	body, err := c.parse(payload)

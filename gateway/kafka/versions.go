@@ -26,25 +26,6 @@ func (s *Session) apiVersions(c *call, r *kmsg.ApiVersionsRequest) {
 	c.reply(resp)
 }
 
-// codeRebootstrapRequired makes a client drop its metadata and return to its bootstrap addresses.
-const codeRebootstrapRequired int16 = 129
-
-// checkIdentity returns a code if the client meant to connect to another cluster or broker, as
-// happens when an address is reused. Clients say so from version 5 on.
-func (s *Session) checkIdentity(r *kmsg.ApiVersionsRequest) int16 {
-	switch {
-	case r.Version < 5 || r.ClusterID == nil && r.NodeID == -1:
-		return codeNone
-	case r.ClusterID == nil || r.NodeID == -1:
-		return codeInvalidRequest
-	}
-	view := s.numbers.Look(s.cfg.Broker)
-	if *r.ClusterID != view.Cluster.String() || view.numbers != nil && r.NodeID != view.number(view.Self) {
-		return codeRebootstrapRequired
-	}
-	return codeNone
-}
-
 // rejectVersion responds to an ApiVersions that is too new. It uses version 0, which every client
 // can read, and the client retries with a listed version.
 func (s *Session) rejectVersion(c *call) {
