@@ -94,7 +94,11 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		}
 		resp.setParts(f.Parts)
 		c.brief = len(resp.parts) <= exchange.BriefParts && f.Total() <= briefFetchBytes
-		s.confirmOutOfRange(resp.parts, func() { s.fillWatermarks(resp.parts, func() { c.sendFetched(resp) }) })
+		s.confirmOutOfRange(resp.parts, func() {
+			s.findDivergence(seen, resp.epochChecks(), func() {
+				s.fillWatermarks(resp.parts, func() { c.sendFetched(resp) })
+			})
+		})
 	})
 }
 

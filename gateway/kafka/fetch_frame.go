@@ -93,6 +93,14 @@ func (w *writer) leader(number, epoch int32) {
 	w.piece = append(w.piece, 0) // no tagged fields in there
 }
 
+// divergence ends a partition with one tagged field (tag 0, 13 bytes): the diverging epoch and its end.
+func (w *writer) divergence(d divergence) {
+	w.piece = append(w.piece, 1, 0, 13)
+	w.int32(d.epoch)
+	w.int64(d.end)
+	w.noTags()
+}
+
 // storageErrorFrom is the first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
 const storageErrorFrom = 6
 
@@ -250,7 +258,8 @@ func (a *fetchResponse) changedTopics(w *writer, c *call, h *hints, changed []li
 // finishPart checks the client's leader epoch against the leader's response.
 func (a *fetchResponse) finishPart(p *exchange.FetchPart, leaderEpoch int32) {
 	_, redirected := p.Err.(readReplica)
-	if err := checkEpoch(leaderEpoch, p.Term); (p.Err == nil || redirected) && err != nil {
+	_, diverged := p.Err.(divergence)
+	if err := checkEpoch(leaderEpoch, p.Term); (p.Err == nil || redirected || diverged) && err != nil {
 		p.Err, p.Batches = err, nil
 	}
 	if a.otherRack != nil && len(p.Batches) > 0 { // so the offset is in range
@@ -268,7 +277,8 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	if !redirected {
 		preferred = noReadReplica
 	}
-	if len(batches) == 0 && !redirected {
+	diverging, diverged := p.Err.(divergence)
+	if len(batches) == 0 && !redirected && !diverged {
 		code = c.readCode(p.Err)
 	}
 	if code == codeStorageError && version < storageErrorFrom {
@@ -295,6 +305,10 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	}
 	w.length(bytes)
 	w.put(batches)
+	if diverged && w.flexible {
+		w.divergence(diverging)
+		return
+	}
 	if code == codeNotLeader || code == codeFencedLeaderEpoch {
 		if leader, epoch, ok := h.leader(p.Partition); ok && w.flexible {
 			w.leader(leader.Number, epoch)

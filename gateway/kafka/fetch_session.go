@@ -79,9 +79,10 @@ type partitionKey struct {
 type sessionPartition struct {
 	partitionKey
 
-	leaderEpoch int32
-	offset      id.Offset
-	maxBytes    int
+	leaderEpoch      int32
+	lastFetchedEpoch int32
+	offset           id.Offset
+	maxBytes         int
 
 	partition id.Partition         // that entry reads
 	entry     *exchange.FetchEntry // nil if it could not be resolved
@@ -183,6 +184,7 @@ func (s *fetchSession) update(r *kmsg.FetchRequest, maxBytes int) {
 				s.bytes += sessionPartitionBytes
 			}
 			p.offset, p.leaderEpoch = id.Offset(req.FetchOffset), req.CurrentLeaderEpoch
+			p.lastFetchedEpoch = req.LastFetchedEpoch
 			p.maxBytes = min(int(max(req.PartitionMaxBytes, 1)), maxBytes)
 			s.markPending(p)
 		}
