@@ -222,6 +222,11 @@ func clusterConfigs(state *catalog.State) (all []config) {
 	return all
 }
 
+// throttleRates have no default in Kafka. Tools that remove one wait until it is no longer listed.
+var throttleRates = []string{
+	catalog.LeaderThrottledRate, catalog.FollowerThrottledRate, "replica.alter.log.dirs.io.max.bytes.per.second",
+}
+
 // brokerConfigs lists this broker's settings under Kafka's names.
 func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config, _ error) {
 	if own := s.ownNumber(); name != own {
@@ -238,8 +243,12 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 		}
 		o.fromStored(kmsg.ConfigSourceDynamicBrokerConfig, o.Name, state.BrokerSettings.At(name))
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings)
-		o.from(kmsg.ConfigSourceDefaultConfig, o.Name, o.Default)
-		all = append(all, o)
+		if !slices.Contains(throttleRates, o.Name) {
+			o.from(kmsg.ConfigSourceDefaultConfig, o.Name, o.Default)
+		}
+		if o.sources != nil {
+			all = append(all, o)
+		}
 	}
 	static := func(name, value, description string, kind catalog.SettingType) {
 		o := config{Setting: catalog.Setting{Name: name, Type: kind, Description: description}, readOnly: true}

@@ -98,7 +98,7 @@ func (s *Session) addPartitionsCommand(seen exchange.CatalogView, r *kmsg.Create
 func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.CreatePartitionsRequestTopicAssignment,
 ) (placements [][]id.Node, pinned bool, err error) {
 	p, replicas := s.newPlacer(), len(t.Partitions[0].Replicas)
-	if len(assignment) == 0 {
+	if assignment == nil {
 		placements = p.placeEverywhere(more, replicas)
 		return placements, placements != nil, nil
 	}

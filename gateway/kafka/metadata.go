@@ -31,6 +31,11 @@ var metadataAPI = api{
 // metadata describes brokers and topics. It reports a topic as missing only once the catalog is
 // known to be as new as the request.
 func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
+	for i := range r.Topics {
+		if t := &r.Topics[i]; t.TopicID != [16]byte{} {
+			t.Topic = nil // as in Kafka, the ID wins: Java sends an empty name beside it
+		}
+	}
 	state := s.cfg.Broker.Catalog()
 	if bytes := routeBytes * s.listed(r, state); !c.reserve(bytes) {
 		c.hangUp(fmt.Errorf("%w: Metadata needs %d bytes", errNoMemory, bytes))
@@ -171,8 +176,10 @@ func (s *Session) requestedTopic(c *call, r *kmsg.MetadataRequest, i int, seen e
 	}
 	result := kmsg.NewMetadataResponseTopic()
 	result.Topic, result.TopicID = req.Topic, req.TopicID
-	var denied error // only for a named topic; one that was requested by ID looks unknown
-	if req.Topic != nil {
+	var denied error
+	if t != nil {
+		denied = seen.CheckTopic(string(t.Name))
+	} else if req.Topic != nil {
 		denied = seen.CheckTopic(*req.Topic)
 		if denied == nil && s.createsTopics && seen.Doubt == nil && (r.Version < 4 || r.AllowAutoTopicCreation) {
 			denied = s.mayCreate(*req.Topic)

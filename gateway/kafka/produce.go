@@ -118,6 +118,9 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 		if missing == nil {
 			topic, missing = seen.ResolveWritable(name, 0)
 		}
+		if missing != nil && r.Version >= topicIDsFrom {
+			missing = hideName(seen, name, missing)
+		}
 		for j := range req.Partitions {
 			err := missing
 			if err == nil {

@@ -49,7 +49,8 @@ func (c *call) checkGroup(group string) error {
 // lacks reports whether a topic is missing or denied in this catalog. The catalog must then be
 // refreshed before that is reported.
 func lacks(seen exchange.CatalogView, name *string, uuid [16]byte) bool {
-	return find(seen.State, name, uuid) == nil || name != nil && seen.CheckTopic(*name) != nil
+	t := find(seen.State, name, uuid)
+	return t == nil || seen.CheckTopic(string(t.Name)) != nil
 }
 
 // operations returns Kafka's bit field of the operations that the client may perform on a resource.

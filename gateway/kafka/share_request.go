@@ -181,7 +181,7 @@ func (r *shareRequest) resolve() (config *queues.Config) {
 
 func (r *shareRequest) findTopic(uuid [16]byte) (*catalog.Topic, error) {
 	if t := find(r.seen.State, nil, uuid); t != nil {
-		return t, r.seen.CheckTopic(string(t.Name))
+		return t, hideName(r.seen, string(t.Name), r.seen.CheckTopic(string(t.Name)))
 	}
 	if topic, ours := topicOf(r.seen.Cluster, uuid); ours && topic < r.seen.NextTopic {
 		return nil, errTopicDeleted

@@ -3,6 +3,7 @@ package kafka
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,6 +41,29 @@ func TestTopicIDs(t *testing.T) {
 				t.Errorf("%s, %T: codes %v for topic %x", name, r, codes, echoed)
 			}
 		}
+	}
+}
+
+// A denied topic is not reported as missing, which a tool could take for a successful deletion. Its
+// name stays hidden from a client that may not describe it.
+func TestDeniedTopicID(t *testing.T) {
+	describe := allowing(catalog.ResourceTopic)[0]
+	describe.Operation = catalog.OperationDescribe
+	stranger, viewer := newACLBroker(t), newACLBroker(t, describe)
+	uuid := uuidOf(1, stranger.state.Topic("ab").ID)
+	deletion := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: uuid}}}
+	lookup := &kmsg.MetadataRequest{Version: 13, Topics: []kmsg.MetadataRequestTopic{{Topic: new(""), TopicID: uuid}}}
+	for _, r := range append(requestsByID(t, uuid), deletion, lookup) {
+		resp := sendAsAnn(t, stranger, r)
+		text := string(resp.AppendTo(nil))
+		named := strings.Contains(text, `"ab"`) || strings.Contains(text, "\x03ab")
+		if codes := codesIn(reflect.ValueOf(resp)); slices.Max(codes) != 29 || named {
+			t.Errorf("%T: codes %v in %q", r, codes, text)
+		}
+	}
+	got := sendAsAnn(t, viewer, deletion).(*kmsg.DeleteTopicsResponse).Topics[0]
+	if got.ErrorCode != 29 || orEmpty(got.Topic) != "ab" {
+		t.Errorf("with permission to describe the topic: %+v", got)
 	}
 }
 

@@ -107,9 +107,11 @@ func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic
 		return command, err
 	}
 	for _, setting := range r.Configs {
-		if setting.Value != nil {
-			command.Settings[setting.Name] = *setting.Value
+		if setting.Value == nil {
+			return command, fmt.Errorf("setting %q is null: give it a value, or omit it: %w",
+				setting.Name, catalog.ErrInvalidSetting)
 		}
+		command.Settings[setting.Name] = *setting.Value
 	}
 	if state.Level >= catalog.KafkaParity {
 		return command, nil
@@ -227,8 +229,14 @@ func (s *Session) deleteTopic(c *call, seen exchange.CatalogView, result *kmsg.D
 		return
 	}
 	t := find(seen.State, result.Topic, result.TopicID)
-	if t != nil && result.Topic == nil && seen.CheckTopic(string(t.Name)) != nil {
-		t = nil // do not reveal that the ID exists
+	if t != nil && result.Topic == nil {
+		name := string(t.Name)
+		if mayDescribe(seen, name) {
+			result.Topic = &name
+		} else if err := seen.CheckTopic(name); err != nil {
+			done(unnamedDenial{err})
+			return
+		}
 	}
 	if t == nil && result.Topic == nil && seen.Doubt == nil {
 		done(fmt.Errorf("unknown topic id: %w", partitions.ErrTopicRecreated))

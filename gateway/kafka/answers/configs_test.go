@@ -16,6 +16,10 @@ func configsScene() scene {
 	changed := func() *kmsg.DescribeConfigsRequest {
 		return describeConfigs(configsOf(ofTopic, "pets", "max.message.bytes", "message.timestamp.type", "retention.ms"))
 	}
+	rates := []string{
+		"leader.replication.throttled.rate", "follower.replication.throttled.rate",
+		"replica.alter.log.dirs.io.max.bytes.per.second",
+	}
 	return scene{name: "configs", topics: []topic{{name: "orders", partitions: 1, settings: []string{"max.message.bytes", "2048"}}, {name: "pets", partitions: 1}}, requests: []sceneRequest{
 		{"some of a topic", span(0, 4), describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes", "message.timestamp.type", "cleanup.policy", "compression.type", "min.insync.replicas"))},
 		{"all of a topic", []int16{4}, describeConfigs(configsOf(ofTopic, "orders"))},
@@ -70,6 +74,10 @@ func configsScene() scene {
 		{"sets one twice", span(0, 1), changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(set, "max.message.bytes", "8192"))},
 		{"sets and deletes one", []int16{1}, changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(unset, "max.message.bytes", ""))},
 		{"of a topic that is not there", span(0, 1), changeConfigs(false, ofTopic, "nowhere", change(set, "max.message.bytes", "4096"))},
+		{"sets a throttle", []int16{1}, changeConfigs(false, ofBroker, "0", change(set, rates[0], "5000"))},
+		{"after a throttle was set", []int16{4}, describeConfigs(configsOf(ofBroker, "0", rates...))},
+		{"deletes a throttle", []int16{1}, changeConfigs(false, ofBroker, "0", change(unset, rates[0], ""))},
+		{"after a throttle was deleted", []int16{4}, describeConfigs(configsOf(ofBroker, "0", rates...))},
 		{"sets the default partition count", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "num.partitions", "3"))},
 		{"sets a default to no number", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "log.retention.ms", "long"))},
 		{"sets a default on this broker", []int16{1}, changeConfigs(true, ofBroker, "0", change(set, "log.retention.ms", "3600000"))},

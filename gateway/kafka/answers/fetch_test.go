@@ -36,6 +36,7 @@ func fetchScene() scene {
 		{"of a partition twice", []int16{12}, fetch(0, all, "orders", from(0, 0, all), from(0, 4, all))},
 		{"for an older leader", span(9, 18), fetch(0, all, "orders", ledBy(from(0, 0, all), 0))},
 		{"with a future leader epoch", span(9, 18), fetch(0, all, "orders", ledBy(from(0, 0, all), 1000))},
+		{"after a future leader epoch", span(12, 18), fetch(0, all, "orders", lastRead(from(0, 2, all), 1000))},
 		{"begins a session", span(7, 18), inSession(fetch(0, all, "orders", from(0, 4, all)), 0, 0)},
 		{"of a session that is not there", span(7, 18), inSession(fetch(0, all, "orders", from(0, 4, all)), 77, 1)},
 		{"ends a session that is not there", []int16{12}, inSession(fetch(0, all, "orders", from(0, 4, all)), 77, -1)},
@@ -59,6 +60,11 @@ func from(partition int32, offset int64, maxBytes int32) kmsg.FetchRequestTopicP
 
 func ledBy(p kmsg.FetchRequestTopicPartition, epoch int32) kmsg.FetchRequestTopicPartition {
 	p.CurrentLeaderEpoch = epoch
+	return p
+}
+
+func lastRead(p kmsg.FetchRequestTopicPartition, epoch int32) kmsg.FetchRequestTopicPartition {
+	p.LastFetchedEpoch = epoch
 	return p
 }
 

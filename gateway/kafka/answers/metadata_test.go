@@ -22,6 +22,9 @@ func metadataScene() scene {
 		{"a name of 250 letters", []int16{12}, metadata(strings.Repeat("n", 250))},
 		{"a topic by its id", span(10, 13), metadataOf(idOf("orders"))},
 		{"an unknown topic id", span(10, 13), metadataOf([16]byte{15: 7})},
+		{"an id beside an empty name", span(12, 13), alsoNamed("", metadataOf(idOf("orders")))},
+		{"an id beside another name", span(12, 13), alsoNamed("pets", metadataOf(idOf("orders")))},
+		{"an unknown id beside a name", span(12, 13), alsoNamed("pets", metadataOf([16]byte{15: 7}))},
 		{"what may be done", span(8, 13), operations(metadata("orders"))},
 		{"a topic that is auto-created", []int16{0, 3}, creating(metadata("made-0"))},
 		{"another topic that is auto-created", []int16{12}, creating(metadata("made-12"))},
@@ -45,6 +48,11 @@ func metadataOf(id [16]byte) *kmsg.MetadataRequest {
 	t := kmsg.NewMetadataRequestTopic()
 	t.TopicID = id
 	r.Topics = append(r.Topics, t)
+	return r
+}
+
+func alsoNamed(name string, r *kmsg.MetadataRequest) *kmsg.MetadataRequest {
+	r.Topics[0].Topic = &name
 	return r
 }
 

@@ -36,6 +36,7 @@ func topicsScene() scene {
 		{"with settings", []int16{1, 4, 7}, createTopics(true, newTopic("new", 1, 1, "max.message.bytes", "2048", "retention.ms", "3600000"))},
 		{"with an unknown setting", span(1, 7), createTopics(true, newTopic("new", 1, 1, "colour", "red"))},
 		{"with a setting that is no number", []int16{7}, createTopics(true, newTopic("new", 1, 1, "max.message.bytes", "many"))},
+		{"with a null setting", span(2, 7), createTopics(false, withNull(newTopic("new", 1, 1), "retention.ms"))},
 		{"with a setting out of range", []int16{7}, createTopics(true, newTopic("new", 1, 1, "retention.ms", "-5"))},
 		{"one that is right, one that is wrong", []int16{4}, createTopics(true, newTopic("new", 1, 1), newTopic("wrong", 0, 1))},
 		{"one twice", span(1, 7), createTopics(true, newTopic("new", 1, 1), newTopic("new", 1, 1))},
@@ -48,6 +49,7 @@ func topicsScene() scene {
 		{"an unknown topic id", []int16{6}, deleteTopicOf(nil, [16]byte{15: 7})},
 		{"neither name nor id", []int16{6}, deleteTopicOf(nil, [16]byte{})},
 		{"name and id", []int16{6}, deleteTopicOf(new("orders"), idOf("orders"))},
+		{"an id beside an empty name", []int16{6}, deleteTopicOf(new(""), idOf("orders"))},
 		{"no topics", span(0, 6), deleteTopics()},
 		{"no name", span(0, 6), deleteTopics("")},
 		{"one twice", []int16{5}, deleteTopics("lost", "lost")},
@@ -69,6 +71,9 @@ func partitionsScene() scene {
 		{"of a topic twice", span(0, 3), createPartitions(false, more("pets", 3), more("pets", 4))},
 		{"on this broker", []int16{3}, createPartitions(true, more("pets", 3, 0))},
 		{"on a broker that is not there", []int16{3}, createPartitions(true, more("pets", 3, 99))},
+		{"with an empty list of places", span(0, 3), createPartitions(false, kmsg.CreatePartitionsRequestTopic{
+			Topic: "pets", Count: 3, Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{},
+		})},
 		{"two, with a place for one", []int16{3}, createPartitions(true, more("pets", 4, 0))},
 		{"of two topics, one of them wrong", []int16{3}, createPartitions(true, more("pets", 3), more("orders", 1))},
 	}}
@@ -121,6 +126,11 @@ func newTopic(name string, partitions int32, replicas int16, settings ...string)
 		c.Name, c.Value = settings[i], &settings[i+1]
 		t.Configs = append(t.Configs, c)
 	}
+	return t
+}
+
+func withNull(t kmsg.CreateTopicsRequestTopic, setting string) kmsg.CreateTopicsRequestTopic {
+	t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: setting})
 	return t
 }
 
