@@ -71,6 +71,9 @@ interop-check: staticcheck
 verify-kafka: build peers ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
 	bin/peers verify --minutes $(or $(MINUTES),1)
 
+verify-java: peers ## call every method of Java's admin client, consumers and producer on Troupe and on Kafka, and compare the results
+	bin/peers --beside-kafka go test -count=1 ./gateway/kafka/answers -run TestJavaClients -args -kafka KAFKA -jars JARS
+
 verify-logins: build peers ## test every authentication mechanism with Kafka's Java tools, kcat and confluent-kafka, and run Kafka Streams; skips unavailable clients
 	bin/peers logins
 

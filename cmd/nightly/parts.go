@@ -72,6 +72,7 @@ var parts = []part{
 	{"platform", []check{
 		{"migration", "make verify-migration"},
 		{"drill", "make verify-migration STAGES=drill"},
+		{"java-methods", "make verify-java"},
 		{"logins", "make verify-logins"},
 		{"console-oidc", "make console-oidc"},
 		{"packages", "make check-packages"},

@@ -126,7 +126,7 @@ func TestAnswers(t *testing.T) {
 		})
 	}
 	if ran == 1+len(suites()) { // -run has not left any out
-		page.checkAllUsed(t, false)
+		page.checkAllUsed(t, "")
 	}
 }
 

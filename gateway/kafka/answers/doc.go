@@ -8,7 +8,8 @@
 //   - A suite is a set of sequences of config, group or transaction requests, most of them drawn
 //     from a seed. Its recording has one line for each step (see sequences_test.go).
 //
-// outage_test.go compares three brokers of each kind, of which one is down.
+// outage_test.go compares three brokers of each kind, of which one is down. java_test.go calls every
+// method of the Java clients, on Troupe and on a running Kafka: `make verify-java`.
 //
 // DIFFERENCES.md explains every difference that remains. A difference without a row fails the test,
 // and so does a row without a difference. `go test -v` logs the differences that each row covers.

@@ -53,7 +53,7 @@ func TestOutage(t *testing.T) {
 			page.check(t, d)
 		}
 	}
-	page.checkAllUsed(t, true)
+	page.checkAllUsed(t, outagePrefix)
 }
 
 func recordOutage(t *testing.T) {

@@ -79,10 +79,13 @@ func (p *page) check(t *testing.T, d difference) bool {
 	return false
 }
 
-// checkAllUsed checks either the rows of TestOutage, or all others.
-func (p *page) checkAllUsed(t *testing.T, outage bool) {
+// testPrefix matches the start of the rows that do not belong to TestAnswers.
+var testPrefix = regexp.MustCompile("^(" + outagePrefix + "|" + javaPrefix + ")")
+
+// checkAllUsed checks the rows of the test with a prefix, which is "" for TestAnswers.
+func (p *page) checkAllUsed(t *testing.T, prefix string) {
 	for _, r := range p.rows {
-		if !r.used && strings.HasPrefix(r.text, outagePrefix) == outage {
+		if !r.used && testPrefix.FindString(r.text) == prefix {
 			t.Errorf("DIFFERENCES.md lists a difference that does not occur: %s", r.text)
 		}
 	}

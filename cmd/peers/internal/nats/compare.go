@@ -35,7 +35,7 @@ func Compare(ctx context.Context, arguments []string, out io.Writer) error {
 	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
 	beside := flags.Bool("beside-kafka", false,
 		"start Kafka and run the given command instead of measuring; the word KAFKA in the command is replaced by "+
-			"Kafka's address, and PID by the last broker's process ID")
+			"Kafka's address, JARS by its class path, and PID by the last broker's process ID")
 	brokers := flags.Int("kafka-brokers", 1, "number of brokers for --beside-kafka")
 	if err := flags.Parse(arguments); err != nil {
 		return err

@@ -13,7 +13,8 @@ import (
 )
 
 // BesideKafka runs a command while Kafka runs on a temporary directory. It replaces each argument
-// KAFKA with the first broker's address, and PID with the last broker's process ID.
+// KAFKA with the first broker's address, PID with the last broker's process ID, and JARS with Kafka's
+// class path.
 func BesideKafka(ctx context.Context, k *Kafka, size int, command []string, out io.Writer) (err error) {
 	if len(command) == 0 || size < 1 {
 		return errors.New("--beside-kafka requires a command to run and at least one broker")
@@ -59,6 +60,8 @@ func BesideKafka(ctx context.Context, k *Kafka, size int, command []string, out 
 		switch command[i] {
 		case "KAFKA":
 			command[i] = brokers[0].Kafka
+		case "JARS":
+			command[i] = jars
 		case "PID":
 			command[i] = strconv.Itoa(processes[size-1].Cmd.Process.Pid)
 		}
