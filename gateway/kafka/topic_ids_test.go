@@ -50,6 +50,7 @@ func TestDeniedTopicID(t *testing.T) {
 	describe := allowing(catalog.ResourceTopic)[0]
 	describe.Operation = catalog.OperationDescribe
 	stranger, viewer := newACLBroker(t), newACLBroker(t, describe)
+	stranger.err, viewer.err = nil, nil
 	uuid := uuidOf(1, stranger.state.Topic("ab").ID)
 	deletion := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: uuid}}}
 	lookup := &kmsg.MetadataRequest{Version: 13, Topics: []kmsg.MetadataRequestTopic{{Topic: new(""), TopicID: uuid}}}
