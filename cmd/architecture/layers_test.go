@@ -51,6 +51,7 @@ var commandImports = []string{
 	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
 	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
 	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
+	"cmd/troupe/internal/partitioner",
 }
 
 var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
@@ -218,6 +219,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/console",
 		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/id", "partitions/schemas", "partitions/transactions",
+			"cmd/troupe/internal/partitioner",
 			"cmd/troupe/internal/jsontext", "cmd/troupe/internal/recordfilter",
 			"cmd/troupe/internal/quotatext", "cmd/troupe/internal/schemaclient", "gateway/schema", "gateway/schema/wire", "cmd/troupe/internal/oidc"},
 		libraries: []string{"golang.org/x/oauth2"},
@@ -243,6 +245,7 @@ var layers = []layer{
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}},
 	{folder: "cmd/troupe/internal/oidc", imports: []string{"gateway/access"}, tests: []string{"cmd/troupe/internal/oidctest"}, banned: []string{"os"}},
 	{folder: "cmd/troupe/internal/oidctest", libraries: []string{"github.com/go-jose/go-jose/v4"}},
+	{folder: "cmd/troupe/internal/partitioner", imports: []string{"partitions/batch"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/position", imports: []string{"gateway/client", "gateway/protocol", "partitions/id"},
 		banned: []string{"os", "net"}, clockless: true},
 	{folder: "cmd/troupe/internal/quotatext", imports: []string{"partitions", "gateway/protocol", "partitions/catalog"},

@@ -33,6 +33,7 @@ type settings struct {
 	bufferBytes        int
 	maxRecordBytes     int // has no effect below bufferBytes
 	codec              batch.Codec
+	partitioner        func(key []byte, partitions int32) int32
 	deliveryTimeout    time.Duration
 	onRetry            func(topic string, partition int32, err error) // may be nil
 	onStoreWait        func(StoreWait)                                // may be nil
@@ -60,6 +61,7 @@ func defaults() settings {
 		linger:          5 * time.Millisecond,
 		batchBytes:      256 << 10,
 		bufferBytes:     64 << 20,
+		partitioner:     batch.PartitionFor,
 		deliveryTimeout: 2 * time.Minute,
 		mechanism:       ScramSHA256,
 		fetchBytes:      1 << 20,
@@ -115,6 +117,15 @@ func WithMaxRecordBytes(n int) Option { return func(s *settings) { s.maxRecordBy
 
 // WithCompression sets the compression codec for produced batches. The default is [CodecNone].
 func WithCompression(codec batch.Codec) Option { return func(s *settings) { s.codec = codec } }
+
+// WithPartitioner sets the function that chooses the partition of a record with a key, from 0 to
+// partitions-1. It may be called concurrently. The default, and the meaning of nil, is [PartitionOf].
+func WithPartitioner(f func(key []byte, partitions int32) int32) Option {
+	if f == nil {
+		f = batch.PartitionFor
+	}
+	return func(s *settings) { s.partitioner = f }
+}
 
 // WithDeliveryTimeout limits the time from [Client.Produce] to the record's callback, including
 // retries. The default is 2 minutes.

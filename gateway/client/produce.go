@@ -63,7 +63,7 @@ func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Re
 		if err != nil {
 			return nil, err
 		}
-		number, err := t.route(r)
+		number, err := t.route(r, c.settings.partitioner)
 		if err != nil {
 			return nil, err
 		}
@@ -80,18 +80,20 @@ func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Re
 }
 
 // route chooses a record's partition.
-func (t *topic) route(r *Record) (int32, error) {
-	n := int32(len(t.producers))
+func (t *topic) route(r *Record, partitioner func([]byte, int32) int32) (int32, error) {
+	n, number := int32(len(t.producers)), r.Partition
 	switch {
-	case r.pinned && (r.Partition < 0 || r.Partition >= n), n == 0:
-		return 0, wrapError("produce to "+t.name, protocol.NewError(protocol.CodeUnknownTopic,
-			"partition %d of topic %s does not exist (the partition count is %d)", r.Partition, t.name, n))
-	case r.pinned:
-		return r.Partition, nil
+	case r.pinned, n == 0:
 	case r.Key != nil:
-		return batch.PartitionFor(r.Key, n), nil
+		number = partitioner(r.Key, n)
+	default:
+		number = t.sticky.Load() % n
 	}
-	return t.sticky.Load() % n, nil
+	if number < 0 || number >= n {
+		return 0, wrapError("produce to "+t.name, protocol.NewError(protocol.CodeUnknownTopic,
+			"partition %d of topic %s does not exist (the partition count is %d)", number, t.name, n))
+	}
+	return number, nil
 }
 
 // advanceSticky directs records without a key to the next partition. from is the partition whose

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/partitioner"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -30,6 +31,7 @@ type produceFlags struct {
 	null                   []byte // the text that means a null value; nil if there is none
 	compression, acks      string
 	partition              int32
+	partitioner            string
 	expectEnd              int64
 	transaction            string
 	transactionTimeout     time.Duration
@@ -39,6 +41,9 @@ type produceFlags struct {
 const produceHelp = `Produce one record for each line of the given files, or of standard input.
 Records with the same key go to the same partition and stay in order. A summary is printed to standard error.
 The exit code is 0 only if every record was acknowledged.
+
+Clients map keys to partitions in different ways. If another client writes the same keys, name its library with
+--partitioner. To delete a key wherever it is, use "troupe topic delete-key".
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
@@ -62,7 +67,7 @@ committed at the end of the input, and aborted by an error or an interrupt.`
 
 const produceExamples = `  echo "a first record" | troupe produce hello
   troupe produce hello --key-delimiter : pairs.txt
-  echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # produce a tombstone (null value)
+  echo "ann:30" | troupe produce hello --key-delimiter : --partitioner librdkafka   # as confluent-kafka or kcat
   troupe produce access-log --key-regex '^\S+' --compression zstd access.log
   troupe consume hello --until end --format json | troupe produce copy --format json
   echo '{"id": 1, "item": "lamp"}' | troupe produce orders --schema orders-value
@@ -92,6 +97,9 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			if c.Flags().Changed("transaction-timeout") && flags.transaction == "" {
 				return terminal.Usagef("--transaction-timeout requires --transaction")
 			}
+			if c.Flags().Changed("partitioner") && (flags.partition >= 0 || flags.keepPartition) {
+				return terminal.Usagef("--partitioner cannot be combined with --partition or --keep-partition")
+			}
 			if err := cmp.Or(flags.key.check(c), flags.value.check(c)); err != nil {
 				return err
 			}
@@ -115,6 +123,9 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&flags.acks, "acks", "quorum", cli.AcksUsage)
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to produce to, regardless of the key")
+	f.StringVar(&flags.partitioner, "partitioner", partitioner.Default,
+		"map keys to partitions as this client does: java (murmur2), librdkafka (CRC32) or sarama (FNV-1a)")
+	cli.CompleteWords(command, "partitioner", partitioner.Names()...)
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
 			"--partition)")
@@ -219,7 +230,12 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 	if !ok {
 		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, cli.AcksValues)
 	}
+	partitionOf, err := partitioner.Parse(flags.partitioner)
+	if err != nil {
+		return nil, terminal.Usagef("invalid value %q for --partitioner: %v", flags.partitioner, err)
+	}
 	options, err := transactionOptions(flags)
+	options = append(options, client.WithPartitioner(partitionOf))
 	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTimeout),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)), err
 }

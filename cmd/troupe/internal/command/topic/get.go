@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,13 +47,7 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
   troupe topic get accounts ann --output json
   troupe topic get images 00ff10 --key-encoding hex --format %v > image.png    # binary key and value
   troupe topic get readings -- -40                                             # a key that starts with a hyphen`,
-		Args: func(c *cobra.Command, arguments []string) error {
-			if len(arguments) != 2 {
-				return fmt.Errorf("expected a topic name and a key, got %s; usage: %s",
-					terminal.Plural(int64(len(arguments)), "argument"), c.UseLine())
-			}
-			return nil
-		},
+		Args:              topicAndKey,
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if s.Output == "json" && c.Flags().Changed("format") {
@@ -66,6 +61,14 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 	f.StringVar(&flags.keyEncoding, "key-encoding", "text", "encoding of KEY: text, hex or base64")
 	f.StringVar(&flags.format, "format", `%v\n`, view.FormatHelp)
 	return command
+}
+
+func topicAndKey(c *cobra.Command, arguments []string) error {
+	if len(arguments) != 2 {
+		return fmt.Errorf("expected a topic name and a key, got %s; usage: %s",
+			terminal.Plural(int64(len(arguments)), "argument"), c.UseLine())
+	}
+	return nil
 }
 
 // decodeKey returns the bytes of a key on the command line.
@@ -150,8 +153,12 @@ func keyStatus(topic, key string, chosen []int32, found []client.Record) (string
 		return "missing", cli.Exitf(cli.ExitKeyMissing, "key %q not found in %s", key, where)
 	case found[0].Value == nil:
 		r := &found[0]
-		return "deleted", cli.Exitf(cli.ExitKeyDeleted, "key %q was deleted from topic %s at %s (partition %d, offset %d)",
+		text := fmt.Sprintf("key %q was deleted from topic %s at %s (partition %d, offset %d)",
 			key, topic, recordjson.Time(r), r.Partition, r.Offset)
+		if slices.ContainsFunc(found, func(other client.Record) bool { return other.Value != nil }) {
+			text += ", but another partition still has a value; remove it with `troupe topic delete-key`"
+		}
+		return "deleted", cli.Exitf(cli.ExitKeyDeleted, "%s", text)
 	}
 	return "found", nil
 }
