@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
+	"troupe/gateway/schema/wire"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -41,8 +42,26 @@ func (list *LetterList) add(partition int32, d *queues.DeadLetter, r *batch.Reco
 	}
 	l.Key, l.KeySize = prefix(r.Key)
 	l.Value, l.ValueSize = prefix(r.Value)
+	l.KeySchema, l.ValueSchema = listedHeader(r, wire.KeyHeader), listedHeader(r, wire.ValueHeader)
 	list.Letters = append(list.Letters, l)
 	return len(l.Key) + len(l.Value)
+}
+
+// maxListedHeader leaves ample room for a schema's GUID and a Protobuf message's indexes.
+const maxListedHeader = 256
+
+// listedHeader returns a copy of the last header with the given name, unless it is too long.
+func listedHeader(r *batch.Record, name string) []byte {
+	var value []byte
+	for _, h := range r.Headers {
+		if h.Key == name {
+			value = h.Value
+		}
+	}
+	if len(value) > maxListedHeader {
+		return nil
+	}
+	return bytes.Clone(value)
 }
 
 // describeUnopened returns the status of an internal queue that does not exist yet: all letters are

@@ -62,6 +62,8 @@ type DeadLetter struct {
 	// Outcome is what a redrive would do now. Err is the cause of RedriveUnknown.
 	Outcome RedriveOutcome
 	Err     *Error
+	// KeySchema and ValueSchema are the values of the copy's schema ID headers, if it has any.
+	KeySchema, ValueSchema []byte
 }
 
 // RedriveOutcome is what a redrive does with a dead letter. It is encoded as a string.
@@ -157,7 +159,8 @@ func (l *DeadLetter) layout() []field {
 		textField("copy", &l.Copy), valueField("key", &l.Key, (*writer).copied, owned),
 		valueField("value", &l.Value, (*writer).copied, owned), intField("key_size", &l.KeySize, -1),
 		intField("value_size", &l.ValueSize, -1), wordField("outcome", &l.Outcome, redriveOutcomeNames),
-		errorField(&l.Err),
+		errorField(&l.Err), valueField("key_schema", &l.KeySchema, (*writer).copied, owned),
+		valueField("value_schema", &l.ValueSchema, (*writer).copied, owned),
 	}
 }
 

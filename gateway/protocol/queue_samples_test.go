@@ -61,6 +61,7 @@ func queueSamples() []sample {
 				LetterPartition: 1, LetterOffset: 19, Time: 1700000000123, Topic: "jobs", Partition: 3, Offset: 43,
 				Deliveries: 5, Reason: "no address", Copy: "complete", Key: []byte("an"), Value: []byte("he"),
 				KeySize: 3, ValueSize: 5, Outcome: RedriveCopy, Err: sampleLeader(),
+				KeySchema: []byte{0, 0, 0, 0, 1}, ValueSchema: []byte{0, 0, 0, 0, 2},
 			}},
 		}},
 		{"RedriveLettersRequest", &RedriveLettersRequest{Queue: "mail", Missing: MissingCopy, Discard: true, Cursor: cursor}},

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -32,13 +34,17 @@ The queue needs a dead-letter topic. The column REDRIVE shows what "troupe queue
   skip       nothing, because the record is unfinished again, or the queue no longer reads its topic
   unknown    the original's partition could not be read
 
-With --output json, the command prints one line for each record, with up to 1 MiB of its key and value.`,
+With --output json, the command prints one line for each record, with up to 1 MiB of its key and value.
+
+With --decode, keys and values of up to 1 MiB that have a schema are shown as JSON. A value that does not match its
+schema is shown unchanged, with a warning.`,
 		Example: `  troupe queue dead mail
+  troupe queue dead orders --decode
   troupe queue dead mail --reason timeout --output json`,
 		Args:              oneQueue,
 		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if err := filter.parse(c); err != nil {
+			if err := filter.parse(s, c); err != nil {
 				return err
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
@@ -59,17 +65,23 @@ const letterCellBytes = 32
 
 var letterTitles = []string{"RECORD", "DIED", "DELIVERIES", "KEY", "VALUE", "REDRIVE", "REASON"}
 
-func letterRow(l *client.DeadLetter) []string {
-	cell := func(b []byte, size int32) string {
-		if size > letterCellBytes {
-			return view.Printable(strings.ToValidUTF8(string(b[:letterCellBytes]), "")) + "…"
-		}
-		return view.Printable(string(b))
-	}
+func letterRow(l *letter) []string {
 	return []string{
-		view.Printable(recordName(l)), terminal.TimeText(l.Time), strconv.Itoa(int(l.Deliveries)), cell(l.Key, l.KeySize),
-		cell(l.Value, l.ValueSize), l.Outcome.String(), view.Printable(l.Reason),
+		view.Printable(recordName(&l.DeadLetter)), terminal.TimeText(l.Time), strconv.Itoa(int(l.Deliveries)),
+		letterCell(l.Key, l.KeySize, l.key != nil), letterCell(l.Value, l.ValueSize, l.value != nil),
+		l.Outcome.String(), view.Printable(l.Reason),
 	}
+}
+
+func letterCell(b []byte, size int32, decoded bool) string {
+	text, rest := string(b[:min(len(b), letterCellBytes)]), ""
+	if size > letterCellBytes {
+		text, rest = strings.ToValidUTF8(text, ""), "…"
+	}
+	if decoded && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return text + rest // JSON is easier to read without escaped quotes
+	}
+	return view.Printable(text) + rest
 }
 
 func printLetters(ctx context.Context, s *cli.Session, broker *client.Client, queue string, filter *letterFilter) error {
@@ -77,7 +89,7 @@ func printLetters(ctx context.Context, s *cli.Session, broker *client.Client, qu
 	var unknown *protocol.Error
 	limit, more := min(s.Rows(), maxChosenLetters), false
 	err := filter.each(ctx, broker, queue, client.DeadLetterOptions{ValueBytes: letterCellBytes},
-		func(l *client.DeadLetter) bool {
+		func(l *letter) bool {
 			if more = len(rows) == limit; !more {
 				rows = append(rows, letterRow(l))
 			}
@@ -105,21 +117,24 @@ func printLetters(ctx context.Context, s *cli.Session, broker *client.Client, qu
 
 // jsonLetter is a dead record as --output json prints it.
 type jsonLetter struct {
-	Record      string  `json:"record"`
-	Topic       string  `json:"topic"`
-	Partition   int32   `json:"partition"`
-	Offset      int64   `json:"offset"`
-	Died        string  `json:"died"`
-	Deliveries  int32   `json:"delivery_count"`
-	Reason      string  `json:"reason"`
-	Copy        string  `json:"copy"`
-	Key         *string `json:"key"`
-	KeyBase64   string  `json:"key_base64,omitempty"`
-	Value       *string `json:"value"`
-	ValueBase64 string  `json:"value_base64,omitempty"`
-	Truncated   bool    `json:"truncated,omitempty"`
-	Redrive     string  `json:"redrive"`
-	Error       string  `json:"error,omitempty"`
+	Record      string `json:"record"`
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	Offset      int64  `json:"offset"`
+	Died        string `json:"died"`
+	Deliveries  int32  `json:"delivery_count"`
+	Reason      string `json:"reason"`
+	Copy        string `json:"copy"`
+	Key         any    `json:"key"`
+	KeyBase64   string `json:"key_base64,omitempty"`
+	Value       any    `json:"value"`
+	ValueBase64 string `json:"value_base64,omitempty"`
+	Truncated   bool   `json:"truncated,omitempty"`
+	Redrive     string `json:"redrive"`
+	Error       string `json:"error,omitempty"`
+
+	KeySchema   *recordjson.Decoded `json:"key_schema,omitempty"`
+	ValueSchema *recordjson.Decoded `json:"value_schema,omitempty"`
 
 	LetterPartition int32 `json:"dead_letter_partition"`
 	LetterOffset    int64 `json:"dead_letter_offset"`
@@ -129,24 +144,34 @@ func printLettersJSON(ctx context.Context, s *cli.Session, broker *client.Client
 	out := bufio.NewWriter(s.Out)
 	encoder := json.NewEncoder(out)
 	encoder.SetEscapeHTML(false)
+	var encodeErr error
 	options := client.DeadLetterOptions{ValueBytes: protocol.MaxDeadLetterBytes}
-	err := filter.each(ctx, broker, queue, options, func(l *client.DeadLetter) bool {
+	err := filter.each(ctx, broker, queue, options, func(l *letter) bool {
 		j := jsonLetter{
-			Record: recordName(l), Topic: l.Topic, Partition: l.Partition, Offset: int64(l.Offset),
+			Record: recordName(&l.DeadLetter), Topic: l.Topic, Partition: l.Partition, Offset: int64(l.Offset),
 			Died: terminal.TimeText(l.Time), Deliveries: l.Deliveries, Reason: l.Reason, Copy: l.Copy,
 			Truncated: int(l.KeySize) > len(l.Key) || int(l.ValueSize) > len(l.Value), Redrive: l.Outcome.String(),
 			LetterPartition: l.LetterPartition, LetterOffset: int64(l.LetterOffset),
 		}
-		if l.KeySize >= 0 {
-			j.Key, j.KeyBase64 = terminal.JSONText(append([]byte{}, l.Key...))
-		}
-		if l.ValueSize >= 0 {
-			j.Value, j.ValueBase64 = terminal.JSONText(append([]byte{}, l.Value...))
-		}
+		j.Key, j.KeyBase64 = letterField(l.Key, l.KeySize, l.key)
+		j.Value, j.ValueBase64 = letterField(l.Value, l.ValueSize, l.value)
+		j.KeySchema, j.ValueSchema = l.key, l.value
 		if l.Err != nil {
 			j.Error = l.Err.Error()
 		}
-		return encoder.Encode(j) == nil // the error comes back from Flush
+		encodeErr = encoder.Encode(j)
+		return encodeErr == nil
 	})
-	return errors.Join(err, out.Flush())
+	return errors.Join(err, cmp.Or(out.Flush(), encodeErr))
+}
+
+// letterField returns a key or value in the form that consume prints.
+func letterField(data []byte, size int32, decoded *recordjson.Decoded) (value any, coded string) {
+	switch {
+	case decoded != nil:
+		return json.RawMessage(decoded.JSON), ""
+	case size < 0:
+		return nil, ""
+	}
+	return terminal.JSONText(append([]byte{}, data...))
 }

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,18 +12,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 )
 
 // letterFilter holds the flags that choose dead records. A record must match all that are given.
 type letterFilter struct {
 	records     []string
 	reason, key string
+	decode      bool
 
-	given bool
-	found map[string]bool // by the names of records; nil without --record
+	problems io.Writer
+	given    bool
+	found    map[string]bool // by the names of records; nil without --record
 }
 
 func (f *letterFilter) register(command *cobra.Command) {
@@ -30,13 +35,15 @@ func (f *letterFilter) register(command *cobra.Command) {
 	flags.StringSliceVar(&f.records, "record", nil, "only this record, as TOPIC/PARTITION@OFFSET (repeatable)")
 	flags.StringVar(&f.reason, "reason", "", "only records whose reason contains this text, in any letter case")
 	flags.StringVar(&f.key, "key", "", "only records with this key")
+	flags.BoolVar(&f.decode, "decode", false, "convert keys and values that have a schema to JSON, also for --key")
 }
 
 var recordNamePattern = regexp.MustCompile(`^([^/]+)/(\d+)@(\d+)$`)
 
 // parse checks the flags. An empty value is an error, because an unset shell variable must not
 // choose every record.
-func (f *letterFilter) parse(c *cobra.Command) error {
+func (f *letterFilter) parse(s *cli.Session, c *cobra.Command) error {
+	f.problems = s.Problems
 	for name, empty := range map[string]bool{"record": len(f.records) == 0, "reason": f.reason == "", "key": f.key == ""} {
 		if c.Flags().Changed(name) && empty {
 			return terminal.Usagef("--%s is empty", name)
@@ -74,10 +81,19 @@ func (f *letterFilter) matches(l *client.DeadLetter) bool {
 // each calls visit for the matching dead letters, until it returns false. It fails at the end if
 // --record names a record that has none.
 func (f *letterFilter) each(ctx context.Context, broker *client.Client, queue string, o client.DeadLetterOptions,
-	visit func(*client.DeadLetter) bool) error {
+	visit func(*letter) bool) error {
 	o.ValueBytes = max(o.ValueBytes, len(f.key))
-	for l, err := range broker.DeadLetters(ctx, queue, o) {
-		if err != nil || f.matches(&l) && !visit(&l) {
+	var decoder *letterDecoder
+	if f.decode {
+		decoder = &letterDecoder{schemas: newDecoder(broker), problems: f.problems}
+		o.ValueBytes = protocol.MaxDeadLetterBytes
+	}
+	for listed, err := range broker.DeadLetters(ctx, queue, o) {
+		l := &letter{DeadLetter: listed}
+		if err == nil && decoder != nil {
+			err = decoder.decode(ctx, l)
+		}
+		if err != nil || f.matches(&l.DeadLetter) && !visit(l) {
 			return err
 		}
 	}
@@ -96,7 +112,7 @@ const maxChosenLetters = 1_000_000
 // choose returns the positions of the matching dead letters.
 func (f *letterFilter) choose(ctx context.Context, broker *client.Client, queue string) ([]client.DeadLetter, error) {
 	var all []client.DeadLetter
-	err := f.each(ctx, broker, queue, client.DeadLetterOptions{}, func(l *client.DeadLetter) bool {
+	err := f.each(ctx, broker, queue, client.DeadLetterOptions{}, func(l *letter) bool {
 		all = append(all, client.DeadLetter{LetterPartition: l.LetterPartition, LetterOffset: l.LetterOffset})
 		return len(all) <= maxChosenLetters
 	})

@@ -39,7 +39,7 @@ compacted topic, where a copy could replace a newer value or restore a deleted k
 		Args:              oneQueue,
 		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if err := filter.parse(c); err != nil {
+			if err := filter.parse(s, c); err != nil {
 				return err
 			}
 			missing := client.MissingKeep
@@ -123,7 +123,7 @@ func previewRedrive(ctx context.Context, s *cli.Session, broker *client.Client, 
 	var unknown error
 	counts, total := map[protocol.RedriveOutcome]int64{}, 0
 	options := client.DeadLetterOptions{Missing: missing, ValueBytes: letterCellBytes}
-	err := filter.each(ctx, broker, name, options, func(l *client.DeadLetter) bool {
+	err := filter.each(ctx, broker, name, options, func(l *letter) bool {
 		counts[l.Outcome]++
 		total++
 		if s.Output != "json" && len(rows) < min(s.Rows(), maxChosenLetters) {
@@ -201,7 +201,7 @@ This cannot be undone, but their dead letters stay in the dead-letter topic.`,
 		Args:              oneQueue,
 		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if err := filter.parse(c); err != nil {
+			if err := filter.parse(s, c); err != nil {
 				return err
 			}
 			if all == filter.given {

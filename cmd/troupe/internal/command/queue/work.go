@@ -48,6 +48,10 @@ A dead letter stores the last part of the command's standard error as the failur
 renewed while the command runs. If the lock is lost or --timeout expires, the command gets SIGTERM, and SIGKILL
 2 seconds later. Any background processes that the command leaves behind are killed.
 
+With --decode, a value or key that has a schema is passed as JSON; a key that is a string has no quotes. If a value
+cannot be decoded, its delivery fails without running the command. Such a key is passed unchanged. If the registry is
+unavailable or denies access to a value's schema, the worker returns the record and stops.
+
 On Ctrl-C or SIGTERM, the worker stops taking records and waits for the running commands. A second signal kills
 those commands. Failed records do not affect the exit code of "troupe queue work".
 
@@ -61,6 +65,7 @@ type workFlags struct {
 	until    string
 	count    int64
 	timeout  time.Duration
+	decode   bool
 }
 
 // maxParallel bounds --parallel, far above the processes that a machine runs well.
@@ -106,6 +111,7 @@ func queueWorkCommand(s *cli.Session) *cobra.Command {
 	f.Int64VarP(&flags.count, "count", "n", 0, "stop after this many deliveries")
 	f.DurationVar(&flags.timeout, "timeout", 0,
 		"stop a command after this time and release its record (default: no limit)")
+	f.BoolVar(&flags.decode, "decode", false, "convert keys and values that have a schema to JSON")
 	s.CompleteTopicFlag(command, "topic")
 	cli.CompleteWords(command, "until", "drained")
 	return command
@@ -162,11 +168,15 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 	if flags.count > 0 {
 		options = append(options, client.WorkLimit(flags.count))
 	}
+	handle := run.handle
+	if flags.decode {
+		handle = decoding(newDecoder(broker), handle)
+	}
 	err = queue.Work(ctx, flags.parallel, func(ctx context.Context, d *client.Delivery) error {
 		running.Add(1)
 		defer running.Add(-1)
-		err := run.handle(ctx, d)
-		if errors.As(err, new(*startError)) {
+		err := handle(ctx, d)
+		if errors.Is(err, client.ErrNotAttempted) {
 			stop(err)
 		}
 		return err
@@ -175,7 +185,7 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 	switch cause := context.Cause(ctx); {
 	case run.killed.Err() != nil:
 		return errors.New("interrupted twice; the running commands were killed")
-	case errors.As(cause, new(*startError)):
+	case errors.Is(cause, client.ErrNotAttempted):
 		return fmt.Errorf("%w; the record was returned to the queue", cause)
 	case report.err != nil:
 		return report.err
