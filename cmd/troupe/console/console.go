@@ -65,6 +65,8 @@ type Console struct {
 	throughput history // records per second, by topic
 	lag        history // by group and topic
 
+	nextRecords nextRecordCache // see addTimeLag
+
 	schemaWork       *pace // see withSchemaTurn
 	registryTimeouts registryTimeouts
 

@@ -1,14 +1,15 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 )
@@ -26,6 +27,7 @@ type letterTable struct {
 	TopicPath   string // of the dead-letter topic
 	Selectable  bool   // rows have a checkbox
 	Outcomes    bool   // rows say what a redrive would do
+	Decoded     bool   // some row was decoded with a schema
 	First, Next string // URLs of other pages; "" if there is none
 	Problem     string // why the list is missing or incomplete
 }
@@ -52,6 +54,7 @@ func (r letterRow) Effect() state { return outcomeLabels[r.Outcome] }
 // It returns the cursor for the rest, which is empty if there is none.
 func (v *visit) listLetters(t *letterTable, req *protocol.ListDeadLettersRequest, limit time.Duration) ([]protocol.RedriveRange, error) {
 	req.ValueBytes = partBytes
+	decoder := v.newDecoder()
 	for deadline := time.Now().Add(limit); ; {
 		req.Limit = int32(lettersShown - len(t.Rows))
 		resp := new(protocol.ListDeadLettersResponse)
@@ -60,7 +63,9 @@ func (v *visit) listLetters(t *letterTable, req *protocol.ListDeadLettersRequest
 		}
 		t.TopicPath, req.Cursor = topicPath(resp.DeadLetterTopic), resp.Cursor
 		for _, l := range resp.Letters {
-			t.Rows = append(t.Rows, letterRow{l, v.letterCopy(&l)})
+			shown := v.letterCopy(resp.DeadLetterTopic, &l, decoder, deadline)
+			t.Rows = append(t.Rows, letterRow{l, shown})
+			t.Decoded = t.Decoded || shown.Key.Schema != nil || shown.Value.Schema != nil
 		}
 		switch {
 		case resp.Done:
@@ -71,8 +76,9 @@ func (v *visit) listLetters(t *letterTable, req *protocol.ListDeadLettersRequest
 	}
 }
 
-// letterCopy prepares the start of a dead letter's key and value for display.
-func (v *visit) letterCopy(l *protocol.DeadLetter) *row {
+// letterCopy prepares the start of a dead letter's key and value for display. Until the deadline, it
+// decodes them with their schemas.
+func (v *visit) letterCopy(topic string, l *protocol.DeadLetter, decoder *recordDecoder, deadline time.Time) *row {
 	field := func(prefix []byte, size int32) []byte {
 		if size < 0 {
 			return nil
@@ -80,7 +86,27 @@ func (v *visit) letterCopy(l *protocol.DeadLetter) *row {
 		return append([]byte{}, prefix...)
 	}
 	r := &batch.Record{Offset: l.LetterOffset, Key: field(l.Key, l.KeySize), Value: field(l.Value, l.ValueSize)}
-	return rowOf(l.LetterPartition, &decodedRecord{Record: r}, partBytes, false)
+	shown := rowOf(l.LetterPartition, &decodedRecord{Record: r}, partBytes, false)
+	r.Headers = []batch.RecordHeader{
+		{Key: schemaclient.Key.Header(), Value: l.KeySchema}, {Key: schemaclient.Value.Header(), Value: l.ValueSchema},
+	}
+	named := namesSchema(r, schemaclient.Key) || namesSchema(r, schemaclient.Value)
+	if !named || v.checkRegistry() != nil || time.Now().After(deadline) {
+		return shown
+	}
+	if int(l.KeySize) > len(l.Key) || int(l.ValueSize) > len(l.Value) {
+		var err error
+		if _, r, err = v.fetchRecord(topic, shown.ID()); err != nil {
+			return shown
+		}
+	}
+	ctx, cancel := context.WithDeadline(v.r.Context(), deadline)
+	defer cancel()
+	_ = v.withSchemaTurn(ctx, func() error { // without a turn, the row stays bytes
+		shown = rowOf(l.LetterPartition, &decodedRecord{Record: r, decoder: decoder}, partBytes, false)
+		return nil
+	})
+	return shown
 }
 
 // pendingLetters returns the page of a queue's dead letters that the URL selects.
@@ -88,27 +114,38 @@ func (v *visit) pendingLetters(queue string, selectable bool) (*letterTable, err
 	t, req := &letterTable{Selectable: selectable}, &protocol.ListDeadLettersRequest{Queue: queue}
 	if from := v.r.URL.Query().Get("letters"); from != "" {
 		t.First = queuePath(queue) + "#dead"
-		ranges, err := readLeft(from)
-		if err != nil {
+		var err error
+		if req.Cursor, err = readCursor(from); err != nil {
 			t.Problem = "invalid position in the URL"
 			return t, nil
-		}
-		for _, r := range ranges {
-			req.Cursor = append(req.Cursor, protocol.RedriveRange{Partition: r.Partition, Next: r.From, End: r.Until})
 		}
 	}
 	cursor, err := v.listLetters(t, req, letterListTime)
 	if brokerErr := (*protocol.Error)(nil); errors.As(err, &brokerErr) {
 		t.Problem, err = brokerErr.Message, nil
 	}
-	var rest []offsetRange
-	for _, r := range cursor {
-		rest = append(rest, offsetRange{Partition: r.Partition, From: r.Next, Until: r.End})
-	}
-	if left := writeLeft(rest); left != "" {
+	if left := writeCursor(cursor); left != "" {
 		t.Next = queuePath(queue) + "&" + url.Values{"letters": {left}}.Encode() + "#dead"
 	}
 	return t, err
+}
+
+// writeCursor encodes ranges of dead letters for a URL or a form.
+func writeCursor(cursor []protocol.RedriveRange) string {
+	var ranges []offsetRange
+	for _, r := range cursor {
+		ranges = append(ranges, offsetRange{Partition: r.Partition, From: r.Next, Until: r.End})
+	}
+	return writeLeft(ranges)
+}
+
+// readCursor is the inverse of writeCursor. It rejects an empty cursor, which would select all.
+func readCursor(text string) (cursor []protocol.RedriveRange, err error) {
+	ranges, err := readLeft(text)
+	for _, r := range ranges {
+		cursor = append(cursor, protocol.RedriveRange{Partition: r.Partition, Next: r.From, End: r.Until})
+	}
+	return cursor, err
 }
 
 // redrivePreviewPage is the dry run of a redrive of chosen dead letters.
@@ -117,6 +154,7 @@ type redrivePreviewPage struct {
 	Queue, QueuePath, Action string
 	Copy                     string // the form's choice for deleted originals
 	Unlisted                 int    // chosen letters that are not listed
+	Preview                  *preview
 }
 
 // redriveLetters previews, redrives or discards the dead letters that the form selects.
@@ -138,6 +176,16 @@ func (v *visit) redriveLetters() error {
 		}
 	default:
 		return v.previewLetters(req, len(chosen))
+	}
+	if shown := v.confirmedPreview(); shown != nil {
+		now, err := v.forecastRedrive(name, req.Cursor, recountTime)
+		if err != nil {
+			return v.redisplay(err, show)
+		}
+		if !now.Done || now.Preview.Basis != shown.Basis {
+			v.setFormError(errStalePreview)
+			return v.previewLetters(req, len(chosen))
+		}
 	}
 	total := new(protocol.RedriveLettersResponse)
 	for deadline := time.Now().Add(redriveTime); !total.Done && time.Now().Before(deadline); {
@@ -181,7 +229,11 @@ func (v *visit) previewLetters(req *protocol.RedriveLettersRequest, chosen int) 
 	if _, err := v.listLetters(&p.letterTable, list, redriveTime); err != nil {
 		return v.redisplay(err, func() error { return v.describeQueue(req.Queue, queueForms{}) })
 	}
-	p.Unlisted = chosen - len(p.Rows)
+	basis := newLetterBasis(req.Missing)
+	for i := range p.Rows {
+		basis.add(&p.Rows[i].DeadLetter)
+	}
+	p.Unlisted, p.Preview = chosen-len(p.Rows), &preview{Basis: basis.String()}
 	command := []string{"queue redrive", shell(req.Queue), "--dry-run"}
 	if req.Missing == protocol.MissingCopy {
 		command = append(command, "--copy")
@@ -194,35 +246,4 @@ func (v *visit) previewLetters(req *protocol.RedriveLettersRequest, chosen int) 
 		page.Command = strings.Join(command, " ")
 	}
 	return v.show("redrive-preview", page)
-}
-
-// redriveForecast is the dry run of a redrive of all dead letters.
-type redriveForecast struct {
-	Counts []outcomeCount
-	Done   bool // all letters were counted
-}
-
-type outcomeCount struct {
-	state
-	Letters int
-}
-
-// forecastRedrive counts a queue's dead letters by what a redrive would do with them.
-func (v *visit) forecastRedrive(queue string) (*redriveForecast, error) {
-	f, counts := new(redriveForecast), map[protocol.RedriveOutcome]int{}
-	req := &protocol.ListDeadLettersRequest{Queue: queue, Missing: v.missingChoice()}
-	for deadline := time.Now().Add(redriveTime); !f.Done && time.Now().Before(deadline); {
-		resp := new(protocol.ListDeadLettersResponse)
-		if err := v.request(v.r.Context(), req, resp); err != nil {
-			return nil, err
-		}
-		for i := range resp.Letters {
-			counts[resp.Letters[i].Outcome]++
-		}
-		f.Done, req.Cursor = resp.Done, resp.Cursor
-	}
-	for _, outcome := range slices.Sorted(maps.Keys(counts)) {
-		f.Counts = append(f.Counts, outcomeCount{outcomeLabels[outcome], counts[outcome]})
-	}
-	return f, nil
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"html"
 	"net/http"
@@ -89,4 +90,22 @@ func TestRedriveChosenRecords(t *testing.T) {
 	expectPage(t, page, as("ann"), 200, "Cannot list dead records", "!job 5.", "!no address")
 	expectPost(t, chosen, "letter=0-5", as("ann"), 403, "!job 5.")
 	expectPost(t, chosen, "letter=0-5&step=redrive", as("ann"), 403)
+}
+
+func TestDeadLettersAreDecoded(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
+	c, n := b.Client(t), len(fillPets(t, b))+1
+	long := encoded(t, registryOf(t, b), "pets-value", "", `{"name":"Max`+strings.Repeat("x", partBytes)+`","age":9}`)
+	produceAll(t, b, "pets", &client.Record{Value: long})
+	_, err := c.CreateQueue(t.Context(), "mail", []string{"pets"}, map[string]string{catalog.QueueDeadLetterTopic: "dead"})
+	must(t, err)
+	q, err := c.Queue(t.Context(), "mail", nil)
+	must(t, err)
+	reject := func(context.Context, *client.Delivery) error { return client.Reject("no") }
+	must(t, q.Work(t.Context(), 1, reject, client.WorkLimit(int64(n))))
+	_, s := serveWith(t, b, Options{Local: true})
+	for _, text := range []string{`{"name":"Maxx`, `{"name":"Rex`, `{"name":"Tom"`, `"ann"`, "00000003e7ff", "--decode"} {
+		awaitPage(t, s+"/queue?name=mail", nil, html.EscapeString(text))
+	}
 }

@@ -24,7 +24,8 @@ func (v *visit) acceptForm() bool {
 		return true
 	}
 	limit := int64(maxFormBytes)
-	if v.r.Pattern == produceRoute {
+	switch v.r.Pattern {
+	case produceRoute, "POST /group/reset", "POST /queue/reset", "POST /queue/redrive": // previews list partitions
 		limit = maxProduceFormBytes
 	}
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, limit)

@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -89,10 +90,10 @@ type groupPage struct {
 	Max         int64
 	Charts      []*chart
 	Topics      []string
-	Form        resetForm
 	DryRun      bool // Rows show the result of a dry run
 	MemberTexts []memberRow
 	May         rights
+	groupReset
 }
 
 type memberRow struct {
@@ -103,11 +104,12 @@ type memberRow struct {
 // group shows a group. A topic and a partition in the URL preselect them in the reset form.
 func (v *visit) group() error {
 	query := v.r.URL.Query()
-	return v.describeGroup(query.Get("name"), resetForm{Topic: query.Get("topic"), Partitions: query.Get("partition")}, nil)
+	form := resetForm{Topic: query.Get("topic"), Partitions: query.Get("partition")}
+	return v.describeGroup(query.Get("name"), groupReset{Form: form})
 }
 
-// describeGroup shows a group, and the preview of a reset if there is one.
-func (v *visit) describeGroup(name string, form resetForm, preview []*lagRow) error {
+// describeGroup shows a group, and the preview or result of a reset if there is one.
+func (v *visit) describeGroup(name string, reset groupReset) error {
 	if _, err := v.clusterView(); err != nil {
 		return err
 	}
@@ -119,17 +121,19 @@ func (v *visit) describeGroup(name string, form resetForm, preview []*lagRow) er
 	if err != nil {
 		return err
 	}
-	p := &groupPage{DescribeGroupResponse: g, Name: name, Rows: rows, Total: total, Form: form, Sign: groupSign(g.State),
-		Charts: []*chart{v.lagChart(name, "")},
-		Reset:  pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name), May: v.rightsOn(catalog.ResourceGroup, name)}
+	p := &groupPage{DescribeGroupResponse: g, Name: name, Rows: rows, Total: total, groupReset: reset,
+		Sign: groupSign(g.State), Charts: []*chart{v.lagChart(name, "")},
+		Reset: pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name), May: v.rightsOn(catalog.ResourceGroup, name)}
 	for _, r := range rows {
 		p.Max = max(p.Max, r.Lag())
 		if !slices.Contains(p.Topics, r.Topic) {
 			p.Topics = append(p.Topics, r.Topic)
 		}
 	}
-	if preview != nil {
-		p.Rows, p.DryRun = preview, true
+	if reset.Preview != nil {
+		p.Rows, p.DryRun = reset.Targets, true
+	} else if err := v.addTimeLag(rows); err != nil {
+		return err
 	}
 	for _, m := range g.Members {
 		row := memberRow{GroupMember: m}
@@ -138,7 +142,10 @@ func (v *visit) describeGroup(name string, form resetForm, preview []*lagRow) er
 		}
 		p.MemberTexts = append(p.MemberTexts, row)
 	}
-	return v.show("group", &pageData{Title: name, Section: "groups", Command: "group describe " + shell(name), Live: preview == nil, Data: p})
+	return v.show("group", &pageData{
+		Title: name, Section: "groups", Command: "group describe " + shell(name), Data: p,
+		Live: v.r.Method == http.MethodGet,
+	})
 }
 
 // deleteGroup deletes a group whose name was typed.
@@ -149,7 +156,7 @@ func (v *visit) deleteGroup() error {
 		err = v.request(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
 	}
 	if err != nil {
-		return v.redisplay(err, func() error { return v.describeGroup(name, resetForm{}, nil) })
+		return v.redisplay(err, func() error { return v.describeGroup(name, groupReset{}) })
 	}
 	return v.redirect("/groups?done=group-deleted")
 }

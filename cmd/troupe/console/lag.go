@@ -16,7 +16,13 @@ type lagRow struct {
 	Member string // the consumer that the partition is assigned to
 	When   id.Timestamp
 	To     id.Offset // the new offset, in the preview of a reset
+
+	Linked bool        // the partition lags, and the user may read it
+	Next   *nextRecord // nil if it is not known
 }
+
+// Position returns the offset from which the group's lag is counted.
+func (r *lagRow) Position() id.Offset { return max(r.Committed, r.LogStart) }
 
 // groupLag returns the lag of a group, with a row for every partition of the topics that it reads.
 func (v *visit) groupLag(group string, members []protocol.GroupMember) (protocol.GroupLag, []*lagRow, error) {

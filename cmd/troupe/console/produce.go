@@ -1,16 +1,18 @@
 package console
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"strconv"
 	"strings"
 
+	"troupe/cmd/troupe/internal/partitioner"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
-	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 )
 
@@ -30,6 +32,7 @@ type producePage struct {
 // produceForm holds the fields as the user entered them.
 type produceForm struct {
 	Key, KeyFormat, Value, ValueFormat, Headers, HeadersFormat, Partition string
+	Partitioner                                                           string // "": the default
 	KeySchema, ValueSchema                                                schemaChoice
 }
 
@@ -41,7 +44,9 @@ var formats = []string{"text", "hex", "base64", "null", schemaFormat}
 func (v *visit) produce() error {
 	ref := v.r.URL.Query().Get("copy")
 	if ref == "" {
-		return v.showProduce(v.blankForm(v.topicName()))
+		form := v.blankForm(v.topicName())
+		form.Partitioner = v.r.URL.Query().Get("partitioner")
+		return v.showProduce(form)
 	}
 	number, r, err := v.fetchRecord(v.topicName(), ref)
 	if err != nil {
@@ -73,6 +78,9 @@ func (v *visit) showProduce(form produceForm) error {
 	}
 	if form.ValueFormat == schemaFormat {
 		command += form.ValueSchema.flags("--", subjectOf(t.Topic, schemaclient.Value))
+	}
+	if form.Partitioner != "" && form.Partition == "" {
+		command += " --partitioner " + shell(form.Partitioner)
 	}
 	for i := range t.Partitions {
 		p.Partitions = append(p.Partitions, strconv.Itoa(i))
@@ -115,17 +123,22 @@ func (v *visit) produceRecord() error {
 		Key: field("key"), KeyFormat: v.form("key-format"), Value: field("value"), ValueFormat: v.form("value-format"),
 		Headers: field("headers"), HeadersFormat: v.form("headers-format"), Partition: v.form("partition"),
 		KeySchema: v.readSchemaChoice(schemaclient.Key), ValueSchema: v.readSchemaChoice(schemaclient.Value),
+		Partitioner: v.form("partitioner"),
 	}
 	produced, err := v.appendForm(t, form)
 	if err != nil {
 		return v.redisplay(err, func() error { return v.showProduce(form) })
 	}
-	return v.redirect(producedPath(t.Topic, produced))
+	return v.redirect(producedPath(t.Topic, produced, form.Partitioner))
 }
 
-// producedPath returns the URL that confirms a write.
-func producedPath(topic string, p *protocol.ProducedPartition) string {
-	return fmt.Sprintf("%s/produce?produced=%d-%d", topicPath(topic), p.Partition, p.BaseOffset)
+// producedPath returns the URL that confirms a write. Its form keeps the partitioner.
+func producedPath(topic string, p *protocol.ProducedPartition, partitionerName string) string {
+	path := fmt.Sprintf("%s/produce?produced=%d-%d", topicPath(topic), p.Partition, p.BaseOffset)
+	if partitionerName != "" {
+		path += "&partitioner=" + url.QueryEscape(partitionerName)
+	}
+	return path
 }
 
 func (v *visit) appendForm(t *protocol.MetadataTopic, form produceForm) (*protocol.ProducedPartition, error) {
@@ -235,19 +248,23 @@ func decodeField(name, text, format string) ([]byte, error) {
 	return append([]byte{}, decoded...), nil
 }
 
-// partition returns the selected partition, or the one that Kafka's default partitioner uses for the key.
+// partition returns the selected partition, or the one that the form's partitioner uses for the key.
 func (f produceForm) partition(key []byte, partitions int32) (int32, error) {
 	if f.Partition != "" {
 		return parsePartition(f.Partition, int(partitions))
 	}
-	return defaultPartition(key, partitions), nil
+	return automaticPartition(f.Partitioner, key, partitions)
 }
 
-func defaultPartition(key []byte, partitions int32) int32 {
-	if key != nil {
-		return batch.PartitionFor(key, partitions)
+func automaticPartition(partitionerName string, key []byte, partitions int32) (int32, error) {
+	partitionOf, err := partitioner.Parse(cmp.Or(partitionerName, partitioner.Default))
+	switch {
+	case err != nil:
+		return 0, &formError{"invalid partitioner: " + err.Error()}
+	case key == nil:
+		return rand.Int32N(partitions), nil
 	}
-	return rand.Int32N(partitions)
+	return partitionOf(key, partitions), nil
 }
 
 func parsePartition(text string, partitions int) (int32, error) {

@@ -29,7 +29,9 @@ func (v *visit) produceAgain() error {
 		return v.redisplay(err, v.record)
 	}
 	if t.Topic != source {
-		number = defaultPartition(r.Key, int32(len(t.Partitions)))
+		if number, err = automaticPartition(v.form("partitioner"), r.Key, int32(len(t.Partitions))); err != nil {
+			return v.redisplay(err, v.record)
+		}
 	}
 	record := protocol.Record{Key: r.Key, Value: r.Value, Timestamp: protocol.NoTimestamp}
 	for _, h := range r.Headers {
@@ -39,7 +41,7 @@ func (v *visit) produceAgain() error {
 	if err != nil {
 		return v.redisplay(err, v.record)
 	}
-	return v.redirect(producedPath(t.Topic, produced))
+	return v.redirect(producedPath(t.Topic, produced, v.form("partitioner")))
 }
 
 // formOf fills in the produce form so that it yields the same key, value and headers as a record.

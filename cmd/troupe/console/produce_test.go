@@ -162,3 +162,19 @@ func TestProduce(t *testing.T) {
 	}
 	expectPage(t, s+"/topics/pets", as("reader"), 200, "<dt>Records</dt><dd>6</dd>") // no rejected form wrote one
 }
+
+func TestProduceWithPartitioner(t *testing.T) {
+	t.Parallel()
+	s := serveConsole(t, troupetest.Start(t, troupetest.WithTopic("pets", 7), troupetest.WithTopic("vets", 7))).URL
+	for name, partition := range map[string]string{"": "2", "librdkafka": "5", "sarama": "4"} {
+		for _, action := range []string{"produce", "records/" + partition + "-0"} {
+			_, _, resp := request(t, http.MethodPost, s+"/topics/pets/"+action, "key=cat&value=a&topic=vets&partitioner="+name)
+			next := s + resp.Header.Get("Location")
+			expectPage(t, next, nil, 200, "produced to partition "+partition)
+			if name != "" {
+				expectPage(t, next, nil, 200, `"`+name+`" selected`, "--partitioner "+name)
+			}
+		}
+	}
+	expectPost(t, s+"/topics/pets/produce", "key=cat&value=a&partitioner=crc", nil, 400, "invalid partitioner")
+}

@@ -20,6 +20,7 @@ type recordPage struct {
 	*row
 	Topic, Path string
 	Target      string // the topic in the form that produces the record again
+	Partitioner string // in that form
 	MayProduce  bool   // to some topic
 }
 
@@ -37,7 +38,8 @@ func (v *visit) record() error {
 	decoded := v.decodeRecord(r)
 	p := &recordPage{
 		row: rowOf(number, decoded, wholeBytes, v.compacted(topic)), Topic: topic, Path: topicPath(topic), Target: v.form("topic"),
-		MayProduce: v.identity.MaySome(v.broker.Catalog().Security, catalog.OperationWrite, catalog.ResourceTopic),
+		MayProduce:  v.identity.MaySome(v.broker.Catalog().Security, catalog.OperationWrite, catalog.ResourceTopic),
+		Partitioner: v.form("partitioner"),
 	}
 	if p.MayWrite = v.mayWrite(topic); p.MayWrite && p.Target == "" {
 		p.Target = topic

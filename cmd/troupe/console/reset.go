@@ -18,23 +18,44 @@ type resetForm struct {
 	Partitions string // comma-separated; "": all
 }
 
+// groupReset is the state of the reset form on a group's page.
+type groupReset struct {
+	Form    resetForm
+	Targets []*lagRow // nil unless the page shows a preview or a result
+	Preview *preview  // nil for a result
+}
+
 // resetGroup resets a group's offsets if its name was typed. Otherwise it shows a preview.
 func (v *visit) resetGroup() error {
-	name := v.r.URL.Query().Get("name")
+	name, shown := v.r.URL.Query().Get("name"), v.confirmedPreview()
 	form := resetForm{To: v.form("to"), Topic: v.r.PostFormValue("topic"), Partitions: v.form("partitions")}
+	showForm := func() error { return v.describeGroup(name, groupReset{Form: form}) }
 	rows, err := v.targets(name, form)
-	if err == nil && v.typed(name) {
-		if err = v.commit(name, rows); err == nil {
+	if err != nil {
+		return v.redisplay(err, showForm)
+	}
+	targets := make([]resetTarget, len(rows))
+	for i, r := range rows {
+		log := position.Range{LogStart: r.LogStart, HighWatermark: r.HighWatermark}
+		targets[i] = resetTarget{v.topicID(r.Topic), r.Partition, r.Committed, log, &r.To}
+	}
+	switch {
+	case !v.typed(name):
+		if v.r.PostFormValue("typed") != "" {
+			v.setFormError(&formError{"offsets not reset: the name you typed does not match the group name"})
+		}
+	case shown != nil && !shown.restore(form, targets):
+		v.setFormError(errStalePreview)
+	default:
+		if err := v.commit(name, rows); err != nil {
+			return v.redisplay(err, showForm)
+		}
+		if shown == nil { // without a preview, a reload would repeat a shift
 			return v.redirect(groupPath(name) + "&done=reset")
 		}
+		return v.describeGroup(name, groupReset{Targets: rows})
 	}
-	if err != nil {
-		return v.redisplay(err, func() error { return v.describeGroup(name, form, nil) })
-	}
-	if v.r.PostFormValue("typed") != "" {
-		v.setFormError(&formError{"offsets not reset: the name you typed does not match the group name"})
-	}
-	return v.describeGroup(name, form, rows)
+	return v.describeGroup(name, groupReset{Form: form, Targets: rows, Preview: resetPreview(form, targets)})
 }
 
 // targets returns the partitions that the form selects, each with its new offset.

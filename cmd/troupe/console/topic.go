@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -215,7 +216,13 @@ func (v *visit) deleteTopic() error {
 	if !v.typed(v.topicName()) {
 		return v.redisplay(&formError{"topic not deleted: the name you typed does not match the topic name"}, v.topic)
 	}
-	err := v.request(v.r.Context(), &protocol.DeleteTopicRequest{Topic: v.topicName()}, new(protocol.DeleteTopicResponse))
+	req := &protocol.DeleteTopicRequest{Topic: v.topicName()}
+	if shown := v.form("topic-id"); shown != "" {
+		if req.TopicID = v.topicID(req.Topic); shown != fmt.Sprintf("%d", req.TopicID) {
+			return v.redisplay(&formError{"topic not deleted: it was created again after you opened its page"}, v.topic)
+		}
+	}
+	err := v.request(v.r.Context(), req, new(protocol.DeleteTopicResponse))
 	if err != nil {
 		return v.redisplay(err, v.topic)
 	}
