@@ -5,7 +5,6 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
-	"troupe/gateway/schema/wire"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/testenv"
 )
@@ -18,9 +17,10 @@ func TestQueueDecodes(t *testing.T) {
 	must(t, "", at, "schema", "register", "jobs-key", path("./k.avsc"))
 	must(t, "", at, "queue", "create", "q", "--topic=jobs", "--dead-letters=dead", "--set=share.delivery.count.limit=2")
 	must(t, `ann={"id":1}`, at, "produce", "jobs", "--key-delimiter==", "--schema=jobs-value", "--key-schema=jobs-key")
-	prefix := wire.AppendPrefix(nil, 1)
+	prefix := []byte{0, 0, 0, 0, 1}
+	headers := []client.Header{{Key: "__value_schema_id", Value: prefix}}
 	if err := b.Client(t).ProduceSync(t.Context(),
-		&client.Record{Topic: "jobs", Value: []byte{4}, Headers: []client.Header{{Key: wire.ValueHeader, Value: prefix}}},
+		&client.Record{Topic: "jobs", Value: []byte{4}, Headers: headers},
 		&client.Record{Topic: "jobs", Value: []byte("plain")},
 		&client.Record{Topic: "jobs", Value: prefix},
 	); err != nil {

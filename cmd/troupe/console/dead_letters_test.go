@@ -98,7 +98,8 @@ func TestDeadLettersAreDecoded(t *testing.T) {
 	c, n := b.Client(t), len(fillPets(t, b))+1
 	long := encoded(t, registryOf(t, b), "pets-value", "", `{"name":"Max`+strings.Repeat("x", partBytes)+`","age":9}`)
 	produceAll(t, b, "pets", &client.Record{Value: long})
-	_, err := c.CreateQueue(t.Context(), "mail", []string{"pets"}, map[string]string{catalog.QueueDeadLetterTopic: "dead"})
+	_, err := c.CreateQueue(t.Context(), "mail", []string{"pets"},
+		map[string]string{catalog.QueueDeadLetterTopic: "dead"})
 	must(t, err)
 	q, err := c.Queue(t.Context(), "mail", nil)
 	must(t, err)

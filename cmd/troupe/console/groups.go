@@ -123,7 +123,8 @@ func (v *visit) describeGroup(name string, reset groupReset) error {
 	}
 	p := &groupPage{DescribeGroupResponse: g, Name: name, Rows: rows, Total: total, groupReset: reset,
 		Sign: groupSign(g.State), Charts: []*chart{v.lagChart(name, "")},
-		Reset: pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name), May: v.rightsOn(catalog.ResourceGroup, name)}
+		Reset: pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name),
+		May: v.rightsOn(catalog.ResourceGroup, name)}
 	for _, r := range rows {
 		p.Max = max(p.Max, r.Lag())
 		if !slices.Contains(p.Topics, r.Topic) {

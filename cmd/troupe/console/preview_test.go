@@ -48,7 +48,9 @@ func TestResetDoesWhatItsPreviewShowed(t *testing.T) {
 			must(t, err)
 			_, s := serveWith(t, b, Options{Local: true})
 			reset := s + "/" + kind + "/reset?name=" + kind
-			previewOf := func(form string) string { return hiddenFields(t, http.MethodPost, reset, form) + "&typed=" + kind }
+			previewOf := func(form string) string {
+				return hiddenFields(t, http.MethodPost, reset, form) + "&typed=" + kind
+			}
 			moves := func(from, to int) string { return fmt.Sprintf(`>%d</td><td class="n"><strong>%d<`, from, to) }
 			expectPost(t, reset, "to=5"+previewOf("to=5"), nil, 200)
 
@@ -127,7 +129,8 @@ func TestEditedResetInABrowser(t *testing.T) {
 		p.Load()
 		offsets, err := c.GroupOffsets(t.Context(), "vets", nil)
 		must(t, err)
-		if text := p.Eval("document.body.textContent"); !strings.Contains(text, step.want) || offsets[0].Offset != step.offset {
+		text := p.Eval("document.body.textContent")
+		if !strings.Contains(text, step.want) || offsets[0].Offset != step.offset {
 			t.Fatalf("%+v: the group is at %d, and the page says\n%s", step, offsets[0].Offset, text)
 		}
 	}

@@ -168,7 +168,8 @@ func TestProduceWithPartitioner(t *testing.T) {
 	s := serveConsole(t, troupetest.Start(t, troupetest.WithTopic("pets", 7), troupetest.WithTopic("vets", 7))).URL
 	for name, partition := range map[string]string{"": "2", "librdkafka": "5", "sarama": "4"} {
 		for _, action := range []string{"produce", "records/" + partition + "-0"} {
-			_, _, resp := request(t, http.MethodPost, s+"/topics/pets/"+action, "key=cat&value=a&topic=vets&partitioner="+name)
+			_, _, resp := request(t, http.MethodPost, s+"/topics/pets/"+action,
+				"key=cat&value=a&topic=vets&partitioner="+name)
 			next := s + resp.Header.Get("Location")
 			expectPage(t, next, nil, 200, "produced to partition "+partition)
 			if name != "" {

@@ -17,7 +17,8 @@ func TestRegistryFailureUsesNoDelivery(t *testing.T) {
 		registry := schemaclient.New(func(context.Context, string, string, []byte) (int, []byte, error) {
 			return status, []byte(`{"error_code":40403,"message":"no"}`), nil
 		})
-		handle := decoding(schemaclient.NewDecoder(registry), func(context.Context, *client.Delivery) error { return nil })
+		handle := decoding(schemaclient.NewDecoder(registry),
+			func(context.Context, *client.Delivery) error { return nil })
 		err := handle(t.Context(), &client.Delivery{Record: client.Record{Value: []byte{0, 0, 0, 0, 1, 2}}})
 		if err == nil || errors.Is(err, client.ErrNotAttempted) != returned {
 			t.Errorf("status %d: got %v; want an error that returns the record: %t", status, err, returned)
