@@ -49,13 +49,14 @@ func TestCLIEquivalentOfSearch(t *testing.T) {
 		"field=value.bytes&is=more&what=1000000": 154,
 		"field=value.bytes&is=is&what=null":      669,
 		"field=value.status&is=not&what=200&" + expression(`value.path matches '(?i)\.PHP$' or key = "66.249.73.135"`): 74,
-		"from=2015-05-17T10:10&until=2015-05-17T10:20":                                                                 600,
-		"from=2015-05-17T12:46&until=2999-01-01":                                                                       40,
-		"from=3000&until=3334&" + expression("value.status < 400"):                                                     some, // not all partitions are that long
-		"partition=1&from=5&until=15":                                                                                  10,
-		"partition=1&from=99999":                                                                                       0,
-		"from=99999":                                                                                                   0,
-		"until=start":                                                                                                  0,
+
+		"from=2015-05-17T10:10&until=2015-05-17T10:20":             600,
+		"from=2015-05-17T12:46&until=2999-01-01":                   40,
+		"from=3000&until=3334&" + expression("value.status < 400"): some, // not all partitions are that long
+		"partition=1&from=5&until=15":                              10,
+		"partition=1&from=99999":                                   0,
+		"from=99999":                                               0,
+		"until=start":                                              0,
 	} {
 		shown := html.UnescapeString(command.FindStringSubmatch(consolePage(t, topic+"/records?"+query))[1])
 		words, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+shown).Output()
@@ -70,7 +71,8 @@ func TestCLIEquivalentOfSearch(t *testing.T) {
 			got := slices.Sorted(strings.Lines(must(t, "", arguments...)))
 			want := slices.Sorted(strings.Lines(consolePage(t, topic+"/export?"+query+raw)))
 			if !slices.Equal(got, want) || len(got) != count && (count != some || len(got) == 0) {
-				t.Errorf("%s%s exports %d records, and %s prints %d; want %d", query, raw, len(want), shown, len(got), count)
+				t.Errorf("%s%s exports %d records, and %s prints %d; want %d",
+					query, raw, len(want), shown, len(got), count)
 			}
 		}
 	}

@@ -38,8 +38,8 @@ type Options struct {
 	BeginLogin func(ctx context.Context, address string) (end func(failed bool), err error)
 	// SSO configures the login through an OpenID provider.
 	SSO SSO
-	// Written returns a count of the broker's log writes, for clients and for other brokers. While
-	// it grows, searches are throttled further. If it is nil, the broker is treated as idle.
+	// Written returns a count of the broker's log writes, for clients and for other brokers. Its rate
+	// and the process's CPU time throttle searches. If it is nil, the broker is treated as idle.
 	Written func() uint64
 	// TrustedProxies are the reverse proxies whose X-Forwarded-For and X-Forwarded-Proto headers are used.
 	TrustedProxies []netip.Prefix

@@ -248,7 +248,7 @@ func (v *visit) find(s *search, failures []string) error {
 	return v.sendFragment("records-end", end)
 }
 
-// filter runs a search with a filter. It reads one window of each partition in turn, and reports
+// filter runs a filtered search. It reads one window of each partition in turn, and reports
 // progress periodically.
 func (v *visit) filter(ctx context.Context, s *search, total int64) (found int, why string, err error) {
 	lastProgress := time.Now()

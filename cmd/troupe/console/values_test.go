@@ -64,8 +64,9 @@ func TestDigits(t *testing.T) {
 // TestConditions compares fields of one record.
 func TestConditions(t *testing.T) {
 	r := &batch.Record{
-		Key:     []byte("ann"),
-		Value:   []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,"a.b":{"c":true},"items":[{"price":7}],"none":null,"word":"null","the (version)":"1.10"}`),
+		Key: []byte("ann"),
+		Value: []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,` +
+			`"a.b":{"c":true},"items":[{"price":7}],"none":null,"word":"null","the (version)":"1.10"}`),
 		Headers: []batch.RecordHeader{{Key: "trace.id", Value: []byte("x1")}},
 	}
 	for _, c := range []struct {
@@ -115,7 +116,10 @@ func TestConditions(t *testing.T) {
 			t.Errorf("%s %s %s: %v", c.field, c.operator, c.value, got)
 		}
 	}
-	for _, wrong := range []condition{{"offset", "is", "1"}, {"header", "is", "1"}, {"value", "like", "1"}, {"value", "matches", "("}, {"process.exit()", "is", ""}} {
+	for _, wrong := range []condition{
+		{"offset", "is", "1"}, {"header", "is", "1"}, {"value", "like", "1"}, {"value", "matches", "("},
+		{"process.exit()", "is", ""},
+	} {
 		if _, err := buildFilter([]condition{wrong}, ""); err == nil {
 			t.Errorf("%v is taken", wrong)
 		}

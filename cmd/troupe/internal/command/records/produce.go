@@ -55,7 +55,7 @@ With --format json, each line is an object as "troupe consume --format json" pri
   key, value                a string, null, or other JSON, which is sent as written; a null value is a tombstone
   key_base64, value_base64  binary data
   headers                   an array of objects with the same four fields
-  time                      an RFC 3339 time, or milliseconds since 1970; the default is the current time
+  time                      an RFC 3339 or SQL time with a zone, or milliseconds since 1970; the default is now
   partition                 used only with --keep-partition; topic and offset are ignored
 
 With --schema, each value is a JSON document. It is encoded with a schema of the registry, as Confluent's serializers
