@@ -24,9 +24,9 @@ bench-degraded: bin/troupe bin/volume ## measure and check how slow brokers are 
 	go test -C simulation/real -vet=off -timeout 0 -v -run '^TestDegraded$$/^($(or $(ROWS),.*))$$' \
 	  -degraded '$(CURDIR)/bin' -length $(or $(LENGTH),1m) -baseline '$(abspath $(BASELINE))'
 
-bench-capacity: bin/troupe bin/volume ## measure and check growth from 3 to 6 brokers, and rebuilds (6 minutes); select with ROWS=regexp, another broker with BINARY=path; needs root
+bench-capacity: bin/troupe bin/volume ## measure and check growth from 3 to 6 brokers, and rebuilds (6 minutes); select with ROWS=regexp, another broker with BROKER=path; needs root
 	go test -C simulation/real -vet=off -timeout 0 -v -run '^TestCapacity$$/^($(or $(ROWS),.*))$$' \
-	  -capacity '$(abspath $(or $(BINARY),bin/troupe))' -volume '$(CURDIR)/bin/volume'
+	  -capacity '$(abspath $(or $(BROKER),bin/troupe))' -volume '$(CURDIR)/bin/volume'
 
 peers:
 	go -C cmd/peers build -o "$(CURDIR)/bin/peers" .
