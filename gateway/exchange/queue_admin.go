@@ -261,6 +261,13 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 		switch {
 		case err != nil:
 			r.Err = nothingDone(err)
+		case dryRun && offset == queues.End && config.ReadCommitted:
+			latest := partitions.ListOffsets{At: partitions.OffsetLatest}
+			q.broker.ListOffsets(r.Partition, latest, func(a partitions.OffsetAnswer) {
+				r.Offset, r.Err = max(a.Withheld.StableOffset(a.HighWatermark), a.LogStart), a.Err
+				done()
+			})
+			return
 		case dryRun && offset == queues.End:
 			r.Offset = status.HighWatermark
 		case dryRun:
