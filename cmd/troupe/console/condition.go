@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -52,6 +53,9 @@ func readConditions(query url.Values) []condition {
 	return all
 }
 
+// year matches the numbers that may also be the start of a date.
+var year = regexp.MustCompile(`^(19|20)\d\d$`)
+
 // term returns the condition as a part of a filter. The form has no quotes, so a value stands for
 // every type that it can spell.
 func (c condition) term() (string, error) {
@@ -66,6 +70,10 @@ func (c condition) term() (string, error) {
 		return fmt.Sprintf(`(%s = null or %[1]s = "null")`, field), nil
 	case c.Value == "null" && c.Operator == "not":
 		return fmt.Sprintf(`%s != null and %[1]s != "null"`, field), nil
+	case year.MatchString(c.Value) && slices.Contains([]string{"less", "max", "more", "min"}, c.Operator):
+		format := operators[at].format
+		return fmt.Sprintf(`(%s or %s matches "^\d{4}[-/]" and %s)`,
+			fmt.Sprintf(format, field, c.Value), field, fmt.Sprintf(format, field, literal)), nil
 	case recordfilter.IsNumber(c.Value), equality && (c.Value == "true" || c.Value == "false"):
 		literal = c.Value
 	}

@@ -19,7 +19,9 @@ func (p *recordsPage) command() string {
 		words = append(words, "--partition", shell(p.Partition))
 	}
 	words = append(words, "--from", positionFlag(p.from))
-	if !p.Follows {
+	if !p.Follows && p.until.Kind == position.Start {
+		words = append(words, "--until", "0") // the flag does not take "start"
+	} else if !p.Follows {
 		words = append(words, "--until", positionFlag(p.until))
 	}
 	if p.until.Kind == position.Offset || p.until.Kind == position.Time {

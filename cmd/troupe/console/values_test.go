@@ -65,7 +65,7 @@ func TestDigits(t *testing.T) {
 func TestConditions(t *testing.T) {
 	r := &batch.Record{
 		Key: []byte("ann"),
-		Value: []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,` +
+		Value: []byte(`{"user":{"id":9007199254740993,"name":"Ann \"A\""},"total":-0.10,"big":1e400,"day":"2015-05-17",` +
 			`"a.b":{"c":true},"items":[{"price":7}],"none":null,"word":"null","the (version)":"1.10"}`),
 		Headers: []batch.RecordHeader{{Key: "trace.id", Value: []byte("x1")}},
 	}
@@ -106,6 +106,10 @@ func TestConditions(t *testing.T) {
 		{"value.items.0.price", "max", "6", false},
 		{"value.user.name", "matches", `(?i)^ann\s"`, true},
 		{"key", "is", `x" or key = "ann`, false},
+		{"value.day", "more", "2015", true},
+		{"value.day", "less", "2015", false},
+		{"value.word", "more", "2015", false},
+		{"value.items.0.price", "less", "2015", true},
 		{"value.gone", "not", "1", true},
 		{"value.gone", "less", "1", false},
 		{"value", "has", `"total":-0.10`, true},

@@ -25,7 +25,7 @@ func parseBound(text string, noWait bool, now time.Time) (Bound, error) {
 		return Bound{never: !noWait, End: noWait}, nil
 	}
 	p, ok := position.Parse(text, now)
-	if !ok {
+	if !ok || p.Kind == position.Start {
 		return Bound{}, terminal.Usagef("invalid value %q for --until: must be end or an offset, "+
 			"a time such as 2015-05-17T10:05:03Z, or a relative time such as -1h", text)
 	}
