@@ -92,6 +92,8 @@ const (
 	CoordinatorSettings id.Level = 23
 	// MemberRacks adds the racks of the members of heartbeat groups.
 	MemberRacks id.Level = 23
+	// Undo adds deleted topics that can be undeleted, and protected topics.
+	Undo id.Level = 24
 )
 
 // levels summarizes the features of each level.
@@ -122,6 +124,7 @@ var levels = [...]string{
 	Capacity:         "balancing by topic and by free space, and a second connection for catch-ups",
 
 	CoordinatorSettings: "cluster-wide defaults for groups, longer transaction timeouts, and ACLs for subnets",
+	Undo:                "undeleting and protecting topics",
 }
 
 // NewestLevel is the highest feature level that this release supports.
