@@ -159,7 +159,7 @@ func (b *bucketChange) freeze() {
 				"or leave them there with `troupe tier abandon`", b.from, len(s.Purging)))
 			return
 		}
-		for t := range s.Topics.Values() {
+		for t := range s.StoredTopics() {
 			for n := 0; t.Tiered && n < len(t.Partitions); n++ {
 				b.unchecked = append(b.unchecked, id.Partition{Topic: t.ID, Number: int32(n)})
 			}

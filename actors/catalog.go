@@ -42,6 +42,7 @@ type catalogActor struct {
 	bootstrap     bool     // Options.Bootstrap
 	level         id.Level // Options.Level
 	maxLevel      id.Level // Options.Knows
+	keepDeleted   bool     // Options.KeepDeletedTopics
 	replicaLimits partitions.Limits
 	node          *actor.PID
 	self          *actor.PID
@@ -70,6 +71,7 @@ type catalogActor struct {
 	slow         slowBrokers
 	rejoining    rejoining
 	purger       purger
+	deleted      deletedTopics
 	keeper       *bucketKeeper // nil without a bucket
 	bucketChange *bucketChange // the one in progress, or nil
 
@@ -179,6 +181,7 @@ func (c *catalogActor) receivePlacement(message any) {
 		c.noteLostReplicas(m)
 	case diskMeasured:
 		c.reporter.diskMeasured(c, m)
+		c.deleted.round(c, m)
 	case rounds:
 		c.rounds()
 	case brokerJoined:

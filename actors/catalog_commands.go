@@ -46,34 +46,18 @@ func (o *alterTopicRequest) complete(t *catalog.Topic, err error) {
 
 func (o *alterTopicRequest) reject(err error) { o.complete(nil, err) }
 
-type deleteTopicRequest struct {
-	command catalog.DeleteTopic
-	done    completion[error]
-}
-
-func (o *deleteTopicRequest) begin(c *catalogActor) { c.propose(o.command, o) }
-
-func (o *deleteTopicRequest) conclude(c *catalogActor, r catalog.Result, err error) {
-	if err == nil {
-		c.log.Info("topic deleted", "topic", string(r.Topic.Name), "id", r.Topic.ID.String())
-	}
-	c.reconcile()
-	o.reject(err)
-}
-
-func (o *deleteTopicRequest) reject(err error) {
-	o.done.call(err)
-}
-
 // bootstrapProposal creates the cluster.
 type bootstrapProposal struct{ command catalog.Bootstrap }
 
 func (o bootstrapProposal) propose(c *catalogActor) {
+	var more []catalog.Command
 	if c.level > catalog.FirstLevel {
-		c.proposeAt(partitions.NoExpectation, o, o.command, catalog.Raise{Level: c.level})
-		return
+		more = append(more, catalog.Raise{Level: c.level})
 	}
-	c.propose(o.command, o)
+	if c.level >= catalog.Undo && c.keepDeleted {
+		more = append(more, catalog.KeepDeletedTopics{})
+	}
+	c.proposeAt(partitions.NoExpectation, o, o.command, more...)
 }
 
 func (o bootstrapProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
@@ -108,13 +92,21 @@ func (d *decision) begin(c *catalogActor) {
 		err = fmt.Errorf("the catalog has no reachable leader: %w", err)
 	}
 	if t := result.Topic; t != nil && len(t.Partitions) == 0 { // a response from another broker has only the topic's ID and name
-		if known := c.routing.latest.Load().Topics.At(t.ID); known != nil {
+		if known := c.routing.latest.Load().StoredTopic(t.ID); known != nil {
 			result.Topic = known
-		} else if _, deletes := d.proposal.(*deleteTopicRequest); !deletes && err == nil {
+		} else if !deletesTopic(d.proposal) && err == nil {
 			err = fmt.Errorf("topic %q was deleted during the request: %w", t.Name, partitions.ErrUnknownTopic)
 		}
 	}
 	d.proposal.conclude(c, result, err)
+}
+
+func deletesTopic(p proposal) bool {
+	switch p.(type) {
+	case *deleteTopicRequest, purgeDeletedProposal:
+		return true
+	}
+	return false
 }
 
 func (d *decision) reject(err error) {

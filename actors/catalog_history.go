@@ -66,7 +66,7 @@ func firstUncreated(s *catalog.State, node id.Node, registered func(id.Replica) 
 			first = r
 		}
 	}
-	for t := range s.Topics.Values() {
+	for t := range s.StoredTopics() {
 		for _, a := range t.Partitions {
 			for _, p := range a.All() {
 				consider(p.Node, p.Replica)

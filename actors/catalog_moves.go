@@ -302,7 +302,7 @@ func (c *catalogActor) noteLostReplicas(m reported) {
 		return
 	}
 	assigned := map[id.Replica]id.Partition{}
-	for t := range c.state.Topics.Values() {
+	for t := range c.state.StoredTopics() {
 		for number := range t.Partitions {
 			for _, r := range t.Partitions[number].Replicas {
 				if r.Node == m.from {

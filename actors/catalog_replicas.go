@@ -27,18 +27,18 @@ func (c *catalogActor) reconcile() {
 	if s == nil || c.state != nil && s.Version <= c.state.Version || c.halting != nil {
 		return
 	}
-	var before sorted.Map[id.TopicID, *catalog.Topic]
-	if c.state != nil {
-		before = c.state.Topics
-	}
+	before := cmp.Or(c.state, &catalog.State{})
 	raised := c.state != nil && s.Level > c.state.Level
 	c.state = s
 	var unwanted []id.Replica
 	onlyCreated := true // all changes are new topics
-	for topic := range sorted.Differing(before, s.Topics) {
-		was := before.At(topic)
-		onlyCreated = onlyCreated && was == nil && before.Len() > 0
-		unwanted = append(unwanted, c.hostTopic(was, s.Topics.At(topic))...)
+	deletions := slices.Collect(sorted.Differing(before.Deleted, s.Deleted))
+	changed := append(slices.Collect(sorted.Differing(before.Topics, s.Topics)), deletions...)
+	slices.Sort(changed)
+	for _, topic := range slices.Compact(changed) {
+		was := before.StoredTopic(topic)
+		onlyCreated = onlyCreated && was == nil && before.Topics.Len() > 0
+		unwanted = append(unwanted, c.hostTopic(was, s.StoredTopic(topic))...)
 	}
 	if raised {
 		c.hostTopic(nil, s.Topics.At(catalog.TopicID)) // its settings depend on the level
@@ -50,7 +50,14 @@ func (c *catalogActor) reconcile() {
 	for _, r := range slices.Compact(unwanted) {
 		c.stopReplica(r)
 	}
+	marked := c.markDeleted(deletions)
 	c.publish(s)
+	for _, a := range marked { // after publish, so that the consumers that wake up see the new state
+		c.send(a.pid, deletionChanged{})
+	}
+	for _, topic := range deletions {
+		c.deleted.update(c, topic, before.Deleted.At(topic))
+	}
 	if c.ownIsLeaving() {
 		c.follow()
 	}
@@ -60,15 +67,28 @@ func (c *catalogActor) reconcile() {
 	}
 	c.reportMoved()
 	c.leaders.forget(func(p id.Partition) bool {
-		return p.Topic < s.NextTopic && p.Topic != catalog.TopicID && s.Topics.At(p.Topic) == nil
+		return p.Topic < s.NextTopic && p.Topic != catalog.TopicID && s.StoredTopic(p.Topic) == nil
 	})
 	c.eraseDoomed()
 	c.schedulePurges()
 	c.keepBucket()
 }
 
+// markDeleted updates address.deleted in the topics, and returns the addresses in which it has changed.
+func (c *catalogActor) markDeleted(topics []id.TopicID) (changed []*address) {
+	for _, topic := range topics {
+		deleted := c.state.Topics.At(topic) == nil
+		for _, a := range c.routes.table.At(topic) {
+			if a != nil && a.deleted.Swap(deleted) != deleted {
+				changed = append(changed, a)
+			}
+		}
+	}
+	return changed
+}
+
 // hostTopic starts and configures the replicas of a topic that belong here, and returns those that
-// no longer do. was is nil for a new topic, and now is nil for a deleted one.
+// no longer do. was is nil for a new topic, and now is nil for an erased one.
 func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica) {
 	if was == nil {
 		was = &catalog.Topic{}
@@ -128,7 +148,7 @@ func (c *catalogActor) startSuccessors(at id.Partition) {
 	if c.state == nil || c.broken != nil {
 		return
 	}
-	t := c.state.Topics.At(at.Topic)
+	t := c.state.StoredTopic(at.Topic)
 	if t == nil || int(at.Number) >= len(t.Partitions) {
 		return
 	}
@@ -163,6 +183,7 @@ func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.R
 		settings: t.Effective(), assignment: assignmentOf(a), limits: c.replicaLimits, survivor: a.Inherits(replica), create: true,
 	}
 	c.hosted[replica] = &hostedReplica{address: p.address, settings: p.settings, assignment: a.Version}
+	p.address.deleted.Store(c.state.Deleted.At(t.ID) != nil)
 	c.routes.set(at, p.address)
 	c.send(c.node, spawnRequest{partition: newPartition(c.shared, p, c.self)})
 }

@@ -31,7 +31,7 @@ func (a *address) setCompactionWaiting(reason string) {
 func (v *routingView) compactionProblem() string {
 	var first, reason string
 	count := 0
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if waiting := a.compactionStall.Load(); waiting != nil {
 			count++
 			if count == 1 {

@@ -52,7 +52,7 @@ func (n *Node) damageProblems() []string {
 	v := n.routing.published.Load()
 	var causes []cause
 	affected := map[cause][]*address{}
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if problem := a.readProblem(); isQuarantined(problem) {
 			c := cause{problem, n.remedyFor(v.state, a)}
 			affected[c] = append(affected[c], a)

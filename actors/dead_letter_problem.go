@@ -48,12 +48,12 @@ func (r *queueRunner) tendDeadLetters(now time.Duration) {
 	var statuses []queues.Status
 	for _, queue := range slices.Sorted(maps.Keys(r.letters.byQueue)) {
 		w := r.letters.byQueue[queue]
-		config, _ := r.queueConfig(queue)
-		if config == nil || uint64(w.term) != r.leads.Load() {
+		config, deleted := r.queueConfig(queue)
+		if deleted || uint64(w.term) != r.leads.Load() {
 			delete(r.letters.byQueue, queue)
 			continue
 		}
-		if w.reason == "" {
+		if w.reason == "" || config == nil { // the topic may be undeleted, and its letters must not repeat then
 			continue
 		}
 		if statuses == nil {
@@ -89,7 +89,7 @@ func (v *routingView) deadLetterProblems() []string {
 		letterStall
 	}
 	var all []first
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		stall := a.letterStall.Load()
 		if stall == nil {
 			continue

@@ -66,7 +66,7 @@ func (n *Node) divergenceProblems() (all []string) {
 			len(*paths), filepath.Dir((*paths)[0])))
 	}
 	v, count, example := n.routing.published.Load(), 0, ""
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if rival := id.Node(a.rival.Load()); rival != 0 && a.leaderless(n.shared.seams.Clock.Now().Elapsed) {
 			count, example = count+1, fmt.Sprintf("%s on broker %v", v.title(a), rival)
 		}

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"fmt"
+	"time"
 
 	"troupe/actors/planner"
 	"troupe/partitions/catalog"
@@ -42,11 +43,20 @@ func (r *Router) checkDrainable(n id.Node) error {
 	return err
 }
 
-// Dismiss proposes to permanently remove a broker without replicas from the cluster.
+// Dismiss proposes to permanently remove a broker without replicas from the cluster. That purges the
+// deleted topics that are still there, so it first gives them a few seconds to move away.
 //
 // Errors: catalog.ErrUnknownNode, ErrNodeInUse while it has replicas, and those of a produce to the
 // catalog's partition.
-func (r *Router) Dismiss(c catalog.Dismiss, done func(error)) {
+func (r *Router) Dismiss(c catalog.Dismiss, done func(error)) { r.dismiss(c, dismissWait, done) }
+
+const dismissWait = 5 * time.Second
+
+func (r *Router) dismiss(c catalog.Dismiss, wait time.Duration, done func(error)) {
+	if s := r.Catalog(); wait > 0 && len(s.DeletedOn(c.Node)) > 0 && len(s.Holding(c.Node)) == 0 {
+		r.After(tickTime, func() { r.dismiss(c, wait-tickTime, done) })
+		return
+	}
 	r.submitToCatalog(&nodeRequest{command: c, node: c.Node, logMessage: "broker permanently removed", done: done})
 }
 

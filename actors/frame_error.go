@@ -130,12 +130,15 @@ var sentinels = [...]error{
 	99:  catalog.ErrInvalidQuota,
 	100: catalog.ErrTooManyQuotas,
 	101: partitions.ErrObjectStore,
+	102: catalog.ErrNewReaders,
 }
 
 // sentinelSince returns the feature level from which an error number may be sent, or 0 if it always
 // may. A broker that does not know a number cannot decode the response at all.
 func sentinelSince(number int) id.Level {
 	switch {
+	case number >= 102:
+		return catalog.Undo
 	case number >= 101:
 		return catalog.Tiering
 	case number >= 99:

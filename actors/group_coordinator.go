@@ -97,6 +97,11 @@ func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Ans
 	for _, r := range out.Releases {
 		host.c.router.releaseMember(r)
 	}
+	for _, topic := range out.Purges {
+		host.c.router.submitToCatalog(&deletionEvent{topic, func(c *catalogActor, w *deletion) {
+			w.purge(c, "a group coordinator is near a limit")
+		}})
+	}
 	for _, a := range out.Answers {
 		host.respond(a.Request, a.Answer)
 	}

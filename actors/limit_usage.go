@@ -40,7 +40,7 @@ func (p *partition) publishLimitUsage() {
 
 // limitUsage returns, for each limit, the partition led here that uses most of it.
 func (b *routingTable) limitUsage() (fullest []partitions.LimitUsage) {
-	for _, a := range b.published.Load().addresses() {
+	for _, a := range b.published.Load().liveAddresses() {
 		if a.leads.Load() == 0 {
 			continue
 		}

@@ -25,7 +25,10 @@ func (r *Router) Mark(p id.Partition, m partitions.Marker, done func(partitions.
 	case p.Topic == groups.TopicID:
 		r.Coordinate(&groups.EndTransaction{Number: p.Number, Marker: m}, func(a groups.Answer) { respond(a.Refused()) })
 	default:
-		r.send(p, markKind.newCall(m, func(a partitions.MarkerAnswer) { respond(a.Err) }))
+		r.send(p, markKind.newCall(m, func(a partitions.MarkerAnswer) {
+			r.noteMarker(p, a.Err)
+			respond(a.Err)
+		}))
 	}
 }
 

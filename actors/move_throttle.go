@@ -74,7 +74,7 @@ func (t *moveThrottle) derive(state *catalog.State, self id.Node, leaders *leade
 		b.rate, t.buckets[key], t.limits[p] = float64(rate), b, append(t.limits[p], b)
 	}
 	senders := map[id.Node][]id.Node{} // by receiving broker, other than this one
-	for topic := range state.Topics.Values() {
+	for topic := range state.StoredTopics() {
 		sending := parseThrottled(topic.Settings[leaderThrottledReplicas])
 		receiving := parseThrottled(topic.Settings[followerThrottledReplicas])
 		if sending == nil && receiving == nil {

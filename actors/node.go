@@ -86,6 +86,8 @@ type Options struct {
 	// Restart asks the owner to stop the node and start a new one, because the catalog's state in memory has
 	// diverged from the cluster's. It must not block. If it is nil, the node reports a problem instead.
 	Restart func(reason error)
+	// KeepDeletedTopics lets a new cluster undelete topics by default, if Level is at least catalog.Undo.
+	KeepDeletedTopics bool
 }
 
 // Node is one broker's tree of actors.
@@ -196,7 +198,8 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 		replicaLimits: n.options.Replicas, node: n.pid, started: ready, slow: newSlowBrokers(n.shared.limits),
 		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
 		hosted: map[id.Replica]*hostedReplica{}, creating: map[id.TopicID][]creation{}, erasing: map[id.Replica]bool{},
-		rejoining: rejoining{rejoined: n.options.Rejoined, restart: n.options.Restart},
+		rejoining:   rejoining{rejoined: n.options.Rejoined, restart: n.options.Restart},
+		keepDeleted: n.options.KeepDeletedTopics, deleted: deletedTopics{watched: map[id.TopicID]*deletion{}},
 	}
 }
 
@@ -254,7 +257,7 @@ func (n *Node) Problems() []string {
 // Opening returns how many of this broker's partitions have neither opened nor reported a problem
 // since its start, and the total number.
 func (n *Node) Opening() (left, of int) {
-	all := n.routing.published.Load().addresses()
+	all := n.routing.published.Load().liveAddresses()
 	for _, a := range all {
 		if a.opens.Load() != 0 {
 			left++

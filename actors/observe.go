@@ -67,7 +67,7 @@ type Observation struct {
 // The requests are queued even while others are throttled, because an overloaded broker is the one
 // to observe.
 func (n *Node) Observe(done func(Observation)) (giveUp func()) {
-	all := n.routing.published.Load().addresses()
+	all := n.routing.published.Load().liveAddresses()
 	o := &observing{responses: make([]*partitions.Status, len(all)), left: len(all), done: done, problems: n.Problems}
 	if len(all) == 0 {
 		o.end()

@@ -374,7 +374,7 @@ func (p *partition) leaving() bool { return p.exit >= exitLeaving }
 // leaveReason returns the error for requests to a partition that is leaving.
 func (p *partition) leaveReason() error {
 	if p.removes {
-		return fmt.Errorf("%w: the topic was deleted", partitions.ErrUnknownTopic)
+		return errTopicDeleted
 	}
 	return errStopped
 }

@@ -49,6 +49,7 @@ type address struct {
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
 	tierStall       atomic.Pointer[tierStall]   // nil unless the leader has a problem with tiered storage
 
+	deleted       atomic.Bool   // the topic is in catalog.State.Deleted; only the catalog actor writes it
 	rival         atomic.Uint64 // see Replica.Rival
 	awaitsRestore atomic.Bool   // see Replica.AwaitsRestore
 

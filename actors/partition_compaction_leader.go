@@ -69,7 +69,7 @@ var errSettingsChanged = errors.New("the topic's settings have changed")
 func (c *compactionRunner) confirmPlan(plan *partitions.CompactionPlan) {
 	s, resume, topicID := c.shared, c.host.resumer(), c.partition.Topic
 	s.router.Refresh(func(err error) {
-		if topic := s.router.Catalog().Topics.At(topicID); err == nil && (topic == nil || topic.Effective().Compaction != plan.Settings) {
+		if topic := s.router.Catalog().StoredTopic(topicID); err == nil && (topic == nil || topic.Effective().Compaction != plan.Settings) {
 			err = errSettingsChanged
 		}
 		resume(func() { c.planned(plan, err) })

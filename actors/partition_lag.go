@@ -74,7 +74,7 @@ func (p *partition) watchFollowers() {
 // broker is silent and gossip reports it down, because that is reported anyway.
 func (b *routingTable) lags(down, responds func(id.Node) bool) []string {
 	counts := map[lag]int{}
-	for _, a := range b.published.Load().addresses() {
+	for _, a := range b.published.Load().liveAddresses() {
 		if known := a.lags.Load(); known != nil && a.leads.Load() != 0 {
 			for _, l := range *known {
 				counts[l]++

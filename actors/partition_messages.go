@@ -28,6 +28,8 @@ func (p *partition) work(message any) {
 		if p.running() {
 			p.fail(m.err)
 		}
+	case deletionChanged:
+		p.deletionChanged()
 	case scrub:
 		p.scrub(m)
 	case measureLog:

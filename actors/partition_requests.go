@@ -38,6 +38,10 @@ func (p *partition) takeRequests() {
 
 // handle passes on, completes, holds or rejects one request, depending on the phase.
 func (p *partition) handle(q request, now partitions.Moment) {
+	if p.deleted.Load() && needsLiveTopic(q) {
+		q.reject(errTopicDeleted)
+		return
+	}
 	if p.rejectsAsDiverged(q) {
 		return
 	}

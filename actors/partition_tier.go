@@ -195,13 +195,13 @@ func (r *tierRunner) discard() {
 }
 
 // confirm passes the topic's settings, from a catalog that is newer than the call, to then. This
-// broker's own may be so old that they belong to an earlier use of tiering. A deleted topic has zero
+// broker's own may be so old that they belong to an earlier use of tiering. A purged topic has zero
 // settings.
 func (r *tierRunner) confirm(then func(partitions.TierSettings, error)) {
 	s, resume, topicID := r.shared, r.host.resumer(), r.partition.Topic
 	s.router.Refresh(func(err error) {
 		var settings partitions.TierSettings
-		if topic := s.router.Catalog().Topics.At(topicID); topic != nil {
+		if topic := s.router.Catalog().StoredTopic(topicID); topic != nil {
 			settings = topic.Effective().Tiering
 		}
 		resume(func() { then(settings, err) })

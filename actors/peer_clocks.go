@@ -240,7 +240,7 @@ func (n *Node) clockProblem() string {
 	if v := n.shared.clocks.verdict.Load(); v != nil && v.settled && !v.unheard {
 		return v.problem
 	}
-	for _, a := range n.routing.published.Load().addresses() {
+	for _, a := range n.routing.published.Load().liveAddresses() {
 		if p := n.shared.retentionPaused(a); p != "" {
 			return p
 		}

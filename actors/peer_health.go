@@ -170,7 +170,7 @@ const stillOpening = "still opening "
 // none has been for long.
 func (n *Node) opening() string {
 	now := n.shared.seams.Clock.Now().Elapsed
-	if !slices.ContainsFunc(n.routing.published.Load().addresses(), func(a *address) bool {
+	if !slices.ContainsFunc(n.routing.published.Load().liveAddresses(), func(a *address) bool {
 		since := a.opens.Load()
 		return since != 0 && now-time.Duration(since) >= leaderlessTime
 	}) {
@@ -186,7 +186,7 @@ func (n *Node) opening() string {
 func (n *Node) leaderless() string {
 	v, now := n.routing.published.Load(), n.shared.seams.Clock.Now().Elapsed
 	count := 0
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if a.leaderless(now) {
 			count++
 		}

@@ -103,6 +103,10 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	if err != nil {
 		return err
 	}
+	if a.deleted.Load() && needsLiveTopic(q) { // not errTopicDeleted: the sender may know that it is back
+		q.reject(n.noReplicaError(head.partition))
+		return nil
+	}
 	number := a.next()
 	q.renumber(number)
 	if kind.parks { // before submit, because the response may come before submit returns

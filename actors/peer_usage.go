@@ -37,7 +37,7 @@ func (p *peer) receiveUsage(body *frameReader) error {
 func (s *shared) usage(routing *routingTable) partitions.Usage {
 	space, reserve := s.space.space()
 	u := partitions.Usage{DiskFree: space.Free, DiskTotal: space.Total, DiskReserve: reserve}
-	for _, a := range routing.published.Load().addresses() {
+	for _, a := range routing.published.Load().liveAddresses() {
 		if lags := a.lags.Load(); lags != nil && len(*lags) > 0 && a.leads.Load() != 0 {
 			u.UnderReplicated++
 		}

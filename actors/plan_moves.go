@@ -85,6 +85,7 @@ func (p *previews) start(c *catalogActor) {
 
 func (p *previews) finish(c *catalogActor, m previewed) {
 	c.capacities.filling.Store(new(m.filling))
+	c.deleted.lacksRoom = slices.Contains(m.plan.Crowded, c.shared.node)
 	for _, q := range p.serving {
 		c.safely(func() { q.done.call(m.plan, m.err) })
 	}

@@ -126,14 +126,6 @@ func (r *Router) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, erro
 	r.submitToCatalog(&alterTopicRequest{command: c, done: done})
 }
 
-// DeleteTopic proposes to delete a topic. It completes when this broker no longer routes to it. The
-// topic's files are deleted later.
-//
-// Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic.
-func (r *Router) DeleteTopic(topic id.TopicID, done func(error)) {
-	r.submitToCatalog(&deleteTopicRequest{command: catalog.DeleteTopic{Topic: topic}, done: done})
-}
-
 // InitProducer returns a new producer id, with epoch 0. No id is ever returned twice.
 func (r *Router) InitProducer(done func(id.Producer, int16, error)) {
 	r.submitToCatalog(&initProducerRequest{done: done})

@@ -40,6 +40,9 @@ func (r *Router) send(p id.Partition, q forwarded) (giveUp func()) {
 func (w *routedRequest) send(q forwarded) {
 	r := w.router
 	target, a := r.target(w.partition)
+	if needsLiveTopic(q) && r.Catalog().Deleted.At(w.partition.Topic) != nil {
+		target = 0
+	}
 	ordered := inOrder(q)
 	_, wantsSnapshot := q.(*stateRequest)
 	if w.guard != nil && target != 0 {
@@ -185,7 +188,7 @@ func (r *Router) target(p id.Partition) (id.Node, *address) {
 // one. A broker behind a broken link is the last choice.
 func (r *Router) probableHolder(p id.Partition) id.Node {
 	members, cutOff := r.members.View(), id.Node(0)
-	if t := r.Catalog().Topics.At(p.Topic); t != nil && p.Number >= 0 && int(p.Number) < len(t.Partitions) {
+	if t := r.Catalog().StoredTopic(p.Topic); t != nil && p.Number >= 0 && int(p.Number) < len(t.Partitions) {
 		for _, placed := range t.Partitions[p.Number].Replicas {
 			if r.shared.cutOff(placed.Node) {
 				cutOff = placed.Node

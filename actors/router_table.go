@@ -40,6 +40,7 @@ type routingView struct {
 
 	listed sync.Once
 	list   []*address // the result of addresses
+	live   []*address // the result of liveAddresses
 }
 
 func newRoutingTable() *routingTable {
@@ -71,8 +72,19 @@ func (v *routingView) addresses() []*address {
 				}
 			}
 		}
+		if v.live = v.list; v.state != nil && v.state.Deleted.Len() > 0 {
+			v.live = slices.DeleteFunc(slices.Clone(v.list), func(a *address) bool {
+				return v.state.Deleted.At(a.partition.Topic) != nil
+			})
+		}
 	})
 	return v.list
+}
+
+// liveAddresses is addresses without those of deleted topics, which do not count for the broker's health.
+func (v *routingView) liveAddresses() []*address {
+	v.addresses()
+	return v.live
 }
 
 // tableEdits collects the changes to the table until they are published.
@@ -148,7 +160,7 @@ func (b *routingTable) problems() []string {
 		all = append(all, *p)
 	}
 	v := b.published.Load()
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if p := a.readProblem(); p != "" && !isQuarantined(p) { // see damageProblems
 			all = append(all, v.title(a)+": "+p)
 		}

@@ -143,7 +143,7 @@ func (p *partition) publishBounds() {
 		now     servedBounds
 		replica *partitions.Replica
 	)
-	if p.phase == phaseServing && !p.leaving() {
+	if p.phase == phaseServing && !p.leaving() && !p.deleted.Load() {
 		replica = p.current.replica
 		now.Bounds, now.ok = replica.ServedBounds()
 	}

@@ -96,7 +96,7 @@ func (r *tierRunner) describe(s *partitions.Status) {
 func (v *routingView) tierProblem() string {
 	var first, reason string
 	count, backlog := 0, int64(0)
-	for _, a := range v.addresses() {
+	for _, a := range v.liveAddresses() {
 		if stall := a.tierStall.Load(); stall != nil {
 			if count++; count == 1 {
 				first, reason = v.title(a), stall.reason

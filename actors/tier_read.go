@@ -97,7 +97,7 @@ func (r *tierRunner) view() tier.View {
 
 // read runs a tierRead.
 func (r *tierRunner) read(q *tierRead) {
-	topic := r.router.Catalog().Topics.At(r.partition.Topic) // before the view, which names the bucket
+	topic := r.router.Catalog().StoredTopic(r.partition.Topic) // before the view, which names the bucket
 	view := r.view()
 	name, end := view.State.Name, view.State.End
 	if q.state != nil {

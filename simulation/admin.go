@@ -213,7 +213,7 @@ func (a *Admin) addPartition(t *Topic, done func()) {
 			a.world.marks.count(MarkWidened)
 			a.world.trace.event("catalog", "topic expanded", "%s (%v) now has %d partitions", t.Name, t.ID, t.Partitions)
 			done()
-		case errors.Is(err, protocol.CodeInvalidPartitions):
+		case errors.Is(err, protocol.CodeInvalidPartitions) || t.Deleted:
 			done()
 		default:
 			a.later(func() { a.addPartition(t, done) })
@@ -221,10 +221,18 @@ func (a *Admin) addPartition(t *Topic, done func()) {
 	})
 }
 
-func (a *Admin) remove(t *Topic, done func()) {
+// markDeleted tells the clients and checkers that a topic's records may be gone.
+func (w *World) markDeleted(t *Topic) {
 	t.Deleted = true
 	for n := range t.Wanted {
-		a.world.deleted[id.Partition{Topic: t.ID, Number: n}] = true
+		w.deleted[id.Partition{Topic: t.ID, Number: n}] = true
+	}
+}
+
+func (a *Admin) remove(t *Topic, done func()) {
+	a.world.markDeleted(t)
+	if a.world.undeleter.erase(t, done) {
+		return
 	}
 	request := &protocol.DeleteTopicRequest{Topic: t.Name, TopicID: t.ID}
 	a.client.Call(request, a.world.options.Patience, func(_ protocol.Message, err error) {

@@ -102,6 +102,7 @@ func (c *Cluster) afterStep() {
 		b.afterStep()
 	}
 	c.world.tiering.afterStep()
+	c.world.undeleter.afterStep()
 	c.sweepActors()
 }
 

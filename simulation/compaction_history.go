@@ -145,7 +145,7 @@ func (c *compactionChecker) topic(t id.TopicID) *catalog.Topic {
 	if c.catalog == nil {
 		return nil
 	}
-	return c.catalog.Topics.At(t)
+	return c.catalog.StoredTopic(t)
 }
 
 func hasCompactPolicy(settings map[string]string) bool {

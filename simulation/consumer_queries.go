@@ -170,6 +170,7 @@ func (w *World) compareTopics(r *protocol.MetadataResponse, known []knownTopic) 
 		switch {
 		case t.gone && there:
 			w.violate(oracle.NewViolation("topic-undead", "%s (%v) was deleted, but is still listed", t.Name, t.ID))
+		case !there && w.undeleter.mayHide(t.ID):
 		case !t.Deleted && (!there || l.Topic != t.Name || !t.fits(len(l.Partitions), t.minPartitions)):
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and should have %d to %d partitions, but is listed as %+v",

@@ -55,7 +55,7 @@
 // like TCP (host_conn.go). The scheduler lets the clients run whenever it is idle. The checks of the
 // replicas still apply, but not those that need to know what the clients sent.
 //
-// Each of the next six features is an entry of the table in workloads.go.
+// Each of the next seven features is an entry of the table in workloads.go.
 //
 // # Compaction
 //
@@ -99,6 +99,11 @@
 // object store with its own faults (store.go). Every committed manifest, trim and delete is checked
 // against the partition's committed history (tiering_history.go). After the faults, the logs must
 // shrink and the bucket must hold only what is listed (tiering_rest.go).
+//
+// # Undeletion
+//
+// Some seeds keep deleted topics, and delete and undelete topics that are in use (undelete_workload.go).
+// Every purge needs a reason (undelete_checker.go). Until then, all other checks apply to the topic.
 //
 // # Several brokers
 //

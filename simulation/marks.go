@@ -168,6 +168,11 @@ const (
 	MarkDiverged // a replica was quarantined, because its committed entries conflict with its leader's
 
 	MarkMovedForSpace // the planner moved a replica off a nearly full disk
+
+	// The marks of runs that keep deleted topics.
+	MarkUndeleted     // a topic was undeleted
+	MarkPurgedExpired // a deleted topic was purged after its period
+	MarkPurgedSooner  // or for another reason
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -204,6 +209,7 @@ var markNames = [markKinds]string{
 	"demoted-slow", "promoted", "link-broken",
 	"diverged",
 	"moved-for-space",
+	"undeleted", "purged-expired", "purged-sooner",
 }
 
 // String returns the mark's name.

@@ -93,6 +93,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	w.adapt = func(o *actors.Options) {
 		o.Check = false // it scans a replica's whole cache after every turn
 		o.Limits = actors.Limits{InternalLogBytes: 1 << 10, TierCacheBytes: 8 << 10, TierChunkBytes: 1 << 10}
+		o.KeepDeletedTopics = true
 		o.Limits.Schemas.LogBytes = 1 << 10
 		o.Replicas = partitions.Limits{TailBytes: 1 << 10, AbortedRanges: 4}
 	}

@@ -47,8 +47,8 @@ func (c *placementChecker) committed(base id.Offset, commands []byte) {
 		c.smallUntil = c.world.scheduler.Now()
 	}
 	c.machine.Apply(base, commands)
-	for t := range c.machine.State().Topics.Values() {
-		if old := before.Topics.At(t.ID); old != nil {
+	for t := range c.machine.State().StoredTopics() {
+		if old := before.StoredTopic(t.ID); old != nil {
 			c.check(t, len(old.Partitions))
 		} else if !c.explicit[t.Name] {
 			c.check(t, 0)

@@ -179,6 +179,7 @@ var families = []struct {
 	{plantedInTiering, "aborted records are uploaded"},
 	{plantedInClocks, "a time in the future is never repaired"},
 	{plantedInFollowers, "a leader redirects to a follower in any rack"},
+	{plantedInUndeletion, "a deleted topic with records counts as empty"},
 	{plantedInSchemas, "a registration ignores its revision"},
 	{plantedInMirrors, "a mirror accepts writes before its cut-over"},
 	{plantedInQueues, "a record gets one delivery too many"},

@@ -19,7 +19,7 @@ func (w *World) retentionOf(p id.Partition) (requestedRetention, bool) {
 		if b.node == nil || p.Topic < catalog.FirstUserTopic {
 			continue
 		}
-		if t := b.node.Router().Catalog().Topics.At(p.Topic); t != nil {
+		if t := b.node.Router().Catalog().StoredTopic(p.Topic); t != nil {
 			return w.requestedRetention(string(t.Name)), true
 		}
 	}

@@ -48,6 +48,7 @@ func (d *logRecorder) Space() (partitions.Space, error) {
 			space.Free, space.Total = total-stored, total
 		}
 	}
+	d.broker.world.undeleter.measured(d, space)
 	return space, err
 }
 

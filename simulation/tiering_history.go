@@ -115,7 +115,7 @@ func (c *tieringChecker) afterStep() {
 	if s == nil || s.Version <= c.catalog.Version {
 		return
 	}
-	for t := range c.catalog.Topics.Values() {
+	for t := range c.catalog.StoredTopics() {
 		if discards(t) {
 			c.discarded[t.ID] = w.scheduler.Now()
 		}
@@ -150,7 +150,7 @@ func (c *tieringChecker) apply(h *keyedHistory, e *proposal) {
 		w.marks.count(MarkTierUploaded)
 	}
 	for _, key := range commit.keys(h.partition) {
-		if c.listed[key] = h; w.store.objects[key] == nil && c.catalog.Topics.At(h.partition.Topic) != nil {
+		if c.listed[key] = h; w.store.objects[key] == nil && c.catalog.StoredTopic(h.partition.Topic) != nil {
 			fail("tiered-missing", fmt.Errorf("%s is not in the bucket", key))
 		}
 	}
@@ -267,7 +267,7 @@ func (c *tieringChecker) deleted(broker, key string) {
 
 // ownerExists reports whether the topic of an object is in the catalog.
 func (c *tieringChecker) ownerExists(key string) bool {
-	for t := range c.catalog.Topics.Values() {
+	for t := range c.catalog.StoredTopics() {
 		if strings.HasPrefix(key, tier.TopicPrefix(simulatedCluster, t.ID)) {
 			return true
 		}
@@ -320,7 +320,7 @@ func (c *tieringChecker) searched(p id.Partition, a *partitions.OffsetAnswer) {
 // mayDiscard reports whether the records below an offset may be deleted because tiering was turned off.
 // That must have been after their upload.
 func (c *tieringChecker) mayDiscard(p id.Partition, before id.Offset) bool {
-	h, t := c.world.compaction.histories[p], c.catalog.Topics.At(p.Topic)
+	h, t := c.world.compaction.histories[p], c.catalog.StoredTopic(p.Topic)
 	last, was := c.discarded[p.Topic]
 	if t != nil && discards(t) {
 		last, was = c.world.scheduler.Now(), true

@@ -68,7 +68,7 @@ func (c *tieringChecker) whyUnfinished() string {
 		return fmt.Sprintf("the cluster has mistaken itself for a copy: %+v", o)
 	}
 	orphans := slices.DeleteFunc(slices.DeleteFunc(w.store.keys(""), tier.IsOwnerKey), c.outlivedPurge)
-	for t := range c.catalog.Topics.Values() {
+	for t := range c.catalog.StoredTopics() {
 		for n := 0; t.Tiered && n < len(t.Partitions); n++ {
 			p := id.Partition{Topic: t.ID, Number: int32(n)}
 			h := c.history(p)
@@ -98,7 +98,7 @@ func (c *tieringChecker) whyUnfinished() string {
 // The bucket can then really be newer than the data directory.
 func (c *tieringChecker) mayBeBehindBucket() bool {
 	for _, h := range c.world.damageMap.byReplica { // any order: one is enough
-		t := c.catalog.Topics.At(h.partition.Topic)
+		t := c.catalog.StoredTopic(h.partition.Topic)
 		purging := func(p catalog.Purge) bool { return p.Topic == h.partition.Topic }
 		if h.undetectable && (t != nil && t.Tiered || slices.ContainsFunc(c.catalog.Purging, purging)) {
 			return true

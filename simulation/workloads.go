@@ -18,6 +18,7 @@ var workloads = []*Workload{
 	mirrorEntry,
 	schemaEntry,
 	tieringEntry,
+	undeleteEntry,
 }
 
 // Workloads returns the features that only some seeds use.

@@ -39,6 +39,7 @@ type World struct {
 	schemas       *schemaWorkload
 	store         *objectStore
 	tiering       *tieringChecker
+	undeleter     *undeleteWorkload // nil in a run without it
 	damageMap     *DamageMap
 	history       oracle.History
 	topics        []*Topic
@@ -152,6 +153,8 @@ type Options struct {
 	Journal          JournalOptions
 	DegradeEvery     time.Duration // the mean time between two lasting faults; 0: there are none
 	Faults           FaultSet      // the enabled kinds
+
+	KeepDeleted time.Duration // how long deleted topics can be undeleted, or 0
 }
 
 // drawNodes draws the number of brokers.
@@ -330,7 +333,7 @@ func (w *World) checkError(t *Topic, err error) {
 	case errors.Is(err, protocol.CodeOutOfOrderSequence):
 		w.marks.count(MarkSequenceRefused)
 	case errors.Is(err, protocol.CodeUnknownTopic), errors.Is(err, protocol.CodeTopicRecreated):
-		if !t.Deleted && !w.unsettled() {
+		if !t.Deleted && !w.unsettled() && !w.undeleter.mayHide(t.ID) {
 			w.violate(oracle.NewViolation("topic-lost",
 				"%s (%v) was created and never deleted, but a client received: %v", t.Name, t.ID, err))
 		}

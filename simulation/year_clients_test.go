@@ -54,6 +54,9 @@ func (c *calendar) runClients() {
 	c.work(brief, "plain", brief)
 	c.work("workers", "plain", brief)
 	c.register(brief)
+	if !c.world.injecting {
+		c.undelete(c.hide(brief), brief)
+	}
 	c.deleteDay(c.today - briefDays)
 }
 

@@ -39,7 +39,7 @@ func (p *Planner) cancel(in *Input) []Step {
 			continue
 		}
 		// A pin would keep the partition below its topic's replication factor for ever.
-		pinned := a.Pinned && len(stay) >= in.State.Topics.At(at.Topic).Replicas()
+		pinned := a.Pinned && len(stay) >= in.State.StoredTopic(at.Topic).Replicas()
 		all = append(all, Step{
 			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: pinned},
 			fmt.Sprintf("%v stays on its current brokers (reassignment cancelled): %s", in.State.Name(at), why),

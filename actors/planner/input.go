@@ -31,6 +31,8 @@ type Input struct {
 	// BalancingOff holds back the moves for racks, free space, evenness and traffic until an operator
 	// starts them. Repairs, drains and changes of the replication factor continue.
 	BalancingOff bool
+
+	liveOnly bool // leaves out deleted topics
 }
 
 // available reports whether a broker can be given work now: both gossip and its link show it as up.
@@ -56,9 +58,12 @@ func (in *Input) awayFor(n id.Node, after time.Duration) bool {
 	return away && duration >= after
 }
 
-// assignments iterates over all partitions, in order.
+// assignments iterates over all partitions, in order, those of deleted topics last.
 func (in *Input) assignments(yield func(id.Partition, catalog.Assignment) bool) {
-	for t := range in.State.Topics.Values() {
+	for t := range in.State.StoredTopics() {
+		if in.liveOnly && in.deleted(t.ID) {
+			return
+		}
 		for n, a := range t.Partitions {
 			if !yield(id.Partition{Topic: t.ID, Number: int32(n)}, a) {
 				return
@@ -66,6 +71,9 @@ func (in *Input) assignments(yield func(id.Partition, catalog.Assignment) bool) 
 		}
 	}
 }
+
+// deleted reports whether a topic is deleted. It is repaired and drained, after the live ones, but not balanced.
+func (in *Input) deleted(topic id.TopicID) bool { return in.State.Deleted.At(topic) != nil }
 
 // sites lists the brokers that may hold replicas and satisfy fit, ordered by id.
 func (in *Input) sites(fit func(id.Node) bool) []membership.Site {

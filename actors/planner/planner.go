@@ -220,7 +220,7 @@ func (p *Planner) replicationFactor(in *Input, at id.Partition, have, brokers in
 		return max(voters(brokers), min(have, in.State.DefaultReplicas()))
 	}
 	want := max(have, catalog.ReplicasUnset(brokers))
-	if chosen := in.State.Topics.At(at.Topic).Replicas(); chosen != 0 {
+	if chosen := in.State.StoredTopic(at.Topic).Replicas(); chosen != 0 {
 		want = chosen
 	} else if at.Topic < catalog.FirstUserTopic {
 		want = in.State.DefaultReplicas()

@@ -98,8 +98,7 @@ func (w *modelCluster) create(name id.Topic, partitions int32, settings map[stri
 
 // arrive completes every assignment whose brokers are reachable.
 func (w *modelCluster) arrive() {
-	for _, at := range w.fold.State().Partitions() {
-		a, _ := w.fold.State().Assignment(at)
+	for at, a := range (&Input{State: w.fold.State()}).assignments {
 		if a.Moving() && !slices.ContainsFunc(nodesOf(a.Replicas), func(n id.Node) bool { return !w.input().available(n) }) {
 			w.apply(a.Moved(at))
 		}

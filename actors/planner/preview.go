@@ -9,8 +9,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// Preview returns the planner's whole plan, not only its next step.
+// Preview returns the planner's whole plan, not only its next step. It leaves out deleted topics.
 func (p *Planner) Preview(in *Input) partitions.MovePlan {
+	in = new(*in)
+	in.liveOnly = true
 	var all partitions.MovePlan
 	for at, a := range in.assignments {
 		if !a.Moving() {

@@ -41,7 +41,7 @@ func (p *Planner) rearrange(in *Input, scope membership.Scope) arrangement {
 	scope.TotalsOnly = in.State.Level < catalog.Capacity
 	changes := membership.Plan(sites, p.current(in, sites, dead), scope)
 	all := arrangement{crowded: changes.Crowded}
-	var resize []Step
+	var resize, deleted []Step
 	brokers := countNotDraining(sites)
 	for _, c := range changes.Required {
 		a, _ := in.State.Assignment(c.Partition)
@@ -52,6 +52,8 @@ func (p *Planner) rearrange(in *Input, scope membership.Scope) arrangement {
 		command := catalog.Assign{Partition: c.Partition, Nodes: c.Nodes, Replace: replaced(a, dead), If: a.Version, Pinned: a.Pinned}
 		leaves := p.leaves(in, from, dead)
 		switch step := (Step{command, fmt.Sprintf("%v moves off broker %v", name, leaves)}); {
+		case in.deleted(c.Partition.Topic):
+			deleted = append(deleted, step)
 		case leaves == 0:
 			step.Why = fmt.Sprintf("%v changes its replication factor from %d to %d", name, len(from), len(c.Nodes))
 			resize = append(resize, step)
@@ -61,7 +63,7 @@ func (p *Planner) rearrange(in *Input, scope membership.Scope) arrangement {
 			all.required = append(all.required, step)
 		}
 	}
-	all.required = append(all.required, resize...)
+	all.required = slices.Concat(all.required, deleted, resize)
 	for _, c := range changes.Leaders {
 		all.leaders = append(all.leaders, in.balanceStep(c))
 	}
@@ -88,6 +90,10 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 	}
 	moving := false
 	for at, a := range in.assignments {
+		deleted := in.deleted(at.Topic)
+		if deleted && (a.Moving() || p.leaves(in, nodesOf(a.Replicas), dead) == 0) {
+			continue
+		}
 		moving = moving || a.Moving()
 		one := in.describe(at, a)
 		one.Busy = a.Moving() || slices.ContainsFunc(a.Replicas, in.awaitsRegistration) ||
@@ -96,6 +102,7 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 			one.Replicas = p.wanted(in, at, a, brokers)
 		}
 		one.Pinned = a.Pinned || len(replaced(a, down)) > 0 // it needs all of its available replicas
+		one.Pinned = one.Pinned || deleted
 		one.Recent = in.State.Version-a.Version < recentRecords &&
 			slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return !slices.Contains(a.Founders, r) })
 		if at == catalog.Partition() && len(a.Replicas) == 1 {

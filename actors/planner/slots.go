@@ -41,8 +41,8 @@ func (p *Planner) newSlots(in *Input) *slots {
 	for u := range s.receiving {
 		s.receiving[u] = map[id.Node]int{}
 	}
-	for _, a := range in.assignments {
-		if a.Moving() {
+	for at, a := range in.assignments {
+		if a.Moving() && (!in.deleted(at.Topic) || in.urgencyOfRunning(a) > routine) {
 			s.occupy(in.urgencyOfRunning(a), nodesOf(incoming(a)))
 		}
 	}

@@ -20,7 +20,7 @@ type part struct {
 const background = "background"
 
 const everyWorkload = "--compaction always --transactions always --queues always --mirrors always " +
-	"--schemas always --tiering always"
+	"--schemas always --tiering always --undelete always"
 
 var parts = []part{
 	{"seeds", []check{

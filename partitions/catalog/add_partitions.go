@@ -72,6 +72,7 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 	larger := *t
 	larger.Partitions = append(t.Partitions[:len(t.Partitions):len(t.Partitions)], next.newAssignments(c.Placements, c.Pinned)...)
 	next.add(&larger)
+	next.boundDeleted()
 	return Result{Topic: &larger}, nil
 }
 

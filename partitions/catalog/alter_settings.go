@@ -83,7 +83,7 @@ func (s *State) ScopedValues(scope Scope, name string) []Value {
 	if scope == ScopeGroup {
 		inherited = withGroupDefaults(nil, s.ClusterSettings)
 	}
-	return scope.table().values(s.Stored(scope, name), inherited)
+	return s.showDeletedDefault(scope.table().values(s.Stored(scope, name), inherited))
 }
 
 // Check returns the error with which the given state would reject the command's settings, or nil.

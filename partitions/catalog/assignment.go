@@ -85,7 +85,7 @@ const MaxLeaving = 2 * MaxReplicas
 // the leaving ones.
 func (a Assignment) All() []partitions.Placed { return slices.Concat(a.Replicas, a.Leaving) }
 
-// Partitions lists all partitions, ordered by topic and number.
+// Partitions lists the partitions of all live topics, ordered by topic and number.
 func (s *State) Partitions() []id.Partition {
 	all := make([]id.Partition, 0, s.totals.partitions)
 	for t := range s.Topics.Values() {
@@ -105,9 +105,10 @@ func (a Assignment) Moved(p id.Partition) Moved {
 	return c
 }
 
-// Assignment returns a partition's assignment; ok is false if there is no such partition.
+// Assignment returns a partition's assignment, even if its topic is in State.Deleted. ok is false if
+// there is no such partition.
 func (s *State) Assignment(p id.Partition) (a Assignment, ok bool) {
-	t := s.Topics.At(p.Topic)
+	t := s.StoredTopic(p.Topic)
 	if t == nil || p.Number < 0 || int(p.Number) >= len(t.Partitions) {
 		return Assignment{}, false
 	}
@@ -117,7 +118,7 @@ func (s *State) Assignment(p id.Partition) (a Assignment, ok bool) {
 // Name returns a partition's name as TOPIC/N. If the topic does not exist, it uses the topic's ID.
 func (s *State) Name(p id.Partition) string {
 	if s != nil {
-		if t := s.Topics.At(p.Topic); t != nil {
+		if t := s.StoredTopic(p.Topic); t != nil {
 			return fmt.Sprintf("%s/%d", t.Name, p.Number)
 		}
 	}
@@ -164,7 +165,7 @@ func (c Assign) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("partition %v: %w", c.Partition, partitions.ErrUnknownTopic)
 	}
 	if err := c.check(next, a); err != nil {
-		return Result{Topic: next.Topics.At(c.Partition.Topic)}, fmt.Errorf("partition %v: %w", c.Partition, err)
+		return Result{Topic: next.StoredTopic(c.Partition.Topic)}, fmt.Errorf("partition %v: %w", c.Partition, err)
 	}
 	to, fresh := c.target(next, a)
 	to.Pinned = c.Pinned
@@ -173,7 +174,7 @@ func (c Assign) apply(next *State) (Result, error) {
 			a.Pinned = c.Pinned
 			next.assign(c.Partition, a)
 		}
-		return Result{Topic: next.Topics.At(c.Partition.Topic)}, nil
+		return Result{Topic: next.StoredTopic(c.Partition.Topic)}, nil
 	}
 	switch returned := fresh == 0 && !slices.ContainsFunc(a.Leaving, to.leaves); {
 	case len(a.Leaving) > 0 && len(c.Replace) == 0 && !returned && !c.Pinned:
@@ -251,7 +252,7 @@ func (c Moved) apply(next *State) (Result, error) {
 	if !ok {
 		return Result{}, fmt.Errorf("partition %v: %w", c.Partition, partitions.ErrUnknownTopic)
 	}
-	t := next.Topics.At(c.Partition.Topic)
+	t := next.StoredTopic(c.Partition.Topic)
 	if c.Version != a.Version {
 		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, but the "+
 			"request expects %d: %w", c.Partition, a.Version, c.Version, ErrAssignmentChanged)
@@ -283,7 +284,7 @@ func (c Moved) apply(next *State) (Result, error) {
 
 // assign replaces a partition's assignment and returns the updated topic.
 func (s *State) assign(p id.Partition, a Assignment) *Topic {
-	t := *s.Topics.At(p.Topic)
+	t := *s.StoredTopic(p.Topic)
 	t.Partitions = slices.Clone(t.Partitions)
 	t.Partitions[p.Number] = a
 	s.add(&t)

@@ -92,6 +92,12 @@ func (s *State) checkTieredTopics(settings map[string]string) error {
 				"change the default: %w", t.Name, CleanupPolicy, policyDelete, ErrInvalidSetting)
 		}
 	}
+	for d := range s.Deleted.Values() {
+		if moved && d.Topic.Tiered {
+			return fmt.Errorf("%s cannot be removed while the bucket may hold records of the deleted topic %q; purge "+
+				"it first: %w", RemoteStorageURL, d.Topic.Name, ErrInvalidSetting)
+		}
+	}
 	if moved && len(s.Purging) > 0 {
 		return fmt.Errorf("%s cannot be changed until the objects of deleted topics (%d) have been removed from the "+
 			"bucket; try again later, or leave them there with `troupe tier abandon`: %w",

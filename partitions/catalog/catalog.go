@@ -54,6 +54,10 @@ type State struct {
 	// Topics and ByName hold the same topics, including the catalog's own: ByName[t.Name] = t.ID.
 	Topics sorted.Map[id.TopicID, *Topic]
 	ByName sorted.Map[id.Topic, id.TopicID]
+	// Deleted holds the topics that can be undeleted. None is in Topics, and their names may repeat.
+	// Undeletions counts the topics that have come back. Both are empty below Undo.
+	Deleted     sorted.Map[id.TopicID, *DeletedTopic]
+	Undeletions uint64
 	// Nodes holds every broker that was ever enlisted. Those that are Gone stay, so that they
 	// cannot rejoin.
 	Nodes map[id.Node]*Node
@@ -94,8 +98,9 @@ type State struct {
 	// it has no such topic, or if the topic was restored or chosen below feature level QueueKeys.
 	DeadLetterUsers sorted.Map[string, *Principal]
 
-	totals     totals // of Topics
-	queueIndex queueIndex
+	totals       totals // of Topics
+	queueIndex   queueIndex
+	keepsDeleted bool // KeepDeletedTopics was applied
 }
 
 // Topic is one topic with its partitions.
@@ -114,7 +119,7 @@ type Topic struct {
 	// LegacyPolicy is set while retention.bytes holds the sentinel: see legacy_policy.go.
 	LegacyPolicy bool
 	// Inherited holds the values that State.ClusterSettings supply, by the names of topic settings.
-	// It is derived, and no snapshot holds it.
+	// It is derived, except in a DeletedTopic.
 	Inherited map[string]string
 	// Restore is zero unless the topic was created from a backup.
 	Restore RestoreState

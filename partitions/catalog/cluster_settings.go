@@ -43,6 +43,7 @@ var brokerTable = newTable([]Setting{
 var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, CoordinatorTable(), oidcTable, []Setting{
 	balanceSetting,
 	bucketSetting,
+	deletedSetting,
 	demotionSetting,
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,
 		"default partition count of topics created by Kafka clients").common(),

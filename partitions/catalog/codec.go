@@ -58,6 +58,10 @@ import (
 //	43 Demote           node u64 | on bool | at varint
 //	44 MarkSlow         node u64 | at varint | slowness | strikes u8
 //	45 SkipIDs          count varint
+//	46 KeepDeletedTopics (no body)
+//	47 HideTopic        topic uvarint | at varint
+//	48 PurgeDeleted     topic uvarint | version varint
+//	49 UndeleteTopic    topic uvarint | name string | allow new readers bool
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -143,13 +147,20 @@ const (
 
 	kindSkipIDs commandKind = 45
 
-	newestKind = kindSkipIDs
+	kindKeepDeletedTopics commandKind = 46
+	kindHideTopic         commandKind = 47
+	kindPurgeDeleted      commandKind = 48
+	kindUndeleteTopic     commandKind = 49
+
+	newestKind = kindUndeleteTopic
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindKeepDeletedTopics:
+		return Undo
 	case k >= kindSkipIDs:
 		return Integrity
 	case k >= kindDemote:
@@ -274,8 +285,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeAlterSettings(kind, r)
 	case kindCreateTopicOld:
 		return decodeCreateTopicOld(r)
-	case kindDeleteTopic:
-		return DeleteTopic{Topic: id.TopicID(r.uvarint())}
+	case kindDeleteTopic, kindKeepDeletedTopics, kindHideTopic, kindPurgeDeleted, kindUndeleteTopic:
+		return decodeDeletionCommand(kind, r)
 	case kindReserveProducers:
 		return ReserveProducers{Count: r.varint()}
 	case kindSkipIDs:

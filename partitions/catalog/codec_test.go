@@ -140,6 +140,10 @@ var golden = []struct {
 		"012c" + "0700000000000000" + "02" + "ac02020304" + "05",
 	},
 	{SkipIDs{Count: MinSkippedIDs}, "012d" + "8080808020"},
+	{KeepDeletedTopics{}, "012e"},
+	{HideTopic{Topic: 16, At: 5}, "012f" + "10" + "0a"},
+	{PurgeDeleted{Topic: 16, Version: 3}, "0130" + "10" + "06"},
+	{UndeleteTopic{Topic: 16, Name: "a", AllowNewReaders: true}, "0131" + "10" + "0161" + "01"},
 }
 
 func TestCommandBytes(t *testing.T) {
@@ -404,6 +408,11 @@ func FuzzRestore(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(level)
+	deleted, err := hex.DecodeString(goldenSnapshotDeleted)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(deleted)
 	access, err := hex.DecodeString(goldenSnapshotAccess)
 	if err != nil {
 		f.Fatal(err)

@@ -163,6 +163,7 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 	}
 	next.NextTopic++
 	next.add(t)
+	next.boundDeleted()
 	return Result{Topic: t}, nil
 }
 
@@ -232,25 +233,39 @@ func (s *State) checkPlacements(topic id.Topic, first int, placements [][]id.Nod
 }
 
 func (c DeleteTopic) apply(next *State) (Result, error) {
-	t := next.Topics.At(c.Topic)
-	if t == nil {
-		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
-	}
-	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q cannot be deleted: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
+	t, err := next.topicToDelete(c.Topic)
+	if err != nil {
+		return Result{}, err
 	}
 	next.remove(t)
 	next.retire(t)
+	next.doom(t)
+	return Result{Topic: t}, nil
+}
+
+// topicToDelete returns a live topic, or why it cannot be deleted.
+func (s *State) topicToDelete(topic id.TopicID) (*Topic, error) {
+	t := s.Topics.At(topic)
+	if t == nil {
+		return nil, fmt.Errorf("topic %v: %w", topic, partitions.ErrUnknownTopic)
+	}
+	if t.ID < FirstUserTopic {
+		return nil, fmt.Errorf("topic %q cannot be deleted: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
+	}
+	return t, nil
+}
+
+// doom releases the files and objects of a topic that is no longer stored.
+func (s *State) doom(t *Topic) {
 	if t.Tiered {
-		next.startPurge(t)
+		s.startPurge(t)
 	}
 	for n, a := range t.Partitions {
 		for _, p := range a.All() {
-			next.Doomed = append(next.Doomed, Doomed{Partition: id.Partition{Topic: t.ID, Number: int32(n)}, Placed: p})
+			s.Doomed = append(s.Doomed, Doomed{Partition: id.Partition{Topic: t.ID, Number: int32(n)}, Placed: p})
 		}
 	}
-	sortDoomed(next.Doomed)
-	return Result{Topic: t}, nil
+	sortDoomed(s.Doomed)
 }
 
 func (c ReserveProducers) apply(next *State) (Result, error) {

@@ -86,18 +86,14 @@ func (s *Security) topicReader(p Principal) func(topic string) bool {
 	var rules []*Rule
 	for i := range s.Rules {
 		r := &s.Rules[i]
-		if r.Resource == ResourceTopic && (r.Operation == OperationRead || r.Operation == OperationAll) &&
-			principals[r.Principal] && HostCovers(r.Host, p.Host) {
+		if r.governsReads() && principals[r.Principal] && HostCovers(r.Host, p.Host) {
 			rules = append(rules, r)
 		}
 	}
 	return func(topic string) bool {
 		allowed := anonymous
 		for _, r := range rules {
-			matches := r.Name == topic || r.Name == "*"
-			if r.Pattern == PatternPrefixed {
-				matches = strings.HasPrefix(topic, r.Name)
-			}
+			matches := r.matches(topic)
 			if matches && r.Permission == PermissionDeny {
 				return false
 			}

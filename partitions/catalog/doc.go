@@ -16,13 +16,14 @@
 //   - A rejected or unreadable command changes only Version. Applying stops at the first command
 //     that needs a newer release.
 //   - Only the files of a Doomed replica may be deleted. A replica becomes Doomed when its topic is
-//     deleted, or when its leader reports that it is no longer a member. A replica that has lost
+//     erased, or when its leader reports that it is no longer a member. A replica that has lost
 //     its log never rejoins.
 //
 // Start with catalog.go (the State), then commands.go (changes to it), assignment.go
 // (reassignment), recovery.go (recovery of a partition that lost its majority), succession.go (the
 // same for the catalog itself), nodes.go (brokers), state_machine.go (applying commands), codec.go (their
 // encoding), topic_settings.go (the table of topic settings), effective.go (where a value comes
-// from), queues.go, and tiering.go, bucket.go and purge.go (tiered storage). To add a command, a
+// from), deleted.go (topics that can be undeleted),
+// queues.go, and tiering.go, bucket.go and purge.go (tiered storage). To add a command, a
 // setting or a rule, start with level.go.
 package catalog

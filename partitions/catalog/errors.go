@@ -53,6 +53,8 @@ var (
 	ErrInvalidQuota = errors.New("catalog: invalid quota")
 	// ErrTooManyQuotas: the command would exceed MaxQuotas.
 	ErrTooManyQuotas = errors.New("catalog: too many quotas")
+	// ErrNewReaders: undeleting the topic would show its records to clients that could not read them.
+	ErrNewReaders = errors.New("catalog: the topic would gain readers")
 )
 
 // Errors that only the broker itself can cause.

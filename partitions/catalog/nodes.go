@@ -235,6 +235,9 @@ func (c Dismiss) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("broker %v still has replicas of %s; drain it and wait until they have moved: %w",
 			c.Node, sample(topics), ErrNodeInUse)
 	}
+	for _, d := range next.DeletedOn(c.Node) {
+		next.purgeDeleted(d)
+	}
 	now := *node
 	now.State, now.Kafka, now.Demotion = Gone, Listener{}, Demotion{}
 	next.Nodes[c.Node] = &now
@@ -255,12 +258,14 @@ func (s *State) topicsWiderThan(n int) []string {
 	})
 }
 
-// Holding lists the topics with replicas on a node, including leaving replicas.
+// Holding lists the live topics with replicas on a node, including leaving replicas.
 func (s *State) Holding(n id.Node) []string {
-	return s.topicNames(func(t *Topic) bool {
-		return slices.ContainsFunc(t.Partitions, func(a Assignment) bool {
-			return slices.ContainsFunc(a.All(), func(p partitions.Placed) bool { return p.Node == n })
-		})
+	return s.topicNames(func(t *Topic) bool { return t.isOn(n) })
+}
+
+func (t *Topic) isOn(n id.Node) bool {
+	return slices.ContainsFunc(t.Partitions, func(a Assignment) bool {
+		return slices.ContainsFunc(a.All(), func(p partitions.Placed) bool { return p.Node == n })
 	})
 }
 

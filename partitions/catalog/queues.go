@@ -38,11 +38,13 @@ const RedrivePrefix = "__redrive."
 func (q *Queue) Internal() bool { return strings.HasPrefix(q.Name, RedrivePrefix) }
 
 // queueIndex has an entry in opened and configs for each ID in State.Queues. A snapshot holds only
-// opened; the rest is derived.
+// opened and suspended; the rest is derived.
 type queueIndex struct {
 	opened  sorted.Map[queues.ID, opening]
 	configs sorted.Map[queues.ID, *queues.Config]
 	readers sorted.Map[id.TopicID, []string] // names of queues, ascending and never empty
+
+	suspended sorted.Map[queues.ID, suspendedQueue] // not in State.Queues
 }
 
 // opening is what QueueOpened and QueueDefaultStart return.
@@ -86,7 +88,7 @@ func (s *State) QueuesOf(topic id.TopicID) []string { return s.queueIndex.reader
 // until the queue's group settings or their defaults are altered.
 func (s *State) QueueConfig(q queues.ID) (config *queues.Config, deleted bool) {
 	config = s.queueIndex.configs.At(q)
-	return config, config == nil && q != 0 && q <= s.LastQueue
+	return config, config == nil && q != 0 && q <= s.LastQueue && s.queueIndex.suspended.At(q).topic == 0
 }
 
 // QueueCommand is OpenQueue or DeleteQueue.
@@ -243,6 +245,7 @@ func (c DeleteQueue) apply(next *State) (Result, error) {
 			next.removeQueueTopic(c.Name, topic)
 		}
 		next.Queues = next.Queues.Without(c.Name)
+		next.dropSuspended(func(q suspendedQueue) bool { return q.name == c.Name })
 	}
 	if c.dropsSettings() {
 		next.GroupSettings = next.GroupSettings.Without(c.Name)

@@ -62,8 +62,7 @@ func (s *State) encodeQueues(b []byte) []byte {
 		b = binary.AppendUvarint(appendString(b, q.Name), uint64(q.Topics.Len()))
 		for topic, queue := range q.Topics.All() {
 			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(topic)), uint64(queue))
-			o := s.queueIndex.opened.At(queue)
-			b = appendBool(binary.AppendVarint(binary.AppendVarint(b, int64(o.at)), int64(o.partitions)), o.earliest)
+			b = s.queueIndex.opened.At(queue).encode(b)
 		}
 	}
 	return b
@@ -83,7 +82,7 @@ func (s *State) decodeQueues(r *reader) {
 		config := s.QueueSettings(name)
 		for range r.count(5) {
 			topic, q := id.TopicID(r.uvarint()), queues.ID(r.uvarint())
-			o := opening{id.Timestamp(r.varint()), int32(r.within(r.varint(), MaxPartitions)), r.bool()}
+			o := r.opening()
 			if _, unused := s.QueueConfig(q); !unused || topic <= lastTopic || s.Topics.At(topic) == nil {
 				r.fail()
 				return
@@ -92,4 +91,12 @@ func (s *State) decodeQueues(r *reader) {
 			lastTopic = topic
 		}
 	}
+}
+
+func (o opening) encode(b []byte) []byte {
+	return appendBool(binary.AppendVarint(binary.AppendVarint(b, int64(o.at)), int64(o.partitions)), o.earliest)
+}
+
+func (r *reader) opening() opening {
+	return opening{id.Timestamp(r.varint()), int32(r.within(r.varint(), MaxPartitions)), r.bool()}
 }

@@ -112,7 +112,7 @@ func (c Recover) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	a, _ := next.Assignment(c.Partition)
-	t, whole := next.Topics.At(c.Partition.Topic), next.Survivors(a)
+	t, whole := next.StoredTopic(c.Partition.Topic), next.Survivors(a)
 	if c.If != a.Version {
 		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, but the "+
 			"request expects %d; check the current assignment and try again: %w",

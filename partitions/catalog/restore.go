@@ -61,6 +61,11 @@ func (o *Origin) adopt(t *Topic, level id.Level) error {
 	}
 	t.Restore = RestoreState{Backup: o.Backup, Phase: RestoreLoading, Mirror: o.Mirror}
 	t.Level, t.LegacyPolicy = o.Level, o.LegacyPolicy && hasSentinel(t.Settings)
+	return t.keepInherited(inherited, level)
+}
+
+// keepInherited sets those settings on the topic whose values were different with what it once inherited.
+func (t *Topic) keepInherited(inherited map[string]string, level id.Level) (err error) {
 	original := *t
 	original.Inherited = inherited
 	settings := map[string]string{}

@@ -130,6 +130,18 @@ func (r Rule) String() string {
 	return fmt.Sprintf("%v %s from %s: %v on %s %q", r.Permission, r.Principal, r.Host, r.Operation, which, r.Name)
 }
 
+// governsReads reports whether the rule allows or denies reading topics.
+func (r Rule) governsReads() bool {
+	return r.Resource == ResourceTopic && (r.Operation == OperationRead || r.Operation == OperationAll)
+}
+
+func (r Rule) matches(name string) bool {
+	if r.Pattern == PatternPrefixed {
+		return strings.HasPrefix(name, r.Name)
+	}
+	return r.Name == name || r.Name == "*"
+}
+
 // Compare orders rules so that those for one resource are adjacent.
 func (r Rule) Compare(s Rule) int {
 	return cmp.Or(

@@ -42,12 +42,14 @@ import (
 //	retired     uvarint n, n × (name string | source u64); after ownership, from format 16 on
 //	demotions   for each node: cause u8 | since varint | slowness | strikes u8 | slow until varint; after retired,
 //	            from format 17 on
+//	deleted     see encodeDeleted; after demotions, from format 18 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
+//   - Format 18 is written unless its section is all zero, which needs level Undo.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
 //   - Format 16 is written while there are RetiredMirrors, which needs level Interoperability.
 //   - Format 15 is written once a ClaimBucket was applied, which needs level Safeguards.
@@ -63,6 +65,7 @@ import (
 //   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
 //     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
+	snapshotFormatDeleted    = 18
 	snapshotFormatDemotions  = 17
 	snapshotFormatRetired    = 16
 	snapshotFormatOwnership  = 15
@@ -88,6 +91,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
+		return snapshotFormatDeleted
 	case s.Level >= Demotions && s.hasDemotions():
 		return snapshotFormatDemotions
 	case s.Level >= Interoperability && len(s.RetiredMirrors) > 0:
@@ -158,6 +163,11 @@ func (s *State) encode() []byte {
 	if format >= snapshotFormatLevel {
 		b = binary.AppendUvarint(b, uint64(s.NextNumber))
 	}
+	return s.encodeSections(b, format)
+}
+
+// encodeSections appends the sections that later formats have added after the nodes.
+func (s *State) encodeSections(b []byte, format byte) []byte {
 	if format >= snapshotFormatAccess {
 		b = s.Security.encode(b)
 	}
@@ -187,6 +197,9 @@ func (s *State) encode() []byte {
 	}
 	if format >= snapshotFormatDemotions {
 		b = s.encodeDemotions(b)
+	}
+	if format >= snapshotFormatDeleted {
+		b = s.encodeDeleted(b, format)
 	}
 	return b
 }
@@ -250,6 +263,8 @@ func newestFormat(maxLevel id.Level) byte {
 	switch {
 	case maxLevel < NodeLevels:
 		return snapshotFormatFresh
+	case maxLevel >= Undo:
+		return snapshotFormatDeleted
 	case maxLevel >= Demotions:
 		return snapshotFormatDemotions
 	case maxLevel >= Interoperability:
@@ -349,6 +364,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatDemotions {
 		s.decodeDemotions(r)
+	}
+	if format >= snapshotFormatDeleted {
+		s.decodeDeleted(r, format)
 	}
 }
 

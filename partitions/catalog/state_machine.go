@@ -126,8 +126,12 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	return nil
 }
 
-// add inserts a topic, or replaces the one with its ID.
+// add inserts a topic, or replaces the one with its ID, which may be deleted.
 func (s *State) add(t *Topic) {
+	if d := s.Deleted.At(t.ID); d != nil {
+		s.Deleted = s.Deleted.With(t.ID, &DeletedTopic{Topic: t, At: d.At, Version: d.Version})
+		return
+	}
 	if was := s.Topics.At(t.ID); was != nil {
 		s.totals.count(was, -1)
 	} else {

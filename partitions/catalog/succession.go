@@ -49,7 +49,8 @@ func (c Succeed) apply(next *State) (Result, error) {
 	if next.Level >= Queues {
 		next.LastQueue += InheritedIDs
 	}
-	for was := range next.Topics.Values() {
+	next.restartDeleted(c.At)
+	for was := range next.StoredTopics() {
 		t := *was
 		t.Partitions = slices.Clone(t.Partitions)
 		for n := range t.Partitions {

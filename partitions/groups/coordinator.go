@@ -99,6 +99,8 @@ type Outbox struct {
 	// Releases go to the leaders of their partitions as queues.OpReleaseAll. Their outcome is ignored.
 	Releases []Release
 	Answers  []Answered
+	// Purges are deleted topics whose committed offsets take room that live groups need.
+	Purges []id.TopicID
 }
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.

@@ -1,8 +1,11 @@
 package groups
 
 import (
+	"slices"
 	"time"
 
+	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -17,6 +20,7 @@ type sweep struct {
 	removingTopics bool
 	// clockSuspect is set while the wall clock may be wrong, so that no group expires.
 	clockSuspect bool
+	purges       []id.TopicID // for the next Outbox
 }
 
 // DoubtClock sets whether the local wall clock may be wrong. While it may be, no group expires.
@@ -32,6 +36,7 @@ func (c *Coordinator) startSweep() {
 			c.expireGroups()
 		}
 		first = false
+		c.requestPurges()
 		c.forgetTopics()
 		c.timers.start(&c.sweep.next, c.now.Elapsed+sweepInterval)
 	}
@@ -57,7 +62,25 @@ func (c *Coordinator) expireGroups() {
 	}
 }
 
-// forgetTopics removes the commits in deleted topics. Topic ids only increase, so an id from
+// requestPurges asks to purge the older half of the deleted topics with commits here, if commits count toward a
+// limit that is near.
+func (c *Coordinator) requestPurges() {
+	near := func(u partitions.LimitUsage) bool {
+		return u.Near() && (u.Limit == partitions.LimitGroups || u.Limit == partitions.LimitAllGroupBytes ||
+			u.Limit == partitions.LimitGroupBytes)
+	}
+	if c.topics == nil || c.topics.Deleted.Len() == 0 || !slices.ContainsFunc(c.AppendLimitUsage(nil), near) {
+		return
+	}
+	read := slices.DeleteFunc(c.topics.DeletedTopics(), func(d *catalog.DeletedTopic) bool {
+		return c.machine.topics[d.Topic.ID] == 0
+	})
+	for _, d := range read[:(len(read)+1)/2] {
+		c.sweep.purges = append(c.sweep.purges, d.Topic.ID)
+	}
+}
+
+// forgetTopics removes the commits in purged topics. Topic ids only increase, so an id from
 // NextTopic on belongs to a new topic that is not known here yet.
 func (c *Coordinator) forgetTopics() {
 	if c.term == 0 || c.topics == nil || c.sweep.removingTopics {
@@ -65,7 +88,7 @@ func (c *Coordinator) forgetTopics() {
 	}
 	k := &removeTopics{}
 	for _, t := range sorted(c.machine.topics) {
-		if c.topics.Topics.At(t) == nil && t < c.topics.NextTopic {
+		if c.topics.StoredTopic(t) == nil && t < c.topics.NextTopic {
 			k.Topics = append(k.Topics, t)
 		}
 	}

@@ -25,6 +25,7 @@ type host struct {
 	taken    []Proposal
 	enlists  []partitions.Enlist // that have no response yet
 	releases []Release
+	purges   []id.TopicID
 }
 
 func newHost(t testing.TB, l Limits) *host {
@@ -73,6 +74,7 @@ func (h *host) run() {
 		h.taken = append(h.taken, out.Proposals...)
 		h.enlists = append(h.enlists, out.Enlists...)
 		h.releases = append(h.releases, out.Releases...)
+		h.purges = append(h.purges, out.Purges...)
 		if h.paused || len(h.taken) == 0 {
 			return
 		}

@@ -135,13 +135,14 @@ func catalogIsStale(members []Member, s *catalog.State) bool {
 	})
 }
 
-// topicCount changes whenever topics are created, deleted or get more partitions, and at no other time.
+// topicCount changes whenever topics are created, deleted, undeleted or extended, and at no other time.
 type topicCount struct {
 	next               id.TopicID
 	topics, partitions int
+	undeletions        uint64
 }
 
 func countTopics(s *catalog.State) topicCount {
 	topics, partitions := s.Count()
-	return topicCount{s.NextTopic, topics, partitions}
+	return topicCount{s.NextTopic, topics, partitions, s.Undeletions}
 }

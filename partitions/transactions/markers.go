@@ -113,7 +113,7 @@ func (c *Coordinator) Marked(a partitions.MarkerAnswer, now partitions.Moment) {
 // deleted reports whether the catalog proves that a topic is gone. Topic IDs are never reused. An
 // error from another broker proves nothing, because that broker's catalog may be behind.
 func deleted(s *catalog.State, topic id.TopicID) bool {
-	return s != nil && topic >= catalog.FirstUserTopic && topic < s.NextTopic && s.Topics.At(topic) == nil
+	return s != nil && topic >= catalog.FirstUserTopic && topic < s.NextTopic && s.StoredTopic(topic) == nil
 }
 
 // tickMarkers retries failed markers, and ends the calls that have waited for MaxWait.

@@ -31,7 +31,7 @@ func (all Reports) Usage(state *catalog.State) *planner.Usage {
 	u := &planner.Usage{
 		Partitions: make(map[id.Partition]planner.PartitionUsage, count), Copied: map[id.Replica]int64{},
 	}
-	for t := range state.Topics.Values() {
+	for t := range state.StoredTopics() {
 		for number, a := range t.Partitions {
 			replicas := append(slices.Clip(a.Replicas), a.Leaving...)
 			at := id.Partition{Topic: t.ID, Number: int32(number)}

@@ -112,6 +112,6 @@ func (l *logs) compacts(s wal.Stored) bool {
 	if l.catalog == nil {
 		return false
 	}
-	t := l.catalog.Topics.At(s.Partition.Topic)
+	t := l.catalog.StoredTopic(s.Partition.Topic)
 	return t != nil && t.Compacted()
 }

@@ -1,0 +1,44 @@
+package actors
+
+import (
+	"fmt"
+
+	"troupe/partitions"
+)
+
+// The replicas of a deleted topic run until the catalog purges it. They replicate, repair, move and apply
+// transaction markers like any others, but serve no records and report no problems.
+
+var errTopicDeleted = fmt.Errorf("%w: the topic was deleted", partitions.ErrUnknownTopic)
+
+// deletionChanged signals that address.deleted has changed.
+type deletionChanged struct{ unlogged }
+
+// needsLiveTopic reports whether a request reads or changes records for a client.
+func needsLiveTopic(q request) bool {
+	switch q.(type) {
+	case *produceRequest, *fetchRequest, *queueRequest, *deleteRequest, *compactRequest:
+		return true
+	}
+	return false
+}
+
+// deletionChanged ends the waits of a deleted topic's consumers.
+func (p *partition) deletionChanged() {
+	p.publishBounds()
+	if !p.deleted.Load() || p.phase != phaseServing {
+		return
+	}
+	p.carryOutReplica() // some responses may be ready
+	for _, n := range p.numbers() {
+		switch q := p.waiting[n].(type) {
+		case *fetchRequest:
+			if !q.reading {
+				p.current.replica.Cancel(n)
+				p.finish(n).reject(errTopicDeleted)
+			}
+		case *queueRequest:
+			p.queues.endWait(q)
+		}
+	}
+}

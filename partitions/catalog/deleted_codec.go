@@ -1,0 +1,95 @@
+package catalog
+
+import (
+	"encoding/binary"
+
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+func (KeepDeletedTopics) kind() commandKind { return kindKeepDeletedTopics }
+func (HideTopic) kind() commandKind         { return kindHideTopic }
+func (PurgeDeleted) kind() commandKind      { return kindPurgeDeleted }
+func (UndeleteTopic) kind() commandKind     { return kindUndeleteTopic }
+
+func (KeepDeletedTopics) encode(b []byte) []byte { return b }
+
+func (c HideTopic) encode(b []byte) []byte {
+	return binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.At))
+}
+
+func (c PurgeDeleted) encode(b []byte) []byte {
+	return binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.Version))
+}
+
+func (c UndeleteTopic) encode(b []byte) []byte {
+	return appendBool(appendString(binary.AppendUvarint(b, uint64(c.Topic)), string(c.Name)), c.AllowNewReaders)
+}
+
+func decodeDeletionCommand(kind commandKind, r *reader) Command {
+	if kind == kindKeepDeletedTopics {
+		return KeepDeletedTopics{}
+	}
+	topic := id.TopicID(r.uvarint())
+	switch kind {
+	case kindHideTopic:
+		return HideTopic{Topic: topic, At: id.Timestamp(r.varint())}
+	case kindPurgeDeleted:
+		return PurgeDeleted{Topic: topic, Version: id.Offset(r.varint())}
+	case kindUndeleteTopic:
+		return UndeleteTopic{Topic: topic, Name: id.Topic(r.string()), AllowNewReaders: r.bool()}
+	}
+	return DeleteTopic{Topic: topic}
+}
+
+// encodeDeleted appends the section of deleted topics to a snapshot:
+//
+//	keeps deleted bool | undeletions uvarint
+//	| uvarint n, n × (topic | tiered bool | inherited: settings | at varint | version varint), ids ascending
+//	| uvarint n, n × (queue id uvarint | name string | topic uvarint | opened varint | partitions varint
+//	  | earliest bool), ids ascending
+func (s *State) encodeDeleted(b []byte, format byte) []byte {
+	b = binary.AppendUvarint(appendBool(b, s.keepsDeleted), s.Undeletions)
+	b = binary.AppendUvarint(b, uint64(s.Deleted.Len()))
+	for d := range s.Deleted.Values() {
+		b = appendSettings(appendBool(d.Topic.encode(b, format), d.Topic.Tiered), d.Topic.Inherited)
+		b = binary.AppendVarint(binary.AppendVarint(b, int64(d.At)), int64(d.Version))
+	}
+	b = binary.AppendUvarint(b, uint64(s.queueIndex.suspended.Len()))
+	for queue, q := range s.queueIndex.suspended.All() {
+		b = appendString(binary.AppendUvarint(b, uint64(queue)), q.name)
+		b = q.opened.encode(binary.AppendUvarint(b, uint64(q.topic)))
+	}
+	return b
+}
+
+// decodeDeleted reads what encodeDeleted wrote. The state must have all earlier sections.
+func (s *State) decodeDeleted(r *reader, format byte) {
+	s.keepsDeleted, s.Undeletions = r.bool(), r.uvarint()
+	lastTopic := FirstUserTopic - 1
+	for range r.count(9) {
+		t := decodeTopic(r, format)
+		t.Tiered, t.Inherited, t.Compactable = r.bool(), r.settings(), s.compactable(t)
+		if t.ID <= lastTopic || t.ID >= s.NextTopic || s.Topics.At(t.ID) != nil {
+			r.fail()
+			return
+		}
+		d := &DeletedTopic{Topic: t, At: id.Timestamp(r.varint()), Version: id.Offset(r.varint())}
+		s.Deleted, lastTopic = s.Deleted.With(t.ID, d), t.ID
+	}
+	for _, p := range s.Purging {
+		if s.Deleted.At(p.Topic) != nil {
+			r.fail()
+		}
+	}
+	var lastQueue queues.ID
+	for range r.count(6) {
+		queue, q := queues.ID(r.uvarint()), suspendedQueue{r.string(), id.TopicID(r.uvarint()), r.opening()}
+		_, unused := s.QueueConfig(queue)
+		if !unused || queue <= lastQueue || s.Queue(q.name) == nil || s.Deleted.At(q.topic) == nil {
+			r.fail()
+			return
+		}
+		s.queueIndex.suspended, lastQueue = s.queueIndex.suspended.With(queue, q), queue
+	}
+}
