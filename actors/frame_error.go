@@ -131,6 +131,8 @@ var sentinels = [...]error{
 	100: catalog.ErrTooManyQuotas,
 	101: partitions.ErrObjectStore,
 	102: catalog.ErrNewReaders,
+	103: catalog.ErrProtected,
+	104: catalog.ErrDeletionDisabled,
 }
 
 // sentinelSince returns the feature level from which an error number may be sent, or 0 if it always

@@ -71,7 +71,11 @@ func TestUnheardOf(t *testing.T) {
 			}
 			b = newFakeBroker(t, topic("b", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
-			if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m)); e != nil || b.refreshes != 0 {
+			want := 0
+			if m.API() == protocol.APIDeleteRecords { // see TestTrimOnAStaleBrokerHeedsProtection
+				want = 1
+			}
+			if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(m)); e != nil || b.refreshes != want {
 				t.Errorf("what is known: %v after %d refreshes", e, b.refreshes)
 			}
 			b = newFakeBroker(t)
@@ -85,6 +89,20 @@ func TestUnheardOf(t *testing.T) {
 				t.Errorf("where it cannot be known: %v", e)
 			}
 		})
+	}
+}
+
+func TestTrimOnAStaleBrokerHeedsProtection(t *testing.T) {
+	for want, behind := range map[protocol.Code]error{
+		protocol.CodeTopicProtected: nil, protocol.CodeNotReady: partitions.ErrNotReady,
+	} {
+		b := staleBroker(t)
+		protect := catalog.AlterTopic{Topic: 16, Set: map[string]string{catalog.DeletionProtection: "true"}}
+		b.unapplied, b.behind = []catalog.Command{protect}, behind
+		trim := &protocol.DeleteRecordsRequest{Partitions: []protocol.DeletePartition{{Topic: "a"}}}
+		if e := errorIn(newSessionClient(t, b, Limits{}).roundTrip(trim)); codeOf(e) != want {
+			t.Errorf("got %v, want %v", e, want)
+		}
 	}
 }
 

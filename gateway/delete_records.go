@@ -14,14 +14,8 @@ import (
 var deleteRecordsAPI = api{
 	number: protocol.APIDeleteRecords, ordering: changing,
 	needs: access.Needs{Topic: catalog.OperationDelete}, run: by((*Session).deleteRecords),
-	knows: knowing(func(seen exchange.CatalogView, r *protocol.DeleteRecordsRequest) bool {
-		for i := range r.Partitions {
-			if p := &r.Partitions[i]; !seen.Knows(p.Topic, p.TopicID, p.Partition) {
-				return false
-			}
-		}
-		return true
-	}),
+	// Another broker may just have protected a topic, so the catalog is always refreshed first.
+	knows: func(exchange.CatalogView, protocol.Message) bool { return false },
 	size: sized(func(_ *Session, r *protocol.DeleteRecordsRequest, _ *catalog.State) int {
 		return partBytes * len(r.Partitions)
 	}),
@@ -42,6 +36,12 @@ func (s *Session) deleteRecords(c call, r *protocol.DeleteRecordsRequest, seen e
 		topic, err := seen.ResolvePartition(req.Topic, req.TopicID, req.Partition)
 		if err == nil {
 			topic, err = seen.ResolveWritable(req.Topic, req.TopicID)
+		}
+		if err == nil {
+			err = seen.Doubt
+		}
+		if err == nil && topic.Restore.Phase != catalog.RestoreLoading { // a copy follows its source's log start
+			err = topic.CheckUnprotected()
 		}
 		if err != nil {
 			deleted.Err = s.clientError(subjectPartition(req.Topic, req.Partition), err)

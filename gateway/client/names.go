@@ -168,6 +168,9 @@ const (
 	CodeTooManyRevocations = protocol.CodeTooManyRevocations
 	CodeInvalidQuota       = protocol.CodeInvalidQuota
 	CodeTooManyQuotas      = protocol.CodeTooManyQuotas
+
+	CodeTopicProtected        = protocol.CodeTopicProtected
+	CodeTopicDeletionDisabled = protocol.CodeTopicDeletionDisabled
 	CodeTooManyRules       = protocol.CodeTooManyRules
 	CodeLoginRequired      = protocol.CodeLoginRequired
 	CodeLoginFailed        = protocol.CodeLoginFailed

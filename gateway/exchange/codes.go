@@ -74,6 +74,8 @@ var Codes = []struct {
 	{catalog.ErrTooManyRevocations, protocol.CodeTooManyRevocations},
 	{catalog.ErrInvalidQuota, protocol.CodeInvalidQuota},
 	{catalog.ErrTooManyQuotas, protocol.CodeTooManyQuotas},
+	{catalog.ErrProtected, protocol.CodeTopicProtected},
+	{catalog.ErrDeletionDisabled, protocol.CodeTopicDeletionDisabled},
 
 	{groups.ErrInvalidGroup, protocol.CodeInvalidGroup},
 	{groups.ErrGroupInUse, protocol.CodeGroupInUse},

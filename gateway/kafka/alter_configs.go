@@ -196,11 +196,16 @@ func (a alteration) changes(current []catalog.Value, own map[string]string) (set
 		named[e.name] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		if a.replace && !named[name] {
+		if a.replace && !named[name] && !guards(name, own[name]) {
 			unset = append(unset, name)
 		}
 	}
 	return set, unset, nil
+}
+
+// guards reports whether a stored setting prevents deletions. Omitting it does not reset it.
+func guards(name, value string) bool {
+	return name == catalog.DeletionProtection && value == "true" || name == catalog.DeleteTopicEnable && value == "false"
 }
 
 // applyToList appends to, or subtracts from, the value that a list has now.

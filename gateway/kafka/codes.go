@@ -46,6 +46,7 @@ const (
 	codeStorageError            int16 = 56
 	codeUnknownProducer         int16 = 59
 	codeReassignmentUnderWay    int16 = 60
+	codeTopicDeletionDisabled   int16 = 73
 	codeFencedLeaderEpoch       int16 = 74
 	codeUnknownLeaderEpoch      int16 = 75
 	codeUnsupportedCodec        int16 = 76
@@ -100,6 +101,9 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeInvalidQuota:       codeInvalidRequest,
 	protocol.CodeTooManyQuotas:      codePolicyViolation,
 	protocol.CodeTooManyRules:       codePolicyViolation,
+
+	protocol.CodeTopicProtected:        codePolicyViolation,
+	protocol.CodeTopicDeletionDisabled: codeTopicDeletionDisabled,
 
 	// These are for Produce. See transactionCodes for the requests to a coordinator.
 	protocol.CodeTransactionState:       codeInvalidTransactionState,

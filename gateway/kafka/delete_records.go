@@ -1,8 +1,8 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,14 +22,10 @@ var deleteRecordsAPI = api{
 }
 
 // deleteRecords advances the log start of partitions. Offset -1 deletes everything that is readable
-// now, as in the native protocol.
+// now, as in the native protocol. Another broker may just have protected a topic, so the catalog is
+// always refreshed first.
 func (s *Session) deleteRecords(c *call, r *kmsg.DeleteRecordsRequest) {
-	c.withCatalog(func(seen exchange.CatalogView) bool {
-		return !slices.ContainsFunc(r.Topics, func(t kmsg.DeleteRecordsRequestTopic) bool {
-			known := find(seen.State, &t.Topic, [16]byte{})
-			return lacks(seen, &t.Topic, [16]byte{}) || slices.ContainsFunc(t.Partitions, func(p kmsg.DeleteRecordsRequestTopicPartition) bool { return int(p.Partition) >= len(known.Partitions) })
-		})
-	}, func(seen exchange.CatalogView) {
+	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		resp, n := r.ResponseKind().(*kmsg.DeleteRecordsResponse), 0
 		for i := range r.Topics {
 			result := kmsg.NewDeleteRecordsResponseTopic()
@@ -53,7 +49,7 @@ func (s *Session) deleteBefore(c *call, seen exchange.CatalogView, topic string,
 	result.Partition, result.LowWatermark = req.Partition, -1
 	t, err := seen.ResolveWritable(topic, 0)
 	if err == nil {
-		err = seen.Holds(t, req.Partition)
+		err = cmp.Or(seen.Holds(t, req.Partition), seen.Doubt, t.CheckUnprotected())
 	}
 	if err == nil && t.CompactOnly() {
 		result.ErrorCode = codePolicyViolation // as in Kafka; the native DeleteRecords can still free a full disk

@@ -89,7 +89,6 @@ func (s *Session) staticConfigs(state *catalog.State) (all []config) {
 	add("max.connections.per.ip", limits.ConnectionsPerAddress, catalog.TypeInt, "max connections per IP address")
 	add("connections.max.idle.ms", limits.IdleTime.Milliseconds(), catalog.TypeLong, "timeout for idle connections")
 	add("fetch.max.bytes", limits.FetchBytes, catalog.TypeInt, "max size of the batches in one fetch response")
-	add("delete.topic.enable", true, catalog.TypeBoolean, "topics can always be deleted")
 	add("process.roles", "broker,controller", catalog.TypeList, "any broker can hold the cluster metadata")
 	add("sasl.enabled.mechanisms", strings.Join(s.cfg.Identity.Mechanisms(), ","), catalog.TypeList,
 		"the SASL mechanisms that this connection could use")

@@ -193,6 +193,9 @@ func (s *Session) deleteTopics(c *call, r *kmsg.DeleteTopicsRequest) {
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &r.TopicNames[i]})
 	}
 	c.withCatalog(func(seen exchange.CatalogView) bool {
+		if seen.CheckDeletionEnabled() != nil {
+			return false // another broker may just have enabled it
+		}
 		return !slices.ContainsFunc(r.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool { return lacks(seen, t.Topic, t.TopicID) })
 	}, func(seen exchange.CatalogView) {
 		name := func(t *kmsg.DeleteTopicsRequestTopic) string {
@@ -211,7 +214,14 @@ func (s *Session) deleteTopics(c *call, r *kmsg.DeleteTopicsRequest) {
 			result.Topic, result.TopicID = topics[i].Topic, topics[i].TopicID
 			done := func(err error) {
 				result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
+				if result.ErrorCode == codeTopicDeletionDisabled && r.Version < 3 { // older clients lack that code
+					result.ErrorCode = codeInvalidRequest
+				}
 				all.Done()
+			}
+			if err := seen.CheckDeletionEnabled(); err != nil { // as in Kafka, even for an unknown topic
+				done(err)
+				continue
 			}
 			if name := name(&topics[i]); repeated[name] {
 				done(errDuplicate(name))

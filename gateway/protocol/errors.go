@@ -103,6 +103,9 @@ const (
 
 	CodeInvalidQuota  Code = 110
 	CodeTooManyQuotas Code = 111
+
+	CodeTopicProtected        Code = 120
+	CodeTopicDeletionDisabled Code = 121
 )
 
 // Outcome reports whether a failed request took effect.
@@ -344,6 +347,11 @@ var kinds = []ErrorKind{
 		"The user, client ID, name or value of a client quota is invalid. The message says which.", detailsNone},
 	{CodeTooManyQuotas, "TOO_MANY_QUOTAS", false, NotDone,
 		"The cluster has reached its limit on client quotas. Delete some, or use a default quota.", detailsNone},
+
+	{CodeTopicProtected, "TOPIC_PROTECTED", false, NotDone,
+		"The request would delete records of a protected topic. First set deletion.protection=false on it.", detailsNone},
+	{CodeTopicDeletionDisabled, "TOPIC_DELETION_DISABLED", false, NotDone,
+		"The cluster setting delete.topic.enable is false.", detailsNone},
 }
 
 // Kinds returns the table of errors, in the order of their codes. The caller must not change it.

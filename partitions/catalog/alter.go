@@ -26,7 +26,8 @@ func (c AlterTopic) Validate() error {
 	return err
 }
 
-// Check returns ErrInvalidSetting if s would reject the settings. s must contain the topic.
+// Check returns ErrInvalidSetting or ErrProtected if s would reject the settings. s must contain the
+// topic.
 func (c AlterTopic) Check(s *State) error {
 	_, err := c.result(s)
 	return err
@@ -38,7 +39,7 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	return altered, s.admitTiered(altered)
+	return altered, cmp.Or(s.Topics.At(c.Topic).CheckProtection(altered), s.admitTiered(altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like

@@ -44,6 +44,7 @@ var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, Coordi
 	balanceSetting,
 	bucketSetting,
 	deletedSetting,
+	deleteTopicSetting,
 	demotionSetting,
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,
 		"default partition count of topics created by Kafka clients").common(),

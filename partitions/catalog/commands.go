@@ -252,7 +252,7 @@ func (s *State) topicToDelete(topic id.TopicID) (*Topic, error) {
 	if t.ID < FirstUserTopic {
 		return nil, fmt.Errorf("topic %q cannot be deleted: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
 	}
-	return t, nil
+	return t, cmp.Or(s.CheckDeletionEnabled(), t.CheckUnprotected())
 }
 
 // doom releases the files and objects of a topic that is no longer stored.

@@ -80,10 +80,10 @@ func (t *Topic) replicationFactor() int {
 }
 
 // Values describes the settings of the topic, in the order of Settings. It leaves out those of schema
-// validation unless they are set.
+// validation and deletion protection unless they are set.
 func (t *Topic) Values() []Value {
 	all := slices.DeleteFunc(topicTable.values(t.Settings, t.Inherited), func(v Value) bool {
-		return !v.Chosen && (v.Name == KeySchemaValidation || v.Name == ValueSchemaValidation)
+		return !v.Chosen && (v.Name == KeySchemaValidation || v.Name == ValueSchemaValidation || v.Name == DeletionProtection)
 	})
 	for i := range all {
 		v := &all[i]

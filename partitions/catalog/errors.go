@@ -55,6 +55,10 @@ var (
 	ErrTooManyQuotas = errors.New("catalog: too many quotas")
 	// ErrNewReaders: undeleting the topic would show its records to clients that could not read them.
 	ErrNewReaders = errors.New("catalog: the topic would gain readers")
+	// ErrProtected: the change would delete records of a topic with DeletionProtection.
+	ErrProtected = errors.New("catalog: topic is protected")
+	// ErrDeletionDisabled: DeleteTopicEnable is false.
+	ErrDeletionDisabled = errors.New("catalog: topic deletion is disabled")
 )
 
 // Errors that only the broker itself can cause.

@@ -54,8 +54,10 @@ const (
 	day = 24 * 3600 * 1000
 )
 
-// topicTable holds every topic setting of Kafka 4.4, replicas, and those of schema validation.
-var topicTable = newTable(activeTopicSettings, compactionSettings, tieringSettings, storedTopicSettings, schemaSettings)
+// topicTable holds every topic setting of Kafka 4.4, replicas, and those of schema validation and
+// deletion protection.
+var topicTable = newTable(activeTopicSettings, compactionSettings, tieringSettings, storedTopicSettings, schemaSettings,
+	protectionSettings)
 
 // activeTopicSettings have an effect.
 var activeTopicSettings = []Setting{

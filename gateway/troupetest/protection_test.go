@@ -1,0 +1,58 @@
+package troupetest_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/client"
+	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
+)
+
+func TestProtectionHoldsInBothProtocols(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
+	ctx, c, l := t.Context(), b.Client(t), dialKafka(t, b)
+	const topic, broker = kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker
+	want := func(got, want error) {
+		t.Helper()
+		if !errors.Is(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	}
+	resetAll := func(of kmsg.ConfigResourceType, name string) error {
+		r := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: of, ResourceName: name}}}
+		return kerr.ErrorForCode(l.roundTrip(r).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode)
+	}
+	deleteTopic := func(version int16, name string) error {
+		r := &kmsg.DeleteTopicsRequest{Version: version, TopicNames: []string{name}, TimeoutMillis: 10_000}
+		return kerr.ErrorForCode(l.roundTrip(r).(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode)
+	}
+
+	want(setConfig(l, topic, "orders", catalog.DeletionProtection, "true"), nil)
+	want(resetAll(topic, "orders"), nil)
+	want(setConfig(l, topic, "orders", "retention.ms", "7"), kerr.PolicyViolation)
+	want(deleteTopic(3, "orders"), kerr.PolicyViolation)
+	trimmed := l.roundTrip(&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{
+		Topic: "orders", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}},
+	}}}).(*kmsg.DeleteRecordsResponse)
+	want(kerr.ErrorForCode(trimmed.Topics[0].Partitions[0].ErrorCode), kerr.PolicyViolation)
+	want(c.DeleteTopic(ctx, "orders"), client.CodeTopicProtected)
+	_, err := c.DeleteRecords(ctx, "orders", map[int32]client.Offset{0: 0})
+	want(err, client.CodeTopicProtected)
+	_, err = c.AlterTopic(ctx, "orders", nil, []string{catalog.DeletionProtection})
+	want(err, client.CodeTopicProtected)
+	want(setConfig(l, topic, "orders", catalog.DeletionProtection, "false"), nil)
+
+	want(setConfig(l, broker, "", catalog.DeleteTopicEnable, "false"), nil)
+	want(resetAll(broker, ""), nil)
+	want(c.DeleteTopic(ctx, "orders"), client.CodeTopicDeletionDisabled)
+	want(deleteTopic(3, "orders"), kerr.TopicDeletionDisabled)
+	want(deleteTopic(3, "unknown"), kerr.TopicDeletionDisabled)
+	want(deleteTopic(2, "orders"), kerr.InvalidRequest)
+	want(setConfig(l, broker, "", catalog.DeleteTopicEnable, "true"), nil)
+	want(deleteTopic(3, "orders"), nil)
+}
