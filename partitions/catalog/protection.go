@@ -32,6 +32,19 @@ type Tightening struct {
 	Discard    bool // the tiered records are deleted
 }
 
+// CanTighten reports whether a change of a topic setting can cause a Tightening.
+func CanTighten(name string) bool {
+	return isRetention(name) || name == minCompactionLag || name == deleteRetention ||
+		name == RemoteStorageEnable || name == deleteOnDisable
+}
+
+// WithDefaults returns a copy of the topic that inherits from other cluster settings.
+func (t *Topic) WithDefaults(cluster map[string]string) *Topic {
+	changed := *t
+	changed.Inherited = inheritedFrom(cluster).of(t)
+	return &changed
+}
+
 // Tightening compares the topic's settings with those after a change. It includes the limits that a
 // restore has suspended, because they apply once it is confirmed.
 func (t *Topic) Tightening(after *Topic) (d Tightening) {

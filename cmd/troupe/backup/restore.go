@@ -277,6 +277,22 @@ func explainReplicas(err error) error {
 // Confirm resumes retention for the named restored topics, or for all if none are named. It returns
 // the names of those whose retention was suspended.
 func Confirm(ctx context.Context, c *client.Client, topics []string) ([]string, error) {
+	waiting, err := Unconfirmed(ctx, c, topics)
+	if err != nil {
+		return nil, err
+	}
+	confirmed := []string{}
+	for _, t := range waiting {
+		if err := c.AdvanceRestore(ctx, t.Topic, t.TopicID, protocol.RestoreConfirmed); err != nil {
+			return confirmed, err
+		}
+		confirmed = append(confirmed, t.Topic)
+	}
+	return confirmed, nil
+}
+
+// Unconfirmed returns the topics that Confirm would change.
+func Unconfirmed(ctx context.Context, c *client.Client, topics []string) ([]protocol.ExportedTopic, error) {
 	exported, err := c.ExportMetadata(ctx, false)
 	if err != nil {
 		return nil, err
@@ -295,14 +311,5 @@ func Confirm(ctx context.Context, c *client.Client, topics []string) ([]string, 
 			return nil, fmt.Errorf("topic %s is still a mirror; run `troupe migrate cutover` first", t.Topic)
 		}
 	}
-	confirmed := []string{}
-	for _, t := range chosen {
-		if t.Phase == protocol.RestoreLoaded {
-			if err := c.AdvanceRestore(ctx, t.Topic, t.TopicID, protocol.RestoreConfirmed); err != nil {
-				return confirmed, err
-			}
-			confirmed = append(confirmed, t.Topic)
-		}
-	}
-	return confirmed, nil
+	return slices.DeleteFunc(chosen, func(t protocol.ExportedTopic) bool { return t.Phase != protocol.RestoreLoaded }), nil
 }

@@ -15,7 +15,7 @@ const environmentPrefix = "TROUPE_"
 var otherVariables = []string{
 	"TROUPE_AUTHORITY", "TROUPE_BROKER", "TROUPE_CONFIG", "TROUPE_LOGIN", "TROUPE_PASSWORD", "TROUPE_USER",
 	"TROUPE_OIDC_TOKEN", "TROUPE_OIDC_TOKEN_FILE", "TROUPE_OIDC_TOKEN_URL", "TROUPE_OIDC_CLIENT_ID",
-	"TROUPE_OIDC_CLIENT_SECRET", "TROUPE_OIDC_SCOPE", "TROUPE_OIDC_AUDIENCE",
+	"TROUPE_OIDC_CLIENT_SECRET", "TROUPE_OIDC_SCOPE", "TROUPE_OIDC_AUDIENCE", "TROUPE_YES",
 }
 
 // injected matches the variables that Kubernetes sets in every container for a Service named troupe

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -129,13 +130,16 @@ func (v *visit) topic() error {
 			}
 		}
 	}
-	for _, s := range settingsOf(t) {
+	for _, s := range loss.Settings(t).Values() {
 		if p.shows(s) {
 			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
 		}
 	}
 	return v.show("topic", &pageData{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
 }
+
+// Protected reports whether the topic is known to be protected.
+func (p *topicPage) Protected() bool { return loss.Settings(p.DescribeTopicResponse).Protected() }
 
 // shows reports whether the page lists a setting.
 func (p *topicPage) shows(s catalog.Value) bool {
@@ -199,6 +203,14 @@ func (v *visit) alterTopic() error {
 		change.Unset = []string{name}
 	} else {
 		change.Settings[name] = value
+	}
+	change.TopicID = v.topicID(change.Topic)
+	if !v.typed(change.Topic) || v.form("topic-id") != fmt.Sprintf("%d", change.TopicID) {
+		if l, err := v.lossOf(change); err != nil {
+			return v.redisplay(err, v.topic)
+		} else if !l.None() {
+			return v.confirmLoss(change, l)
+		}
 	}
 	return v.change(change, new(protocol.AlterTopicResponse), "altered")
 }

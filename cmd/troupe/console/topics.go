@@ -11,7 +11,6 @@ import (
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -301,15 +300,6 @@ func topicPath(name string) string { return "/topics/" + url.PathEscape(name) }
 
 // topicName returns the topic in the URL.
 func (v *visit) topicName() string { return v.r.PathValue("topic") }
-
-// settingsOf describes the settings of a topic as the catalog does.
-func settingsOf(t *protocol.DescribeTopicResponse) []catalog.Value {
-	known := &catalog.Topic{Settings: t.Settings, Inherited: t.Inherited, LegacyPolicy: t.LegacyPolicy, Level: t.Level}
-	for _, p := range t.Partitions {
-		known.Partitions = append(known.Partitions, catalog.Assignment{Replicas: make([]partitions.Placed, len(p.Replicas))})
-	}
-	return known.Values()
-}
 
 // internal reports whether a topic is an internal one, which is read-only.
 func internal(topic id.TopicID) bool { return topic < catalog.FirstUserTopic }

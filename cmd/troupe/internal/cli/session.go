@@ -25,6 +25,7 @@ type Session struct {
 	User   *login.Login // nil until it is needed
 	// Started is set once the command line has been parsed. Earlier errors are usage errors.
 	Started bool
+	yes     bool // see YesFlag
 }
 
 // BrokerAddresses parses --broker, a comma-separated list of addresses.

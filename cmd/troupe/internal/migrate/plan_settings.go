@@ -14,8 +14,9 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// planSettings names the broker settings for groups and transactions that differ between the clusters.
-// They are not copied from Kafka, because they would also affect the target's other clients.
+// planSettings names the broker settings for groups, transactions and topic deletion that differ
+// between the clusters. They are not copied from Kafka, because they would also affect the target's
+// other clients.
 func (p *planner) planSettings(ctx context.Context) error {
 	target, err := p.Target.ExportMetadata(ctx, false)
 	if err != nil {
@@ -25,7 +26,7 @@ func (p *planner) planSettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	current := map[string]string{}
+	current := map[string]string{catalog.DeleteTopicEnable: cmp.Or(target.Settings[catalog.DeleteTopicEnable], "true")}
 	for _, s := range catalog.CoordinatorTable() {
 		current[s.Name] = cmp.Or(target.Settings[s.Name], s.Default)
 	}

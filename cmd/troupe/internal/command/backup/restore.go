@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -129,32 +128,4 @@ func showRestore(s *cli.Session, m *backup.Manifest, r *backup.Restored, written
 		fmt.Fprintf(s.Out, "wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
 	}
 	return nil
-}
-
-func restoreConfirmCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "confirm [TOPIC...]",
-		Short: "Resume retention and compaction for restored topics",
-		Long: `Resume retention and compaction for the named topics, or for all restored topics.
-
-Once retention resumes, records that are older than the topic's retention.ms are deleted within
-minutes. To keep them, first raise retention.ms with "troupe topic alter".`,
-		Example: `  troupe restore confirm
-  troupe restore confirm orders`,
-		ValidArgsFunction: cli.TopicNames(s),
-		RunE: s.Connected(func(c *cobra.Command, topics []string, broker *client.Client) error {
-			confirmed, err := backup.Confirm(c.Context(), broker, topics)
-			switch {
-			case err != nil:
-				return explainBackup(c.Context(), err)
-			case s.Output == "json":
-				return s.JSON(map[string]any{"confirmed": confirmed})
-			case len(confirmed) == 0:
-				fmt.Fprintln(s.Out, "no restored topic is waiting for confirmation")
-			default:
-				fmt.Fprintf(s.Out, "resumed retention for %s\n", strings.Join(confirmed, ", "))
-			}
-			return nil
-		}),
-	}
 }

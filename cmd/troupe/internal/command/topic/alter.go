@@ -9,8 +9,10 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -24,6 +26,10 @@ func topicAlterCommand(s *cli.Session) *cobra.Command {
 		Short: "Change a topic's settings or add partitions",
 		Long: `Change a topic's settings or add partitions. Changes apply immediately, without a restart.
 Other settings keep their values.
+
+If the new settings delete stored records, the command says how many and who used them lately. If you
+typed it in a terminal, it asks first. With deletion.protection=true, the topic rejects such settings,
+trims and its deletion.
 
 The partition count can only increase. Adding partitions changes which partition a key maps to.
 Existing records are not moved, so a key's old and new records may be in different partitions, with
@@ -66,6 +72,7 @@ Settings:
 	command.Flags().StringArrayVar(&unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
 	command.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions (can only increase)")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
+	s.YesFlag(command)
 	return command
 }
 
@@ -83,15 +90,29 @@ func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name
 	case err != nil:
 		return cli.AsUsageError(err)
 	}
-	if !dryRun {
-		after.Settings, err = broker.AlterTopic(ctx, name, command.Set, command.Unset)
-		if err != nil {
-			return err
-		}
+	lost, err := view.LossCounter(ctx, broker).OfAlteration(described, command.Set, command.Unset)
+	if err != nil {
+		return view.Refusal(err)
 	}
+	preview := &view.Preview{
+		Durations: loss.Durations(catalog.Settings(), command.Set), Losses: []loss.Loss{lost}, DryRun: dryRun,
+	}
+	return preview.Run(ctx, s, broker, func() error {
+		if !dryRun {
+			if after.Settings, err = broker.AlterTopic(ctx, name, command.Set, command.Unset); err != nil {
+				return err
+			}
+		}
+		return printAltered(s, described, changedSettings(described, after, command), preview)
+	})
+}
+
+// changedSettings compares a topic's settings with those after a command.
+func changedSettings(described *protocol.DescribeTopicResponse, after *catalog.Topic,
+	command catalog.AlterTopic) []view.ChangedSetting {
 	changes := []view.ChangedSetting{}
-	was := before.Values()
-	for i, v := range after.Values() { // the same settings, in the same order
+	was := allValues(settingsOf(described))
+	for i, v := range allValues(after) {
 		_, set := command.Set[v.Name]
 		switch {
 		case described.SettingsHidden && set:
@@ -102,9 +123,26 @@ func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name
 			changes = append(changes, view.ChangedSetting{Name: v.Name, Before: valueText(was[i]), After: valueText(v)})
 		}
 	}
+	return changes
+}
+
+// allValues returns a value for each of catalog.Settings, including those that are listed only if set.
+func allValues(t *catalog.Topic) []catalog.Value {
+	all := t.Values()
+	for i, s := range catalog.Settings() {
+		if i == len(all) || all[i].Name != s.Name {
+			all = slices.Insert(all, i, catalog.Value{Setting: s, Value: s.Default})
+		}
+	}
+	return all
+}
+
+func printAltered(s *cli.Session, described *protocol.DescribeTopicResponse, changes []view.ChangedSetting,
+	preview *view.Preview) error {
+	name, dryRun := described.Topic, preview.DryRun
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"topic": name, "altered": !dryRun, "settings": changes,
-			"settings_hidden": described.SettingsHidden})
+			"settings_hidden": described.SettingsHidden, "losses": preview.Losses})
 	}
 	if len(changes) == 0 {
 		return s.Printf("topic %s already has these settings; nothing changed\n", name)

@@ -1,14 +1,18 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 func topicDeleteCommand(s *cli.Session) *cobra.Command {
@@ -26,27 +30,41 @@ func topicDeleteCommand(s *cli.Session) *cobra.Command {
 	}
 	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the topic does not exist")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
+	s.YesFlag(command)
 	return command
 }
 
 func deleteTopic(ctx context.Context, s *cli.Session, broker *client.Client, name string, ifExists, dryRun bool) error {
 	topic, err := broker.DescribeTopic(ctx, name)
-	if err == nil && !dryRun {
-		err = broker.DeleteTopic(ctx, name)
+	if err == nil {
+		err = checkDeletable(ctx, s, broker, topic, dryRun)
 	}
-	absent := errors.Is(err, protocol.CodeUnknownTopic)
-	if err != nil && !(absent && ifExists) {
-		return err
+	if err == nil {
+		preview := &view.Preview{Losses: []loss.Loss{loss.OfTopic(topic)}, DryRun: dryRun}
+		err = preview.Run(ctx, s, broker, func() error {
+			done := "would delete"
+			if !dryRun {
+				if err := broker.DeleteTopic(ctx, name); err != nil {
+					return err
+				}
+				done = "deleted"
+			}
+			return s.Resultf(map[string]any{"topic": name, "deleted": !dryRun, "losses": preview.Losses},
+				"%s topic %s with %s\n", done, name, recordsText(topic))
+		})
 	}
-	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": name, "deleted": !absent && !dryRun})
+	if errors.Is(err, protocol.CodeUnknownTopic) && ifExists {
+		return s.Resultf(map[string]any{"topic": name, "deleted": false}, "topic %s does not exist; nothing changed\n", name)
 	}
-	if absent {
-		return s.Printf("topic %s does not exist; nothing changed\n", name)
+	return err
+}
+
+// checkDeletable fails a dry run, and avoids a question, if the broker is known to reject the deletion.
+func checkDeletable(ctx context.Context, s *cli.Session, broker *client.Client, topic *protocol.DescribeTopicResponse,
+	dryRun bool) error {
+	var cluster catalog.State
+	if dryRun || s.Asks() {
+		cluster.ClusterSettings, _ = broker.ClusterSettings(ctx, nil, nil) // the user may lack the permission
 	}
-	done := "deleted"
-	if dryRun {
-		done = "would delete"
-	}
-	return s.Printf("%s topic %s with %s\n", done, name, recordsText(topic))
+	return view.Refusal(cmp.Or(cluster.CheckDeletionEnabled(), loss.Settings(topic).CheckUnprotected()))
 }

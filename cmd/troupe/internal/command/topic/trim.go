@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -23,6 +25,7 @@ type trimFlags struct {
 	before    string
 	partition int32 // -1: all
 	dryRun    bool
+	durations []string // how before is read
 }
 
 func topicTrimCommand(s *cli.Session) *cobra.Command {
@@ -33,7 +36,7 @@ func topicTrimCommand(s *cli.Session) *cobra.Command {
 		Long: `Permanently delete the records before an offset or a time by advancing the log start offset.
 
 Disk space is freed shortly afterwards, in whole segment files. Trimming works on a full disk, so you can use it
-to free space.`,
+to free space. If you typed the command in a terminal, it asks first.`,
 		Example: `  troupe topic trim events --before -7d --dry-run     # preview deleting records older than 7 days
   troupe topic trim events --before 2015-05-18
   troupe topic trim events --before 1000 --partition 3`,
@@ -44,9 +47,13 @@ to free space.`,
 				return terminal.Usagef("--before is required: give an offset (42), a time (2015-05-17), " +
 					"a relative time (-7d) or end")
 			}
-			at, err := cli.ParsePosition("--before", t.before, time.Now())
+			now := time.Now()
+			at, err := cli.ParsePosition("--before", t.before, now)
 			if err != nil {
 				return err
+			}
+			if at.Kind == position.Time {
+				t.durations = []string{"--before " + t.before + " means " + timeAndAge(at.Time, now)}
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
 				return trimTopic(c.Context(), s, broker, arguments[0], at, t)
@@ -57,7 +64,16 @@ to free space.`,
 		"delete records before this offset, time or relative time (such as -7d); use 'end' to delete all records")
 	command.Flags().Int32VarP(&t.partition, "partition", "p", -1, "partition to trim; -1 trims all partitions")
 	command.Flags().BoolVar(&t.dryRun, "dry-run", false, "show what would be deleted without deleting it")
+	s.YesFlag(command)
 	return command
+}
+
+func timeAndAge(at, now time.Time) string {
+	text := at.Format(time.RFC3339)
+	if ago := now.Sub(at).Truncate(time.Second); ago > 0 {
+		text += ", " + loss.Spell(ago.Milliseconds()) + " ago"
+	}
+	return text
 }
 
 // trimmedPartition is the result for one partition.
@@ -83,6 +99,9 @@ func trimTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic
 	if err != nil {
 		return err
 	}
+	if err := loss.Settings(described).CheckUnprotected(); err != nil {
+		return view.Refusal(err)
+	}
 	report, starts := []trimmedPartition{}, map[int32]id.Offset{}
 	for _, p := range found {
 		start := p.Offset
@@ -100,33 +119,44 @@ func trimTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic
 		starts[p.Partition] = start
 		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.LogEnd, start - p.LogStart})
 	}
-	if !t.dryRun {
-		deleted, err := broker.DeleteRecords(ctx, topic, starts)
-		if err != nil {
-			return err
-		}
-		for i, d := range deleted { // both are ordered by number
-			r := &report[i]
-			r.Start, r.End = d.LogStart, d.HighWatermark
-		}
-	}
-	for i := range report {
-		if r := &report[i]; int(r.Partition) < len(described.Partitions) {
-			r.Deleted = id.Offset(described.Partitions[r.Partition].Gaps.Count(r.Before, r.Start))
-		}
-	}
 	sparse := slices.ContainsFunc(described.Partitions, func(p protocol.DescribedPartition) bool {
 		return p.Compaction != nil && p.Compaction.End > p.LogStart
 	})
-	return printTrimmed(s, topic, report, t.dryRun, sparse)
+	lost := loss.OfOffsets(described, countTrimmed(described, report), sparse)
+	preview := &view.Preview{Durations: t.durations, Losses: []loss.Loss{lost}, DryRun: t.dryRun}
+	return preview.Run(ctx, s, broker, func() error {
+		if !t.dryRun {
+			deleted, err := broker.DeleteRecords(ctx, topic, starts)
+			if err != nil {
+				return err
+			}
+			for i, d := range deleted { // both are ordered by number
+				report[i].Start, report[i].End = d.LogStart, d.HighWatermark
+			}
+			countTrimmed(described, report)
+		}
+		if s.Output == "json" {
+			return s.JSON(map[string]any{"topic": topic, "trimmed": !t.dryRun, "partitions": report, "losses": preview.Losses})
+		}
+		return printTrimmed(s, topic, report, t.dryRun, sparse)
+	})
+}
+
+// countTrimmed sets each partition's Deleted, and returns their sum.
+func countTrimmed(described *protocol.DescribeTopicResponse, report []trimmedPartition) (sum int64) {
+	for i := range report {
+		r := &report[i]
+		if int(r.Partition) < len(described.Partitions) {
+			r.Deleted = id.Offset(described.Partitions[r.Partition].Gaps.Count(r.Before, r.Start))
+		}
+		sum += int64(r.Deleted)
+	}
+	return sum
 }
 
 // printTrimmed prints what was deleted, or would be. In a sparse topic, compaction has left offsets
 // without records.
 func printTrimmed(s *cli.Session, topic string, report []trimmedPartition, dryRun, sparse bool) error {
-	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": topic, "trimmed": !dryRun, "partitions": report})
-	}
 	var records id.Offset
 	var rows [][]string
 	for _, p := range report {
