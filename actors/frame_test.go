@@ -105,7 +105,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		&coordinatorCall[groups.Request, groups.Answer]{
 			kind: &groupKind, req: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}},
 		},
-		&transferRequest{to: 5}, &producersRequest{},
+		&transferRequest{to: 5}, &producersRequest{}, &clientsRequest{query: []byte("query")},
 	}
 	for _, q := range requests {
 		frame := requestFrame(3, p, q, 0)
@@ -158,6 +158,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 4", encodeDeleted(head(reqDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 5", head(reqDescribe).described(status)},
 		namedFrame{"answer 5 refused", head(reqDescribe).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 64", head(reqClients).stateResponse([]byte("report"), nil)},
 		namedFrame{"answer 6", head(reqState).stateResponse([]byte("state"), nil)},
 		namedFrame{"answer 7", head(reqEntries).supplied([]partitions.Entry{
 			{Index: 5, Term: 2, Type: partitions.EntryEmpty}, {Index: 6, Term: 3, Type: partitions.EntryBatch, AppendTime: 4, Payload: []byte("a batch")},
@@ -327,7 +328,7 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		}
 		s, err := r.status()
 		return q.described(s), err
-	case reqState:
+	case reqState, reqClients:
 		snapshot, respErr, err := r.stateResponse()
 		return q.stateResponse(snapshot, respErr), err
 	case reqEntries:

@@ -90,6 +90,9 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	if kind == &inspectKind {
 		return n.serveInspect(in, r)
 	}
+	if kind == &clientsKind {
+		return n.serveClients(in, r)
+	}
 	a := n.router.find(head.partition)
 	if a == nil {
 		from.reply(head, head.errorFrame(n.noReplicaError(head.partition)))

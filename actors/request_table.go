@@ -35,6 +35,7 @@ func init() {
 		markKind.row(),
 		&queueKind,
 		&inspectKind,
+		&clientsKind,
 		tierRepairKind.row(),
 	} {
 		addRequestKind(kind)

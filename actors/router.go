@@ -27,6 +27,8 @@ type Router struct {
 	// creations has the requests that wait for a coordinator topic, by topic ID.
 	creations [catalog.FirstUserTopic]topicCreation
 	acks      pendingAcks
+	// clientReports is set by ServeClientReports.
+	clientReports atomic.Pointer[func(query []byte) ([]byte, error)]
 }
 
 // Catalog returns the newest state by which this broker routes. It is immutable.

@@ -170,6 +170,7 @@ func (s *Session) take(c call, r *protocol.AcquireRequest, seen exchange.Catalog
 			for i := range resp.Deliveries {
 				c.quota.ChargeFetch(resp.Deliveries[i].Batches)
 			}
+			s.trackAcquired(a, resp.Deliveries)
 			if limit := (*exchange.LimitError)(nil); errors.As(a.Refusal, &limit) {
 				resp.Err = s.throttled(limit)
 			}

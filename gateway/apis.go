@@ -46,7 +46,7 @@ var apis = newTable(
 	redriveQueueAPI, deleteQueueAPI, listDeadLettersAPI, redriveLettersAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
 	listRevocationsAPI, revokeCertificatesAPI, unrevokeCertificatesAPI,
-	listQuotasAPI, alterQuotasAPI,
+	listQuotasAPI, alterQuotasAPI, listClientsAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
 	checkRestoreAPI, copyOffsetsAPI,
 	registryAPI,

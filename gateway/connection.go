@@ -13,6 +13,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/activity"
 	"troupe/gateway/internal/quota"
 	"troupe/gateway/protocol"
 )
@@ -31,6 +32,7 @@ type connection struct {
 	session exchange.Conversation
 	client  *access.Identity
 	quota   *quota.Conn
+	tracked *activity.Conn
 
 	address string        // of the client, for per-address limits
 	account memoryAccount // of its requests; only the reader touches it
@@ -58,7 +60,7 @@ func newConnection(s *Server, conn net.Conn, from *port) *connection {
 	c := &connection{server: s, port: from, conn: conn, address: addressOf(conn), stopped: make(chan struct{})}
 	c.changed = sync.NewCond(&c.mu)
 	c.direct = newDirectWriter(conn)
-	c.quota = s.quotas.NewConn()
+	c.quota, c.tracked = s.quotas.NewConn(), s.clients.NewConn(c.address)
 	c.begin()
 	return c
 }
@@ -73,7 +75,7 @@ func (c *connection) begin() {
 	session := c.port.protocol.Begin(exchange.ConnConfig{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
-		Disconnected: func() bool { return peerClosed(c.conn) }, Quota: c.quota, Await: c.awaitDone,
+		Disconnected: func() bool { return peerClosed(c.conn) }, Quota: c.quota, Await: c.awaitDone, Activity: c.tracked,
 	})
 	c.mu.Lock()
 	c.session, c.client = session, client
@@ -110,6 +112,7 @@ func (c *connection) run() {
 	}
 	c.session.Close()
 	c.awaitReplies()
+	c.tracked.Close()
 	if c.secure != nil {
 		c.secure.close()
 	}

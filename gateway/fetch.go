@@ -50,8 +50,9 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 		Hold: c.hold, Reserved: s.responseBytes(r), Isolation: isolations[r.Isolation],
 	}
 	f.MinBytes = min(int(r.MinBytes), f.MaxBytes)
+	began := s.broker.Now().Elapsed
 	if wait := min(int(r.WaitMillis), s.limits.WaitMillis); wait > 0 && f.MinBytes > 0 && len(f.Parts) > 0 {
-		f.Until = s.broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
+		f.Until = began + time.Duration(wait)*time.Millisecond
 	}
 	s.fetches++
 	s.routeByRack(&f, seen.State, r.Rack)
@@ -78,7 +79,9 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 			return
 		}
 		f.Recheck(seen, func(part int) string { return r.Partitions[part].Topic })
-		result := fetchResult{Fetch: f, session: s, request: r, hold: c.hold, quota: c.quota, limitHoles: limitHoles}
+		result := fetchResult{
+			Fetch: f, session: s, request: r, hold: c.hold, quota: c.quota, began: began, limitHoles: limitHoles,
+		}
 		c.replyWith(result.response)
 	})
 }

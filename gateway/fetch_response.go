@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/quota"
@@ -19,6 +20,7 @@ type fetchResult struct {
 	request *protocol.FetchRequest
 	hold    *exchange.Hold
 	quota   *quota.Request
+	began   time.Duration // monotonic
 
 	limitHoles bool // see holeLimiter
 }
@@ -27,6 +29,7 @@ type fetchResult struct {
 // memory of their own, which a fetch that has waited must reserve again.
 func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 	f.Cut()
+	f.Track(f.session.activity, f.began)
 	resp := &protocol.FetchResponse{Partitions: make([]protocol.FetchedPartition, len(f.Parts))}
 	for i := range f.Parts {
 		req, p := &f.request.Partitions[i], &f.Parts[i]

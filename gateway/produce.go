@@ -51,13 +51,14 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 		return
 	}
 	resp := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
+	now := s.broker.Now()
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
+		s.trackProduced(now.Elapsed, r, resp)
 		if last.Copied {
 			c.hold.RecycleFrame()
 		}
 		c.send(&response{call: c, message: resp, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
 	})
-	now := s.broker.Now()
 	deadline, admission := now.Elapsed+busyWait, s.shared.Admission(&s.limits, topic.Effective(), now.Time)
 	admission.Limits.AllowTransactional = true // admit has the better error
 	transaction := partitions.Transactional{ID: r.TransactionalID, Add: r.TransactionalID != ""}
@@ -73,6 +74,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: req.Partition})
 			continue
 		}
+		req.Batch = checked // for trackProduced, if it was built from records
 		done := func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
 				produced.Err = s.batchError(r.Topic, req.Partition, a.Err)

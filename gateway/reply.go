@@ -34,12 +34,17 @@ func (a *response) encode() (protocol.Frame, []protocol.Code) {
 			if a.row.errors == nil {
 				return frame, nil
 			}
-			return frame, a.row.errors(message)
+			codes := a.row.errors(message)
+			if len(codes) > 0 {
+				a.trackError(codes[0], message)
+			}
+			return frame, codes
 		}
 		e = protocol.NewError(protocol.CodeInvalidRequest,
 			"%v: the response would be %d bytes, which exceeds the frame limit of %d; request less data at a time",
 			message.API(), n, limit)
 	}
+	a.trackError(e.Code, nil)
 	return protocol.EncodeError(a.correlation, e), []protocol.Code{e.Code}
 }
 

@@ -110,6 +110,7 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIDeleteUser:           {&protocol.DeleteUserRequest{User: "bob"}, one(cluster(alter))},
 		protocol.APIListRules:            {&protocol.ListRulesRequest{}, one(cluster(describe))},
 		protocol.APIPutRules:             {&protocol.PutRulesRequest{}, one(cluster(alter))},
+		protocol.APIListClients:          {&protocol.ListClientsRequest{}, one(cluster(catalog.OperationDescribe))},
 		protocol.APIListQuotas:           {&protocol.ListQuotasRequest{}, one(cluster(catalog.OperationDescribeConfigs))},
 		protocol.APIAlterQuotas:          {&protocol.AlterQuotasRequest{}, one(cluster(catalog.OperationAlterConfigs))},
 		protocol.APIListRevocations:      {&protocol.ListRevocationsRequest{}, one(cluster(describe))},

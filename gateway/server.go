@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/activity"
 	"troupe/gateway/internal/quota"
 	"troupe/partitions/sizing"
 )
@@ -28,6 +29,7 @@ type Server struct {
 	log    *slog.Logger
 	meter  Meter
 
+	clients    *activity.Tracker
 	handshakes handshakeSlots // of all listeners
 	logins     *LoginRates
 	senders    replySenders
@@ -57,7 +59,11 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 		warnings: make(map[string]*warning), handshakes: newHandshakeSlots(), logins: &LoginRates{},
 	}
 	s.senders.limit = sizing.ForThreads(runtime.GOMAXPROCS(0)).ReplySenders
-	s.quotas = quota.NewLimiter(func() time.Duration { return broker.Now().Elapsed })
+	now := func() time.Duration { return broker.Now().Elapsed }
+	s.quotas, s.clients = quota.NewLimiter(now), activity.NewTracker(now)
+	if reporter := exchange.ClientReporterOf(broker); reporter != nil {
+		reporter.ServeClientReports(s.reportClients)
+	}
 	s.shared.Bytes.Short = s.shortage.note
 	return s
 }

@@ -8,6 +8,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/internal/activity"
 	"troupe/gateway/internal/quota"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -37,7 +38,8 @@ type Session struct {
 	began        func() time.Time // when the first byte of the current frame arrived; may be nil
 
 	identity *access.Identity
-	quota    *quota.Conn // may be nil
+	quota    *quota.Conn    // may be nil
+	activity *activity.Conn // may be nil
 
 	closed       atomic.Bool
 	disconnected func() bool // as in exchange.ConnConfig
@@ -75,7 +77,7 @@ func newSession(t exchange.ConnConfig) *Session {
 	return &Session{
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
-		disconnected: t.Disconnected, quota: t.Quota,
+		disconnected: t.Disconnected, quota: t.Quota, activity: t.Activity,
 		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
 	}
 }
@@ -149,13 +151,14 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 			header.API))
 		return c.reserved, errHelloRequired
 	}
+	row := s.row(header.API)
+	s.identify(row)
 	state := s.broker.Catalog()
 	if revoked := s.identity.Revoked(state.Security); revoked != nil && header.API != protocol.APIHello {
 		s.identity.AuditRevoked(s.broker.Now().Elapsed, revoked)
 		c.reject(protocol.NewError(protocol.CodeLoginFailed, "%v", revoked))
 		return c.reserved, revoked
 	}
-	row := s.row(header.API)
 	if err := s.checkSession(&c, row, state.Security); err != nil {
 		return c.reserved, err
 	}
@@ -269,6 +272,7 @@ var helloAPI = api{
 // hello handles the first request of a connection.
 func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView) {
 	s.greeted, s.client = true, r.Client
+	s.activity.SetSoftware(r.Software, r.Version)
 	view := exchange.Brokers(s.broker)
 	resp := &protocol.HelloResponse{
 		Cluster: view.Cluster, Node: view.Self, APIs: protocol.Versions(), Limits: s.limits.Told(),

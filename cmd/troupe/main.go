@@ -17,6 +17,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	backupcmd "troupe/cmd/troupe/internal/command/backup"
 	benchcmd "troupe/cmd/troupe/internal/command/bench"
+	clientscmd "troupe/cmd/troupe/internal/command/clients"
 	clustercmd "troupe/cmd/troupe/internal/command/cluster"
 	democmd "troupe/cmd/troupe/internal/command/demo"
 	groupcmd "troupe/cmd/troupe/internal/command/group"
@@ -135,6 +136,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	root.AddCommand(
 		backupcmd.Command(s), backupcmd.RestoreCommand(s),
 		benchcmd.Command(s),
+		clientscmd.Command(s),
 		clustercmd.Command(s), clustercmd.PartitionCommand(s),
 		democmd.Command(s),
 		groupcmd.Command(s),

@@ -139,7 +139,8 @@ func (c *connection) open(ctx context.Context, s *settings) (reader *bufio.Reade
 }
 
 func (c *connection) sendHello(reader *bufio.Reader, name string) error {
-	if err := c.roundTrip(reader, &protocol.HelloRequest{Client: name}, &c.hello); err != nil {
+	hello := &protocol.HelloRequest{Client: name, Software: softwareName, Version: softwareVersion()}
+	if err := c.roundTrip(reader, hello, &c.hello); err != nil {
 		if speaksTLS(err) || errors.Is(err, protocol.CodeTLSRequired) {
 			text := fmt.Sprintf("the broker at %s requires TLS, but this client is not configured for TLS", c.address)
 			return &permanentError{message: text, kind: ErrTLS, cause: err}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"troupe/gateway/access"
+	"troupe/gateway/internal/activity"
 	"troupe/gateway/internal/quota"
 	"troupe/gateway/protocol"
 )
@@ -29,6 +30,8 @@ type ConnConfig struct {
 	Identity *access.Identity
 	// Quota charges the client's requests. If it is nil, no client quotas apply.
 	Quota *quota.Conn
+	// Activity records what the client does. If it is nil, the client is not listed.
+	Activity *activity.Conn
 	// Send takes the reply to each request, on any goroutine, perhaps before Take returns. It does not block, and does not call the conversation.
 	Send func(Reply)
 	// Run runs work that would block a broker completion.

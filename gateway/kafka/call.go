@@ -38,6 +38,8 @@ type call struct {
 	stamp    partitions.TransactionNumber // of an EndTxn: see stampEndTxn
 	quota    *quota.Request               // nil if no quota applies
 
+	errorTracked bool // see trackError
+
 	mu     sync.Mutex
 	errors []protocol.Code // in the response, for the meter
 }
@@ -56,6 +58,7 @@ func (c *call) replyWith(build func() kmsg.Response) {
 // framed encodes a response.
 func (c *call) framed(r kmsg.Response) protocol.Frame {
 	c.setThrottle(r)
+	c.trackError(firstError(r))
 	frame := r.AppendTo(c.header())
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return protocol.Frame{frame}

@@ -69,8 +69,9 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		f.Parts = s.listedParts(c, r, seen, maxBytes)
 		count = len(f.Parts)
 	}
+	began := s.cfg.Broker.Now().Elapsed
 	if wait := min(int(r.MaxWaitMillis), limits.WaitMillis); wait > 0 && f.MinBytes > 0 && count > 0 {
-		f.Until = s.cfg.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
+		f.Until = began + time.Duration(wait)*time.Millisecond
 	}
 	if c.quota.AdmitFetch() == nil {
 		f.Reserved = c.reserveRecords(maxBytes, f.Until)
@@ -89,6 +90,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		}
 		f.Recheck(seen, resp.topicOf)
 		f.Cut()
+		f.Track(s.cfg.Activity, began)
 		for i := range f.Parts {
 			c.quota.ChargeFetch(f.Parts[i].Batches)
 		}

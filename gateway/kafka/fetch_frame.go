@@ -175,6 +175,7 @@ func (a *fetchResponse) frame(c *call) protocol.Frame {
 		}
 		session = a.session.session.id
 	}
+	c.trackError(code, "")
 	w.frame = make(protocol.Frame, 0, a.pieces())
 	w.int32(max(a.throttle, c.quota.ThrottleMillis()))
 	if version >= 7 {
@@ -224,7 +225,7 @@ func (a *fetchResponse) requestedTopics(w *writer, c *call, h *hints) {
 		w.length(len(t.Partitions))
 		for j := range t.Partitions {
 			a.finishPart(&rest[j], t.Partitions[j].CurrentLeaderEpoch)
-			a.partition(w, c, h, t.Partitions[j].Partition, &rest[j])
+			c.trackError(a.partition(w, c, h, t.Partitions[j].Partition, &rest[j]), t.Topic)
 		}
 		rest = rest[len(t.Partitions):]
 		w.noTags()
@@ -248,7 +249,9 @@ func (a *fetchResponse) changedTopics(w *writer, c *call, h *hints, changed []li
 		w.topic(a.request.Version, t.name, t.uuid)
 		w.length(n)
 		for _, p := range changed[:n] {
-			a.partition(w, c, h, p.number, p.part)
+			if code := a.partition(w, c, h, p.number, p.part); code != codeNone {
+				c.trackError(code, a.session.nameOf(t))
+			}
 		}
 		changed = changed[n:]
 		w.noTags()
@@ -270,8 +273,8 @@ func (a *fetchResponse) finishPart(p *exchange.FetchPart, leaderEpoch int32) {
 }
 
 // partition encodes a finished part. An error beside batches is left for the client's next fetch,
-// because clients ignore the records of a partition that has an error.
-func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p *exchange.FetchPart) {
+// because clients ignore the records of a partition that has an error. It returns the error code.
+func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p *exchange.FetchPart) int16 {
 	version, batches, code := a.request.Version, p.Batches, codeNone
 	preferred, redirected := p.Err.(readReplica)
 	if !redirected {
@@ -307,13 +310,14 @@ func (a *fetchResponse) partition(w *writer, c *call, h *hints, number int32, p 
 	w.put(batches)
 	if diverged && w.flexible {
 		w.divergence(diverging)
-		return
+		return code
 	}
 	if code == codeNotLeader || code == codeFencedLeaderEpoch {
 		if leader, epoch, ok := h.leader(p.Partition); ok && w.flexible {
 			w.leader(leader.Number, epoch)
-			return
+			return code
 		}
 	}
 	w.noTags()
+	return code
 }

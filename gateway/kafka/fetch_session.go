@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,6 +54,8 @@ type fetchSession struct {
 	isolation int8
 	// generation counts the connections that have used the session.
 	generation int
+	// trackAt is when trackIdleTopics is next due.
+	trackAt time.Duration
 }
 
 // topicKey identifies a topic as requests do: one of the fields is zero.

@@ -59,6 +59,7 @@ func (s *Session) enterSession(c *call, r *kmsg.FetchRequest, seen exchange.Cata
 		r.Topics = nil // it has forgotten all that it lists
 	case cache.touch(session, fetch.size, now):
 		s.attach(session)
+		s.trackIdleTopics(session, now)
 		return fetch, codeNone
 	default:
 		code = codeFetchSessionNotFound
@@ -137,10 +138,12 @@ func (f *sessionFetch) identify(parts []exchange.FetchPart) {
 }
 
 // topicOf returns the name of a part's topic.
-func (f *sessionFetch) topicOf(part int) string {
+func (f *sessionFetch) topicOf(part int) string { return f.nameOf(f.members[part].topic) }
+
+func (f *sessionFetch) nameOf(t *sessionTopic) string {
 	f.session.mu.Lock()
 	defer f.session.mu.Unlock()
-	return f.members[part].topic.knownAs
+	return t.knownAs
 }
 
 // candidates returns the parts that the response may list. It drops unread partitions whose bounds

@@ -109,6 +109,7 @@ func (s *Session) saslAuthenticate(c *call, r *kmsg.SASLAuthenticateRequest) {
 	if failure != nil {
 		c.closeErr = failure
 		if failure.Temporary { // clients treat every error code as final, but retry after a disconnect
+			s.trackDisconnect(c.api, failure)
 			c.omitResponse()
 		} else {
 			reject(codeLoginFailed, failure.Error())
@@ -138,6 +139,7 @@ func (s *Session) takeBare(message []byte, held *exchange.Hold, arrived time.Tim
 	s.order.next(&c.turn)
 	answer, failure := s.logIn(c, message)
 	if failure != nil {
+		s.trackDisconnect(c.api, failure)
 		c.omitResponse()
 		return c.reserved, fmt.Errorf("login: %w", failure)
 	}

@@ -136,6 +136,7 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 
 // end responds once every partition has completed.
 func (p *produceCall) end(last exchange.Part) {
+	p.track()
 	if last.Copied {
 		p.hold.RecycleFrame()
 	}

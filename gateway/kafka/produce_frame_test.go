@@ -19,7 +19,7 @@ func TestProducedAsKmsgDoes(t *testing.T) {
 				partitions[i].Partition, partitions[i].BaseOffset, partitions[i].LogStartOffset = int32(i), 1<<40, 7
 			}
 			partitions[1].ErrorCode = code
-			p := &produceCall{call: &call{api: api.lookUp(0), version: version, correlation: 9}, resp: kmsg.ProduceResponse{
+			p := &produceCall{call: &call{session: new(Session), api: api.lookUp(0), version: version, correlation: 9}, resp: kmsg.ProduceResponse{
 				Version: version, Topics: []kmsg.ProduceResponseTopic{{Topic: "ab", Partitions: partitions}, {Topic: "cd"}},
 			}}
 			if got, want := p.encodeResponse().Payload(), p.framed(&p.resp).Payload(); !bytes.Equal(got, want) {

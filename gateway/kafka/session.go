@@ -113,6 +113,7 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 	c := &call{session: s, hold: held, reserved: len(payload), arrived: arrived}
 	s.order.next(&c.turn)
 	if err := s.serve(c, payload); err != nil {
+		s.trackDisconnect(c.api, err)
 		c.omitResponse()
 		return c.reserved, err
 	}
@@ -164,6 +165,7 @@ func (s *Session) serve(c *call, payload []byte) error {
 	if err != nil {
 		return err
 	}
+	s.identify(c.api.beforeLogin)
 	s.chargeOnReceipt(c, s.cfg.Broker.Catalog().Security, len(payload))
 	return c.api.serve(s, c, body)
 }
@@ -202,6 +204,7 @@ func (s *Session) skipRequest(arrived time.Time) {
 
 // TooLarge returns err. Like Kafka's brokers, it sends no response.
 func (s *Session) TooLarge(err error, arrived time.Time) error {
+	s.trackDisconnect(nil, err)
 	s.skipRequest(arrived)
 	return err
 }

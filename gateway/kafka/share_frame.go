@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"troupe/gateway/protocol"
@@ -12,7 +13,7 @@ func (r *shareRequest) frame() protocol.Frame {
 	c := r.call
 	w, h := writer{piece: c.header(), flexible: true}, hints{session: c.session}
 	w.int32(max(r.throttleMillis, c.quota.ThrottleMillis()))
-	w.outcome(c.shareRequestError(r.err))
+	c.trackError(w.outcome(c.shareRequestError(r.err)), "")
 	if r.isFetch || c.version >= renewFrom {
 		w.int32(int32(r.lockDuration.Milliseconds()))
 	}
@@ -53,6 +54,7 @@ func (r *shareRequest) partition(w *writer, h *hints, p *sharePart) {
 		w.outcome(codeNone, nil)
 	}
 	ackCode := w.outcome(r.call.shareAckError(p.ackErr))
+	r.call.trackError(cmp.Or(code, ackCode), p.topic)
 	leader, epoch := int32(-1), int32(-1)
 	if code == codeNotLeader || ackCode == codeNotLeader {
 		if b, e, ok := h.leader(p.partition); ok {

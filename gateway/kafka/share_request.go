@@ -239,6 +239,7 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	if a.Refusal != nil {
 		r.throttleMillis = int32(s.cfg.Shared.ThrottleMillis())
 	}
+	r.track()
 	// Only the first response of a session lists partitions without records, errors or
 	// acknowledgements.
 	bytes := 0

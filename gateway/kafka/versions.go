@@ -11,7 +11,7 @@ var apiVersionsAPI = api{
 	shape: []field{text.From(3), text.From(3), text.From(5), fixed(4).From(5)},
 	needs: access.Needs{Anyone: true}, beforeLogin: true,
 	ordering: exclusive,
-	onRead:   noteClientAge,
+	onRead:   noteSoftware,
 	serve:    by((*Session).apiVersions),
 }
 

@@ -90,6 +90,8 @@ const (
 	APICopyOffsets API = 110
 
 	APIDemoteNode API = 120
+
+	APIListClients API = 125
 )
 
 // apis lists the APIs in numerical order. Each has the versions 1 to max.
@@ -199,6 +201,8 @@ var apis = []struct {
 		func() Message { return new(CopyOffsetsResponse) }},
 	{APIDemoteNode, "DemoteNode", 1, func() Message { return new(DemoteNodeRequest) },
 		func() Message { return new(DemoteNodeResponse) }},
+	{APIListClients, "ListClients", 1, func() Message { return new(ListClientsRequest) },
+		func() Message { return new(ListClientsResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

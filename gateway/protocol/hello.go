@@ -5,7 +5,9 @@ import "troupe/partitions/id"
 // HelloRequest must be the first request on a connection. No other request is served until it has
 // succeeded.
 type HelloRequest struct {
-	Client string // name and version of the client, for logs
+	Client string // the client ID
+	// Software and Version name the client library, for ListClients. They may be empty.
+	Software, Version string
 }
 
 // HelloResponse identifies the broker, and lists its APIs and limits.
@@ -103,7 +105,10 @@ func (*HelloRequest) API() API { return APIHello }
 func (*HelloResponse) API() API { return APIHello }
 
 func (m *HelloRequest) layout() []field {
-	return []field{textField("client", &m.Client)}
+	software, version := textField("software", &m.Software), textField("version", &m.Version)
+	software.omit = func() bool { return m.Software == "" }
+	version.omit = func() bool { return m.Version == "" }
+	return []field{textField("client", &m.Client), software, version}
 }
 
 func (m *HelloRequest) encode(w *writer) { w.put(m.layout()) }

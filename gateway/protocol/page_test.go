@@ -91,6 +91,8 @@ func shape(into map[string]string, at string, v any) {
 		kind = "bool"
 	case int8, int16, int32, int64, uint8, uint16, uint32, uint64:
 		kind = "int"
+	case float64:
+		kind = "float"
 	case nil:
 		return
 	case map[string]any:

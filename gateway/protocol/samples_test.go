@@ -76,7 +76,7 @@ func samples() []sample {
 	large := bytes.Repeat([]byte("batch"), 2000) // long enough to be referenced instead of copied
 	recovery := Recovery{At: 1700000000000, Node: node, Survivor: 6, Heir: 9, Assigned: 12, GivenUp: []id.Replica{7, 8}, Nodes: []id.Node{other, other}}
 	return append([]sample{
-		{"HelloRequest", &HelloRequest{Client: "troupe-go 1"}},
+		{"HelloRequest", &HelloRequest{Client: "troupe-go 1", Software: "troupe-go", Version: "v1.2.0"}},
 		{"HelloResponse", &HelloResponse{Cluster: cluster, Node: node, Version: "1.0",
 			APIs:   []APIVersions{{API: APIProduce, Name: "Produce", Min: 1, Max: 1}},
 			Limits: sampleLimits()}},
@@ -254,6 +254,14 @@ func samples() []sample {
 		{"CheckRestoreResponse", &CheckRestoreResponse{
 			BatchBytes: 1, BatchRecords: 2, BatchHeaders: 3, RecordHeaders: 4, DecompressedBytes: 5,
 		}},
+		{"ListClientsRequest", &ListClientsRequest{Topic: "orders", User: "ann", ClientID: "billing"}},
+		{"ListClientsResponse", &ListClientsResponse{Clients: []ListedClient{{
+			User: "ann", ClientID: "billing", Address: "10.0.0.7", Protocol: "kafka", Software: "kgo", Version: "1.20",
+			Connections: 2, ClosedMillis: 3,
+			Writes:    []TopicTraffic{{Topic: "orders", IdleMillis: 4, Records: 5, RecordRate: 0.5, ByteRate: 60}},
+			Reads:     []TopicTraffic{{Topic: "prices", IdleMillis: 6, Records: 7, RecordRate: 1.5, ByteRate: 80}},
+			LastError: &ClientError{API: "Produce", Code: CodeThrottled, KafkaCode: 29, Topic: "orders", AgeMillis: 8},
+		}}, Missing: []id.Node{3}, Truncated: true, HistoryMillis: 900_000}},
 		{"ListQuotasRequest", &ListQuotasRequest{}},
 		{"ListQuotasResponse", &ListQuotasResponse{Quotas: sampleQuotas()}},
 		{"TakeOverBucketRequest", &TakeOverBucketRequest{URL: "s3://logs", AcceptLoss: true}},

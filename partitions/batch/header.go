@@ -109,6 +109,14 @@ func (h Header) LastSequence() int32 {
 // 0.
 func NextSequence(s, n int32) int32 { return int32((int64(s) + int64(n)) & math.MaxInt32) }
 
+// RecordCount returns the number of records in a batch's header, or 0 if b is too short for one.
+func RecordCount(b []byte) int {
+	if len(b) < HeaderSize {
+		return 0
+	}
+	return int(binary.BigEndian.Uint32(b[atRecords:]))
+}
+
 // ParseHeader parses the header of the first batch in b. It checks the magic and that b holds the
 // whole batch, but not the checksum or the records. Errors wrap ErrMalformed.
 func ParseHeader(b []byte) (Header, error) {

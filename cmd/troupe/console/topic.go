@@ -28,6 +28,7 @@ type topicPage struct {
 	UnderReplicated, Offline int
 	Charts                   []*chart
 	Readers                  groupTable
+	Clients                  *clientsSection
 	Queues                   *topicQueues
 	Compaction               *compactionSection
 	Tiering                  *tieringSection
@@ -86,6 +87,7 @@ func (v *visit) topic() error {
 	p.MirrorStatus, p.May.Write = v.mirrorStatus(t), p.May.Write && t.Mirror != protocol.RestoreLoading
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
 	p.Tiering, p.Subjects = v.tiering(t), v.subjectsSection(t.Topic)
+	p.Clients = v.clientsOf(t.Topic)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}

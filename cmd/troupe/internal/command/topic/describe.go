@@ -24,8 +24,9 @@ import (
 func topicDescribeCommand(s *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "describe TOPIC",
-		Short: "Show a topic's settings, partitions and consumer lag",
-		Long: `Show a topic's settings, its partitions, and the lag of the consumer groups that read it.
+		Short: "Show a topic's settings, partitions, consumer lag and clients",
+		Long: `Show a topic's settings, its partitions, and the lag of the consumer groups that read it. If you may
+describe the cluster, the last table shows its recent clients, as in "troupe client list".
 
 For a compacted topic, another table shows the state of compaction on each partition's leader:
 
@@ -62,7 +63,11 @@ The number of records includes transaction markers and aborted records.`,
 				return s.JSON(struct {
 					JSONTopic
 					topicMonitoring
-				}{jsonTopicOf(topic), monitorTopic(c.Context(), s, broker, topic)})
+					topicClients
+				}{
+					jsonTopicOf(topic), monitorTopic(c.Context(), s, broker, topic),
+					jsonClientsOf(c.Context(), broker, topic.Topic),
+				})
 			}
 			cluster, err := describeClusterIfAllowed(c.Context(), broker)
 			if err != nil {
@@ -71,7 +76,10 @@ The number of records includes transaction markers and aborted records.`,
 			if err := describeTopic(s, topic, view.DownIn(cluster)); err != nil {
 				return err
 			}
-			return printTopicMonitoring(s, monitorTopic(c.Context(), s, broker, topic))
+			if err := printTopicMonitoring(s, monitorTopic(c.Context(), s, broker, topic)); err != nil {
+				return err
+			}
+			return describeClients(c.Context(), s, broker, topic.Topic)
 		}),
 	}
 	s.AllFlag(command)
