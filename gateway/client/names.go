@@ -171,11 +171,11 @@ const (
 
 	CodeTopicProtected        = protocol.CodeTopicProtected
 	CodeTopicDeletionDisabled = protocol.CodeTopicDeletionDisabled
-	CodeTooManyRules       = protocol.CodeTooManyRules
-	CodeLoginRequired      = protocol.CodeLoginRequired
-	CodeLoginFailed        = protocol.CodeLoginFailed
-	CodeNotAuthorized      = protocol.CodeNotAuthorized
-	CodeUpgradeNeeded      = protocol.CodeUpgradeNeeded
+	CodeTooManyRules          = protocol.CodeTooManyRules
+	CodeLoginRequired         = protocol.CodeLoginRequired
+	CodeLoginFailed           = protocol.CodeLoginFailed
+	CodeNotAuthorized         = protocol.CodeNotAuthorized
+	CodeUpgradeNeeded         = protocol.CodeUpgradeNeeded
 
 	CodeInvalidTransactionalID    = protocol.CodeInvalidTransactionalID
 	CodeUnknownTransactionalID    = protocol.CodeUnknownTransactionalID
